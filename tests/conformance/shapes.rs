@@ -73,7 +73,9 @@ impl Shape {
         let config = directory.join("node.toml");
         std::fs::write(&config, secured_by(&directory, "viewers"))?;
         let program = Path::new(env!("CARGO_BIN_EXE_shoal"));
-        let flags = ["--memory-mib=256", &format!("--config={}", config.display())];
+        // An eighth is for bodies that arrive. Beyond that they are not stored, so it must have
+        // room for the large objects of all cases that run at once.
+        let flags = ["--memory-mib=2048", &format!("--config={}", config.display())];
         let mesh = LocalMesh::start(&directory, program, specs, &flags).await?;
         met(&mesh).await?;
         let _reaper = reaper(&mesh, &directory)?;
