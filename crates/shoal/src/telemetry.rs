@@ -10,7 +10,7 @@ use clap::ValueEnum;
 use model::limits::LOG_LINES_MAX;
 use serde::Deserialize;
 use tracing_appender::non_blocking::{ErrorCounter, NonBlocking, NonBlockingBuilder, WorkerGuard};
-use tracing_subscriber::filter::{LevelFilter, Targets, filter_fn};
+use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{Layer, Registry, fmt};
@@ -70,7 +70,9 @@ pub(crate) fn start(log: Log) -> WorkerGuard {
     let (lines, guard) = lines.thread_name("log").finish(BufWriter::new(stderr()));
     let is_first = DROPPED.set(lines.error_counter()).is_ok();
     let requests = (log.level >= LogLevel::Requests).then(|| requests(log.form, lines.clone()));
-    let started = tracing_subscriber::registry().with(events(log, lines)).with(requests).try_init();
+    // Not a layer that is `None`: it would want to see every event, also those that nobody writes.
+    let layers: Vec<Lines> = [events(log, lines)].into_iter().chain(requests).collect();
+    let started = tracing_subscriber::registry().with(layers).try_init();
     if !is_first || started.is_err() {
         tracing::debug!("logging was started before");
     }
@@ -106,11 +108,8 @@ fn events(log: Log, lines: NonBlocking) -> Lines {
 }
 
 /// One line for each request of a viewer.
-fn requests<S>(form: LogForm, lines: NonBlocking) -> Box<dyn Layer<S> + Send + Sync>
-where
-    S: tracing::Subscriber + for<'a> tracing_subscriber::registry::LookupSpan<'a>,
-{
-    let filter = filter_fn(|metadata| metadata.target() == request_line::TARGET);
+fn requests(form: LogForm, lines: NonBlocking) -> Lines {
+    let filter = Targets::new().with_target(request_line::TARGET, LevelFilter::INFO);
     let layer = fmt::layer().with_writer(lines).with_ansi(false);
     match form {
         LogForm::Text => layer.event_format(request_line::Columns).with_filter(filter).boxed(),
