@@ -6,8 +6,8 @@
 
 use bincode::Options;
 use bytes::Bytes;
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 
 /// The version of every message between nodes. Nodes with different versions refuse each other in
 /// the hello.
@@ -39,7 +39,13 @@ fn options(limit: usize) -> impl Options {
 
 /// Encodes one message.
 pub fn encode<T: Serialize>(message: &T) -> Bytes {
-    let mut out = vec![VERSION];
+    encode_within(0, message)
+}
+
+/// The same for a frequent message that mostly has no more than `bytes`, and is not kept.
+pub(crate) fn encode_within<T: Serialize>(bytes: usize, message: &T) -> Bytes {
+    let mut out = Vec::with_capacity(bytes);
+    out.push(VERSION);
     options(usize::MAX)
         .serialize_into(&mut out, message)
         .expect("our messages hold no type that bincode refuses, and memory is not a file");
@@ -47,7 +53,7 @@ pub fn encode<T: Serialize>(message: &T) -> Bytes {
 }
 
 /// Decodes one message of at most `limit` bytes.
-pub fn decode<T: DeserializeOwned>(bytes: &[u8], limit: usize) -> Result<T, Malformed> {
+pub fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8], limit: usize) -> Result<T, Malformed> {
     let strict = options(limit).reject_trailing_bytes();
     strict.deserialize(body(bytes, limit)?).map_err(Malformed::Body)
 }

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use model::limits::{FRAME_BYTES_MAX, HEADER_FIELDS_MAX, SLICE_BYTES, SLICED_BYTES_MAX, TAGS_MAX};
 use model::{Attributes, DistributionName, Host, LogPosition, Party, Path, Tier};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
 use crate::codec::{self, Malformed};
 
@@ -165,15 +165,28 @@ pub enum Opening {
     Answer(Answer),
 }
 
-type Fields = Vec<(String, Bytes)>;
+/// Most questions and heads of answers have fewer bytes.
+const USUAL_BYTES: usize = 1024;
+
+type Fields<'a> = Vec<(Raw<'a>, Raw<'a>)>;
+
+/// Bytes that are neither copied nor, as serde would do with a slice, written one by one.
+#[derive(Deserialize)]
+struct Raw<'a>(&'a [u8]);
+
+impl Serialize for Raw<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_bytes(self.0)
+    }
+}
 
 #[derive(Serialize, Deserialize)]
-struct QuestionWire {
+struct QuestionWire<'a> {
     tier: u8,
-    distribution: DistributionName,
-    host: Host,
-    path: Path,
-    headers: Fields,
+    distribution: &'a str,
+    host: &'a str,
+    path: &'a str,
+    headers: Fields<'a>,
     applied: LogPosition,
     since: LogPosition,
     party: Party,
@@ -181,38 +194,41 @@ struct QuestionWire {
 }
 
 #[derive(Serialize, Deserialize)]
-enum AnswerWire {
+enum AnswerWire<'a> {
     Response {
         status: u16,
-        headers: Fields,
+        headers: Fields<'a>,
         as_of: LogPosition,
         age_ms: u64,
         proof_age_ms: u64,
         body_bytes: Option<u64>,
-        trail: String,
+        trail: &'a str,
     },
     Behind(LogPosition),
     Failed(u8),
     Hint {
         status: u16,
-        headers: Fields,
+        headers: Fields<'a>,
     },
 }
 
 impl Question {
     /// The question as one frame.
     pub fn encode(&self) -> Bytes {
-        codec::encode(&QuestionWire {
-            tier: self.tier as u8,
-            distribution: self.attributes.distribution.clone(),
-            host: self.attributes.host.clone(),
-            path: self.attributes.path.clone(),
-            headers: fields(&self.headers),
-            applied: self.applied,
-            since: self.since,
-            party: self.party,
-            slice: self.slice,
-        })
+        codec::encode_within(
+            USUAL_BYTES,
+            &QuestionWire {
+                tier: self.tier as u8,
+                distribution: self.attributes.distribution.as_str(),
+                host: self.attributes.host.as_str(),
+                path: self.attributes.path.as_str(),
+                headers: fields(&self.headers),
+                applied: self.applied,
+                since: self.since,
+                party: self.party,
+                slice: self.slice,
+            },
+        )
     }
 
     /// Decodes a peer's message.
@@ -225,9 +241,12 @@ impl Question {
         Ok(Question {
             tier: *tier,
             attributes: Attributes {
-                distribution: wire.distribution,
-                host: wire.host,
-                path: wire.path,
+                distribution: wire
+                    .distribution
+                    .parse()
+                    .map_err(|_| Malformed::Value("distribution"))?,
+                host: Host::parse(wire.host).map_err(|_| Malformed::Value("host"))?,
+                path: Path::parse(wire.path).map_err(|_| Malformed::Value("path"))?,
             },
             headers: header_map(wire.headers)?,
             applied: wire.applied,
@@ -241,21 +260,24 @@ impl Question {
 impl Answer {
     /// The answer's head as one frame.
     pub fn encode(&self) -> Bytes {
-        codec::encode(&match self {
-            Answer::Behind(applied) => AnswerWire::Behind(*applied),
-            Answer::Failed(failure) => AnswerWire::Failed(*failure as u8),
-            Answer::Response(head) => AnswerWire::Response {
-                status: head.status.as_u16(),
-                headers: fields(&head.headers),
-                as_of: head.as_of,
-                age_ms: u64::try_from(head.age.as_millis()).unwrap_or(u64::MAX),
-                // Rounded up: the proof may be newer than stated, never older.
-                proof_age_ms: u64::try_from(head.proof_age.as_nanos().div_ceil(1_000_000))
-                    .unwrap_or(u64::MAX),
-                body_bytes: head.body_bytes,
-                trail: head.trail.clone(),
+        codec::encode_within(
+            USUAL_BYTES,
+            &match self {
+                Answer::Behind(applied) => AnswerWire::Behind(*applied),
+                Answer::Failed(failure) => AnswerWire::Failed(*failure as u8),
+                Answer::Response(head) => AnswerWire::Response {
+                    status: head.status.as_u16(),
+                    headers: fields(&head.headers),
+                    as_of: head.as_of,
+                    age_ms: u64::try_from(head.age.as_millis()).unwrap_or(u64::MAX),
+                    // Rounded up: the proof may be newer than stated, never older.
+                    proof_age_ms: u64::try_from(head.proof_age.as_nanos().div_ceil(1_000_000))
+                        .unwrap_or(u64::MAX),
+                    body_bytes: head.body_bytes,
+                    trail: &head.trail,
+                },
             },
-        })
+        )
     }
 
     /// Decodes a peer's message.
@@ -301,7 +323,7 @@ impl Opening {
             } => {
                 let status =
                     StatusCode::from_u16(status).map_err(|_| Malformed::Value("status"))?;
-                if HeaderValue::from_str(&trail).is_err() {
+                if HeaderValue::from_str(trail).is_err() {
                     return Err(Malformed::Value("trail"));
                 }
                 Answer::Response(AnswerHead {
@@ -311,26 +333,28 @@ impl Opening {
                     age: Duration::from_millis(age_ms),
                     proof_age: Duration::from_millis(proof_age_ms),
                     body_bytes,
-                    trail,
+                    trail: trail.to_owned(),
                 })
             }
         }))
     }
 }
 
-fn fields(headers: &HeaderMap) -> Fields {
-    let pairs = headers.iter();
-    pairs
-        .map(|(name, value)| (name.to_string(), Bytes::copy_from_slice(value.as_bytes())))
-        .collect()
+fn fields(headers: &HeaderMap) -> Fields<'_> {
+    headers.iter().map(|(name, value)| (Raw(name.as_ref()), Raw(value.as_bytes()))).collect()
 }
 
-fn header_map(fields: Fields) -> Result<HeaderMap, Malformed> {
+fn header_map(fields: Fields<'_>) -> Result<HeaderMap, Malformed> {
     if fields.len() > HEADER_FIELDS_MAX * 2 {
         return Err(Malformed::Value("number of header fields"));
     }
     let mut map = HeaderMap::with_capacity(fields.len());
-    for (name, value) in fields {
+    // One allocation for all values.
+    let mut values = Vec::with_capacity(fields.iter().map(|(_, value)| value.0.len()).sum());
+    fields.iter().for_each(|(_, value)| values.extend_from_slice(value.0));
+    let mut values = Bytes::from(values);
+    for (Raw(name), Raw(value)) in fields {
+        let value = values.split_to(value.len());
         let name = HeaderName::try_from(name).map_err(|_| Malformed::Value("header name"))?;
         let value =
             HeaderValue::from_maybe_shared(value).map_err(|_| Malformed::Value("header value"))?;
