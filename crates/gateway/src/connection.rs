@@ -98,7 +98,9 @@ pub(crate) async fn serve<S: Socket>(terms: Arc<Terms>, mut guest: Guest<S>) {
         Speaks::Http1 => {
             http1::connection::serve(&terms, stream, caller, &place, input, accepted).await;
         }
-        Speaks::Http2 => http2::serve(&terms, stream, caller, &place, input, accepted).await,
+        Speaks::Http2 => {
+            Box::pin(http2::serve(&terms, stream, caller, &place, input, accepted)).await
+        }
     }
 }
 
@@ -115,7 +117,7 @@ pub(crate) async fn serve_secured<S: Socket>(
         return tracing::debug!(viewer = %guest.viewer, %error, "connection closed");
     }
     let Guest { stream, viewer, place } = guest;
-    let handshake = security.secure(stream, input, &*terms.visit);
+    let handshake = Box::pin(security.secure(stream, input, &*terms.visit));
     let (stream, host) = match in_time(&terms, accepted, handshake).await {
         Ok(secured) => secured,
         Err(error) => return tracing::debug!(%viewer, %error, "no TLS connection"),
@@ -125,7 +127,7 @@ pub(crate) async fn serve_secured<S: Socket>(
     let caller = Caller { address: viewer, secured_for: Some(host), tls };
     let input = BytesMut::new();
     match has_http2 {
-        true => http2::serve(&terms, stream, caller, &place, input, accepted).await,
+        true => Box::pin(http2::serve(&terms, stream, caller, &place, input, accepted)).await,
         false => http1::connection::serve(&terms, stream, caller, &place, input, accepted).await,
     }
 }

@@ -12,7 +12,7 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use model::Host;
-use model::limits::UNSENT_BYTES_MAX;
+use model::limits::output::UNSENT_BYTES_MAX;
 use serve::OriginError;
 use socket2::SockRef;
 use tokio::net::TcpStream;

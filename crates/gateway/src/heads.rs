@@ -89,13 +89,13 @@ pub(crate) fn settle(method: &Method, answer: serve::Response) -> serve::Respons
         Delimiter::Length(_) | Delimiter::Chunks | Delimiter::Close => body,
     };
     // The other fields about the connection are already gone.
-    for name in [TE, PROXY_CONNECTION] {
-        headers.remove(name);
+    if headers.keys().any(|name| name == TE || name == PROXY_CONNECTION) {
+        disconnect(&mut headers);
     }
     serve::Response { status, headers, body, delivery }
 }
 
-/// Removes fields about the connection from an interim response: neither version allows them (RFC
+/// Removes fields about the connection from a response: neither version allows them (RFC
 /// 9113 §8.2.2, RFC 9114 §4.2).
 pub(crate) fn disconnect(headers: &mut HeaderMap) {
     for name in [CONNECTION, TRANSFER_ENCODING, UPGRADE, TE, KEEP_ALIVE, PROXY_CONNECTION] {

@@ -1,11 +1,12 @@
 //! A viewer's HTTP/2 connection: h2 implements the protocol, one task drives and watches the
-//! connection, and each stream is answered in its own task ([`exchange`]).
+//! connection, and each stream that has to wait gets its own task ([`exchange`]).
 //!
 //! h2 refuses attacks, within the limits set here: floods of CONTINUATION frames, large header
 //! lists, rapid resets in both directions, field names in upper case, fields about a connection. We
 //! use h2 without hyper's server, because that cannot send interim responses, which a proxy must
 //! forward (RFC 9110 §15.2).
 
+mod alarm;
 mod body;
 mod connection;
 mod exchange;

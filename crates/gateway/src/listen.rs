@@ -11,10 +11,10 @@ use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use futures_util::future::{join, join_all};
-use model::limits::UNSENT_BYTES_MAX;
+use model::limits::output::UNSENT_BYTES_MAX;
 use model::{Prefix, Viewer};
 use socket2::{Domain, Protocol, Socket, Type};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpListener;
 use tokio::time::{self, Instant};
 use tokio_util::sync::CancellationToken;
 
@@ -23,6 +23,7 @@ use crate::error::GatewayError;
 use crate::http3::listen::QuicListener;
 use crate::places::Places;
 use crate::shutdown::Shutdown;
+use crate::socket::Tcp;
 use crate::terms::{Limits, Tasks, Terms, Visit};
 use crate::tls::certificates::Certificates;
 use crate::tls::handshake::Security;
@@ -174,18 +175,14 @@ impl Listener {
     }
 
     /// Accepts the next connection for which there is a place.
-    async fn accept(
-        &self,
-        places: &Arc<Places>,
-        complained: &mut Option<Instant>,
-    ) -> Guest<TcpStream> {
+    async fn accept(&self, places: &Arc<Places>, complained: &mut Option<Instant>) -> Guest<Tcp> {
         loop {
             match self.socket.accept().await {
                 Ok((stream, viewer)) => {
                     let is_proxy = self.proxies.iter().any(|proxy| proxy.holds(viewer.ip()));
                     let counted = (!is_proxy).then(|| Viewer::at(viewer.ip()).subscriber());
                     match places.find(counted).await {
-                        Some(place) => return Guest { stream, viewer, place },
+                        Some(place) => return Guest { stream: Tcp(stream), viewer, place },
                         None => tracing::debug!(%viewer, "connection refused: it has too many"),
                     }
                 }

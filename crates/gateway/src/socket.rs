@@ -3,8 +3,12 @@
 //! HTTP needs bytes in both directions and a way to abort. The listener sets the options of the TCP
 //! socket before any layer is added; the viewer's address is passed separately.
 
+use std::io::{self, IoSlice};
+use std::pin::Pin;
+use std::task::{Context, Poll};
+
 use socket2::SockRef;
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 
@@ -17,15 +21,70 @@ pub(crate) trait Socket: AsyncRead + AsyncWrite + Unpin + Send + 'static {
     fn keep_unsent(&self, bytes: u32);
 }
 
-impl Socket for TcpStream {
+/// A viewer's TCP connection.
+pub(crate) struct Tcp(pub(crate) TcpStream);
+
+impl Socket for Tcp {
     fn reset(&self) {
         // Fails only if the connection is already gone.
-        let _ = self.set_zero_linger();
+        let _ = self.0.set_zero_linger();
     }
 
     fn keep_unsent(&self, bytes: u32) {
         // Fails only if the connection is already gone.
-        let _ = SockRef::from(self).set_tcp_notsent_lowat(bytes);
+        let _ = SockRef::from(&self.0).set_tcp_notsent_lowat(bytes);
+    }
+}
+
+impl AsyncRead for Tcp {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.0).poll_read(cx, buffer)
+    }
+}
+
+impl AsyncWrite for Tcp {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.0).poll_write(cx, bytes)
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        slices: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        poll_write_slices(Pin::new(&mut self.0), cx, slices)
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        true
+    }
+
+    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.0).poll_shutdown(cx)
+    }
+}
+
+/// Writes `slices`. rustls and hyper pass a list even for one, which takes the system longer.
+pub(crate) fn poll_write_slices(
+    stream: Pin<&mut impl AsyncWrite>,
+    cx: &mut Context<'_>,
+    slices: &[IoSlice<'_>],
+) -> Poll<io::Result<usize>> {
+    match slices {
+        [only] => stream.poll_write(cx, only),
+        _ => stream.poll_write_vectored(cx, slices),
     }
 }
 

@@ -19,6 +19,7 @@ use crate::flaw::Flaw;
 use crate::http1::response::{self, Kind};
 use crate::http1::scan::{Hopeless, Scan};
 use crate::outbound::stream::Stream;
+use crate::socket::poll_write_slices;
 
 /// Marks that a response is due on a connection: the next bytes are a head.
 #[derive(Clone, Default)]
@@ -114,7 +115,7 @@ impl AsyncWrite for Strict {
         cx: &mut Context<'_>,
         slices: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write_vectored(cx, slices)
+        poll_write_slices(Pin::new(&mut self.stream), cx, slices)
     }
 
     fn is_write_vectored(&self) -> bool {

@@ -189,6 +189,8 @@ impl Tasks {
     }
 
     pub(crate) fn execute(&self, task: impl Future<Output = ()> + Send + 'static) -> AbortHandle {
+        // Boxed, since the future around it has room for it several times.
+        let task = Box::pin(task);
         self.running.spawn(self.abort.clone().run_until_cancelled_owned(task)).abort_handle()
     }
 

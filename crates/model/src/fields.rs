@@ -115,6 +115,8 @@ pub struct Fields(Bytes);
 
 /// Bytes before the first field.
 const START: usize = 1 + size_of::<u32>();
+/// The fields of most responses have fewer bytes.
+const USUAL_BYTES: usize = 1024;
 
 impl Fields {
     /// Packs a copy of `headers`.
@@ -124,16 +126,11 @@ impl Fields {
 
     /// Packs a copy of `headers` and `body` into one allocation.
     pub fn pack_with(headers: &HeaderMap, body: &[Bytes]) -> Fields {
-        let size = |(name, value): (&HeaderName, &HeaderValue)| {
-            1 + 2 * LENGTH_BYTES_MAX + name.as_str().len() + value.len()
-        };
-        let body_bytes: usize = body.iter().map(Bytes::len).sum();
-        let fields_bytes: usize = headers.iter().map(size).sum();
-        let mut packed = Vec::with_capacity(START + fields_bytes + body_bytes);
+        let mut packed = Vec::with_capacity(USUAL_BYTES);
         packed.put_u8(u8::try_from(headers.len()).unwrap_or(u8::MAX));
         packed.put_u32_le(0);
         for (name, value) in headers {
-            match NAMES.iter().position(|known| *known == name.as_str()) {
+            match KNOWN.iter().position(|known| known == name) {
                 Some(number) => packed
                     .put_u8(u8::try_from(number).expect("there are fewer than 255 known names")),
                 None => {
@@ -145,9 +142,12 @@ impl Fields {
         }
         let fields_bytes = u32::try_from(packed.len() - START).expect("a head is small");
         packed[1..START].copy_from_slice(&fields_bytes.to_le_bytes());
-        body.iter().for_each(|piece| packed.put_slice(piece));
-        // Drop the spare capacity: it would stay allocated for as long as the fields.
-        Fields(packed.into_boxed_slice().into())
+        // Without spare capacity: it would stay allocated for as long as the fields.
+        let body_bytes: usize = body.iter().map(Bytes::len).sum();
+        let mut all = Vec::with_capacity(packed.len() + body_bytes);
+        all.put_slice(&packed);
+        body.iter().for_each(|piece| all.put_slice(piece));
+        Fields(all.into())
     }
 
     /// The packed form, with the body that is in it.
@@ -220,6 +220,15 @@ impl Fields {
         let mut rest = self.0.get(START..self.end()).unwrap_or_default();
         std::iter::from_fn(move || part(&mut rest))
     }
+}
+
+/// A copy of `headers` that need not grow for the fields that are added before it is sent.
+pub fn with_room(headers: &HeaderMap) -> HeaderMap {
+    let mut copy = HeaderMap::with_capacity(headers.len() + ROOM);
+    for (name, value) in headers {
+        copy.append(name, value.clone());
+    }
+    copy
 }
 
 /// Takes one field off the start of `rest`.

@@ -5,6 +5,7 @@ pub mod access;
 pub mod functions;
 pub mod orders;
 pub mod origins;
+pub mod output;
 pub mod routing;
 pub mod streams;
 pub mod websockets;
@@ -70,16 +71,6 @@ pub const LINGER: Duration = Duration::from_secs(2);
 pub const UNREAD_BODY_BYTES_MAX: u64 = 64 * 1024;
 /// Bytes that are read from a viewer ahead of the request that is being answered.
 pub const READ_AHEAD_BYTES_MAX: usize = 16 * 1024;
-/// Bytes of a response that are written in one system call; they are shared, not copied.
-pub const OUTPUT_BYTES_MAX: usize = 512 * 1024;
-/// Bytes that the kernel may buffer before it sends them to a viewer or an origin: we cannot take
-/// them back when a purge covers them. Enough to keep a fast reader busy.
-pub const UNSENT_BYTES_MAX: u32 = 128 * 1024;
-/// The same while more of the body is to come: until all of it is written, a purge can still take
-/// back what the kernel has not sent. A fast reader wakes us less often then.
-pub const UNSENT_MIDWAY_BYTES_MAX: u32 = 1024 * 1024;
-/// Buffers that are written in one system call.
-pub const OUTPUT_PIECES_MAX: usize = 64;
 /// Interim responses that wait for their viewer; beyond it they are dropped, since they are only
 /// hints.
 pub const INTERIMS_MAX: usize = 8;
@@ -218,6 +209,12 @@ pub const PACKED_BODY_BYTES_MAX: u64 = 4 * 1024;
 /// Bytes that a fill buffers for its slowest reader when the body is not cached: a thousand viewers
 /// who read nothing make it hold a thousand times as many.
 pub const FILL_WINDOW_BYTES: u64 = 128 * 1024;
+/// Readers of one fill from which on waking them all takes about as long as [`CROWD_PAUSE`].
+pub const CROWD_MIN: usize = 256;
+/// How long such a crowd waits for the start of a body, beyond its head.
+pub const CROWD_PAUSE: Duration = Duration::from_millis(5);
+/// Pieces of a body that are gathered meanwhile.
+pub const CROWD_PIECES_MAX: usize = 32;
 /// Fetches that the viewers of one address may have under way at once on one node, unless it is
 /// configured otherwise: an eighth of the connections that an origin takes by default. Further
 /// fetches wait in turn.
@@ -384,6 +381,8 @@ pub const GOSSIP_BLOCKS_MAX: usize = 64;
 pub const ADMISSION_MIN: Duration = Duration::from_millis(700);
 /// The same in round trips, where these are longer: one lost packet is sent again within it.
 pub const ADMISSION_ROUND_TRIPS: u32 = 6;
+/// How long a node may wait with accepting a stream, so that this travels with the answer.
+pub const ADMISSION_DELAY: Duration = Duration::from_millis(50);
 /// How often a connection is checked for signs of life while streams on it wait.
 pub const PULSE_TICK: Duration = Duration::from_millis(50);
 /// How long a connection is silent before its peer is asked for a sign of life.

@@ -65,8 +65,8 @@ impl Host {
 checked_text!(Host);
 
 fn strip_port(given: &str) -> Option<&str> {
-    let after_address = given.rfind(']').map_or(0, |end| end + 1);
-    match given[after_address..].find(':') {
+    let after_address = given.bytes().rposition(|byte| byte == b']').map_or(0, |end| end + 1);
+    match given[after_address..].bytes().position(|byte| byte == b':') {
         None => Some(given),
         Some(colon) => {
             let (name, port) = given.split_at(after_address + colon);
@@ -91,10 +91,7 @@ impl Path {
         if !given.starts_with('/') || given.len() > URL_BYTES_MAX || !printable {
             return Err(refuse());
         }
-        let (path, query) = match given.split_once('?') {
-            Some((path, query)) => (path, Some(query)),
-            None => (given, None),
-        };
+        let (path, query) = split_query(given);
         if is_canonical(path) {
             return Ok(Path(given.into()));
         }
@@ -118,12 +115,12 @@ impl Path {
 
     /// The path without its query.
     pub fn without_query(&self) -> &str {
-        self.0.split('?').next().unwrap_or(&self.0)
+        split_query(&self.0).0
     }
 
     /// The query, without its question mark, if there is one.
     pub fn query(&self) -> Option<&str> {
-        self.0.split_once('?').map(|(_, query)| query)
+        split_query(&self.0).1
     }
 
     /// The same path with another query, which must be made of parts of a parsed one.
@@ -166,6 +163,12 @@ checked_text!(Path);
 fn is_canonical(path: &str) -> bool {
     let bytes = path.as_bytes();
     !bytes.contains(&b'%') && !bytes.windows(2).any(|pair| pair == b"/.")
+}
+
+/// Path and query. Paths are short, so a loop is done before `split_once` has begun.
+fn split_query(target: &str) -> (&str, Option<&str>) {
+    let mark = target.bytes().position(|byte| byte == b'?');
+    mark.map_or((target, None), |at| (&target[..at], Some(&target[at + 1..])))
 }
 
 fn normalise_percent(path: &str) -> String {

@@ -8,6 +8,8 @@
 //!
 //! [`behalf`]: crate::behalf
 
+use std::borrow::Cow;
+
 use http::header::{self, COOKIE, USER_AGENT};
 use http::{HeaderMap, HeaderName, HeaderValue};
 use model::policy::Names;
@@ -124,16 +126,16 @@ pub fn forwarded_target(behavior: &CacheBehavior, behalf: Behalf, path: &Path) -
 
 /// The fields of a request that are not in its cache key. A response may only be shared despite
 /// them if its origin says so (RFC 9111 §3.5). Credentials and cookies in the key are no obstacle.
-pub fn beyond_the_key(behavior: &CacheBehavior, headers: &HeaderMap) -> HeaderMap {
+pub fn beyond_the_key<'a>(behavior: &CacheBehavior, headers: &'a HeaderMap) -> Cow<'a, HeaderMap> {
     let policy = &behavior.cache_policy;
-    let mut left = headers.clone();
+    let mut left = Cow::Borrowed(headers);
     for name in policy.headers.listed() {
-        left.remove(name.as_header());
+        left.to_mut().remove(name.as_header());
     }
     if policy.cookies != Names::None
         && cookies::all(headers).all(|cookie| cookies::is_selected(&policy.cookies, &cookie))
     {
-        left.remove(COOKIE);
+        left.to_mut().remove(COOKIE);
     }
     left
 }
@@ -272,11 +274,11 @@ mod tests {
     fn credentials_in_the_key_do_not_prevent_sharing() {
         let mut behavior = CacheBehavior::to_origin("main");
         let sent = fields("authorization:x|cookie:a=1|accept:y");
-        assert_eq!(beyond_the_key(&behavior, &sent), sent);
+        assert_eq!(*beyond_the_key(&behavior, &sent), sent);
         behavior.cache_policy.headers = KeyHeaders::Whitelist(names(&["Authorization"]));
         behavior.cache_policy.cookies = Names::Whitelist(listed(&["a"]));
-        assert_eq!(beyond_the_key(&behavior, &sent), fields("accept:y"));
+        assert_eq!(*beyond_the_key(&behavior, &sent), fields("accept:y"));
         let more = fields("cookie:a=1; b=2");
-        assert_eq!(beyond_the_key(&behavior, &more), more);
+        assert_eq!(*beyond_the_key(&behavior, &more), more);
     }
 }

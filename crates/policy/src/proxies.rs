@@ -87,15 +87,15 @@ fn spelled(viewer: Viewer) -> Result<HeaderValue, InvalidHeaderValue> {
     let IpAddr::V4(address) = viewer.address() else {
         return HeaderValue::try_from(viewer.to_string());
     };
-    let mut text = Vec::with_capacity(16);
+    let (mut text, mut end) = ([b'.'; 16], 0);
     for part in address.octets() {
-        let digits = [part / 100, part / 10 % 10, part % 10].map(|digit| b'0' + digit);
-        let zeros = if part >= 100 { 0 } else { 1 + usize::from(part < 10) };
-        text.extend(&digits[zeros..]);
-        text.push(b'.');
+        for unit in [100, 10, 1].into_iter().filter(|unit| part.max(1) >= *unit) {
+            text[end] = b'0' + part / unit % 10;
+            end += 1;
+        }
+        end += 1;
     }
-    text.pop();
-    HeaderValue::try_from(text)
+    HeaderValue::from_bytes(&text[..end - 1])
 }
 
 /// The members of a list over all its lines, the last one first.

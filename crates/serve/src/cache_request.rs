@@ -31,7 +31,7 @@ pub(crate) struct CacheRequest {
     /// The key of the resource, before any variant.
     pub(crate) key: CacheKey,
     /// End-to-end header fields of the request, conditions and ranges included.
-    pub(crate) headers: HeaderMap,
+    pub(crate) headers: Arc<HeaderMap>,
     /// The log position that the asker has applied. The response may not come from an older state.
     pub(crate) applied: LogPosition,
     /// The log position applied at the viewer's edge when its request arrived. Content that the
@@ -185,9 +185,9 @@ impl CacheRequest {
 
     /// The header fields for the next tier: all except those about the asker's own copy.
     pub(crate) fn upward_headers(&self) -> HeaderMap {
-        let mut headers = self.headers.clone();
-        for name in &ABOUT_THE_ASKERS_COPY {
-            headers.remove(name);
+        let mut headers = model::fields::with_room(&self.headers);
+        if self.speaks_of_a_copy() {
+            ABOUT_THE_ASKERS_COPY.iter().for_each(|name| drop(headers.remove(name)));
         }
         headers
     }
@@ -199,7 +199,7 @@ impl CacheRequest {
 
     /// Whether the response may depend on a copy that the asker has.
     pub(crate) fn speaks_of_a_copy(&self) -> bool {
-        ABOUT_THE_ASKERS_COPY.iter().any(|name| self.headers.contains_key(name))
+        self.headers.keys().any(|name| ABOUT_THE_ASKERS_COPY.contains(name))
     }
 
     /// The method for the next tier. A `HEAD` is answered from the response to a `GET`.

@@ -42,8 +42,8 @@ impl Cacheable {
         }
     }
 
-    /// The response, if it is in memory and may be served as it is; or else the request.
-    pub(crate) fn from_memory(
+    /// The response, if it is at hand and may be served as it is; or else the request.
+    pub(crate) fn at_hand(
         mut self: Box<Self>,
         world: &Arc<World>,
         account: &mut Account,

@@ -14,6 +14,7 @@ pub(crate) mod collapse;
 pub(crate) mod route;
 pub(crate) mod revalidate;
 mod task;
+mod crowd;
 mod freshen;
 mod large;
 pub(crate) mod resume;
@@ -26,7 +27,7 @@ use bytes::Bytes;
 use caching::Terms;
 use futures_util::StreamExt;
 use http::StatusCode;
-use model::limits::OBJECT_BYTES_MAX;
+use model::limits::{CROWD_MIN, CROWD_PAUSE, OBJECT_BYTES_MAX};
 use model::object::Head;
 use model::{CacheKey, Object, Tags};
 use wire::exchange::Failure;
@@ -49,13 +50,14 @@ use crate::origin::{Answered, Occasion};
 use crate::world::World;
 
 /// Fetches the response for `request` into `writer`'s fill. `stale` is a copy that may only need to
-/// be revalidated.
+/// be revalidated. The share is held until the end.
 pub(crate) async fn fetch(
     world: Arc<World>,
     request: CacheRequest,
     writer: Writer,
     places: Places,
     stale: Option<Arc<Entry>>,
+    _share: Option<share::Share>,
 ) {
     let fill = writer.fill().clone();
     let request = &slices(&places, &world, request, stale.as_deref());
@@ -100,7 +102,7 @@ pub(crate) async fn fetch(
     match arranged {
         Err(failure) => writer.fail(failure),
         Ok(Arranged::Whole(answer, route)) => fetch.take(writer, route, answer).await,
-        Ok(Arranged::Slice(answer, part)) => fetch.take_slice(writer, answer, part).await,
+        Ok(Arranged::Slice(answer, part)) => Box::pin(fetch.take_slice(writer, answer, part)).await,
     }
 }
 
@@ -121,7 +123,10 @@ fn slices(
 impl Fetch<'_> {
     /// Streams a response into the fill, and stores it if it may be stored and is still completely
     /// in memory at the end.
-    async fn take(&mut self, writer: Writer, route: Route, answer: Answered) {
+    async fn take(&mut self, writer: Writer, route: Route, mut answer: Answered) {
+        if writer.readers() >= CROWD_MIN {
+            answer.body = crowd::gather(answer.body, self.world.host.sleep(CROWD_PAUSE)).await;
+        }
         let terms = self.terms(&answer.head);
         let sharing = match &terms {
             Ok(_) => self.share(&answer.head),
@@ -216,9 +221,9 @@ impl Fetch<'_> {
             if broken {
                 resumes = resumes.checked_sub(1).ok_or(unfinished)?;
                 route.note_broken(&source);
-                let request = &CacheRequest { occasion, ..self.request.clone() };
-                let rest = resume::rest(self.world, request, writer, &head, &mut route).await;
-                let rest = rest.ok_or(unfinished)?;
+                let request = Box::new(CacheRequest { occasion, ..self.request.clone() });
+                let rest = Box::pin(resume::rest(self.world, &request, writer, &head, &mut route));
+                let rest = rest.await.ok_or(unfinished)?;
                 // Rule R3: the whole body is only as recent, and as well proven, as its oldest
                 // part.
                 head.as_of = head.as_of.min(rest.as_of);
@@ -233,7 +238,9 @@ impl Fetch<'_> {
         let CacheRequest { party, is_unasked, .. } = *self.request;
         let left = expected.map(|bytes| bytes.saturating_sub(writer.written_bytes()));
         let (bytes, now) = (chunk.len() as u64, self.world.host.now());
-        is_unasked || writer.is_read() || self.world.fills.leftovers.take(party, bytes, left, now)
+        is_unasked
+            || writer.readers() > 0
+            || self.world.fills.leftovers.take(party, bytes, left, now)
     }
 
     fn expected_bytes(&self, head: &Head) -> Option<u64> {
@@ -249,8 +256,9 @@ impl Fetch<'_> {
         blocks: Option<Vec<Bytes>>,
     ) -> Option<Loan> {
         let (Keeping { key, terms, tags }, blocks) = keeping.take().zip(blocks)?;
-        let head = self.reusable(head.clone());
-        let object = Object::new(self.request.resolved.kept.clone(), tags, &head, blocks);
+        let reduced = self.request.reusable(head).map(|headers| head.with(headers));
+        let head = reduced.as_ref().unwrap_or(head);
+        let object = Object::new(self.request.resolved.kept.clone(), tags, head, blocks);
         let entry = Arc::new(Entry::Object(CachedResponse::new(object, terms)));
         keep::or_lend(self.world, self.request, key, &entry);
         Some(Loan::of(&self.world.host, &entry))

@@ -188,7 +188,7 @@ async fn answer(
     rewrite::cookies(&mut visit);
     let consistency = visit::consistency(world, &visit.resolved.distribution).await;
     let lookup = Cacheable::of(world, &mut visit, account.began, consistency)?;
-    let missing = match lookup.from_memory(world, account) {
+    let missing = match lookup.at_hand(world, account) {
         Either::Left(response) => return Ok(response),
         Either::Right(missing) => missing,
     };

@@ -31,14 +31,14 @@ pub(crate) async fn obtain(
     }
 }
 
-/// The response, if it is in memory and may be served as it is. Most requests need no more. The
+/// The response, if it is at hand and may be served as it is. Most requests need no more. The
 /// others look again, which takes a hundredth of the time that a fetch takes.
 pub(crate) fn at_hand(
     world: &World,
     request: &CacheRequest,
     account: &mut Account,
 ) -> Option<Representation> {
-    let found = lookup::find(world, request).unsliced()?;
+    let found = lookup::peek(world, request).unsliced()?;
     let directives = RequestDirectives::of(&request.headers);
     let plan = caching::plan(&directives, found.facts(world.host.now()));
     (plan == Plan::Serve).then(|| found.serve(world, account, Verdict::Hit))

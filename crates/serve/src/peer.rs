@@ -31,7 +31,8 @@ pub async fn answer(
     if !world.tiers.contains(question.tier) {
         return (Answer::Failed(Failure::Misdirected), Body::Empty);
     }
-    if !world.ledger.reach(question.applied, CATCH_UP).await {
+    let is_behind = world.ledger.state().applied() < question.applied;
+    if is_behind && !world.ledger.reach(question.applied, CATCH_UP).await {
         return (Answer::Behind(world.ledger.state().applied()), Body::Empty);
     }
     let trace = Trace::join(world, &mut question.headers);
@@ -72,7 +73,7 @@ fn cache_request(
         party: question.party,
         is_unasked: false,
         resolved,
-        headers: question.headers,
+        headers: Arc::new(question.headers),
         applied: question.applied,
         since: question.since,
         settles_for: Some(question.since),

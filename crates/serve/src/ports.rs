@@ -65,6 +65,11 @@ pub trait Encoders: Send + Sync {
 pub trait Store: Send + Sync {
     /// The entry stored under `key`, if it is in memory.
     fn find(&self, key: &CacheKey) -> Option<Arc<Entry>>;
+    /// The same, or else a small one from a disk, if that takes no waiting. It is for one response:
+    /// it need not be in memory afterwards.
+    fn peek(&self, key: &CacheKey) -> Option<Arc<Entry>> {
+        self.find(key)
+    }
     /// Loads the entry under `key` into memory from elsewhere, such as a disk; `None` if there is
     /// none. Afterwards it can be found, unless reading failed. Nothing is read before the future
     /// is polled.

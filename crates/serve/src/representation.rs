@@ -46,6 +46,8 @@ impl Unpacked {
 pub(crate) enum Version {
     /// That of a cached response.
     Of(Arc<Entry>),
+    /// That of a response that is arriving.
+    Arriving(Arc<Opening>),
     /// These strong validators.
     Known(Validators),
 }
@@ -58,6 +60,7 @@ impl Version {
                 let copy = entry.copy().expect("only objects are represented");
                 Validators::strong(&copy.object.head.headers.unpack())
             }
+            Version::Arriving(opening) => Validators::strong(&opening.head.headers),
             Version::Known(validators) => validators,
         }
     }
@@ -85,7 +88,9 @@ impl Representation {
     pub(crate) fn take_headers(&mut self) -> HeaderMap {
         match self {
             Representation::Stored(_, Unpacked(head), _) => mem::take(&mut head.headers),
-            Representation::Filling(..) | Representation::Sliced(..) => self.head().headers.clone(),
+            Representation::Filling(..) | Representation::Sliced(..) => {
+                model::fields::with_room(&self.head().headers)
+            }
         }
     }
 
@@ -149,9 +154,8 @@ impl Representation {
     pub(crate) fn version(&self) -> Version {
         match self {
             Representation::Stored(entry, ..) => Version::Of(entry.clone()),
-            Representation::Filling(..) | Representation::Sliced(..) => {
-                Version::Known(Validators::strong(&self.head().headers))
-            }
+            Representation::Filling(opening, ..) => Version::Arriving(opening.clone()),
+            Representation::Sliced(..) => Version::Known(Validators::strong(&self.head().headers)),
         }
     }
 

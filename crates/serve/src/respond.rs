@@ -216,7 +216,8 @@ fn encoded(
 
 /// Removes the tag fields, which are only for the CDN, unless the distribution exposes them.
 pub(crate) fn hide_tags(distribution: &Distribution, headers: &mut HeaderMap) {
-    if !distribution.purging.expose_tags {
+    let is_tag = |name| caching::TAG_FIELDS.contains(&name);
+    if !distribution.purging.expose_tags && headers.keys().any(is_tag) {
         caching::TAG_FIELDS.iter().for_each(|name| drop(headers.remove(*name)));
     }
 }

@@ -100,7 +100,7 @@ impl Visit {
             is_unasked: false,
             resolved: self.resolved.clone(),
             key: self.resolved.key(&headers),
-            headers,
+            headers: Arc::new(headers),
             applied: LogPosition::ZERO,
             since: gate::since_now(world, consistency),
             settles_for: None,

@@ -9,7 +9,7 @@
 
 use std::time::Duration;
 
-use bytes::{Bytes, BytesMut};
+use bytes::{Buf, Bytes, BytesMut};
 use futures_util::FutureExt;
 use model::limits::{
     ADMISSION_MIN, ADMISSION_ROUND_TRIPS, CHUNK_BYTES_MAX, FRAME_BYTES_MAX, REASON_BYTES_MAX,
@@ -27,6 +27,8 @@ const HEADER_BYTES: usize = 4;
 const END: [u8; HEADER_BYTES] = [0; HEADER_BYTES];
 /// A length that no frame has.
 const GIVEN_UP: [u8; HEADER_BYTES] = [255; HEADER_BYTES];
+/// Bytes that may wait to be written with the next frame.
+const QUEUED_BYTES_MAX: usize = 2 * 1024;
 
 /// Both directions of a stream.
 #[derive(Debug)]
@@ -64,6 +66,8 @@ impl Channel {
 #[derive(Debug)]
 pub struct Sender {
     stream: SendStream,
+    /// What the next write begins with: each takes the lock of the connection, and wakes its task.
+    queued: Vec<u8>,
     progress: Progress,
     protocol: u16,
 }
@@ -83,24 +87,46 @@ impl Sender {
     ///
     /// Must not be cancelled: a dropped future leaves half a frame and a broken stream.
     pub async fn send(&mut self, frame: Bytes) -> Result<(), LinkError> {
+        self.feed(frame).await?;
+        self.flush().await
+    }
+
+    /// The same, but a small frame may wait for the next one, the end, or [`Sender::flush`].
+    pub async fn feed(&mut self, frame: Bytes) -> Result<(), LinkError> {
         if frame.is_empty() {
             return Ok(());
         }
         let header = header(&frame)?;
-        self.write(&mut [header, frame]).await
+        if self.queued.len() + frame.len() > QUEUED_BYTES_MAX {
+            self.queued.extend(header);
+            return self.write(frame).await;
+        }
+        self.queued.reserve(frame.len() + 2 * HEADER_BYTES);
+        self.queued.extend(header);
+        self.queued.extend_from_slice(&frame);
+        Ok(())
+    }
+
+    /// Sends what waits. On a stream that the peer has opened, that is at first its admission.
+    pub async fn flush(&mut self) -> Result<(), LinkError> {
+        if self.queued.is_empty() { Ok(()) } else { self.write(Bytes::new()).await }
     }
 
     /// Sends the END frame: the content is complete.
-    pub async fn finish(mut self) -> Result<(), LinkError> {
-        self.write(&mut [Bytes::from_static(&END)]).await?;
-        self.end()
+    pub async fn finish(self) -> Result<(), LinkError> {
+        self.end(END).await
     }
 
     /// Sends the GIVEN_UP frame: the content is incomplete, and the rest is unavailable from other
     /// peers too.
-    pub async fn give_up(mut self) -> Result<(), LinkError> {
-        self.write(&mut [Bytes::from_static(&GIVEN_UP)]).await?;
-        self.end()
+    pub async fn give_up(self) -> Result<(), LinkError> {
+        self.end(GIVEN_UP).await
+    }
+
+    /// Sends one frame, or none if it would be empty, and the END frame.
+    pub async fn message(mut self, message: Bytes) -> Result<(), LinkError> {
+        self.feed(message).await?;
+        self.finish().await
     }
 
     /// Waits until the peer stops reading or the connection is lost.
@@ -117,48 +143,43 @@ impl Sender {
     }
 
     pub(crate) fn new(stream: SendStream, protocol: u16) -> Sender {
-        Sender { stream, progress: Progress::Whole, protocol }
+        Sender { stream, queued: Vec::new(), progress: Progress::Whole, protocol }
     }
 
     /// Opens a stream of `kind`.
-    pub(crate) async fn begin(&mut self, kind: Kind) -> Result<(), LinkError> {
-        self.write(&mut [Bytes::copy_from_slice(&[kind.byte()])]).await
+    pub(crate) fn begin(&mut self, kind: Kind) {
+        self.queued.push(kind.byte());
     }
 
     /// Admits the peer's stream.
-    pub(crate) async fn admit(&mut self) -> Result<(), LinkError> {
-        self.write(&mut [Verdict::Admitted.byte()]).await
+    pub(crate) fn admit(&mut self) {
+        self.queued.push(Verdict::Admitted as u8);
     }
 
     /// Refuses the peer's stream.
     pub(crate) async fn refuse(mut self, reason: &str) -> Result<(), LinkError> {
         let end = reason.floor_char_boundary(REASON_BYTES_MAX);
         let reason = Bytes::copy_from_slice(&reason.as_bytes()[..end]);
-        self.write(&mut [Verdict::Refused.byte()]).await?;
+        self.queued.push(Verdict::Refused as u8);
         self.message(reason).await
     }
 
-    /// Sends one frame, or none if it would be empty, and the END frame.
-    pub(crate) async fn message(mut self, message: Bytes) -> Result<(), LinkError> {
-        if message.is_empty() {
-            return self.finish().await;
-        }
-        let header = header(&message)?;
-        self.write(&mut [header, message, Bytes::from_static(&END)]).await?;
-        self.end()
-    }
-
-    async fn write(&mut self, chunks: &mut [Bytes]) -> Result<(), LinkError> {
+    /// Writes what is queued, and then `rest`.
+    async fn write(&mut self, rest: Bytes) -> Result<(), LinkError> {
         if self.progress != Progress::Whole {
             return Err(LinkError::Broken);
         }
         self.progress = Progress::Torn;
-        let written = self.stream.write_all_chunks(chunks).await;
+        let count = 1 + usize::from(!rest.is_empty());
+        let mut chunks = [std::mem::take(&mut self.queued).into(), rest];
+        let written = self.stream.write_all_chunks(&mut chunks[..count]).await;
         self.progress = Progress::Whole;
         Ok(written?)
     }
 
-    fn end(&mut self) -> Result<(), LinkError> {
+    async fn end(mut self, last: [u8; HEADER_BYTES]) -> Result<(), LinkError> {
+        self.queued.extend(last);
+        self.flush().await?;
         self.progress = Progress::Finished;
         self.stream.finish().map_err(|_| LinkError::Broken)
     }
@@ -185,6 +206,8 @@ pub struct Receiver {
     /// The length of the frame that is being read.
     length: Option<usize>,
     partial: BytesMut,
+    /// What QUIC has delivered beyond that.
+    arrived: Bytes,
     ended: bool,
 }
 
@@ -217,7 +240,7 @@ impl Receiver {
     }
 
     /// One message: a frame or none, and the END frame.
-    pub(crate) async fn message(&mut self) -> Result<Bytes, LinkError> {
+    pub async fn message(&mut self) -> Result<Bytes, LinkError> {
         let Some(message) = self.next().await? else {
             return Ok(Bytes::new());
         };
@@ -241,6 +264,7 @@ impl Receiver {
             pulse: None,
             length: None,
             partial: BytesMut::new(),
+            arrived: Bytes::new(),
             ended: false,
         }
     }
@@ -283,17 +307,23 @@ impl Receiver {
     /// announces them.
     async fn take(&mut self, count: usize) -> Result<Bytes, LinkError> {
         while self.partial.len() < count {
-            let missing = count - self.partial.len();
-            let chunk = select! {
-                biased;
-                chunk = self.stream.read_chunk(missing, true) => chunk?,
-                silence = silence(&mut self.pulse) => return Err(LinkError::Silent(silence)),
-            };
-            let chunk = chunk.ok_or(LinkError::Broken)?;
+            if self.arrived.is_empty() {
+                let chunk = select! {
+                    biased;
+                    chunk = self.stream.read_chunk(usize::MAX, true) => chunk?,
+                    silence = silence(&mut self.pulse) => return Err(LinkError::Silent(silence)),
+                };
+                self.arrived = chunk.ok_or(LinkError::Broken)?.bytes;
+            }
             if self.partial.is_empty() {
                 self.partial = BytesMut::with_capacity(count.min(CHUNK_BYTES_MAX));
             }
-            self.partial.extend_from_slice(&chunk.bytes);
+            let bytes = self.arrived.len().min(count - self.partial.len());
+            self.partial.extend_from_slice(&self.arrived[..bytes]);
+            match bytes < self.arrived.len() {
+                true => self.arrived.advance(bytes),
+                false => self.arrived = Bytes::new(),
+            }
         }
         Ok(std::mem::take(&mut self.partial).freeze())
     }
@@ -323,19 +353,12 @@ impl Drop for Receiver {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
     /// Frames follow.
-    Admitted,
+    Admitted = 0,
     /// One frame follows: the reason.
-    Refused,
+    Refused = 1,
 }
 
 impl Verdict {
-    fn byte(self) -> Bytes {
-        Bytes::from_static(match self {
-            Verdict::Admitted => &[0],
-            Verdict::Refused => &[1],
-        })
-    }
-
     fn from_byte(byte: u8) -> Option<Verdict> {
         match byte {
             0 => Some(Verdict::Admitted),
@@ -345,11 +368,11 @@ impl Verdict {
     }
 }
 
-fn header(frame: &Bytes) -> Result<Bytes, LinkError> {
+fn header(frame: &Bytes) -> Result<[u8; HEADER_BYTES], LinkError> {
     if frame.len() > FRAME_BYTES_MAX {
         return Err(LinkError::TooLong(frame.len(), FRAME_BYTES_MAX));
     }
-    Ok(Bytes::copy_from_slice(&(frame.len() as u32).to_le_bytes()))
+    Ok((frame.len() as u32).to_le_bytes())
 }
 
 fn text(reason: &[u8]) -> String {
@@ -366,7 +389,8 @@ mod tests {
     async fn channels(pair: &Pair) -> (Channel, Channel) {
         let (send, receive) = pair.dialler.open_bi().await.unwrap();
         let mut near = Channel::opened(send, receive, 3, Duration::ZERO, None);
-        near.sender.begin(Kind::Follow).await.unwrap();
+        near.sender.begin(Kind::Follow);
+        near.sender.flush().await.unwrap();
         let (send, receive) = pair.acceptor.accept_bi().await.unwrap();
         let mut far = Channel::accepted(send, receive, 3);
         assert_eq!(far.receiver.kind().await.unwrap(), Kind::Follow);
@@ -381,7 +405,8 @@ mod tests {
     async fn frames_of_every_size_arrive_and_then_the_end() {
         let pair = pair().await;
         let (near, mut far) = channels(&pair).await;
-        far.sender.admit().await.unwrap();
+        far.sender.admit();
+        far.sender.flush().await.unwrap();
         let sizes = [1, 1200, CHUNK_BYTES_MAX, 1024 * 1024, FRAME_BYTES_MAX];
         let Channel { mut sender, receiver: mut near } = near;
         let sent = async {
@@ -409,7 +434,8 @@ mod tests {
     async fn a_peer_that_admits_the_stream_may_be_slow_and_one_that_does_not_is_silent() {
         let pair = pair().await;
         let (mut near, mut far) = channels(&pair).await;
-        far.sender.admit().await.unwrap();
+        far.sender.admit();
+        far.sender.flush().await.unwrap();
         near.receiver.admitted().await.unwrap();
         near.receiver.admitted().await.unwrap();
         far.sender.send(bytes(3)).await.unwrap();
@@ -418,6 +444,23 @@ mod tests {
         let (mut near, _far) = channels(&pair).await;
         let silence = near.receiver.admitted().await;
         assert!(matches!(silence, Err(LinkError::Silent(_))), "{silence:?}");
+    }
+
+    #[tokio::test]
+    async fn small_frames_wait_for_each_other_and_keep_their_order() {
+        let pair = pair().await;
+        let (mut near, mut far) = channels(&pair).await;
+        let fits = QUEUED_BYTES_MAX;
+        let frames = [(fits, true), (1, false), (fits + 1, false), (7, true), (8, true)];
+        for (size, waits) in frames {
+            near.sender.feed(bytes(size)).await.unwrap();
+            assert_eq!(!near.sender.queued.is_empty(), waits, "{size}");
+        }
+        near.sender.give_up().await.unwrap();
+        for (size, _) in frames {
+            assert_eq!(far.receiver.next().await.unwrap().unwrap(), bytes(size));
+        }
+        assert!(matches!(far.receiver.next().await, Err(LinkError::GivenUp)));
     }
 
     #[tokio::test]
@@ -435,7 +478,7 @@ mod tests {
 
         let (mut near, mut far) = channels(&pair).await;
         let (header, half) = (Bytes::from_static(&[100, 0, 0, 0]), bytes(50));
-        near.sender.write(&mut [header, half]).await.unwrap();
+        near.sender.write([header, half].concat().into()).await.unwrap();
         near.sender.stream.finish().unwrap();
         let end = far.receiver.next().await;
         assert!(matches!(end, Err(LinkError::Broken)), "within a frame: {end:?}");
@@ -484,17 +527,17 @@ mod tests {
     async fn a_receive_that_was_cancelled_loses_nothing() {
         let pair = pair().await;
         let (mut near, mut far) = channels(&pair).await;
-        near.sender.write(&mut [Bytes::from_static(&[4, 0])]).await.unwrap();
+        near.sender.write([Bytes::from_static(&[4, 0])].concat().into()).await.unwrap();
         while far.receiver.partial.len() < 2 {
             assert!(far.receiver.next().now_or_never().is_none());
             tokio::task::yield_now().await;
         }
-        near.sender.write(&mut [Bytes::from_static(&[0, 0, 7, 8, 9])]).await.unwrap();
+        near.sender.write([Bytes::from_static(&[0, 0, 7, 8, 9])].concat().into()).await.unwrap();
         while far.receiver.partial.len() < 3 || far.receiver.length.is_none() {
             assert!(far.receiver.next().now_or_never().is_none());
             tokio::task::yield_now().await;
         }
-        near.sender.write(&mut [Bytes::from_static(&[10])]).await.unwrap();
+        near.sender.write([Bytes::from_static(&[10])].concat().into()).await.unwrap();
         assert_eq!(far.receiver.next().await.unwrap().unwrap().as_ref(), [7, 8, 9, 10]);
     }
 
@@ -512,7 +555,7 @@ mod tests {
     async fn a_length_beyond_the_limit_ends_the_stream_before_memory_is_taken() {
         let pair = pair().await;
         let (mut near, mut far) = channels(&pair).await;
-        near.sender.write(&mut [Bytes::from_static(&[254; 4])]).await.unwrap();
+        near.sender.write([Bytes::from_static(&[254; 4])].concat().into()).await.unwrap();
         let refused = far.receiver.next().await;
         assert!(matches!(refused, Err(LinkError::Malformed)), "{refused:?}");
         assert!(matches!(far.receiver.next().await, Err(LinkError::Broken)));
@@ -520,7 +563,7 @@ mod tests {
 
         let (mut near, mut far) = channels(&pair).await;
         let header = Bytes::copy_from_slice(&(FRAME_BYTES_MAX as u32).to_le_bytes());
-        near.sender.write(&mut [header, Bytes::from_static(&[1])]).await.unwrap();
+        near.sender.write([header, Bytes::from_static(&[1])].concat().into()).await.unwrap();
         while far.receiver.partial.is_empty() || far.receiver.length.is_none() {
             assert!(far.receiver.next().now_or_never().is_none());
             tokio::task::yield_now().await;

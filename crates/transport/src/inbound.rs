@@ -147,7 +147,7 @@ impl Host {
             match kind.shape() {
                 Shape::Call => self.answer(&guest, kind, channel).await,
                 Shape::Channel => {
-                    channel.sender.admit().await?;
+                    channel.sender.admit();
                     self.service.channel(guest.peer.clone(), kind, channel).await;
                     Ok(())
                 }
@@ -175,7 +175,7 @@ impl Host {
         };
         match answered {
             Ok(answer) => {
-                sender.admit().await?;
+                sender.admit();
                 sender.message(answer).await
             }
             Err(Refused(reason)) => sender.refuse(&reason).await,

@@ -30,6 +30,7 @@ mod enrol;
 mod pulse;
 mod slot;
 
+mod batching;
 mod dial;
 mod inbound;
 

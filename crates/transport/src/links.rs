@@ -12,7 +12,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use model::limits::{FAREWELL, GOSSIP_BYTES_MAX, LINK_WINDOW_BYTES};
 use model::{Instance, NodeName};
-use quinn::{Endpoint, EndpointConfig, TokioRuntime};
+use quinn::{Endpoint, EndpointConfig};
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::sync::broadcast;
 use tokio::time::timeout;
@@ -20,6 +20,7 @@ use tracing::debug;
 use wire::hello::{Kind, Lane, Shape};
 use wire::protocol::Protocols;
 
+use crate::batching::Batching;
 use crate::channel::Channel;
 use crate::code;
 use crate::credentials::Credentials;
@@ -86,7 +87,7 @@ impl Links {
         let cannot_listen = |source| TransportError::Listen { address: listen, source };
         let accepting = tls::accepting(&credentials, protocols)?;
         let dialling = tls::dialling(&credentials, protocols)?;
-        let (mut config, runtime) = (EndpointConfig::default(), Arc::new(TokioRuntime));
+        let (mut config, runtime) = (EndpointConfig::default(), Arc::new(Batching));
         config.max_udp_payload_size(tls::DATAGRAM_BYTES_MAX).expect("a size that QUIC has");
         let endpoint = socket(listen)
             .and_then(|socket| Endpoint::new(config, Some(accepting), socket, runtime))
@@ -147,7 +148,8 @@ impl Links {
 
     /// Opens a stream of frames in both directions. For kinds of [`Shape::Channel`].
     ///
-    /// Whether the peer admits it is known when the first frame is received.
+    /// Whether the peer admits it is known when the first frame is received. The peer learns of
+    /// it with the first frame that is sent.
     pub async fn open(&self, to: &Target, kind: Kind) -> Result<Channel, LinkError> {
         assert_eq!(kind.shape(), Shape::Channel, "{kind} is not a channel");
         self.link(to, kind.lane()).await?.open(kind).await

@@ -37,7 +37,7 @@ impl Link {
         let listener = self.pulse.as_ref().map(Pulse::listener);
         let mut channel =
             Channel::opened(send, receive, self.peer.protocol, self.connection.rtt(), listener);
-        channel.sender.begin(kind).await?;
+        channel.sender.begin(kind);
         Ok(channel)
     }
 
@@ -59,7 +59,7 @@ impl Link {
     pub(crate) async fn cast(&self, kind: Kind, message: Bytes) -> Result<(), LinkError> {
         let stream = self.connection.open_uni().await.map_err(LinkError::Lost)?;
         let mut sender = Sender::new(stream, self.peer.protocol);
-        sender.begin(kind).await?;
+        sender.begin(kind);
         sender.message(message).await
     }
 }

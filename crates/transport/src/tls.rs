@@ -23,7 +23,7 @@ use rustls::crypto::{CryptoProvider, verify_tls13_signature};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
 use rustls::version::TLS13;
-use rustls::{DigitallySignedStruct, RootCertStore, SignatureScheme};
+use rustls::{CipherSuite, DigitallySignedStruct, RootCertStore, SignatureScheme};
 use wire::enrol::{JOIN_ALPN, Short};
 use wire::protocol::{Form, Protocols};
 
@@ -40,7 +40,10 @@ const FIRST_RTT: Duration = Duration::from_millis(100);
 pub(crate) const DATAGRAM_BYTES_MAX: u16 = 6_500;
 
 pub(crate) fn provider() -> Arc<CryptoProvider> {
-    Arc::new(rustls::crypto::aws_lc_rs::default_provider())
+    let mut provider = rustls::crypto::aws_lc_rs::default_provider();
+    // The cipher that browsers prefer, too: it takes a fifth less time than AES-256.
+    provider.cipher_suites.sort_by_key(|one| one.suite() != CipherSuite::TLS13_AES_128_GCM_SHA256);
+    Arc::new(provider)
 }
 
 /// Checks that `chain` was issued by one of `authorities` and is valid at `now`.

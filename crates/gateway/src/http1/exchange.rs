@@ -16,7 +16,8 @@ use bytes::{BufMut, Bytes};
 use futures_util::future::BoxFuture;
 use http::header::{SEC_WEBSOCKET_ACCEPT, UPGRADE};
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
-use model::limits::{OUTPUT_BYTES_MAX, UNSENT_BYTES_MAX, UNSENT_MIDWAY_BYTES_MAX, websockets};
+use model::limits::output::{OUTPUT_BYTES_MAX, UNSENT_BYTES_MAX, UNSENT_MIDWAY_BYTES_MAX};
+use model::limits::websockets;
 use serve::{Body, Chunk, Delivery, Response};
 
 use crate::clock::Pace;

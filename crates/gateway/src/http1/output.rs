@@ -8,11 +8,11 @@ use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
 use bytes::{Buf, Bytes, BytesMut};
-use model::limits::OUTPUT_PIECES_MAX;
+use model::limits::output::OUTPUT_PIECES_MAX;
 use tokio::io::AsyncWrite;
 
 /// Bytes that are joined into one buffer: the system takes one sooner than two.
-const JOINED_BYTES_MAX: usize = 4 * 1024;
+const JOINED_BYTES_MAX: usize = 8 * 1024;
 /// The first capacity of such a buffer: most heads fit, with a small body.
 const JOINED_BYTES: usize = 2 * 1024;
 
@@ -188,6 +188,6 @@ mod tests {
         output.text(|out| out.extend_from_slice(b"head"));
         output.push(Bytes::from_static(&[b'x'; 1_000]));
         output.push(Bytes::from_static(&[b'y'; JOINED_BYTES_MAX]));
-        assert_eq!(output.pieces().iter().map(Bytes::len).collect::<Vec<_>>(), [1_004, 4_096]);
+        assert_eq!(output.pieces().iter().map(Bytes::len).collect::<Vec<_>>(), [1_004, 8_192]);
     }
 }

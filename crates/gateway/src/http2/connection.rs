@@ -15,11 +15,13 @@ use h2::server::SendResponse;
 use h2::{Ping, PingPong, RecvStream};
 use http::Request;
 use model::limits::streams::{VIEWER_CONNECTION_WINDOW, VIEWER_WINDOW};
+use tokio::task::yield_now;
 use tokio::time::Instant;
 use tokio_util::sync::WaitForCancellationFutureOwned;
 
 use crate::clock::Clock;
 use crate::connection::Caller;
+use crate::http2::alarm::Alarm;
 use crate::http2::exchange;
 use crate::http2::pulse::{Exchange, Pulse, Verdict};
 use crate::http2::watched::Watched;
@@ -33,6 +35,7 @@ pub(crate) struct Connection<'a, S> {
     caller: Arc<Caller>,
     place: &'a Place,
     streams: h2::server::Connection<Watched<S>, Bytes>,
+    alarm: Alarm,
     pings: Option<PingPong>,
     pulse: Arc<Pulse>,
     window: u32,
@@ -74,6 +77,7 @@ impl<'a, S: Socket> Connection<'a, S> {
             terms,
             caller: Arc::new(caller),
             place,
+            alarm: Alarm::new(),
             pings: streams.ping_pong(),
             streams,
             pulse,
@@ -89,7 +93,21 @@ impl<'a, S: Socket> Connection<'a, S> {
     pub(crate) async fn run(mut self) {
         let viewer = Arc::clone(&self.caller);
         loop {
-            match poll_fn(|cx| self.poll_event(cx)).await {
+            let mut has_waited = false;
+            let event = poll_fn(|cx| {
+                let event = self.poll_event(cx);
+                has_waited |= event.is_pending();
+                event
+            });
+            match event.await {
+                // Reading, answering and writing are too much code for the processor's caches, so
+                // all connections that are ready take each step together. Further requests that
+                // have come with the first one do not wait again.
+                Event::Asked(request, respond) if has_waited => {
+                    yield_now().await;
+                    self.answer(request, respond);
+                    yield_now().await;
+                }
                 Event::Asked(request, respond) => self.answer(request, respond),
                 Event::Over(Ok(())) => return,
                 Event::Over(Err(error)) => {
@@ -113,10 +131,10 @@ impl<'a, S: Socket> Connection<'a, S> {
     }
 
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
-        let mut asked = self.streams.poll_accept(cx);
+        let mut asked = self.streams.poll_accept(&mut self.alarm.set(cx));
         if asked.is_pending() && self.has_fitted_window() {
             // Polls again, so that the new window is sent.
-            asked = self.streams.poll_accept(cx);
+            asked = self.streams.poll_accept(&mut self.alarm.set(cx));
         }
         if let Poll::Ready(asked) = asked {
             return Poll::Ready(match asked {
@@ -143,17 +161,22 @@ impl<'a, S: Socket> Connection<'a, S> {
         is_due
     }
 
-    /// Starts a task for a request. h2's limit of streams bounds their number.
+    /// Answers a request: here if it need not wait, as most hits, and else in a task. h2's limit of
+    /// streams bounds their number.
     fn answer(&self, request: Request<RecvStream>, respond: SendResponse<Bytes>) {
         // None if the connection was just closed to make room for another.
         let Some(busy) = self.place.busy() else { return };
         let running = Exchange::begin(&self.pulse);
         let terms = Arc::clone(self.terms);
         let (caller, pulse) = (Arc::clone(&self.caller), Arc::clone(&self.pulse));
-        self.terms.tasks.execute(async move {
+        let mut exchange = Box::pin(async move {
             exchange::run(&terms, &caller, request, respond, &pulse).await;
             drop((running, busy));
         });
+        self.alarm.mute();
+        if exchange.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending() {
+            self.terms.tasks.execute(exchange);
+        }
     }
 
     fn close(&mut self) {

@@ -48,7 +48,7 @@ pub(super) async fn fetch(fetch: Fetch) -> Result<OriginAnswer, OriginError> {
             }
         }
     }
-    let mut link = connect(&lane, &tls_name, timeouts).await?;
+    let mut link = Box::pin(connect(&lane, &tls_name, timeouts)).await?;
     let wait = timeouts.begin();
     match send(&mut link, message, &upload, wait).await {
         Ok(response) => answer(slot.lease(link, upload, timeouts.keepalive), response, wait),

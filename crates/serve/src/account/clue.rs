@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use caching::{Terms, Unstorable, Vary};
+use http::StatusCode;
 use http::header::{AUTHORIZATION, COOKIE, LOCATION, SET_COOKIE};
-use http::{HeaderMap, StatusCode};
 use model::evidence::{self, KeyPart, Obstacle, ShelfLife};
 use model::object::Head;
 use model::{CacheKey, CachePolicy};
@@ -200,7 +200,7 @@ fn shelf_life(request: &CacheRequest, head: &Head, kept: Option<Terms>) -> Shelf
         Err(Unstorable::Cookie) => Some(Obstacle::Cookie),
         Err(_) => Some(Obstacle::Other),
     };
-    let mut asked: HeaderMap = policy::beyond_the_key(request.behavior(), &request.headers);
+    let mut asked = policy::beyond_the_key(request.behavior(), &request.headers).into_owned();
     asked.remove(COOKIE);
     let willing = CachePolicy { dangerously_cache_private: true, ..rules.policy.clone() };
     let rules = caching::Rules { policy: &willing, ..rules };

@@ -45,6 +45,9 @@ pub struct CachedResponse {
     read_at: Second,
 }
 
+/// The `softened_at` of a copy that comes from a disk.
+const RESTORED: u64 = 1;
+
 /// The number of hits that are counted: writing to popular objects at each would slow them down.
 pub const HITS_MAX: u8 = 15;
 
@@ -134,6 +137,11 @@ impl Entry {
         self.content_bytes() > CHUNK_BYTES_MAX as u64
     }
 
+    /// Whether it comes from a disk.
+    pub fn is_restored(&self) -> bool {
+        self.copy().is_some_and(|copy| copy.softened_at.load(Ordering::Relaxed) == RESTORED)
+    }
+
     /// The distribution and URL that it belongs to.
     pub fn attributes(&self) -> Option<&Attributes> {
         self.copy().map(|copy| &*copy.object.attributes)
@@ -180,7 +188,7 @@ impl CachedResponse {
     /// A copy that comes from a disk. When a soft purge that covers it was first found may be
     /// forgotten, so it counts as long ago.
     pub fn restore(object: Object, terms: Terms, born_at: Moment) -> CachedResponse {
-        let softened_at = AtomicU64::new(1);
+        let softened_at = AtomicU64::new(RESTORED);
         CachedResponse { softened_at, ..CachedResponse::new(object, terms).born_by(born_at) }
     }
 
@@ -189,7 +197,7 @@ impl CachedResponse {
         let nanos = |moment: Moment| moment.since_start().as_nanos() as u64;
         let first = self.softened_at.compare_exchange(
             0,
-            nanos(now).max(1),
+            nanos(now).max(RESTORED + 1),
             Ordering::Relaxed,
             Ordering::Relaxed,
         );

@@ -165,13 +165,26 @@ impl Found {
 
 /// Finds the copy that `request` selects, and asks the gate about it.
 pub(crate) fn find(world: &World, request: &CacheRequest) -> Found {
-    let entry = world.store.find(&request.key);
+    select(world, request, |key| world.store.find(key))
+}
+
+/// The same with what a disk has at hand. Another look-up may not find it again.
+pub(crate) fn peek(world: &World, request: &CacheRequest) -> Found {
+    select(world, request, |key| world.store.peek(key))
+}
+
+fn select(
+    world: &World,
+    request: &CacheRequest,
+    stored: impl Fn(&CacheKey) -> Option<Arc<Entry>>,
+) -> Found {
+    let entry = stored(&request.key);
     let mut signpost = None;
     let (key, varies, entry) = match entry.as_deref() {
         Some(Entry::Varies(fields)) => {
             let key = caching::variant_key(&request.key, fields, &request.headers);
             signpost = entry.clone();
-            (key, true, world.store.find(&key))
+            (key, true, stored(&key))
         }
         Some(Entry::Object(_) | Entry::Manifest(_) | Entry::Slice(_) | Entry::Encoded(_))
         | None => (request.key, false, entry),

@@ -145,7 +145,7 @@ pub(crate) struct Fill {
     /// Which caches it bypasses.
     pub(crate) bypass: CacheBypass,
     /// The header fields of the request that started it.
-    pub(crate) asked: HeaderMap,
+    pub(crate) asked: Arc<HeaderMap>,
     inner: Mutex<Inner>,
 }
 

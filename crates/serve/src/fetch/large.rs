@@ -60,7 +60,8 @@ impl Fetch<'_> {
         }
         let request = CacheRequest { slice: None, ..self.request.clone() };
         let mut route = self.route();
-        let mut answer = route::first_answer(self.world, &request, None, &mut route).await?;
+        let mut answer =
+            Box::pin(route::first_answer(self.world, &request, None, &mut route)).await?;
         let length = answer.body_bytes;
         Ok(match self.part_of_whole(&mut answer, length) {
             Some(part) => Arranged::Slice(answer, part),

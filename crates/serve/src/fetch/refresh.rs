@@ -23,8 +23,8 @@ pub(crate) fn begin(
     let places = collapse::Places::of(&lead);
     let Lead { writer, reader, .. } = lead;
     let request = CacheRequest { bypass: found.bypass(request), ..request.clone() };
-    let task = fetch::fetch(world.clone(), request, writer, places, found.copy.clone());
-    world.host.spawn(task.map(move |()| drop(share)).boxed());
+    let task = fetch::fetch(world.clone(), request, writer, places, found.copy.clone(), share);
+    world.host.spawn(task.boxed());
     reader
 }
 

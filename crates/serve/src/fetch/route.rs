@@ -122,9 +122,9 @@ pub(crate) async fn first_answer(
     while let Some(next) = route.next() {
         match next {
             Next::Origin if route.lost_shield && world.tiers.contains(Tier::Shield) => {
-                return ask_itself(world, request, validators).await;
+                return Box::pin(ask_itself(world, request, validators)).await;
             }
-            Next::Origin => return origin::ask(world, request, validators).await,
+            Next::Origin => return Box::pin(origin::ask(world, request, validators)).await,
             Next::Peer(name, tier) => {
                 let asked = ask_peer(world, request, validators, name, tier).boxed();
                 let verdict = match tier {

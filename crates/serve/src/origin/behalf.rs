@@ -78,7 +78,7 @@ fn with(outgoing: &Outgoing, own: &HeaderMap, shown: &[HeaderName]) -> Outgoing 
 /// node.
 pub(crate) fn note(world: &World, request: &CacheRequest, answer: &HeaderMap) {
     let Vary::Fields(fields) = caching::vary(answer) else { return };
-    let own = policy::take_own(request.behavior(), &mut request.headers.clone());
+    let own = policy::take_own(request.behavior(), &mut HeaderMap::clone(&request.headers));
     if !looked_at(&own, &fields).is_empty() {
         remember(world, request, fields);
     }

@@ -35,7 +35,9 @@ pub(crate) async fn send(world: &World, resolved: &Resolved, outgoing: Outgoing)
     let group = distribution.group_of(behavior);
     let second = group.and_then(|group| distribution.origin_called(group.members.get(1)?));
     match group.zip(second) {
-        Some((group, second)) => line.either(group, [first, second], [outgoing, again]).await,
+        Some((group, second)) => {
+            Box::pin(line.either(group, [first, second], [outgoing, again])).await
+        }
         None => line.alone(first, [outgoing, again]).await,
     }
 }
@@ -68,7 +70,7 @@ impl Line<'_> {
         for repeated in 0..origin.connection_attempts.saturating_sub(1) {
             // A connection that broke was tried again already.
             let is_lost = matches!(answered, Err(OriginError::Unreachable(_)));
-            let allowed = again.again().filter(|_| is_lost && standing.allows_extra());
+            let allowed = (is_lost && standing.allows_extra()).then(|| again.again()).flatten();
             let Some(next) = allowed else { break };
             self.world.host.sleep(backoff(repeated, self.world.host.dice() as u64)).await;
             answered = self.once(origin, next).await;

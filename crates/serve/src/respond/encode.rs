@@ -95,7 +95,7 @@ pub(crate) fn begin(
         |fill| judge.lets_join(fill),
         || {
             let now = world.host.now();
-            let (fill, writer) = Fill::start(head.as_of, now, request.bypass, HeaderMap::new());
+            let (fill, writer) = Fill::start(head.as_of, now, request.bypass, Arc::default());
             writer.open(opening);
             begun = Some(writer);
             fill

@@ -115,7 +115,7 @@ impl Finish {
     /// The response with the fields that the distribution and this edge add.
     fn dressed(&self, world: &World, mut response: Response, account: &Account) -> Response {
         if self.offers_http3
-            && let Ok(offer) = HeaderValue::try_from(policy::http3_offer(world.https_port))
+            && let Ok(offer) = HeaderValue::from_str(&policy::http3_offer(world.https_port))
         {
             response.headers.insert(ALT_SVC, offer);
         }

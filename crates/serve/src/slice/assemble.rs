@@ -35,8 +35,7 @@ pub(crate) fn body(
         }
         Representation::Stored(entry, _, permit) => (lend::body(&world.host, &entry, cut), permit),
         Representation::Filling(opening, reader, permit) => {
-            let body = Body::Stream { stream: reader.boxed(), bytes: opening.body_bytes };
-            (cut.of(body), permit)
+            (cut.of(reader.into_body(opening.body_bytes)), permit)
         }
     }
 }

@@ -2,6 +2,8 @@
 //!
 //! Every test counts the requests that reached the origin: a crowd must look like one viewer to it.
 
+use model::limits::CROWD_MIN;
+
 use super::origin::{Gate, Reply};
 use super::viewer::{Ask, Viewer};
 use super::world::Lab;
@@ -41,6 +43,22 @@ fn a_hundred_requests_at_three_edges_are_one_origin_request() {
     assert_eq!(lab.origin.count(), 1);
     let collapsed = viewers.iter().filter(|v| v.header("cache-status").contains("collapsed"));
     assert!(collapsed.count() >= 97, "three may have led, one at each edge");
+}
+
+#[test]
+fn a_crowd_does_not_wait_for_the_end_of_a_slow_body() {
+    for count in [CROWD_MIN - 1, CROWD_MIN] {
+        let (lab, head, rest) = (Lab::alone(), Gate::default(), Gate::default());
+        let reply = Reply::new(FRESH, "first ").then_wait(&rest).then("last").held_at(&head);
+        lab.origin.on("/a", reply);
+        let viewers: Vec<Viewer> = (0..count).map(|_| lab.get("n1", "/a")).collect();
+        head.open();
+        lab.run();
+        assert!(viewers.iter().all(|viewer| viewer.so_far() == "first "), "it streams");
+        rest.open();
+        lab.run();
+        assert!(viewers.iter().all(|viewer| viewer.body() == "first last"));
+    }
 }
 
 #[test]

@@ -3,16 +3,18 @@
 
 use std::pin::pin;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use futures_util::{FutureExt, StreamExt};
-use model::limits::{CONNECT_PATIENCE, HINTS_MAX, INTERIMS_MAX};
+use futures_util::{FutureExt, StreamExt, poll};
+use model::limits::{ADMISSION_DELAY, CONNECT_PATIENCE, HINTS_MAX, INTERIMS_MAX};
 use model::{DistributionName, NodeName};
 use serve::{Body, BodyError, BodyStream, Chunk, Interim, PeerAnswer, PeerError, World};
 use tokio::sync::mpsc;
-use tokio::time::timeout;
-use transport::{Channel, LinkError, Links, Receiver, Target};
+use tokio::time::{sleep, timeout};
+use transport::{Channel, LinkError, Links, Receiver, Sender, Target};
 use wire::exchange::{Hint, Opening, Question};
 use wire::hello::Kind;
 
@@ -36,9 +38,10 @@ impl serve::Peers for Exchange {
         interim: Option<Interim>,
     ) -> BoxFuture<'static, Result<PeerAnswer, PeerError>> {
         let (links, target) = (self.links.clone(), Target::Node(to.clone()));
+        let question = question.encode();
         async move {
             let late = || PeerError::Broken("no answer in time".into());
-            let asking = ask(&links, &target, &question, interim);
+            let asking = ask(&links, &target, question, interim);
             timeout(patience, asking).await.unwrap_or_else(|_| Err(late()))
         }
         .boxed()
@@ -59,14 +62,13 @@ impl serve::Peers for Exchange {
 async fn ask(
     links: &Links,
     to: &Target,
-    question: &Question,
+    question: Bytes,
     interim: Option<Interim>,
 ) -> Result<PeerAnswer, PeerError> {
     let opening = timeout(CONNECT_PATIENCE, links.open(to, Kind::Exchange)).await;
     let opening = opening.unwrap_or(Err(LinkError::Silent(CONNECT_PATIENCE)));
-    let Channel { mut sender, mut receiver } = opening.map_err(failure)?;
-    sender.send(question.encode()).await.map_err(failure)?;
-    sender.finish().await.map_err(failure)?;
+    let Channel { sender, mut receiver } = opening.map_err(failure)?;
+    sender.message(question).await.map_err(failure)?;
     receiver.admitted().await.map_err(failure)?;
     for _ in 0..=HINTS_MAX {
         let frame = receiver.next().await.map_err(failure)?;
@@ -117,16 +119,17 @@ fn failure(error: LinkError) -> PeerError {
 /// Answers one question, unless the peer cancels it first.
 pub(crate) async fn answer(world: Arc<World>, channel: Channel) {
     let Channel { mut sender, mut receiver } = channel;
-    let Ok(Ok(Some(frame))) = timeout(QUESTION, receiver.next()).await else { return };
+    let Ok(Ok(frame)) = timeout(QUESTION, receiver.message()).await else { return };
     let Ok(question) = Question::decode(&frame) else {
         tracing::debug!("a question that does not decode");
         return;
     };
     let mut stopped = pin!(sender.stopped());
+    let (mut delay, mut is_admitted) = (pin!(sleep(ADMISSION_DELAY)), false);
     let (hint, mut hints) = mpsc::channel(INTERIMS_MAX);
     let interim = move |status, headers| {
         // Hints are optional, so they are dropped if the peer reads too slowly.
-        let _ = hint.try_send(Hint { status, headers });
+        let _ = hint.try_send(Hint { status, headers }.encode());
     };
     let mut answering = pin!(serve::peer::answer(&world, question, Some(Arc::new(interim))));
     let mut told = 0;
@@ -135,36 +138,46 @@ pub(crate) async fn answer(world: Arc<World>, channel: Channel) {
             biased;
             Some(hint) = hints.recv(), if told < HINTS_MAX => {
                 told += 1;
-                if sender.send(hint.encode()).await.is_err() {
+                if sender.send(hint).await.is_err() {
                     return;
                 }
             }
             answer = answering.as_mut() => break answer,
-            () = stopped.as_mut() => return,
+            () = delay.as_mut(), if !is_admitted => {
+                is_admitted = true;
+                if sender.flush().await.is_err() {
+                    return;
+                }
+            }
+            () = stopped.as_mut(), if is_admitted => return,
         }
     };
-    if sender.send(answer.encode()).await.is_ok() {
-        send_body(sender, body).await;
+    if let Err(error) = send(sender, answer.encode(), body).await {
+        tracing::debug!(%error, "the asker left before the end of the body");
     }
 }
 
-/// Sends a body. If it is incomplete, the sender is dropped without an END frame. This resets the
-/// stream, so the peer notices.
-async fn send_body(mut sender: transport::Sender, body: Body) {
+/// Sends an answer; what is ready leaves together. If the body is incomplete, the sender is dropped
+/// without an END frame. This resets the stream, so the peer notices.
+async fn send(mut sender: Sender, head: Bytes, body: Body) -> Result<(), LinkError> {
+    sender.feed(head).await?;
     let mut body = body.into_stream();
-    let ended = loop {
-        let sent = match body.next().await {
-            Some(Ok(Chunk::Data(data))) => sender.send(data).await.is_ok(),
-            Some(Ok(Chunk::Trailers(_))) => true,
-            Some(Err(BodyError::GivenUp)) => break sender.give_up().await,
-            Some(Err(BodyError::Broken(_) | BodyError::Evicted | BodyError::Closed)) => false,
-            None => break sender.finish().await,
+    loop {
+        let piece = match poll!(body.next()) {
+            Poll::Ready(piece) => piece,
+            Poll::Pending => {
+                sender.flush().await?;
+                body.next().await
+            }
         };
-        if !sent {
-            return;
+        match piece {
+            Some(Ok(Chunk::Data(data))) => sender.feed(data).await?,
+            Some(Ok(Chunk::Trailers(_))) => {}
+            Some(Err(BodyError::GivenUp)) => return sender.give_up().await,
+            Some(Err(BodyError::Broken(_) | BodyError::Evicted | BodyError::Closed)) => {
+                return Ok(());
+            }
+            None => return sender.finish().await,
         }
-    };
-    if let Err(error) = ended {
-        tracing::debug!(%error, "the asker left before the end of the body");
     }
 }

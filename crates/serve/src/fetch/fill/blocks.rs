@@ -44,6 +44,17 @@ impl Blocks {
         }
     }
 
+    /// Appends `chunk`, without a copy if it is the next block and has memory of its own, as what
+    /// peers send from their caches.
+    pub(crate) fn adopt(&mut self, chunk: Bytes) {
+        if !self.begun.is_empty() || chunk.len() != BLOCK_BYTES || !chunk.is_unique() {
+            return self.add(&chunk);
+        }
+        self.bytes += chunk.len() as u64;
+        self.begun = chunk.into();
+        self.seal();
+    }
+
     fn seal(&mut self) {
         if !self.begun.is_empty() {
             // This frees the unused capacity.
@@ -93,6 +104,16 @@ mod tests {
             assert_eq!(sizes, [BLOCK_BYTES, BLOCK_BYTES, 7]);
             assert_eq!(blocks.finish().concat(), content);
         }
+    }
+
+    #[test]
+    fn a_block_is_only_taken_as_it_is_if_nothing_else_stays_in_memory_with_it() {
+        let (own, buffer) = (vec![1; BLOCK_BYTES], Bytes::from(vec![2; 2 * BLOCK_BYTES]));
+        let (address, mut blocks) = (own.as_ptr(), Blocks::default());
+        blocks.adopt(own.into());
+        blocks.adopt(buffer.slice(..BLOCK_BYTES));
+        assert!(buffer.is_unique());
+        assert_eq!(blocks.finish()[0].as_ptr(), address);
     }
 
     #[test]

@@ -34,7 +34,7 @@ impl Content {
     /// Appends `chunk` for so many readers.
     pub(super) fn add(&mut self, chunk: Bytes, readers: usize) {
         match self {
-            Content::Collected(blocks) => blocks.add(&chunk),
+            Content::Collected(blocks) => blocks.adopt(chunk),
             Content::Passing(passing) => passing.add(chunk, readers),
             // The stored body is complete, so this chunk exceeds the announced length.
             Content::Lent(_) => {}

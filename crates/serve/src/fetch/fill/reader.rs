@@ -14,7 +14,9 @@ use model::limits::FILL_READERS_MAX;
 use model::object::Head;
 
 use crate::account::Reading;
-use crate::body::{BodyError, Chunk};
+use crate::body::{Body, BodyError, Chunk};
+use crate::cache::lend::Loan;
+use crate::fetch::fill::content::Content;
 use crate::fetch::fill::{Absent, Fill, Inner, Opening, Sharing, Slot, Stage};
 
 /// The reader of a fill: it gets the head, then the body as a stream.
@@ -67,6 +69,22 @@ impl Reader {
     /// Hashes everything that is read from now on.
     pub(crate) fn along(&mut self) -> Arc<Reading> {
         self.reading.get_or_insert_default().clone()
+    }
+
+    /// The body, which has so many `bytes` if that is known. A small one has mostly arrived with
+    /// its head, and is then sent like a cached one.
+    pub(crate) fn into_body(self, bytes: Option<u64>) -> Body {
+        let whole = match &self.fill.lock().content {
+            Content::Lent(Loan::Own(chunks)) => Some(chunks.clone()),
+            Content::Lent(Loan::Stored(..)) | Content::Collected(_) | Content::Passing(_) => None,
+        };
+        let Some((chunks, bytes)) = whole.zip(bytes) else {
+            return Body::Stream { stream: Box::pin(self), bytes };
+        };
+        if let Some(reading) = &self.reading {
+            chunks.iter().for_each(|chunk| reading.add(chunk));
+        }
+        Body::Whole { chunks, bytes }
     }
 
     /// Waits for the head.

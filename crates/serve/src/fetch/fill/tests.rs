@@ -36,7 +36,7 @@ fn opening(sharing: Sharing) -> Opening {
 
 fn start(applied: u64) -> (Arc<Fill>, Writer) {
     let started = LogPosition::new(0, applied);
-    Fill::start(started, Moment::START, CacheBypass::None, HeaderMap::new())
+    Fill::start(started, Moment::START, CacheBypass::None, Arc::default())
 }
 
 fn shared() -> Opening {

@@ -29,7 +29,7 @@ impl Fill {
         started: LogPosition,
         began_at: Moment,
         bypass: CacheBypass,
-        asked: HeaderMap,
+        asked: Arc<HeaderMap>,
     ) -> (Arc<Fill>, Writer) {
         let inner = Inner {
             stage: Stage::Waiting,
@@ -124,9 +124,9 @@ impl Writer {
         Err(Abandoned)
     }
 
-    /// Whether it has readers.
-    pub(crate) fn is_read(&self) -> bool {
-        !self.fill.lock().readers.is_empty()
+    /// The number of its readers.
+    pub(crate) fn readers(&self) -> usize {
+        self.fill.lock().readers.len()
     }
 
     /// Bytes written so far.

@@ -1,0 +1,44 @@
+//! The runtime for quinn's tasks: tokio, but a task that was woken lets all others run first.
+//!
+//! tokio runs the task next that was woken last. So quinn would send a datagram for each message at
+//! once, and a datagram costs far more than what is in it. This way, the messages of all requests
+//! that are ready leave together. Nothing waits for a timer: an idle node sends at once.
+
+use std::io;
+use std::net::UdpSocket;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Instant;
+
+use futures_util::future::BoxFuture;
+use futures_util::{pending, poll};
+use quinn::{AsyncTimer, AsyncUdpSocket, Runtime, TokioRuntime};
+use tokio::task::yield_now;
+
+/// The runtime.
+#[derive(Debug)]
+pub(crate) struct Batching;
+
+impl Runtime for Batching {
+    fn spawn(&self, mut task: BoxFuture<'static, ()>) {
+        // quinn ends its tasks when their connection or endpoint is dropped.
+        tokio::spawn(async move {
+            while poll!(task.as_mut()).is_pending() {
+                pending!();
+                yield_now().await;
+            }
+        });
+    }
+
+    fn new_timer(&self, due: Instant) -> Pin<Box<dyn AsyncTimer>> {
+        TokioRuntime.new_timer(due)
+    }
+
+    fn wrap_udp_socket(&self, socket: UdpSocket) -> io::Result<Arc<dyn AsyncUdpSocket>> {
+        TokioRuntime.wrap_udp_socket(socket)
+    }
+
+    fn now(&self) -> Instant {
+        TokioRuntime.now()
+    }
+}
