@@ -83,6 +83,9 @@ pub(crate) async fn ask(node: SocketAddr, mix: Mix, numbers: Vec<usize>) -> Resu
                     ensure!(stream.read_line(&mut line).await? > 0, "the connection ended");
                 }
                 stream.read_exact(&mut body).await?;
+                let expected = filler(&target);
+                let flaws = body.iter().fold(0, |flaws, byte| flaws | byte ^ expected);
+                ensure!(flaws == 0, "{target} has wrong bytes");
             }
             Ok::<_, anyhow::Error>(())
         });
@@ -91,6 +94,11 @@ pub(crate) async fn ask(node: SocketAddr, mix: Mix, numbers: Vec<usize>) -> Resu
         viewer??;
     }
     Ok(())
+}
+
+/// The byte that the body of `target` consists of.
+fn filler(target: &str) -> u8 {
+    target.bytes().fold(0, |sum: u8, byte| sum.wrapping_mul(31).wrapping_add(byte))
 }
 
 /// An origin that sends what the target names: bytes, fields, bytes at once.
@@ -125,10 +133,10 @@ async fn answer(stream: TcpStream) -> Result<()> {
             "HTTP/1.1 200 OK\r\nServer: origin/1\r\nContent-Type: text/css; charset=utf-8\r\n\
              Cache-Control: public, max-age=31536000\r\nETag: \"5f3c1b7d-{bytes}\"\r\n\
              Last-Modified: Mon, 23 Nov 2026 06:00:00 GMT\r\n\
-             Date: Thu, 17 Dec 2026 09:00:00 GMT\r\n{fields}Content-Length: {bytes}\r\n\r\n"
+             {fields}Content-Length: {bytes}\r\n\r\n"
         );
         stream.write_all(head.as_bytes()).await?;
-        let body = vec![b'x'; bytes];
+        let body = vec![filler(start.split(' ').nth(1).unwrap_or_default()); bytes];
         for piece in body.chunks(piece) {
             stream.write_all(piece).await?;
             if piece.len() < bytes {

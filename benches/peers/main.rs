@@ -1,108 +1,99 @@
-//! What a request costs, beside nginx, Varnish and Traffic Server: the processor time of each
-//! server's processes for the same work, with two workers each and without logs.
+//! What requests cost, beside nginx, Varnish and Traffic Server, and beside two servers that do
+//! nothing but send a constant response. All have two workers and write no log.
 //!
-//! The servers take turns for several rounds. The ratio compares each with nginx in the same round,
-//! so that other work on the machine hardly matters. nginx sends large bodies with `sendfile`.
+//! The servers take turns for several rounds. A ratio compares two of them in the same round, so
+//! that other work on the machine hardly matters. `work` has the budgets.
 //!
-//! Budget, as a ratio to nginx: 0.85 for a hit of 1 KiB, 0.80 over 10,000 objects, 0.75 for a miss.
-//!
-//! `cargo bench -p shoal --bench peers`; it takes a few minutes. The other servers and `wrk` come
-//! from Debian's packages, into `target/`; nothing is installed.
+//! `cargo bench -p shoal --bench peers` takes about a quarter of an hour; `-- --help` says how to
+//! run a part. The other programs are unpacked from Debian's packages into `target/`.
 
-mod programs;
+mod work;
 mod servers;
+mod nodes;
+mod programs;
+mod bare;
 mod viewers;
+mod crowd;
+mod report;
+mod flame;
+
+use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use local::cost::resident;
-use local::output::line;
+use clap::Parser;
+use clap::builder::PossibleValuesParser;
 
-use programs::Server;
-use servers::Servers;
-use viewers::{Work, visit};
+use report::{Outcome, Rounds};
+use servers::{Setup, Stage};
+use work::{WORK, Work};
 
-const ROUNDS: usize = 5;
-/// Columns of the longest bar.
-const BAR: f64 = 30.0;
-
-const WORK: [Work; 6] = [
-    Work { what: "a hit of 1 KiB", target: "/a?bytes=1024", viewers: 64, script: None },
-    Work {
-        what: "hits over 10,000 objects of 4 KiB",
-        target: "/",
-        viewers: 64,
-        script: Some("n = (n * 7921 + 13) % 10000; return '/' .. n .. '?bytes=4096'"),
-    },
-    Work { what: "a hit of 1 MiB", target: "/b?bytes=1048576", viewers: 16, script: None },
-    Work { what: "a hit of 10 MiB", target: "/c?bytes=10485760", viewers: 8, script: None },
-    Work {
-        what: "a miss of 1 KiB, stored",
-        target: "/",
-        viewers: 64,
-        script: Some("n = n + 1; return '/' .. seed .. '/' .. n .. '?bytes=1024'"),
-    },
-    Work {
-        what: "a hit of 1 KiB, one request at a time",
-        target: "/a?bytes=1024",
-        viewers: 1,
-        script: None,
-    },
-];
+/// Compares what requests cost with other servers.
+#[derive(Parser)]
+#[command(bin_name = "cargo bench -p shoal --bench peers --")]
+struct Arguments {
+    /// What to measure [default: all]
+    #[arg(value_parser = PossibleValuesParser::new(WORK.map(|work| work.name)))]
+    work: Vec<String>,
+    /// How often each server has its turn
+    #[arg(long, default_value_t = 11, value_parser = clap::value_parser!(u16).range(1..))]
+    rounds: u16,
+    /// Leave out the servers that no budget refers to
+    #[arg(long)]
+    brief: bool,
+    /// Also measure this build of Shoal, such as an earlier one
+    #[arg(long, value_name = "PROGRAM")]
+    beside: Vec<PathBuf>,
+    /// Also draw a flame graph of Shoal for each kind of work; needs `perf`
+    #[arg(long)]
+    flame: bool,
+    /// Cargo adds this.
+    #[arg(long, hide = true)]
+    bench: bool,
+}
 
 fn main() -> Result<()> {
-    tokio::runtime::Runtime::new()?.block_on(run())
+    if let Some(bare) = bare::Order::of_this_process()? {
+        return bare.serve();
+    }
+    tokio::runtime::Runtime::new()?.block_on(run(&Arguments::parse()))
 }
 
-async fn run() -> Result<()> {
-    let directory = tempfile::tempdir()?;
-    let servers = Servers::start(directory.path()).await?;
+async fn run(arguments: &Arguments) -> Result<()> {
+    programs::unpack()?;
+    let mut outcomes = Vec::new();
     for work in &WORK {
-        // What is cached must be there before it is measured.
-        for server in servers.all() {
-            visit(server, work, directory.path()).await?;
-        }
-        let mut found = vec![Vec::with_capacity(ROUNDS); servers.all().len()];
-        for _ in 0..ROUNDS {
-            for (server, found) in servers.all().iter().zip(&mut found) {
-                found.push(visit(server, work, directory.path()).await?);
-            }
-        }
-        line(format!("\n{}", work.what));
-        let nginx = servers.all().iter().position(|server| server.name == "nginx");
-        let nginx = nginx.map(|at| found[at].clone()).unwrap_or_default();
-        for (server, found) in servers.all().iter().zip(&found) {
-            show(server, found, &nginx)?;
+        if arguments.work.is_empty() || arguments.work.iter().any(|name| name == work.name) {
+            let outcome = measure(arguments, work).await?;
+            outcome.show();
+            outcomes.push(outcome);
         }
     }
-    Ok(())
+    report::conclude(&outcomes)
 }
 
-fn show(server: &Server, found: &[viewers::Found], nginx: &[viewers::Found]) -> Result<()> {
-    let of = |read: fn(&viewers::Found) -> f64| median(found.iter().map(read).collect());
-    let ratios = found.iter().zip(nginx).map(|(one, other)| one.micros / other.micros);
-    let mut ratios: Vec<f64> = ratios.collect();
-    ratios.sort_by(f64::total_cmp);
-    let ratio = match ratios[..] {
-        [] => String::new(),
-        [lowest, .., highest] => {
-            let ratio = ratios[ratios.len() / 2];
-            let bar = "█".repeat((ratio * BAR / 3.0).round() as usize);
-            format!("{ratio:5.2} ({lowest:.2} to {highest:.2})  {bar}")
+async fn measure(arguments: &Arguments, work: &'static Work) -> Result<Outcome> {
+    let stage = Stage::set(work).await?;
+    let others: &[Setup] = if arguments.brief { &[] } else { work.others };
+    let reference = work.figure.reference();
+    let others = others.iter().copied().filter(|setup| Some(*setup) != reference);
+    let (mut servers, mut all) = (Vec::new(), Vec::new());
+    let setups = [work.ours].into_iter().chain(reference).chain(others);
+    let builds = arguments.beside.iter().map(|program| (work.ours, Some(program.as_path())));
+    for (setup, build) in setups.map(|setup| (setup, None)).chain(builds) {
+        let name = build.and_then(Path::to_str).unwrap_or(setup.name()).to_owned();
+        let server = stage.start(setup, build).await?;
+        viewers::warm(&stage, &server).await?;
+        servers.push(server);
+        all.push(Rounds { name, found: Vec::new(), resident_mib: 0.0 });
+    }
+    for _ in 0..arguments.rounds {
+        for (server, rounds) in servers.iter().zip(&mut all) {
+            rounds.found.push(viewers::visit(&stage, server).await?);
+            rounds.resident_mib = server.resident_mib()?;
         }
-        [ratio] => format!("{ratio:5.2}"),
-    };
-    line(format!(
-        "{:<15} {:8.1} µs {:8.0} /s {:7.1} ms in 99 % {:6.0} MiB  {ratio}",
-        server.name,
-        of(|found| found.micros),
-        of(|found| found.per_second),
-        of(|found| found.slowest_ms),
-        resident(server.id)?,
-    ));
-    Ok(())
-}
-
-fn median(mut values: Vec<f64>) -> f64 {
-    values.sort_by(f64::total_cmp);
-    values[values.len() / 2]
+    }
+    if arguments.flame {
+        flame::draw(&stage, &servers[0]).await?;
+    }
+    Ok(Outcome { work, all })
 }

@@ -1,50 +1,23 @@
-//! The programs that Shoal is compared with, and a running server of any of them.
+//! The programs that Shoal is compared with, and their settings.
 
 use std::ffi::OsString;
-use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::time::Duration;
+use std::process::Command;
 
-use anyhow::{Context, Result, ensure};
-use rustix::process::{Pid, Signal, kill_process};
-use tokio::net::TcpStream;
-use tokio::time::{sleep, timeout};
+use anyhow::{Result, ensure};
 
-const PATIENCE: Duration = Duration::from_secs(20);
-
-/// A server that runs.
-pub(crate) struct Server {
-    pub(crate) name: &'static str,
-    pub(crate) address: SocketAddr,
-    pub(crate) id: u32,
-    child: Option<Child>,
-}
-
-impl Server {
-    /// One that others end.
-    pub(crate) fn at(name: &'static str, address: SocketAddr, id: u32) -> Server {
-        Server { name, address, id, child: None }
-    }
-}
-
-impl Drop for Server {
-    /// Asks it to end: if it were killed, its children would stay.
-    fn drop(&mut self) {
-        let Some(child) = &mut self.child else { return };
-        if let Some(id) = i32::try_from(self.id).ok().and_then(Pid::from_raw) {
-            // Fails only if it has ended.
-            let _ = kill_process(id, Signal::TERM);
-        }
-        let _ = child.wait();
-    }
-}
+use crate::servers::{Setup, Stage};
 
 /// Unpacks them, unless that is done.
 pub(crate) fn unpack() -> Result<()> {
-    let unpacked = Command::new(top().join("benches/peers/unpack")).status()?;
+    let unpacked = script("unpack").status()?;
     ensure!(unpacked.success(), "the other servers cannot be unpacked");
     Ok(())
+}
+
+/// One of the scripts beside this file.
+pub(crate) fn script(name: &str) -> Command {
+    Command::new(top().join("benches/peers").join(name))
 }
 
 /// The directory of the project.
@@ -52,8 +25,8 @@ fn top() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
 
-/// Where the packages are unpacked.
-fn peers() -> PathBuf {
+/// Where the packages are unpacked, and results are written.
+pub(crate) fn peers() -> PathBuf {
     top().join("target/peers")
 }
 
@@ -73,18 +46,22 @@ pub(crate) fn unpacked(name: &str) -> Command {
 }
 
 /// nginx with a cache on disk, which the system keeps in memory as well.
-pub(crate) fn nginx(home: &Path, origin: SocketAddr, port: u16, sendfile: &str) -> Result<Command> {
-    let at = home.display();
+pub(crate) fn nginx(stage: &Stage, home: &Path, port: u16, sendfile: &str) -> Result<Command> {
+    let (at, origin) = (home.display(), stage.origin.address);
+    let tls = stage.pem.as_ref().map_or_else(String::new, |pem| {
+        let files = format!("ssl_certificate {pem:?};\nssl_certificate_key {pem:?}");
+        format!(" ssl http2;\nssl_protocols TLSv1.3;\n{files}")
+    });
     let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"];
     let temporary = temporary.map(|name| format!("{name}_temp_path {at}/{name};\n")).concat();
     let config = format!(
         "daemon off;\nuser root;\nworker_processes 2;\npid {at}/pid;\n\
          events {{ worker_connections 4096; }}\n\
          http {{\naccess_log off;\nsendfile {sendfile};\n{temporary}\
-         keepalive_requests 1000000000;\n\
+         keepalive_requests 1000000000;\nproxy_cache_lock on;\n\
          proxy_cache_path {at}/cache levels=1:2 keys_zone=all:64m max_size=2g use_temp_path=off;\n\
          upstream origin {{ server {origin}; keepalive 64; }}\n\
-         server {{\nlisten 127.0.0.1:{port};\nlocation / {{\nproxy_pass http://origin;\n\
+         server {{\nlisten 127.0.0.1:{port}{tls};\nlocation / {{\nproxy_pass http://origin;\n\
          proxy_http_version 1.1;\nproxy_set_header Connection \"\";\nproxy_cache all;\n}}\n}}\n}}\n"
     );
     std::fs::write(home.join("nginx.conf"), config)?;
@@ -93,8 +70,8 @@ pub(crate) fn nginx(home: &Path, origin: SocketAddr, port: u16, sendfile: &str) 
     Ok(command)
 }
 
-pub(crate) fn varnish(home: &Path, origin: SocketAddr, port: u16) -> Result<Command> {
-    let (host, origin_port) = (origin.ip(), origin.port());
+pub(crate) fn varnish(stage: &Stage, home: &Path, port: u16) -> Result<Command> {
+    let (host, origin_port) = (stage.origin.address.ip(), stage.origin.address.port());
     let backend = format!(".host = \"{host}\"; .port = \"{origin_port}\";");
     let config = home.join("all.vcl");
     std::fs::write(&config, format!("vcl 4.1;\nbackend default {{ {backend} }}\n"))?;
@@ -104,14 +81,11 @@ pub(crate) fn varnish(home: &Path, origin: SocketAddr, port: u16) -> Result<Comm
     Ok(command)
 }
 
-/// Traffic Server with a cache on disk, of which `memory_bytes` are in memory too; -1: its default.
-pub(crate) fn traffic_server(
-    home: &Path,
-    origin: SocketAddr,
-    port: u16,
-    memory_bytes: i64,
-) -> Result<Command> {
-    let at = home.display();
+/// Traffic Server with a cache on disk.
+pub(crate) fn traffic_server(stage: &Stage, home: &Path, port: u16) -> Result<Command> {
+    let (at, origin) = (home.display(), stage.origin.address);
+    // Where disks are compared, it keeps nearly nothing in memory; else what it does by default.
+    let memory_bytes = if stage.work.ours == Setup::WithDisk { 1 << 20 } else { -1 };
     let kept = peers().join("root/etc/trafficserver");
     let copied = Command::new("cp").arg("-r").arg(kept).arg(home.join("etc")).status()?;
     ensure!(copied.success(), "its settings cannot be copied");
@@ -144,20 +118,4 @@ pub(crate) fn traffic_server(
     let mut command = unpacked("traffic_server");
     command.arg(format!("--run-root={at}"));
     Ok(command)
-}
-
-/// Starts a server, and waits until it accepts connections.
-pub(crate) async fn start(name: &'static str, mut command: Command, port: u16) -> Result<Server> {
-    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    let child = command.spawn().context(name)?;
-    let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-    let accepts = async {
-        while TcpStream::connect(address).await.is_err() {
-            sleep(Duration::from_millis(50)).await;
-        }
-    };
-    timeout(PATIENCE, accepts).await.with_context(|| format!("{name} does not start"))?;
-    // Traffic Server refuses requests until its cache is ready.
-    sleep(Duration::from_secs(3)).await;
-    Ok(Server { name, address, id: child.id(), child: Some(child) })
 }

@@ -1,58 +1,183 @@
-//! The servers: a node of Shoal, nginx, Varnish and Traffic Server, all with two workers, in front
-//! of one origin.
+//! The servers for one kind of work. They are started anew for each, in front of one origin.
 
 use std::fs::Permissions;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Stdio};
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
-use http::Method;
-use local::client::{self, Call};
-use local::{LocalMesh, Origin, Spec};
+use anyhow::{Context, Result};
+use local::cost::{resident, worked};
+use local::{LocalMesh, Origin, Process};
+use rcgen::{CertificateParams, KeyPair};
+use rustix::process::{Pid, Signal, kill_process};
+use tempfile::TempDir;
+use tokio::net::TcpStream;
+use tokio::time::{sleep, timeout};
 
-use crate::programs::{self, Server};
+use crate::bare::{Kind, Order};
+use crate::work::{Load, Work};
+use crate::{nodes, programs};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+/// The host that viewers ask for.
+pub(crate) const HOST: &str = "demo.example";
+pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
 
-/// All of them.
-pub(crate) struct Servers {
-    all: Vec<Server>,
-    _mesh: LocalMesh,
-    _origin: Origin,
+/// A program with its settings.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Setup {
+    /// One node of Shoal.
+    Node,
+    OneWorker,
+    /// An edge, a regional and a shield.
+    Tiers,
+    /// A node with little memory and a disk.
+    WithDisk,
+    /// The same with an access log, while others cause misses and purges.
+    Busy,
+    /// The same while others have it read and write the disk.
+    BusyDisk,
+    /// The same requests to a node with enough memory and no disk.
+    BusyMemory,
+    Nginx,
+    /// Without `sendfile`.
+    NginxCopying,
+    Varnish,
+    TrafficServer,
+    Hyper,
+    Epoll,
 }
 
-impl Servers {
-    pub(crate) async fn start(directory: &Path) -> Result<Servers> {
-        programs::unpack()?;
-        std::fs::set_permissions(directory, Permissions::from_mode(0o755))?;
-        let origin = Origin::start().await?;
-        let specs = [Spec::new("n1", "eu", "edge,regional,shield")];
-        let program = Path::new(env!("CARGO_BIN_EXE_shoal"));
-        let mesh = LocalMesh::start(directory, program, &specs, &["--memory-mib=512"]).await?;
-        let node = &mesh.nodes[0];
-        let body = serde_json::to_vec(&origin.distribution("shop"))?.into();
-        let headers = &[("content-type", "application/json")];
-        let at = Call::get("localhost", "/v1/distributions/shop");
-        let call = Call { method: Method::PUT, headers, body, ..at };
-        let answer = client::send(node.admin, call, PATIENCE).await?;
-        ensure!(answer.status.is_success(), "{}", client::problem(&answer));
-        let id = node.id().context("the node runs")?;
-        let mut all = vec![Server::at("Shoal", node.http, id)];
-        for name in ["nginx", "Varnish", "Traffic Server"] {
-            let (port, home) = (local::free_port()?, directory.join(name.replace(' ', "-")));
-            std::fs::create_dir(&home)?;
-            let command = match name {
-                "nginx" => programs::nginx(&home, origin.address, port, "on"),
-                "Varnish" => programs::varnish(&home, origin.address, port),
-                _ => programs::traffic_server(&home, origin.address, port, -1),
-            };
-            all.push(programs::start(name, command?, port).await?);
-        }
-        Ok(Servers { all, _mesh: mesh, _origin: origin })
+impl Setup {
+    /// Whether others ask for the objects of the work for disks meanwhile.
+    pub(crate) fn is_churned(self) -> bool {
+        matches!(self, Setup::BusyDisk | Setup::BusyMemory)
     }
 
-    pub(crate) fn all(&self) -> &[Server] {
-        &self.all
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Setup::Node | Setup::WithDisk => "Shoal",
+            Setup::OneWorker => "Shoal, one worker",
+            Setup::Tiers => "Shoal, three tiers",
+            Setup::Busy | Setup::BusyDisk => "Shoal, busy",
+            Setup::BusyMemory => "Shoal, busy, no disk",
+            Setup::Nginx => "nginx",
+            Setup::NginxCopying => "nginx, no sendfile",
+            Setup::Varnish => "Varnish",
+            Setup::TrafficServer => "Traffic Server",
+            Setup::Hyper => "bare hyper",
+            Setup::Epoll => "bare epoll",
+        }
+    }
+}
+
+/// What all servers of one kind of work share.
+pub(crate) struct Stage {
+    pub(crate) work: &'static Work,
+    pub(crate) origin: Origin,
+    /// A file with a certificate and its key, if viewers use TLS.
+    pub(crate) pem: Option<PathBuf>,
+    pub(crate) directory: TempDir,
+}
+
+impl Stage {
+    pub(crate) async fn set(work: &'static Work) -> Result<Stage> {
+        let directory = tempfile::tempdir()?;
+        // Traffic Server never runs as root, and must reach its files.
+        std::fs::set_permissions(&directory, Permissions::from_mode(0o755))?;
+        let pem = (work.load == Load::Http2).then(|| directory.path().join("site.pem"));
+        if let Some(file) = &pem {
+            let key = KeyPair::generate()?;
+            let certificate = CertificateParams::new([HOST.to_owned()])?.self_signed(&key)?;
+            std::fs::write(file, certificate.pem() + &key.serialize_pem())?;
+        }
+        Ok(Stage { work, origin: Origin::start().await?, pem, directory })
+    }
+
+    /// Starts a server, and waits until it is ready. `build` is another one of Shoal than this.
+    pub(crate) async fn start(&self, setup: Setup, build: Option<&Path>) -> Result<Server> {
+        let port = local::free_port()?;
+        let home = self.directory.path().join(port.to_string());
+        std::fs::create_dir(&home)?;
+        let (body_bytes, pem) = (self.work.body_bytes, self.pem.clone());
+        let mut command = match setup {
+            Setup::Node
+            | Setup::OneWorker
+            | Setup::Tiers
+            | Setup::WithDisk
+            | Setup::Busy
+            | Setup::BusyDisk
+            | Setup::BusyMemory => return nodes::start(self, setup, build, &home).await,
+            Setup::Nginx => programs::nginx(self, &home, port, "on"),
+            Setup::NginxCopying => programs::nginx(self, &home, port, "off"),
+            Setup::Varnish => programs::varnish(self, &home, port),
+            Setup::TrafficServer => programs::traffic_server(self, &home, port),
+            Setup::Hyper => Order { kind: Kind::Hyper, port, body_bytes, pem }.command(),
+            Setup::Epoll => Order { kind: Kind::Epoll, port, body_bytes, pem }.command(),
+        }?;
+        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        let (name, address) = (setup.name(), SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
+        let running = Running::Other(command.spawn().context(name)?);
+        let accepts = async {
+            while TcpStream::connect(address).await.is_err() {
+                sleep(Duration::from_millis(50)).await;
+            }
+        };
+        timeout(PATIENCE, accepts).await.with_context(|| format!("{name} does not start"))?;
+        if setup == Setup::TrafficServer {
+            // It refuses requests until its cache is ready.
+            sleep(Duration::from_secs(3)).await;
+        }
+        Ok(Server { setup, address, running })
+    }
+}
+
+/// A server that runs.
+pub(crate) struct Server {
+    pub(crate) setup: Setup,
+    /// Where viewers ask.
+    pub(crate) address: SocketAddr,
+    pub(crate) running: Running,
+}
+
+/// Its processes.
+pub(crate) enum Running {
+    Shoal(LocalMesh),
+    Other(Child),
+}
+
+impl Server {
+    pub(crate) fn ids(&self) -> Vec<u32> {
+        match &self.running {
+            Running::Shoal(mesh) => mesh.nodes.iter().filter_map(Process::id).collect(),
+            Running::Other(child) => vec![child.id()],
+        }
+    }
+
+    /// Microseconds of processor time so far.
+    pub(crate) fn worked(&self) -> Result<f64> {
+        self.ids().into_iter().map(worked).sum()
+    }
+
+    pub(crate) fn resident_mib(&self) -> Result<f64> {
+        self.ids().into_iter().map(resident).sum()
+    }
+
+    pub(crate) fn mesh(&self) -> Result<&LocalMesh> {
+        match &self.running {
+            Running::Shoal(mesh) => Ok(mesh),
+            Running::Other(_) => anyhow::bail!("{} is no mesh", self.setup.name()),
+        }
+    }
+}
+
+impl Drop for Running {
+    /// Asks it to end: if it were killed, its children would stay.
+    fn drop(&mut self) {
+        let Running::Other(child) = self else { return };
+        // Both fail only if it has ended.
+        let _ = kill_process(Pid::from_child(child), Signal::TERM);
+        let _ = child.wait();
     }
 }

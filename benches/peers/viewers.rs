@@ -1,64 +1,153 @@
-//! The viewers: wrk, which keeps connections open and has one request in progress on each.
+//! The viewers of one round: wrk or h2load, which have one request in progress on each connection.
 
-use std::path::Path;
-
-use anyhow::{Context, Result, ensure};
-use local::cost::worked;
+use anyhow::{Context, Result, bail, ensure};
+use tempfile::NamedTempFile;
 use tokio::process::Command;
+use tokio::time::Instant;
+use tokio::{select, try_join};
 
-use crate::programs::{Server, unpacked};
+use crate::programs::unpacked;
+use crate::servers::{HOST, Server, Setup, Stage};
+use crate::work::{Load, MISS, ON_DISK, Work};
+use crate::{crowd, nodes};
 
-/// What viewers ask for.
-pub(crate) struct Work {
-    /// In words.
-    pub(crate) what: &'static str,
-    /// The URL, if there is no script.
-    pub(crate) target: &'static str,
-    /// Connections.
-    pub(crate) viewers: u32,
-    /// The body of a Lua function that returns the next URL, from the number `n`.
-    pub(crate) script: Option<&'static str>,
+/// Connections for the work that keeps a node busy beside the measured one.
+const BUSY_VIEWERS: usize = 16;
+/// Requests of one round over HTTP/2.
+const HTTP2_REQUESTS: usize = 24_000;
+/// Objects of one round from node to node.
+const RELAYED: usize = 16;
+
+/// What viewers saw in one round.
+#[derive(Clone, Copy)]
+pub(crate) struct Seen {
+    pub(crate) requests: f64,
+    /// The times within which half and 99 % of the requests were answered.
+    pub(crate) half_ms: f64,
+    pub(crate) most_ms: f64,
 }
 
-/// What was measured in some seconds.
-#[derive(Clone)]
+impl Seen {
+    pub(crate) fn of(mut times_ms: Vec<f64>) -> Seen {
+        times_ms.sort_by(f64::total_cmp);
+        let within = |percent: usize| times_ms[times_ms.len() * percent / 100];
+        Seen { requests: times_ms.len() as f64, half_ms: within(50), most_ms: within(99) }
+    }
+}
+
+/// What was measured in one round.
+#[derive(Clone, Copy)]
 pub(crate) struct Found {
+    pub(crate) seen: Seen,
     /// Processor time of the server for each request, in microseconds.
     pub(crate) micros: f64,
-    /// Requests per second.
     pub(crate) per_second: f64,
-    /// How long 99 of 100 requests took at most, in milliseconds.
-    pub(crate) slowest_ms: f64,
+    /// Requests that reached the origin.
+    pub(crate) fetched: f64,
 }
 
-/// Lets viewers ask `server` for two seconds.
-pub(crate) async fn visit(server: &Server, work: &Work, directory: &Path) -> Result<Found> {
-    let script = directory.join("viewers.lua");
-    let next = work.script.map(|next| {
-        // Another number each time, so that nothing was asked for before.
-        let seed = worked(server.id).unwrap_or_default() as u64;
+/// Fills the cache, and opens the connections behind it.
+pub(crate) async fn warm(stage: &Stage, server: &Server) -> Result<()> {
+    let work = if server.setup.is_churned() { &ON_DISK } else { stage.work };
+    if let Load::Hits(objects) = work.load {
+        crowd::each(server.address, work, 0..objects).await?;
+    }
+    // A cache is nearly always full, and then uses its memory again.
+    for _ in 0..if work.load == Load::Relayed { 3 } else { 1 } {
+        visit(stage, server).await?;
+    }
+    Ok(())
+}
+
+/// One round.
+pub(crate) async fn visit(stage: &Stage, server: &Server) -> Result<Found> {
+    let first = prepare(stage, server).await?;
+    let (worked, fetched, began) = (server.worked()?, stage.origin.all_requests(), Instant::now());
+    let seen = ask(stage, server, first).await?;
+    Ok(Found {
+        seen,
+        micros: (server.worked()? - worked) / seen.requests,
+        per_second: seen.requests / began.elapsed().as_secs_f64(),
+        fetched: (stage.origin.all_requests() - fetched) as f64,
+    })
+}
+
+/// The part of a round that does not count. Returns the number of its first new object.
+pub(crate) async fn prepare(stage: &Stage, server: &Server) -> Result<usize> {
+    let first = rand::random::<u32>() as usize;
+    if stage.work.load == Load::Relayed {
+        crowd::each(server.mesh()?.edges()[1].http, stage.work, first..first + RELAYED).await?;
+    }
+    Ok(first)
+}
+
+/// The part of a round that counts.
+pub(crate) async fn ask(stage: &Stage, server: &Server, first: usize) -> Result<Seen> {
+    let work = stage.work;
+    let beside = |work: Work, viewers| wrk(server, Work { viewers, ..work });
+    match work.load {
+        Load::Hits(_) if server.setup == Setup::Busy => {
+            let both = async { try_join!(wrk(server, *work), beside(MISS, BUSY_VIEWERS)) };
+            select! {
+                both = both => Ok(both?.0),
+                ended = nodes::keep_purging(server.mesh()?) => bail!("purges end: {ended:?}"),
+            }
+        }
+        Load::Hits(_) if server.setup.is_churned() => {
+            let reads = beside(ON_DISK, BUSY_VIEWERS / 2);
+            let writes = beside(Work { load: Load::Misses, ..ON_DISK }, BUSY_VIEWERS / 2);
+            Ok(try_join!(wrk(server, *work), reads, writes)?.0)
+        }
+        Load::Hits(_) | Load::Misses => wrk(server, *work).await,
+        Load::Http2 => h2load(server, work).await,
+        Load::Crowd => crowd::at_once(stage, server.address, first).await,
+        Load::Relayed => crowd::each(server.address, work, first..first + RELAYED).await,
+    }
+}
+
+/// The path and query of an object.
+pub(crate) fn target(work: &Work, number: impl std::fmt::Display) -> String {
+    format!("/{0}/{number}?bytes={0}", work.body_bytes)
+}
+
+async fn wrk(server: &Server, work: Work) -> Result<Seen> {
+    let next = match work.load {
+        Load::Hits(1) | Load::Http2 | Load::Crowd | Load::Relayed => None,
+        Load::Hits(objects) => Some((format!("(n * 7921 + 13) % {objects}"), String::new())),
+        Load::Misses => Some(("n + 1".into(), format!("{}-", rand::random::<u32>()))),
+    };
+    let next = next.map(|(step, prefix)| {
+        let target = target(&work, format!("{prefix}' .. n .. '"));
         format!(
-            "local n, seed = 0, {seed}\nlocal function next() {next} end\n\
-             request = function() return wrk.format('GET', next()) end\n"
+            "n = 0\nrequest = function() n = {step}; return wrk.format('GET', '{target}') end\n"
         )
     });
-    let report = "done = function(sum, took) io.write(sum.requests, ' ', sum.duration, ' ', \
+    let report = "done = function(sum, took) io.write(sum.requests, ' ', took:percentile(50), ' ', \
         took:percentile(99), ' ', sum.errors.status + sum.errors.read + sum.errors.timeout) end\n";
+    let script = NamedTempFile::new()?;
     std::fs::write(&script, next.unwrap_or_default() + report)?;
-    let mut wrk = unpacked("wrk");
-    wrk.arg(format!("-c{}", work.viewers)).args(["-t1", "-d2", "-H", "Host: demo.example"]);
-    wrk.arg("-s").arg(&script).arg(format!("http://{}{}", server.address, work.target));
-    let before = worked(server.id)?;
-    let said = Command::from(wrk).output().await.context("wrk")?.stdout;
-    let took = worked(server.id)? - before;
-    let said = String::from_utf8(said)?;
+    let mut wrk = Command::from(unpacked("wrk"));
+    wrk.arg(format!("-c{}", work.viewers)).args(["-t1", "-d1", "-H", &format!("Host: {HOST}")]);
+    wrk.arg("-s").arg(script.path()).arg(format!("http://{}{}", server.address, target(&work, 0)));
+    let said = String::from_utf8(wrk.output().await.context("wrk")?.stdout)?;
     let numbers = said.lines().last().unwrap_or_default().split(' ').map(str::parse::<f64>);
     let numbers: Vec<f64> = numbers.collect::<Result<_, _>>().with_context(|| said.clone())?;
-    let [requests, micros, slowest, errors] = numbers[..] else { anyhow::bail!("{said}") };
-    ensure!(errors == 0.0, "{} has answered {errors} requests with errors", server.name);
-    Ok(Found {
-        micros: took / requests,
-        per_second: requests / micros * 1e6,
-        slowest_ms: slowest / 1e3,
-    })
+    let [requests, half, most, errors] = numbers[..] else { bail!("{said}") };
+    ensure!(errors == 0.0, "{} has answered {errors} requests with errors", server.setup.name());
+    Ok(Seen { requests, half_ms: half / 1e3, most_ms: most / 1e3 })
+}
+
+async fn h2load(server: &Server, work: &Work) -> Result<Seen> {
+    let log = NamedTempFile::new()?;
+    let mut h2load = Command::from(unpacked("h2load"));
+    h2load.args([format!("-c{}", work.viewers), format!("-n{HTTP2_REQUESTS}")]);
+    h2load.arg("--log-file").arg(log.path()).arg(format!("--connect-to={}", server.address));
+    h2load.args(["-H", "accept-encoding: identity"]);
+    h2load.arg(format!("https://{HOST}{}", target(work, 0)));
+    let said = String::from_utf8(h2load.output().await.context("h2load")?.stdout)?;
+    let facts = ["TLSv1.3", "protocol: h2", &format!("{HTTP2_REQUESTS} 2xx")];
+    ensure!(facts.iter().all(|fact| said.contains(fact)), "{}: {said}", server.setup.name());
+    let log = std::fs::read_to_string(log)?;
+    let micros = log.lines().filter_map(|line| line.rsplit('\t').next()?.parse::<f64>().ok());
+    Ok(Seen::of(micros.map(|micros| micros / 1e3).collect()))
 }

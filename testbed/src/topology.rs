@@ -154,6 +154,7 @@ impl Topology {
         }
         let nodes = file.node.into_iter();
         let nodes = nodes.map(|NodeTable { name, region, tiers }| Spec {
+            workers: None,
             name,
             region,
             tiers,

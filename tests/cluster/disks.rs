@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use anyhow::{Context, Result, ensure};
 use http::Method;
 use local::Spec;
+use model::Level;
 use serde_json::{Value, json};
 
 use crate::cluster::program::shoal_at;
@@ -37,6 +38,8 @@ async fn a_killed_edge_serves_from_its_disk_but_nothing_that_was_purged_meanwhil
     stage.is_served("/purged", version).await?;
 
     let admin = stage.anyone()?.admin;
+    let stat = shoal_at(admin, &["cache", "stat"]).await?.well()?;
+    ensure!(stat.contains("2 requests: 0.0 % from memory, 50.0 % from disk"), "{stat}");
     let url = format!("http://{}/erased", crate::cluster::stage::HOST);
     let before = shoal_at(admin, &["explain", &url]).await?.well()?;
     ensure!(before.contains("edge-eu-1") && before.contains("cache: fresh"), "{before}");
@@ -67,6 +70,9 @@ async fn a_node_whose_disk_fails_serves_without_it_and_says_so() -> Result<()> {
     );
     let said = shoal_at(admin, &["cache", "stat"]).await?;
     ensure!(said.code == 1 && said.out.contains("not used: "), "{said:?}");
+    ensure!(said.out.contains("2 requests: 50.0 % from memory, 0.0 % from disk"), "{said:?}");
+    let status = shoal_at(admin, &["status"]).await?.well()?;
+    ensure!(status.contains("edge-eu-1 serves without its disk /dev/null/cache: "), "{status}");
     stage.end().await
 }
 
@@ -106,7 +112,7 @@ async fn works_again(admin: SocketAddr) -> Result<()> {
     .await
 }
 
-/// `SHOAL_KILLS` sets how often the node is killed; `docs/measurements.md` has the result of many.
+/// `SHOAL_KILLS` sets how often the node is killed; `docs/performance.md` has the result of many.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whenever_a_node_is_killed_it_serves_no_wrong_byte_and_forgets_little() -> Result<()> {
     const VIEWERS: usize = 8;
@@ -119,6 +125,8 @@ async fn whenever_a_node_is_killed_it_serves_no_wrong_byte_and_forgets_little() 
     let node = name("all-eu-1");
     let door = stage.mesh.node(&node).http;
     for kill in 1..=kills {
+        // The version on the disk was purged just before the last kill.
+        stage.is_served("/news", stage.origin.version_of("/news")).await?;
         let answers = Arc::new(AtomicUsize::new(0));
         let viewers = (0..VIEWERS).map(|viewer| {
             let answers = answers.clone();
@@ -139,6 +147,8 @@ async fn whenever_a_node_is_killed_it_serves_no_wrong_byte_and_forgets_little() 
         while answers.load(Relaxed) < 97 * kill % 313 {
             tokio::task::yield_now().await;
         }
+        stage.origin.raise("/news");
+        stage.purge_until(stage.anyone()?, "/news", &format!("news-{kill}"), Level::Fenced).await?;
         stage.kill(&node).await?;
         for viewer in viewers {
             viewer.await??;
@@ -146,7 +156,7 @@ async fn whenever_a_node_is_killed_it_serves_no_wrong_byte_and_forgets_little() 
         stage.revive(&node).await?;
         stage.settled(1).await?;
     }
-    let forgotten = stage.origin.all_requests() as usize;
+    let forgotten = stage.origin.all_requests() as usize - kills;
     ensure!(forgotten <= PAGES + kills * 3 * VIEWERS, "{forgotten} requests for {PAGES} pages");
     let admin = stage.anyone()?.admin;
     let verified = shoal_at(admin, &["cache", "verify"]).await?.well()?;

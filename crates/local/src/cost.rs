@@ -16,10 +16,19 @@ pub fn worked(id: u32) -> Result<f64> {
 
 /// MiB of memory that a process has, with its children.
 pub fn resident(id: u32) -> Result<f64> {
+    Ok(mebibytes(id, "VmRSS:")? + of_children(id, resident)?)
+}
+
+/// The most MiB of memory that a process has ever had.
+pub fn resident_peak(id: u32) -> Result<f64> {
+    mebibytes(id, "VmHWM:")
+}
+
+fn mebibytes(id: u32, key: &'static str) -> Result<f64> {
     let status = std::fs::read_to_string(format!("/proc/{id}/status"))?;
-    let line = status.lines().find(|line| line.starts_with("VmRSS:")).context("no VmRSS")?;
+    let line = status.lines().find(|line| line.starts_with(key)).context(key)?;
     let kibibytes: f64 = line.split_whitespace().nth(1).context("no number")?.parse()?;
-    Ok(kibibytes / 1024.0 + of_children(id, resident)?)
+    Ok(kibibytes / 1024.0)
 }
 
 fn of_children(id: u32, cost: fn(u32) -> Result<f64>) -> Result<f64> {

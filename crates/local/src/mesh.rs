@@ -30,6 +30,8 @@ pub struct Spec {
     pub flags: Vec<String>,
     /// The address of this machine that it uses.
     pub address: Ipv4Addr,
+    /// Threads that answer requests; `None`: one for each processor.
+    pub workers: Option<usize>,
 }
 
 impl Spec {
@@ -45,6 +47,7 @@ impl Spec {
             tiers: tiers.parse().expect(known),
             flags: Vec::new(),
             address: Ipv4Addr::LOCALHOST,
+            workers: None,
         }
     }
 

@@ -109,6 +109,12 @@ impl serve::Store for Memory {
         self.lock().entries.get(key).cloned()
     }
 
+    /// Half of what is on the disk can be read without waiting.
+    fn peek(&self, key: &CacheKey) -> Option<Arc<Entry>> {
+        let is_at_hand = key.ring_point().is_multiple_of(2);
+        self.find(key).or_else(|| self.lock().on_disk.get(key).filter(|_| is_at_hand).cloned())
+    }
+
     fn load(&self, key: &CacheKey) -> Option<BoxFuture<'static, ()>> {
         self.lock().on_disk.get(key)?;
         let (kept, entries_max, key) = (self.kept.clone(), self.entries_max, *key);
@@ -161,6 +167,10 @@ pub(crate) struct Watched {
 impl serve::Store for Watched {
     fn find(&self, key: &CacheKey) -> Option<Arc<Entry>> {
         self.inner.find(key)
+    }
+
+    fn peek(&self, key: &CacheKey) -> Option<Arc<Entry>> {
+        self.inner.peek(key)
     }
 
     fn load(&self, key: &CacheKey) -> Option<BoxFuture<'static, ()>> {

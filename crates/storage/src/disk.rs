@@ -47,6 +47,8 @@ use writer::{Offer, Work};
 
 /// Reads at once. More of them wait nowhere: they count as misses.
 const READS_MAX: usize = 256;
+/// KiB of all reads in progress; a larger record is read alone. Others wait for their turn.
+const READ_KIB_MAX: u32 = 16 * 1024;
 /// How long a read may take before the next tier is asked instead, and how much longer for each
 /// MiB.
 const PATIENCE: Duration = Duration::from_millis(500);
@@ -81,6 +83,8 @@ struct Shared {
     /// Until then it is not read, in nanoseconds.
     rests_until: AtomicU64,
     reading: Arc<Semaphore>,
+    /// KiB that reads may hold until their entries are in the memory store.
+    room_kib: Arc<Semaphore>,
     queued_bytes: AtomicU64,
     queued_bytes_max: u64,
     reads: AtomicU64,
@@ -105,6 +109,7 @@ impl Disk {
             condition: Mutex::new(Condition::Loading),
             rests_until: AtomicU64::new(0),
             reading: Arc::new(Semaphore::new(READS_MAX)),
+            room_kib: Arc::new(Semaphore::new(READ_KIB_MAX as usize)),
             queued_bytes: AtomicU64::new(0),
             queued_bytes_max,
             reads: AtomicU64::new(0),
@@ -140,6 +145,12 @@ impl Disk {
     /// Reads the entry under `key`.
     pub(crate) fn read(&self, key: CacheKey) -> BoxFuture<'static, Option<Entry>> {
         self.shared.clone().read(key).boxed()
+    }
+
+    /// Reads it if it is small, and the system has it in memory.
+    pub(crate) fn read_now(&self, key: &CacheKey) -> Option<Entry> {
+        let volume = self.shared.volume.load();
+        self.shared.entry_of(volume.as_ref().filter(|_| !self.shared.rests())?.read_now(key)?)
     }
 
     /// Writes `entry` soon, unless too much is waiting.
@@ -295,16 +306,18 @@ impl Shared {
         let permit = self.reading.clone().try_acquire_owned().ok()?;
         let bytes = volume.places.get(print(&key)).map_or(0, Place::bytes);
         let patience = PATIENCE + PATIENCE_PER_MIB * (bytes >> 20) as u32;
+        let turn = self.room_kib.clone().acquire_many_owned(READ_KIB_MAX.min((bytes >> 10) as u32));
+        let room = timeout(patience, turn).await.ok()?.ok()?;
         let reading = spawn_blocking({
             let volume = volume.clone();
             move || {
                 let record = volume.read(&key);
                 drop(permit);
-                record
+                record.map(|record| (record, room))
             }
         });
         let record = match timeout(patience, reading.map_err(io::Error::other)).await {
-            Ok(Ok(Ok(record))) => record?,
+            Ok(Ok(Ok((record, _room)))) => record?,
             Ok(Ok(Err(error)) | Err(error)) => {
                 // A part of the disk that is damaged must not cost a pause each time.
                 volume.places.remove(print(&key));
@@ -328,5 +341,5 @@ impl Shared {
 /// A number that changes whenever the machine is started; a random one if it does not say.
 fn boot() -> u64 {
     let id = std::fs::read("/proc/sys/kernel/random/boot_id");
-    id.map_or_else(|_| rand::random(), |id| xxhash_rust::xxh3::xxh3_64(&id))
+    id.map_or_else(|_| rand::random(), |id| twox_hash::XxHash3_64::oneshot(&id))
 }

@@ -4,6 +4,7 @@
 //! its callers decide at every read whether an object may still be served.
 
 mod evicted;
+mod admission;
 mod index;
 mod lingering;
 pub mod memory;

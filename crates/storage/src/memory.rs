@@ -118,6 +118,11 @@ impl<V: Weigh + Send + Sync + 'static> Memory<V> {
         }
     }
 
+    /// Stores `value` from a disk, unless a newer one was fetched meanwhile.
+    pub(crate) fn restore(&self, key: CacheKey, value: Arc<V>) {
+        if self.cache.contains(&Key(key)) { self.lend(value) } else { self.keep(key, value) }
+    }
+
     /// Holds `value`, which is not in the store, for its readers, as long as there is room.
     pub fn lend(&self, value: Arc<V>) {
         self.lingering.hold(value);

@@ -6,6 +6,7 @@
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -13,6 +14,7 @@ use model::CacheKey;
 use serve::Entry;
 use wire::caches::Urls;
 
+use crate::admission::Admission;
 use crate::disk::{Disk, DiskOptions, DiskStatus, Surroundings, Verified, url_mark};
 use crate::{Memory, Weigh};
 
@@ -42,6 +44,8 @@ impl Weigh for Entry {
 /// The store of a node.
 pub struct Store {
     memory: Arc<Memory<Entry>>,
+    admission: Admission,
+    disk_hits: AtomicU64,
     disks: Vec<Arc<Disk>>,
     surroundings: Option<Surroundings>,
 }
@@ -49,7 +53,13 @@ pub struct Store {
 impl Store {
     /// A store in `memory` alone.
     pub fn new(memory: Memory<Entry>) -> Store {
-        Store { memory: Arc::new(memory), disks: Vec::new(), surroundings: None }
+        Store {
+            memory: Arc::new(memory),
+            admission: Admission::to(0),
+            disk_hits: AtomicU64::new(0),
+            disks: Vec::new(),
+            surroundings: None,
+        }
     }
 
     /// The same over `disks`.
@@ -59,13 +69,19 @@ impl Store {
             let in_memory = Arc::new(move |print| memory.has_start(print));
             Disk::start(options, surroundings, in_memory).map(Arc::new)
         };
-        let disks = disks.into_iter().map(disk).collect::<io::Result<_>>()?;
-        Ok(Store { disks, surroundings: Some(surroundings.clone()), ..self })
+        let disks: Vec<_> = disks.into_iter().map(disk).collect::<io::Result<_>>()?;
+        let admission = Admission::to(if disks.is_empty() { 0 } else { self.memory.bytes_max() });
+        Ok(Store { admission, disks, surroundings: Some(surroundings.clone()), ..self })
     }
 
     /// The part in memory.
     pub fn memory(&self) -> &Memory<Entry> {
         &self.memory
+    }
+
+    /// The number of hits whose object had to be read from a disk.
+    pub fn disk_hits(&self) -> u64 {
+        self.disk_hits.load(Relaxed)
     }
 
     /// The disks, as they are now.
@@ -155,15 +171,23 @@ impl serve::Store for Store {
         self.memory.find(key)
     }
 
+    fn peek(&self, key: &CacheKey) -> Option<Arc<Entry>> {
+        self.memory.find(key).or_else(|| {
+            let entry = Arc::new(self.disk_for(key)?.read_now(key)?);
+            let is_enough = matches!(*entry, Entry::Object(_)) && !entry.is_lent();
+            if !is_enough || self.admission.admits(key, entry.weight()) {
+                self.memory.restore(*key, entry.clone());
+            }
+            Some(entry)
+        })
+    }
+
     fn load(&self, key: &CacheKey) -> Option<BoxFuture<'static, ()>> {
         let disk = self.disk_for(key).filter(|disk| disk.has(key))?.clone();
         let (memory, key) = (self.memory.clone(), *key);
         let load = async move {
             let Some(entry) = disk.read(key).await else { return };
-            // A newer one may have been fetched meanwhile.
-            if memory.find(&key).is_none() {
-                memory.keep(key, Arc::new(entry));
-            }
+            memory.restore(key, Arc::new(entry));
         };
         Some(load.boxed())
     }
@@ -184,8 +208,12 @@ impl serve::Store for Store {
     }
 
     fn note_hit(&self, key: &CacheKey, entry: &Arc<Entry>) {
-        if entry.note_hit()
-            && let Some(disk) = self.disk_for(key)
+        if !entry.note_hit() {
+            return;
+        }
+        if entry.is_restored() {
+            self.disk_hits.fetch_add(u64::from(entry.is_object()), Relaxed);
+        } else if let Some(disk) = self.disk_for(key)
             && !disk.has(key)
         {
             disk.offer(*key, entry.clone());

@@ -20,6 +20,8 @@ pub enum Ask {
     Erase(Urls),
     /// When it last evicted one of these URLs from its memory.
     Evicted(Urls),
+    /// How many requests it has answered.
+    Hits,
 }
 
 /// URLs that are asked for.
@@ -56,6 +58,19 @@ pub enum Told {
     Erased(Result<u64, String>),
     /// The eviction, if it remembers one.
     Evicted(Option<Eviction>),
+    /// The numbers.
+    Hits(Hits),
+}
+
+/// The requests of viewers and peers since a node was started.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Hits {
+    /// All of them.
+    pub requests: u64,
+    /// Those that were answered from memory.
+    pub memory: u64,
+    /// Those that were answered from a disk.
+    pub disk: u64,
 }
 
 /// An object that was evicted from memory.

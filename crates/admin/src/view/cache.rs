@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use wire::caches::{DiskStat, Eviction, Held, Stat, Told};
+use wire::caches::{DiskStat, Eviction, Held, Hits, Stat, Told};
 
 /// The caches of all nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -26,6 +26,20 @@ pub struct Cache {
     pub bytes_max: u64,
     /// Its disks.
     pub disks: Vec<CacheDisk>,
+    /// How it has answered; missing if the node's version does not tell.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hits: Option<CacheHits>,
+}
+
+/// The requests of viewers and peers since a node was started.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct CacheHits {
+    /// All of them.
+    pub requests: u64,
+    /// Those that were answered from memory.
+    pub memory: u64,
+    /// Those that were answered from a disk.
+    pub disk: u64,
 }
 
 /// A disk of a cache.
@@ -144,16 +158,24 @@ pub struct Verified {
 }
 
 impl Cache {
+    /// Adds what the node has told of its hits.
+    pub fn with_hits(self, told: Option<&Told>) -> Cache {
+        let Some(&Told::Hits(Hits { requests, memory, disk })) = told else { return self };
+        Cache { hits: Some(CacheHits { requests, memory, disk }), ..self }
+    }
+
     /// What `node` said, if it did.
     pub fn of(node: String, told: Option<Told>) -> Cache {
         let stat = match told {
             Some(Told::Stat(stat)) => Some(stat),
-            Some(Told::Found(_) | Told::Erased(_) | Told::Evicted(_)) | None => None,
+            Some(Told::Found(_) | Told::Erased(_) | Told::Evicted(_) | Told::Hits(_)) | None => {
+                None
+            }
         };
         let answered = stat.is_some();
         let Stat { entries, bytes, bytes_max, disks } = stat.unwrap_or_default();
         let disks = disks.into_iter().map(CacheDisk::from).collect();
-        Cache { node, answered, entries, bytes, bytes_max, disks }
+        Cache { node, answered, entries, bytes, bytes_max, disks, hits: None }
     }
 }
 
@@ -182,7 +204,7 @@ impl CachedEntries {
                 Some(Told::Found(found)) => {
                     entries.extend(found.into_iter().map(|held| CachedEntry::of(&node, held)));
                 }
-                Some(Told::Stat(_) | Told::Erased(_) | Told::Evicted(_)) | None => {
+                Some(Told::Stat(_) | Told::Erased(_) | Told::Evicted(_) | Told::Hits(_)) | None => {
                     silent.push(node);
                 }
             }
@@ -230,7 +252,7 @@ impl ErasedOnNode {
         let (records, problem) = match told {
             Some(Told::Erased(Ok(records))) => (records, None),
             Some(Told::Erased(Err(problem))) => (0, Some(problem)),
-            Some(Told::Stat(_) | Told::Found(_) | Told::Evicted(_)) | None => {
+            Some(Told::Stat(_) | Told::Found(_) | Told::Evicted(_) | Told::Hits(_)) | None => {
                 (0, Some("it did not answer".into()))
             }
         };

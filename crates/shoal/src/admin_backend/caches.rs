@@ -23,9 +23,16 @@ fn ask(backend: &AdminBackend, ask: Ask) -> BoxFuture<'static, Vec<(NodeName, Op
 }
 
 pub(super) fn stat(backend: &AdminBackend) -> BoxFuture<'static, Caches> {
-    let told = ask(backend, Ask::Stat);
-    let cache = |(name, told): (NodeName, _)| Cache::of(name.to_string(), told);
-    async move { Caches { nodes: told.await.into_iter().map(cache).collect() } }.boxed()
+    let (stats, hits) = (ask(backend, Ask::Stat), ask(backend, Ask::Hits));
+    async move {
+        let (stats, hits) = join!(stats, hits);
+        let cache = |(name, stat): (NodeName, _)| {
+            let told = hits.iter().find(|(of, _)| *of == name).and_then(|(_, told)| told.as_ref());
+            Cache::of(name.to_string(), stat).with_hits(told)
+        };
+        Caches { nodes: stats.into_iter().map(cache).collect() }
+    }
+    .boxed()
 }
 
 pub(super) fn entries(

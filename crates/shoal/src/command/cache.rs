@@ -5,7 +5,7 @@ use std::fmt::{self, Display};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::{Cache, CacheDisk, CachedEntries, Caches, Erased, Verified};
+use admin::view::{Cache, CacheDisk, CacheHits, CachedEntries, Caches, Erased, Verified};
 use bytes::Bytes;
 use clap::Subcommand;
 use http::Method;
@@ -19,6 +19,8 @@ use crate::command::{explain, purge};
 
 /// Disks may have to be read.
 const DEADLINE: Duration = Duration::from_secs(90);
+/// How long `shoal status` waits for the state of disks.
+const GLANCE: Duration = Duration::from_secs(2);
 
 /// Show how full the caches are, and what is in them.
 #[derive(clap::Args)]
@@ -68,6 +70,21 @@ async fn stat(globals: &Globals) -> anyhow::Result<ExitCode> {
     Ok(if caches.nodes.iter().any(fails) { ExitCode::FAILURE } else { ExitCode::SUCCESS })
 }
 
+/// The disks that fail, a line each; nothing unless the nodes tell it at once.
+pub(super) async fn failing_disks(globals: &Globals) -> String {
+    let answer = globals.admin.expect(Method::GET, "/v1/caches", Bytes::new(), GLANCE).await;
+    let caches = answer.and_then(|answer| Ok(globals.admin.read::<Caches>(&answer)?));
+    let mut text = String::new();
+    for Cache { node, disks, .. } in caches.map(|caches| caches.nodes).unwrap_or_default() {
+        for CacheDisk { directory, problem, .. } in disks {
+            let Some(problem) = problem else { continue };
+            text += &paint(BAD, format!("{node} serves without its disk {directory}: {problem}"));
+            text.push('\n');
+        }
+    }
+    text
+}
+
 async fn ls(prefix: &str, globals: &Globals) -> anyhow::Result<ExitCode> {
     let found = explain::ask(prefix, true, globals).await?;
     globals.show(&found, || Listed(&found))?;
@@ -111,10 +128,15 @@ impl Display for Stat<'_> {
                 writeln!(f, "{}  {}", paint(BOLD, &node.node), paint(BAD, "did not answer"))?;
                 continue;
             }
-            let Cache { node, entries, bytes, bytes_max, disks, .. } = node;
+            let Cache { node, entries, bytes, bytes_max, disks, hits, .. } = node;
             let entries = count(*entries, "entry", "entries");
             let (bytes, most) = (size(*bytes), size(*bytes_max));
             writeln!(f, "{}  memory: {entries}, {bytes} of {most}", paint(BOLD, node))?;
+            if let Some(CacheHits { requests: all @ 1.., memory, disk }) = *hits {
+                let [memory, disk] = [memory, disk].map(|hits| hits as f64 * 100.0 / all as f64);
+                let all = count(all, "request", "requests");
+                writeln!(f, "  {all}: {memory:.1} % from memory, {disk:.1} % from disk")?;
+            }
             disks.iter().try_for_each(|disk| write_disk(f, disk))?;
         }
         Ok(())

@@ -11,7 +11,7 @@ use http::Method;
 
 use crate::client::Globals;
 use crate::command::receipt::count;
-use crate::command::{top, when};
+use crate::command::{cache, top, when};
 use crate::host::Machine;
 use local::output::{self, BAD, BOLD, DIM, GOOD, paint};
 
@@ -73,10 +73,15 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
 /// What is wrong besides dead nodes, a line each. A mesh that is not ready cannot say it.
 async fn troubles(globals: &Globals) -> String {
     let target = "/v1/traffic?minutes=5&by=errors";
-    let answer = globals.admin.expect(Method::GET, target, Bytes::new(), DEADLINE).await;
+    let answer = globals.admin.expect(Method::GET, target, Bytes::new(), DEADLINE);
+    let (answer, disks) = tokio::join!(answer, cache::failing_disks(globals));
     let traffic = answer.and_then(|answer| Ok(globals.admin.read::<Traffic>(&answer)?));
-    let Ok(Traffic { troubles, .. }) = traffic else { return String::new() };
-    troubles.iter().map(|trouble| top::sentence(trouble, Machine.since_1970())).collect()
+    let Ok(Traffic { troubles, .. }) = traffic else { return disks };
+    troubles
+        .iter()
+        .map(|trouble| top::sentence(trouble, Machine.since_1970()))
+        .chain([disks])
+        .collect()
 }
 
 fn table(status: &Status) -> String {

@@ -11,9 +11,10 @@ use serve::World;
 use storage::{Condition, DiskStatus, Store};
 use tokio::task::spawn_blocking;
 use transport::{Links, Refused};
-use wire::caches::{ANSWER_BYTES_MAX, Ask, DiskStat, Eviction, Held, Stat, Told, Urls};
+use wire::caches::{ANSWER_BYTES_MAX, Ask, DiskStat, Eviction, Held, Hits, Stat, Told, Urls};
 use wire::hello::Kind;
 
+use crate::journal::Journal;
 use crate::mesh::origins;
 use crate::mesh::poll::{Question, poll};
 
@@ -29,9 +30,19 @@ pub(crate) struct Caches {
     pub(crate) world: Arc<World>,
     /// Has the entries.
     pub(crate) store: Arc<Store>,
+    /// Counts the requests.
+    pub(crate) journal: Arc<Journal>,
 }
 
 impl Caches {
+    pub(crate) fn of(
+        world: &Arc<World>,
+        store: &Arc<Store>,
+        journal: &Arc<Journal>,
+    ) -> Arc<Caches> {
+        Arc::new(Caches { world: world.clone(), store: store.clone(), journal: journal.clone() })
+    }
+
     /// Answers a peer.
     pub(crate) async fn answer(&self, question: &[u8]) -> Result<Bytes, Refused> {
         let ask = Ask::decode(question).map_err(|error| Refused(error.to_string()))?;
@@ -41,6 +52,7 @@ impl Caches {
     async fn tell(&self, ask: Ask) -> Told {
         match ask {
             Ask::Stat => Told::Stat(self.stat()),
+            Ask::Hits => Told::Hits(self.hits()),
             Ask::Find(urls, max) => Told::Found(self.find(urls, max as usize).await),
             Ask::Evicted(Urls { host, path, .. }) => {
                 let host = host.as_ref().map_or("", Host::as_str);
@@ -69,6 +81,14 @@ impl Caches {
             bytes_max: memory.bytes_max(),
             disks: self.store.disks().into_iter().map(disk).collect(),
         }
+    }
+
+    fn hits(&self) -> Hits {
+        let served = self.journal.served();
+        let hits: u64 = served.iter().map(|tier| tier.hits).sum();
+        // The store counts a hit when it begins, and the journal when it has ended.
+        let disk = self.store.disk_hits().min(hits);
+        Hits { requests: served.iter().map(|tier| tier.requests).sum(), memory: hits - disk, disk }
     }
 
     async fn find(&self, urls: Urls, max: usize) -> Vec<Held> {

@@ -141,7 +141,7 @@ impl Services {
         let observer = Arc::new(Observer { world: world.clone(), journal: journal.clone() });
         foundation.dispatcher.connect_observer(observer.clone());
         foundation.dispatcher.connect_journal(journal.clone());
-        let caches = Arc::new(Caches { world: world.clone(), store: store.clone() });
+        let caches = Caches::of(&world, &store, &journal);
         foundation.dispatcher.connect_caches(caches.clone());
         let routing = routing(config, foundation, &follow, (&gossip, &neighbours), countries);
         foundation.dispatcher.connect_routing(routing.clone());

@@ -5,9 +5,10 @@ use std::io::{self, IoSliceMut};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 
-use rustix::buffer::spare_capacity;
+use bytes::Bytes;
+use model::limits::BLOCK_BYTES;
 use rustix::fs::{FallocateFlags, FlockOperation, fallocate, flock};
-use rustix::io::{Errno, ReadWriteFlags, pread, preadv2};
+use rustix::io::{Errno, ReadWriteFlags, preadv2, retry_on_intr};
 
 /// The name of the file in the directory that the operator gives.
 const NAME: &str = "objects";
@@ -16,13 +17,34 @@ const NAME: &str = "objects";
 pub(crate) trait Device: Send + Sync + 'static {
     /// Its size.
     fn bytes(&self) -> u64;
-    /// Reads `bytes` from `at`.
-    fn read(&self, at: u64, bytes: usize) -> io::Result<Vec<u8>>;
-    /// The same without waiting for the disk; `None` if the machine does not have the bytes in
-    /// memory.
-    fn read_now(&self, at: u64, bytes: usize) -> Option<Vec<u8>>;
+    /// Fills `buffers` with the bytes from `at` on.
+    fn fill(&self, at: u64, buffers: &mut [IoSliceMut<'_>], wait: Wait) -> io::Result<()>;
     /// Writes all of `content` to `at`.
     fn write(&self, at: u64, content: &[u8]) -> io::Result<()>;
+
+    /// Reads `bytes` from `at`.
+    fn read(&self, at: u64, bytes: usize) -> io::Result<Vec<u8>> {
+        let mut content = vec![0; bytes];
+        self.fill(at, &mut [IoSliceMut::new(&mut content)], Wait::ForDisk)?;
+        Ok(content)
+    }
+
+    /// The same into blocks, as bodies have in memory: a viewer who stalls keeps only some of them.
+    fn read_blocks(&self, at: u64, bytes: usize, wait: Wait) -> io::Result<Vec<Bytes>> {
+        let block = |from| vec![0; BLOCK_BYTES.min(bytes - from)];
+        let mut blocks: Vec<_> = (0..bytes).step_by(BLOCK_BYTES).map(block).collect();
+        let mut buffers: Vec<_> = blocks.iter_mut().map(|block| IoSliceMut::new(block)).collect();
+        self.fill(at, &mut buffers, wait)?;
+        Ok(blocks.into_iter().map(Bytes::from).collect())
+    }
+}
+
+/// What a read may wait for.
+#[derive(Clone, Copy)]
+pub(crate) enum Wait {
+    ForDisk,
+    /// It fails unless the system has the bytes in memory.
+    Never,
 }
 
 /// A file that only one process uses.
@@ -61,25 +83,20 @@ impl Device for CacheFile {
         self.bytes
     }
 
-    fn read(&self, at: u64, bytes: usize) -> io::Result<Vec<u8>> {
-        let mut content = Vec::with_capacity(bytes);
-        while content.len() < bytes {
-            let place = at + content.len() as u64;
-            match pread(&self.file, spare_capacity(&mut content), place) {
-                Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
-                Ok(_) | Err(Errno::INTR) => {}
-                Err(error) => return Err(error.into()),
+    fn fill(&self, mut at: u64, mut buffers: &mut [IoSliceMut<'_>], wait: Wait) -> io::Result<()> {
+        let flags = match wait {
+            Wait::ForDisk => ReadWriteFlags::empty(),
+            Wait::Never => ReadWriteFlags::NOWAIT,
+        };
+        while buffers.iter().any(|buffer| !buffer.is_empty()) {
+            let bytes = retry_on_intr(|| preadv2(&self.file, buffers, at, flags))?;
+            if bytes == 0 {
+                return Err(io::ErrorKind::UnexpectedEof.into());
             }
+            IoSliceMut::advance_slices(&mut buffers, bytes);
+            at += bytes as u64;
         }
-        content.truncate(bytes);
-        Ok(content)
-    }
-
-    fn read_now(&self, at: u64, bytes: usize) -> Option<Vec<u8>> {
-        let mut content = vec![0; bytes];
-        let into = &mut [IoSliceMut::new(&mut content)];
-        let read = preadv2(&self.file, into, at, ReadWriteFlags::NOWAIT);
-        read.is_ok_and(|read| read == bytes).then_some(content)
+        Ok(())
     }
 
     fn write(&self, at: u64, content: &[u8]) -> io::Result<()> {

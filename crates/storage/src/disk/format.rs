@@ -11,9 +11,11 @@
 //! earlier cache are never taken for one of this. Segments are numbered in the order in which they
 //! were written, and a record repeats the number of its segment.
 
-use bytes::Bytes;
+use std::hash::Hasher;
+
+use bytes::{Buf, Bytes};
 use model::CacheKey;
-use xxhash_rust::xxh3::{Xxh3, xxh3_64};
+use twox_hash::XxHash3_64;
 
 /// Raised whenever a later program must not read what an earlier one wrote.
 const VERSION: u64 = 1;
@@ -38,7 +40,7 @@ fn block(words: Words) -> [u8; BLOCK as usize] {
     for (place, word) in block.chunks_exact_mut(8).zip(words) {
         place.copy_from_slice(&word.to_le_bytes());
     }
-    let sum = xxh3_64(&block[..56]);
+    let sum = XxHash3_64::oneshot(&block[..56]);
     block[56..].copy_from_slice(&sum.to_le_bytes());
     block
 }
@@ -50,7 +52,7 @@ fn words(block: &[u8]) -> Option<Words> {
         let bytes = block[8 * number..8 * number + 8].try_into();
         u64::from_le_bytes(bytes.expect("a word has eight bytes"))
     };
-    (xxh3_64(&block[..56]) == word(7)).then(|| std::array::from_fn(word))
+    (XxHash3_64::oneshot(&block[..56]) == word(7)).then(|| std::array::from_fn(word))
 }
 
 /// How a disk is divided.
@@ -117,7 +119,7 @@ impl Layout {
         for row in rows {
             row.words().iter().for_each(|word| end.extend_from_slice(&word.to_le_bytes()));
         }
-        let tail = [TAIL, self.id, number, rows.len() as u64, xxh3_64(&end), 0, 0];
+        let tail = [TAIL, self.id, number, rows.len() as u64, XxHash3_64::oneshot(&end), 0, 0];
         end.extend_from_slice(&block(tail));
         end
     }
@@ -167,7 +169,7 @@ impl Row {
             Row { print: word(&bytes[..8]), url: word(&bytes[8..16]), at, blocks }
         };
         let rows = bytes.chunks_exact(Row::BYTES as usize).map(row);
-        (xxh3_64(bytes) == sum).then(|| rows.collect())
+        (XxHash3_64::oneshot(bytes) == sum).then(|| rows.collect())
     }
 }
 
@@ -205,11 +207,8 @@ impl Record {
         for word in [number, self.url, lengths] {
             out.extend_from_slice(&word.to_le_bytes());
         }
-        let mut sum = Xxh3::with_seed(id);
-        sum.update(&out[begin..]);
-        sum.update(&self.about);
-        self.body.iter().for_each(|piece| sum.update(piece));
-        out.extend_from_slice(&sum.digest().to_le_bytes());
+        let sum = self.sum(id, &out[begin..]);
+        out.extend_from_slice(&sum.to_le_bytes());
         out.extend_from_slice(&self.about);
         self.body.iter().for_each(|piece| out.extend_from_slice(piece));
         out.resize(begin + self.bytes() as usize, 0);
@@ -240,22 +239,38 @@ impl Record {
         Ok(Record { key: CacheKey::from_bytes(*key), url, about, body: Vec::new() })
     }
 
-    /// The record in `content`, if its checksum is right.
-    pub(crate) fn read(id: u64, content: Vec<u8>) -> Option<Record> {
-        let content = Bytes::from(content);
-        let word = |at: usize| Some(u64::from_le_bytes(content.get(at..at + 8)?.try_into().ok()?));
-        let (lengths, sum) = (word(48)?, word(56)?);
-        let middle = BLOCK as usize + (lengths >> 32) as usize;
-        let end = middle + lengths as u32 as usize;
-        let mut computed = Xxh3::with_seed(id);
-        computed.update(content.get(..56)?);
-        computed.update(content.get(BLOCK as usize..end)?);
-        if computed.digest() != sum {
-            return None;
-        }
-        let (key, _) = content.split_first_chunk::<32>()?;
-        let (about, body) = (content.slice(BLOCK as usize..middle), content.slice(middle..end));
-        let body = Some(body).filter(|body| !body.is_empty()).into_iter().collect();
-        Some(Record { key: CacheKey::from_bytes(*key), url: word(40)?, about, body })
+    /// The record in `pieces`, if its checksum is right.
+    pub(crate) fn read(id: u64, mut pieces: Vec<Bytes>) -> Option<Record> {
+        let head = *pieces.first()?.first_chunk::<{ BLOCK as usize }>()?;
+        pieces[0].advance(head.len());
+        let word = |at: usize| Some(u64::from_le_bytes(*head[at..].first_chunk()?));
+        let about = match &take(&mut pieces, (word(48)? >> 32) as usize)?[..] {
+            [whole] => whole.clone(),
+            parts => parts.concat().into(),
+        };
+        let body = take(&mut pieces, word(48)? as u32 as usize)?;
+        let key = CacheKey::from_bytes(*head.first_chunk()?);
+        let record = Record { key, url: word(40)?, about, body };
+        (record.sum(id, &head[..56]) == word(56)?).then_some(record)
     }
+
+    /// Its checksum, with the words of its `head` that come before that.
+    fn sum(&self, id: u64, head: &[u8]) -> u64 {
+        let mut sum = XxHash3_64::with_seed(id);
+        sum.write(head);
+        sum.write(&self.about);
+        self.body.iter().for_each(|piece| sum.write(piece));
+        sum.finish()
+    }
+}
+
+/// Takes the first `bytes` out of `pieces`, if there are so many.
+fn take(pieces: &mut [Bytes], mut bytes: usize) -> Option<Vec<Bytes>> {
+    let taken = pieces.iter_mut().filter_map(|piece| {
+        let count = piece.len().min(bytes);
+        bytes -= count;
+        (count > 0).then(|| piece.split_to(count))
+    });
+    let taken = taken.collect();
+    (bytes == 0).then_some(taken)
 }

@@ -1,15 +1,16 @@
 //! The log on a device that fails in every way a disk does when the power goes.
 
 use std::collections::BTreeMap;
-use std::io;
+use std::io::{self, IoSliceMut, Read};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 use model::CacheKey;
+use model::limits::BLOCK_BYTES;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
-use super::device::Device;
+use super::device::{CacheFile, Device, Wait};
 use super::format::{Record, print};
 use super::log::Log;
 use super::volume::Volume;
@@ -72,13 +73,10 @@ impl Device for Platter {
         BYTES as u64
     }
 
-    fn read(&self, at: u64, bytes: usize) -> io::Result<Vec<u8>> {
-        let at = at as usize;
-        Ok(self.lock().seen.get(at..at + bytes).ok_or(io::ErrorKind::UnexpectedEof)?.to_vec())
-    }
-
-    fn read_now(&self, _: u64, _: usize) -> Option<Vec<u8>> {
-        None
+    fn fill(&self, at: u64, buffers: &mut [IoSliceMut<'_>], _: Wait) -> io::Result<()> {
+        let state = self.lock();
+        let mut rest = state.seen.get(at as usize..).unwrap_or_default();
+        buffers.iter_mut().try_for_each(|buffer| rest.read_exact(buffer))
     }
 
     fn write(&self, at: u64, content: &[u8]) -> io::Result<()> {
@@ -237,4 +235,31 @@ fn a_cache_of_another_version_is_not_read() {
     platter.write(8, &2_u64.to_le_bytes()).unwrap();
     let (_, volume) = open(&platter, 3);
     assert_eq!(volume.read(&key(1)).unwrap(), None);
+}
+
+#[test]
+fn a_large_record_is_read_in_blocks_that_are_freed_one_by_one() {
+    let directory = tempfile::tempdir().unwrap();
+    let file = CacheFile::open(directory.path(), 40 << 20).unwrap();
+    // More blocks than one system call takes, and fields that do not end in the first.
+    let body: Vec<u8> = (0..251).collect::<Vec<u8>>().repeat(140_000);
+    let about = Bytes::from(vec![7; BLOCK_BYTES]);
+    let mut written = Vec::new();
+    let record = Record { key: key(1), url: 1, about, body: vec![body.clone().into()] };
+    record.write(1, 1, &mut written);
+    file.write(64, &written).unwrap();
+    let mut blocks = file.read_blocks(64, written.len(), Wait::ForDisk).unwrap();
+    assert!(Record::read(1, blocks[..blocks.len() - 1].to_vec()).is_none());
+    let read = Record::read(1, std::mem::take(&mut blocks)).unwrap();
+    assert!(read.about == record.about && read.body.concat() == body);
+    assert!(read.body.iter().all(|block| block.len() <= BLOCK_BYTES && block.is_unique()));
+}
+
+/// Caches outlive versions of the program and of its libraries.
+#[test]
+fn the_checksum_of_a_record_is_xxh3() {
+    let mut written = Vec::new();
+    record(1, 1, 6_000).write(9, 1, &mut written);
+    let summed = [&written[..56], &written[64..64 + 16 + 6_000]].concat();
+    assert_eq!(written[56..64], xxhash_rust::xxh3::xxh3_64_with_seed(&summed, 9).to_le_bytes());
 }

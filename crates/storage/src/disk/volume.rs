@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use model::CacheKey;
 
-use crate::disk::device::Device;
+use crate::disk::device::{Device, Wait};
 use crate::disk::format::{BLOCK, Layout, Record, Row, print};
 use crate::disk::places::{Place, Places};
 
@@ -58,20 +58,18 @@ impl<D: Device> Volume<D> {
     /// Reads the record under `key`.
     pub(crate) fn read(&self, key: &CacheKey) -> io::Result<Option<Record>> {
         let Some(place) = self.places.get(print(key)) else { return Ok(None) };
-        let content = self.device.read(place.at(), place.bytes() as usize)?;
-        Ok(self.checked(key, place, content))
+        Ok(self.checked(key, place, self.record_at(place)?))
     }
 
     /// Reads it if that takes no longer than copying it: it is small, and in the machine's memory.
     pub(crate) fn read_now(&self, key: &CacheKey) -> Option<Record> {
         let place =
             self.places.get(print(key)).filter(|place| place.bytes() <= COPIED_BYTES_MAX)?;
-        let content = self.device.read_now(place.at(), place.bytes() as usize)?;
-        self.checked(key, place, content)
+        self.checked(key, place, self.load(place, Wait::Never).ok()?)
     }
 
-    fn checked(&self, key: &CacheKey, place: Place, content: Vec<u8>) -> Option<Record> {
-        let record = Record::read(self.layout.id, content).filter(|record| record.key == *key);
+    fn checked(&self, key: &CacheKey, place: Place, record: Option<Record>) -> Option<Record> {
+        let record = record.filter(|record| record.key == *key);
         match &record {
             Some(_) => self.places.note_use(print(key), place),
             // It was overwritten, or never completely written.
@@ -82,7 +80,11 @@ impl<D: Device> Volume<D> {
 
     /// The record at `place`, if it is intact.
     pub(super) fn record_at(&self, place: Place) -> io::Result<Option<Record>> {
-        let content = self.device.read(place.at(), place.bytes() as usize)?;
+        self.load(place, Wait::ForDisk)
+    }
+
+    fn load(&self, place: Place, wait: Wait) -> io::Result<Option<Record>> {
+        let content = self.device.read_blocks(place.at(), place.bytes() as usize, wait)?;
         Ok(Record::read(self.layout.id, content))
     }
 

@@ -4,6 +4,8 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, TryRecvError};
+use std::thread::park_timeout;
+use std::time::Duration;
 
 use model::CacheKey;
 use serve::Entry;
@@ -14,6 +16,9 @@ use crate::disk::format::Record;
 use crate::disk::log::Log;
 use crate::disk::volume::InMemory;
 use crate::disk::{Condition, DiskOptions, REST, Shared};
+
+/// The pause after a write. What is offered meanwhile wakes no thread, and is written together.
+const PAUSE: Duration = Duration::from_millis(2);
 
 /// Work for the thread that writes.
 pub(super) enum Work {
@@ -66,6 +71,7 @@ impl Shared {
                 Ok(work) => work,
                 Err(TryRecvError::Empty) => {
                     log.flush()?;
+                    park_timeout(PAUSE);
                     match work.recv_timeout(REST) {
                         Ok(work) => work,
                         Err(RecvTimeoutError::Timeout) => {
