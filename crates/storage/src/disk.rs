@@ -43,6 +43,7 @@ use format::{Record, Row, print};
 use places::Place;
 pub use status::{Condition, DiskOptions, DiskStatus, Verified};
 use volume::{InMemory, Volume};
+pub(crate) use writer::Occasion;
 use writer::{Offer, Work};
 
 /// Reads at once. More of them wait nowhere: they count as misses.
@@ -154,11 +155,11 @@ impl Disk {
     }
 
     /// Writes `entry` soon, unless too much is waiting.
-    pub(crate) fn offer(&self, key: CacheKey, entry: Arc<Entry>) {
+    pub(crate) fn offer(&self, key: CacheKey, entry: Arc<Entry>, occasion: Occasion) {
         let (shared, bytes) = (&self.shared, entry.weight());
         let queued = shared.queued_bytes.fetch_add(bytes, Relaxed) + bytes;
         let queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
-        let offer = Offer { key, entry, bytes };
+        let offer = Offer { key, entry, bytes, occasion };
         let is_taken = queued <= shared.queued_bytes_max
             && queue.as_ref().is_some_and(|queue| queue.send(Work::Write(offer)).is_ok());
         if !is_taken {

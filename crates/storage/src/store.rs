@@ -15,7 +15,7 @@ use serve::Entry;
 use wire::caches::Urls;
 
 use crate::admission::Admission;
-use crate::disk::{Disk, DiskOptions, DiskStatus, Surroundings, Verified, url_mark};
+use crate::disk::{Disk, DiskOptions, DiskStatus, Occasion, Surroundings, Verified, url_mark};
 use crate::{Memory, Weigh};
 
 impl Weigh for Entry {
@@ -200,7 +200,7 @@ impl serve::Store for Store {
             if !is_known || !renews() {
                 disk.forget(&key);
                 if is_known || disk.has_room() || matches!(*entry, Entry::Varies(_)) {
-                    disk.offer(key, entry.clone());
+                    disk.offer(key, entry.clone(), Occasion::Fetch);
                 }
             }
         }
@@ -216,7 +216,7 @@ impl serve::Store for Store {
         } else if let Some(disk) = self.disk_for(key)
             && !disk.has(key)
         {
-            disk.offer(*key, entry.clone());
+            disk.offer(*key, entry.clone(), Occasion::Hit);
         }
     }
 

@@ -10,6 +10,8 @@ use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
+use model::CacheKey;
+
 use crate::disk::device::Device;
 use crate::disk::format::{BLOCK, Record, Row, print};
 use crate::disk::places::Place;
@@ -98,6 +100,13 @@ impl<D: Device> Log<D> {
         // Of two records with one key, the later one counts.
         rows.reverse();
         Ok(rows)
+    }
+
+    /// Whether there is a record under `key`, or will be after the next write.
+    pub(crate) fn has(&self, key: &CacheKey) -> bool {
+        let wanted = print(key);
+        self.volume.places.get(wanted).is_some()
+            || self.unwritten.iter().any(|(print, _)| *print == wanted)
     }
 
     /// Appends `record`. Returns whether it was small enough.

@@ -191,6 +191,15 @@ fn what_is_read_or_in_memory_stays_when_the_disk_is_full() {
 }
 
 #[test]
+fn the_writer_knows_of_a_record_before_readers_do() {
+    let (mut log, volume) = open(&Platter::new(), 1);
+    log.append(&record(5, 1, 100)).unwrap();
+    assert!(log.has(&key(5)) && volume.read(&key(5)).unwrap().is_none());
+    log.flush().unwrap();
+    assert!(log.has(&key(5)) && !log.has(&key(6)));
+}
+
+#[test]
 fn what_is_swept_makes_room_again() {
     let platter = Platter::new();
     let (mut log, volume) = open(&platter, 1);

@@ -33,6 +33,16 @@ pub(super) struct Offer {
     pub(super) entry: Arc<Entry>,
     /// The memory that it takes.
     pub(super) bytes: u64,
+    pub(super) occasion: Occasion,
+}
+
+/// Why an entry is offered.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Occasion {
+    /// It was fetched, and replaces what the disk has.
+    Fetch,
+    /// It was requested again, perhaps while its first offer still waited.
+    Hit,
 }
 
 impl Shared {
@@ -85,8 +95,9 @@ impl Shared {
             };
             self.wake();
             match work {
-                Work::Write(Offer { key, entry, bytes }) => {
-                    let record = self.context.write(key, &entry);
+                Work::Write(Offer { key, entry, bytes, occasion }) => {
+                    let is_there = occasion == Occasion::Hit && log.has(&key);
+                    let record = if is_there { None } else { self.context.write(key, &entry) };
                     drop(entry);
                     self.queued_bytes.fetch_sub(bytes, Relaxed);
                     self.write(&mut log, record)?;
