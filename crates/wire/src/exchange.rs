@@ -446,7 +446,7 @@ mod tests {
             age_ms: 0,
             proof_age_ms: 0,
             body_bytes: None,
-            trail: "a\r\nb: c".into(),
+            trail: "a\r\nb: c",
         };
         assert!(Answer::decode(&codec::encode(&wire)).is_err());
     }
