@@ -91,9 +91,10 @@ impl Weigh for Object {
 
 fn lookup(turns: u64) {
     let memory = Memory::new(1 << 30, 8);
-    (0..OBJECTS).for_each(|number| memory.keep(numbered(number), Arc::new(Object)));
-    for turn in 0..turns {
-        black_box(memory.find(&numbered(turn % OBJECTS)));
+    let keys: Vec<_> = (0..OBJECTS).map(|number| CacheKey::of(&[&number.to_le_bytes()])).collect();
+    keys.iter().for_each(|key| memory.keep(*key, Arc::new(Object)));
+    for key in keys.iter().cycle().take(turns as usize) {
+        black_box(memory.find(key));
     }
 }
 

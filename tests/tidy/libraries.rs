@@ -49,7 +49,7 @@ const PURE: [(&str, Home, &str); 19] = [
 ];
 
 /// The libraries that one shell is built around, and who may use each.
-const SHELLED: [(&str, &[&str]); 32] = [
+const SHELLED: [(&str, &[&str]); 30] = [
     ("chitchat", &["membership"]),
     // Between nodes, and with viewers.
     ("quinn", &["gateway", "transport"]),
@@ -61,8 +61,6 @@ const SHELLED: [(&str, &[&str]); 32] = [
     ("x509-parser", &["transport", "gateway"]),
     ("openraft", &["consensus"]),
     ("sled", &["consensus"]),
-    ("foyer-common", &["storage"]),
-    ("foyer-memory", &["storage"]),
     ("brotli", &["encoding"]),
     ("flate2", &["encoding", "logs"]),
     // A ring for each thread, so that answering never waits for the log.

@@ -84,7 +84,7 @@ pub trait Store: Send + Sync {
     /// Holds `entry`, which cannot be found in the store, for its readers, as long as there is
     /// room.
     fn lend(&self, entry: Arc<Entry>);
-    /// Up to `max` entries with keys after `after`, in the order of keys.
+    /// Up to `max` entries that follow the key `after`, in an order that never changes.
     fn page(&self, after: Option<CacheKey>, max: usize) -> Vec<(CacheKey, Arc<Entry>)>;
     /// Removes `entry`, if it is still stored under `key`.
     fn drop_if(&self, key: &CacheKey, entry: &Arc<Entry>);

@@ -58,7 +58,7 @@ pub(crate) struct Log {
 /// from before its restart; and openraft logs nothing, since it reports every unreachable peer as
 /// an error. `consensus` logs what matters.
 const LIBRARIES: &str = "openraft=off,chitchat=warn,quinn=error,quinn_proto=error,sled=warn,\
-    foyer=warn,h2=warn,hyper=warn,hyper_util=warn,rustls=warn,mio=warn";
+    h2=warn,hyper=warn,hyper_util=warn,rustls=warn,mio=warn";
 
 /// Counts the lines that were dropped.
 static DROPPED: OnceLock<ErrorCounter> = OnceLock::new();

@@ -3,12 +3,11 @@
 //! A store returns the last value stored under a key, or nothing. It knows no HTTP and no purges:
 //! its callers decide at every read whether an object may still be served.
 
+mod table;
 mod evicted;
 mod admission;
-mod index;
 mod lingering;
 pub mod memory;
-mod verbatim;
 mod disk;
 mod store;
 

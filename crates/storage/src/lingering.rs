@@ -20,8 +20,7 @@ struct Held<V> {
     bytes: u64,
 }
 
-/// Whether anybody except the caller holds `value`. It must have been removed from the index
-/// before.
+/// Whether anybody except the caller holds `value`.
 pub(crate) fn is_read<V>(value: &Arc<V>) -> bool {
     Arc::strong_count(value) > 1 || Arc::weak_count(value) > 0
 }
@@ -46,11 +45,6 @@ impl<V: Weigh> Lingering<V> {
         drop(held);
         // Freed after the lock is released, since that takes time for large values.
         drop(gone);
-    }
-
-    /// The number of bytes held.
-    pub(crate) fn bytes(&self) -> u64 {
-        self.held.lock().unwrap_or_else(PoisonError::into_inner).bytes
     }
 }
 
@@ -106,7 +100,7 @@ mod tests {
             .collect();
         let left: Vec<u32> =
             readers.iter().filter_map(|reader| Some(reader.upgrade()?.read_at)).collect();
-        assert_eq!((left, lingering.bytes()), (vec![7, 9, 8], 30));
+        assert_eq!((left, lingering.held.lock().unwrap().bytes), (vec![7, 9, 8], 30));
     }
 
     #[test]
@@ -120,6 +114,6 @@ mod tests {
         let last = Arc::downgrade(&third);
         lingering.hold(third);
         assert!(reader.upgrade().is_some() && last.upgrade().is_some());
-        assert_eq!(lingering.bytes(), 20);
+        assert_eq!(lingering.held.lock().unwrap().bytes, 20);
     }
 }

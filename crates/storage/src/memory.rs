@@ -1,36 +1,28 @@
-//! The memory store: `foyer` with S3-FIFO, an eviction policy that keeps popular objects during a
-//! scan of others.
+//! The memory store: a table of values, and queues that say which of them is evicted next.
 //!
-//! A hit only takes a shared lock on its shard: in foyer-memory 0.22.6, `RawCache::get` asks the
-//! policy, and S3-FIFO's `acquire` is `Op::Immutable` (it raises an atomic counter in the entry;
-//! `release` does nothing), where LRU and LFU would need an exclusive lock. `keep`, `remove` and
-//! `clear` take the exclusive lock, and free evicted values after releasing it.
-//!
-//! foyer divides the budget among its shards, and an object larger than a shard would empty it and
-//! exceed its budget. So there are only as many shards as leave each large enough for the largest
-//! object, and larger values are refused. The store never looks inside a value, and does not know
-//! whether it is fresh.
+//! A hit only takes a shared lock on a small part of the table. The queues are divided into shards,
+//! each with its own lock and its share of the budget. An object larger than a shard would empty
+//! it, so there are only as many shards as leave each large enough for the largest object, and
+//! larger values are refused. The store never looks inside a value, and does not know whether it is
+//! fresh.
 
-use std::hash::{BuildHasherDefault, Hash, Hasher};
-use std::sync::Arc;
+mod queues;
 
-use foyer_common::event::{Event, EventListener};
-use foyer_memory::{Cache, CacheBuilder, S3FifoConfig};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
 use model::CacheKey;
 use model::limits::{OBJECT_BYTES_MAX, OBJECTS_PER_SHARD_MIN};
 
 use crate::evicted::{Evicted, Eviction};
-use crate::index::Index;
 use crate::lingering::{self, Lingering};
-use crate::verbatim::Verbatim;
+use crate::table::Table;
+use queues::{Kept, Queues};
 
 /// The additional memory for evicted values that are still being read is the budget divided by
 /// this.
 const LINGERING_SHARE: u64 = 8;
-/// Bytes that an entry costs besides its value: foyer's record, its place in the hash table, its
-/// trace in the ghost queue. With a million entries, 222 were measured; the index needs about 70
-/// more. It must not be zero, or `clear` would not work.
-const ENTRY_BYTES: u64 = 296;
+/// Bytes that an entry costs besides its value: up to 88 in the table, its ticket and a ghost.
+const ENTRY_BYTES: u64 = 128;
 
 /// The memory that a value uses.
 pub trait Weigh {
@@ -59,68 +51,55 @@ pub trait Weigh {
 }
 
 /// The memory store, which evicts the least useful values when the budget is used up.
-pub struct Memory<V: Weigh + Send + Sync + 'static> {
-    cache: Cache<Key, Arc<V>, BuildHasherDefault<Verbatim>>,
-    index: Arc<Index<V>>,
-    lingering: Arc<Lingering<V>>,
-    evicted: Arc<Evicted>,
-    weight_max: u64,
+pub struct Memory<V> {
+    table: Table<Kept<V>>,
+    shards: Box<[Mutex<Queues>]>,
+    shard_bytes: u64,
+    lingering: Lingering<V>,
+    evicted: Evicted,
 }
 
-impl<V: Weigh + Send + Sync + 'static> Memory<V> {
+impl<V: Weigh> Memory<V> {
     /// A store of `budget_bytes`, plus an eighth for evicted values that are still being read. It
     /// has up to `shards` shards, each with its own lock, but only as many as leave each room for
     /// [`OBJECTS_PER_SHARD_MIN`] of the largest objects.
     pub fn new(budget_bytes: u64, shards: usize) -> Memory<V> {
-        let budget = usize::try_from(budget_bytes).unwrap_or(usize::MAX);
-        let roomy = budget as u64 / (OBJECTS_PER_SHARD_MIN * OBJECT_BYTES_MAX);
-        let shards = shards.min(usize::try_from(roomy).unwrap_or(usize::MAX)).max(1);
-        let index = Arc::new(Index::default());
-        let lingering = Arc::new(Lingering::new(budget_bytes / LINGERING_SHARE));
-        let evicted = Arc::new(Evicted::default());
-        let leaving = Leaving {
-            index: index.clone(),
-            lingering: lingering.clone(),
-            evicted: evicted.clone(),
-        };
-        let cache = CacheBuilder::new(budget)
-            .with_name("memory")
-            .with_shards(shards)
-            .with_eviction_config(S3FifoConfig::default())
-            .with_hash_builder(BuildHasherDefault::default())
-            .with_event_listener(Arc::new(leaving))
-            .with_weighter(|_: &Key, value: &Arc<V>| weigh(&**value))
-            .build();
-        Memory { cache, index, lingering, evicted, weight_max: (budget / shards) as u64 }
+        let roomy = budget_bytes / (OBJECTS_PER_SHARD_MIN * OBJECT_BYTES_MAX);
+        let shards = roomy.min(shards as u64).max(1);
+        Memory {
+            table: Table::default(),
+            shards: (0..shards).map(|_| Mutex::default()).collect(),
+            shard_bytes: budget_bytes / shards,
+            lingering: Lingering::new(budget_bytes / LINGERING_SHARE),
+            evicted: Evicted::default(),
+        }
     }
 
     /// The value stored under `key`.
     pub fn find(&self, key: &CacheKey) -> Option<Arc<V>> {
-        let entry = self.cache.get(&Key(*key))?;
-        let value = Arc::clone(entry.value());
-        if entry.is_outdated() {
-            // It was evicted between the two steps, when it did not seem to have a reader.
-            self.lingering.hold(value.clone());
-        }
-        Some(value)
+        self.table.get(key.ring_point(), |kept| {
+            kept.note_use();
+            (kept.key == *key).then(|| kept.value.clone())
+        })
     }
 
     /// Stores `value` under `key` in place of an older value, and evicts others if necessary. A
-    /// value over [`Memory::weight_max`] is not stored, but the older value under this key is
-    /// removed too.
+    /// value that is larger than a shard is not stored, but the older value is removed too.
     pub fn keep(&self, key: CacheKey, value: Arc<V>) {
-        if weigh(&*value) as u64 <= self.weight_max {
-            self.index.enter(key, &value);
-            self.cache.insert(Key(key), value);
-        } else {
-            self.remove(&key);
-            self.lend(value);
+        if weigh(&*value) > self.shard_bytes {
+            self.remove(&key, |_| true);
+            return self.lend(value);
         }
+        let (old, evicted) = self.shard(&key).insert(&self.table, (key, value), self.shard_bytes);
+        for value in &evicted {
+            value.url().into_iter().for_each(|url| self.evicted.note(url, value.hits()));
+        }
+        old.into_iter().chain(evicted).for_each(|value| self.let_go(value));
     }
 
     /// Stores `value` from a disk, unless a newer one was fetched meanwhile.
     pub(crate) fn restore(&self, key: CacheKey, value: Arc<V>) {
-        if self.cache.contains(&Key(key)) { self.lend(value) } else { self.keep(key, value) }
+        if self.has_start(key.ring_point()) { self.lend(value) } else { self.keep(key, value) }
     }
 
     /// Holds `value`, which is not in the store, for its readers, as long as there is room.
@@ -128,18 +107,9 @@ impl<V: Weigh + Send + Sync + 'static> Memory<V> {
         self.lingering.hold(value);
     }
 
-    /// Removes the value stored under `key`.
-    pub fn remove(&self, key: &CacheKey) {
-        self.cache.remove(&Key(*key));
-    }
-
     /// Removes `value` if it is the one stored under `key`.
     pub fn remove_if(&self, key: &CacheKey, value: &Arc<V>) {
-        // Another value may be stored between the two steps. Then that one is removed, and fetched
-        // again.
-        if self.find(key).is_some_and(|kept| Arc::ptr_eq(&kept, value)) {
-            self.remove(key);
-        }
+        self.remove(key, |kept| Arc::ptr_eq(kept, value));
     }
 
     /// The last time that a value with this URL was evicted, if that is not long ago.
@@ -148,41 +118,30 @@ impl<V: Weigh + Send + Sync + 'static> Memory<V> {
     }
 
     /// Whether there is a value under a key with this first word.
-    pub fn has_start(&self, word: u64) -> bool {
-        self.index.has_start(word)
+    pub(crate) fn has_start(&self, word: u64) -> bool {
+        self.table.get(word, |_| Some(())).is_some()
     }
 
-    /// Returns up to `max` values with keys after `after`, in the order of keys. Page by page, this
-    /// lists all values while others are stored and removed.
+    /// Returns up to `max` values that follow the key `after`, in an order of its own. Page by
+    /// page, this lists all values while others are stored and removed.
     pub fn page(&self, after: Option<CacheKey>, max: usize) -> Vec<(CacheKey, Arc<V>)> {
-        self.index.page(after, max)
-    }
-
-    /// Removes every value.
-    pub fn clear(&self) {
-        // Not foyer's `clear`: in 0.22.6 it does not reset the usage (foyer-rs/foyer#1309), after
-        // which a full shard would evict every new value.
-        self.cache.evict_all();
+        let after = after.as_ref().map(CacheKey::ring_point);
+        self.table.page(after, max, |kept| (kept.key, kept.value.clone()))
     }
 
     /// Bytes in the store, with its own overhead for each value.
     pub fn bytes(&self) -> u64 {
-        self.cache.usage() as u64
+        self.shards.iter().map(|shard| lock(shard).bytes()).sum()
     }
 
     /// Bytes that it may have.
     pub fn bytes_max(&self) -> u64 {
-        self.cache.capacity() as u64
-    }
-
-    /// Bytes outside the store that are held for their readers.
-    pub fn lingering_bytes(&self) -> u64 {
-        self.lingering.bytes()
+        self.shard_bytes * self.shards.len() as u64
     }
 
     /// Number of stored values.
     pub fn len(&self) -> usize {
-        self.cache.entries()
+        self.table.len()
     }
 
     /// Whether the store is empty.
@@ -190,54 +149,35 @@ impl<V: Weigh + Send + Sync + 'static> Memory<V> {
         self.len() == 0
     }
 
-    /// Bytes of the largest accepted value, with the store's own overhead.
-    pub fn weight_max(&self) -> u64 {
-        self.weight_max
+    fn remove(&self, key: &CacheKey, is_meant: impl Fn(&Arc<V>) -> bool) {
+        let mut queues = self.shard(key);
+        let is_meant = |kept: &mut Kept<V>| kept.key == *key && is_meant(&kept.value);
+        if let Some(kept) = self.table.update(key.ring_point(), |slot| slot.take_if(is_meant)) {
+            let value = queues.release(kept);
+            drop(queues);
+            self.let_go(value);
+        }
     }
+
+    /// Frees a value that has left the table, unless it is still being read.
+    fn let_go(&self, value: Arc<V>) {
+        if lingering::is_read(&value) {
+            self.lingering.hold(value);
+        }
+    }
+
+    fn shard(&self, key: &CacheKey) -> MutexGuard<'_, Queues> {
+        lock(&self.shards[key.ring_point() as u32 as usize % self.shards.len()])
+    }
+}
+
+fn lock(shard: &Mutex<Queues>) -> MutexGuard<'_, Queues> {
+    shard.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The memory that a value uses, with the store's own overhead.
-fn weigh(value: &impl Weigh) -> usize {
-    usize::try_from(value.weight().saturating_add(ENTRY_BYTES)).unwrap_or(usize::MAX)
-}
-
-/// Updates the index when a value leaves foyer, holds the value if it is still being read, and
-/// remembers evictions.
-struct Leaving<V> {
-    index: Arc<Index<V>>,
-    lingering: Arc<Lingering<V>>,
-    evicted: Arc<Evicted>,
-}
-
-impl<V: Weigh + Send + Sync + 'static> EventListener for Leaving<V> {
-    type Key = Key;
-    type Value = Arc<V>;
-
-    fn on_leave(&self, event: Event, key: &Key, value: &Arc<V>) {
-        self.index.leave(&key.0, value);
-        if let (Event::Evict, Some(url)) = (event, value.url()) {
-            self.evicted.note(url, value.hits());
-        }
-        if lingering::is_read(value) {
-            self.lingering.hold(value.clone());
-        }
-    }
-}
-
-/// The key for foyer.
-#[derive(PartialEq, Eq)]
-struct Key(CacheKey);
-
-impl Hash for Key {
-    /// The key is a strong hash already, and foyer compares all of it on every hit, so eight bytes
-    /// suffice. These are not the ones that place a key on a ring: a node owns only a few arcs of
-    /// that, so they would be unevenly distributed.
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        let [_, word, ..] = self.0.as_bytes().as_chunks().0 else {
-            unreachable!("a key is four words long");
-        };
-        state.write_u64(u64::from_le_bytes(*word));
-    }
+fn weigh(value: &impl Weigh) -> u64 {
+    value.weight().saturating_add(ENTRY_BYTES)
 }
 
 #[cfg(test)]
@@ -275,6 +215,21 @@ mod tests {
         memory.keep(key(id), blob(id, bytes));
     }
 
+    fn clear(memory: &Memory<Blob>) {
+        memory.page(None, usize::MAX).iter().for_each(|(key, value)| memory.remove_if(key, value));
+    }
+
+    #[test]
+    fn keys_with_the_same_first_word_never_find_each_other_s_value() {
+        let memory = Memory::new(GIB, 4);
+        let twins = [1, 2].map(|last| std::array::from_fn(|at| if at < 31 { 7 } else { last }));
+        let [one, other] = twins.map(CacheKey::from_bytes);
+        memory.keep(one, blob(1, 10));
+        assert_eq!(memory.find(&other), None);
+        memory.keep(other, blob(2, 10));
+        assert_eq!((memory.find(&one), memory.bytes()), (None, 10 + ENTRY_BYTES));
+    }
+
     #[test]
     fn a_value_is_found_until_it_is_removed() {
         let memory = Memory::new(GIB, 4);
@@ -282,9 +237,9 @@ mod tests {
         keep(&memory, 2, 2_000);
         assert_eq!(memory.find(&key(1)), Some(blob(1, 1_000)));
         assert_eq!((memory.len(), memory.bytes()), (2, 3_000 + 2 * ENTRY_BYTES));
-        memory.remove(&key(1));
+        memory.remove(&key(1), |_| true);
         assert_eq!((memory.find(&key(1)), memory.len()), (None, 1));
-        memory.clear();
+        clear(&memory);
         assert_eq!((memory.find(&key(2)), memory.bytes(), memory.is_empty()), (None, 0, true));
         assert!(memory.page(None, 9).is_empty());
     }
@@ -308,15 +263,15 @@ mod tests {
         for _ in 0..2 {
             (0..100).for_each(|id| keep(&memory, id, 1_000));
             assert_eq!(memory.len(), 100);
-            memory.clear();
+            clear(&memory);
         }
     }
 
     #[test]
     fn a_value_over_the_limit_is_refused_and_disturbs_nothing_else() {
         let memory = Memory::new(1_000_000, 8);
-        assert_eq!(memory.weight_max(), 1_000_000);
-        let most = memory.weight_max() - ENTRY_BYTES;
+        assert_eq!(memory.shard_bytes, 1_000_000);
+        let most = memory.shard_bytes - ENTRY_BYTES;
         (0..10).for_each(|id| keep(&memory, id, 1_000));
         for bytes in [most + 1, u64::MAX - ENTRY_BYTES, u64::MAX] {
             keep(&memory, 10, bytes);
@@ -346,8 +301,8 @@ mod tests {
             (GIB, 0, 1),
         ] {
             let memory = Memory::<Blob>::new(budget, wanted);
-            assert_eq!(memory.cache.shards(), expect, "{budget} bytes, {wanted} wanted");
-            assert_eq!(memory.weight_max(), budget / expect as u64);
+            assert_eq!(memory.shards.len(), expect, "{budget} bytes, {wanted} wanted");
+            assert_eq!(memory.shard_bytes, budget / expect as u64);
         }
     }
 
@@ -418,7 +373,7 @@ mod tests {
                         let id = (step * 31 + thread * 17) % 400;
                         match step % 7 {
                             0..=2 => keep(memory, id, (step % 64) << 20),
-                            3 => memory.remove(&key(id)),
+                            3 => memory.remove(&key(id), |_| true),
                             _ => {
                                 let found = memory.find(&key(id));
                                 assert!(found.is_none_or(|blob| blob.id == id));
@@ -430,7 +385,7 @@ mod tests {
             }
         });
         assert!(!memory.is_empty());
-        memory.clear();
+        clear(&memory);
         assert_eq!((memory.len(), memory.bytes()), (0, 0));
     }
 
@@ -465,7 +420,7 @@ mod tests {
                     Step::Keep(at, bytes) => {
                         memory.keep(key(at), blob(id, bytes));
                         last.insert(at, id);
-                        let fits = bytes + ENTRY_BYTES <= memory.weight_max();
+                        let fits = bytes + ENTRY_BYTES <= memory.shard_bytes;
                         prop_assert_eq!(memory.find(&key(at)).is_some(), fits);
                     }
                     Step::Find(at) => {
@@ -473,11 +428,11 @@ mod tests {
                         prop_assert!(found.is_none() || found == last.get(&at).copied());
                     }
                     Step::Remove(at) => {
-                        memory.remove(&key(at));
+                        memory.remove(&key(at), |_| true);
                         last.remove(&at);
                     }
                     Step::Clear => {
-                        memory.clear();
+                        clear(&memory);
                         last.clear();
                     }
                 }

@@ -1,100 +1,94 @@
-//! Places: where on a disk the record of each key is, in 16 bytes of memory each.
+//! Places: where on a disk the record of each key is, in 20 to 25 bytes of memory each.
 //!
 //! A record is found by the first word of its key, and read with its whole key. If two keys share
 //! that word, which nobody can bring about, the later one replaces the other.
 
-use std::collections::HashMap;
-use std::collections::hash_map::Entry;
-use std::hash::BuildHasherDefault;
+use std::num::NonZeroU64;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::disk::format::BLOCK;
-use crate::verbatim::Verbatim;
-
-/// Parts of the table, each with its own lock.
-const PARTS: usize = 64;
+use crate::table::Table;
 
 const USES_BITS: u32 = 2;
 const BLOCKS_BITS: u32 = 24;
 
 /// Where a record is, how long it is, and how often it was read lately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Place(u64);
+pub(crate) struct Place(NonZeroU64);
 
 impl Place {
     /// The place of `blocks` blocks at the byte `at`.
     pub(crate) fn new(at: u64, blocks: u32) -> Place {
-        Place((at / BLOCK) << (BLOCKS_BITS + USES_BITS) | u64::from(blocks) << USES_BITS)
+        Place::of((at / BLOCK) << (BLOCKS_BITS + USES_BITS) | u64::from(blocks) << USES_BITS)
+    }
+
+    fn of(bits: u64) -> Place {
+        Place(NonZeroU64::new(bits).expect("no record is at the start of a disk"))
     }
 
     /// Where it begins.
     pub(crate) fn at(self) -> u64 {
-        (self.0 >> (BLOCKS_BITS + USES_BITS)) * BLOCK
+        (self.0.get() >> (BLOCKS_BITS + USES_BITS)) * BLOCK
     }
 
     /// Bytes of the record.
     pub(crate) fn bytes(self) -> u64 {
-        ((self.0 >> USES_BITS) & ((1 << BLOCKS_BITS) - 1)) * BLOCK
+        ((self.0.get() >> USES_BITS) & ((1 << BLOCKS_BITS) - 1)) * BLOCK
     }
 
     /// How often it was read, up to three times.
     pub(crate) fn uses(self) -> u64 {
-        self.0 & ((1 << USES_BITS) - 1)
+        self.0.get() & ((1 << USES_BITS) - 1)
     }
 
     /// The same place with as many uses.
     pub(crate) fn used(self, uses: u64) -> Place {
-        Place(self.0 - self.uses() + uses.min((1 << USES_BITS) - 1))
+        Place::of(self.0.get() - self.uses() + uses.min((1 << USES_BITS) - 1))
     }
 }
 
-type Part = HashMap<u64, Place, BuildHasherDefault<Verbatim>>;
-
 /// The places of all records on one disk.
+#[derive(Default)]
 pub(crate) struct Places {
-    parts: [Mutex<Part>; PARTS],
+    table: Table<Place>,
     /// Bytes of all these records.
     bytes: AtomicU64,
 }
 
-impl Default for Places {
-    fn default() -> Places {
-        let parts = std::array::from_fn(|_| Mutex::default());
-        Places { parts, bytes: AtomicU64::new(0) }
-    }
-}
-
 impl Places {
-    fn part(&self, print: u64) -> MutexGuard<'_, Part> {
-        // Not the lowest or highest bits, by which the table itself tells keys apart.
-        let part = (print >> 32) as usize % PARTS;
-        self.parts[part].lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// The place of a record.
     pub(crate) fn get(&self, print: u64) -> Option<Place> {
-        self.part(print).get(&print).copied()
+        self.table.get(print, |place| Some(*place))
     }
 
     /// Notes that the record at `place` was read.
     pub(crate) fn note_use(&self, print: u64, place: Place) {
-        if let Some(known) = self.part(print).get_mut(&print)
-            && known.at() == place.at()
-        {
-            *known = known.used(known.uses() + 1);
-        }
+        self.table.update(print, |known| {
+            if let Some(known) = known.as_mut().filter(|known| known.at() == place.at()) {
+                *known = known.used(known.uses() + 1);
+            }
+        });
     }
 
     /// Notes where a record was written, in place of an older one.
     pub(crate) fn put(&self, print: u64, place: Place) {
-        let before = self.part(print).insert(print, place);
-        self.bytes.fetch_add(place.bytes(), Relaxed);
-        self.subtract(before);
+        self.change(print, |known| known.replace(place));
     }
 
-    fn subtract(&self, gone: Option<Place>) {
-        self.bytes.fetch_sub(gone.map_or(0, Place::bytes), Relaxed);
+    /// Notes where a record is, unless a newer one is known.
+    pub(crate) fn put_older(&self, print: u64, place: Place) {
+        self.change(print, |known| *known = known.or(Some(place)));
+    }
+
+    /// Forgets a record.
+    pub(crate) fn remove(&self, print: u64) {
+        self.change(print, Option::take);
+    }
+
+    /// Forgets the record that begins at the byte `at`, and returns its place, if it is still the
+    /// one under its key.
+    pub(crate) fn remove_at(&self, print: u64, at: u64) -> Option<Place> {
+        self.change(print, |known| known.take_if(|known| known.at() == at))
     }
 
     /// Bytes of all records.
@@ -102,37 +96,17 @@ impl Places {
         self.bytes.load(Relaxed)
     }
 
-    /// Notes where a record is, unless a newer one is known.
-    pub(crate) fn put_older(&self, print: u64, place: Place) {
-        if let Entry::Vacant(free) = self.part(print).entry(print) {
-            free.insert(place);
-            self.bytes.fetch_add(place.bytes(), Relaxed);
-        }
-    }
-
-    /// Forgets a record.
-    pub(crate) fn remove(&self, print: u64) {
-        let gone = self.part(print).remove(&print);
-        self.subtract(gone);
-    }
-
-    /// Forgets the record that begins at the byte `at`, and returns its place, if it is still the
-    /// one under its key.
-    pub(crate) fn remove_at(&self, print: u64, at: u64) -> Option<Place> {
-        let gone = match self.part(print).entry(print) {
-            Entry::Occupied(known) if known.get().at() == at => Some(known.remove()),
-            Entry::Occupied(_) | Entry::Vacant(_) => None,
-        };
-        self.subtract(gone);
-        gone
-    }
-
     /// The number of records.
     pub(crate) fn len(&self) -> usize {
-        self.parts
-            .iter()
-            .map(|part| part.lock().unwrap_or_else(PoisonError::into_inner).len())
-            .sum()
+        self.table.len()
+    }
+
+    fn change<T>(&self, print: u64, how: impl FnOnce(&mut Option<Place>) -> T) -> T {
+        self.table.update(print, |known| {
+            let (before, result) = (known.map_or(0, Place::bytes), how(known));
+            self.bytes.fetch_add(known.map_or(0, Place::bytes).wrapping_sub(before), Relaxed);
+            result
+        })
     }
 }
 
