@@ -127,11 +127,6 @@ impl Object {
         if packed.is_empty() { self.pieces.clone() } else { [packed].into() }
     }
 
-    /// Whether both have the same body in memory of its own.
-    pub fn has_body_of(&self, other: &Object) -> bool {
-        !self.pieces.is_empty() && Arc::ptr_eq(&self.pieces, &other.pieces)
-    }
-
     /// The pieces of the body that have memory of their own.
     pub fn pieces(&self) -> &[Bytes] {
         &self.pieces

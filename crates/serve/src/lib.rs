@@ -65,7 +65,7 @@ pub use policy::{Scheme, TlsTerms};
 pub use ports::{
     Countries, Encoder, Encoders, FunctionCall, FunctionFault, Functions, Host, Interim, Journal,
     Knowledge, Ledger, Members, Mesh, NoCountries, Noted, OriginAnswer, OriginError, OriginReport,
-    OriginRequest, Origins, PeerAnswer, PeerError, Peers, Purged, SiteKeys, Store,
+    OriginRequest, Origins, Outline, PeerAnswer, PeerError, Peers, Purged, SiteKeys, Store,
 };
 pub use resolve::tls_terms;
 pub use respond::delivery::Delivery;

@@ -15,7 +15,7 @@ use crate::fetch::outcome::{self, FetchOutcome};
 use crate::fetch::{refresh, share};
 use crate::refusal::Refusal;
 use crate::representation::Representation;
-use crate::slice::{self, Entered};
+use crate::slice::{self, Entered, excerpt};
 use crate::world::World;
 
 /// The response for `request`, from the cache or while it arrives. For a large object, it starts
@@ -83,6 +83,13 @@ pub(crate) async fn find_or_fetch(
         let request = revised.as_ref().unwrap_or(request);
         let mut found = lookup::find(world, request);
         for _ in 0..LOADS_MAX {
+            if let Some(outline) = found.outline(world, request) {
+                match Box::pin(excerpt::serve(world, request, (found.key, outline), account)).await
+                {
+                    Some(representation) => return Ok(representation),
+                    None => found = lookup::find(world, request),
+                }
+            }
             let Some(load) = found.load(world) else { break };
             load.await;
             found = lookup::find(world, request);

@@ -4,6 +4,7 @@
 //! Time, tasks, storage, peers, origins, gossip and the log are only reached through them.
 
 mod function;
+mod store;
 
 use std::io;
 use std::net::IpAddr;
@@ -18,8 +19,8 @@ use flow::{Change, Fault};
 use futures_util::future::BoxFuture;
 use http::{HeaderMap, Method, StatusCode};
 use model::{
-    CacheKey, Country, DistributionName, FieldLevelEncryption, Host as HostName, Invalidation,
-    Level, LogPosition, Moment, NodeName, Origin, Party, Region, SiteKey,
+    Country, DistributionName, FieldLevelEncryption, Host as HostName, Invalidation, Level,
+    LogPosition, Moment, NodeName, Origin, Party, Region, SiteKey,
 };
 use placement::{Seat, View};
 use policy::access::Claim;
@@ -27,9 +28,9 @@ use wire::exchange::{Answer, Question, Sample};
 
 use crate::account::Account;
 use crate::body::{Body, BodyStream};
-use crate::cache::entry::Entry;
 
 pub use function::{FunctionCall, FunctionFault, Functions};
+pub use store::{Outline, Store};
 
 /// The clock, randomness and tasks of the process.
 pub trait Host: Send + Sync {
@@ -59,35 +60,6 @@ pub trait Encoder: Send {
 pub trait Encoders: Send + Sync {
     /// An encoder for one body.
     fn begin(&self, coding: Coding) -> io::Result<Box<dyn Encoder>>;
-}
-
-/// The cache of this node. It may return purged entries; the gate decides what may be served.
-pub trait Store: Send + Sync {
-    /// The entry stored under `key`, if it is in memory.
-    fn find(&self, key: &CacheKey) -> Option<Arc<Entry>>;
-    /// The same, or else a small one from a disk, if that takes no waiting. It is for one response:
-    /// it need not be in memory afterwards.
-    fn peek(&self, key: &CacheKey) -> Option<Arc<Entry>> {
-        self.find(key)
-    }
-    /// Loads the entry under `key` into memory from elsewhere, such as a disk; `None` if there is
-    /// none. Afterwards it can be found, unless reading failed. Nothing is read before the future
-    /// is polled.
-    fn load(&self, _key: &CacheKey) -> Option<BoxFuture<'static, ()>> {
-        None
-    }
-    /// Notes that `entry`, stored under `key`, answers a request.
-    fn note_hit(&self, _key: &CacheKey, _entry: &Arc<Entry>) {}
-    /// Stores `entry`, and evicts others if necessary; it may refuse an entry that is too large.
-    /// Evicted and refused entries that have readers are held as by [`Store::lend`].
-    fn keep(&self, key: CacheKey, entry: Arc<Entry>);
-    /// Holds `entry`, which cannot be found in the store, for its readers, as long as there is
-    /// room.
-    fn lend(&self, entry: Arc<Entry>);
-    /// Up to `max` entries that follow the key `after`, in an order that never changes.
-    fn page(&self, after: Option<CacheKey>, max: usize) -> Vec<(CacheKey, Arc<Entry>)>;
-    /// Removes `entry`, if it is still stored under `key`.
-    fn drop_if(&self, key: &CacheKey, entry: &Arc<Entry>);
 }
 
 /// A peer's answer: the head, then the body as a stream.

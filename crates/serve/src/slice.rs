@@ -9,14 +9,15 @@
 
 pub(crate) mod fetch;
 pub(crate) mod assemble;
+pub(crate) mod excerpt;
 
 use std::sync::Arc;
 
-use caching::{Condition, Ranged};
+use caching::{ByteRange, Condition, Ranged};
 use control::Standing;
 use futures_util::FutureExt;
 use http::Method;
-use model::limits::{SLICE_ATTEMPTS_MAX, SLICE_BYTES};
+use model::limits::SLICE_ATTEMPTS_MAX;
 use wire::exchange::Failure;
 
 use crate::account::{Account, Verdict};
@@ -89,21 +90,25 @@ pub(crate) async fn enter(
 
 /// The slice with which the response to `request` begins; `None` if it has no content.
 fn first_slice(manifest: &Manifest, request: &CacheRequest) -> Option<u64> {
-    let head = &manifest.head;
+    ranges(manifest, request).first().map(|range| caching::slice_of(range.first))
+}
+
+/// The bytes that the response to `request` contains.
+fn ranges(manifest: &Manifest, request: &CacheRequest) -> Vec<ByteRange> {
+    let (head, length) = (&manifest.head, manifest.length());
     let condition = caching::evaluate(&request.asked, &request.headers, head.status, &head.headers);
     if request.asked != Method::GET || condition != Condition::Proceed {
-        return None;
+        return Vec::new();
     }
-    let length = manifest.length();
     if request.asker == Asker::Peer {
-        let asked = request.slice.filter(|number| number.saturating_mul(SLICE_BYTES) < length);
-        return Some(asked.unwrap_or(0));
+        let slice = |number| caching::slice_range(number, length);
+        return request.slice.and_then(slice).or(slice(0)).into_iter().collect();
     }
     match caching::resolve(&request.asked, &request.headers, head.status, &head.headers, length) {
-        Ranged::Whole => Some(0),
-        Ranged::Part(range) => Some(caching::slice_of(range.first)),
-        Ranged::Parts(ranges) => ranges.first().map(|range| caching::slice_of(range.first)),
-        Ranged::Unsatisfiable => None,
+        Ranged::Whole => vec![ByteRange { first: 0, last: length.saturating_sub(1) }],
+        Ranged::Part(range) => vec![range],
+        Ranged::Parts(ranges) => ranges,
+        Ranged::Unsatisfiable => Vec::new(),
     }
 }
 
@@ -115,6 +120,9 @@ pub(crate) async fn open(
     manifest: &Manifest,
     number: u64,
 ) -> Result<Opened, Closed> {
+    if manifest.is_on_disk() {
+        return excerpt::open(world, manifest, number).await.ok_or(Closed::Another);
+    }
     let mut request = CacheRequest { slice: Some(number), ..request.clone() };
     let key = manifest.slice_key(number);
     if world.store.find(&key).is_none()
@@ -161,7 +169,7 @@ pub(crate) fn fetch_ahead(
 ) {
     let key = manifest.slice_key(number);
     if world.store.find(&key).is_none()
-        && world.load(&key).is_none()
+        && manifest.load(world, number).is_none()
         && let Ok(share) = share::spare(&world.fills.by_viewer, request)
     {
         let request = CacheRequest { slice: Some(number), ..request.clone() };

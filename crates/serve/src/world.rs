@@ -64,6 +64,6 @@ pub struct World {
 impl World {
     /// The read that loads the entry under `key` into memory; `None` if it is not on disk.
     pub(crate) fn load(&self, key: &CacheKey) -> Option<Load> {
-        self.fills.loads.begin(&*self.store, &*self.host, key)
+        Some(self.fills.loads.begin(&*self.host, *key, self.store.load(key)?))
     }
 }

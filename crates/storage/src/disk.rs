@@ -3,8 +3,8 @@
 //!
 //! One thread writes what the cache offers (`writer`, `log`). It takes the entries from a queue,
 //! and what does not fit into that is not written, so that no viewer ever waits for a disk. Others
-//! read through a table of places (`volume`). Everything that is read is checked: what was written
-//! only in part is missing, never wrong. Nobody decides here whether an entry may be served.
+//! read what viewers need (`reader`, `volume`). Everything that is read is checked: what was
+//! written in part is missing, never wrong. Nobody decides here whether an entry may be served.
 //!
 //! When the disk fails or is slow, the cache goes on without it, and it is tried again after a
 //! while.
@@ -14,6 +14,8 @@ mod device;
 mod format;
 mod log;
 mod places;
+mod reader;
+mod record;
 mod status;
 mod volume;
 mod writer;
@@ -28,32 +30,20 @@ use std::thread;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
-use futures_util::future::BoxFuture;
-use futures_util::{FutureExt, TryFutureExt};
 use model::{CacheKey, Moment, Secret};
 use serve::{Entry, Host};
-use tokio::sync::{Semaphore, oneshot};
-use tokio::task::spawn_blocking;
-use tokio::time::timeout;
+use tokio::sync::oneshot;
 
 use content::Context;
 pub(crate) use content::url_mark;
 use device::CacheFile;
-use format::{Record, Row, print};
-use places::Place;
+use format::{Row, print};
+use reader::Room;
 pub use status::{Condition, DiskOptions, DiskStatus, Verified};
 use volume::{InMemory, Volume};
 pub(crate) use writer::Occasion;
 use writer::{Offer, Work};
 
-/// Reads at once. More of them wait nowhere: they count as misses.
-const READS_MAX: usize = 256;
-/// KiB of all reads in progress; a larger record is read alone. Others wait for their turn.
-const READ_KIB_MAX: u32 = 16 * 1024;
-/// How long a read may take before the next tier is asked instead, and how much longer for each
-/// MiB.
-const PATIENCE: Duration = Duration::from_millis(500);
-const PATIENCE_PER_MIB: Duration = Duration::from_millis(20);
 /// How long a disk that failed or was slow is left alone.
 const REST: Duration = Duration::from_secs(5);
 
@@ -71,6 +61,7 @@ pub struct Surroundings {
 /// A disk of the cache.
 pub(crate) struct Disk {
     shared: Arc<Shared>,
+    room: Room,
     queue: Mutex<Option<Sender<Work>>>,
     writer: Mutex<Option<thread::JoinHandle<()>>>,
 }
@@ -83,9 +74,6 @@ struct Shared {
     condition: Mutex<Condition>,
     /// Until then it is not read, in nanoseconds.
     rests_until: AtomicU64,
-    reading: Arc<Semaphore>,
-    /// KiB that reads may hold until their entries are in the memory store.
-    room_kib: Arc<Semaphore>,
     queued_bytes: AtomicU64,
     queued_bytes_max: u64,
     reads: AtomicU64,
@@ -109,8 +97,6 @@ impl Disk {
             volume: ArcSwapOption::empty(),
             condition: Mutex::new(Condition::Loading),
             rests_until: AtomicU64::new(0),
-            reading: Arc::new(Semaphore::new(READS_MAX)),
-            room_kib: Arc::new(Semaphore::new(READ_KIB_MAX as usize)),
             queued_bytes: AtomicU64::new(0),
             queued_bytes_max,
             reads: AtomicU64::new(0),
@@ -123,14 +109,13 @@ impl Disk {
             let shared = shared.clone();
             move || shared.write_until_closed(&offers, &in_memory)
         })?;
-        Ok(Disk { shared, queue: Mutex::new(Some(queue)), writer: Mutex::new(Some(writer)) })
+        let (queue, writer) = (Mutex::new(Some(queue)), Mutex::new(Some(writer)));
+        Ok(Disk { shared, room: Room::new(), queue, writer })
     }
 
     /// Whether it probably has an entry under `key`.
     pub(crate) fn has(&self, key: &CacheKey) -> bool {
-        let volume = self.shared.volume.load();
-        let is_known = volume.as_ref().is_some_and(|disk| disk.places.get(print(key)).is_some());
-        is_known && !self.shared.rests()
+        self.bytes_of(key).is_some()
     }
 
     /// Whether it still has room, so that even what may never be requested again can be written.
@@ -141,17 +126,6 @@ impl Disk {
     /// Bytes that it reserves.
     pub(crate) fn bytes(&self) -> u64 {
         self.shared.options.bytes
-    }
-
-    /// Reads the entry under `key`.
-    pub(crate) fn read(&self, key: CacheKey) -> BoxFuture<'static, Option<Entry>> {
-        self.shared.clone().read(key).boxed()
-    }
-
-    /// Reads it if it is small, and the system has it in memory.
-    pub(crate) fn read_now(&self, key: &CacheKey) -> Option<Entry> {
-        let volume = self.shared.volume.load();
-        self.shared.entry_of(volume.as_ref().filter(|_| !self.shared.rests())?.read_now(key)?)
     }
 
     /// Writes `entry` soon, unless too much is waiting.
@@ -297,45 +271,6 @@ impl Shared {
         let until = self.context.host.now().plus(REST).since_start();
         self.rests_until.store(until.as_nanos() as u64, Relaxed);
         self.change_to(Condition::Resting(reason));
-    }
-
-    async fn read(self: Arc<Self>, key: CacheKey) -> Option<Entry> {
-        let volume = self.volume.load_full()?;
-        if let Some(record) = volume.read_now(&key) {
-            return self.entry_of(record);
-        }
-        let permit = self.reading.clone().try_acquire_owned().ok()?;
-        let bytes = volume.places.get(print(&key)).map_or(0, Place::bytes);
-        let patience = PATIENCE + PATIENCE_PER_MIB * (bytes >> 20) as u32;
-        let turn = self.room_kib.clone().acquire_many_owned(READ_KIB_MAX.min((bytes >> 10) as u32));
-        let room = timeout(patience, turn).await.ok()?.ok()?;
-        let reading = spawn_blocking({
-            let volume = volume.clone();
-            move || {
-                let record = volume.read(&key);
-                drop(permit);
-                record.map(|record| (record, room))
-            }
-        });
-        let record = match timeout(patience, reading.map_err(io::Error::other)).await {
-            Ok(Ok(Ok((record, _room)))) => record?,
-            Ok(Ok(Err(error)) | Err(error)) => {
-                // A part of the disk that is damaged must not cost a pause each time.
-                volume.places.remove(print(&key));
-                self.rest(format!("cannot read: {error}"));
-                return None;
-            }
-            Err(_) => {
-                self.rest(format!("a read took more than {} ms", patience.as_millis()));
-                return None;
-            }
-        };
-        self.entry_of(record)
-    }
-
-    fn entry_of(&self, record: Record) -> Option<Entry> {
-        self.reads.fetch_add(1, Relaxed);
-        self.context.read(record)
     }
 }
 

@@ -11,7 +11,8 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use model::CacheKey;
-use serve::Entry;
+use model::limits::SLICE_BYTES;
+use serve::{Entry, Outline};
 use wire::caches::Urls;
 
 use crate::admission::Admission;
@@ -184,24 +185,21 @@ impl serve::Store for Store {
 
     fn load(&self, key: &CacheKey) -> Option<BoxFuture<'static, ()>> {
         let disk = self.disk_for(key).filter(|disk| disk.has(key))?.clone();
-        let (memory, key) = (self.memory.clone(), *key);
-        let load = async move {
-            let Some(entry) = disk.read(key).await else { return };
-            memory.restore(key, Arc::new(entry));
-        };
-        Some(load.boxed())
+        let key = *key;
+        Some(restore(self.memory.clone(), key, async move { disk.read(key).await }).boxed())
+    }
+
+    fn outline(&self, key: &CacheKey) -> Option<BoxFuture<'static, Option<Outline>>> {
+        let disk = self.disk_for(key).filter(|disk| disk.bytes_of(key) > Some(SLICE_BYTES))?;
+        Some(outline(self.memory.clone(), disk.clone(), *key).boxed())
     }
 
     fn keep(&self, key: CacheKey, entry: Arc<Entry>) {
         if let Some(disk) = self.disk_for(&key) {
             let is_known = disk.has(&key);
-            // After a restart, a copy that was only revalidated is revalidated once more.
-            let renews = || self.memory.find(&key).is_some_and(|old| entry.has_body_of(&old));
-            if !is_known || !renews() {
-                disk.forget(&key);
-                if is_known || disk.has_room() || matches!(*entry, Entry::Varies(_)) {
-                    disk.offer(key, entry.clone(), Occasion::Fetch);
-                }
+            disk.forget(&key);
+            if is_known || disk.has_room() || matches!(*entry, Entry::Varies(_)) {
+                disk.offer(key, entry.clone(), Occasion::Fetch);
             }
         }
         self.memory.keep(key, entry);
@@ -233,5 +231,25 @@ impl serve::Store for Store {
         if let Some(disk) = self.disk_for(key) {
             disk.forget(key);
         }
+    }
+}
+
+async fn outline(memory: Arc<Memory<Entry>>, disk: Arc<Disk>, key: CacheKey) -> Option<Outline> {
+    let opened = Arc::new(disk.open(key).await?);
+    let (head, generation) = (opened.head.clone(), opened.generation());
+    let load = move |number, key| {
+        let (disk, opened) = (disk.clone(), opened.clone());
+        restore(memory.clone(), key, async move { disk.read_slice(opened, number).await }).boxed()
+    };
+    Some(Outline { head, generation, load: Box::new(load) })
+}
+
+async fn restore(
+    memory: Arc<Memory<Entry>>,
+    key: CacheKey,
+    read: impl Future<Output = Option<Entry>>,
+) {
+    if let Some(entry) = read.await {
+        memory.restore(key, Arc::new(entry));
     }
 }

@@ -157,12 +157,6 @@ impl Entry {
         self.copy().map_or(0, |copy| copy.excuse.hits())
     }
 
-    /// Whether both have the same body in memory.
-    pub fn has_body_of(&self, other: &Entry) -> bool {
-        let copies = self.copy().zip(other.copy());
-        copies.is_some_and(|(one, other)| one.object.has_body_of(&other.object))
-    }
-
     /// The second in which a reader last read a part of it.
     pub fn read_at(&self) -> u32 {
         self.copy().map_or(0, |copy| copy.read_at.get())

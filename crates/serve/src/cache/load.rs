@@ -10,7 +10,7 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Shared};
 use model::CacheKey;
 
-use crate::ports::{Host, Store};
+use crate::ports::Host;
 
 /// A read in progress.
 pub(crate) type Load = Shared<BoxFuture<'static, ()>>;
@@ -24,22 +24,22 @@ impl Loads {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Starts reading the entry that `store` has on disk under `key`, or joins the read in
-    /// progress. Returns `None` if there is nothing to read.
-    pub(crate) fn begin(&self, store: &dyn Store, host: &dyn Host, key: &CacheKey) -> Option<Load> {
-        let read = store.load(key)?;
+    /// Starts `read`, which loads the entry under `key`, or joins the read in progress.
+    pub(crate) fn begin(
+        &self,
+        host: &dyn Host,
+        key: CacheKey,
+        read: BoxFuture<'static, ()>,
+    ) -> Load {
         let mut running = self.lock();
-        if let Some(load) = running.get(key) {
-            return Some(load.clone());
+        if let Some(load) = running.get(&key) {
+            return load.clone();
         }
-        let (loads, key) = (self.clone(), *key);
+        let loads = self.clone();
         let load = read.map(move |()| drop(loads.lock().remove(&key))).boxed().shared();
         running.insert(key, load.clone());
         drop(running);
-        // What the machine has in memory is there at once.
-        if load.clone().now_or_never().is_none() {
-            host.spawn(load.clone().boxed());
-        }
-        Some(load)
+        host.spawn(load.clone().boxed());
+        load
     }
 }

@@ -7,16 +7,18 @@
 use std::sync::Arc;
 
 use caching::{Stored, Validators, Validity, Why};
+use futures_util::future::BoxFuture;
 use http::StatusCode;
-use http::header::{ETAG, LAST_MODIFIED};
+use http::header::{ETAG, LAST_MODIFIED, RANGE};
 use model::{CacheKey, Moment};
 
 use crate::account::{Account, Verdict};
 use crate::cache::entry::{CachedResponse, Entry};
-use crate::cache::gate::{Gate, Judge};
+use crate::cache::gate::{Gate, Judge, ServePermit};
 use crate::cache::load::Load;
 use crate::cache::manifest::Manifest;
-use crate::cache_request::{CacheBypass, CacheRequest};
+use crate::cache_request::{Asker, CacheBypass, CacheRequest};
+use crate::ports::Outline;
 use crate::representation::{Representation, Sliced, Unpacked};
 use crate::world::World;
 
@@ -59,6 +61,16 @@ impl Found {
     /// The read from disk that may find a copy, if there is none in memory.
     pub(crate) fn load(&self, world: &World) -> Option<Load> {
         self.is_missing.then(|| world.load(&self.key))?
+    }
+
+    /// The same for only its head, if a viewer wants a range of a large one.
+    pub(crate) fn outline(
+        &self,
+        world: &World,
+        request: &CacheRequest,
+    ) -> Option<BoxFuture<'static, Option<Outline>>> {
+        let wants_range = request.asker == Asker::Viewer && request.headers.contains_key(RANGE);
+        (self.is_missing && wants_range).then(|| world.store.outline(&self.key))?
     }
 
     /// What the caching rules need to know about the copy.
@@ -137,6 +149,25 @@ impl Found {
         account: &mut Account,
         verdict: Verdict,
     ) -> Representation {
+        let key = self.key;
+        let (entry, permit) = self.admit(world, account, verdict);
+        match Manifest::of(key, &entry) {
+            Some(manifest) => Representation::Sliced(Sliced::kept(manifest), permit),
+            None => {
+                let copy = entry.copy().expect("what passed the gate is a copy");
+                let unpacked = Unpacked::of(copy);
+                Representation::Stored(entry, unpacked, permit)
+            }
+        }
+    }
+
+    /// Counts the copy as served, and returns it with the permission to send it.
+    pub(crate) fn admit(
+        self,
+        world: &World,
+        account: &mut Account,
+        verdict: Verdict,
+    ) -> (Arc<Entry>, ServePermit) {
         account.verdict = verdict;
         let (permit, detail) = match self.gate {
             Gate::Serve(permit) => (Some(permit), self.is_lenient.then_some("fenced")),
@@ -147,14 +178,7 @@ impl Found {
         let (entry, permit) =
             self.copy.zip(permit).expect("a plan to serve is only made for what passed the gate");
         world.store.note_hit(&self.key, &entry);
-        match Manifest::of(self.key, &entry) {
-            Some(manifest) => Representation::Sliced(Sliced::kept(manifest), permit),
-            None => {
-                let copy = entry.copy().expect("what passed the gate is a copy");
-                let unpacked = Unpacked::of(copy);
-                Representation::Stored(entry, unpacked, permit)
-            }
-        }
+        (entry, permit)
     }
 
     /// The copy, unless it was purged.
@@ -171,6 +195,14 @@ pub(crate) fn find(world: &World, request: &CacheRequest) -> Found {
 /// The same with what a disk has at hand. Another look-up may not find it again.
 pub(crate) fn peek(world: &World, request: &CacheRequest) -> Found {
     select(world, request, |key| world.store.peek(key))
+}
+
+/// The same with `manifest`, which is not in memory; `None` if another copy is found, or none.
+pub(crate) fn with(world: &World, request: &CacheRequest, manifest: &Manifest) -> Option<Found> {
+    let found = select(world, request, |key| {
+        world.store.find(key).or_else(|| (*key == manifest.key).then(|| manifest.entry().clone()))
+    });
+    Arc::ptr_eq(found.copy.as_ref()?, manifest.entry()).then_some(found)
 }
 
 fn select(

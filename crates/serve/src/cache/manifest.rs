@@ -6,6 +6,9 @@ use model::CacheKey;
 use model::object::Head;
 
 use crate::cache::entry::{CachedResponse, Entry};
+use crate::cache::load::Load;
+use crate::ports::Outline;
+use crate::world::World;
 
 /// The manifest of one version of a large object.
 #[derive(Clone, Debug)]
@@ -16,6 +19,7 @@ pub(crate) struct Manifest {
     pub(crate) head: Arc<Head>,
     version: CacheKey,
     entry: Arc<Entry>,
+    outline: Option<Arc<Outline>>,
 }
 
 impl Manifest {
@@ -24,7 +28,26 @@ impl Manifest {
         let Entry::Manifest(copy) = entry.as_ref() else { return None };
         let head = Arc::new(copy.object.head.unpacked());
         let version = caching::version(&key, &head.headers, copy.object.body_bytes)?;
-        Some(Manifest { key, head, version, entry: entry.clone() })
+        Some(Manifest { key, head, version, entry: entry.clone(), outline: None })
+    }
+
+    /// The manifest of the object that a disk has as a whole under `key`.
+    pub(crate) fn on_disk(key: CacheKey, outline: Outline) -> Option<Manifest> {
+        let (version, entry) = (outline.generation, outline.head.clone());
+        let head = Arc::new(entry.copy()?.object.head.unpacked());
+        Some(Manifest { key, head, version, entry, outline: Some(Arc::new(outline)) })
+    }
+
+    /// Whether its slices can only come from the disk.
+    pub(crate) fn is_on_disk(&self) -> bool {
+        self.outline.is_some()
+    }
+
+    /// The read that loads slice `number` into memory; `None` if it is not on disk.
+    pub(crate) fn load(&self, world: &World, number: u64) -> Option<Load> {
+        let key = self.slice_key(number);
+        let Some(outline) = &self.outline else { return world.load(&key) };
+        Some(world.fills.loads.begin(&*world.host, key, (outline.load)(number, key)))
     }
 
     /// The entry in the store.

@@ -1,8 +1,11 @@
 //! A store that has to read from a disk: which requests wait for a read, and how many reads there
 //! are.
 
+use model::limits::SLICE_BYTES;
+
 use super::large_origin::Large;
 use super::origin::Reply;
+use super::ports::Shelf;
 use super::viewer::Ask;
 use super::world::Lab;
 
@@ -82,6 +85,47 @@ fn a_large_object_is_read_slice_by_slice() {
     assert_eq!(lab.get("n1", "/big").body(), content);
     // One slice for each fetch, and the manifest.
     assert_eq!((shelf.reads.lock().unwrap().len(), lab.origin.count()), (asked + 1, asked));
+}
+
+/// A disk with four slices of `a`, `b`, `c` and `d`, from an origin without ranges.
+fn film_on_disk(lab: &Lab) -> &Shelf {
+    let film = ["a", "b", "c", "d"].map(|letter| letter.repeat(SLICE_BYTES as usize)).concat();
+    lab.origin.on("/film", Reply::new("cache-control:max-age=600", &film));
+    lab.get("n1", "/film").body();
+    lab.leave_memory("n1")
+}
+
+#[test]
+fn a_range_of_a_whole_object_reads_only_its_slices_once_for_all_viewers() {
+    for (range, body, reads) in [
+        ("range:bytes=2097152-2097154", "ccc", 1),
+        ("range:bytes=1048575-1048576", "ab", 2),
+        ("range:bytes=-2", "dd", 1),
+    ] {
+        let lab = Lab::alone();
+        let shelf = film_on_disk(&lab);
+        let viewers = [(); 3].map(|()| lab.ask("n1", Ask::get("/film").with(range)));
+        shelf.spins.open();
+        lab.run();
+        for viewer in viewers {
+            assert_eq!((viewer.body(), viewer.header("x-cache")), hit(body));
+        }
+        let in_memory = lab.world("n1").store.page(None, 9);
+        assert!(in_memory.iter().all(|(_, entry)| entry.content_bytes() == SLICE_BYTES));
+        assert_eq!((shelf.reads.lock().unwrap().len(), lab.origin.count()), (reads, 1));
+    }
+}
+
+#[test]
+fn a_range_that_is_purged_while_its_slice_is_read_is_fetched_again() {
+    let lab = Lab::alone();
+    let shelf = film_on_disk(&lab);
+    let viewer = lab.ask("n1", Ask::get("/film").with("range:bytes=0-2"));
+    lab.origin.on("/film", Reply::new(FRESH, "newer"));
+    lab.purge("/film");
+    shelf.spins.open();
+    lab.run();
+    assert_eq!(viewer.body(), "new");
 }
 
 fn hit(body: &str) -> (String, String) {

@@ -14,14 +14,15 @@ use caching::Coding;
 use control::{State, Tentative};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
+use model::limits::SLICE_BYTES;
 use model::{
     CacheKey, Country, FieldLevelEncryption, Invalidation, Level, LogPosition, Moment, NodeName,
-    SiteKey,
+    Object, SiteKey,
 };
 use policy::access::Claim;
 
 use super::origin::Gate;
-use crate::{Account, Entry, Knowledge, Mesh, Noted, Purged};
+use crate::{Account, CachedResponse, Entry, Knowledge, Mesh, Noted, Outline, Purged};
 
 /// Waits up to this pass at once.
 const SHORT: Duration = Duration::from_millis(200);
@@ -118,6 +119,20 @@ pub(super) struct Shelf {
 type Entries = BTreeMap<CacheKey, Arc<Entry>>;
 
 impl Shelf {
+    /// Brings entries into memory as the disk does.
+    fn reader(&self) -> impl Fn(CacheKey, Arc<Entry>) -> BoxFuture<'static, ()> + use<> {
+        let parts = (self.kept.clone(), self.reads.clone(), self.spins.clone());
+        move |key, entry| {
+            let (kept, reads, spins) = parts.clone();
+            async move {
+                reads.lock().unwrap().push(key);
+                spins.passed().await;
+                kept.lock().unwrap().insert(key, entry);
+            }
+            .boxed()
+        }
+    }
+
     /// Moves all entries from memory to the disk.
     pub(super) fn leave_memory(&self) {
         self.disk.lock().unwrap().append(&mut self.kept.lock().unwrap());
@@ -129,15 +144,23 @@ impl crate::Store for Shelf {
         self.kept.lock().unwrap().get(key).cloned()
     }
 
-    fn load(&self, key: &CacheKey) -> Option<BoxFuture<'static, ()>> {
-        let (key, entry) = (*key, self.disk.lock().unwrap().get(key).cloned()?);
-        let (kept, reads, spins) = (self.kept.clone(), self.reads.clone(), self.spins.clone());
-        let read = async move {
-            reads.lock().unwrap().push(key);
-            spins.passed().await;
-            kept.lock().unwrap().insert(key, entry);
+    fn outline(&self, key: &CacheKey) -> Option<BoxFuture<'static, Option<Outline>>> {
+        let whole = self.disk.lock().unwrap().get(key).cloned()?;
+        let copy = whole.copy().filter(|_| whole.content_bytes() > SLICE_BYTES)?;
+        let (object, terms) = (copy.object.clone(), copy.terms);
+        let head = Arc::new(Entry::Manifest(CachedResponse::new(object.clone(), terms)));
+        let (shelf, body) = (self.reader(), object.body().concat());
+        let load = move |number, key| {
+            let slice = body.chunks(SLICE_BYTES as usize).nth(number as usize).unwrap().to_vec();
+            let Object { attributes, tags, head, .. } = object.clone();
+            let slice = Object::new(attributes, tags, &head.unpacked(), vec![slice.into()]);
+            shelf(key, Arc::new(Entry::Slice(CachedResponse::new(slice, terms))))
         };
-        Some(read.boxed())
+        Some(ready(Some(Outline { head, generation: *key, load: Box::new(load) })).boxed())
+    }
+
+    fn load(&self, key: &CacheKey) -> Option<BoxFuture<'static, ()>> {
+        Some(self.reader()(*key, self.disk.lock().unwrap().get(key).cloned()?))
     }
 
     fn keep(&self, key: CacheKey, entry: Arc<Entry>) {

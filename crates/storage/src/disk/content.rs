@@ -18,7 +18,7 @@ use model::{
 use serde::{Deserialize, Serialize};
 use serve::{CachedResponse, Entry};
 
-use crate::disk::format::Record;
+use crate::disk::record::Record;
 
 /// Longer than any lifetime and any lease.
 const AGES: Duration = Duration::from_secs(100 * 365 * 86_400);

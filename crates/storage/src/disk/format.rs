@@ -3,22 +3,16 @@
 //! ```text
 //! disk:     head · segment · segment · …             each segment is written from its start
 //! segment:  head · record · record · … · rows · tail   rows and tail follow once it is full
-//! record:   head · what it is (see `content`) · body
 //! ```
 //!
-//! A head or tail is a block of eight words, the last of which is a checksum. The checksum of a
-//! record covers its content too, and counts from the disk's random number, so that bytes of an
-//! earlier cache are never taken for one of this. Segments are numbered in the order in which they
-//! were written, and a record repeats the number of its segment.
+//! A head or tail is a block of eight words, the last of which is a checksum. Segments are numbered
+//! in the order in which they were written, and a `record` repeats the number of its segment.
 
-use std::hash::Hasher;
-
-use bytes::{Buf, Bytes};
 use model::CacheKey;
 use twox_hash::XxHash3_64;
 
 /// Raised whenever a later program must not read what an earlier one wrote.
-const VERSION: u64 = 1;
+const VERSION: u64 = 2;
 
 /// Bytes of a block, and what the places of records are multiples of.
 pub(crate) const BLOCK: u64 = 64;
@@ -176,101 +170,4 @@ impl Row {
 /// The first word of a key, by which records are found.
 pub(crate) fn print(key: &CacheKey) -> u64 {
     key.ring_point()
-}
-
-/// A record as it is read.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Record {
-    /// The key of the entry.
-    pub(crate) key: CacheKey,
-    /// The mark of its URL.
-    pub(crate) url: u64,
-    /// What it is.
-    pub(crate) about: Bytes,
-    /// The body, if that is not part of `about`.
-    pub(crate) body: Vec<Bytes>,
-}
-
-impl Record {
-    /// Its size on disk.
-    pub(crate) fn bytes(&self) -> u64 {
-        let body: usize = self.body.iter().map(Bytes::len).sum();
-        (BLOCK + (self.about.len() + body) as u64).next_multiple_of(BLOCK)
-    }
-
-    /// Appends it, as part of segment `number`, to `out`.
-    pub(crate) fn write(&self, id: u64, number: u64, out: &mut Vec<u8>) {
-        let begin = out.len();
-        let body: usize = self.body.iter().map(Bytes::len).sum();
-        out.extend_from_slice(self.key.as_bytes());
-        let lengths = (self.about.len() as u64) << 32 | body as u64;
-        for word in [number, self.url, lengths] {
-            out.extend_from_slice(&word.to_le_bytes());
-        }
-        let sum = self.sum(id, &out[begin..]);
-        out.extend_from_slice(&sum.to_le_bytes());
-        out.extend_from_slice(&self.about);
-        self.body.iter().for_each(|piece| out.extend_from_slice(piece));
-        out.resize(begin + self.bytes() as usize, 0);
-    }
-
-    /// Bytes of the record that begins with the block `head`, if it is one of segment `number`.
-    pub(crate) fn bytes_after(head: &[u8], number: u64) -> Option<u64> {
-        let word = |at: usize| Some(u64::from_le_bytes(head.get(at..at + 8)?.try_into().ok()?));
-        let lengths = word(48)?;
-        let bytes = BLOCK + (lengths >> 32) + (lengths & u64::from(u32::MAX));
-        (word(32)? == number).then(|| bytes.next_multiple_of(BLOCK))
-    }
-
-    /// The record that begins with `content`, without its body and unchecked. If that is too short,
-    /// the error is the number of bytes that are needed.
-    pub(crate) fn read_start(content: Vec<u8>) -> Result<Record, usize> {
-        let content = Bytes::from(content);
-        let word = |at: usize| match content.get(at..at + 8) {
-            Some(bytes) => Ok(u64::from_le_bytes(bytes.try_into().expect("there are eight"))),
-            None => Err(BLOCK as usize),
-        };
-        let (url, end) = (word(40)?, BLOCK as usize + (word(48)? >> 32) as usize);
-        let (key, _) = content.split_first_chunk::<32>().ok_or(BLOCK as usize)?;
-        if content.len() < end {
-            return Err(end);
-        }
-        let about = content.slice(BLOCK as usize..end);
-        Ok(Record { key: CacheKey::from_bytes(*key), url, about, body: Vec::new() })
-    }
-
-    /// The record in `pieces`, if its checksum is right.
-    pub(crate) fn read(id: u64, mut pieces: Vec<Bytes>) -> Option<Record> {
-        let head = *pieces.first()?.first_chunk::<{ BLOCK as usize }>()?;
-        pieces[0].advance(head.len());
-        let word = |at: usize| Some(u64::from_le_bytes(*head[at..].first_chunk()?));
-        let about = match &take(&mut pieces, (word(48)? >> 32) as usize)?[..] {
-            [whole] => whole.clone(),
-            parts => parts.concat().into(),
-        };
-        let body = take(&mut pieces, word(48)? as u32 as usize)?;
-        let key = CacheKey::from_bytes(*head.first_chunk()?);
-        let record = Record { key, url: word(40)?, about, body };
-        (record.sum(id, &head[..56]) == word(56)?).then_some(record)
-    }
-
-    /// Its checksum, with the words of its `head` that come before that.
-    fn sum(&self, id: u64, head: &[u8]) -> u64 {
-        let mut sum = XxHash3_64::with_seed(id);
-        sum.write(head);
-        sum.write(&self.about);
-        self.body.iter().for_each(|piece| sum.write(piece));
-        sum.finish()
-    }
-}
-
-/// Takes the first `bytes` out of `pieces`, if there are so many.
-fn take(pieces: &mut [Bytes], mut bytes: usize) -> Option<Vec<Bytes>> {
-    let taken = pieces.iter_mut().filter_map(|piece| {
-        let count = piece.len().min(bytes);
-        bytes -= count;
-        (count > 0).then(|| piece.split_to(count))
-    });
-    let taken = taken.collect();
-    (bytes == 0).then_some(taken)
 }

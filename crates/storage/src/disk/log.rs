@@ -13,8 +13,9 @@ use std::sync::atomic::Ordering::Relaxed;
 use model::CacheKey;
 
 use crate::disk::device::Device;
-use crate::disk::format::{BLOCK, Record, Row, print};
+use crate::disk::format::{BLOCK, Row, print};
 use crate::disk::places::Place;
+use crate::disk::record::Record;
 use crate::disk::volume::{InMemory, Segment, Volume};
 
 /// Bytes that are collected before they are written.
@@ -138,10 +139,15 @@ impl<D: Device> Log<D> {
         let at = (self.end() / BLOCK) as u32;
         let row = Row { print: print(&record.key), url: record.url, at, blocks };
         let place = self.volume.place_of(self.segment.place, &row).used(uses);
-        record.write(self.volume.layout.id, self.segment.number, &mut self.buffer);
+        for piece in record.write(self.volume.layout.id, self.segment.number) {
+            if self.buffer.len() + piece.len() > BUFFER_BYTES {
+                self.flush()?;
+            }
+            self.buffer.extend_from_slice(&piece);
+        }
         self.rows.push(row);
         self.unwritten.push((row.print, place));
-        if self.buffer.len() >= BUFFER_BYTES { self.flush() } else { Ok(()) }
+        Ok(())
     }
 
     /// Writes what was collected. Only then is it found.
@@ -153,7 +159,6 @@ impl<D: Device> Log<D> {
         self.volume.device.write(start + self.written, &self.buffer)?;
         self.written = self.end();
         self.buffer.clear();
-        self.buffer.shrink_to(BUFFER_BYTES);
         for (print, place) in self.unwritten.drain(..) {
             self.volume.places.put(print, place);
         }

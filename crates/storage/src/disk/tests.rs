@@ -6,14 +6,15 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 use model::CacheKey;
-use model::limits::BLOCK_BYTES;
+use model::limits::{BLOCK_BYTES, SLICE_BYTES};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
 use super::device::{CacheFile, Device, Wait};
-use super::format::{Record, print};
+use super::format::print;
 use super::log::Log;
-use super::volume::Volume;
+use super::record::Record;
+use super::volume::{STREAK_MIN, Volume};
 
 /// What a disk writes as a whole.
 const SECTOR: usize = 512;
@@ -31,6 +32,8 @@ struct State {
     safe: Vec<u8>,
     /// The sectors in which the two differ.
     late: Vec<usize>,
+    /// Whether nothing can be read without waiting.
+    is_cold: bool,
 }
 
 impl Platter {
@@ -48,7 +51,7 @@ impl Platter {
 
     /// The power goes: of what was written last, each sector is on the disk, or as it was, or zero.
     fn lose_power(&self, dice: &mut SmallRng) {
-        let State { seen, safe, late } = &mut *self.lock();
+        let State { seen, safe, late, .. } = &mut *self.lock();
         for sector in late.drain(..) {
             let place = sector * SECTOR..(sector + 1) * SECTOR;
             match dice.random_range(0..4) {
@@ -62,7 +65,7 @@ impl Platter {
 
     /// What was written long ago is on the disk.
     fn settle(&self) {
-        let State { seen, safe, late } = &mut *self.lock();
+        let State { seen, safe, late, .. } = &mut *self.lock();
         safe.copy_from_slice(seen);
         late.clear();
     }
@@ -73,8 +76,11 @@ impl Device for Platter {
         BYTES as u64
     }
 
-    fn fill(&self, at: u64, buffers: &mut [IoSliceMut<'_>], _: Wait) -> io::Result<()> {
+    fn fill(&self, at: u64, buffers: &mut [IoSliceMut<'_>], wait: Wait) -> io::Result<()> {
         let state = self.lock();
+        if let (true, Wait::Never) = (state.is_cold, wait) {
+            return Err(io::ErrorKind::WouldBlock.into());
+        }
         let mut rest = state.seen.get(at as usize..).unwrap_or_default();
         buffers.iter_mut().try_for_each(|buffer| rest.read_exact(buffer))
     }
@@ -241,7 +247,7 @@ fn a_cache_of_another_version_is_not_read() {
     let (mut log, _) = open(&platter, 1);
     log.append(&record(1, 0, 300)).unwrap();
     log.flush().unwrap();
-    platter.write(8, &2_u64.to_le_bytes()).unwrap();
+    platter.write(8, &99_u64.to_le_bytes()).unwrap();
     let (_, volume) = open(&platter, 3);
     assert_eq!(volume.read(&key(1)).unwrap(), None);
 }
@@ -253,22 +259,63 @@ fn a_large_record_is_read_in_blocks_that_are_freed_one_by_one() {
     // More blocks than one system call takes, and fields that do not end in the first.
     let body: Vec<u8> = (0..251).collect::<Vec<u8>>().repeat(140_000);
     let about = Bytes::from(vec![7; BLOCK_BYTES]);
-    let mut written = Vec::new();
     let record = Record { key: key(1), url: 1, about, body: vec![body.clone().into()] };
-    record.write(1, 1, &mut written);
+    let written = record.write(1, 1).collect::<Vec<_>>().concat();
     file.write(64, &written).unwrap();
     let mut blocks = file.read_blocks(64, written.len(), Wait::ForDisk).unwrap();
     assert!(Record::read(1, blocks[..blocks.len() - 1].to_vec()).is_none());
     let read = Record::read(1, std::mem::take(&mut blocks)).unwrap();
     assert!(read.about == record.about && read.body.concat() == body);
-    assert!(read.body.iter().all(|block| block.len() <= BLOCK_BYTES && block.is_unique()));
+    assert!(read.body.iter().all(|block| block.len() <= BLOCK_BYTES));
+    // The end of each slice shares a block with the start of the next.
+    let shared = read.body.iter().filter(|block| !block.is_unique()).count();
+    assert!(shared <= 2 * body.len() / SLICE_BYTES as usize);
+}
+
+#[test]
+fn a_slice_is_read_alone_wherever_its_record_is_and_never_from_another_version() {
+    let directory = tempfile::tempdir().unwrap();
+    let file = CacheFile::open(directory.path(), 100 << 20).unwrap();
+    let (mut log, _) = Log::open(file, 1, Arc::new(|_| false)).unwrap();
+    let volume = log.volume().clone();
+    let mut write = |version| {
+        assert!(log.append(&record(0, version, SLICE_BYTES as usize + 3)).unwrap());
+        log.flush().unwrap();
+        volume.read_start(&key(0)).unwrap().unwrap()
+    };
+    let (start, place) = write(1);
+    let read = |number| volume.read_slice(&start, place, number).unwrap().map(|it| it.concat());
+    assert_eq!((read(1), read(2)), (Some(vec![1; 3]), None));
+    volume.device.write(place.at() + start.slice(1).unwrap().0, &[0]).unwrap();
+    assert!(read(0).is_some() && read(1).is_none() && volume.places.len() == 0);
+    assert_eq!(write(1).0.generation(), start.generation());
+    assert_eq!(read(1), Some(vec![1; 3]));
+    assert_ne!(write(2).0.generation(), start.generation());
+    assert!(read(1).is_none() && volume.places.len() == 1);
+}
+
+#[test]
+fn threads_with_other_work_only_copy_while_no_read_needs_the_disk() {
+    let platter = Platter::new();
+    let (mut log, volume) = open(&platter, 1);
+    log.append(&record(1, 0, 300)).unwrap();
+    log.flush().unwrap();
+    for _ in 0..2 {
+        platter.lock().is_cold = false;
+        for _ in 0..STREAK_MIN {
+            assert!(volume.read_now(&key(1)).is_none() && volume.read(&key(1)).unwrap().is_some());
+        }
+        assert!(volume.read_now(&key(1)).is_some());
+        platter.lock().is_cold = true;
+        assert!(volume.read_now(&key(1)).is_none() && volume.read(&key(1)).unwrap().is_some());
+    }
 }
 
 /// Caches outlive versions of the program and of its libraries.
 #[test]
-fn the_checksum_of_a_record_is_xxh3() {
-    let mut written = Vec::new();
-    record(1, 1, 6_000).write(9, 1, &mut written);
-    let summed = [&written[..56], &written[64..64 + 16 + 6_000]].concat();
-    assert_eq!(written[56..64], xxhash_rust::xxh3::xxh3_64_with_seed(&summed, 9).to_le_bytes());
+fn the_checksums_of_a_record_are_xxh3() {
+    let written: Vec<u8> = record(1, 1, 6_000).write(9, 1).flatten().collect();
+    let sum = |bytes: &[u8]| xxhash_rust::xxh3::xxh3_64_with_seed(bytes, 9).to_le_bytes();
+    assert_eq!(written[56..64], sum(&[&written[..56], &written[64..88]].concat()));
+    assert_eq!(written[80..88], sum(&written[88..6_088]));
 }

@@ -2,18 +2,22 @@
 
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 
+use bytes::Bytes;
 use model::CacheKey;
 
 use crate::disk::device::{Device, Wait};
-use crate::disk::format::{BLOCK, Layout, Record, Row, print};
+use crate::disk::format::{BLOCK, Layout, Row, print};
 use crate::disk::places::{Place, Places};
+use crate::disk::record::{Head, Record, Start};
 
 /// Bytes at the start of a record in which usually everything is but a large body.
 const START_BYTES: u64 = 2 * 1024;
 /// Bytes of a record that a thread with other work may copy.
 const COPIED_BYTES_MAX: u64 = 256 * 1024;
+/// Reads in a row that must not have needed the disk, before such a thread tries that.
+pub(super) const STREAK_MIN: u32 = 64;
 
 /// One cache on disk.
 pub(crate) struct Volume<D> {
@@ -22,6 +26,8 @@ pub(crate) struct Volume<D> {
     pub(super) places: Places,
     /// Whether every segment has been written, so that a new one replaces the oldest.
     pub(super) is_full: AtomicBool,
+    /// How many small records in a row were in the machine's memory.
+    streak: AtomicU32,
 }
 
 /// One segment, and how many others were written before it.
@@ -33,7 +39,7 @@ pub(super) struct Segment {
 
 impl<D: Device> Volume<D> {
     /// Reads the segments of `device`. If it has no cache that this program can read, a new one
-    /// with the random number `id` is begun; then the reason is the last value.
+    /// with the random number `id` is begun.
     pub(super) fn open(device: D, id: u64) -> io::Result<(Volume<D>, Vec<Segment>)> {
         let bytes = device.bytes();
         let head = device.read(0, BLOCK as usize)?;
@@ -52,30 +58,72 @@ impl<D: Device> Volume<D> {
         }
         segments.sort_unstable();
         let is_full = AtomicBool::new(segments.len() as u64 == layout.segments);
-        Ok((Volume { device, layout, places: Places::default(), is_full }, segments))
+        let (places, streak) = Default::default();
+        Ok((Volume { device, layout, places, is_full, streak }, segments))
     }
 
     /// Reads the record under `key`.
     pub(crate) fn read(&self, key: &CacheKey) -> io::Result<Option<Record>> {
         let Some(place) = self.places.get(print(key)) else { return Ok(None) };
-        Ok(self.checked(key, place, self.record_at(place)?))
+        let record = match self.copy(place) {
+            Some(record) => Some(record),
+            None => self.record_at(place)?,
+        };
+        Ok(self.noted(key, place, record.filter(|record| record.key == *key)))
     }
 
     /// Reads it if that takes no longer than copying it: it is small, and in the machine's memory.
+    /// That is not even tried while reads reach the disk, since a try starts one.
     pub(crate) fn read_now(&self, key: &CacheKey) -> Option<Record> {
         let place =
-            self.places.get(print(key)).filter(|place| place.bytes() <= COPIED_BYTES_MAX)?;
-        self.checked(key, place, self.load(place, Wait::Never).ok()?)
+            self.places.get(print(key)).filter(|_| self.streak.load(Relaxed) >= STREAK_MIN)?;
+        self.noted(key, place, Some(self.copy(place)?).filter(|record| record.key == *key))
     }
 
-    fn checked(&self, key: &CacheKey, place: Place, record: Option<Record>) -> Option<Record> {
-        let record = record.filter(|record| record.key == *key);
-        match &record {
+    /// Reads the start of the record under `key`.
+    pub(super) fn read_start(&self, key: &CacheKey) -> io::Result<Option<(Start, Place)>> {
+        let Some(place) = self.places.get(print(key)) else { return Ok(None) };
+        let start = self.start_of(place)?.filter(|start| start.record.key == *key);
+        Ok(self.noted(key, place, start).map(|start| (start, place)))
+    }
+
+    /// Reads a slice of the record whose `start` was at `place`, and may have been copied on since.
+    pub(super) fn read_slice(
+        &self,
+        start: &Start,
+        place: Place,
+        number: u64,
+    ) -> io::Result<Option<Vec<Bytes>>> {
+        let Some((at, bytes)) = start.slice(number) else { return Ok(None) };
+        let read = |place: Place| {
+            let blocks = self.device.read_blocks(place.at() + at, bytes as usize, Wait::ForDisk)?;
+            Ok(start.checked(self.layout.id, number, blocks))
+        };
+        if let Some(slice) = read(place)? {
+            return Ok(Some(slice));
+        }
+        let print = print(&start.record.key);
+        self.places.remove_at(print, place.at());
+        self.places.get(print).filter(|now| now.bytes() == place.bytes()).map_or(Ok(None), read)
+    }
+
+    fn copy(&self, place: Place) -> Option<Record> {
+        let copied = (place.bytes() <= COPIED_BYTES_MAX).then(|| self.load(place, Wait::Never))?;
+        let streak = if copied.is_ok() { self.streak.load(Relaxed) + 1 } else { 0 };
+        if streak <= STREAK_MIN {
+            self.streak.store(streak, Relaxed);
+        }
+        copied.ok()?
+    }
+
+    /// Notes what was found at the `place` of `key`.
+    fn noted<T>(&self, key: &CacheKey, place: Place, found: Option<T>) -> Option<T> {
+        match &found {
             Some(_) => self.places.note_use(print(key), place),
             // It was overwritten, or never completely written.
             None => drop(self.places.remove_at(print(key), place.at())),
         }
-        record
+        found
     }
 
     /// The record at `place`, if it is intact.
@@ -112,7 +160,8 @@ impl<D: Device> Volume<D> {
         let (start, mut at, mut rows) = (self.layout.start_of(segment.place), BLOCK, Vec::new());
         while at + BLOCK <= self.layout.segment_bytes {
             let head = self.device.read(start + at, BLOCK as usize)?;
-            let bytes = Record::bytes_after(&head, segment.number);
+            let head = Head::read(&head).filter(|head| head.segment == segment.number);
+            let bytes = head.map(|head| head.lengths.record());
             let Some(bytes) = bytes.filter(|bytes| at + bytes <= self.layout.segment_bytes) else {
                 break;
             };
@@ -174,23 +223,21 @@ impl<D: Device> Volume<D> {
         for row in self.rows_at(place)? {
             let there = self.place_of(place, &row);
             let is_present = self.places.get(row.print).is_some_and(|now| now.at() == there.at());
-            if is_present && self.start_of(there)?.is_some_and(&is_gone) {
+            if is_present && self.start_of(there)?.is_some_and(|start| is_gone(start.record)) {
                 swept += usize::from(self.places.remove_at(row.print, there.at()).is_some());
             }
         }
         Ok(swept)
     }
 
-    /// A record without its body and without the proof that it is intact.
-    fn start_of(&self, place: Place) -> io::Result<Option<Record>> {
-        let content = self.device.read(place.at(), place.bytes().min(START_BYTES) as usize)?;
-        match Record::read_start(content) {
-            Ok(record) => Ok(Some(record)),
-            Err(bytes) if bytes as u64 <= place.bytes() => {
-                Ok(Record::read_start(self.device.read(place.at(), bytes)?).ok())
-            }
-            Err(_) => Ok(None),
+    /// The start of the record at `place`, if it is intact.
+    fn start_of(&self, place: Place) -> io::Result<Option<Start>> {
+        let read = |bytes: u64| self.device.read(place.at(), place.bytes().min(bytes) as usize);
+        let mut content = read(START_BYTES)?;
+        if let Some(head) = Head::read(&content).filter(|head| head.lengths.start() > START_BYTES) {
+            content = read(head.lengths.start())?;
         }
+        Ok(Start::take(self.layout.id, &mut [content.into()]))
     }
 }
 

@@ -12,8 +12,8 @@ use serve::Entry;
 use tokio::sync::oneshot;
 
 use crate::disk::device::CacheFile;
-use crate::disk::format::Record;
 use crate::disk::log::Log;
+use crate::disk::record::Record;
 use crate::disk::volume::InMemory;
 use crate::disk::{Condition, DiskOptions, REST, Shared};
 

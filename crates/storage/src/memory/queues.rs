@@ -105,7 +105,8 @@ impl Queues {
     /// Evicts the value whose turn it is, or gives it another round.
     fn turn<V: Weigh>(&mut self, table: &Table<Kept<V>>, budget: u64) -> Option<Arc<V>> {
         let [small, main] = self.bytes;
-        let from = if small > budget / SMALL_SHARE || main == 0 { Queue::Small } else { Queue::Main };
+        let from =
+            if small > budget / SMALL_SHARE || main == 0 { Queue::Small } else { Queue::Main };
         let ticket = self.tickets[from as usize].pop_front().expect("each value has a ticket");
         let print = ticket.print;
         let evicted = table.update(print, |slot| {

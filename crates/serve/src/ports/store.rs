@@ -1,0 +1,59 @@
+//! The port to the cache: entries in memory, and those that a disk can bring there.
+
+use std::fmt;
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use model::CacheKey;
+
+use crate::cache::entry::Entry;
+
+/// The cache of this node. It may return purged entries; the gate decides what may be served.
+pub trait Store: Send + Sync {
+    /// The entry stored under `key`, if it is in memory.
+    fn find(&self, key: &CacheKey) -> Option<Arc<Entry>>;
+    /// The same, or else a small one from a disk, if that takes no waiting. It is for one response:
+    /// it need not be in memory afterwards.
+    fn peek(&self, key: &CacheKey) -> Option<Arc<Entry>> {
+        self.find(key)
+    }
+    /// Loads the entry under `key` into memory from elsewhere, such as a disk; `None` if there is
+    /// none. Afterwards it can be found, unless reading failed. Nothing is read before the future
+    /// is polled.
+    fn load(&self, _key: &CacheKey) -> Option<BoxFuture<'static, ()>> {
+        None
+    }
+    /// Reads only the head of the object under `key`; `None` unless a disk has it, with a body of
+    /// several slices.
+    fn outline(&self, _key: &CacheKey) -> Option<BoxFuture<'static, Option<Outline>>> {
+        None
+    }
+    /// Notes that `entry`, stored under `key`, answers a request.
+    fn note_hit(&self, _key: &CacheKey, _entry: &Arc<Entry>) {}
+    /// Stores `entry`, and evicts others if necessary; it may refuse an entry that is too large.
+    /// Evicted and refused entries that have readers are held as by [`Store::lend`].
+    fn keep(&self, key: CacheKey, entry: Arc<Entry>);
+    /// Holds `entry`, which cannot be found in the store, for its readers, as long as there is
+    /// room.
+    fn lend(&self, entry: Arc<Entry>);
+    /// Up to `max` entries that follow the key `after`, in an order that never changes.
+    fn page(&self, after: Option<CacheKey>, max: usize) -> Vec<(CacheKey, Arc<Entry>)>;
+    /// Removes `entry`, if it is still stored under `key`.
+    fn drop_if(&self, key: &CacheKey, entry: &Arc<Entry>);
+}
+
+/// An object on a disk, whose body can be read slice by slice.
+pub struct Outline {
+    /// Its head, as a manifest.
+    pub head: Arc<Entry>,
+    /// What tells this body from all others.
+    pub generation: CacheKey,
+    /// Loads the slice with a number into memory, under a key; otherwise like [`Store::load`].
+    pub load: Box<dyn Fn(u64, CacheKey) -> BoxFuture<'static, ()> + Send + Sync>,
+}
+
+impl fmt::Debug for Outline {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Outline").field(&self.generation).finish()
+    }
+}
