@@ -2,17 +2,19 @@
 //! when a disk fails.
 
 use std::net::SocketAddr;
+use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 use anyhow::{Context, Result, ensure};
 use http::Method;
-use local::Spec;
+use local::client::{self, Call};
+use local::{Manner, Origin, Spec};
 use model::Level;
 use serde_json::{Value, json};
 
 use crate::cluster::program::shoal_at;
-use crate::cluster::stage::{Stage, cast, command, eventually, field, get, name};
+use crate::cluster::stage::{DEADLINE, HOST, Stage, cast, command, eventually, field, get, name};
 
 const DISK: &str = "[[cache.disk]]\nsize_gib = 1\n";
 
@@ -40,7 +42,7 @@ async fn a_killed_edge_serves_from_its_disk_but_nothing_that_was_purged_meanwhil
     let admin = stage.anyone()?.admin;
     let stat = shoal_at(admin, &["cache", "stat"]).await?.well()?;
     ensure!(stat.contains("2 requests: 0.0 % from memory, 50.0 % from disk"), "{stat}");
-    let url = format!("http://{}/erased", crate::cluster::stage::HOST);
+    let url = format!("http://{HOST}/erased");
     let before = shoal_at(admin, &["explain", &url]).await?.well()?;
     ensure!(before.contains("edge-eu-1") && before.contains("cache: fresh"), "{before}");
     let erased = shoal_at(admin, &["cache", "erase", &url]).await?.well()?;
@@ -49,6 +51,39 @@ async fn a_killed_edge_serves_from_its_disk_but_nothing_that_was_purged_meanwhil
     ensure!(after.contains("not cached on any node"), "{after}");
     let verified = shoal_at(admin, &["cache", "verify"]).await?.well()?;
     ensure!(verified.contains("0 damaged"), "{verified}");
+    stage.end().await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_range_reads_only_its_slices_and_a_damaged_one_is_a_miss() -> Result<()> {
+    const MIB: usize = 1 << 20;
+    let mut stage = Stage::set_with(&cast(&["mid-eu-1", "edge-eu-1"]), 1, DISK).await?;
+    stage.publish().await?;
+    let (edge, target) = (name("edge-eu-1"), format!("/film?bytes={}", 6 * MIB));
+    let (door, film) = (stage.mesh.node(&edge).http, Origin::body("/film", 0, 6 * MIB));
+    stage.origin.behave("/film", Manner { cache_tags: vec!["films".into()], ..Manner::default() });
+    get(door, &target).await?;
+    is_written(&stage, 1).await?;
+    stage.kill(&edge).await?;
+    stage.revive(&edge).await?;
+    stage.settled(1).await?;
+
+    let objects = stage.directory().join("edge-eu-1/cache/objects");
+    let objects = std::fs::OpenOptions::new().write(true).open(objects)?;
+    objects.write_all_at(b"damage", 3 * MIB as u64 / 2)?;
+    let is_answered = async |first: usize, how: &str| {
+        let range = format!("bytes={first}-{}", first + 99);
+        let call = Call { headers: &[("range", &range)], ..Call::get(HOST, &target) };
+        let answer = client::send(door, call, DEADLINE).await?;
+        ensure!(answer.status == 206 && answer.body == film[first..first + 100], "{range}");
+        ensure!(field(&answer, "x-cache").starts_with(how), "{range}: no {how}");
+        Ok(())
+    };
+    is_answered(4 * MIB - 50, "Hit").await?;
+    let url = format!("http://{HOST}{target}");
+    let said = shoal_at(stage.anyone()?.admin, &["explain", &url]).await?.well()?;
+    ensure!(said.matches("part in memory").count() == 2 && said.contains("tags films"), "{said}");
+    is_answered(MIB - 50, "Miss").await?;
     stage.end().await
 }
 

@@ -52,5 +52,5 @@ pub use slice::{
 };
 pub use status::{CacheStatus, Handling};
 pub use storable::{Rules, Terms, Unstorable, reusable, storable, storable_post};
-pub use tags::{TAG_FIELDS, tags};
+pub use tags::{TAG_FIELDS, tag_names, tags};
 pub use variant::{Vary, variant_key, vary};

@@ -5,6 +5,8 @@
 //! These fields stay in the response between tiers. A tag that no purge could name must not be
 //! ignored silently: a response with one is not stored at all.
 
+use std::collections::BTreeSet;
+
 use http::{HeaderMap, HeaderName};
 use model::limits::TAGS_MAX;
 use model::{Host, Secret, Tag, Tags};
@@ -30,6 +32,13 @@ pub fn tags(secret: &Secret, host: &Host, response: &HeaderMap) -> Result<Tags, 
     let (words, groups) = names(response)?;
     let groups: Vec<Tag> = groups.iter().map(|group| groups::tag(host, group)).collect();
     Ok(Tags::of(secret, words.iter().chain(&groups).map(Tag::as_str)))
+}
+
+/// The names of a response's tags and groups, for people.
+pub fn tag_names(response: &HeaderMap) -> Vec<String> {
+    let (tags, groups) = names(response).unwrap_or_default();
+    let all: BTreeSet<_> = tags.iter().map(|tag| tag.as_str().to_owned()).chain(groups).collect();
+    all.into_iter().collect()
 }
 
 /// Fails if a response has too many tags or invalid ones.

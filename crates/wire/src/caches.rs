@@ -22,6 +22,8 @@ pub enum Ask {
     Evicted(Urls),
     /// How many requests it has answered.
     Hits,
+    /// Like `Find`, with the names of tags.
+    Explain(Urls, u32),
 }
 
 /// URLs that are asked for.
@@ -60,7 +62,12 @@ pub enum Told {
     Evicted(Option<Eviction>),
     /// The numbers.
     Hits(Hits),
+    /// The entries, with the names of their tags.
+    Explained(Vec<Tagged>),
 }
+
+/// An entry, and those names of its tags that are known.
+pub type Tagged = (Held, Vec<String>);
 
 /// The requests of viewers and peers since a node was started.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

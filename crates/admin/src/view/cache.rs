@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use wire::caches::{DiskStat, Eviction, Held, Hits, Stat, Told};
+use wire::caches::{DiskStat, Eviction, Hits, Stat, Tagged, Told};
 
 /// The caches of all nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -104,6 +104,9 @@ pub struct CachedEntry {
     pub etag: String,
     /// The number of its tags.
     pub tags: u32,
+    /// Their names, if one URL was asked for. Parts have the tags of their object, and no names.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tag_names: Vec<String>,
     /// The log position that it reflects.
     pub as_of: String,
     /// Whether a soft purge covers it, so that it is revalidated before it is served.
@@ -168,9 +171,14 @@ impl Cache {
     pub fn of(node: String, told: Option<Told>) -> Cache {
         let stat = match told {
             Some(Told::Stat(stat)) => Some(stat),
-            Some(Told::Found(_) | Told::Erased(_) | Told::Evicted(_) | Told::Hits(_)) | None => {
-                None
-            }
+            Some(
+                Told::Found(_)
+                | Told::Explained(_)
+                | Told::Erased(_)
+                | Told::Evicted(_)
+                | Told::Hits(_),
+            )
+            | None => None,
         };
         let answered = stat.is_some();
         let Stat { entries, bytes, bytes_max, disks } = stat.unwrap_or_default();
@@ -202,7 +210,12 @@ impl CachedEntries {
         for (node, told) in told {
             match told {
                 Some(Told::Found(found)) => {
-                    entries.extend(found.into_iter().map(|held| CachedEntry::of(&node, held)));
+                    entries.extend(
+                        found.into_iter().map(|held| CachedEntry::of(&node, (held, vec![]))),
+                    );
+                }
+                Some(Told::Explained(found)) => {
+                    entries.extend(found.into_iter().map(|tagged| CachedEntry::of(&node, tagged)));
                 }
                 Some(Told::Stat(_) | Told::Erased(_) | Told::Evicted(_) | Told::Hits(_)) | None => {
                     silent.push(node);
@@ -227,7 +240,7 @@ impl CachedEntries {
 }
 
 impl CachedEntry {
-    fn of(node: &str, held: Held) -> CachedEntry {
+    fn of(node: &str, (held, tag_names): Tagged) -> CachedEntry {
         CachedEntry {
             node: node.to_owned(),
             directory: held.directory,
@@ -239,6 +252,7 @@ impl CachedEntry {
             ttl: held.ttl,
             etag: held.etag,
             tags: held.tags,
+            tag_names,
             as_of: held.as_of.to_string(),
             softened: held.is_softened,
             purged: held.purged.map(|position| position.to_string()),
@@ -252,9 +266,14 @@ impl ErasedOnNode {
         let (records, problem) = match told {
             Some(Told::Erased(Ok(records))) => (records, None),
             Some(Told::Erased(Err(problem))) => (0, Some(problem)),
-            Some(Told::Stat(_) | Told::Found(_) | Told::Evicted(_) | Told::Hits(_)) | None => {
-                (0, Some("it did not answer".into()))
-            }
+            Some(
+                Told::Stat(_)
+                | Told::Found(_)
+                | Told::Explained(_)
+                | Told::Evicted(_)
+                | Told::Hits(_),
+            )
+            | None => (0, Some("it did not answer".into())),
         };
         ErasedOnNode { node, records, problem }
     }

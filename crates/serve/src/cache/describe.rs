@@ -5,7 +5,7 @@ use std::sync::Arc;
 use control::Standing;
 use http::header::ETAG;
 use model::{Attributes, Host, Object, Path};
-use wire::caches::{Held, Urls};
+use wire::caches::{Held, Tagged, Urls};
 
 use crate::cache::entry::Entry;
 use crate::resolve::Resolved;
@@ -30,7 +30,7 @@ pub fn stored_as(world: &World, host: &Host, path: Path) -> Urls {
 }
 
 /// Up to `max` entries in memory whose URL is one of `urls`.
-pub fn find(world: &World, urls: &Urls, max: usize) -> Vec<Held> {
+pub fn find(world: &World, urls: &Urls, max: usize) -> Vec<Tagged> {
     let (mut after, mut found) = (None, Vec::new());
     loop {
         let page = world.store.page(after, PAGE);
@@ -50,7 +50,7 @@ pub fn describe(
     directory: Option<&str>,
     urls: &Urls,
     entry: &Entry,
-) -> Option<Held> {
+) -> Option<Tagged> {
     let copy = entry.copy().filter(|copy| urls.include(&copy.object.attributes))?;
     let Object { attributes, tags, head, body_bytes, .. } = &copy.object;
     let state = world.ledger.state();
@@ -62,7 +62,7 @@ pub fn describe(
         Entry::Encoded(_) => "compressed",
         Entry::Object(_) | Entry::Varies(_) => "object",
     };
-    Some(Held {
+    let held = Held {
         directory: directory.map(str::to_owned),
         kind: kind.to_owned(),
         host: attributes.host.to_string(),
@@ -76,5 +76,6 @@ pub fn describe(
         as_of: head.as_of,
         is_softened: standing == Standing::Softened,
         purged: (standing == Standing::Old).then(|| state.last_hard_purge(attributes, tags)),
-    })
+    };
+    Some((held, caching::tag_names(&head.headers.unpack())))
 }

@@ -45,7 +45,8 @@ pub(super) fn entries(
         Err(mistake) => return ready(Err(mistake)).boxed(),
     };
     let evicted = (!is_prefix).then(|| ask(backend, Ask::Evicted(urls.clone())));
-    let told = ask(backend, Ask::Find(urls, ENTRIES_MAX));
+    let question = if is_prefix { Ask::Find } else { Ask::Explain };
+    let told = ask(backend, question(urls, ENTRIES_MAX));
     let named = |told: Vec<(NodeName, _)>| {
         told.into_iter().map(|(name, told)| (name.to_string(), told)).collect()
     };

@@ -20,7 +20,7 @@ use crate::command::{explain, purge};
 /// Disks may have to be read.
 const DEADLINE: Duration = Duration::from_secs(90);
 /// How long `shoal status` waits for the state of disks.
-const GLANCE: Duration = Duration::from_secs(2);
+const GLANCE: Duration = Duration::from_secs(3);
 
 /// Show how full the caches are, and what is in them.
 #[derive(clap::Args)]

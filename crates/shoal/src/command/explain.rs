@@ -100,7 +100,11 @@ fn write_entry(f: &mut fmt::Formatter<'_>, entry: &CachedEntry) -> fmt::Result {
     let tags = count(u64::from(*tags), "tag", "tags");
     let etag = if etag.is_empty() { "no ETag" } else { etag };
     let bytes = size(*bytes);
-    writeln!(f, "    status {status}, {bytes}, {age} s old, {etag}, {tags}, as of {as_of}")
+    writeln!(f, "    status {status}, {bytes}, {age} s old, {etag}, {tags}, as of {as_of}")?;
+    match &entry.tag_names[..] {
+        [] => Ok(()),
+        names => writeln!(f, "    {} {}", paint(DIM, "tags"), names.join(", ")),
+    }
 }
 
 /// Names the nodes that did not answer.

@@ -11,7 +11,7 @@ use serve::World;
 use storage::{Condition, DiskStatus, Store};
 use tokio::task::spawn_blocking;
 use transport::{Links, Refused};
-use wire::caches::{ANSWER_BYTES_MAX, Ask, DiskStat, Eviction, Held, Hits, Stat, Told, Urls};
+use wire::caches::{ANSWER_BYTES_MAX, Ask, DiskStat, Eviction, Hits, Stat, Tagged, Told, Urls};
 use wire::hello::Kind;
 
 use crate::journal::Journal;
@@ -20,8 +20,11 @@ use crate::mesh::poll::{Question, poll};
 
 /// How long a node may take to search or erase: all of a disk may have to be read.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// Entries in one answer, so that it stays within its size.
-const ENTRIES_MAX: usize = ANSWER_BYTES_MAX / (URL_BYTES_MAX + 1024);
+/// The same for what it has in memory: one slow node must not hide the state of the others.
+const SHORT_PATIENCE: Duration = Duration::from_secs(2);
+/// Bytes for the names of tags and entries in one answer, so that it stays within its size.
+const NAMES_BYTES_MAX: usize = ANSWER_BYTES_MAX / 16;
+const ENTRIES_MAX: usize = (ANSWER_BYTES_MAX - NAMES_BYTES_MAX) / (URL_BYTES_MAX + 1024);
 const DAY: f64 = 86_400.0;
 
 /// Knows what this node has cached.
@@ -53,7 +56,13 @@ impl Caches {
         match ask {
             Ask::Stat => Told::Stat(self.stat()),
             Ask::Hits => Told::Hits(self.hits()),
-            Ask::Find(urls, max) => Told::Found(self.find(urls, max as usize).await),
+            Ask::Find(urls, max) => {
+                let found = self.find(urls, max as usize).await;
+                Told::Found(found.into_iter().map(|(held, _)| held).collect())
+            }
+            Ask::Explain(urls, max) => {
+                Told::Explained(shortened(self.find(urls, max as usize).await))
+            }
             Ask::Evicted(Urls { host, path, .. }) => {
                 let host = host.as_ref().map_or("", Host::as_str);
                 let found = self.store.memory().evicted(host, &path);
@@ -91,7 +100,7 @@ impl Caches {
         Hits { requests: served.iter().map(|tier| tier.requests).sum(), memory: hits - disk, disk }
     }
 
-    async fn find(&self, urls: Urls, max: usize) -> Vec<Held> {
+    async fn find(&self, urls: Urls, max: usize) -> Vec<Tagged> {
         let (world, store, max) = (self.world.clone(), self.store.clone(), max.min(ENTRIES_MAX));
         let search = move || {
             let mut found = serve::find(&world, &urls, max);
@@ -111,13 +120,44 @@ impl Caches {
         others: Vec<NodeName>,
         ask: Ask,
     ) -> Vec<(NodeName, Option<Told>)> {
-        let question = Question { kind: Kind::Caches, message: ask.encode(), patience: PATIENCE };
-        let asked = poll(links, others, &question, Told::decode);
-        let (mut told, own) = futures_util::join!(asked, self.tell(ask));
+        let (mut told, own) =
+            futures_util::join!(ask_others(links, others, &ask), self.tell(ask.clone()));
+        if let Ask::Explain(urls, max) = ask {
+            // Earlier versions do not know this question.
+            let silent =
+                told.extract_if(.., |(_, told)| told.is_none()).map(|(name, _)| name).collect();
+            told.extend(ask_others(links, silent, &Ask::Find(urls, max)).await);
+        }
         told.push((self.world.name.clone(), Some(own)));
         told.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
         told
     }
+}
+
+async fn ask_others(
+    links: &Links,
+    others: Vec<NodeName>,
+    ask: &Ask,
+) -> Vec<(NodeName, Option<Told>)> {
+    let patience = match ask {
+        Ask::Stat | Ask::Hits | Ask::Evicted(_) => SHORT_PATIENCE,
+        Ask::Find(..) | Ask::Erase(_) => PATIENCE,
+        Ask::Explain(..) => PATIENCE / 3,
+    };
+    let question = Question { kind: Kind::Caches, message: ask.encode(), patience };
+    poll(links, others, &question, Told::decode).await
+}
+
+/// Leaves out the names for which an answer has no room.
+fn shortened(mut found: Vec<Tagged>) -> Vec<Tagged> {
+    let mut bytes = 0;
+    for (_, names) in &mut found {
+        names.retain(|name| {
+            bytes += size_of::<u64>() + name.len();
+            bytes <= NAMES_BYTES_MAX
+        });
+    }
+    found
 }
 
 fn sweep(world: &World) {
