@@ -14,7 +14,6 @@ pub(crate) mod connection;
 pub(crate) mod exchange;
 pub(crate) mod fields;
 pub(crate) mod framing;
-pub(crate) mod interims;
 pub(crate) mod link;
 pub(crate) mod output;
 pub(crate) mod request;

@@ -21,6 +21,7 @@ mod flaw;
 mod refusal;
 mod clock;
 mod uptake;
+mod interims;
 mod http1;
 mod http2;
 mod http3;
@@ -37,6 +38,7 @@ mod error;
 
 pub use error::GatewayError;
 pub use http3::viewer as http3_viewer;
+pub use interims::Interims;
 pub use listen::{Listener, serve};
 pub use outbound::Outbound;
 pub use outbound::signature::{AccessKey, sign_call};

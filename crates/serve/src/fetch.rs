@@ -53,14 +53,16 @@ use crate::world::World;
 /// be revalidated. The share is held until the end.
 pub(crate) async fn fetch(
     world: Arc<World>,
-    request: CacheRequest,
+    mut request: CacheRequest,
     writer: Writer,
     places: Places,
     stale: Option<Arc<Entry>>,
     _share: Option<share::Share>,
 ) {
     let fill = writer.fill().clone();
-    let request = &slices(&places, &world, request, stale.as_deref());
+    request.slice =
+        request.slice.filter(|_| may_slice(&places, &world, &request, stale.as_deref()));
+    let request = &request;
     let mut fetch = Fetch { world: &world, request, places, fill };
     let mut route = fetch.route();
     let question = stale
@@ -106,24 +108,23 @@ pub(crate) async fn fetch(
     }
 }
 
-/// The request to send. It asks for one slice only if the response may be stored, is not already
-/// stored whole, and is not known to be indivisible.
-fn slices(
+/// Whether to ask for one slice: only if the response may be stored, is not already stored whole,
+/// and is not known to be indivisible.
+fn may_slice(
     places: &Places,
     world: &World,
-    request: CacheRequest,
+    request: &CacheRequest,
     stale: Option<&Entry>,
-) -> CacheRequest {
-    let is_whole = matches!(stale, Some(Entry::Object(_)));
-    let is_unsliceable = world.fills.is_unsliceable(&request.key, world.host.now());
-    let may_ask = places.own.is_some() && !is_whole && !is_unsliceable;
-    CacheRequest { slice: request.slice.filter(|_| may_ask), ..request }
+) -> bool {
+    places.own.is_some()
+        && !matches!(stale, Some(Entry::Object(_)))
+        && !world.fills.is_unsliceable(&request.key, world.host.now())
 }
 
 impl Fetch<'_> {
     /// Streams a response into the fill, and stores it if it may be stored and is still completely
     /// in memory at the end.
-    async fn take(&mut self, writer: Writer, route: Route, mut answer: Answered) {
+    async fn take(&mut self, writer: Writer, route: Route, mut answer: Box<Answered>) {
         if writer.readers() >= CROWD_MIN {
             answer.body = crowd::gather(answer.body, self.world.host.sleep(CROWD_PAUSE)).await;
         }
@@ -156,7 +157,7 @@ impl Fetch<'_> {
             (Ok(terms), Sharing::Variant(key)) => Some(Keeping { key, terms, tags }),
             (Ok(_) | Err(_), _) => None,
         };
-        let pumped = self.pump(&writer, &mut budget, &mut keeping, route, answer);
+        let pumped = self.pump(&writer, &mut budget, &mut keeping, route, &mut answer);
         match pumped.await {
             Ok(()) => writer.complete(),
             Err(Unfinished::GivenUp) => writer.give_up(),
@@ -172,12 +173,12 @@ impl Fetch<'_> {
         budget: &mut MemoryBudget<'_>,
         keeping: &mut Option<Keeping>,
         mut route: Route,
-        answer: Answered,
+        answer: &mut Answered,
     ) -> Result<(), Unfinished> {
-        let Answered { mut head, mut body, source, .. } = answer;
-        let expected = self.expected_bytes(&head);
+        let Answered { head, body, source, .. } = answer;
+        let expected = self.expected_bytes(head);
         let mut resumes = resume::ATTEMPTS_MAX;
-        let (unfinished, occasion) = match &source {
+        let (unfinished, occasion) = match source {
             Source::Origin => (Unfinished::GivenUp, Occasion::Completion),
             Source::Here | Source::Peer(..) => (Unfinished::Broken, Occasion::Wish),
         };
@@ -190,7 +191,7 @@ impl Fetch<'_> {
                     budget.take(writer, chunk.len() as u64);
                     if expected == Some(writer.written_bytes() + chunk.len() as u64)
                         && let Some(kept) =
-                            self.keep_whole(keeping, &head, writer.collected_and(&chunk))
+                            self.keep_whole(keeping, head, writer.collected_and(&chunk))
                     {
                         writer.complete_with(kept);
                         // Reads trailers and the end of the body, so that the connection is
@@ -208,7 +209,7 @@ impl Fetch<'_> {
                         None => end.is_none(),
                     };
                     if is_whole {
-                        let kept = self.keep_whole(keeping, &head, writer.collected());
+                        let kept = self.keep_whole(keeping, head, writer.collected());
                         kept.into_iter().for_each(|kept| writer.complete_with(kept));
                         return Ok(());
                     }
@@ -220,15 +221,15 @@ impl Fetch<'_> {
             };
             if broken {
                 resumes = resumes.checked_sub(1).ok_or(unfinished)?;
-                route.note_broken(&source);
+                route.note_broken(source);
                 let request = Box::new(CacheRequest { occasion, ..self.request.clone() });
-                let rest = Box::pin(resume::rest(self.world, &request, writer, &head, &mut route));
+                let rest = Box::pin(resume::rest(self.world, &request, writer, head, &mut route));
                 let rest = rest.await.ok_or(unfinished)?;
                 // Rule R3: the whole body is only as recent, and as well proven, as its oldest
                 // part.
                 head.as_of = head.as_of.min(rest.as_of);
-                rest.proof.weaken(&mut head, self.world.host.now());
-                body = rest.body;
+                rest.proof.weaken(head, self.world.host.now());
+                *body = rest.body;
             }
         }
     }
@@ -256,9 +257,8 @@ impl Fetch<'_> {
         blocks: Option<Vec<Bytes>>,
     ) -> Option<Loan> {
         let (Keeping { key, terms, tags }, blocks) = keeping.take().zip(blocks)?;
-        let reduced = self.request.reusable(head).map(|headers| head.with(headers));
-        let head = reduced.as_ref().unwrap_or(head);
-        let object = Object::new(self.request.resolved.kept.clone(), tags, head, blocks);
+        let object =
+            Object::new(self.request.resolved.kept.clone(), tags, &self.reusable(head), blocks);
         let entry = Arc::new(Entry::Object(CachedResponse::new(object, terms)));
         keep::or_lend(self.world, self.request, key, &entry);
         Some(Loan::of(&self.world.host, &entry))

@@ -52,14 +52,14 @@ pub(crate) async fn bring(
 ) -> Result<Representation, Refusal> {
     let mut settled = None;
     for _ in 0..RESTARTS_MAX {
-        let request = settled.as_ref().unwrap_or(request);
+        let request = settled.as_deref().unwrap_or(request);
         let representation = find_or_fetch(world, request, account).await?;
         if !representation.is_sliced() {
             return Ok(representation);
         }
         match Box::pin(slice::enter(world, request, representation, account)).await {
             Entered::Here(representation) => return Ok(representation),
-            Entered::Again => settled = Some(request.settled()),
+            Entered::Again => settled = Some(Box::new(request.settled())),
             Entered::Failed(failure) => return Err(Refusal::Failed(failure)),
         }
     }
@@ -80,7 +80,7 @@ pub(crate) async fn find_or_fetch(
     let mut coalescing = Coalescing::Allowed;
     let mut revised = None;
     for _ in 0..RESTARTS_MAX {
-        let request = revised.as_ref().unwrap_or(request);
+        let request = revised.as_deref().unwrap_or(request);
         let mut found = lookup::find(world, request);
         for _ in 0..LOADS_MAX {
             if let Some(outline) = found.outline(world, request) {
@@ -131,9 +131,10 @@ pub(crate) async fn find_or_fetch(
             FetchOutcome::Overtaken if request.asker == Asker::Peer => {
                 return Err(Refusal::Failed(Failure::Overtaken));
             }
-            FetchOutcome::Overtaken => revised = Some(request.settled()),
+            FetchOutcome::Overtaken => revised = Some(Box::new(request.settled())),
             FetchOutcome::BypassCaches => {
-                revised = Some(CacheRequest { bypass: CacheBypass::All, ..request.clone() });
+                let bypass = CacheBypass::All;
+                revised = Some(Box::new(CacheRequest { bypass, ..request.clone() }));
             }
             FetchOutcome::NotShared => coalescing = Coalescing::Alone,
             // The viewer address that started the fetch has used up its share of connections. This

@@ -63,7 +63,7 @@ pub(crate) async fn ask(
     world: &World,
     request: &CacheRequest,
     validators: Option<&Validators>,
-) -> Result<Answered, Failure> {
+) -> Result<Box<Answered>, Failure> {
     let behavior = request.behavior();
     if request.resolved.distribution.origin_of(behavior).is_none() {
         return Err(Failure::Misdirected);
@@ -126,7 +126,7 @@ pub(crate) async fn ask(
         initial_age,
         proof_age: from_before.unwrap_or_default(),
     };
-    Ok(Answered {
+    Ok(Box::new(Answered {
         head,
         body_bytes: answer.body_bytes,
         trail: String::new(),
@@ -134,7 +134,7 @@ pub(crate) async fn ask(
         bypass: request.bypass,
         begins_at,
         body: answer.body,
-    })
+    }))
 }
 
 /// `Age` has whole seconds, so a response may be up to this much older than it says.

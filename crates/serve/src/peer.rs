@@ -39,7 +39,7 @@ pub async fn answer(
     let Some(request) = cache_request(world, question, interim) else {
         return (Answer::Failed(Failure::Misdirected), Body::Empty);
     };
-    let mut account = Account::open(world.host.now(), request.tier, Method::GET);
+    let mut account = Box::new(Account::open(request.arrived_at, request.tier, Method::GET));
     account.trace = trace;
     account.note(&request.resolved);
     let (answer, body) = match obtain(world, &request, &mut account).await {
@@ -51,7 +51,7 @@ pub async fn answer(
         }
     };
     account.answered(world.host.now(), account.status);
-    (answer, Delivery::default().on(world.clone(), Box::new(account)).along(body))
+    (answer, Delivery::default().on(world.clone(), account).along(body))
 }
 
 fn cache_request(

@@ -216,9 +216,7 @@ impl Representation {
     pub(crate) fn into_body(self, world: &World) -> Body {
         match self {
             Representation::Stored(entry, ..) => lend::body(&world.host, &entry, Cut::Whole),
-            Representation::Filling(opening, reader, _) => {
-                Body::Stream { stream: reader.boxed(), bytes: opening.body_bytes }
-            }
+            Representation::Filling(opening, reader, _) => reader.into_body(opening.body_bytes),
             Representation::Sliced(Sliced { manifest, start, .. }, _) => match start {
                 Some((_, Opened::Kept(slice))) => lend::body(&world.host, &slice, Cut::Whole),
                 Some((number, Opened::Coming(reader, _))) => {

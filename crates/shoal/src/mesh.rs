@@ -19,7 +19,7 @@ pub(crate) mod dispatcher;
 
 /// The frames of a stream until its END frame. A stream that stops without one ends in an error.
 fn frames(receiver: Receiver) -> impl Stream<Item = Result<Bytes, LinkError>> + Send {
-    stream::unfold(Some(receiver), |receiver| async move {
+    stream::unfold(Some(Box::new(receiver)), |receiver| async move {
         let mut receiver = receiver?;
         match receiver.next().await {
             Ok(Some(frame)) => Some((Ok(frame), Some(receiver))),

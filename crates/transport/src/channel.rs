@@ -7,21 +7,19 @@
 //! could not say that, since it overtakes the frames before it and drops them. Before its first
 //! frame, the accepting side sends one byte that says whether it admits the stream.
 
+mod receiver;
+
 use std::time::Duration;
 
-use bytes::{Buf, Bytes, BytesMut};
-use futures_util::FutureExt;
-use model::limits::{
-    ADMISSION_MIN, ADMISSION_ROUND_TRIPS, CHUNK_BYTES_MAX, FRAME_BYTES_MAX, REASON_BYTES_MAX,
-};
+use bytes::Bytes;
+use model::limits::{FRAME_BYTES_MAX, REASON_BYTES_MAX};
 use quinn::{RecvStream, SendStream};
-use tokio::select;
-use tokio::time::timeout;
 use wire::hello::Kind;
 
 use crate::code;
 use crate::error::LinkError;
 use crate::pulse::Listener;
+pub use receiver::Receiver;
 
 const HEADER_BYTES: usize = 4;
 const END: [u8; HEADER_BYTES] = [0; HEADER_BYTES];
@@ -101,7 +99,6 @@ impl Sender {
             self.queued.extend(header);
             return self.write(frame).await;
         }
-        self.queued.reserve(frame.len() + 2 * HEADER_BYTES);
         self.queued.extend(header);
         self.queued.extend_from_slice(&frame);
         Ok(())
@@ -143,7 +140,8 @@ impl Sender {
     }
 
     pub(crate) fn new(stream: SendStream, protocol: u16) -> Sender {
-        Sender { stream, queued: Vec::new(), progress: Progress::Whole, protocol }
+        let queued = Vec::with_capacity(QUEUED_BYTES_MAX);
+        Sender { stream, queued, progress: Progress::Whole, protocol }
     }
 
     /// Opens a stream of `kind`.
@@ -194,161 +192,6 @@ impl Drop for Sender {
     }
 }
 
-/// Receives frames from the peer. Dropping it tells the peer to stop sending.
-#[derive(Debug)]
-pub struct Receiver {
-    stream: RecvStream,
-    verdict: Option<Verdict>,
-    /// The round trip to the peer when the stream was opened.
-    rtt: Duration,
-    /// Reports when the peer has been silent for too long.
-    pulse: Option<Listener>,
-    /// The length of the frame that is being read.
-    length: Option<usize>,
-    partial: BytesMut,
-    /// What QUIC has delivered beyond that.
-    arrived: Bytes,
-    ended: bool,
-}
-
-impl Receiver {
-    /// Waits until the peer admits the stream. A live peer does so within about a round trip, long
-    /// before it has an answer, so this tells a slow peer from a dead or stuck one.
-    pub async fn admitted(&mut self) -> Result<(), LinkError> {
-        let patience = ADMISSION_MIN.max(self.rtt * ADMISSION_ROUND_TRIPS);
-        let verdict = timeout(patience, self.verdict()).await;
-        verdict.unwrap_or(Err(LinkError::Silent(patience))).map(drop)
-    }
-
-    async fn verdict(&mut self) -> Result<Verdict, LinkError> {
-        if let Some(verdict) = self.verdict {
-            return Ok(verdict);
-        }
-        let byte = self.take(1).await?[0];
-        let verdict = Verdict::from_byte(byte).ok_or_else(|| self.malformed())?;
-        Ok(*self.verdict.insert(verdict))
-    }
-
-    /// The next frame; `None` after the END frame. Can be cancelled.
-    pub async fn next(&mut self) -> Result<Option<Bytes>, LinkError> {
-        let verdict = self.verdict().await?;
-        let frame = self.frame().await?;
-        match verdict {
-            Verdict::Admitted => Ok(frame),
-            Verdict::Refused => Err(LinkError::Refused(text(&frame.unwrap_or_default()))),
-        }
-    }
-
-    /// One message: a frame or none, and the END frame.
-    pub async fn message(&mut self) -> Result<Bytes, LinkError> {
-        let Some(message) = self.next().await? else {
-            return Ok(Bytes::new());
-        };
-        match self.next().await? {
-            None => Ok(message),
-            Some(_) => Err(self.malformed()),
-        }
-    }
-
-    /// The first byte of the stream, which is its kind.
-    pub(crate) async fn kind(&mut self) -> Result<Kind, LinkError> {
-        let byte = self.take(1).await?[0];
-        Kind::from_byte(byte).map_err(|_| self.malformed())
-    }
-
-    pub(crate) fn new(stream: RecvStream, verdict: Option<Verdict>) -> Receiver {
-        Receiver {
-            stream,
-            verdict,
-            rtt: Duration::ZERO,
-            pulse: None,
-            length: None,
-            partial: BytesMut::new(),
-            arrived: Bytes::new(),
-            ended: false,
-        }
-    }
-
-    async fn frame(&mut self) -> Result<Option<Bytes>, LinkError> {
-        if self.ended {
-            return Ok(None);
-        }
-        let length = match self.length {
-            Some(length) => length,
-            None => {
-                let header = self.take(HEADER_BYTES).await?;
-                let header = header.as_ref().try_into().expect("as many bytes as were taken");
-                if header == GIVEN_UP {
-                    return Err(LinkError::GivenUp);
-                }
-                let length = u32::from_le_bytes(header) as usize;
-                if length > FRAME_BYTES_MAX {
-                    return Err(self.malformed());
-                }
-                *self.length.insert(length)
-            }
-        };
-        if length == 0 {
-            self.ended = true;
-            // Usually QUIC's end of the stream has arrived too; if it is read, no STOP_SENDING is
-            // sent.
-            let _ = self.stream.read_chunk(1, true).now_or_never();
-            return Ok(None);
-        }
-        let frame = self.take(length).await?;
-        self.length = None;
-        Ok(Some(frame))
-    }
-
-    /// Reads exactly `count` bytes. Those read before a cancellation stay in `partial`.
-    ///
-    /// The bytes are copied into one buffer: QUIC returns slices of datagrams, and cached slices
-    /// would keep whole datagrams in memory. Memory is allocated as bytes arrive, not as the peer
-    /// announces them.
-    async fn take(&mut self, count: usize) -> Result<Bytes, LinkError> {
-        while self.partial.len() < count {
-            if self.arrived.is_empty() {
-                let chunk = select! {
-                    biased;
-                    chunk = self.stream.read_chunk(usize::MAX, true) => chunk?,
-                    silence = silence(&mut self.pulse) => return Err(LinkError::Silent(silence)),
-                };
-                self.arrived = chunk.ok_or(LinkError::Broken)?.bytes;
-            }
-            if self.partial.is_empty() {
-                self.partial = BytesMut::with_capacity(count.min(CHUNK_BYTES_MAX));
-            }
-            let bytes = self.arrived.len().min(count - self.partial.len());
-            self.partial.extend_from_slice(&self.arrived[..bytes]);
-            match bytes < self.arrived.len() {
-                true => self.arrived.advance(bytes),
-                false => self.arrived = Bytes::new(),
-            }
-        }
-        Ok(std::mem::take(&mut self.partial).freeze())
-    }
-
-    fn malformed(&mut self) -> LinkError {
-        // Fails only if the stream has ended anyway.
-        let _ = self.stream.stop(code::MALFORMED);
-        LinkError::Malformed
-    }
-}
-
-async fn silence(pulse: &mut Option<Listener>) -> Duration {
-    match pulse {
-        Some(pulse) => pulse.silence().await,
-        None => std::future::pending().await,
-    }
-}
-
-impl Drop for Receiver {
-    fn drop(&mut self) {
-        // Fails only if the stream has ended anyway.
-        let _ = self.stream.stop(code::ABANDONED);
-    }
-}
-
 /// Whether the peer admitted a stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
@@ -375,13 +218,11 @@ fn header(frame: &Bytes) -> Result<[u8; HEADER_BYTES], LinkError> {
     Ok((frame.len() as u32).to_le_bytes())
 }
 
-fn text(reason: &[u8]) -> String {
-    let reason = &reason[..reason.len().min(REASON_BYTES_MAX)];
-    String::from_utf8_lossy(reason).chars().filter(|c| !c.is_control()).collect()
-}
-
 #[cfg(test)]
 mod tests {
+    use futures_util::FutureExt;
+    use model::limits::CHUNK_BYTES_MAX;
+
     use super::*;
     use crate::tests::fixture::{Pair, pair};
 
@@ -527,17 +368,17 @@ mod tests {
     async fn a_receive_that_was_cancelled_loses_nothing() {
         let pair = pair().await;
         let (mut near, mut far) = channels(&pair).await;
-        near.sender.write([Bytes::from_static(&[4, 0])].concat().into()).await.unwrap();
+        near.sender.write(Bytes::from_static(&[4, 0])).await.unwrap();
         while far.receiver.partial.len() < 2 {
             assert!(far.receiver.next().now_or_never().is_none());
             tokio::task::yield_now().await;
         }
-        near.sender.write([Bytes::from_static(&[0, 0, 7, 8, 9])].concat().into()).await.unwrap();
+        near.sender.write(Bytes::from_static(&[0, 0, 7, 8, 9])).await.unwrap();
         while far.receiver.partial.len() < 3 || far.receiver.length.is_none() {
             assert!(far.receiver.next().now_or_never().is_none());
             tokio::task::yield_now().await;
         }
-        near.sender.write([Bytes::from_static(&[10])].concat().into()).await.unwrap();
+        near.sender.write(Bytes::from_static(&[10])).await.unwrap();
         assert_eq!(far.receiver.next().await.unwrap().unwrap().as_ref(), [7, 8, 9, 10]);
     }
 
@@ -555,7 +396,7 @@ mod tests {
     async fn a_length_beyond_the_limit_ends_the_stream_before_memory_is_taken() {
         let pair = pair().await;
         let (mut near, mut far) = channels(&pair).await;
-        near.sender.write([Bytes::from_static(&[254; 4])].concat().into()).await.unwrap();
+        near.sender.write(Bytes::from_static(&[254; 4])).await.unwrap();
         let refused = far.receiver.next().await;
         assert!(matches!(refused, Err(LinkError::Malformed)), "{refused:?}");
         assert!(matches!(far.receiver.next().await, Err(LinkError::Broken)));

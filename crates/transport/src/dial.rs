@@ -62,11 +62,14 @@ impl Dialler {
     ) -> Result<Arc<Link>, LinkError> {
         let address = canonical(address);
         let slot = self.slot(address, lane)?;
+        if let Some(link) = slot.open() {
+            return Ok(link);
+        }
         if let Some(past) = slot.claim(Instant::now()) {
             let past = Past { name: wanted.cloned().or(past.name), ..past };
             self.spawn(Arc::clone(self).tend(Arc::clone(&slot), address, lane, past));
         }
-        slot.outcome().await
+        Box::pin(slot.outcome()).await
     }
 
     /// Queues a gossip message to `address`; drops it when the queue is full.

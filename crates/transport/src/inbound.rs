@@ -111,29 +111,23 @@ impl Host {
         connection: &Connection,
         guest: &Arc<Acquaintance>,
     ) -> ConnectionError {
-        let mut tasks = JoinSet::new();
-        loop {
-            let accepted = select! {
-                biased;
-                Some(ended) = tasks.join_next() => {
-                    note_panic(ended);
-                    continue;
-                }
-                stream = connection.accept_bi(), if tasks.len() < STREAMS_MAX + CASTS_MAX => {
-                    stream.map(|(send, receive)| {
-                        let channel = Channel::accepted(send, receive, guest.peer.protocol);
-                        tasks.spawn(Arc::clone(self).two_way(Arc::clone(guest), channel))
-                    })
-                }
-                stream = connection.accept_uni(), if tasks.len() < STREAMS_MAX + CASTS_MAX => {
-                    stream.map(|receive| {
-                        tasks.spawn(Arc::clone(self).one_way(Arc::clone(guest), receive))
-                    })
-                }
-            };
-            if let Err(end) = accepted {
-                return end;
-            }
+        let two_way = accept_all(
+            STREAMS_MAX,
+            || connection.accept_bi(),
+            |(send, receive)| {
+                let channel = Channel::accepted(send, receive, guest.peer.protocol);
+                Arc::clone(self).two_way(Arc::clone(guest), channel)
+            },
+        );
+        let one_way = accept_all(
+            CASTS_MAX,
+            || connection.accept_uni(),
+            |receive| Arc::clone(self).one_way(Arc::clone(guest), receive),
+        );
+        select! {
+            biased;
+            end = two_way => end,
+            end = one_way => end,
         }
     }
 
@@ -142,10 +136,10 @@ impl Host {
             let kind = channel.receiver.kind().await?;
             if let Err(Refused(reason)) = self.admit(&guest, kind) {
                 debug!(peer = %guest.peer.name, %kind, reason, "stream refused");
-                return channel.sender.refuse(&reason).await;
+                return Box::pin(channel.sender.refuse(&reason)).await;
             }
             match kind.shape() {
-                Shape::Call => self.answer(&guest, kind, channel).await,
+                Shape::Call => Box::pin(self.answer(&guest, kind, channel)).await,
                 Shape::Channel => {
                     channel.sender.admit();
                     self.service.channel(guest.peer.clone(), kind, channel).await;
@@ -211,6 +205,30 @@ impl Host {
             return Err(Refused(text));
         }
         self.service.admit(peer, kind)
+    }
+}
+
+/// Serves each stream in a task, up to `max` at once. The end of a task wakes nobody below that.
+async fn accept_all<S, A, T>(
+    max: usize,
+    accept: impl Fn() -> A,
+    serve: impl Fn(S) -> T,
+) -> ConnectionError
+where
+    A: Future<Output = Result<S, ConnectionError>>,
+    T: Future<Output = ()> + Send + 'static,
+{
+    let mut tasks = JoinSet::new();
+    loop {
+        let stream = match accept().await {
+            Ok(stream) => stream,
+            Err(end) => return end,
+        };
+        std::iter::from_fn(|| tasks.try_join_next()).for_each(note_panic);
+        if tasks.len() >= max {
+            tasks.join_next().await.into_iter().for_each(note_panic);
+        }
+        tasks.spawn(serve(stream));
     }
 }
 

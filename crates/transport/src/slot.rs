@@ -102,6 +102,14 @@ impl Slot {
         Slot { state: watch::Sender::new(State::Fresh), casts: OnceLock::new() }
     }
 
+    /// The connection, if it is open.
+    pub(crate) fn open(&self) -> Option<Arc<Link>> {
+        match &*self.state.borrow() {
+            state @ State::Up(link) => state.is_settled().then(|| Arc::clone(link)),
+            State::Fresh | State::Dialling | State::Down { .. } => None,
+        }
+    }
+
     /// Marks the slot as dialling if an attempt is due; the caller must then dial.
     pub(crate) fn claim(&self, now: Instant) -> Option<Past> {
         let mut claimed = None;

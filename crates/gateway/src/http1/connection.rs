@@ -17,7 +17,6 @@ use crate::flaw::Flaw;
 use crate::http1::answer::Delimiter;
 use crate::http1::chunked::{Decoder, Found};
 use crate::http1::exchange::{self, End, Exchange};
-use crate::http1::interims::Interims;
 use crate::http1::link::{Came, Link};
 use crate::http1::request::{self, Head};
 use crate::http1::scan::Scan;
@@ -101,7 +100,7 @@ impl<S: Socket> Link<S> {
             Some(_) => Decoder::endless(),
             None => Decoder::of(head.length),
         };
-        let interim = self.interims.get_or_insert_with(Interims::new).teller();
+        let interim = self.interims.get_or_insert_default().teller();
         let (mut uploading, mut body, mut websocket) = (None, Body::Empty, None);
         if !decoder.is_over() {
             let (sender, uploaded) = upload();

@@ -12,8 +12,8 @@ use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 
 use crate::clock::Clock;
-use crate::http1::interims::Interims;
 use crate::http1::output::Output;
+use crate::interims::Interims;
 use crate::socket::Socket;
 use crate::terms::{Limits, Terms};
 

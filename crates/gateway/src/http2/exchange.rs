@@ -16,10 +16,10 @@ use model::limits::streams::RESET_DELAY;
 use tokio::time::sleep;
 
 use crate::connection::Caller;
-use crate::http1::interims::Interims;
 use crate::http2::body::{End, Outbody};
 use crate::http2::inbound;
 use crate::http2::pulse::Pulse;
+use crate::interims::Interims;
 use crate::terms::Terms;
 
 /// Answers `request`.
@@ -31,7 +31,7 @@ pub(crate) async fn run(
     pulse: &Pulse,
 ) {
     let method = request.method().clone();
-    let mut interims = Interims::new();
+    let mut interims = Interims::default();
     let stall = terms.limits.stall;
     let request = inbound::request(request, caller, stall, interims.teller(), pulse.intake.begin());
     let answer = match request.and_then(|request| terms.answer(request)) {

@@ -19,7 +19,6 @@ use tokio_util::task::task_tracker::TaskTrackerToken;
 
 use crate::connection::Caller;
 use crate::heads;
-use crate::http1::interims::Interims;
 use crate::http1::output::Output;
 use crate::http3::body::{End, Outbody};
 use crate::http3::code::Code;
@@ -30,6 +29,7 @@ use crate::http3::outbound::Outbound;
 use crate::http3::priority::Priority;
 use crate::http3::upload::{self, News};
 use crate::http3::{frame, qpack};
+use crate::interims::Interims;
 use crate::places::Busy;
 use crate::refusal::Refusal;
 
@@ -44,7 +44,7 @@ pub(crate) async fn run(
     let mut exchange = Exchange {
         stream: Outbound::new(stream),
         hints: Output::default(),
-        interims: Interims::new(),
+        interims: Interims::default(),
         news: None,
         link,
     };

@@ -79,7 +79,7 @@ impl Fetch<'_> {
         };
         if let (Some(terms), Sharing::Variant(key)) = (terms, sharing) {
             let (attributes, body) = (old.attributes.clone(), old.body().to_vec());
-            let mut object = Object::new(attributes, tags, &self.reusable(head), body);
+            let mut object = Object::new(attributes, tags, &self.reusable(&head), body);
             object.body_bytes = old.body_bytes;
             let copy = CachedResponse::new(object, terms).born_by(born_at);
             entry = Arc::new(match entry.as_ref() {

@@ -28,9 +28,9 @@ use crate::slice::fetch;
 /// How to take an answer.
 pub(super) enum Arranged {
     /// As it is. If the body breaks off, the rest is requested along this route.
-    Whole(Answered, Route),
+    Whole(Box<Answered>, Route),
     /// As one slice of a large object, with the head of the whole object.
-    Slice(Answered, Part),
+    Slice(Box<Answered>, Part),
 }
 
 /// The part of a large object that an answer contains.
@@ -50,7 +50,7 @@ impl Fetch<'_> {
     /// Decides how to take an answer, and asks again if it is useless.
     pub(super) async fn arranged(
         &self,
-        mut answer: Answered,
+        mut answer: Box<Answered>,
         route: Route,
     ) -> Result<Arranged, Failure> {
         match self.arrangement(&mut answer) {
@@ -58,7 +58,7 @@ impl Fetch<'_> {
             Arrangement::Slice(part) => return Ok(Arranged::Slice(answer, part)),
             Arrangement::Useless => drop(answer),
         }
-        let request = CacheRequest { slice: None, ..self.request.clone() };
+        let request = Box::new(CacheRequest { slice: None, ..self.request.clone() });
         let mut route = self.route();
         let mut answer =
             Box::pin(route::first_answer(self.world, &request, None, &mut route)).await?;
@@ -135,16 +135,16 @@ impl Fetch<'_> {
     }
 
     /// Stores the manifest, and takes one slice. Waiting requests then fetch the slices they need.
-    pub(super) async fn take_slice(&mut self, writer: Writer, answer: Answered, part: Part) {
+    pub(super) async fn take_slice(&mut self, writer: Writer, answer: Box<Answered>, part: Part) {
         let Part { number, length, terms } = part;
-        let Answered { head, trail, source, bypass, body, .. } = answer;
+        let Answered { head, trail, source, bypass, body, .. } = *answer;
         let tags = self.tags(&head);
         let sharing = self.share(&head);
         self.note_cacheability(head.status, sharing);
         let Sharing::Variant(key) = sharing else {
             return writer.fail(Failure::Unreachable);
         };
-        let reusable = self.reusable(head.clone());
+        let reusable = self.reusable(&head);
         let mut object =
             Object::new(self.request.resolved.kept.clone(), tags.clone(), &reusable, Vec::new());
         object.body_bytes = length;

@@ -105,7 +105,7 @@ fn has_strong_etag(head: &Head) -> bool {
 }
 
 /// Skips the bytes `written` in the new body; `None` if they differ.
-async fn after(answered: Answered, written: Vec<Bytes>) -> Option<Rest> {
+async fn after(answered: Box<Answered>, written: Vec<Bytes>) -> Option<Rest> {
     let mut body = answered.body;
     let mut left = Bytes::new();
     for expected in written {
@@ -126,7 +126,7 @@ async fn after(answered: Answered, written: Vec<Bytes>) -> Option<Rest> {
     Some(Rest::of(&answered.head, prepend(left, body)))
 }
 
-async fn after_bytes(answered: Answered, mut skip: u64) -> Option<Rest> {
+async fn after_bytes(answered: Box<Answered>, mut skip: u64) -> Option<Rest> {
     let mut body = answered.body;
     loop {
         let mut chunk = next_data(&mut body).await?;

@@ -118,7 +118,7 @@ pub(crate) async fn first_answer(
     request: &CacheRequest,
     validators: Option<&Validators>,
     route: &mut Route,
-) -> Result<Answered, Failure> {
+) -> Result<Box<Answered>, Failure> {
     while let Some(next) = route.next() {
         match next {
             Next::Origin if route.lost_shield && world.tiers.contains(Tier::Shield) => {
@@ -142,7 +142,7 @@ pub(crate) async fn first_answer(
 }
 
 /// What a peer answered; `None` means that the next hop must be asked.
-type Verdict = Option<Result<Answered, Failure>>;
+type Verdict = Option<Result<Box<Answered>, Failure>>;
 
 /// Awaits the answer of a regional owner. If that takes longer than nearly all of them, its
 /// successor is asked, too, and the first answer counts. The origin does not notice, since both ask
@@ -178,7 +178,7 @@ async fn ask_itself(
     world: &Arc<World>,
     request: &CacheRequest,
     validators: Option<&Validators>,
-) -> Result<Answered, Failure> {
+) -> Result<Box<Answered>, Failure> {
     let question = question(world, request, validators, Tier::Shield);
     let requested_at = world.host.now();
     let (answer, body) = answer_itself(world.clone(), question, request.interim.clone()).await;
@@ -264,7 +264,15 @@ fn verdict(
             };
             let (source, bypass) = (Source::Peer(name, tier), CacheBypass::None);
             let (begins_at, body) = (0, answer.body);
-            Some(Ok(Answered { head, body_bytes, trail, source, bypass, begins_at, body }))
+            Some(Ok(Box::new(Answered {
+                head,
+                body_bytes,
+                trail,
+                source,
+                bypass,
+                begins_at,
+                body,
+            })))
         }
     }
 }

@@ -1,5 +1,6 @@
 //! One fetch: its request, its fill, and the places where other requests find it.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use caching::{Terms, Vary};
@@ -98,10 +99,10 @@ impl Fetch<'_> {
     }
 
     /// The head without the fields that must not be reused.
-    pub(super) fn reusable(&self, head: Head) -> Head {
-        match self.request.reusable(&head) {
-            Some(headers) => Head { headers, ..head },
-            None => head,
+    pub(super) fn reusable<'a>(&self, head: &'a Head) -> Cow<'a, Head> {
+        match self.request.reusable(head) {
+            Some(headers) => Cow::Owned(head.with(headers)),
+            None => Cow::Borrowed(head),
         }
     }
 }

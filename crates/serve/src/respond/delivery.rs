@@ -5,13 +5,13 @@
 //! that.
 
 use std::sync::Arc;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
 use futures_util::future::BoxFuture;
 use futures_util::{StreamExt, stream};
 
 use crate::account::{Account, BrokenBy};
-use crate::body::{Body, BodyError, BodyStream, Chunk};
+use crate::body::{Body, BodyError, Chunk};
 use crate::pass::websocket::Traffic;
 use crate::respond::guard::Recall;
 use crate::world::World;
@@ -109,17 +109,18 @@ impl Delivery {
             }
             Body::Whole { .. } | Body::Stream { .. } => body.bytes(),
         };
-        let next = |(mut body, mut delivery): (BodyStream, Delivery)| async move {
-            let piece = body.next().await;
+        let mut body = body.into_stream();
+        let next = move |context: &mut Context<'_>| {
+            let piece = ready!(body.poll_next_unpin(context));
             match &piece {
-                Some(Ok(Chunk::Data(data))) => delivery.sent(data.len() as u64),
+                Some(Ok(Chunk::Data(data))) => self.sent(data.len() as u64),
                 Some(Ok(Chunk::Trailers(_))) => {}
-                Some(Err(error)) => delivery.failed(error),
-                None => delivery.finish(),
+                Some(Err(error)) => self.failed(error),
+                None => self.finish(),
             }
-            piece.map(|piece| (piece, (body, delivery)))
+            Poll::Ready(piece)
         };
-        let stream = stream::unfold((body.into_stream(), self), next).boxed();
+        let stream = stream::poll_fn(next).boxed();
         Body::Stream { stream, bytes }
     }
 }

@@ -71,11 +71,11 @@ impl Steady {
             body: stream,
             attempts: resume::ATTEMPTS_MAX,
         };
-        let next = |mut held: Held| async move {
+        let next = |mut held: Box<Held>| async move {
             let piece = held.next().await?;
             Some((piece, held))
         };
-        Body::Stream { stream: stream::unfold(held, next).boxed(), bytes }
+        Body::Stream { stream: stream::unfold(Box::new(held), next).boxed(), bytes }
     }
 }
 
@@ -97,7 +97,7 @@ impl Held {
                 }
                 Some(Err(BodyError::Evicted)) if self.attempts > 0 => {
                     self.attempts -= 1;
-                    match self.again().await {
+                    match Box::pin(self.again()).await {
                         Some(body) => self.body = body,
                         None => return Some(Err(BodyError::Evicted)),
                     }

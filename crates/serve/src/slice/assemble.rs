@@ -127,11 +127,11 @@ impl Assembly {
     }
 
     fn into_stream(self) -> BodyStream {
-        let next = |mut assembly: Assembly| async move {
+        let next = |mut assembly: Box<Assembly>| async move {
             let piece = assembly.next().await?;
             Some((piece.map(Chunk::Data), assembly))
         };
-        stream::unfold(self, next).boxed()
+        stream::unfold(Box::new(self), next).boxed()
     }
 
     async fn next(&mut self) -> Option<Result<Bytes, BodyError>> {
@@ -139,7 +139,7 @@ impl Assembly {
             let left = self.left?;
             let slice = match self.slice.take() {
                 Some(slice) => slice,
-                None => match self.open(left).await {
+                None => match Box::pin(self.open(left)).await {
                     Ok(slice) => slice,
                     Err(error) => {
                         self.left = None;

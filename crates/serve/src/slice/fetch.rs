@@ -56,7 +56,7 @@ pub(super) async fn fetch(
             return writer.overtaken();
         }
     }
-    let Answered { head, trail, source, bypass, body, .. } = answer;
+    let Answered { head, trail, source, bypass, body, .. } = *answer;
     writer.open(Opening {
         head: head.clone(),
         tags: manifest.copy().object.tags.clone(),

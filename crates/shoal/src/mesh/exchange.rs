@@ -1,7 +1,8 @@
 //! Requests for objects between tiers, over the connection for bulk data. An answer is a frame with
 //! the head, then the body in frames; early hints may come first.
 
-use std::pin::pin;
+use std::future::poll_fn;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
@@ -9,13 +10,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt, poll};
-use model::limits::{ADMISSION_DELAY, CONNECT_PATIENCE, HINTS_MAX, INTERIMS_MAX};
+use gateway::Interims;
+use model::limits::{ADMISSION_DELAY, CONNECT_PATIENCE, HINTS_MAX};
 use model::{DistributionName, NodeName};
 use serve::{Body, BodyError, BodyStream, Chunk, Interim, PeerAnswer, PeerError, World};
-use tokio::sync::mpsc;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep_until, timeout_at};
 use transport::{Channel, LinkError, Links, Receiver, Sender, Target};
-use wire::exchange::{Hint, Opening, Question};
+use wire::exchange::{Answer, Hint, Opening, Question};
 use wire::hello::Kind;
 
 use crate::mesh::origins;
@@ -38,13 +39,7 @@ impl serve::Peers for Exchange {
         interim: Option<Interim>,
     ) -> BoxFuture<'static, Result<PeerAnswer, PeerError>> {
         let (links, target) = (self.links.clone(), Target::Node(to.clone()));
-        let question = question.encode();
-        async move {
-            let late = || PeerError::Broken("no answer in time".into());
-            let asking = ask(&links, &target, question, interim);
-            timeout(patience, asking).await.unwrap_or_else(|_| Err(late()))
-        }
-        .boxed()
+        ask(links, target, question.encode(), patience, interim).boxed()
     }
 
     fn time(
@@ -60,18 +55,21 @@ impl serve::Peers for Exchange {
 }
 
 async fn ask(
-    links: &Links,
-    to: &Target,
+    links: Links,
+    to: Target,
     question: Bytes,
+    patience: Duration,
     interim: Option<Interim>,
 ) -> Result<PeerAnswer, PeerError> {
-    let opening = timeout(CONNECT_PATIENCE, links.open(to, Kind::Exchange)).await;
+    let (began, late) = (Instant::now(), || PeerError::Broken("no answer in time".into()));
+    let due = began + patience;
+    let opening = until(began + CONNECT_PATIENCE, pin!(links.open(&to, Kind::Exchange))).await;
     let opening = opening.unwrap_or(Err(LinkError::Silent(CONNECT_PATIENCE)));
     let Channel { sender, mut receiver } = opening.map_err(failure)?;
-    sender.message(question).await.map_err(failure)?;
+    until(due, pin!(sender.message(question))).await.ok_or_else(late)?.map_err(failure)?;
     receiver.admitted().await.map_err(failure)?;
     for _ in 0..=HINTS_MAX {
-        let frame = receiver.next().await.map_err(failure)?;
+        let frame = until(due, pin!(receiver.next())).await.ok_or_else(late)?.map_err(failure)?;
         let frame = frame.ok_or_else(|| PeerError::Broken("an empty answer".into()))?;
         match Opening::decode(&frame).map_err(|error| PeerError::Broken(error.to_string()))? {
             Opening::Answer(answer) => {
@@ -83,6 +81,14 @@ async fn ask(
         }
     }
     Err(PeerError::Broken("hints without an answer".into()))
+}
+
+/// The result of `step`, unless it comes after `due`. Most steps do not wait, and need no timer.
+async fn until<F: Future>(due: Instant, mut step: Pin<&mut F>) -> Option<F::Output> {
+    match poll!(step.as_mut()) {
+        Poll::Ready(result) => Some(result),
+        Poll::Pending => Box::pin(timeout_at(due, step)).await.ok(),
+    }
 }
 
 /// The body in the frames until the END frame. A stream that stops without one is an error.
@@ -117,43 +123,48 @@ fn failure(error: LinkError) -> PeerError {
 }
 
 /// Answers one question, unless the peer cancels it first.
-pub(crate) async fn answer(world: Arc<World>, channel: Channel) {
-    let Channel { mut sender, mut receiver } = channel;
-    let Ok(Ok(frame)) = timeout(QUESTION, receiver.message()).await else { return };
-    let Ok(question) = Question::decode(&frame) else {
-        tracing::debug!("a question that does not decode");
-        return;
-    };
-    let mut stopped = pin!(sender.stopped());
-    let (mut delay, mut is_admitted) = (pin!(sleep(ADMISSION_DELAY)), false);
-    let (hint, mut hints) = mpsc::channel(INTERIMS_MAX);
-    let interim = move |status, headers| {
-        // Hints are optional, so they are dropped if the peer reads too slowly.
-        let _ = hint.try_send(Hint { status, headers }.encode());
-    };
-    let mut answering = pin!(serve::peer::answer(&world, question, Some(Arc::new(interim))));
-    let mut told = 0;
-    let (answer, body) = loop {
-        tokio::select! {
-            biased;
-            Some(hint) = hints.recv(), if told < HINTS_MAX => {
-                told += 1;
-                if sender.send(hint).await.is_err() {
-                    return;
-                }
-            }
-            answer = answering.as_mut() => break answer,
-            () = delay.as_mut(), if !is_admitted => {
-                is_admitted = true;
-                if sender.flush().await.is_err() {
-                    return;
-                }
-            }
-            () = stopped.as_mut(), if is_admitted => return,
-        }
-    };
-    if let Err(error) = send(sender, answer.encode(), body).await {
+pub(crate) async fn answer(world: Arc<World>, mut channel: Channel) {
+    let answered =
+        prepare(&world, &mut channel).await.map(|(answer, body)| (answer.encode(), body));
+    if let Some((head, body)) = answered
+        && let Err(error) = send(channel.sender, head, body).await
+    {
         tracing::debug!(%error, "the asker left before the end of the body");
+    }
+}
+
+/// Finds the answer. Meanwhile it passes on hints, and admits the stream if that takes a while.
+async fn prepare(world: &Arc<World>, channel: &mut Channel) -> Option<(Answer, Body)> {
+    let (Channel { sender, receiver }, began) = (channel, Instant::now());
+    let frame = until(began + QUESTION, pin!(receiver.message())).await?.ok()?;
+    let mut interims = Interims::default();
+    let mut answering = pin!(match Question::decode(&frame) {
+        Ok(question) => serve::peer::answer(world, question, Some(interims.teller())),
+        Err(error) => {
+            tracing::debug!(%error, "a question that does not decode");
+            return None;
+        }
+    });
+    let (mut delay, mut is_admitted) = (pin!(sleep_until(began + ADMISSION_DELAY)), false);
+    let mut hints_left = HINTS_MAX;
+    loop {
+        let hints = poll_fn(|context| match interims.take(context.waker()) {
+            hints if hints.is_empty() => Poll::Pending,
+            hints => Poll::Ready(hints),
+        });
+        let hints = tokio::select! {
+            biased;
+            hints = hints => hints,
+            answer = answering.as_mut() => return Some(answer),
+            () = delay.as_mut(), if !is_admitted => Vec::new(),
+            () = async { sender.stopped().await }, if is_admitted => return None,
+        };
+        for (status, headers) in hints.into_iter().take(hints_left) {
+            hints_left -= 1;
+            sender.feed(Hint { status, headers }.encode()).await.ok()?;
+        }
+        sender.flush().await.ok()?;
+        is_admitted = true;
     }
 }
 

@@ -12,7 +12,7 @@ use model::limits::INTERIMS_MAX;
 use serve::Interim;
 
 /// The connection's end, with the one for `serve`.
-pub(crate) struct Interims {
+pub struct Interims {
     shared: Arc<Shared>,
     teller: Interim,
 }
@@ -23,24 +23,26 @@ struct Shared {
     connection: AtomicWaker,
 }
 
-impl Interims {
-    pub(crate) fn new() -> Interims {
+impl Default for Interims {
+    fn default() -> Interims {
         let shared = Arc::new(Shared::default());
         let told = Arc::clone(&shared);
         Interims { shared, teller: Arc::new(move |status, headers| told.tell(status, headers)) }
     }
+}
 
+impl Interims {
     /// The end for `serve`, for one exchange.
-    pub(crate) fn teller(&mut self) -> Interim {
+    pub fn teller(&mut self) -> Interim {
         match Arc::get_mut(&mut self.teller) {
             Some(_) => self.shared.waiting().clear(),
-            None => *self = Interims::new(),
+            None => *self = Interims::default(),
         }
         Arc::clone(&self.teller)
     }
 
     /// The new interim responses; `waker` is woken when there are more.
-    pub(crate) fn take(&self, waker: &Waker) -> Vec<(StatusCode, HeaderMap)> {
+    pub fn take(&self, waker: &Waker) -> Vec<(StatusCode, HeaderMap)> {
         self.shared.connection.register(waker);
         std::mem::take(&mut *self.shared.waiting())
     }
@@ -73,7 +75,7 @@ mod tests {
 
     #[test]
     fn a_late_hint_never_reaches_the_next_request() {
-        let mut interims = Interims::new();
+        let mut interims = Interims::default();
         let first = interims.teller();
         let hints = StatusCode::EARLY_HINTS;
         first(hints, HeaderMap::new());
@@ -91,7 +93,7 @@ mod tests {
 
     #[test]
     fn only_hints_are_queued_and_not_too_many() {
-        let mut interims = Interims::new();
+        let mut interims = Interims::default();
         let teller = interims.teller();
         for code in [100, 101, 200] {
             teller(StatusCode::from_u16(code).unwrap(), HeaderMap::new());
