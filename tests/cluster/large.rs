@@ -3,12 +3,12 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use futures_util::future::try_join_all;
-use local::Origin;
 use local::client::{self, Call};
+use local::{Origin, Spec};
 
-use crate::cluster::stage::{DEADLINE, HOST, Stage, field, get, seven};
+use crate::cluster::stage::{DEADLINE, HOST, Stage, eventually, field, get, seven};
 
 const MEBIBYTE: usize = 1024 * 1024;
 const FILM: usize = 96 * MEBIBYTE + 77;
@@ -50,5 +50,39 @@ async fn a_large_file_fetched_in_pieces_at_every_door_is_the_same_file() -> Resu
     let whole = get(doors[0], &target).await?;
     ensure!(whole.status == 200 && whole.body == expected, "another file");
     ensure!(field(&whole, "content-length") == FILM.to_string());
+    stage.end().await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn popular_files_are_sent_from_mirrors_until_they_are_purged() -> Result<()> {
+    let stage = Stage::serving(&[Spec::new("all-eu-1", "eu", "edge,regional,shield")], 1).await?;
+    let node = stage.anyone()?;
+    // The system counts what a process sends from files as read, and not what it receives.
+    let counters = format!("/proc/{}/io", node.id().context("no process")?);
+    let read = || -> Result<usize> {
+        let counters = std::fs::read_to_string(&counters)?;
+        Ok(counters.split_whitespace().nth(1).context("no counter")?.parse()?)
+    };
+    // Mirrors may take 8 MiB of this node: all of the first file, and most slices of the second.
+    for (path, mebibytes, ranges) in [("/whole", 3, ""), ("/sliced", 8, "&ranges=served")] {
+        let bytes = mebibytes * MEBIBYTE + 77;
+        let target = format!("{path}?bytes={bytes}{ranges}");
+        let expected = Origin::body(path, 0, bytes);
+        let is_mirrored = async || {
+            let before = read()?;
+            assert!(get(node.http, &target).await?.body == expected, "other bytes");
+            ensure!(read()? - before > bytes / 2, "it was copied");
+            Ok(())
+        };
+        eventually("the file is sent from mirrors", is_mirrored).await?;
+        let call =
+            Call { headers: &[("range", "bytes=70000-3000000")], ..Call::get(HOST, &target) };
+        ensure!(
+            client::send(node.http, call, DEADLINE).await?.body == expected[70_000..=3_000_000]
+        );
+        let version = stage.origin.raise(path);
+        stage.purge(node, "/*", &path[1..]).await?;
+        ensure!(get(node.http, &target).await?.body == Origin::body(path, version, bytes), "old");
+    }
     stage.end().await
 }

@@ -5,10 +5,14 @@
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
+use rustix::fs::sendfile;
+use rustix::io::retry_on_intr;
+use rustix::net::{SendFlags, send};
+use serve::Mirrored;
 use socket2::SockRef;
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 
@@ -19,10 +23,49 @@ pub(crate) trait Socket: AsyncRead + AsyncWrite + Unpin + Send + 'static {
 
     /// Lets the system keep up to `bytes` that it has not sent yet.
     fn keep_unsent(&self, bytes: u32);
+
+    /// The TCP connection, if no layer changes what is written.
+    fn plain(&self) -> Option<&Tcp> {
+        None
+    }
 }
 
 /// A viewer's TCP connection.
 pub(crate) struct Tcp(pub(crate) TcpStream);
+
+impl Tcp {
+    /// Writes from a file.
+    pub(crate) fn poll_write_file(
+        &self,
+        cx: &mut Context<'_>,
+        part: &Mirrored,
+    ) -> Poll<io::Result<usize>> {
+        self.poll_write_by(cx, || sendfile(&self.0, &part.file, Some(&mut { part.at }), part.bytes))
+    }
+
+    /// Writes `bytes`, which leave together with those of the next write.
+    pub(crate) fn poll_write_ahead(
+        &self,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        self.poll_write_by(cx, || send(&self.0, bytes, SendFlags::MORE | SendFlags::NOSIGNAL))
+    }
+
+    fn poll_write_by(
+        &self,
+        cx: &mut Context<'_>,
+        write: impl Fn() -> rustix::io::Result<usize>,
+    ) -> Poll<io::Result<usize>> {
+        loop {
+            ready!(self.0.poll_write_ready(cx))?;
+            match self.0.try_io(Interest::WRITABLE, || Ok(retry_on_intr(&write)?)) {
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+                written => return Poll::Ready(written),
+            }
+        }
+    }
+}
 
 impl Socket for Tcp {
     fn reset(&self) {
@@ -33,6 +76,10 @@ impl Socket for Tcp {
     fn keep_unsent(&self, bytes: u32) {
         // Fails only if the connection is already gone.
         let _ = SockRef::from(&self.0).set_tcp_notsent_lowat(bytes);
+    }
+
+    fn plain(&self) -> Option<&Tcp> {
+        Some(self)
     }
 }
 

@@ -64,8 +64,9 @@ pub use pass::websocket::WebSockets;
 pub use policy::{Scheme, TlsTerms};
 pub use ports::{
     Countries, Encoder, Encoders, FunctionCall, FunctionFault, Functions, Host, Interim, Journal,
-    Knowledge, Ledger, Members, Mesh, NoCountries, Noted, OriginAnswer, OriginError, OriginReport,
-    OriginRequest, Origins, Outline, PeerAnswer, PeerError, Peers, Purged, SiteKeys, Store,
+    Knowledge, Ledger, Members, Mesh, Mirrored, NoCountries, Noted, OriginAnswer, OriginError,
+    OriginReport, OriginRequest, Origins, Outline, PeerAnswer, PeerError, Peers, Purged, SiteKeys,
+    Store,
 };
 pub use resolve::tls_terms;
 pub use respond::delivery::Delivery;

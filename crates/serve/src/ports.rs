@@ -30,7 +30,7 @@ use crate::account::Account;
 use crate::body::{Body, BodyStream};
 
 pub use function::{FunctionCall, FunctionFault, Functions};
-pub use store::{Outline, Store};
+pub use store::{Mirrored, Outline, Store};
 
 /// The clock, randomness and tasks of the process.
 pub trait Host: Send + Sync {

@@ -7,20 +7,26 @@
 //! fresh.
 
 mod queues;
+mod mirrors;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use bytes::Bytes;
 use model::CacheKey;
 use model::limits::{OBJECT_BYTES_MAX, OBJECTS_PER_SHARD_MIN};
+use serve::{HITS_MAX, Mirrored};
 
 use crate::evicted::{Evicted, Eviction};
 use crate::lingering::{self, Lingering};
 use crate::table::Table;
+use mirrors::{Mirror, Mirrors};
 use queues::{Kept, Queues};
 
 /// The additional memory for evicted values that are still being read is the budget divided by
 /// this.
 const LINGERING_SHARE: u64 = 8;
+/// Mirrors may take the budget divided by this; values are evicted for them.
+const MIRRORS_SHARE: u64 = 8;
 /// Bytes that an entry costs besides its value: up to 88 in the table, its ticket and a ghost.
 const ENTRY_BYTES: u64 = 128;
 
@@ -32,6 +38,11 @@ pub trait Weigh {
     /// Whether its readers do not own it, and rely on the store to hold it for them.
     fn is_lent(&self) -> bool {
         false
+    }
+
+    /// Its body, if that is lent.
+    fn lent_body(&self) -> &[Bytes] {
+        &[]
     }
 
     /// When a reader last read a part of it, in seconds of any clock.
@@ -56,6 +67,7 @@ pub struct Memory<V> {
     shards: Box<[Mutex<Queues>]>,
     shard_bytes: u64,
     lingering: Lingering<V>,
+    mirrors: Mirrors,
     evicted: Evicted,
 }
 
@@ -71,6 +83,7 @@ impl<V: Weigh> Memory<V> {
             shards: (0..shards).map(|_| Mutex::default()).collect(),
             shard_bytes: budget_bytes / shards,
             lingering: Lingering::new(budget_bytes / LINGERING_SHARE),
+            mirrors: Mirrors::default(),
             evicted: Evicted::default(),
         }
     }
@@ -86,15 +99,14 @@ impl<V: Weigh> Memory<V> {
     /// Stores `value` under `key` in place of an older value, and evicts others if necessary. A
     /// value that is larger than a shard is not stored, but the older value is removed too.
     pub fn keep(&self, key: CacheKey, value: Arc<V>) {
-        if weigh(&*value) > self.shard_bytes {
+        let room = self.room();
+        if weigh(&*value) > room {
             self.remove(&key, |_| true);
             return self.lend(value);
         }
-        let (old, evicted) = self.shard(&key).insert(&self.table, (key, value), self.shard_bytes);
-        for value in &evicted {
-            value.url().into_iter().for_each(|url| self.evicted.note(url, value.hits()));
-        }
-        old.into_iter().chain(evicted).for_each(|value| self.let_go(value));
+        let (old, evicted) = self.shard(&key).insert(&self.table, (key, value), room);
+        old.into_iter().for_each(|value| self.let_go(value));
+        evicted.into_iter().for_each(|value| self.evict(value));
     }
 
     /// Stores `value` from a disk, unless a newer one was fetched meanwhile.
@@ -110,6 +122,27 @@ impl<V: Weigh> Memory<V> {
     /// Removes `value` if it is the one stored under `key`.
     pub fn remove_if(&self, key: &CacheKey, value: &Arc<V>) {
         self.remove(key, |kept| Arc::ptr_eq(kept, value));
+    }
+
+    /// Notes a hit of `value`. Returns a mirror to be filled, if it gets one now.
+    pub(crate) fn mirror(&self, key: &CacheKey, value: &Arc<V>) -> Option<Arc<Mirror>> {
+        let body = Some(value.lent_body()).filter(|_| value.hits() == HITS_MAX)?;
+        let mirror = self.mirrors.offer(body, value.read_at(), self.bytes_max() / MIRRORS_SHARE)?;
+        for shard in &self.shards {
+            let evicted = lock(shard).shrink(&self.table, self.room());
+            evicted.into_iter().for_each(|value| self.evict(value));
+        }
+        // If the value has left meanwhile, nobody else would remove its mirror.
+        if !self.find(key).is_some_and(|kept| Arc::ptr_eq(&kept, value)) {
+            self.mirrors.remove(body);
+            return None;
+        }
+        Some(mirror)
+    }
+
+    /// Where a mirror has the first of `pieces`.
+    pub(crate) fn mirrored(&self, pieces: &[Bytes]) -> Option<Mirrored> {
+        self.mirrors.find(pieces)
     }
 
     /// The last time that a value with this URL was evicted, if that is not long ago.
@@ -129,9 +162,9 @@ impl<V: Weigh> Memory<V> {
         self.table.page(after, max, |kept| (kept.key, kept.value.clone()))
     }
 
-    /// Bytes in the store, with its own overhead for each value.
+    /// Bytes in the store, with mirrors and its own overhead for each value.
     pub fn bytes(&self) -> u64 {
-        self.shards.iter().map(|shard| lock(shard).bytes()).sum()
+        self.shards.iter().map(|shard| lock(shard).bytes()).sum::<u64>() + self.mirrors.bytes()
     }
 
     /// Bytes that it may have.
@@ -159,8 +192,19 @@ impl<V: Weigh> Memory<V> {
         }
     }
 
+    /// Bytes that the values of one shard may have.
+    fn room(&self) -> u64 {
+        self.shard_bytes - self.mirrors.bytes().div_ceil(self.shards.len() as u64)
+    }
+
+    fn evict(&self, value: Arc<V>) {
+        value.url().into_iter().for_each(|url| self.evicted.note(url, value.hits()));
+        self.let_go(value);
+    }
+
     /// Frees a value that has left the table, unless it is still being read.
     fn let_go(&self, value: Arc<V>) {
+        self.mirrors.remove(value.lent_body());
         if lingering::is_read(&value) {
             self.lingering.hold(value);
         }
@@ -228,6 +272,34 @@ mod tests {
         assert_eq!(memory.find(&other), None);
         memory.keep(other, blob(2, 10));
         assert_eq!((memory.find(&one), memory.bytes()), (None, 10 + ENTRY_BYTES));
+    }
+
+    impl Weigh for [Bytes; 1] {
+        fn weight(&self) -> u64 {
+            self[0].len() as u64
+        }
+
+        fn lent_body(&self) -> &[Bytes] {
+            self
+        }
+
+        fn hits(&self) -> u8 {
+            HITS_MAX
+        }
+    }
+
+    #[test]
+    fn a_mirror_is_within_the_budget_and_leaves_with_its_value() {
+        let memory = Memory::new(8 * ((1 << 20) + ENTRY_BYTES), 1);
+        (0..8).for_each(|id| memory.keep(key(id), Arc::new([vec![0; 1 << 20].into()])));
+        let value = memory.find(&key(0)).unwrap();
+        assert!(memory.mirrored(&*value).is_none());
+        memory.mirror(&key(0), &value).unwrap().fill().unwrap();
+        assert!(memory.mirrored(&*value).is_some());
+        assert_eq!((memory.len(), memory.bytes()), (7, memory.bytes_max() - ENTRY_BYTES));
+        memory.remove_if(&key(0), &value);
+        assert!(memory.mirrored(&*value).is_none() && memory.mirror(&key(0), &value).is_none());
+        assert_eq!(memory.mirrors.bytes(), 0);
     }
 
     #[test]

@@ -8,11 +8,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
+use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use model::CacheKey;
 use model::limits::SLICE_BYTES;
-use serve::{Entry, Outline};
+use serve::{Entry, Mirrored, Outline};
+use tokio::task::spawn_blocking;
 use wire::caches::Urls;
 
 use crate::admission::Admission;
@@ -26,6 +28,10 @@ impl Weigh for Entry {
 
     fn is_lent(&self) -> bool {
         Entry::is_lent(self)
+    }
+
+    fn lent_body(&self) -> &[Bytes] {
+        Entry::lent_body(self)
     }
 
     fn read_at(&self) -> u32 {
@@ -206,6 +212,12 @@ impl serve::Store for Store {
     }
 
     fn note_hit(&self, key: &CacheKey, entry: &Arc<Entry>) {
+        if entry.is_lent()
+            && let Some(mirror) = self.memory.mirror(key, entry)
+        {
+            // If this fails, the body is copied into each socket as before.
+            drop(spawn_blocking(move || mirror.fill()));
+        }
         if !entry.note_hit() {
             return;
         }
@@ -216,6 +228,10 @@ impl serve::Store for Store {
         {
             disk.offer(*key, entry.clone(), Occasion::Hit);
         }
+    }
+
+    fn mirrored(&self, pieces: &[Bytes]) -> Option<Mirrored> {
+        self.memory.mirrored(pieces)
     }
 
     fn lend(&self, entry: Arc<Entry>) {

@@ -309,7 +309,7 @@ impl<'a, S: Socket> Exchange<'a, S> {
             if self.haste == Haste::Late && self.delivery.poll_recall(cx).is_ready() {
                 return Err(RECALLED);
             }
-            match self.link.output.poll_write(Pin::new(&mut self.link.socket), cx) {
+            match self.link.output.poll_write(&mut self.link.socket, &self.delivery, cx) {
                 Poll::Ready(Ok(bytes)) => {
                     self.taking.moved(bytes, stall);
                     if halt == Halt::Room {

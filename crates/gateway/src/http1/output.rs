@@ -9,12 +9,17 @@ use std::task::{Context, Poll, ready};
 
 use bytes::{Buf, Bytes, BytesMut};
 use model::limits::output::OUTPUT_PIECES_MAX;
+use serve::Delivery;
 use tokio::io::AsyncWrite;
+
+use crate::socket::Socket;
 
 /// Bytes that are joined into one buffer: the system takes one sooner than two.
 const JOINED_BYTES_MAX: usize = 8 * 1024;
 /// The first capacity of such a buffer: most heads fit, with a small body.
 const JOINED_BYTES: usize = 2 * 1024;
+/// Fewer bytes are copied by the system, even if a file has them.
+const MIRRORED_BYTES_MIN: usize = 128 * 1024;
 
 /// The output buffer.
 #[derive(Debug, Default)]
@@ -73,24 +78,43 @@ impl Output {
     /// flushes.
     pub(crate) fn poll_write(
         &mut self,
-        socket: Pin<&mut impl AsyncWrite>,
+        socket: &mut impl Socket,
+        delivery: &Delivery,
         cx: &mut Context<'_>,
     ) -> Poll<io::Result<u64>> {
         if self.bytes == 0 {
-            ready!(socket.poll_flush(cx))?;
+            ready!(Pin::new(socket).poll_flush(cx))?;
             self.needs_flush = false;
             return Poll::Ready(Ok(0));
         }
-        let written = match self.pieces.is_empty() {
-            true => ready!(socket.poll_write(cx, &self.text))?,
-            false => ready!(self.poll_write_all(socket, cx))?,
-        };
+        let written = ready!(match self.poll_write_mirrored(socket, delivery, cx) {
+            Some(written) => written,
+            None if self.pieces.is_empty() => Pin::new(socket).poll_write(cx, &self.text),
+            None => self.poll_write_all(Pin::new(socket), cx),
+        })?;
         if written == 0 {
             return Poll::Ready(Err(io::ErrorKind::WriteZero.into()));
         }
         self.advance(written);
         self.needs_flush = true;
         Poll::Ready(Ok(written as u64))
+    }
+
+    /// Writes from a file that has the first pieces, or else the head before such pieces.
+    fn poll_write_mirrored(
+        &mut self,
+        socket: &impl Socket,
+        delivery: &Delivery,
+        cx: &mut Context<'_>,
+    ) -> Option<Poll<io::Result<usize>>> {
+        let socket = socket.plain().filter(|_| self.bytes >= MIRRORED_BYTES_MIN)?;
+        let pieces = self.pieces();
+        match delivery.mirrored(pieces) {
+            Some(part) => Some(socket.poll_write_file(cx, &part)),
+            None => {
+                delivery.mirrored(&pieces[1..]).map(|_| socket.poll_write_ahead(cx, &pieces[0]))
+            }
+        }
     }
 
     fn poll_write_all(
@@ -161,7 +185,7 @@ mod tests {
         let (mut near, mut far) = duplex(1_000);
         let writing = async {
             while !output.is_empty() {
-                poll_fn(|cx| output.poll_write(Pin::new(&mut near), cx)).await.unwrap();
+                poll_fn(|cx| output.poll_write(&mut near, &Delivery::default(), cx)).await.unwrap();
             }
             drop(near);
         };

@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
+use bytes::Bytes;
 use caching::Terms;
 use http::HeaderName;
 use model::limits::CHUNK_BYTES_MAX;
@@ -135,6 +136,11 @@ impl Entry {
     /// Whether readers do not own it, and rely on the store to hold it for them.
     pub fn is_lent(&self) -> bool {
         self.content_bytes() > CHUNK_BYTES_MAX as u64
+    }
+
+    /// Its body, if that is lent.
+    pub fn lent_body(&self) -> &[Bytes] {
+        self.copy().filter(|_| self.is_lent()).map_or(&[], |copy| copy.object.pieces())
     }
 
     /// Whether it comes from a disk.

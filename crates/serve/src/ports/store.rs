@@ -1,8 +1,10 @@
 //! The port to the cache: entries in memory, and those that a disk can bring there.
 
 use std::fmt;
+use std::os::fd::OwnedFd;
 use std::sync::Arc;
 
+use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use model::CacheKey;
 
@@ -30,6 +32,10 @@ pub trait Store: Send + Sync {
     }
     /// Notes that `entry`, stored under `key`, answers a request.
     fn note_hit(&self, _key: &CacheKey, _entry: &Arc<Entry>) {}
+    /// Where a file in memory has the first of `pieces`, if they are of a popular body.
+    fn mirrored(&self, _pieces: &[Bytes]) -> Option<Mirrored> {
+        None
+    }
     /// Stores `entry`, and evicts others if necessary; it may refuse an entry that is too large.
     /// Evicted and refused entries that have readers are held as by [`Store::lend`].
     fn keep(&self, key: CacheKey, entry: Arc<Entry>);
@@ -40,6 +46,16 @@ pub trait Store: Send + Sync {
     fn page(&self, after: Option<CacheKey>, max: usize) -> Vec<(CacheKey, Arc<Entry>)>;
     /// Removes `entry`, if it is still stored under `key`.
     fn drop_if(&self, key: &CacheKey, entry: &Arc<Entry>);
+}
+
+/// Bytes of a body in a file that never changes. The system sends them without a copy.
+pub struct Mirrored {
+    /// The file.
+    pub file: Arc<OwnedFd>,
+    /// Where they begin.
+    pub at: u64,
+    /// How many there are.
+    pub bytes: usize,
 }
 
 /// An object on a disk, whose body can be read slice by slice.

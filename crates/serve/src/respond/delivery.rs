@@ -7,12 +7,14 @@
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
+use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::{StreamExt, stream};
 
 use crate::account::{Account, BrokenBy};
 use crate::body::{Body, BodyError, Chunk};
 use crate::pass::websocket::Traffic;
+use crate::ports::Mirrored;
 use crate::respond::guard::Recall;
 use crate::world::World;
 
@@ -65,6 +67,11 @@ impl Delivery {
             self.broke_off(BrokenBy::Purge);
         }
         recalled
+    }
+
+    /// Where a file has the first of `pieces`, for a sender that can send files.
+    pub fn mirrored(&self, pieces: &[Bytes]) -> Option<Mirrored> {
+        self.open.as_ref()?.0.store.mirrored(pieces)
     }
 
     /// Reports that `bytes` more of the body were handed to the connection.

@@ -84,15 +84,22 @@ impl Queues {
             let (queue, uses) = earned.unwrap_or((first, 0));
             (queue, slot.replace(Kept { key, value, uses: uses.into(), queue, serial }))
         });
-        let (replaced, mut evicted) = (old.map(|old| self.release(old)), Vec::new());
-        while self.bytes() + bytes > budget {
-            evicted.extend(self.turn(table, budget));
-        }
+        let replaced = old.map(|old| self.release(old));
+        let evicted = self.shrink(table, budget - bytes);
         self.drop_void(table);
         self.tickets[queue as usize].push_back(Ticket { print, serial });
         self.bytes[queue as usize] += bytes;
         self.len += 1;
         (replaced, evicted)
+    }
+
+    /// Evicts values until the rest fit into `budget`.
+    pub(super) fn shrink<V: Weigh>(&mut self, table: &Table<Kept<V>>, budget: u64) -> Vec<Arc<V>> {
+        let mut evicted = Vec::new();
+        while self.bytes() > budget {
+            evicted.extend(self.turn(table, budget));
+        }
+        evicted
     }
 
     /// Stops counting a value that was taken out of the table.
