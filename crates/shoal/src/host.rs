@@ -1,5 +1,7 @@
 //! The clock, randomness and tasks of the process, for `serve` and `follow`.
 
+pub(crate) mod precedence;
+
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use control::CommandId;
@@ -57,7 +59,7 @@ impl serve::Host for Machine {
 
     fn spawn(&self, task: BoxFuture<'static, ()>) {
         // Nobody waits for a fetch: it ends with its body, its timeouts, or the process.
-        drop(tokio::spawn(task));
+        drop(tokio::spawn(precedence::give_way(|| Machine.now()).then(|()| task)));
     }
 }
 

@@ -14,6 +14,7 @@ use wire::gossip::Served;
 use wire::traffic::Calls;
 
 use crate::canary::Canary;
+use crate::host::precedence;
 use crate::telemetry::request_line;
 use origins::Origins;
 
@@ -121,7 +122,10 @@ impl serve::Journal for Journal {
         }
         let tier = account.tier as usize;
         self.requests[tier].fetch_add(1, Ordering::Relaxed);
-        self.hits[tier].fetch_add(u64::from(account.is_hit()), Ordering::Relaxed);
+        if account.is_hit() {
+            self.hits[tier].fetch_add(1, Ordering::Relaxed);
+            precedence::note_hit(account.began.plus(account.took));
+        }
         self.metrics.record(&account);
         request_line::log(&account);
         tracing::debug!(
