@@ -15,7 +15,6 @@ use h2::server::SendResponse;
 use h2::{Ping, PingPong, RecvStream};
 use http::Request;
 use model::limits::streams::{VIEWER_CONNECTION_WINDOW, VIEWER_WINDOW};
-use tokio::task::yield_now;
 use tokio::time::Instant;
 use tokio_util::sync::WaitForCancellationFutureOwned;
 
@@ -93,21 +92,7 @@ impl<'a, S: Socket> Connection<'a, S> {
     pub(crate) async fn run(mut self) {
         let viewer = Arc::clone(&self.caller);
         loop {
-            let mut has_waited = false;
-            let event = poll_fn(|cx| {
-                let event = self.poll_event(cx);
-                has_waited |= event.is_pending();
-                event
-            });
-            match event.await {
-                // Reading, answering and writing are too much code for the processor's caches, so
-                // all connections that are ready take each step together. Further requests that
-                // have come with the first one do not wait again.
-                Event::Asked(request, respond) if has_waited => {
-                    yield_now().await;
-                    self.answer(request, respond);
-                    yield_now().await;
-                }
+            match poll_fn(|cx| self.poll_event(cx)).await {
                 Event::Asked(request, respond) => self.answer(request, respond),
                 Event::Over(Ok(())) => return,
                 Event::Over(Err(error)) => {
