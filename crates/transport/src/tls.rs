@@ -14,8 +14,8 @@ use model::limits::{
 };
 use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use quinn::{
-    ClientConfig, Connection, IdleTimeout, MtuDiscoveryConfig, ServerConfig, TransportConfig,
-    VarInt,
+    AckFrequencyConfig, ClientConfig, Connection, IdleTimeout, MtuDiscoveryConfig, ServerConfig,
+    TransportConfig, VarInt,
 };
 use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -38,6 +38,10 @@ const FIRST_RTT: Duration = Duration::from_millis(100);
 /// Bytes of the largest datagram, for networks with jumbo frames. Each connection finds out how
 /// many its path takes. quinn sends ten at once, and the kernel drops them if that is over 64 KiB.
 pub(crate) const DATAGRAM_BYTES_MAX: u16 = 6_500;
+/// Packets that a peer may leave unacknowledged, and for how long. With QUIC's default of one, most
+/// acknowledgements cannot wait for the next question or answer, and cost a datagram of their own.
+const UNACKNOWLEDGED_MAX: u32 = 9;
+const ACK_DELAY_MAX: Duration = Duration::from_millis(5);
 
 pub(crate) fn provider() -> Arc<CryptoProvider> {
     let mut provider = rustls::crypto::aws_lc_rs::default_provider();
@@ -181,6 +185,8 @@ fn transport(streams: usize, casts: usize) -> TransportConfig {
     let silence = IdleTimeout::try_from(SILENCE).expect("a second and a half fits 62 bits of ms");
     let mut discovery = MtuDiscoveryConfig::default();
     discovery.upper_bound(DATAGRAM_BYTES_MAX);
+    let mut acks = AckFrequencyConfig::default();
+    acks.ack_eliciting_threshold(UNACKNOWLEDGED_MAX.into()).max_ack_delay(Some(ACK_DELAY_MAX));
     let mut transport = TransportConfig::default();
     transport
         .max_concurrent_bidi_streams(count(streams))
@@ -189,6 +195,7 @@ fn transport(streams: usize, casts: usize) -> TransportConfig {
         .keep_alive_interval(Some(KEEP_ALIVE))
         .initial_rtt(FIRST_RTT)
         .mtu_discovery_config(Some(discovery))
+        .ack_frequency_config(Some(acks))
         .stream_receive_window(STREAM_WINDOW_BYTES.into())
         .receive_window(LINK_WINDOW_BYTES.into())
         .send_window(LINK_WINDOW_BYTES.into())
