@@ -3,16 +3,20 @@
 //! Only the kind of a stream is read before it is known that this peer may open it. Malformed data
 //! ends its stream, or the connection if it is the hello, and nothing else.
 
+use std::iter;
 use std::sync::Arc;
 
+use futures_util::FutureExt;
 use model::limits::{CASTS_MAX, GOSSIP_BYTES_MAX, GUESTS_MAX, HANDSHAKE, STREAMS_MAX};
 use quinn::{Connection, ConnectionError, Endpoint, Incoming, RecvStream};
 use tokio::select;
+use tokio::sync::Semaphore;
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::timeout;
 use tracing::{debug, error, info, warn};
 use wire::hello::{Kind, Shape};
 
+use crate::batch::Batch;
 use crate::channel::{Channel, Receiver, Verdict};
 use crate::code;
 use crate::enrol::{self, Porch};
@@ -21,6 +25,9 @@ use crate::greet::{self, Acquaintance};
 use crate::presence::{Left, Presence};
 use crate::service::{Refused, Service};
 use crate::tls;
+
+/// Streams that share a task, and so one thread: about a millisecond of work.
+const BATCH_STREAMS_MAX: usize = 16;
 
 /// The accepting side.
 pub(crate) struct Host {
@@ -208,7 +215,7 @@ impl Host {
     }
 }
 
-/// Serves each stream in a task, up to `max` at once. The end of a task wakes nobody below that.
+/// Serves up to `max` streams at once, in batches. The end of one wakes nobody below that.
 async fn accept_all<S, A, T>(
     max: usize,
     accept: impl Fn() -> A,
@@ -218,17 +225,22 @@ where
     A: Future<Output = Result<S, ConnectionError>>,
     T: Future<Output = ()> + Send + 'static,
 {
-    let mut tasks = JoinSet::new();
+    let (mut batches, places) = (JoinSet::new(), Arc::new(Semaphore::new(max)));
+    let next = || async {
+        let place = Arc::clone(&places).acquire_owned().await;
+        accept().await.map(|stream| (stream, place))
+    };
     loop {
-        let stream = match accept().await {
-            Ok(stream) => stream,
+        let first = match next().await {
+            Ok(first) => first,
             Err(end) => return end,
         };
-        std::iter::from_fn(|| tasks.try_join_next()).for_each(note_panic);
-        if tasks.len() >= max {
-            tasks.join_next().await.into_iter().for_each(note_panic);
-        }
-        tasks.spawn(serve(stream));
+        // An error comes again in the next round.
+        let waiting = iter::from_fn(|| next().now_or_never()?.ok());
+        let streams = iter::once(first).chain(waiting).take(BATCH_STREAMS_MAX);
+        let jobs = streams.map(|(stream, place)| serve(stream).map(|()| drop(place)));
+        batches.spawn(jobs.collect::<Batch<_>>());
+        iter::from_fn(|| batches.try_join_next()).for_each(note_panic);
     }
 }
 

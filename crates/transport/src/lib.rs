@@ -30,14 +30,16 @@ mod enrol;
 mod pulse;
 mod slot;
 
-mod batching;
+mod runtime;
 mod dial;
 mod inbound;
+mod batch;
 
 pub mod channel;
 mod code;
 
 pub use authority::{Authority, Validity};
+pub use batch::spawn;
 pub use channel::{Channel, Receiver, Sender};
 pub use credentials::{Credentials, NewKey};
 pub use enrol::enrol;

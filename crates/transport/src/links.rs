@@ -20,7 +20,6 @@ use tracing::debug;
 use wire::hello::{Kind, Lane, Shape};
 use wire::protocol::Protocols;
 
-use crate::batching::Batching;
 use crate::channel::Channel;
 use crate::code;
 use crate::credentials::Credentials;
@@ -31,6 +30,7 @@ use crate::greet::Ourselves;
 use crate::identity::PeerIdentity;
 use crate::inbound::Host;
 use crate::presence::Presence;
+use crate::runtime::Batching;
 use crate::service::{Directory, Service, WallClock};
 use crate::slot::Link;
 use crate::tls;

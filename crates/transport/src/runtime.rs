@@ -8,12 +8,17 @@ use std::io;
 use std::net::UdpSocket;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use futures_util::future::BoxFuture;
 use futures_util::{pending, poll};
 use quinn::{AsyncTimer, AsyncUdpSocket, Runtime, TokioRuntime};
 use tokio::task::yield_now;
+
+/// An answer passes through several tasks, so a woken one waits for up to so many turns.
+const TURNS_MAX: usize = 3;
+/// It waits for no further turn after so long, or a busy node would send large bodies slowly.
+const DELAY_MAX: Duration = Duration::from_micros(200);
 
 /// The runtime.
 #[derive(Debug)]
@@ -25,7 +30,7 @@ impl Runtime for Batching {
         tokio::spawn(async move {
             while poll!(task.as_mut()).is_pending() {
                 pending!();
-                yield_now().await;
+                give_way().await;
             }
         });
     }
@@ -40,5 +45,15 @@ impl Runtime for Batching {
 
     fn now(&self) -> Instant {
         TokioRuntime.now()
+    }
+}
+
+async fn give_way() {
+    let due = TokioRuntime.now() + DELAY_MAX;
+    for _ in 0..TURNS_MAX {
+        yield_now().await;
+        if TokioRuntime.now() >= due {
+            return;
+        }
     }
 }
