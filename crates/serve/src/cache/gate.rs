@@ -18,7 +18,7 @@ use model::{Attributes, LogPosition, Moment, Tags, WhenFenced};
 
 use crate::cache::entry::CachedResponse;
 use crate::cache::proof::Proof;
-use crate::cache_request::{CacheBypass, CacheRequest, Consistency};
+use crate::cache_request::{Asker, CacheBypass, CacheRequest, Consistency};
 use crate::fetch::fill::{Fill, Opening};
 use crate::ports::Knowledge;
 use crate::world::World;
@@ -49,6 +49,12 @@ impl ServePermit {
     /// The time from which a node without a lease counts how long it may continue to send.
     pub(crate) fn runs_from(&self) -> Proof {
         self.runs_from
+    }
+
+    /// The same for a running response that the answer with `head` confirms. Unlike a new one, it
+    /// gets no extra time if that answer was slow.
+    pub(crate) fn renews_from(&self, head: &Head) -> Proof {
+        if self.runs_from == self.proof { self.proof } else { Proof::at(head.requested_at) }
     }
 
     /// When the current lease ends.
@@ -134,7 +140,7 @@ impl<'a> Judge<'a> {
         let asked_at = {
             let judge = Judge::new(world, request);
             let is_late = judge.is_spent(Proof::of(head));
-            if !is_late || judge.is_vouched_for() || judge.is_stale_ok() {
+            if !is_late || !judge.needs_proof() {
                 return judge;
             }
             judge.now
@@ -166,11 +172,11 @@ impl<'a> Judge<'a> {
             return Gate::Old;
         }
         let proof = Proof::of(&copy.object.head);
-        if !self.is_vouched_for() && proof.age_at(self.now) > self.copy_proof_age_max() {
-            match self.is_stale_ok() {
-                true => {}
-                false => return Gate::Unproven,
-            }
+        if self.needs_proof()
+            && (proof.age_at(self.now) > self.copy_proof_age_max()
+                || self.leaves_no_time(&copy.object.head))
+        {
+            return Gate::Unproven;
         }
         let permit = self.permit(self.applied().max(copy.object.head.as_of), proof);
         match standing {
@@ -269,7 +275,7 @@ impl<'a> Judge<'a> {
                 (_, _) => Arrival::Overtaken,
             };
         }
-        match self.accepts(proof) {
+        match self.accepts(proof) && !self.leaves_no_time(head) {
             true if self.is_good(head.as_of, tags) => {
                 Arrival::Admitted(self.permit(self.applied().max(head.as_of), proof))
             }
@@ -320,6 +326,19 @@ impl<'a> Judge<'a> {
         proof.age_at(self.now) > self.known.state.times().recheck()
     }
 
+    /// Whether a viewer's response must be fetched again, since it would have to stop before its
+    /// first byte (R21). That does not help if the answer itself took longer than a recheck.
+    fn leaves_no_time<F>(&self, head: &Head<F>) -> bool {
+        let was_slow =
+            head.received_at.since(head.requested_at) > self.known.state.times().recheck();
+        let is_checked = self.request.asker == Asker::Viewer && self.confirmed_at.is_none();
+        is_checked && self.needs_proof() && self.is_spent(Proof::of(head)) && !was_slow
+    }
+
+    fn needs_proof(&self) -> bool {
+        !self.is_vouched_for() && !self.is_stale_ok()
+    }
+
     fn is_vouched_for(&self) -> bool {
         is_fresh(&self.known, self.now, self.request.consistency)
     }
@@ -330,7 +349,7 @@ impl<'a> Judge<'a> {
 
     fn accepts(&self, proof: Proof) -> bool {
         let longest = self.now.since(self.request.arrived_at) + self.head_start();
-        self.is_vouched_for() || proof.age_at(self.now) <= longest || self.is_stale_ok()
+        !self.needs_proof() || proof.age_at(self.now) <= longest
     }
 
     /// How much older than the request a proof may be if no lease vouches for the content: one

@@ -272,6 +272,25 @@ fn a_proof_does_not_grow_younger_on_its_way_down() {
 }
 
 #[test]
+fn an_answer_that_came_in_time_with_a_spent_proof_is_asked_for_again() {
+    for (seconds, told) in [(1, "old"), (2, "new")] {
+        let lab = Lab::of(&["e1 eu edge", "s1 us regional,shield"]);
+        ["e1", "s1"].iter().for_each(|name| lab.cut_off(name));
+        lab.wait(11);
+        let gate = Gate::default();
+        lab.voters("e1", false, &gate);
+        lab.origin.on("/a", Reply::new(FRESH, "old").held_at(&gate));
+        let viewer = lab.get("e1", "/a");
+        // It counts twice: in the age that the shield states, and in the time that the edge waits.
+        lab.wait(seconds);
+        lab.origin.on("/a", Reply::new(FRESH, "new"));
+        gate.open();
+        lab.run();
+        assert_eq!(viewer.answer(), (200, told.into()));
+    }
+}
+
+#[test]
 fn a_peer_is_told_how_long_ago_an_answer_was_proven() {
     let lab = Lab::three_tiers();
     lab.origin.on("/a", Reply::new(FRESH, "hello"));

@@ -149,6 +149,31 @@ fn without_a_lease_a_long_response_goes_on_while_those_above_say_that_it_is_the_
 }
 
 #[test]
+fn without_a_lease_a_confirmation_that_took_longer_than_a_recheck_continues_nothing() {
+    for (seconds, goes_on) in [(3, true), (4, false)] {
+        let lab = Lab::alone();
+        let [reading, origin] = [(); 2].map(|()| Gate::default());
+        let lines = "cache-control:max-age=600|etag:\"1\"";
+        let reply = move || Reply::new(lines, "").then_bytes(Bytes::from(vec![b'x'; LARGE_BYTES]));
+        lab.origin.on("/a", reply());
+        lab.get("n1", "/a").body();
+        let viewer = lab.ask("n1", Ask::get("/a").reading_after(&reading));
+        let held = origin.clone();
+        lab.origin.by("/a", move |seen| reply().or_not_modified(seen).held_at(&held));
+        lab.cut_off("n1");
+        lab.voters("n1", false, &reading);
+        lab.wait(11);
+        reading.open();
+        lab.run();
+        lab.wait(seconds);
+        origin.open();
+        lab.run();
+        let bytes = if goes_on { LARGE_BYTES as u64 } else { 0 };
+        assert_eq!((viewer.is_broken(), viewer.bytes_so_far()), (!goes_on, bytes), "{seconds}");
+    }
+}
+
+#[test]
 fn with_a_lease_a_response_may_take_as_long_as_it_takes() {
     let lab = Lab::three_tiers();
     let gate = Gate::default();

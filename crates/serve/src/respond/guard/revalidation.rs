@@ -1,6 +1,6 @@
 //! Continues a long response whose proof runs out on a node without a lease. The origin is asked
 //! again, as for a new request, and all requests share that fetch. If every byte is still the same
-//! (R14), the rest may be sent, for as long as a new response could be.
+//! (R14), the rest may be sent, until a recheck after the origin was asked.
 //!
 //! This only works for content that is stored with a strong `ETag`, since it then costs just a
 //! `304`.
@@ -21,7 +21,8 @@ use crate::cache_request::{CacheBypass, CacheRequest, Consistency};
 use crate::obtain;
 use crate::world::World;
 
-/// The new proof of the content, and the end of the lease; `None` if the content has changed.
+/// The new proof of the content, and the end of the lease; `None` if the content has changed, or if
+/// the answer took so long that it may have been purged since.
 pub(super) type Revalidation = BoxFuture<'static, Option<(Proof, Moment)>>;
 
 /// Revalidates the content that `request` was answered with, which has this `version`, if that is
@@ -58,9 +59,11 @@ pub(super) fn begin(
     let asks = async move {
         let mut account = Account::open(request.arrived_at, Tier::Edge, Method::GET);
         let representation = obtain::find_or_fetch(&world, &request, &mut account).await.ok()?;
-        let permit = representation.permit();
-        let revalidated = (permit.runs_from(), permit.vouched_until());
-        is_of(&version, &representation.head().headers).then_some(revalidated)
+        let (permit, head) = (representation.permit(), representation.head());
+        let (proof, until) = (permit.renews_from(head), permit.vouched_until());
+        let (recheck, now) = (world.ledger.state().times().recheck(), world.host.now());
+        let is_in_time = now <= until || proof.age_at(now) <= recheck;
+        (is_in_time && is_of(&version, &head.headers)).then_some((proof, until))
     };
     is_kept.then(|| asks.boxed())
 }
