@@ -60,7 +60,8 @@ cases are for situations that are rare with random faults:
   recovery   a voter falls behind, the others are lost with their disks, and the mesh is recovered
              by force from that voter; with l0 repeatedly
   restarts   an edge dies right after it has acknowledged a purge, or stops, and starts again at
-             once, disconnected and with an older log (only l0)
+             once, disconnected and with an older log; or the edges of a region are cut off with
+             one regional (only l0)
   orders     edges order certificates, and are cut off or paused for longer than their claims
              on the orders last (only l0)
   moves      nodes leave and others join, while an origin takes only so many requests (only l0)

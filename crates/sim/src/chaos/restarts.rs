@@ -4,13 +4,14 @@
 //! After a crash, it has lost the end of its log, so it is behind the position that its former
 //! process acknowledged. After a normal stop, purges no longer wait for the node; its last message
 //! may also arrive late, when the new process already runs. In a fourth case the edge keeps
-//! running, cut off with a lease that the next leader does not know.
+//! running, cut off with a lease that the next leader does not know. In a fifth, all edges of its
+//! region are cut off with one regional, long after their leases have ended.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use control::Command;
-use model::{Effect, Level, NodeName};
+use model::{Effect, Level, NodeName, Tier};
 
 use super::{kill, split};
 use crate::dice::Dice;
@@ -25,6 +26,8 @@ const LOOK: Duration = Duration::from_millis(5);
 const LOST_MAX: usize = 3;
 /// How long to wait until the log lists a new process.
 const LISTED: Duration = Duration::from_secs(5);
+/// How much longer a region is cut off than an edge: time for purges that wait for no lease.
+const STRANDED: Duration = Duration::from_secs(15);
 
 /// What happens to the edge before it is alone.
 #[derive(Clone, Copy, Debug)]
@@ -37,6 +40,13 @@ enum Course {
     IsOvertaken,
     /// It keeps running, and the leader that knew of its lease is killed.
     IsOrphaned,
+    /// It keeps running, and gets copies that its regional has validated for other edges.
+    IsStranded,
+}
+
+impl Course {
+    const ALL: [Course; 5] =
+        [Course::Dies, Course::Stops, Course::IsOvertaken, Course::IsOrphaned, Course::IsStranded];
 }
 
 /// Repeats this until the time `until`.
@@ -44,7 +54,7 @@ pub(super) async fn reign(stage: &Arc<Stage>, dice: &mut Dice, until: Duration) 
     let (clock, lease) = (&stage.setting.clock, stage.setting.scenario.lease());
     loop {
         let (up, apart) = (dice.millis(500..=4_000), lease + dice.millis(500..=3_000));
-        if stage.setting.now() + up + PATIENCE + LISTED + apart > until {
+        if stage.setting.now() + up + STRANDED.max(PATIENCE + LISTED) + apart > until {
             return;
         }
         clock.sleep(up).await;
@@ -57,8 +67,7 @@ pub(super) async fn reign(stage: &Arc<Stage>, dice: &mut Dice, until: Duration) 
         let company = dice.chance(60).then(|| dice.below(nodes));
         let left: Vec<bool> =
             (0..nodes).map(|other| other == node || Some(other) == company).collect();
-        let courses = [Course::Dies, Course::Stops, Course::IsOvertaken, Course::IsOrphaned];
-        let course = *dice.pick(&courses);
+        let course = *dice.pick(&Course::ALL);
         stage.setting.note(format_args!("{} {course:?}", stage.setting.name(node)));
         match course {
             Course::Dies => {
@@ -92,13 +101,37 @@ pub(super) async fn reign(stage: &Arc<Stage>, dice: &mut Dice, until: Duration) 
                     say_again(stage, *dice.pick(&others), (stage.setting.name(node), goodbye));
                 }
             }
+            Course::IsStranded => {
+                strand(stage, dice, node, apart + STRANDED).await;
+                continue;
+            }
         }
-        let together = stage.setting.now() + apart;
-        while stage.setting.now() < together {
-            viewers::knock(stage, dice, node);
-            let pause = dice.millis(20..=300);
-            clock.sleep(pause.min(together.saturating_sub(stage.setting.now()))).await;
-        }
+        keep_knocking(stage, dice, &[node], apart).await;
+    }
+}
+
+/// Cuts off the edges in the region of `node`, together with one regional, for `time`.
+async fn strand(stage: &Arc<Stage>, dice: &mut Dice, node: usize, time: Duration) {
+    let scenario = &stage.setting.scenario;
+    let nodes = 0..scenario.members.len();
+    let near = |tier| {
+        let is_near = |other: &usize| scenario.region_of(*other) == scenario.region_of(node);
+        let serves = |other: &usize| scenario.members[*other].tiers.contains(tier);
+        nodes.clone().filter(is_near).filter(serves).collect::<Vec<usize>>()
+    };
+    let (edges, regional) = (near(Tier::Edge), *dice.pick(&near(Tier::Regional)));
+    let left: Vec<bool> = nodes.map(|other| other == regional || edges.contains(&other)).collect();
+    split(stage, &left, time);
+    keep_knocking(stage, dice, &edges, time).await;
+}
+
+/// Sends requests to each of `edges` in turn, for `time`.
+async fn keep_knocking(stage: &Arc<Stage>, dice: &mut Dice, edges: &[usize], time: Duration) {
+    let until = stage.setting.now() + time;
+    for edge in edges.iter().cycle().take_while(|_| stage.setting.now() < until) {
+        viewers::knock(stage, dice, *edge);
+        let pause = dice.millis(20..=300) / edges.len() as u32;
+        stage.setting.clock.sleep(pause.min(until.saturating_sub(stage.setting.now()))).await;
     }
 }
 

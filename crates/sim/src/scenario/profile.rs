@@ -20,7 +20,7 @@ pub enum Profile {
     Recovery,
     /// Directed: an edge crashes just after it acknowledged a purge, or stops, and restarts
     /// immediately, cut off. It may be behind what it acknowledged, or its former process's goodbye
-    /// may arrive late.
+    /// may arrive late. Or the edges of a region are cut off with one regional.
     Restarts,
     /// Directed: edges order certificates, and are cut off or paused for longer than their claims
     /// on the orders last.
