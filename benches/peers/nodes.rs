@@ -54,11 +54,12 @@ fn specs(stage: &Stage, setup: Setup) -> Vec<Spec> {
     if setup != Setup::Tiers {
         return vec![node("alone", "edge,regional,shield")];
     }
+    let [shield, regional, edge] = ["shield", "regional", "edge"].map(|tier| node(tier, tier));
+    if stage.work.load != Load::Relayed {
+        return vec![shield, regional, edge];
+    }
     // It must still have what the other edge has asked for.
-    let regional = node("regional", "regional").with("--memory-mib=4096");
-    let mut nodes = vec![node("shield", "shield"), regional, node("edge", "edge")];
-    nodes.extend((stage.work.load == Load::Relayed).then(|| node("other-edge", "edge")));
-    nodes
+    vec![shield, regional.with("--memory-mib=4096"), edge, node("other-edge", "edge")]
 }
 
 /// Purges one URL after another, each as soon as the last one is fenced.

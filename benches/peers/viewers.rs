@@ -8,7 +8,7 @@ use tokio::{select, try_join};
 
 use crate::programs::unpacked;
 use crate::servers::{HOST, Server, Setup, Stage};
-use crate::work::{Load, MISS, ON_DISK, Work};
+use crate::work::{Figure, LARGE, Load, MISS, ON_DISK, Work};
 use crate::{crowd, nodes};
 
 /// Connections for the work that keeps a node busy beside the measured one.
@@ -17,6 +17,8 @@ const BUSY_VIEWERS: usize = 16;
 const HTTP2_REQUESTS: usize = 24_000;
 /// Objects of one round from node to node.
 const RELAYED: usize = 16;
+/// Objects of 1 MiB that fill the memory of a node.
+const FILLING: usize = 600;
 
 /// What viewers saw in one round.
 #[derive(Clone, Copy)]
@@ -52,7 +54,11 @@ pub(crate) async fn warm(stage: &Stage, server: &Server) -> Result<()> {
     if let Load::Hits(objects) = work.load {
         crowd::each(server.address, work, 0..objects).await?;
     }
-    // A cache is nearly always full, and then uses its memory again.
+    // A cache is nearly always full, and then uses its memory again. Memory that a virtual machine
+    // has never used costs it many times as much, so budgets in absolute times need full caches.
+    if let Figure::Hop = work.figure {
+        crowd::each(server.address, &LARGE, 0..FILLING).await?;
+    }
     for _ in 0..if work.load == Load::Relayed { 3 } else { 1 } {
         visit(stage, server).await?;
     }

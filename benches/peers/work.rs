@@ -78,6 +78,16 @@ const HIT: Work = Work {
     budget: (0.70, 0.85),
 };
 
+pub(crate) const LARGE: Work = Work {
+    name: "large",
+    what: "hit of 1 MiB",
+    body_bytes: MIB,
+    viewers: 16,
+    figure: Figure::Cost(TrafficServer),
+    budget: (1.0, 1.1),
+    ..HIT
+};
+
 /// Objects of the work for disks: four times as much as the memory holds.
 pub(crate) const ON_DISK: Work = Work {
     name: "disk",
@@ -110,15 +120,7 @@ pub(crate) const WORK: [Work; 14] = [
         budget: (0.65, 0.80),
         ..HIT
     },
-    Work {
-        name: "large",
-        what: "hit of 1 MiB",
-        body_bytes: MIB,
-        viewers: 16,
-        figure: Figure::Cost(TrafficServer),
-        budget: (1.0, 1.1),
-        ..HIT
-    },
+    LARGE,
     Work {
         name: "huge",
         what: "hit of 10 MiB",
@@ -150,7 +152,7 @@ pub(crate) const WORK: [Work; 14] = [
     },
     Work {
         name: "hop",
-        what: "each hop of a miss of 1 KiB",
+        what: "each hop of a miss of 1 KiB, full caches",
         ours: Setup::Tiers,
         others: &[],
         figure: Figure::Hop,
