@@ -59,7 +59,7 @@ impl serve::Host for Machine {
 
     fn spawn(&self, task: BoxFuture<'static, ()>) {
         // Nobody waits for a fetch: it ends with its body, its timeouts, or the process.
-        transport::spawn(precedence::give_way(|| Machine.now()).then(|()| task).boxed());
+        transport::spawn(precedence::give_way(|| Machine.now()).then(|()| task));
     }
 }
 

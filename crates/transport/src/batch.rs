@@ -32,10 +32,10 @@ thread_local! {
 }
 
 /// Runs `job` to its end: in the caller's batch if it is in one, or else as a task of its own.
-pub fn spawn(job: BoxFuture<'static, ()>) {
+pub fn spawn(job: impl Future<Output = ()> + Send + 'static) {
     let alone = BEGUN.with_borrow_mut(|begun| match begun {
         Some(begun) => {
-            begun.push(job);
+            begun.push(job.boxed());
             None
         }
         None => Some(job),

@@ -240,7 +240,8 @@ where
         let streams = iter::once(first).chain(waiting).take(BATCH_STREAMS_MAX);
         let jobs = streams.map(|(stream, place)| serve(stream).map(|()| drop(place)));
         batches.spawn(jobs.collect::<Batch<_>>());
-        iter::from_fn(|| batches.try_join_next()).for_each(note_panic);
+        // A batch reports the panics of its jobs itself.
+        while batches.try_join_next().is_some() {}
     }
 }
 
