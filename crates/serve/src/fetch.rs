@@ -1,7 +1,7 @@
 //! Fetches a response: asks the tiers above for it, streams it into a fill, and stores it if it may
 //! be stored.
 //!
-//! Each fetch is its own task, so it continues when the request that started it is cancelled.
+//! Each fetch runs on its own, so it continues when the request that started it is cancelled.
 //! Content is checked against purges before it is stored, and again at every look-up. So a response
 //! that raced a purge is never served from the cache.
 

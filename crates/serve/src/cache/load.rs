@@ -1,6 +1,6 @@
 //! Load: reads an entry from disk into memory, once for all requests that wait for it.
 //!
-//! Each read is its own task, which completes even if all requests are cancelled. The entry is then
+//! Each read runs on its own, and completes even if all requests are cancelled. The entry is then
 //! found in memory and judged like any other.
 
 use std::collections::BTreeMap;

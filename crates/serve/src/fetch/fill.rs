@@ -1,6 +1,6 @@
 //! A fill: a response that is arriving, read by all requests that wait for it.
 //!
-//! The writer is its own task and outlives the viewer who started it. While a body may still be
+//! The writer runs on its own and outlives the viewer who started it. While a body may still be
 //! stored, all of it is collected, and late readers start at the first byte. Once it is stored,
 //! readers continue with the stored copy. If it will not be stored (too large, uncacheable), the
 //! fill only holds a bounded window: no more readers can join, and the writer waits for the slowest

@@ -12,7 +12,7 @@ use crate::fetch::fill::reader::Reader;
 use crate::fetch::share::{self, Share};
 use crate::world::World;
 
-/// Starts the fetch of `lead` as its own task, and returns a reader of its response.
+/// Starts the fetch of `lead`, which runs on its own, and returns a reader of its response.
 pub(crate) fn begin(
     world: &Arc<World>,
     request: &CacheRequest,

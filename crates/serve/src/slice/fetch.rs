@@ -1,4 +1,4 @@
-//! Fetches one slice, in its own task, and stores it.
+//! Fetches one slice and stores it, even if the request that asked for it is cancelled.
 //!
 //! The response must be the requested slice, of the manifest's version. Any other response is
 //! discarded, and the waiting requests start over.
