@@ -55,6 +55,11 @@ impl Tentative {
         }
     }
 
+    /// Whether all of these purges are long in a log that is known to be complete up to `moment`.
+    pub fn is_settled_at(&self, moment: Moment) -> bool {
+        moment.since(self.newest) > LIFE
+    }
+
     /// How these purges affect a copy fetched at `fetched_at`. Costs one comparison if there was no
     /// purge since.
     pub fn standing(&self, attributes: &Attributes, tags: &Tags, fetched_at: Moment) -> Standing {

@@ -264,6 +264,15 @@ pub struct Knowledge {
     pub tentative: Guard<Arc<Tentative>>,
 }
 
+impl Knowledge {
+    /// The tentative purges, unless the lease shows that the state has long had them.
+    pub(crate) fn unsettled(&self) -> Option<&Tentative> {
+        let token_at = self.valid_until.and_then(|until| until.before(self.state.lease()));
+        let is_settled = token_at.is_some_and(|moment| self.tentative.is_settled_at(moment));
+        (!is_settled).then_some(&self.tentative)
+    }
+}
+
 /// The place in the log of a purge that a viewer's request caused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Noted {

@@ -204,12 +204,14 @@ impl<'a> Judge<'a> {
             }
         }
         let as_of = object.head.as_of;
-        let of = |asked: &Attributes| {
-            let standing = self.known.state.standing(asked, &Tags::NONE, as_of);
-            standing.max(self.known.tentative.standing(asked, &Tags::NONE, *born_at))
+        let unsettled = self.known.unsettled();
+        let heard = |attributes: &Attributes, tags| {
+            unsettled.map_or(Standing::Good, |heard| heard.standing(attributes, tags, *born_at))
         };
-        let by_its_names = self.known.tentative.standing(attributes, tags, *born_at);
-        standing.max(by_its_names).max(self.request.asked_standing(of))
+        let of = |asked: &Attributes| {
+            self.known.state.standing(asked, &Tags::NONE, as_of).max(heard(asked, &Tags::NONE))
+        };
+        standing.max(heard(attributes, tags)).max(self.request.asked_standing(of))
     }
 
     /// Whether the request may wait for `fill` (rule R4): no known purge covers its response, and

@@ -138,3 +138,22 @@ fn a_purge_by_tag_that_was_heard_of_before_a_request_counts_although_the_tags_co
     assert_eq!((before.body(), after.body()), ("old".into(), "new".into()));
     assert_eq!(lab.get("n1", "/a").header("x-cache"), "Hit from shoal");
 }
+
+#[test]
+fn a_purge_that_never_enters_the_log_counts_until_a_much_later_lease_shows_that() {
+    for (is_cut_off, expected) in [(false, "old"), (true, "new")] {
+        let lab = Lab::alone();
+        lab.wait(100);
+        lab.origin.on("/a", Reply::new(FRESH, "old"));
+        lab.get("n1", "/a").body();
+        lab.origin.on("/a", Reply::new(FRESH, "new"));
+        lab.wait(5);
+        lab.hear("n1", Scope::parse("/a").unwrap(), Effect::Hard);
+        lab.wait(14);
+        if is_cut_off {
+            lab.cut_off("n1");
+        }
+        lab.wait(2);
+        assert_eq!(lab.get("n1", "/a").body(), expected);
+    }
+}
