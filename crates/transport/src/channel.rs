@@ -64,6 +64,8 @@ impl Channel {
 #[derive(Debug)]
 pub struct Sender {
     stream: SendStream,
+    /// The first byte of the stream, until it is queued.
+    first: Option<u8>,
     /// What the next write begins with: each takes the lock of the connection, and wakes its task.
     queued: Vec<u8>,
     progress: Progress,
@@ -96,16 +98,16 @@ impl Sender {
         }
         let header = header(&frame)?;
         if self.queued.len() + frame.len() > QUEUED_BYTES_MAX {
-            self.queued.extend(header);
+            self.queue(&header, &[]);
             return self.write(frame).await;
         }
-        self.queued.extend(header);
-        self.queued.extend_from_slice(&frame);
+        self.queue(&header, &frame);
         Ok(())
     }
 
     /// Sends what waits. On a stream that the peer has opened, that is at first its admission.
     pub async fn flush(&mut self) -> Result<(), LinkError> {
+        self.queued.extend(self.first.take());
         if self.queued.is_empty() { Ok(()) } else { self.write(Bytes::new()).await }
     }
 
@@ -140,26 +142,35 @@ impl Sender {
     }
 
     pub(crate) fn new(stream: SendStream, protocol: u16) -> Sender {
-        let queued = Vec::with_capacity(QUEUED_BYTES_MAX);
-        Sender { stream, queued, progress: Progress::Whole, protocol }
+        Sender { stream, first: None, queued: Vec::new(), progress: Progress::Whole, protocol }
     }
 
     /// Opens a stream of `kind`.
     pub(crate) fn begin(&mut self, kind: Kind) {
-        self.queued.push(kind.byte());
+        self.first = Some(kind.byte());
     }
 
     /// Admits the peer's stream.
     pub(crate) fn admit(&mut self) {
-        self.queued.push(Verdict::Admitted as u8);
+        self.first = Some(Verdict::Admitted as u8);
     }
 
     /// Refuses the peer's stream.
     pub(crate) async fn refuse(mut self, reason: &str) -> Result<(), LinkError> {
         let end = reason.floor_char_boundary(REASON_BYTES_MAX);
         let reason = Bytes::copy_from_slice(&reason.as_bytes()[..end]);
-        self.queued.push(Verdict::Refused as u8);
+        self.first = Some(Verdict::Refused as u8);
         self.message(reason).await
+    }
+
+    /// Queues a frame, with room for the END frame and no more: QUIC holds the buffer until the
+    /// peer has acknowledged it.
+    fn queue(&mut self, header: &[u8; HEADER_BYTES], frame: &[u8]) {
+        let first = self.first.take();
+        self.queued.reserve_exact(first.iter().len() + header.len() + frame.len() + END.len());
+        self.queued.extend(first);
+        self.queued.extend_from_slice(header);
+        self.queued.extend_from_slice(frame);
     }
 
     /// Writes what is queued, and then `rest`.
@@ -176,7 +187,7 @@ impl Sender {
     }
 
     async fn end(mut self, last: [u8; HEADER_BYTES]) -> Result<(), LinkError> {
-        self.queued.extend(last);
+        self.queued.extend(self.first.take().into_iter().chain(last));
         self.flush().await?;
         self.progress = Progress::Finished;
         self.stream.finish().map_err(|_| LinkError::Broken)
