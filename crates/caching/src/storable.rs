@@ -189,7 +189,10 @@ pub fn storable(
     if explicit.is_none() && request.contains_key(COOKIE) {
         return Err(Unstorable::Cookie);
     }
-    let heuristic = freshness::heuristic_lifetime(response);
+    let heuristic = match explicit {
+        Some(_) => Duration::ZERO,
+        None => freshness::heuristic_lifetime(response),
+    };
     let lifetime = freshness::lifetime(explicit, heuristic, status, rules);
     let terms = Terms::new(&control, lifetime, policy);
     if !terms.serves_unvalidated() && Validators::of(response).is_none() {

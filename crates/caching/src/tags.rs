@@ -25,11 +25,10 @@ pub static TAG_FIELDS: [&HeaderName; 2] = [&SURROGATE_KEY, &CACHE_TAG];
 /// The tags of a response of `host`, as marks made with the mesh's `secret`. An error if there are
 /// too many or invalid ones.
 pub fn tags(secret: &Secret, host: &Host, response: &HeaderMap) -> Result<Tags, Unstorable> {
-    let is_named = |name: &HeaderName| response.contains_key(name);
-    if !is_named(&CACHE_GROUPS) && !TAG_FIELDS.iter().any(|name| is_named(name)) {
+    let (words, groups) = names(response)?;
+    if words.is_empty() && groups.is_empty() {
         return Ok(Tags::NONE);
     }
-    let (words, groups) = names(response)?;
     let groups: Vec<Tag> = groups.iter().map(|group| groups::tag(host, group)).collect();
     Ok(Tags::of(secret, words.iter().chain(&groups).map(Tag::as_str)))
 }
@@ -48,6 +47,10 @@ pub(crate) fn check(response: &HeaderMap) -> Result<(), Unstorable> {
 
 /// Its tags and its groups.
 fn names(response: &HeaderMap) -> Result<(Vec<Tag>, Vec<String>), Unstorable> {
+    // Most responses have none of these fields, and one pass is quicker than three look-ups.
+    if !response.keys().any(|name| name == CACHE_GROUPS || TAG_FIELDS.contains(&name)) {
+        return Ok(Default::default());
+    }
     let groups = groups::listed(response, &CACHE_GROUPS);
     let spaced = words(response, &SURROGATE_KEY, |byte| byte == b' ' || byte == b'\t');
     let listed = words(response, &CACHE_TAG, |byte| byte == b',');
