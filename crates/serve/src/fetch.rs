@@ -33,7 +33,7 @@ use model::{CacheKey, Object, Tags};
 use wire::exchange::Failure;
 
 use crate::account::Source;
-use crate::body::{BodyError, Chunk};
+use crate::body::{BodyError, BodyStream, Chunk};
 use crate::cache::entry::{self, CachedResponse, Entry};
 use crate::cache::keep;
 use crate::cache::lend::Loan;
@@ -53,7 +53,7 @@ use crate::world::World;
 /// be revalidated. The share is held until the end.
 pub(crate) async fn fetch(
     world: Arc<World>,
-    mut request: CacheRequest,
+    mut request: Box<CacheRequest>,
     writer: Writer,
     places: Places,
     stale: Option<Arc<Entry>>,
@@ -62,7 +62,7 @@ pub(crate) async fn fetch(
     let fill = writer.fill().clone();
     request.slice =
         request.slice.filter(|_| may_slice(&places, &world, &request, stale.as_deref()));
-    let request = &request;
+    let request = &*request;
     let mut fetch = Fetch { world: &world, request, places, fill };
     let mut route = fetch.route();
     let question = stale
@@ -135,29 +135,28 @@ impl Fetch<'_> {
         };
         self.note_cacheability(answer.head.status, sharing);
         let tags = self.tags(&answer.head);
-        let opening = Opening {
-            head: answer.head.clone(),
+        let Answered { head, body_bytes, trail, source, bypass, body, .. } = *answer;
+        let is_wanted = terms.is_ok() && body_bytes.unwrap_or(0) <= OBJECT_BYTES_MAX;
+        let mut budget = match is_wanted {
+            true => MemoryBudget::wanted(&self.world.fills, &writer, body_bytes),
+            false => MemoryBudget::none(&self.world.fills, &writer),
+        };
+        let opening = writer.open(Opening {
+            head,
             tags: tags.clone(),
-            bypass: answer.bypass,
-            body_bytes: answer.body_bytes,
-            trail: answer.trail.clone(),
-            source: answer.source.clone(),
+            bypass,
+            body_bytes,
+            trail,
+            source,
             sharing,
             revalidated: false,
             brings: Brings::Whole,
-        };
-        let expected = answer.body_bytes.unwrap_or(0);
-        let is_wanted = terms.is_ok() && expected <= OBJECT_BYTES_MAX;
-        let mut budget = match is_wanted {
-            true => MemoryBudget::wanted(&self.world.fills, &writer, answer.body_bytes),
-            false => MemoryBudget::none(&self.world.fills, &writer),
-        };
-        writer.open(opening);
+        });
         let mut keeping = match (terms, sharing) {
             (Ok(terms), Sharing::Variant(key)) => Some(Keeping { key, terms, tags }),
             (Ok(_) | Err(_), _) => None,
         };
-        let pumped = self.pump(&writer, &mut budget, &mut keeping, route, &mut answer);
+        let pumped = self.pump(&writer, &mut budget, &mut keeping, route, &opening, body);
         match pumped.await {
             Ok(()) => writer.complete(),
             Err(Unfinished::GivenUp) => writer.give_up(),
@@ -173,16 +172,18 @@ impl Fetch<'_> {
         budget: &mut MemoryBudget<'_>,
         keeping: &mut Option<Keeping>,
         mut route: Route,
-        answer: &mut Answered,
+        Opening { head, source, .. }: &Opening,
+        mut body: BodyStream,
     ) -> Result<(), Unfinished> {
-        let Answered { head, body, source, .. } = answer;
         let expected = self.expected_bytes(head);
+        let mut weakened: Option<Box<Head>> = None;
         let mut resumes = resume::ATTEMPTS_MAX;
         let (unfinished, occasion) = match source {
             Source::Origin => (Unfinished::GivenUp, Occasion::Completion),
             Source::Here | Source::Peer(..) => (Unfinished::Broken, Occasion::Wish),
         };
         loop {
+            let head = weakened.as_deref().unwrap_or(head);
             let broken = match body.next().await {
                 Some(Ok(Chunk::Data(chunk))) => {
                     if !self.is_worth_it(writer, &chunk, expected) {
@@ -227,9 +228,9 @@ impl Fetch<'_> {
                 let rest = rest.await.ok_or(unfinished)?;
                 // Rule R3: the whole body is only as recent, and as well proven, as its oldest
                 // part.
-                head.as_of = head.as_of.min(rest.as_of);
-                rest.proof.weaken(head, self.world.host.now());
-                *body = rest.body;
+                let mut head = Box::new(Head { as_of: head.as_of.min(rest.as_of), ..head.clone() });
+                rest.proof.weaken(&mut head, self.world.host.now());
+                (weakened, body) = (Some(head), rest.body);
             }
         }
     }

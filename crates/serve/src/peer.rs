@@ -35,7 +35,7 @@ pub async fn answer(
     if is_behind && !world.ledger.reach(question.applied, CATCH_UP).await {
         return (Answer::Behind(world.ledger.state().applied()), Body::Empty);
     }
-    let trace = Trace::join(world, &mut question.headers);
+    let trace = Trace::join(world, Arc::make_mut(&mut question.headers));
     let Some(request) = cache_request(world, question, interim) else {
         return (Answer::Failed(Failure::Misdirected), Body::Empty);
     };
@@ -58,22 +58,22 @@ fn cache_request(
     world: &World,
     mut question: Question,
     interim: Option<Interim>,
-) -> Option<CacheRequest> {
+) -> Option<Box<CacheRequest>> {
     let distribution =
         world.ledger.state().distribution(&question.attributes.distribution)?.clone();
-    let asked = Arc::new(question.attributes);
-    let resolved = match Detour::take(&mut question.headers) {
+    let asked = question.attributes;
+    let resolved = match Detour::take(Arc::make_mut(&mut question.headers)) {
         Some(detour) => Resolved::by(distribution, asked, detour).ok()?,
         None => Resolved::of(distribution, asked),
     };
-    Some(CacheRequest {
+    Some(Box::new(CacheRequest {
         key: resolved.key(&question.headers),
         tier: question.tier,
         asker: Asker::Peer,
         party: question.party,
         is_unasked: false,
         resolved,
-        headers: Arc::new(question.headers),
+        headers: question.headers,
         applied: question.applied,
         since: question.since,
         settles_for: Some(question.since),
@@ -86,7 +86,7 @@ fn cache_request(
         missing: None,
         occasion: Occasion::Wish,
         coding: None,
-    })
+    }))
 }
 
 fn failure_of(refusal: &Refusal) -> Failure {

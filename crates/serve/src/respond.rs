@@ -234,17 +234,23 @@ fn failed_precondition(world: &World, account: &mut Account, trail: &str) -> Res
 pub(crate) fn to_peer(
     world: &World,
     request: &CacheRequest,
-    representation: Representation,
+    mut representation: Representation,
     account: &mut Account,
 ) -> (Answer, Body) {
     let now = world.host.now();
+    let headers = match representation {
+        Representation::Stored(..) => representation.take_headers(),
+        Representation::Filling(..) | Representation::Sliced(..) => {
+            representation.head().headers.clone()
+        }
+    };
     let head = representation.head();
     let trail = cache_status::trail(world, request, &representation, account, now);
     let proof_age = representation.permit().proof().age_at(now);
-    let is_same = caching::confirms(&request.headers, head.status, &head.headers);
+    let is_same = caching::confirms(&request.headers, head.status, &headers);
     let mut said = AnswerHead {
         status: head.status,
-        headers: head.headers.clone(),
+        headers,
         as_of: head.as_of,
         age: head.age_at(now),
         proof_age,

@@ -4,6 +4,7 @@
 //! Only GET and HEAD go through the tiers; the edge sends all other requests directly to the
 //! origin.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -20,9 +21,9 @@ pub struct Question {
     /// The tier in whose role the node is asked; it may only ask higher tiers itself.
     pub tier: Tier,
     /// The distribution and URL of the object.
-    pub attributes: Attributes,
+    pub attributes: Arc<Attributes>,
     /// The end-to-end fields of the request, with validators of the asking node's own copy.
-    pub headers: HeaderMap,
+    pub headers: Arc<HeaderMap>,
     /// The log position that the asking node has applied: a node behind it must not answer (rule
     /// R2).
     pub applied: LogPosition,
@@ -232,7 +233,7 @@ impl Question {
     }
 
     /// Decodes a peer's message.
-    pub fn decode(frame: &[u8]) -> Result<Question, Malformed> {
+    pub fn decode(frame: &Bytes) -> Result<Question, Malformed> {
         let wire: QuestionWire = codec::decode(frame, FRAME_BYTES_MAX)?;
         let tier = Tier::ALL.get(usize::from(wire.tier)).ok_or(Malformed::Value("tier"))?;
         if wire.slice.is_some_and(|number| number >= SLICED_BYTES_MAX / SLICE_BYTES) {
@@ -240,15 +241,15 @@ impl Question {
         }
         Ok(Question {
             tier: *tier,
-            attributes: Attributes {
+            attributes: Arc::new(Attributes {
                 distribution: wire
                     .distribution
                     .parse()
                     .map_err(|_| Malformed::Value("distribution"))?,
                 host: Host::parse(wire.host).map_err(|_| Malformed::Value("host"))?,
                 path: Path::parse(wire.path).map_err(|_| Malformed::Value("path"))?,
-            },
-            headers: header_map(wire.headers)?,
+            }),
+            headers: Arc::new(header_map(frame, wire.headers)?),
             applied: wire.applied,
             since: wire.since,
             party: wire.party,
@@ -281,7 +282,7 @@ impl Answer {
     }
 
     /// Decodes a peer's message.
-    pub fn decode(frame: &[u8]) -> Result<Answer, Malformed> {
+    pub fn decode(frame: &Bytes) -> Result<Answer, Malformed> {
         match Opening::decode(frame)? {
             Opening::Answer(answer) => Ok(answer),
             Opening::Hint(_) => Err(Malformed::Value("answer")),
@@ -299,13 +300,13 @@ impl Hint {
 
 impl Opening {
     /// Decodes a peer's message.
-    pub fn decode(frame: &[u8]) -> Result<Opening, Malformed> {
+    pub fn decode(frame: &Bytes) -> Result<Opening, Malformed> {
         Ok(Opening::Answer(match codec::decode(frame, FRAME_BYTES_MAX)? {
             AnswerWire::Hint { status, headers } => {
                 let status = StatusCode::from_u16(status).ok();
                 let status = status.filter(StatusCode::is_informational);
                 let status = status.ok_or(Malformed::Value("interim status"))?;
-                return Ok(Opening::Hint(Hint { status, headers: header_map(headers)? }));
+                return Ok(Opening::Hint(Hint { status, headers: header_map(frame, headers)? }));
             }
             AnswerWire::Behind(applied) => Answer::Behind(applied),
             AnswerWire::Failed(code) => {
@@ -328,7 +329,7 @@ impl Opening {
                 }
                 Answer::Response(AnswerHead {
                     status,
-                    headers: header_map(headers)?,
+                    headers: header_map(frame, headers)?,
                     as_of,
                     age: Duration::from_millis(age_ms),
                     proof_age: Duration::from_millis(proof_age_ms),
@@ -344,17 +345,14 @@ fn fields(headers: &HeaderMap) -> Fields<'_> {
     headers.iter().map(|(name, value)| (Raw(name.as_ref()), Raw(value.as_bytes()))).collect()
 }
 
-fn header_map(fields: Fields<'_>) -> Result<HeaderMap, Malformed> {
+/// The `fields` of `frame`, whose memory their values share.
+fn header_map(frame: &Bytes, fields: Fields<'_>) -> Result<HeaderMap, Malformed> {
     if fields.len() > HEADER_FIELDS_MAX * 2 {
         return Err(Malformed::Value("number of header fields"));
     }
     let mut map = HeaderMap::with_capacity(fields.len());
-    // One allocation for all values.
-    let mut values = Vec::with_capacity(fields.iter().map(|(_, value)| value.0.len()).sum());
-    fields.iter().for_each(|(_, value)| values.extend_from_slice(value.0));
-    let mut values = Bytes::from(values);
     for (Raw(name), Raw(value)) in fields {
-        let value = values.split_to(value.len());
+        let value = frame.slice_ref(value);
         let name = HeaderName::try_from(name).map_err(|_| Malformed::Value("header name"))?;
         let value =
             HeaderValue::from_maybe_shared(value).map_err(|_| Malformed::Value("header value"))?;
@@ -373,12 +371,12 @@ mod tests {
         headers.append("accept", HeaderValue::from_static("b"));
         Question {
             tier: Tier::Shield,
-            attributes: Attributes {
+            attributes: Arc::new(Attributes {
                 distribution: "shop".parse().unwrap(),
                 host: Host::parse("shop.example").unwrap(),
                 path: Path::parse("/a?b").unwrap(),
-            },
-            headers,
+            }),
+            headers: Arc::new(headers),
             applied: LogPosition::new(1, 7),
             since: LogPosition::new(1, 5),
             party: Party::of([192, 0, 2, 1].into()),
@@ -403,7 +401,7 @@ mod tests {
     fn every_answer_arrives_as_it_was_sent() {
         let head = AnswerHead {
             status: StatusCode::OK,
-            headers: question().headers,
+            headers: (*question().headers).clone(),
             as_of: LogPosition::new(0, 3),
             age: Duration::from_millis(1500),
             proof_age: Duration::from_millis(7),
@@ -419,7 +417,8 @@ mod tests {
 
     #[test]
     fn hints_and_answers_are_distinguished() {
-        let hint = Hint { status: StatusCode::EARLY_HINTS, headers: question().headers };
+        let headers = (*question().headers).clone();
+        let hint = Hint { status: StatusCode::EARLY_HINTS, headers };
         assert_eq!(Opening::decode(&hint.encode()).unwrap(), Opening::Hint(hint.clone()));
         assert!(Answer::decode(&hint.encode()).is_err());
         let answer = Answer::Behind(LogPosition::ZERO);
@@ -432,8 +431,8 @@ mod tests {
     fn any_cut_of_a_message_is_refused_without_a_panic() {
         let whole = question().encode();
         for end in 0..whole.len() {
-            assert!(Question::decode(&whole[..end]).is_err(), "cut at {end}");
-            let _ = Answer::decode(&whole[..end]);
+            assert!(Question::decode(&whole.slice(..end)).is_err(), "cut at {end}");
+            let _ = Answer::decode(&whole.slice(..end));
         }
     }
 

@@ -22,7 +22,7 @@ pub(crate) fn begin(
 ) -> Reader {
     let places = collapse::Places::of(&lead);
     let Lead { writer, reader, .. } = lead;
-    let request = CacheRequest { bypass: found.bypass(request), ..request.clone() };
+    let request = Box::new(CacheRequest { bypass: found.bypass(request), ..request.clone() });
     let task = fetch::fetch(world.clone(), request, writer, places, found.copy.clone(), share);
     world.host.spawn(task.boxed());
     reader

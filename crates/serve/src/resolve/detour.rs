@@ -50,6 +50,11 @@ impl Detour {
         self.origin.as_ref().map(ChosenOrigin::to_text)
     }
 
+    /// Whether `headers` tell of a detour.
+    pub(crate) fn is_told(headers: &HeaderMap) -> bool {
+        headers.keys().any(|name| name == BEHAVIOR || name == ORIGIN)
+    }
+
     /// Tells the next tier of `detour`, and of no other that a viewer may have made up.
     pub(crate) fn tell(detour: Option<&Detour>, headers: &mut HeaderMap) {
         Detour::take(headers);

@@ -178,3 +178,12 @@ fn only_if_cached_asks_nobody() {
     let warm = lab.ask("e1", Ask::get("/a").with("cache-control:only-if-cached"));
     assert_eq!(warm.answer(), (200, "hello".into()));
 }
+
+#[test]
+fn a_viewer_cannot_tell_the_next_tier_which_behavior_to_use() {
+    let lab = Lab::three_tiers();
+    lab.origin.on("/a", Reply::new(FRESH, "hello"));
+    assert_eq!(lab.ask("e1", Ask::get("/a").with("shoal-behavior:/other/*")).body(), "hello");
+    assert_eq!(lab.origin.askers(), ["s1"], "a regional would refuse an unknown behavior");
+    assert_eq!(lab.accounts("r1").len(), 1);
+}

@@ -265,7 +265,7 @@ impl Lab {
     /// The answer of the node `name` to a peer that has applied nothing of the log.
     pub(super) fn inquire(&self, name: &str, tier: Tier, attributes: Attributes) -> Answer {
         let world = self.world(name).clone();
-        let (headers, applied) = (HeaderMap::new(), LogPosition::ZERO);
+        let (attributes, headers, applied) = (attributes.into(), Arc::default(), LogPosition::ZERO);
         let (since, party, slice) = (applied, Party::default(), None);
         let question = Question { tier, attributes, headers, applied, since, party, slice };
         self.finish(async move { crate::peer::answer(&world, question, None).await.0 })

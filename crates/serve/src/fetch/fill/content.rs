@@ -4,6 +4,7 @@
 use std::fmt;
 
 use bytes::Bytes;
+use model::limits::PACKED_BODY_BYTES_MAX;
 
 use crate::body::BodyError;
 use crate::cache::lend::{Bookmark, Loan};
@@ -63,8 +64,12 @@ impl Content {
     }
 
     /// All bytes so far with `last`, which no reader has seen yet; `None` if some are gone.
-    pub(super) fn whole_with(&self, last: &[u8]) -> Option<Vec<Bytes>> {
+    pub(super) fn whole_with(&self, last: &Bytes) -> Option<Vec<Bytes>> {
         let Content::Collected(blocks) = self else { return None };
+        // A small body is copied anyway when it is stored.
+        if blocks.bytes() == 0 && (1..=PACKED_BODY_BYTES_MAX).contains(&(last.len() as u64)) {
+            return Some(vec![last.clone()]);
+        }
         let mut blocks = blocks.clone();
         blocks.add(last);
         Some(blocks.finish())

@@ -57,14 +57,16 @@ impl Writer {
         &self.fill
     }
 
-    /// Publishes the head.
-    pub(crate) fn open(&self, opening: Opening) {
+    /// Publishes the head, and returns it.
+    pub(crate) fn open(&self, opening: Opening) -> Arc<Opening> {
+        let opening = Arc::new(opening);
         let mut inner = self.fill.lock();
         if inner.content.is_collected() && inner.written_bytes == 0 {
             inner.content = Content::Collected(Blocks::expecting(opening.body_bytes));
         }
-        inner.stage = Stage::Open(Arc::new(opening));
+        inner.stage = Stage::Open(opening.clone());
         inner.wake_readers();
+        opening
     }
 
     /// Stops collecting the body; from now on only a bounded window is held.
@@ -103,11 +105,11 @@ impl Writer {
 
     /// Everything written so far, if all of it is still collected.
     pub(crate) fn collected(&self) -> Option<Vec<Bytes>> {
-        self.collected_and(&[])
+        self.collected_and(&Bytes::new())
     }
 
     /// Like [`Writer::collected`], with one more chunk that no reader has seen yet.
-    pub(crate) fn collected_and(&self, last: &[u8]) -> Option<Vec<Bytes>> {
+    pub(crate) fn collected_and(&self, last: &Bytes) -> Option<Vec<Bytes>> {
         self.fill.lock().content.whole_with(last)
     }
 
