@@ -98,11 +98,16 @@ pub struct Object {
 }
 
 impl Object {
-    /// A response to cache. The pieces of `body` must not be parts of larger buffers, which would
-    /// stay in memory with them.
+    /// Whether a body of so many bytes is copied to lie with the fields.
+    pub fn packs(body_bytes: u64) -> bool {
+        body_bytes <= PACKED_BODY_BYTES_MAX
+    }
+
+    /// A response to cache. Unless it [packs](Object::packs) `body`, the pieces must not be parts
+    /// of larger buffers, which would stay in memory with them.
     pub fn new(attributes: Arc<Attributes>, tags: Tags, head: &Head, body: Vec<Bytes>) -> Object {
         let body_bytes = body.iter().map(|piece| piece.len() as u64).sum();
-        let (fields, pieces) = match body_bytes <= PACKED_BODY_BYTES_MAX {
+        let (fields, pieces) = match Object::packs(body_bytes) {
             true => (Fields::pack_with(&head.headers, &body), Arc::default()),
             false => (Fields::pack(&head.headers), body.into()),
         };

@@ -4,7 +4,7 @@
 use std::fmt;
 
 use bytes::Bytes;
-use model::limits::PACKED_BODY_BYTES_MAX;
+use model::Object;
 
 use crate::body::BodyError;
 use crate::cache::lend::{Bookmark, Loan};
@@ -67,7 +67,7 @@ impl Content {
     pub(super) fn whole_with(&self, last: &Bytes) -> Option<Vec<Bytes>> {
         let Content::Collected(blocks) = self else { return None };
         // A small body is copied anyway when it is stored.
-        if blocks.bytes() == 0 && (1..=PACKED_BODY_BYTES_MAX).contains(&(last.len() as u64)) {
+        if blocks.bytes() == 0 && !last.is_empty() && Object::packs(last.len() as u64) {
             return Some(vec![last.clone()]);
         }
         let mut blocks = blocks.clone();
