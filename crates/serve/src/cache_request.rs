@@ -192,6 +192,11 @@ impl CacheRequest {
         headers
     }
 
+    /// The same, without a copy if that is all of them.
+    pub(crate) fn shared_upward_headers(&self) -> Arc<HeaderMap> {
+        if self.speaks_of_a_copy() { Arc::new(self.upward_headers()) } else { self.headers.clone() }
+    }
+
     /// The header fields of a response that others may get too; `None` if that is all of them.
     pub(crate) fn reusable(&self, head: &Head) -> Option<HeaderMap> {
         caching::reusable(&head.headers, &self.behavior().cache_policy)

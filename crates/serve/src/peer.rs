@@ -62,7 +62,7 @@ fn cache_request(
     let distribution =
         world.ledger.state().distribution(&question.attributes.distribution)?.clone();
     let asked = question.attributes;
-    let resolved = match Detour::take(Arc::make_mut(&mut question.headers)) {
+    let resolved = match Detour::take(&mut question.headers) {
         Some(detour) => Resolved::by(distribution, asked, detour).ok()?,
         None => Resolved::of(distribution, asked),
     };

@@ -223,17 +223,9 @@ fn question(
     validators: Option<&Validators>,
     tier: Tier,
 ) -> Question {
-    let detour = request.resolved.detour();
-    let is_plain = validators.is_none() && detour.is_none() && !request.speaks_of_a_copy();
-    let headers = match is_plain && !Detour::is_told(&request.headers) {
-        true => request.headers.clone(),
-        false => {
-            let mut headers = request.upward_headers();
-            Detour::tell(detour, &mut headers);
-            validators.inspect(|validators| validators.add_to(&mut headers));
-            Arc::new(headers)
-        }
-    };
+    let mut headers = request.shared_upward_headers();
+    Detour::tell(request.resolved.detour(), &mut headers);
+    validators.inspect(|validators| validators.add_to(Arc::make_mut(&mut headers)));
     let applied = request.applied.max(world.ledger.state().applied());
     let attributes = request.resolved.asked.clone();
     let CacheRequest { since, party, slice, .. } = *request;

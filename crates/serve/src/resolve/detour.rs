@@ -1,6 +1,8 @@
 //! Detours: a function may rewrite a URL, which keeps its behavior, or choose another origin. Then
 //! the URL alone does not tell the next tier how to handle it.
 
+use std::sync::Arc;
+
 use http::{HeaderMap, HeaderName, HeaderValue};
 use model::key::{KeyHasher, Place};
 use model::{CacheBehavior, CacheKey, Distribution};
@@ -50,25 +52,24 @@ impl Detour {
         self.origin.as_ref().map(ChosenOrigin::to_text)
     }
 
-    /// Whether `headers` tell of a detour.
-    pub(crate) fn is_told(headers: &HeaderMap) -> bool {
-        headers.keys().any(|name| name == BEHAVIOR || name == ORIGIN)
-    }
-
     /// Tells the next tier of `detour`, and of no other that a viewer may have made up.
-    pub(crate) fn tell(detour: Option<&Detour>, headers: &mut HeaderMap) {
+    pub(crate) fn tell(detour: Option<&Detour>, headers: &mut Arc<HeaderMap>) {
         Detour::take(headers);
         let Some(detour) = detour else { return };
         let fields = [(BEHAVIOR, Some(detour.pattern.clone())), (ORIGIN, detour.chosen())];
         for (name, text) in fields {
             if let Some(Ok(value)) = text.map(HeaderValue::try_from) {
-                headers.insert(name, value);
+                Arc::make_mut(headers).insert(name, value);
             }
         }
     }
 
     /// Removes what [`Detour::tell`] has added, and returns it.
-    pub(crate) fn take(headers: &mut HeaderMap) -> Option<Detour> {
+    pub(crate) fn take(headers: &mut Arc<HeaderMap>) -> Option<Detour> {
+        if !headers.keys().any(|name| name == BEHAVIOR || name == ORIGIN) {
+            return None;
+        }
+        let headers = Arc::make_mut(headers);
         let [pattern, origin] = [BEHAVIOR, ORIGIN].map(|name| headers.remove(name));
         let pattern = pattern?.to_str().ok()?.to_owned();
         let origin = origin.map(|text| ChosenOrigin::from_text(text.as_bytes()));
