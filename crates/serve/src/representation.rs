@@ -84,13 +84,11 @@ impl Representation {
     }
 
     /// Takes the header fields, to turn them into those sent. A cached head was unpacked for this
-    /// response only, and has no fields afterwards.
-    pub(crate) fn take_headers(&mut self) -> HeaderMap {
+    /// response only, and has no fields afterwards. Other heads are shared, and need a `copy`.
+    pub(crate) fn take_headers(&mut self, copy: fn(&HeaderMap) -> HeaderMap) -> HeaderMap {
         match self {
             Representation::Stored(_, Unpacked(head), _) => mem::take(&mut head.headers),
-            Representation::Filling(..) | Representation::Sliced(..) => {
-                model::fields::with_room(&self.head().headers)
-            }
+            Representation::Filling(..) | Representation::Sliced(..) => copy(&self.head().headers),
         }
     }
 

@@ -22,6 +22,7 @@ use http::header::{
     RETRY_AFTER,
 };
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
+use model::fields::with_room;
 use model::{CacheKey, Distribution, Moment};
 use policy::{Denied, NoAccess};
 use wire::exchange::{Answer, AnswerHead, Failure};
@@ -53,7 +54,7 @@ pub(crate) fn to_viewer(
     let mut headers = match encoding {
         // These fields are still needed, to find the compressed body in the cache.
         Some(Encoding::As(_)) => representation.head().headers.clone(),
-        Some(Encoding::Plain | Encoding::Never(_)) | None => representation.take_headers(),
+        Some(Encoding::Plain | Encoding::Never(_)) | None => representation.take_headers(with_room),
     };
     hide_tags(&request.resolved.distribution, &mut headers);
     headers.insert(AGE, HeaderValue::from(representation.head().age_at(now).as_secs()));
@@ -238,12 +239,7 @@ pub(crate) fn to_peer(
     account: &mut Account,
 ) -> (Answer, Body) {
     let now = world.host.now();
-    let headers = match representation {
-        Representation::Stored(..) => representation.take_headers(),
-        Representation::Filling(..) | Representation::Sliced(..) => {
-            representation.head().headers.clone()
-        }
-    };
+    let headers = representation.take_headers(HeaderMap::clone);
     let head = representation.head();
     let trail = cache_status::trail(world, request, &representation, account, now);
     let proof_age = representation.permit().proof().age_at(now);
