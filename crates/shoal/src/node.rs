@@ -3,6 +3,7 @@
 //! The order matters: no request is accepted before everything that is needed to answer it has
 //! started.
 
+mod allocator;
 mod background;
 mod belonging;
 mod certificates;
