@@ -27,7 +27,8 @@ use objects::{Mix, fill, origin, put};
 const MEMORY_MIB: u64 = 64;
 const MIB: f64 = 1024.0 * 1024.0;
 const DEADLINE: Duration = Duration::from_secs(20);
-/// How long freed memory may take on its way back to the system.
+/// How long a node that is over its budget may take to give freed memory back. Below its budget it
+/// holds that memory for longer, so the figures include it.
 const SETTLING: Duration = Duration::from_secs(2);
 
 const MIXES: [Mix; 6] = [
