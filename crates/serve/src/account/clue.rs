@@ -52,6 +52,20 @@ enum Content {
     Read(u64, Arc<Reading>),
 }
 
+impl Content {
+    /// That of a response which is arriving.
+    fn of(representation: &mut Representation) -> Content {
+        let fields = told(representation.head());
+        match representation.version().read().etag {
+            Some(etag) => Content::Labelled(hash(&[&fields.to_le_bytes(), etag.as_bytes()])),
+            None => match representation.read_along() {
+                Some(reading) => Content::Read(fields, reading),
+                None => Content::Unknown,
+            },
+        }
+    }
+}
+
 /// Hashes a body while it is read.
 #[derive(Debug, Default)]
 pub(crate) struct Reading(Mutex<blake3::Hasher>);
@@ -100,6 +114,10 @@ impl Clue {
         self.ask(request);
         if let Some(representation) = obtained {
             self.add(world, request, representation);
+            // Those who only joined a fetch add nothing to what is known of the origin.
+            if representation.kept().is_none() && !account.collapsed {
+                self.content = Content::of(representation);
+            }
         }
         Some(Box::new(self))
     }
@@ -112,7 +130,7 @@ impl Clue {
     }
 
     /// Adds what the response is.
-    fn add(&mut self, world: &World, request: &CacheRequest, representation: &mut Representation) {
+    fn add(&mut self, world: &World, request: &CacheRequest, representation: &Representation) {
         let head = representation.head();
         if let Vary::Fields(fields) = caching::vary(&head.headers) {
             let none = CacheKey::of(&[]);
@@ -127,17 +145,6 @@ impl Clue {
         self.bytes = representation.body_bytes().unwrap_or_default();
         let kept = representation.kept().and_then(Entry::copy);
         self.shelf_life = shelf_life(request, head, kept.map(|copy| copy.terms));
-        if kept.is_some() {
-            return;
-        }
-        let (fields, etag) = (told(head), representation.version().read().etag);
-        self.content = match etag {
-            Some(etag) => Content::Labelled(hash(&[&fields.to_le_bytes(), etag.as_bytes()])),
-            None => match representation.read_along() {
-                Some(reading) => Content::Read(fields, reading),
-                None => Content::Unknown,
-            },
-        };
     }
 
     /// The hash of what the origin has sent, if `account`, to which this belongs, has brought it.

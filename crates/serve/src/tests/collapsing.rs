@@ -62,6 +62,19 @@ fn a_crowd_does_not_wait_for_the_end_of_a_slow_body() {
 }
 
 #[test]
+fn only_the_request_that_began_a_fetch_remembers_its_content_for_advice() {
+    let (lab, head) = (Lab::alone(), Gate::default());
+    lab.origin.on("/a", Reply::new(FRESH, "all").held_at(&head));
+    let viewers: Vec<Viewer> = (0..3).map(|_| lab.get("n1", "/a")).collect();
+    head.open();
+    lab.run();
+    assert!(viewers.iter().all(|viewer| viewer.body() == "all"));
+    let accounts = lab.accounts("n1");
+    let contents = accounts.iter().filter_map(|one| one.clue.as_ref()?.content(one));
+    assert_eq!((accounts.len(), contents.count()), (3, 1));
+}
+
+#[test]
 fn nodes_of_every_tier_meet_at_their_owner_whichever_way_they_come() {
     let lab = Lab::of(&[
         "a eu edge,regional,shield",

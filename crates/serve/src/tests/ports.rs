@@ -343,6 +343,10 @@ impl crate::Journal for Notes {
         self.0.lock().unwrap().push(account);
     }
 
+    fn wants_clue(&self, _: u64) -> Option<u32> {
+        Some(1)
+    }
+
     fn wants_sample(&self) -> bool {
         false
     }
