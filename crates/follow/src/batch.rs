@@ -1,7 +1,9 @@
 //! Batch: waiting commands share one log entry.
 //!
 //! While the leader commits an entry, new commands wait for the next one. So they share one round
-//! to a majority, and one sync of its disks.
+//! to a majority, and one sync of its disks. An entry costs far more than a command in it, so a
+//! leader that is busy with viewers lets some time pass between two. A single command never waits
+//! for that.
 
 use std::time::Duration;
 
@@ -18,6 +20,8 @@ use crate::queue::{Queue, Unanswered};
 /// The timeout of one proposal, so that waiting in vain on a deposed leader does not use up the
 /// whole deadline.
 const PROPOSE: Duration = Duration::from_secs(4);
+/// The shortest time from the start of an entry to that of the next, while the leader is busy.
+const BUSY_INTERVAL: Duration = Duration::from_millis(10);
 /// The number of commands that may wait for the next entry; more are refused.
 const QUEUE_MAX: usize = 16 * COMMANDS_PER_ENTRY_MAX;
 
@@ -47,9 +51,13 @@ pub(crate) async fn clerk(node: &Follow) {
         let fit = |count, bytes| count <= COMMANDS_PER_ENTRY_MAX && bytes <= COMMAND_BYTES_MAX;
         let waiting = node.batch.next(|command| command.len() + 16, fit).await;
         let entry = Entry(waiting.iter().map(|one| one.work.clone()).collect());
+        let next_at = node.host.now().plus(BUSY_INTERVAL);
         let proposed = node.group.propose(entry.encode(), PROPOSE).await;
         let answers = split(proposed, waiting.len());
         node.batch.answer(waiting.into_iter().zip(answers));
+        if node.host.is_busy() && node.host.now() < next_at {
+            node.host.sleep(node.left_until(next_at)).await;
+        }
     }
 }
 
@@ -73,7 +81,46 @@ fn split(proposed: Proposed, count: usize) -> Vec<Proposed> {
 
 #[cfg(test)]
 mod tests {
+    use std::pin::pin;
+
+    use futures_util::FutureExt;
+    use futures_util::future::{BoxFuture, pending, ready};
+
     use super::*;
+    use crate::tests::{Still, in_group};
+    use crate::{Group, Role};
+
+    /// A group that answers at once.
+    struct Prompt;
+
+    impl Group for Prompt {
+        fn role(&self) -> Role {
+            Role::default()
+        }
+
+        fn propose(&self, _: Bytes, _: Duration) -> BoxFuture<'static, Proposed> {
+            ready(Err(ProposeError::NotLeader)).boxed()
+        }
+
+        fn confirm(&self, _: Duration) -> BoxFuture<'static, Result<LogPosition, ProposeError>> {
+            pending().boxed()
+        }
+    }
+
+    #[test]
+    fn only_a_command_that_follows_another_on_a_busy_leader_waits() {
+        for (is_busy, expect) in [(false, [true, true]), (true, [true, false])] {
+            let node = in_group(Still { is_busy }, Prompt);
+            let mut clerk = pin!(clerk(&node));
+            let answered = [(); 2].map(|()| {
+                let mut proposed = pin!(propose(&node, Bytes::new(), Moment::START));
+                assert!(proposed.as_mut().now_or_never().is_none());
+                clerk.as_mut().now_or_never();
+                proposed.now_or_never().is_some()
+            });
+            assert_eq!(answered, expect, "{is_busy}");
+        }
+    }
 
     #[test]
     fn everybody_hears_the_reason_why_there_is_no_answer() {

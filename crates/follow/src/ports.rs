@@ -23,6 +23,10 @@ pub trait Host: Send + Sync {
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()>;
     /// A random number that nobody can guess.
     fn dice(&self) -> u128;
+    /// Whether viewers ask so much that their hits would have to wait for other work.
+    fn is_busy(&self) -> bool {
+        false
+    }
 }
 
 /// The role of this node in the Raft group.

@@ -21,14 +21,19 @@ pub(crate) const NOW: Duration = Duration::from_secs(100);
 
 /// A node that does not lead and hears of no other.
 pub(crate) fn quiet() -> Arc<Follow> {
-    on_host(Quiet)
+    on_host(Still { is_busy: false })
 }
 
 /// The same with another host.
 pub(crate) fn on_host(host: impl Host + 'static) -> Arc<Follow> {
+    in_group(host, Quiet)
+}
+
+/// The same with another group too.
+pub(crate) fn in_group(host: impl Host + 'static, group: impl Group + 'static) -> Arc<Follow> {
     let ports = Ports {
         host: Arc::new(host),
-        group: Arc::new(Quiet),
+        group: Arc::new(group),
         peers: Arc::new(Quiet),
         members: Arc::new(Quiet),
         shelf: Arc::new(Quiet),
@@ -56,9 +61,12 @@ impl Host for Hasty {
     }
 }
 
-struct Quiet;
+/// A host whose clock stands still, and that may be busy.
+pub(crate) struct Still {
+    pub(crate) is_busy: bool,
+}
 
-impl Host for Quiet {
+impl Host for Still {
     fn now(&self) -> Moment {
         Moment::at(NOW)
     }
@@ -70,7 +78,13 @@ impl Host for Quiet {
     fn dice(&self) -> u128 {
         1
     }
+
+    fn is_busy(&self) -> bool {
+        self.is_busy
+    }
 }
+
+struct Quiet;
 
 impl Group for Quiet {
     fn role(&self) -> Role {

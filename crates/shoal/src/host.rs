@@ -75,4 +75,8 @@ impl follow::Host for Machine {
     fn dice(&self) -> u128 {
         rand::random()
     }
+
+    fn is_busy(&self) -> bool {
+        precedence::is_busy(Machine::now(*self))
+    }
 }
