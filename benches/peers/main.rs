@@ -14,6 +14,7 @@ mod programs;
 mod bare;
 mod viewers;
 mod crowd;
+mod pauses;
 mod report;
 mod flame;
 
@@ -86,14 +87,17 @@ async fn measure(arguments: &Arguments, work: &'static Work) -> Result<Outcome> 
         servers.push(server);
         all.push(Rounds { name, found: Vec::new(), resident_mib: 0.0 });
     }
+    let mut repeated = 0;
     for _ in 0..arguments.rounds {
         for (server, rounds) in servers.iter().zip(&mut all) {
-            rounds.found.push(viewers::visit(&stage, server).await?);
+            let (found, repeats) = pauses::avoid(|| viewers::visit(&stage, server)).await?;
+            rounds.found.push(found);
+            repeated += repeats;
             rounds.resident_mib = server.resident_mib()?;
         }
     }
     if arguments.flame {
         flame::draw(&stage, &servers[0]).await?;
     }
-    Ok(Outcome { work, all })
+    Ok(Outcome { work, all, repeated })
 }

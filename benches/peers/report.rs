@@ -54,6 +54,8 @@ impl Spread {
 pub(crate) struct Outcome {
     pub(crate) work: &'static Work,
     pub(crate) all: Vec<Rounds>,
+    /// Rounds that do not count, since the machine was paused.
+    pub(crate) repeated: usize,
 }
 
 impl Outcome {
@@ -74,6 +76,10 @@ impl Outcome {
                 rounds.spread(|found| found.fetched).most,
                 self.all[0].beside(rounds, |ours, theirs| read(ours) / read(theirs)).text(),
             ));
+        }
+        if self.repeated > 0 {
+            let why = "rounds repeated, since the machine's host paused it";
+            line(paint(DIM, format!("{why}: {}", self.repeated)));
         }
     }
 
