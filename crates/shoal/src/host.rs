@@ -80,3 +80,8 @@ impl follow::Host for Machine {
         precedence::is_busy(Machine::now(*self))
     }
 }
+
+/// A time as a number, for logs, answers and atomics.
+pub(crate) fn microseconds(duration: Duration) -> u64 {
+    u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
+}

@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
 
 use flow::Change;
 use functions::Counts;
@@ -14,7 +13,7 @@ use wire::gossip::Served;
 use wire::traffic::Calls;
 
 use crate::canary::Canary;
-use crate::host::precedence;
+use crate::host::{microseconds, precedence};
 use crate::telemetry::request_line;
 use origins::Origins;
 
@@ -149,8 +148,4 @@ impl serve::Journal for Journal {
         );
         self.access_logs.record(account);
     }
-}
-
-fn microseconds(duration: Duration) -> u64 {
-    u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
 }

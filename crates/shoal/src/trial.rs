@@ -8,7 +8,7 @@ use model::LogPosition;
 use model::limits::functions::TIME_ALLOWANCE;
 use serve::FunctionCall;
 
-use crate::host::Machine;
+use crate::host::{Machine, microseconds};
 
 /// Calls the function of `trial` once, in a runtime of its own.
 pub(crate) fn run(trial: FunctionTrial, values: Option<Arc<Values>>) -> FunctionTried {
@@ -33,7 +33,7 @@ pub(crate) fn run(trial: FunctionTrial, values: Option<Arc<Values>>) -> Function
         output,
         error,
         lines: done.lines,
-        microseconds: u64::try_from(done.time.as_micros()).unwrap_or(u64::MAX),
+        microseconds: microseconds(done.time),
         compute_utilization: (share * 100.0).round() as u64,
         memory_bytes,
     }

@@ -11,6 +11,8 @@ use std::time::Duration;
 use model::Moment;
 use tokio::task::yield_now;
 
+use crate::host::microseconds;
+
 /// A thread is busy with hits if the last one ended at most so long ago.
 const BUSY: Duration = Duration::from_micros(200);
 /// A fetch begins after so many turns, or in its first turn after so long.
@@ -20,7 +22,7 @@ const DELAY_MAX: Duration = Duration::from_millis(10);
 const SERIES: u32 = 64;
 const BUSY_FOR: Duration = Duration::from_millis(50);
 
-/// Until which millisecond the process is busy.
+/// Until which microsecond the process is busy.
 static BUSY_UNTIL: AtomicU64 = AtomicU64::new(0);
 
 thread_local! {
@@ -38,17 +40,13 @@ pub(crate) fn note_hit(ended: Moment) {
     }
     CURRENT.set((ended, 0));
     if ended.since(began) <= SERIES * BUSY {
-        BUSY_UNTIL.store(milliseconds(ended.plus(BUSY_FOR)), Relaxed);
+        BUSY_UNTIL.store(microseconds(ended.plus(BUSY_FOR).since_start()), Relaxed);
     }
 }
 
 /// Whether any thread has lately been busy with hits.
 pub(super) fn is_busy(now: Moment) -> bool {
-    milliseconds(now) < BUSY_UNTIL.load(Relaxed)
-}
-
-fn milliseconds(moment: Moment) -> u64 {
-    u64::try_from(moment.since_start().as_millis()).unwrap_or(u64::MAX)
+    microseconds(now.since_start()) < BUSY_UNTIL.load(Relaxed)
 }
 
 /// Lets hits go first.
