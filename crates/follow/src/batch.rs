@@ -2,8 +2,8 @@
 //!
 //! While the leader commits an entry, new commands wait for the next one. So they share one round
 //! to a majority, and one sync of its disks. An entry costs far more than a command in it, so a
-//! leader that is busy with viewers lets some time pass between two. A single command never waits
-//! for that.
+//! leader that is busy with viewers lets some time pass between two. Only a command that closely
+//! follows another waits for that.
 
 use std::time::Duration;
 
