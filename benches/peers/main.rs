@@ -18,12 +18,13 @@ mod pauses;
 mod report;
 mod flame;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::Parser;
 use clap::builder::PossibleValuesParser;
 
+use pauses::Pauses;
 use report::{Outcome, Rounds};
 use servers::{Setup, Stage};
 use work::{WORK, Work};
@@ -41,6 +42,9 @@ struct Arguments {
     /// Leave out the servers that no budget refers to
     #[arg(long)]
     brief: bool,
+    /// Measure this build of Shoal, such as the one of `cluster/packaging/optimize`
+    #[arg(long, default_value = env!("CARGO_BIN_EXE_shoal"), hide_default_value = true)]
+    program: PathBuf,
     /// Also measure this build of Shoal, such as an earlier one
     #[arg(long, value_name = "PROGRAM")]
     beside: Vec<PathBuf>,
@@ -79,25 +83,26 @@ async fn measure(arguments: &Arguments, work: &'static Work) -> Result<Outcome> 
     let others = others.iter().copied().filter(|setup| Some(*setup) != reference);
     let (mut servers, mut all) = (Vec::new(), Vec::new());
     let setups = [work.ours].into_iter().chain(reference).chain(others);
-    let builds = arguments.beside.iter().map(|program| (work.ours, Some(program.as_path())));
-    for (setup, build) in setups.map(|setup| (setup, None)).chain(builds) {
-        let name = build.and_then(Path::to_str).unwrap_or(setup.name()).to_owned();
-        let server = stage.start(setup, build).await?;
+    let setups = setups.map(|setup| (setup.name().to_owned(), setup, &arguments.program));
+    let builds = arguments.beside.iter().map(|at| (at.display().to_string(), work.ours, at));
+    for (name, setup, build) in setups.chain(builds) {
+        let server = stage.start(setup, &programs::top().join(build)).await?;
         viewers::warm(&stage, &server).await?;
         servers.push(server);
         all.push(Rounds { name, found: Vec::new(), resident_mib: 0.0 });
     }
-    let mut repeated = 0;
+    let mut pauses = Pauses::default();
     for _ in 0..arguments.rounds {
         for (server, rounds) in servers.iter().zip(&mut all) {
-            let (found, repeats) = pauses::avoid(|| viewers::visit(&stage, server)).await?;
-            rounds.found.push(found);
-            repeated += repeats;
+            rounds.found.push(pauses.avoid(|| viewers::visit(&stage, server)).await?);
             rounds.resident_mib = server.resident_mib()?;
         }
     }
     if arguments.flame {
         flame::draw(&stage, &servers[0]).await?;
     }
-    Ok(Outcome { work, all, repeated })
+    for server in servers {
+        server.stop().await?;
+    }
+    Ok(Outcome { work, all, pauses })
 }

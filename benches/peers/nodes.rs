@@ -18,7 +18,7 @@ use crate::work::Load;
 pub(crate) async fn start(
     stage: &Stage,
     setup: Setup,
-    build: Option<&Path>,
+    build: &Path,
     home: &Path,
 ) -> Result<Server> {
     let has_disk = matches!(setup, Setup::WithDisk | Setup::Busy | Setup::BusyDisk);
@@ -33,8 +33,7 @@ pub(crate) async fn start(
     let file = home.join("node.toml");
     std::fs::write(&file, config)?;
     let flag = format!("--config={}", file.display());
-    let program = build.unwrap_or(Path::new(env!("CARGO_BIN_EXE_shoal")));
-    let mesh = LocalMesh::start(home, program, &specs(stage, setup), &[&flag]).await?;
+    let mesh = LocalMesh::start(home, build, &specs(stage, setup), &[&flag]).await?;
     let mut site = stage.origin.distribution("demo");
     site["aliases"] = json!([HOST]);
     if setup == Setup::Busy {

@@ -8,17 +8,28 @@ const STOLEN_MAX: u64 = 2;
 /// How often a round is repeated at most.
 const REPEATS_MAX: usize = 3;
 
-/// Runs `round`, and again if the host has paused the machine meanwhile, whatever it has found.
-/// Returns the last result, and how often it was repeated.
-pub(crate) async fn avoid<T>(round: impl AsyncFn() -> Result<T>) -> Result<(T, usize)> {
-    let mut repeats = 0;
-    loop {
-        let before = stolen()?;
-        let found = round().await?;
-        if stolen()? - before <= STOLEN_MAX || repeats == REPEATS_MAX {
-            return Ok((found, repeats));
+/// The rounds in which the host has paused the machine.
+#[derive(Default)]
+pub(crate) struct Pauses {
+    pub(crate) repeated: usize,
+    /// Those that count all the same, since they were the last try.
+    pub(crate) counted: usize,
+}
+
+impl Pauses {
+    /// Runs `round`, and again if the machine was paused meanwhile, whatever it has found.
+    pub(crate) async fn avoid<T>(&mut self, round: impl AsyncFn() -> Result<T>) -> Result<T> {
+        let repeated_max = self.repeated + REPEATS_MAX;
+        loop {
+            let before = stolen()?;
+            let found = round().await?;
+            let is_paused = stolen()? - before > STOLEN_MAX;
+            if !is_paused || self.repeated == repeated_max {
+                self.counted += usize::from(is_paused);
+                return Ok(found);
+            }
+            self.repeated += 1;
         }
-        repeats += 1;
     }
 }
 

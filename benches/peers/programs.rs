@@ -21,7 +21,7 @@ pub(crate) fn script(name: &str) -> Command {
 }
 
 /// The directory of the project.
-fn top() -> PathBuf {
+pub(crate) fn top() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
 }
 

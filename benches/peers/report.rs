@@ -5,6 +5,7 @@ use std::fmt::Write;
 use anyhow::Result;
 use local::output::{BAD, BOLD, DIM, GOOD, line, paint};
 
+use crate::pauses::Pauses;
 use crate::programs;
 use crate::viewers::Found;
 use crate::work::{Figure, Work};
@@ -54,8 +55,7 @@ impl Spread {
 pub(crate) struct Outcome {
     pub(crate) work: &'static Work,
     pub(crate) all: Vec<Rounds>,
-    /// Rounds that do not count, since the machine was paused.
-    pub(crate) repeated: usize,
+    pub(crate) pauses: Pauses,
 }
 
 impl Outcome {
@@ -77,9 +77,10 @@ impl Outcome {
                 self.all[0].beside(rounds, |ours, theirs| read(ours) / read(theirs)).text(),
             ));
         }
-        if self.repeated > 0 {
-            let why = "rounds repeated, since the machine's host paused it";
-            line(paint(DIM, format!("{why}: {}", self.repeated)));
+        let Pauses { repeated, counted } = self.pauses;
+        if repeated > 0 {
+            let what = "rounds in which the machine's host paused it";
+            line(paint(DIM, format!("{what}: {repeated} repeated, {counted} counted")));
         }
     }
 

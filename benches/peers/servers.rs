@@ -95,8 +95,8 @@ impl Stage {
         Ok(Stage { work, origin: Origin::start().await?, pem, directory })
     }
 
-    /// Starts a server, and waits until it is ready. `build` is another one of Shoal than this.
-    pub(crate) async fn start(&self, setup: Setup, build: Option<&Path>) -> Result<Server> {
+    /// Starts a server, and waits until it is ready. Shoal's nodes run `build`.
+    pub(crate) async fn start(&self, setup: Setup, build: &Path) -> Result<Server> {
         let port = local::free_port()?;
         let home = self.directory.path().join(port.to_string());
         std::fs::create_dir(&home)?;
@@ -169,6 +169,16 @@ impl Server {
             Running::Shoal(mesh) => Ok(mesh),
             Running::Other(_) => anyhow::bail!("{} is no mesh", self.setup.name()),
         }
+    }
+
+    /// Lets nodes end by themselves: only then does an instrumented build write its profile.
+    pub(crate) async fn stop(mut self) -> Result<()> {
+        let Running::Shoal(mesh) = &mut self.running else { return Ok(()) };
+        mesh.nodes.iter().try_for_each(|node| node.signal(Signal::TERM))?;
+        for node in &mut mesh.nodes {
+            timeout(PATIENCE, node.ended()).await.context("a node does not end")??;
+        }
+        Ok(())
     }
 }
 
