@@ -110,12 +110,16 @@ fn begin(program: &str, words: &[&str], directory: &Path) -> Result<Child> {
     Ok(command.stdout(log.try_clone()?).stderr(log).spawn()?)
 }
 
-/// Leads each connection to the first of `doors`.
+/// Leads each connection to the first of `doors`, once there is one.
 async fn lead(listener: TcpListener, doors: Arc<Mutex<Vec<SocketAddr>>>) {
     while let Ok((mut from, _)) = listener.accept().await {
-        let door = doors.lock().unwrap_or_else(PoisonError::into_inner).first().copied();
+        let doors = doors.clone();
         tokio::spawn(async move {
-            let mut to = TcpStream::connect(door?).await.ok()?;
+            let first = || doors.lock().unwrap_or_else(PoisonError::into_inner).first().copied();
+            while first().is_none() {
+                tokio::time::sleep(std::time::Duration::from_millis(10)).await;
+            }
+            let mut to = TcpStream::connect(first()?).await.ok()?;
             copy_bidirectional(&mut from, &mut to).await.ok()
         });
     }
@@ -126,7 +130,8 @@ fn three_edges_get_one_certificate_though_the_one_that_orders_it_dies() {
     with("pebble", async || {
         let names = [&["mid-eu-1"][..], &EDGES].concat();
         let mut stage = Stage::set_with(&cast(&names), 1, HTTPS).await?;
-        let doors = Arc::new(Mutex::new(Open::Https.doors(&stage)?));
+        // None yet: an edge that died while pebble looks at it would make the order fail.
+        let doors = Arc::default();
         let pebble = Pebble::start(Open::Https, &doors).await?;
         let admin = stage.mesh.node(&name("mid-eu-1")).admin;
         shoal_at(admin, &["apply", "-f", &pebble.site(&stage)?]).await?.well()?;
