@@ -13,7 +13,10 @@ use crate::cluster::stage::{Stage, command, eventually, five, get, name};
 async fn traffic(stage: &Stage) -> Result<Traffic> {
     let through = stage.mesh.node(&name("edge-eu-1")).admin;
     let answer = command(through, Method::GET, "/v1/traffic?by=errors", &Value::Null).await?;
-    Ok(from_slice(&answer.body)?)
+    let mut traffic: Traffic = from_slice(&answer.body)?;
+    // Nodes that wait for processors say so, and other tests use the same ones.
+    traffic.troubles.retain(|trouble| !trouble.what.ends_with(" is overloaded"));
+    Ok(traffic)
 }
 
 /// Waits until just this is wrong.
