@@ -42,7 +42,7 @@ struct Arguments {
     /// Leave out the servers that no budget refers to
     #[arg(long)]
     brief: bool,
-    /// Measure this build of Shoal, such as the one of `cluster/packaging/optimize`
+    /// Measure this build of Shoal; a relative path starts at the top of the project
     #[arg(long, default_value = env!("CARGO_BIN_EXE_shoal"), hide_default_value = true)]
     program: PathBuf,
     /// Also measure this build of Shoal, such as an earlier one
