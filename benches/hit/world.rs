@@ -233,14 +233,14 @@ pub(crate) fn world(purges: u64) -> (Arc<World>, Arc<Ports>) {
         functions: None,
     });
     for object in 0..OBJECTS {
-        assert_eq!(visit(&world, &target(object)).headers["x-cache"], "Miss from shoal");
+        assert_eq!(visit(&world, &target(object)).headers.into_map()["x-cache"], "Miss from shoal");
     }
-    assert_eq!(visit(&world, &deep()).headers["x-cache"], "Miss from shoal");
+    assert_eq!(visit(&world, &deep()).headers.into_map()["x-cache"], "Miss from shoal");
     for purge in 0..purges {
         say(&mut state, purge_of(purge));
     }
     ports.state.store(Arc::new(state));
-    assert_eq!(visit(&world, &target(0)).headers["x-cache"], "Hit from shoal");
+    assert_eq!(visit(&world, &target(0)).headers.into_map()["x-cache"], "Hit from shoal");
     (world, ports)
 }
 

@@ -210,14 +210,18 @@ fn weighted(member: &[u8]) -> Option<(&[u8], u16)> {
     Some((name, weight))
 }
 
-/// Adds `Accept-Encoding` to `Vary`, unless it is there.
-pub fn add_vary(headers: &mut HeaderMap) {
-    let says_so = match vary(headers) {
+/// Whether `Vary` covers `Accept-Encoding`.
+pub fn varies_by_coding(headers: &HeaderMap) -> bool {
+    match vary(headers) {
         Vary::None => false,
         Vary::Any => true,
         Vary::Fields(fields) => fields.contains(&ACCEPT_ENCODING),
-    };
-    if !says_so {
+    }
+}
+
+/// Adds `Accept-Encoding` to `Vary`, unless it is there.
+pub fn add_vary(headers: &mut HeaderMap) {
+    if !varies_by_coding(headers) {
         headers.append(VARY, HeaderValue::from_static("Accept-Encoding"));
     }
 }

@@ -43,6 +43,11 @@ fn is_end_to_end(name: &HeaderName) -> bool {
     END_TO_END.contains(name) || *name == CDN_LOOP
 }
 
+/// Whether a field called `name` always ends at this hop.
+pub fn is_hop_by_hop(name: &HeaderName) -> bool {
+    HOP_BY_HOP.contains(name)
+}
+
 /// Sets `Content-Length`. Most responses have it already.
 pub fn set_length(headers: &mut HeaderMap, bytes: u64) {
     let known = headers.get(CONTENT_LENGTH).and_then(|value| value.to_str().ok()?.parse().ok());
@@ -59,7 +64,7 @@ pub fn strip_hop_by_hop(headers: &mut HeaderMap) {
         .collect();
     // Searched before removing: messages have few fields, and hardly ever one of these.
     let ending: Vec<HeaderName> =
-        headers.keys().filter(|name| HOP_BY_HOP.contains(name)).cloned().collect();
+        headers.keys().filter(|name| is_hop_by_hop(name)).cloned().collect();
     for name in listed.iter().chain(&ending) {
         headers.remove(name);
     }

@@ -33,10 +33,11 @@ mod testing;
 pub use directive::{CacheControl, RequestDirectives, Seconds};
 pub use encode::{
     Coding, Encoding, Unencodable, add_vary, encode_fields, encoded_key, encoding, negotiate,
+    varies_by_coding,
 };
 pub use forward::{CDN_LOOP, Expectation, Passage, Reach, count_forward, meet_expectation};
 pub use freshness::{ensure_date, initial_age, said_age, states_lifetime};
-pub use hop::{set_length, strip_hop_by_hop};
+pub use hop::{is_hop_by_hop, set_length, strip_hop_by_hop};
 pub use invalidate::{invalidated, is_safe};
 pub use multipart::Multipart;
 pub use plan::{Plan, Stored, Validity, Why, is_failure, may_serve_on_error, plan};

@@ -71,7 +71,8 @@ pub(crate) fn asks_for_websocket(
 /// Completes the head of a response to a request with `method`, and returns it with the body to
 /// send and the rest.
 pub(crate) fn settle(method: &Method, answer: serve::Response) -> serve::Response {
-    let serve::Response { status, mut headers, body, delivery } = answer;
+    let serve::Response { status, headers, body, delivery } = answer;
+    let mut headers = headers.into_map();
     // RFC 8441 §5: this is how a WebSocket opens.
     let status = match status {
         StatusCode::SWITCHING_PROTOCOLS => StatusCode::OK,
@@ -92,7 +93,7 @@ pub(crate) fn settle(method: &Method, answer: serve::Response) -> serve::Respons
     if headers.keys().any(|name| name == TE || name == PROXY_CONNECTION) {
         disconnect(&mut headers);
     }
-    serve::Response { status, headers, body, delivery }
+    serve::Response { status, headers: headers.into(), body, delivery }
 }
 
 /// Removes fields about the connection from a response: neither version allows them (RFC

@@ -5,10 +5,14 @@
 //! copies no values: they point into the packed bytes. A small body is stored in the same
 //! allocation, behind the fields. Caches on disk have this form too.
 
+mod patched;
+
 use std::sync::LazyLock;
 
 use bytes::{BufMut, Bytes};
 use http::header::{HeaderMap, HeaderName, HeaderValue};
+
+pub use patched::{Common, Patched};
 
 /// Spare capacity of an unpacked map, for the fields that are added before a response is sent.
 const ROOM: usize = 6;
@@ -187,18 +191,8 @@ impl Fields {
 
     /// The fields as they were packed, in a map with spare capacity.
     pub fn unpack(&self) -> HeaderMap {
-        let count = self.0.first().copied().unwrap_or_default();
-        let mut headers = HeaderMap::with_capacity(usize::from(count) + ROOM);
-        for (name, value) in self.parts() {
-            let name = match name {
-                Name::Known(number) => KNOWN[usize::from(number)].clone(),
-                Name::Spelled(name) => {
-                    HeaderName::from_lowercase(name).expect("it was a name when it was packed")
-                }
-            };
-            let value = HeaderValue::from_maybe_shared(self.0.slice_ref(value));
-            headers.append(name, value.expect("it was a value when it was packed"));
-        }
+        let mut headers = HeaderMap::with_capacity(self.count() + ROOM);
+        unpack_into(&mut headers, &self.0, self.parts());
         headers
     }
 
@@ -216,9 +210,12 @@ impl Fields {
         self.0.len()
     }
 
+    fn count(&self) -> usize {
+        self.0.first().copied().unwrap_or_default().into()
+    }
+
     fn parts(&self) -> impl Iterator<Item = (Name<'_>, &[u8])> {
-        let mut rest = self.0.get(START..self.end()).unwrap_or_default();
-        std::iter::from_fn(move || part(&mut rest))
+        parts(self.0.get(START..self.end()).unwrap_or_default())
     }
 }
 
@@ -229,6 +226,28 @@ pub fn with_room(headers: &HeaderMap) -> HeaderMap {
         copy.append(name, value.clone());
     }
     copy
+}
+
+/// Appends `fields`, which lie in `packed`, without copying their values.
+fn unpack_into<'a>(
+    headers: &mut HeaderMap,
+    packed: &Bytes,
+    fields: impl Iterator<Item = (Name<'a>, &'a [u8])>,
+) {
+    for (name, value) in fields {
+        let name = match name {
+            Name::Known(number) => KNOWN[usize::from(number)].clone(),
+            Name::Spelled(name) => {
+                HeaderName::from_lowercase(name).expect("it was a name when it was packed")
+            }
+        };
+        let value = HeaderValue::from_maybe_shared(packed.slice_ref(value));
+        headers.append(name, value.expect("it was a value when it was packed"));
+    }
+}
+
+fn parts(mut packed: &[u8]) -> impl Iterator<Item = (Name<'_>, &[u8])> {
+    std::iter::from_fn(move || part(&mut packed))
 }
 
 /// Takes one field off the start of `rest`.

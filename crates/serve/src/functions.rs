@@ -134,6 +134,7 @@ impl Watching {
         account: &mut Account,
     ) -> Response {
         let Response { status, headers, body, delivery } = response;
+        let headers = headers.into_map();
         match self.change(world, status, &headers).await {
             Err(refusal) => respond::refuse(world, &refusal, account),
             Ok(AnsweredNow { status, headers: mut now, body: Some(body) }) => {
@@ -143,7 +144,7 @@ impl Watching {
                 written(status, now, body, &account.method)
             }
             Ok(AnsweredNow { status, headers, body: None }) => {
-                Response { status, headers, body, delivery }
+                Response { status, headers: headers.into(), body, delivery }
             }
         }
     }

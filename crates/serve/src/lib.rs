@@ -54,7 +54,7 @@ pub use challenge::tls_challenge;
 pub use enforce::signed::Signatures;
 pub use fetch::fills::Fills;
 pub use health::HEALTH_HOST;
-pub use message::{Channel, Request, Response};
+pub use message::{Channel, Headers, Request, Response};
 pub use origin::check::tend;
 pub use origin::nearest::{keep_nearest, time};
 pub use origin::shields::shields_before;

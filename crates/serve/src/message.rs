@@ -1,6 +1,9 @@
 //! Requests from viewers and responses to them, as this crate exchanges them with the HTTP server.
 
-use http::{HeaderMap, Method, StatusCode, Version};
+use std::mem;
+
+use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
+use model::fields::{Common, Patched};
 use model::{Host, Viewer};
 use policy::Scheme;
 
@@ -51,7 +54,7 @@ pub struct Response {
     /// Final status.
     pub status: StatusCode,
     /// All header fields, except those that the protocol itself adds.
-    pub headers: HeaderMap,
+    pub headers: Headers,
     /// The body. If its length is known, `Content-Length` may be sent.
     pub body: Body,
     /// Is told how much was sent, and decides whether sending may continue.
@@ -61,6 +64,59 @@ pub struct Response {
 impl Response {
     /// A response that no purge can stop.
     pub fn new(status: StatusCode, headers: HeaderMap, body: Body) -> Response {
-        Response { status, headers, body, delivery: Delivery::default() }
+        Response { status, headers: headers.into(), body, delivery: Delivery::default() }
+    }
+}
+
+/// The header fields of a response.
+#[derive(Debug)]
+pub enum Headers {
+    /// Any fields.
+    Map(HeaderMap),
+    /// Those of a plain hit. They have a `Date`, and nothing about the connection.
+    Patched(Patched),
+}
+
+impl From<HeaderMap> for Headers {
+    fn from(headers: HeaderMap) -> Headers {
+        Headers::Map(headers)
+    }
+}
+
+impl Headers {
+    /// The value of the first field called `name`.
+    pub fn get(&self, name: Common) -> Option<HeaderValue> {
+        match self {
+            Headers::Map(headers) => headers.get(name.as_header()).cloned(),
+            Headers::Patched(patched) => HeaderValue::from_bytes(patched.get(name)?).ok(),
+        }
+    }
+
+    /// Sets a field that only the origin may have set before. The `value` is printable ASCII.
+    pub(crate) fn replace(&mut self, name: Common, value: String) {
+        match self {
+            Headers::Map(headers) => {
+                let value = HeaderValue::try_from(value).expect("it is printable");
+                headers.insert(name.as_header(), value);
+            }
+            Headers::Patched(patched) => patched.replace(name, &value),
+        }
+    }
+
+    /// Turns them into a map, to be changed in any way.
+    pub fn unpacked(&mut self) -> &mut HeaderMap {
+        if let Headers::Patched(_) = self {
+            *self = mem::replace(self, HeaderMap::new().into()).into_map().into();
+        }
+        let Headers::Map(headers) = self else { unreachable!("they were just unpacked") };
+        headers
+    }
+
+    /// The fields in a map.
+    pub fn into_map(self) -> HeaderMap {
+        match self {
+            Headers::Map(headers) => headers,
+            Headers::Patched(patched) => patched.unpack(),
+        }
     }
 }

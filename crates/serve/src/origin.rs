@@ -30,7 +30,7 @@ use crate::ports::OriginError;
 use crate::world::World;
 
 pub(crate) use choose::send;
-pub(crate) use outgoing::{Occasion, Outgoing, passage, via};
+pub(crate) use outgoing::{Occasion, Outgoing, passage, via, via_text};
 pub use standing::{Mark, Sight, Standings};
 
 /// The header fields of an origin's response that are passed on.

@@ -2,7 +2,7 @@
 //! it.
 
 use std::mem;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use caching::{ByteRange, Validators};
 use control::Standing;
@@ -24,22 +24,12 @@ use crate::world::World;
 
 /// A response to send: from the cache, or while it arrives.
 pub(crate) enum Representation {
-    /// From the cache.
-    Stored(Arc<Entry>, Unpacked, ServePermit),
+    /// From the cache. Its head is unpacked when it is first needed.
+    Stored(Arc<Entry>, OnceLock<Head>, ServePermit),
     /// From a fetch, while it arrives.
     Filling(Arc<Opening>, Reader, ServePermit),
     /// A large object, whose slices come from the cache or from fetches.
     Sliced(Sliced, ServePermit),
-}
-
-/// The head of a cached response, unpacked for one request.
-pub(crate) struct Unpacked(Head);
-
-impl Unpacked {
-    /// The head of `copy`.
-    pub(crate) fn of(copy: &CachedResponse) -> Unpacked {
-        Unpacked(copy.object.head.unpacked())
-    }
 }
 
 /// What identifies content byte by byte. Few responses need it, so it is not read before.
@@ -74,7 +64,9 @@ impl Representation {
     /// Status, header fields and provenance.
     pub(crate) fn head(&self) -> &Head {
         match self {
-            Representation::Stored(_, Unpacked(head), _) => head,
+            Representation::Stored(entry, head, _) => {
+                head.get_or_init(|| Representation::copy(entry).object.head.unpacked())
+            }
             Representation::Filling(opening, ..) => &opening.head,
             Representation::Sliced(sliced, _) => match &sliced.opening {
                 Some(opening) => &opening.head,
@@ -87,7 +79,12 @@ impl Representation {
     /// response only, and has no fields afterwards. Other heads are shared, and need a `copy`.
     pub(crate) fn take_headers(&mut self, copy: fn(&HeaderMap) -> HeaderMap) -> HeaderMap {
         match self {
-            Representation::Stored(_, Unpacked(head), _) => mem::take(&mut head.headers),
+            Representation::Stored(entry, head, _) => {
+                let stored = &Representation::copy(entry).object.head;
+                let bare = OnceLock::from(stored.with(HeaderMap::new()));
+                let unpacked = mem::replace(head, bare).into_inner();
+                unpacked.map_or_else(|| stored.headers.unpack(), |head| head.headers)
+            }
             Representation::Filling(..) | Representation::Sliced(..) => copy(&self.head().headers),
         }
     }
@@ -154,6 +151,14 @@ impl Representation {
             Representation::Stored(entry, ..) => Version::Of(entry.clone()),
             Representation::Filling(opening, ..) => Version::Arriving(opening.clone()),
             Representation::Sliced(..) => Version::Known(Validators::strong(&self.head().headers)),
+        }
+    }
+
+    /// The cached response, if its body is stored with it.
+    pub(crate) fn stored(&self) -> Option<&CachedResponse> {
+        match self {
+            Representation::Stored(entry, ..) => entry.copy(),
+            Representation::Filling(..) | Representation::Sliced(..) => None,
         }
     }
 

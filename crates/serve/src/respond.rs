@@ -8,6 +8,7 @@ pub(crate) mod flights;
 pub(crate) mod guard;
 pub(crate) mod delivery;
 pub(crate) mod cache_status;
+mod prepared;
 mod steady;
 mod encode;
 pub(crate) mod finish;
@@ -31,7 +32,7 @@ use crate::account::Account;
 use crate::body::{Body, Cut};
 use crate::cache::lend;
 use crate::cache_request::CacheRequest;
-use crate::message::Response;
+use crate::message::{Headers, Response};
 use crate::refusal::{ALLOWED, Refusal};
 use crate::representation::Representation;
 use crate::respond::delivery::Delivery;
@@ -42,6 +43,21 @@ use crate::world::World;
 
 /// The response to a viewer.
 pub(crate) fn to_viewer(
+    world: &Arc<World>,
+    method: &Method,
+    request: &CacheRequest,
+    representation: Representation,
+    account: &mut Account,
+) -> Response {
+    let Some(head) = prepared::head(world, request, &representation, account) else {
+        return evaluated(world, method, request, representation, account);
+    };
+    let whole = whole(world, method, request, representation);
+    sending(StatusCode::OK, Headers::Patched(head), whole)
+}
+
+/// The response to a viewer, with all that its conditions, ranges and codings may change.
+fn evaluated(
     world: &Arc<World>,
     method: &Method,
     request: &CacheRequest,
@@ -78,37 +94,29 @@ pub(crate) fn to_viewer(
         if let Some(entry) = encode::kept(world, request, &representation, coding) {
             headers.insert(CONTENT_LENGTH, HeaderValue::from(entry.content_bytes()));
         }
-        let (body, recall) = match *method {
-            Method::HEAD => (Body::Empty, Recall::default()),
-            _ => encoded(world, request, representation, coding),
+        return match *method {
+            Method::HEAD => Response::new(status, headers, Body::Empty),
+            _ => sending(status, headers, encoded(world, request, representation, coding)),
         };
-        return Response { status, headers, body, delivery: Delivery::of(recall) };
     }
     let Some(bytes) = representation.body_bytes() else {
-        let (body, recall) = match *method {
-            Method::HEAD => (Body::Empty, Recall::default()),
-            _ => guarded(world, request, representation, Cut::Whole),
-        };
-        return Response { status, headers, body, delivery: Delivery::of(recall) };
+        return sending(status, headers, whole(world, method, request, representation));
     };
     if status == StatusCode::OK {
         headers.insert(ACCEPT_RANGES, HeaderValue::from_static("bytes"));
     }
     match caching::resolve(method, &request.headers, status, &headers, bytes) {
         Ranged::Whole => {
-            let (body, recall) = whole(world, method, request, &mut headers, representation);
-            Response { status, headers, body, delivery: Delivery::of(recall) }
+            if status != StatusCode::NO_CONTENT {
+                caching::set_length(&mut headers, bytes);
+            }
+            sending(status, headers, whole(world, method, request, representation))
         }
         Ranged::Part(range) => {
             headers.insert(CONTENT_RANGE, caching::content_range(range, bytes));
             headers.insert(CONTENT_LENGTH, HeaderValue::from(range.bytes()));
-            let (body, recall) = guarded(world, request, representation, Cut::Part(range));
-            Response {
-                status: StatusCode::PARTIAL_CONTENT,
-                headers,
-                body,
-                delivery: Delivery::of(recall),
-            }
+            let part = guarded(world, request, representation, Cut::Part(range));
+            sending(StatusCode::PARTIAL_CONTENT, headers, part)
         }
         Ranged::Parts(ranges) => parts(world, request, headers, representation, ranges),
         Ranged::Unsatisfiable => {
@@ -153,8 +161,8 @@ fn parts(
     let frame = Multipart::new(&ranges, headers.get(CONTENT_TYPE), length, &boundary);
     headers.insert(CONTENT_TYPE, frame.content_type.clone());
     headers.insert(CONTENT_LENGTH, HeaderValue::from(frame.bytes));
-    let (body, recall) = guarded(world, request, representation, Cut::Parts(frame));
-    Response { status: StatusCode::PARTIAL_CONTENT, headers, body, delivery: Delivery::of(recall) }
+    let parts = guarded(world, request, representation, Cut::Parts(frame));
+    sending(StatusCode::PARTIAL_CONTENT, headers, parts)
 }
 
 /// 128 bits that authors of content cannot predict.
@@ -165,18 +173,21 @@ fn boundary(request: &CacheRequest, now: Moment) -> String {
     format!("{:032x}", u128::from_le_bytes(*half))
 }
 
+/// A response whose body a purge can stop.
+fn sending(
+    status: StatusCode,
+    headers: impl Into<Headers>,
+    (body, recall): (Body, Recall),
+) -> Response {
+    Response { status, headers: headers.into(), body, delivery: Delivery::of(recall) }
+}
+
 fn whole(
     world: &Arc<World>,
     method: &Method,
     request: &CacheRequest,
-    headers: &mut HeaderMap,
     representation: Representation,
 ) -> (Body, Recall) {
-    if let Some(bytes) = representation.body_bytes()
-        && representation.head().status != StatusCode::NO_CONTENT
-    {
-        caching::set_length(headers, bytes);
-    }
     match *method {
         Method::HEAD => (Body::Empty, Recall::default()),
         _ => guarded(world, request, representation, Cut::Whole),

@@ -13,6 +13,7 @@ mod tiers;
 mod accounts;
 mod collapsing;
 mod conditions;
+mod prepared;
 mod freshness;
 mod purge;
 mod churn;

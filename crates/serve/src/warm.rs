@@ -39,10 +39,10 @@ pub struct Warmed {
 /// Requests `target` of `host`, as a viewer of this edge.
 pub async fn warm(world: &Arc<World>, scheme: Scheme, host: &str, target: &str) -> Warmed {
     let request = |method, directive| request(method, (scheme, host, target), directive);
-    let response = crate::visit(world, request(Method::GET, None)).await;
-    let status = response.status;
+    let mut response = crate::visit(world, request(Method::GET, None)).await;
+    let (status, headers) = (response.status, response.headers.unpacked());
     let says = |name: &str, word: &str| {
-        let said = response.headers.get(name).and_then(|value| value.to_str().ok());
+        let said = headers.get(name).and_then(|value| value.to_str().ok());
         said.is_some_and(|said| said.contains(word))
     };
     let was_cached = says("x-cache", "Hit");

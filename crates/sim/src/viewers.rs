@@ -120,8 +120,8 @@ fn send(stage: &Arc<Stage>, dice: &mut Dice, node: usize, page: usize) {
 }
 
 async fn visit(stage: Arc<Stage>, process: Process, number: usize, wish: Wish) {
-    let response = serve::visit(&process.world, request(&stage, number, wish)).await;
-    let version = version_of(&response.headers);
+    let mut response = serve::visit(&process.world, request(&stage, number, wish)).await;
+    let version = version_of(response.headers.unpacked());
     let status = response.status.as_u16();
     let (at, ending) = (stage.setting.now(), Ending::Coming);
     let applied = process.follow.replica.applied();
@@ -219,7 +219,7 @@ async fn read(
         }
         stage.setting.clock.sleep(wish.pace).await;
     }
-    let got = Got { status: status.as_u16(), headers, read, end };
+    let got = Got { status: status.as_u16(), headers: headers.into_map(), read, end };
     let first = got.judge(stage, wish, named);
     let others = others(stage, wish.page).filter(|_| matches!(first, Ending::Wrong(_)));
     let fits = |version: &u64| !matches!(got.judge(stage, wish, *version), Ending::Wrong(_));

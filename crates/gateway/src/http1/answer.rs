@@ -7,6 +7,7 @@ use http::header::{
     CONNECTION, CONTENT_LENGTH, DATE, HeaderName, HeaderValue, TRANSFER_ENCODING, UPGRADE,
 };
 use http::{HeaderMap, Method, StatusCode, Version};
+use model::fields::{Common, Patched};
 use serve::Body;
 
 use crate::http1::request::After;
@@ -97,11 +98,35 @@ pub(crate) fn write(
 ) {
     start(out, status, headers);
     if !headers.contains_key(DATE) {
-        field(out, DATE.as_str(), date().as_bytes());
+        field(out, b"date", date().as_bytes());
     }
     if delimiter == Delimiter::Chunks {
         out.put_slice(b"transfer-encoding: chunked\r\n");
     }
+    end(out, version, after);
+}
+
+/// Whether the head of a plain hit needs no [`settle`]: it states how the body is delimited.
+pub(crate) fn is_settled(head: &Patched, delimiter: Delimiter) -> bool {
+    let stated = head.get(const { Common::named("content-length") });
+    let stated = stated.and_then(|digits| str::from_utf8(digits).ok()?.parse().ok());
+    stated.map(Delimiter::Length) == Some(delimiter)
+}
+
+/// Writes the head of a plain hit that [is settled](is_settled).
+pub(crate) fn write_patched(
+    out: &mut BytesMut,
+    version: Version,
+    status: StatusCode,
+    head: &Patched,
+    after: After,
+) {
+    status_line(out, status);
+    head.lines().for_each(|(name, value)| field(out, name, value));
+    end(out, version, after);
+}
+
+fn end(out: &mut BytesMut, version: Version, after: After) {
     match (after, version) {
         (After::Close, _) => out.put_slice(b"connection: close\r\n"),
         (After::Switch, _) => out.put_slice(b"connection: upgrade\r\n"),
@@ -120,7 +145,7 @@ pub(crate) fn write_interim(out: &mut BytesMut, status: StatusCode, headers: &He
 /// Writes the trailers and the end of a chunked body.
 pub(crate) fn write_trailers(out: &mut BytesMut, trailers: &HeaderMap) {
     for (name, value) in trailers {
-        field(out, name.as_str(), value.as_bytes());
+        field(out, name.as_ref(), value.as_bytes());
     }
     out.put_slice(b"\r\n");
 }
@@ -129,18 +154,22 @@ fn start(out: &mut BytesMut, status: StatusCode, headers: &HeaderMap) {
     let bytes: usize =
         headers.iter().map(|(name, value)| name.as_str().len() + value.len() + 4).sum();
     out.reserve(bytes + 192);
+    status_line(out, status);
+    for (name, value) in headers {
+        field(out, name.as_ref(), value.as_bytes());
+    }
+}
+
+fn status_line(out: &mut BytesMut, status: StatusCode) {
     out.put_slice(b"HTTP/1.1 ");
     out.put_slice(status.as_str().as_bytes());
     out.put_slice(b" ");
     out.put_slice(status.canonical_reason().unwrap_or_default().as_bytes());
     out.put_slice(b"\r\n");
-    for (name, value) in headers {
-        field(out, name.as_str(), value.as_bytes());
-    }
 }
 
-fn field(out: &mut BytesMut, name: &str, value: &[u8]) {
-    out.put_slice(name.as_bytes());
+fn field(out: &mut BytesMut, name: &[u8], value: &[u8]) {
+    out.put_slice(name);
     out.put_slice(b": ");
     out.put_slice(value);
     out.put_slice(b"\r\n");
@@ -194,6 +223,22 @@ mod tests {
             let said = headers.get(CONTENT_LENGTH).map(|value| value.to_str().unwrap());
             assert_eq!(said, length, "{status}");
         }
+    }
+
+    #[test]
+    fn a_patched_head_is_only_written_as_it_is_if_it_states_the_length_of_its_body() {
+        let stored = HeaderMap::from_iter([(DATE, HeaderValue::from_static("x"))]);
+        let mut head = Patched::of(model::Fields::pack(&stored));
+        assert!(!is_settled(&head, Delimiter::Length(3)));
+        head.replace(Common::named("content-length"), "3");
+        let others = [Delimiter::Length(4), Delimiter::NoBody, Delimiter::Chunks, Delimiter::Close];
+        assert!(is_settled(&head, Delimiter::Length(3)));
+        assert!(!others.into_iter().any(|delimiter| is_settled(&head, delimiter)));
+        let mut out = BytesMut::new();
+        write_patched(&mut out, Version::HTTP_10, StatusCode::OK, &head, After::Keep);
+        let expect = "HTTP/1.1 200 OK\r\ndate: x\r\ncontent-length: 3\r\n\
+            connection: keep-alive\r\n\r\n";
+        assert_eq!(out, expect.as_bytes());
     }
 
     #[test]

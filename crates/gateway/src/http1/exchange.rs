@@ -18,7 +18,7 @@ use http::header::{SEC_WEBSOCKET_ACCEPT, UPGRADE};
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
 use model::limits::output::{OUTPUT_BYTES_MAX, UNSENT_BYTES_MAX, UNSENT_MIDWAY_BYTES_MAX};
 use model::limits::websockets;
-use serve::{Body, Chunk, Delivery, Response};
+use serve::{Body, Chunk, Delivery, Headers, Response};
 
 use crate::clock::Pace;
 use crate::http1::answer::{self, Delimiter};
@@ -219,15 +219,36 @@ impl<'a, S: Socket> Exchange<'a, S> {
     }
 
     fn begin(&mut self, response: Response) {
-        let Response { status, mut headers, body, delivery } = response;
+        let Response { status, headers, body, delivery } = response;
         self.delivery = delivery;
         let delimiter = answer::delimiter(&self.method, self.version, status, &body);
-        let wish = answer::settle(&mut headers, &self.method, status, &body, delimiter);
-        let is_last = wish == After::Close
-            || delimiter == Delimiter::Close
-            || self.link.is_closing()
-            || !self.can_skip();
-        if is_last {
+        if delimiter == Delimiter::Close || self.link.is_closing() || !self.can_skip() {
+            self.after = After::Close;
+        }
+        match headers {
+            Headers::Patched(head) if answer::is_settled(&head, delimiter) => {
+                let (version, after) = (self.version, self.after);
+                let head = |out: &mut _| answer::write_patched(out, version, status, &head, after);
+                self.link.output.text(head);
+            }
+            headers => self.write_head(status, headers.into_map(), &body, delimiter),
+        }
+        self.answer = match delimiter {
+            Delimiter::NoBody => Answer::Sent,
+            Delimiter::Length(_) | Delimiter::Chunks | Delimiter::Close => {
+                Answer::Sending(Measured::new(body), delimiter)
+            }
+        };
+    }
+
+    fn write_head(
+        &mut self,
+        status: StatusCode,
+        mut headers: HeaderMap,
+        body: &Body,
+        delimiter: Delimiter,
+    ) {
+        if answer::settle(&mut headers, &self.method, status, body, delimiter) == After::Close {
             self.after = After::Close;
         }
         if status == StatusCode::SWITCHING_PROTOCOLS
@@ -240,12 +261,6 @@ impl<'a, S: Socket> Exchange<'a, S> {
         let (version, after) = (self.version, self.after);
         let head = |out: &mut _| answer::write(out, version, status, &headers, delimiter, after);
         self.link.output.text(head);
-        self.answer = match delimiter {
-            Delimiter::NoBody => Answer::Sent,
-            Delimiter::Length(_) | Delimiter::Chunks | Delimiter::Close => {
-                Answer::Sending(Measured::new(body), delimiter)
-            }
-        };
     }
 
     fn piece(&mut self, piece: Option<Result<Chunk, serve::BodyError>>) {

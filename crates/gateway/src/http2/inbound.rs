@@ -74,7 +74,7 @@ pub(crate) fn response(
     answer: serve::Response,
 ) -> (http::Response<()>, Body, Delivery) {
     let serve::Response { status, headers, body, delivery } = heads::settle(method, answer);
-    (head(status, headers), body, delivery)
+    (head(status, headers.into_map()), body, delivery)
 }
 
 /// Converts an interim response (RFC 9110 §15.2). With fields about the connection, h2 would send

@@ -69,6 +69,7 @@ impl Outbody {
     /// Prepares `answer`, which is settled, to be sent after what `output` has.
     pub(crate) fn new(link: &Arc<Link>, mut output: Output, answer: serve::Response) -> Outbody {
         let serve::Response { status, headers, body, delivery } = answer;
+        let headers = headers.into_map();
         let framing = if body.bytes().is_some() { Framing::One } else { Framing::Each };
         output.text(|out| {
             let bytes = qpack::bytes_at_most(&headers) + FRAME_HEAD_BYTES;

@@ -113,7 +113,7 @@ async fn a_request_behind_a_body_is_the_next_request() {
 async fn an_answer_may_end_the_connection() {
     let door = open(Limits::default(), |_| async {
         let mut answer = text("last");
-        answer.headers.insert("connection", HeaderValue::from_static("close"));
+        answer.headers.unpacked().insert("connection", HeaderValue::from_static("close"));
         answer
     });
     let answer = say(door.address, &format!("{ONE}{ONE}")).await;

@@ -191,9 +191,9 @@ async fn the_origins_date_stays_and_framing_fields_do_not() {
     let door = open(Limits::default(), |_| async {
         let mut answer = text("ab");
         let old = "Thu, 01 Jan 1970 00:00:00 GMT";
-        answer.headers.insert("date", HeaderValue::from_static(old));
-        answer.headers.insert("content-length", HeaderValue::from_static("999"));
-        answer.headers.insert("transfer-encoding", HeaderValue::from_static("chunked"));
+        answer.headers.unpacked().insert("date", HeaderValue::from_static(old));
+        answer.headers.unpacked().insert("content-length", HeaderValue::from_static("999"));
+        answer.headers.unpacked().insert("transfer-encoding", HeaderValue::from_static("chunked"));
         answer
     });
     let answer = say(door.address, "GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n").await;
@@ -208,7 +208,7 @@ async fn head_and_not_modified_have_no_body() {
         let mut answer = text("abc");
         match request.target.as_str() {
             "/named" => {
-                answer.headers.insert(CONTENT_LENGTH, HeaderValue::from(42));
+                answer.headers.unpacked().insert(CONTENT_LENGTH, HeaderValue::from(42));
                 answer.body = Body::Empty;
             }
             "/304" => answer.status = StatusCode::NOT_MODIFIED,
@@ -267,7 +267,7 @@ async fn trailers_are_sent_to_viewers_that_ask_for_them() {
         let fields = [("x-end".parse().unwrap(), HeaderValue::from_static("9"))];
         parts.push(Ok(Chunk::Trailers(fields.into_iter().collect())));
         let mut answer = ok(Body::Stream { stream: stream::iter(parts).boxed(), bytes: None });
-        answer.headers.insert("trailer", HeaderValue::from_static("x-end"));
+        answer.headers.unpacked().insert("trailer", HeaderValue::from_static("x-end"));
         answer
     });
     let head = "GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n";

@@ -24,6 +24,13 @@ pub struct ResponseHeadersPolicy {
     pub server_timing: Option<ServerTiming>,
 }
 
+impl ResponseHeadersPolicy {
+    /// Whether it is the default.
+    pub fn changes_nothing(&self) -> bool {
+        *self == ResponseHeadersPolicy::default()
+    }
+}
+
 /// The answer to cross-origin requests (the Fetch standard's CORS protocol).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]

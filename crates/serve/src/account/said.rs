@@ -4,13 +4,11 @@
 use std::sync::Arc;
 
 use http::HeaderMap;
-use http::header::{
-    ACCEPT, ACCEPT_ENCODING, CONTENT_LENGTH, CONTENT_RANGE, CONTENT_TYPE, COOKIE, HeaderName,
-    HeaderValue, REFERER, USER_AGENT,
-};
+use http::header::{ACCEPT, ACCEPT_ENCODING, COOKIE, HeaderName, HeaderValue, REFERER, USER_AGENT};
+use model::fields::Common;
 use model::{Country, RealTimeLogConfig};
 
-use crate::message::Channel;
+use crate::message::{Channel, Headers};
 use crate::parse::Parsed;
 use crate::resolve::Resolved;
 use crate::world::World;
@@ -23,6 +21,13 @@ pub static TOLD: [HeaderName; 6] = [
     HeaderName::from_static("x-forwarded-for"),
     ACCEPT,
     ACCEPT_ENCODING,
+];
+
+/// Those of the response.
+const OF_THE_RESPONSE: [Common; 3] = [
+    Common::named("content-type"),
+    Common::named("content-length"),
+    Common::named("content-range"),
 ];
 
 /// The parts of a request and its response that only access logs tell.
@@ -66,8 +71,7 @@ impl Said {
     }
 
     /// Notes the header of the response.
-    pub(crate) fn answer(&mut self, headers: &HeaderMap) {
-        self.response =
-            [CONTENT_TYPE, CONTENT_LENGTH, CONTENT_RANGE].map(|name| headers.get(name).cloned());
+    pub(crate) fn answer(&mut self, headers: &Headers) {
+        self.response = OF_THE_RESPONSE.map(|name| headers.get(name));
     }
 }

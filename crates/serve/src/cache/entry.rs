@@ -41,9 +41,9 @@ pub struct CachedResponse {
     softened_at: AtomicU64,
     /// Until when it is served stale without asking the origin, because the origin failed, and how
     /// many requests it has answered.
-    excuse: Excuse,
-    /// When a reader last read a part of it.
-    read_at: Second,
+    excuse: Stamp,
+    /// When a reader last read a part of it, and its [`Preparation`] once that is known.
+    read_at: Stamp,
 }
 
 /// The `softened_at` of a copy that comes from a disk.
@@ -52,54 +52,54 @@ const RESTORED: u64 = 1;
 /// The number of hits that are counted: writing to popular objects at each would slow them down.
 pub const HITS_MAX: u8 = 15;
 
-/// A time that only moves forward. It is in seconds, not nanoseconds, to save memory in each copy.
-#[derive(Debug, Default)]
-struct Second(AtomicU32);
-
-impl Second {
-    /// Raises it to `moment`, rounded up to a full second.
-    fn reach(&self, moment: Moment) {
-        let seconds = moment.since_start().as_nanos().div_ceil(1_000_000_000);
-        self.0.fetch_max(u32::try_from(seconds).unwrap_or(u32::MAX), Ordering::Relaxed);
-    }
-
-    fn get(&self) -> u32 {
-        self.0.load(Ordering::Relaxed)
-    }
+/// What the stored head of an object needs in a plain hit (`respond::prepared`).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Preparation {
+    /// More than a patch.
+    Unfit = 1,
+    /// No viewer gets the body compressed here.
+    Plain,
+    /// Some viewers may, which its `Vary` does not say.
+    Encodable,
+    /// Some viewers may, and its `Vary` says so.
+    EncodableWithVary,
 }
 
-/// Sixteen times a number of seconds, and the hits up to [`HITS_MAX`]: fields of their own would
-/// take eight bytes of each copy.
+/// A time in seconds that only moves forward, and in its lowest four bits a small number: fields
+/// of their own would take more memory in each copy.
 #[derive(Debug, Default)]
-struct Excuse(AtomicU32);
+struct Stamp(AtomicU32);
 
-impl Excuse {
-    const HITS: u32 = HITS_MAX as u32;
+impl Stamp {
+    const NUMBER: u32 = 15;
 
     fn update(&self, how: impl Fn(u32) -> Option<u32>) -> Option<u32> {
         self.0.fetch_update(Ordering::Relaxed, Ordering::Relaxed, how).ok()
     }
 
+    /// Raises the time to `moment`, rounded up to a full second.
     fn reach(&self, moment: Moment) {
         let seconds = moment.since_start().as_nanos().div_ceil(1_000_000_000);
-        let until = u32::try_from(16 * seconds).unwrap_or(!Excuse::HITS);
-        self.update(|old| (old < until).then_some(until | old & Excuse::HITS));
+        let until = u32::try_from(16 * seconds).unwrap_or(!Stamp::NUMBER);
+        self.update(|old| (old < until).then_some(until | old & Stamp::NUMBER));
     }
 
-    fn holds_at(&self, now: Moment) -> bool {
-        now.since_start().as_secs() < u64::from(self.0.load(Ordering::Relaxed) / 16)
+    fn second(&self) -> u32 {
+        self.0.load(Ordering::Relaxed) / 16
     }
 
-    fn hits(&self) -> u8 {
-        (self.0.load(Ordering::Relaxed) & Excuse::HITS) as u8
+    fn number(&self) -> u8 {
+        (self.0.load(Ordering::Relaxed) & Stamp::NUMBER) as u8
     }
 
-    /// Counts a hit, and returns whether it is the first.
-    fn note_hit(&self) -> bool {
-        self.hits() < HITS_MAX
-            && self
-                .update(|old| (old & Excuse::HITS < Excuse::HITS).then_some(old + 1))
-                .is_some_and(|old| old & Excuse::HITS == 0)
+    fn set_number(&self, number: u8) {
+        self.update(|old| Some(old & !Stamp::NUMBER | u32::from(number)));
+    }
+
+    /// Adds one to the number, up to [`HITS_MAX`], and returns whether it was zero.
+    fn count(&self) -> bool {
+        self.update(|old| (old & Stamp::NUMBER < u32::from(HITS_MAX)).then(|| old + 1))
+            .is_some_and(|old| old & Stamp::NUMBER == 0)
     }
 }
 
@@ -155,17 +155,17 @@ impl Entry {
 
     /// Notes that it answers a request, and returns whether this is the first one.
     pub fn note_hit(&self) -> bool {
-        self.copy().is_some_and(|copy| copy.excuse.note_hit())
+        self.copy().is_some_and(|copy| copy.excuse.count())
     }
 
     /// How many requests it has answered from the cache, up to [`HITS_MAX`].
     pub fn hits(&self) -> u8 {
-        self.copy().map_or(0, |copy| copy.excuse.hits())
+        self.copy().map_or(0, |copy| copy.excuse.number())
     }
 
     /// The second in which a reader last read a part of it.
     pub fn read_at(&self) -> u32 {
-        self.copy().map_or(0, |copy| copy.read_at.get())
+        self.copy().map_or(0, |copy| copy.read_at.second())
     }
 }
 
@@ -180,8 +180,8 @@ impl CachedResponse {
             checked,
             born_at,
             softened_at: AtomicU64::default(),
-            excuse: Excuse::default(),
-            read_at: Second::default(),
+            excuse: Stamp::default(),
+            read_at: Stamp::default(),
         }
     }
 
@@ -211,12 +211,24 @@ impl CachedResponse {
 
     /// Whether it may be served stale at `now` without asking the origin.
     pub(crate) fn is_excused_at(&self, now: Moment) -> bool {
-        self.excuse.holds_at(now)
+        now.since_start().as_secs() < u64::from(self.excuse.second())
     }
 
     /// Notes that a reader reads a part of it at `now`.
     pub(crate) fn note_reading(&self, now: Moment) {
         self.read_at.reach(now);
+    }
+
+    /// What its head needs in a plain hit; `find` is only asked the first time.
+    pub(crate) fn preparation(&self, find: impl FnOnce() -> Preparation) -> Preparation {
+        use Preparation::{Encodable, EncodableWithVary, Plain, Unfit};
+        let number = self.read_at.number();
+        let mut all = [Unfit, Plain, Encodable, EncodableWithVary].into_iter();
+        all.find(|known| *known as u8 == number).unwrap_or_else(|| {
+            let found = find();
+            self.read_at.set_number(found as u8);
+            found
+        })
     }
 
     /// Sets the time when its content was made to `born_at`, if that is earlier.
@@ -242,13 +254,14 @@ mod tests {
 
     #[test]
     fn hits_are_counted_up_to_a_limit_whatever_else_happens() {
-        let excuse = Excuse::default();
-        let first = (0..20).filter(|_| excuse.note_hit()).count();
+        let excuse = Stamp::default();
+        let first = (0..20).filter(|_| excuse.count()).count();
         let at = |seconds| Moment::at(Duration::from_secs(seconds));
         excuse.reach(at(7));
         excuse.reach(at(5));
-        assert_eq!((first, excuse.hits()), (1, HITS_MAX));
-        assert!(excuse.holds_at(at(6)) && !excuse.holds_at(at(7)));
+        assert_eq!((first, excuse.number(), excuse.second()), (1, HITS_MAX, 7));
+        excuse.set_number(2);
+        assert_eq!((excuse.number(), excuse.second()), (2, 7));
     }
 
     #[test]

@@ -4,7 +4,7 @@
 //! `Vary`, its key holds a signpost, the list of these fields, and each variant is stored under a
 //! derived key (RFC 9111 §4.1).
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use caching::{Stored, Validators, Validity, Why};
 use futures_util::future::BoxFuture;
@@ -19,7 +19,7 @@ use crate::cache::load::Load;
 use crate::cache::manifest::Manifest;
 use crate::cache_request::{Asker, CacheBypass, CacheRequest};
 use crate::ports::Outline;
-use crate::representation::{Representation, Sliced, Unpacked};
+use crate::representation::{Representation, Sliced};
 use crate::world::World;
 
 /// The result of a look-up, with the key of the variant that the request selects.
@@ -153,11 +153,7 @@ impl Found {
         let (entry, permit) = self.admit(world, account, verdict);
         match Manifest::of(key, &entry) {
             Some(manifest) => Representation::Sliced(Sliced::kept(manifest), permit),
-            None => {
-                let copy = entry.copy().expect("what passed the gate is a copy");
-                let unpacked = Unpacked::of(copy);
-                Representation::Stored(entry, unpacked, permit)
-            }
+            None => Representation::Stored(entry, OnceLock::new(), permit),
         }
     }
 

@@ -118,8 +118,12 @@ pub(crate) fn passage(world: &World, distribution: &Distribution) -> Passage {
 /// The `Via` of this node (RFC 9110 §7.6.3). The mesh counts as one gateway, named after the node
 /// that responds.
 pub(crate) fn via(world: &World) -> HeaderValue {
-    let text = ["1.1 ", world.name.as_str(), ".shoal"].concat();
-    HeaderValue::try_from(text).expect("a node name is a DNS label")
+    HeaderValue::try_from(via_text(world)).expect("a node name is a DNS label")
+}
+
+/// The same as text.
+pub(crate) fn via_text(world: &World) -> String {
+    ["1.1 ", world.name.as_str(), ".shoal"].concat()
 }
 
 /// Removes hop-by-hop fields from an origin's interim responses.

@@ -61,7 +61,7 @@ pub(crate) async fn open(
         StatusCode::SWITCHING_PROTOCOLS => Delivery::through(traffic),
         _ => Delivery::default(),
     };
-    Ok(Response { status, headers, body, delivery })
+    Ok(Response { status, headers: headers.into(), body, delivery })
 }
 
 /// The WebSockets on one node: how many there are, in all and for each viewer address.

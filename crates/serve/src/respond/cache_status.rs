@@ -36,16 +36,20 @@ pub(crate) fn add_to(
     trail: &str,
 ) {
     headers.append(VIA, origin::via(world));
-    let said = match account.verdict {
+    headers.insert(X_CACHE, HeaderValue::from_static(x_cache(account, status)));
+    if let Ok(trail) = HeaderValue::from_str(trail) {
+        headers.append(CACHE_STATUS, trail);
+    }
+}
+
+/// The `X-Cache` of a response with `status`.
+pub(crate) fn x_cache(account: &Account, status: StatusCode) -> &'static str {
+    match account.verdict {
         Verdict::Hit | Verdict::Stale => "Hit from shoal",
         Verdict::Revalidated(_) => "RefreshHit from shoal",
         Verdict::None => "Error from shoal",
         Verdict::Forwarded(_) if status.is_server_error() => "Error from shoal",
         Verdict::Forwarded(_) => "Miss from shoal",
-    };
-    headers.insert(X_CACHE, HeaderValue::from_static(said));
-    if let Ok(trail) = HeaderValue::from_str(trail) {
-        headers.append(CACHE_STATUS, trail);
     }
 }
 

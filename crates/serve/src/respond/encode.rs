@@ -39,9 +39,14 @@ pub(crate) fn decide(
     request: &CacheRequest,
     representation: &Representation,
 ) -> Option<Encoding> {
-    let may_encode = request.behavior().compress && world.encoders.is_some();
     let (head, length) = (representation.head(), representation.body_bytes());
-    may_encode.then(|| caching::encoding(&request.headers, request.coding, head, length))
+    let decide = || caching::encoding(&request.headers, request.coding, head, length);
+    is_enabled(world, request).then(decide)
+}
+
+/// Whether any response to `request` may be compressed here.
+pub(crate) fn is_enabled(world: &World, request: &CacheRequest) -> bool {
+    request.behavior().compress && world.encoders.is_some()
 }
 
 /// The compressed body from the cache, if it is there. Its length is then known.

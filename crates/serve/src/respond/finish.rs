@@ -10,8 +10,8 @@ use std::sync::Arc;
 
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either};
-use http::header::ALT_SVC;
-use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
+use http::{HeaderMap, Method, StatusCode, Version};
+use model::fields::Common;
 use model::{Attributes, CacheKey, Path, Tier};
 use policy::{Asked, CacheDetail, Dressing, ErrorPage, Scheme, Timing};
 
@@ -28,6 +28,8 @@ use crate::respond::cache_status::{CACHE_STATUS, X_CACHE};
 use crate::rewrite;
 use crate::visit::{self, Visit};
 use crate::world::World;
+
+const ALT_SVC: Common = Common::named("alt-svc");
 
 /// The parts of a visit that are needed after it was answered.
 pub(crate) struct Finish {
@@ -100,7 +102,7 @@ impl Finish {
     ) -> Response {
         if has_page
             && let Some(page) = policy::error_page(&self.resolved.distribution, response.status)
-            && let Some(shown) = self.page(world, &page, &response.headers, account).await
+            && let Some(shown) = self.page(world, &page, response.headers.unpacked(), account).await
         {
             response = shown;
         }
@@ -114,18 +116,15 @@ impl Finish {
 
     /// The response with the fields that the distribution and this edge add.
     fn dressed(&self, world: &World, mut response: Response, account: &Account) -> Response {
-        if self.offers_http3
-            && let Ok(offer) = HeaderValue::from_str(&policy::http3_offer(world.https_port))
-        {
-            response.headers.insert(ALT_SVC, offer);
+        if self.offers_http3 {
+            response.headers.replace(ALT_SVC, policy::http3_offer(world.https_port));
         }
-        let timing = self.tells_timing.then(|| timing(world, account));
-        let dressing = Dressing { asked: &self.asked, timing };
-        policy::dress(
-            &self.resolved.behavior().response_headers_policy,
-            &dressing,
-            &mut response.headers,
-        );
+        let fields = &self.resolved.behavior().response_headers_policy;
+        if !fields.changes_nothing() {
+            let timing = self.tells_timing.then(|| timing(world, account));
+            let dressing = Dressing { asked: &self.asked, timing };
+            policy::dress(fields, &dressing, response.headers.unpacked());
+        }
         response
     }
 
@@ -163,10 +162,11 @@ impl Finish {
             }
         };
         shown.status = page.status;
+        let headers = shown.headers.unpacked();
         for name in [CACHE_STATUS, X_CACHE] {
-            shown.headers.remove(&name);
+            headers.remove(&name);
             for value in error.get_all(&name) {
-                shown.headers.append(&name, value.clone());
+                headers.append(&name, value.clone());
             }
         }
         Some(shown)

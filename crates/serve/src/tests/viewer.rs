@@ -11,7 +11,7 @@ use futures_util::{FutureExt, StreamExt};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Version};
 
 use super::origin::Gate;
-use crate::{Body, BodyError, BodyStream, Chunk, Request, Response, Scheme, World};
+use crate::{Body, BodyError, BodyStream, Chunk, Headers, Request, Response, Scheme, World};
 
 /// A request to send.
 pub(super) struct Ask {
@@ -117,7 +117,8 @@ impl Ask {
 }
 
 async fn read(response: Response, reads: Option<Gate>, noted: &Mutex<Received>) {
-    noted.lock().unwrap().head = Some((response.status, response.headers));
+    noted.lock().unwrap().is_patched = matches!(response.headers, Headers::Patched(_));
+    noted.lock().unwrap().head = Some((response.status, response.headers.into_map()));
     if let Some(gate) = reads {
         gate.passed().await;
     }
@@ -148,6 +149,7 @@ async fn read(response: Response, reads: Option<Gate>, noted: &Mutex<Received>) 
 struct Received {
     hints: Vec<HeaderMap>,
     head: Option<(StatusCode, HeaderMap)>,
+    is_patched: bool,
     chunks: Vec<Bytes>,
     trailers: Option<HeaderMap>,
     end: Option<Result<(), BodyError>>,
@@ -188,7 +190,13 @@ impl Viewer {
         lines.join(", ")
     }
 
-    fn head(&self) -> (StatusCode, HeaderMap) {
+    /// Whether the head is a stored one with a patch.
+    pub(super) fn is_patched(&self) -> bool {
+        self.received.lock().unwrap().is_patched
+    }
+
+    /// The status and all fields.
+    pub(super) fn head(&self) -> (StatusCode, HeaderMap) {
         self.received.lock().unwrap().head.clone().expect("no head has arrived")
     }
 
