@@ -11,7 +11,7 @@ use http::header::{CONTENT_LENGTH, HOST, HeaderValue, TRANSFER_ENCODING};
 use http::uri::{PathAndQuery, Uri};
 use http::{HeaderMap, HeaderName, Method, Request};
 use http_body::Body as _;
-use model::Host;
+use model::Authority;
 use serve::{Body, Interim, OriginError, OriginRequest};
 
 use crate::outgoing::{Outgoing, Witness};
@@ -62,7 +62,8 @@ pub(crate) fn compose(
     let OriginRequest { method, host, forwarded_host, target, mut headers, body, .. } = request;
     let refuse = |what| OriginError::Unreachable(format!("{what} for {address} is unfit"));
     let target = PathAndQuery::try_from(target).map_err(|_| refuse("the target"))?;
-    let value = |host: Host| HeaderValue::try_from(host.as_str()).map_err(|_| refuse("the host"));
+    let value =
+        |host: Authority| HeaderValue::try_from(host.to_string()).map_err(|_| refuse("the host"));
     headers.insert(HOST, value(host)?);
     if let Some(asked) = forwarded_host {
         headers.insert(X_FORWARDED_HOST, value(asked)?);

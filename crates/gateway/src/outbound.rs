@@ -104,7 +104,7 @@ impl Fetch {
         lane: Arc<Lane>,
         mut request: OriginRequest,
     ) -> Result<Fetch, OriginError> {
-        let tls_name = origin.sni.as_ref().unwrap_or(&request.host).clone();
+        let tls_name = origin.sni.as_ref().unwrap_or(&request.host.host).clone();
         let party = request.party;
         let (interim, upload) = (request.interim.take(), Upload::default());
         let mut message = compose(&lane.address, request, &upload)?;

@@ -226,7 +226,7 @@ fn to_origin(method: Method, target: &str, body: Body) -> serve::OriginRequest {
     serve::OriginRequest {
         tls: false,
         method,
-        host: model::Host::parse("shop.example").unwrap(),
+        host: model::Authority::parse("shop.example").unwrap(),
         forwarded_host: None,
         target: target.into(),
         headers: HeaderMap::new(),

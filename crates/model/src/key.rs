@@ -49,6 +49,7 @@ pub enum Place {
     Codings = 8,
     Scheme = 9,
     Detour = 10,
+    Port = 20,
 }
 
 /// Makes a key from parts, each written as its place, its length and its bytes. Two different lists

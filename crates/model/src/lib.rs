@@ -79,7 +79,7 @@ pub use sealed::{PublicKey, Sealed, SecretName, SignedKey};
 pub use secret::Secret;
 pub use site_key::{KeyKind, SiteKey};
 pub use tag::{Tag, Tags};
-pub use url::{Host, Path};
+pub use url::{Authority, Host, Path};
 pub use viewer::{Subscriber, Viewer};
 pub use viewer_certificate::{CertificateChoice, HttpVersion, SecurityPolicy, ViewerCertificate};
 pub use zone::Zone;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::name::Invalid;
-use crate::url::Host;
+use crate::url::{Authority, Host};
 
 mod protocol;
 mod host_header;
@@ -64,8 +64,8 @@ pub struct Origin {
     /// A path that is put before that of every request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin_path: Option<OriginPath>,
-    /// The `Host` that it gets: `viewer`, which is the default, `origin`, or a name. `host_header`
-    /// means the same.
+    /// The `Host` that it gets: `viewer`, which is the default, `origin`, or a name with an optional
+    /// port. `host_header` means the same.
     #[serde(default, alias = "host_header")]
     #[cfg_attr(feature = "schema", schema(value_type = Option<String>))]
     pub host: Option<HostHeader>,
@@ -192,12 +192,12 @@ impl Origin {
     }
 
     /// The `Host` that it gets for a request to `asked`.
-    pub fn host_for(&self, asked: &Host) -> Host {
+    pub fn host_for(&self, asked: &Authority) -> Authority {
         match &self.host {
             None | Some(HostHeader::Viewer) => asked.clone(),
             Some(HostHeader::Named(host)) => host.clone(),
             Some(HostHeader::Origin) => {
-                Host::parse(&self.domain_name).unwrap_or_else(|_| asked.clone())
+                Host::parse(&self.domain_name).map_or_else(|_| asked.clone(), Authority::from)
             }
         }
     }
@@ -304,7 +304,7 @@ mod tests {
 
     #[test]
     fn an_origin_with_a_certificate_is_asked_for_the_name_in_it() {
-        let asked = Host::parse("shop.example").unwrap();
+        let asked = Authority::parse("shop.example").unwrap();
         for (url, expect) in [
             ("https://www.example.org", "www.example.org"),
             ("https://127.0.0.1:8443", "shop.example"),
@@ -312,7 +312,7 @@ mod tests {
             ("https://localhost", "shop.example"),
             ("http://www.example.org", "shop.example"),
         ] {
-            assert_eq!(Origin::at(url).unwrap().host_for(&asked).as_str(), expect, "{url}");
+            assert_eq!(Origin::at(url).unwrap().host_for(&asked).to_string(), expect, "{url}");
         }
     }
 

@@ -1,11 +1,13 @@
 //! The canonical URL. The cache key, purges and the upstream request all use the same parsed form,
 //! so they cannot disagree about what a URL means.
 //!
-//! Host: lower case, no default port, no trailing dot. Path: percent-encoding normalised (RFC 3986
+//! Host: lower case, no port, no trailing dot. Path: percent-encoding normalised (RFC 3986
 //! §6.2.2: unreserved characters decoded, hex in upper case), dot segments removed (§5.2.4), the
 //! query kept as sent. `%2F` stays encoded: it is data, not a separator. Double slashes are kept
 //! unless a distribution merges them. A host in other letters than ASCII becomes the `xn--` name
 //! that browsers send for it (UTS 46, RFC 5891).
+
+mod authority;
 
 use std::borrow::Borrow;
 use std::sync::Arc;
@@ -15,7 +17,9 @@ use serde::{Deserialize, Serialize};
 use crate::limits::URL_BYTES_MAX;
 use crate::name::{Invalid, checked_text};
 
-/// The host a viewer asked for: lower case, without a default port or trailing dot.
+pub use authority::{Authority, VIEWER_PORT};
+
+/// The host a viewer asked for: lower case, without a port or trailing dot.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema), schema(value_type = String))]
 #[cfg_attr(feature = "schema", schema(examples("shop.example", "*.shop.example")))]

@@ -35,7 +35,7 @@ impl Behalf {
 }
 
 /// Fields that may be sent on everybody's behalf without being in the cache key.
-static FOR_EVERYBODY: [HeaderName; 20] = [
+static FOR_EVERYBODY: [HeaderName; 21] = [
     // Negotiation (RFC 9110 §12.5, §10.1.5).
     header::ACCEPT,
     header::ACCEPT_CHARSET,
@@ -54,11 +54,12 @@ static FOR_EVERYBODY: [HeaderName; 20] = [
     header::IF_UNMODIFIED_SINCE,
     header::RANGE,
     // About the path of the request: `CDN-Loop` finds loops (RFC 8586), and we write the others
-    // ourselves. The viewer's scheme is in the key.
+    // ourselves. The viewer's scheme and port are in the key.
     HeaderName::from_static("cdn-loop"),
     header::VIA,
     HeaderName::from_static("x-forwarded-for"),
     HeaderName::from_static("x-forwarded-proto"),
+    HeaderName::from_static("shoal-port"),
     // Numbers that connect requests (W3C Trace Context).
     HeaderName::from_static("traceparent"),
     HeaderName::from_static("tracestate"),

@@ -21,7 +21,7 @@ use crate::{cookies, encoding, query};
 
 /// Fields that HTTP itself needs: about the body, the viewer's copy, caching and the path of the
 /// request.
-static NEEDED: [HeaderName; 24] = [
+static NEEDED: [HeaderName; 25] = [
     header::CACHE_CONTROL,
     header::PRAGMA,
     header::CONTENT_LENGTH,
@@ -31,6 +31,7 @@ static NEEDED: [HeaderName; 24] = [
     header::CONTENT_RANGE,
     header::EXPECT,
     header::HOST,
+    HeaderName::from_static("shoal-port"),
     header::IF_MATCH,
     header::IF_MODIFIED_SINCE,
     header::IF_NONE_MATCH,

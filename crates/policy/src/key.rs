@@ -12,6 +12,7 @@ use http::HeaderMap;
 use model::evidence::KeyPart;
 use model::key::{KeyHasher, Place};
 use model::policy::Names;
+use model::url::VIEWER_PORT;
 use model::{Attributes, CacheBehavior, CacheKey, CachePolicy, FieldName, Path};
 
 use crate::cookies::{self, Cookie};
@@ -46,6 +47,10 @@ pub fn key(behavior: &CacheBehavior, kept: &Attributes, headers: &HeaderMap) -> 
     // An origin may depend on the scheme, for example to redirect to https.
     if came_with_tls(headers) {
         hasher.part(Place::Scheme, Scheme::Https.as_str().as_bytes());
+    }
+    // An origin builds links from the port in `Host`, which any viewer can choose.
+    if let Some(port) = headers.get(&VIEWER_PORT) {
+        hasher.part(Place::Port, port.as_bytes());
     }
     hasher.finish()
 }

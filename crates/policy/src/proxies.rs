@@ -11,6 +11,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use http::header::{FORWARDED, InvalidHeaderValue};
 use http::{HeaderMap, HeaderName, HeaderValue};
+use model::url::VIEWER_PORT;
 use model::{Prefix, Viewer};
 
 use crate::verdict::Scheme;
@@ -70,15 +71,25 @@ pub fn arrival<'a>(
     arrival
 }
 
-/// Sets the fields that tell the next hop the viewer's scheme, and its address if it asks itself.
-pub fn tell_arrival(viewer: Option<Viewer>, scheme: Scheme, headers: &mut HeaderMap) {
-    let is_hearsay = |name: &&HeaderName| name.as_str().starts_with(PREFIX) || **name == FORWARDED;
+/// Sets the fields that tell the next hop the viewer's scheme, the `port` that it named unless that
+/// is the scheme's default, and its address if it asks itself.
+pub fn tell_arrival(
+    viewer: Option<Viewer>,
+    (scheme, port): (Scheme, Option<u16>),
+    headers: &mut HeaderMap,
+) {
+    let is_hearsay = |name: &&HeaderName| {
+        name.as_str().starts_with(PREFIX) || **name == FORWARDED || **name == VIEWER_PORT
+    };
     let hearsay: Vec<HeaderName> = headers.keys().filter(is_hearsay).cloned().collect();
     hearsay.iter().for_each(|name| drop(headers.remove(name)));
     if let Some(Ok(address)) = viewer.map(spelled) {
         headers.insert(FOR, address);
     }
     headers.insert(PROTO, HeaderValue::from_static(scheme.as_str()));
+    if let Some(port) = port.filter(|port| *port != scheme.default_port()) {
+        headers.insert(&VIEWER_PORT, HeaderValue::from(port));
+    }
 }
 
 /// The viewer's address. Every request needs it, and the standard library's way takes as long as a
@@ -202,7 +213,9 @@ mod tests {
         let mut headers = fields(
             "x-forwarded-for:1.1.1.1|x-forwarded-host:evil|x-forwarded-port:1|a:b|forwarded:for=x",
         );
-        tell_arrival(Some(Viewer::at([192, 0, 2, 1].into())), Scheme::Https, &mut headers);
+        headers.insert(&VIEWER_PORT, HeaderValue::from(666));
+        let viewer = Viewer::at([192, 0, 2, 1].into());
+        tell_arrival(Some(viewer), (Scheme::Https, Some(443)), &mut headers);
         assert_eq!(headers, fields("a:b|x-forwarded-for:192.0.2.1|x-forwarded-proto:https"));
     }
 }

@@ -19,8 +19,8 @@ use flow::{Change, Fault};
 use futures_util::future::BoxFuture;
 use http::{HeaderMap, Method, StatusCode};
 use model::{
-    Country, DistributionName, FieldLevelEncryption, Host as HostName, Invalidation, Level,
-    LogPosition, Moment, NodeName, Origin, Party, Region, SiteKey,
+    Authority, Country, DistributionName, FieldLevelEncryption, Invalidation, Level, LogPosition,
+    Moment, NodeName, Origin, Party, Region, SiteKey,
 };
 use placement::{Seat, View};
 use policy::access::Claim;
@@ -113,9 +113,9 @@ pub struct OriginRequest {
     /// Whether it is sent with TLS.
     pub tls: bool,
     /// The `Host` to send.
-    pub host: HostName,
+    pub host: Authority,
     /// The host that the viewer asked for, if the origin gets another one: `X-Forwarded-Host`.
-    pub forwarded_host: Option<HostName>,
+    pub forwarded_host: Option<Authority>,
     /// Path and query.
     pub target: String,
     /// End-to-end header fields.

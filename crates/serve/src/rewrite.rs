@@ -18,7 +18,7 @@ pub(crate) fn fields(world: &World, visit: &mut Visit) {
 
 /// The same with `headers` of the visit.
 pub(crate) fn describe(world: &World, visit: &Visit, headers: &mut HeaderMap) {
-    policy::tell_arrival(visit.viewer, visit.scheme, headers);
+    policy::tell_arrival(visit.viewer, (visit.scheme, visit.port), headers);
     let country = || visit.viewer.and_then(|viewer| world.countries.of(viewer.address()));
     policy::derive(visit.resolved.behavior(), country, headers);
 }

@@ -51,3 +51,4 @@ mod access;
 mod encryption;
 mod groups;
 mod shields;
+mod viewer_port;

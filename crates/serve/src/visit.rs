@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use http::{HeaderMap, Method};
 use model::limits::{CONFIRM, SLICE_BYTES, SLICED_BYTES_MAX};
-use model::{Attributes, Distribution, Freshness, LogPosition, Moment, Party, Tier, Viewer};
+use model::{
+    Attributes, Authority, Distribution, Freshness, LogPosition, Moment, Party, Tier, Viewer,
+};
 use policy::Scheme;
 
 use crate::body::{Body, BodyStream};
@@ -22,6 +24,8 @@ pub(crate) struct Visit {
     pub(crate) method: Method,
     /// Whether it came over HTTP or HTTPS.
     pub(crate) scheme: Scheme,
+    /// The port in its `Host`, if there is one.
+    pub(crate) port: Option<u16>,
     /// Whether this node accepted the TLS connection that it came over.
     pub(crate) has_tls: bool,
     /// The viewer; `None` if this node itself requests an error page.
@@ -46,19 +50,33 @@ impl Visit {
         let Parsed { method, scheme, secured_for, viewer, headers, body, .. } = parsed;
         let Parsed { websocket, interim, url: sent, .. } = parsed;
         let (has_tls, viewer) = (secured_for.is_some(), Some(viewer));
-        Visit { method, scheme, has_tls, viewer, sent, resolved, headers, body, websocket, interim }
+        let port = Authority::port_in(&sent.host);
+        Visit {
+            method,
+            scheme,
+            port,
+            has_tls,
+            viewer,
+            sent,
+            resolved,
+            headers,
+            body,
+            websocket,
+            interim,
+        }
     }
 
     /// A request of this node for an error page, without any preferences. The page is for a viewer
-    /// who uses `scheme`: otherwise an origin may answer with a redirect to HTTPS.
+    /// who uses `scheme` and `port`: otherwise an origin may answer with a redirect to HTTPS.
     pub(crate) fn for_page(
         distribution: &Arc<Distribution>,
         asked: Attributes,
-        scheme: Scheme,
+        (scheme, port): (Scheme, Option<u16>),
     ) -> Visit {
         Visit {
             method: Method::GET,
             scheme,
+            port,
             has_tls: false,
             viewer: None,
             sent: SentUrl::default(),

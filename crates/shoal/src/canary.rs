@@ -107,7 +107,7 @@ mod tests {
     fn only_what_a_purge_covers_is_a_violation() {
         let sample = Sample {
             distribution: "shop".parse().unwrap(),
-            host: model::Host::parse("shop.example").unwrap(),
+            host: model::Authority::parse("shop.example").unwrap(),
             path: model::Path::parse("/a").unwrap(),
             tags: Vec::new(),
             as_of: model::LogPosition::default(),

@@ -234,7 +234,7 @@ pub(crate) async fn post(
     let request = OriginRequest {
         method: Method::POST,
         tls: server.starts_with("https:"),
-        host: host_of(server).map_err(Failure::Final)?,
+        host: host_of(server).map_err(Failure::Final)?.into(),
         forwarded_host: None,
         target: target.to_owned(),
         headers,

@@ -140,7 +140,7 @@ impl Origin {
     fn page_of(&self, request: &OriginRequest) -> Option<usize> {
         self.setting.scenario.site.pages.iter().position(|page| {
             let attributes = &page.attributes;
-            attributes.host == request.host && attributes.path.as_str() == request.target
+            attributes.host == request.host.host && attributes.path.as_str() == request.target
         })
     }
 

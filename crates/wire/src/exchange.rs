@@ -10,7 +10,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use model::limits::{FRAME_BYTES_MAX, HEADER_FIELDS_MAX, SLICE_BYTES, SLICED_BYTES_MAX, TAGS_MAX};
-use model::{Attributes, DistributionName, Host, LogPosition, Party, Path, Tier};
+use model::url::VIEWER_PORT;
+use model::{Attributes, Authority, DistributionName, LogPosition, Party, Path, Tier};
 use serde::{Deserialize, Serialize, Serializer};
 
 use crate::codec::{self, Malformed};
@@ -105,8 +106,8 @@ pub struct AnswerHead {
 pub struct Sample {
     /// The distribution of the content.
     pub distribution: DistributionName,
-    /// The host that was asked for.
-    pub host: Host,
+    /// The host that was asked for, with the port in the copy's key.
+    pub host: Authority,
     /// Canonical path and query.
     pub path: Path,
     /// Marks of the copy's tags.
@@ -185,6 +186,8 @@ impl Serialize for Raw<'_> {
 struct QuestionWire<'a> {
     tier: u8,
     distribution: &'a str,
+    /// With the viewer's port. Older nodes drop it here. A header they would pass on, and then
+    /// store the response for that port under a key without it.
     host: &'a str,
     path: &'a str,
     headers: Fields<'a>,
@@ -216,14 +219,17 @@ enum AnswerWire<'a> {
 impl Question {
     /// The question as one frame.
     pub fn encode(&self) -> Bytes {
+        let host = Authority::requested(&self.attributes.host, &self.headers).to_string();
+        let mut headers = fields(&self.headers);
+        headers.retain(|(Raw(name), _)| *name != VIEWER_PORT.as_str().as_bytes());
         codec::encode_within(
             USUAL_BYTES,
             &QuestionWire {
                 tier: self.tier as u8,
                 distribution: self.attributes.distribution.as_str(),
-                host: self.attributes.host.as_str(),
+                host: &host,
                 path: self.attributes.path.as_str(),
-                headers: fields(&self.headers),
+                headers,
                 applied: self.applied,
                 since: self.since,
                 party: self.party,
@@ -239,6 +245,10 @@ impl Question {
         if wire.slice.is_some_and(|number| number >= SLICED_BYTES_MAX / SLICE_BYTES) {
             return Err(Malformed::Value("slice"));
         }
+        let Authority { host, port } =
+            Authority::parse(wire.host).map_err(|_| Malformed::Value("host"))?;
+        let mut headers = header_map(frame, wire.headers)?;
+        Authority::set_port(&mut headers, port);
         Ok(Question {
             tier: *tier,
             attributes: Arc::new(Attributes {
@@ -246,10 +256,10 @@ impl Question {
                     .distribution
                     .parse()
                     .map_err(|_| Malformed::Value("distribution"))?,
-                host: Host::parse(wire.host).map_err(|_| Malformed::Value("host"))?,
+                host,
                 path: Path::parse(wire.path).map_err(|_| Malformed::Value("path"))?,
             }),
-            headers: Arc::new(header_map(frame, wire.headers)?),
+            headers: Arc::new(headers),
             applied: wire.applied,
             since: wire.since,
             party: wire.party,
@@ -363,6 +373,8 @@ fn header_map(frame: &Bytes, fields: Fields<'_>) -> Result<HeaderMap, Malformed>
 
 #[cfg(test)]
 mod tests {
+    use model::Host;
+
     use super::*;
 
     fn question() -> Question {
@@ -395,6 +407,20 @@ mod tests {
     #[test]
     fn a_question_arrives_as_it_was_sent() {
         assert_eq!(Question::decode(&question().encode()).unwrap(), question());
+    }
+
+    #[test]
+    fn viewer_port_travels_in_the_host_and_never_as_a_header() {
+        let mut asked = question();
+        Authority::set_port(Arc::make_mut(&mut asked.headers), Some(8080));
+        let frame = asked.encode();
+        assert_eq!(Question::decode(&frame).unwrap(), asked);
+        let mut wire: QuestionWire = codec::decode(&frame, FRAME_BYTES_MAX).unwrap();
+        assert_eq!((wire.host, wire.headers.len()), ("shop.example:8080", 2));
+        // As an older edge passes on what its viewer made up.
+        wire.host = "shop.example";
+        wire.headers.push((Raw(b"shoal-port"), Raw(b"666")));
+        assert_eq!(Question::decode(&codec::encode(&wire)).unwrap(), question());
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Our side of connections to origins: the requests we send, and how connections are reused, shared
 //! and closed.
 
-use model::Host;
+use model::Authority;
 use serve::{OriginError, OriginRequest, Origins};
 
 use super::*;
@@ -111,9 +111,11 @@ async fn hosts_at_one_address_share_its_connections() {
     let outbound = Outbound::new();
     for (host, forwarded, expect) in [
         ("a.internal", Some("shop.example"), "host: a.internal x-forwarded-host: shop.example"),
+        ("a:81", Some("[::1]:82"), "host: a:81 x-forwarded-host: [::1]:82"),
         ("shop.example", None, "host: shop.example"),
     ] {
-        let [host, forwarded_host] = [Some(host), forwarded].map(|host| Host::parse(host?).ok());
+        let [host, forwarded_host] =
+            [Some(host), forwarded].map(|host| Authority::parse(host?).ok());
         let host = host.unwrap();
         let request =
             OriginRequest { host, forwarded_host, ..to_origin(Method::GET, "/", Body::Empty) };

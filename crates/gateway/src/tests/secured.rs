@@ -108,7 +108,7 @@ async fn answer(_: usize, mut stream: TlsStream<TcpStream>) {
 
 fn request(host: &str) -> OriginRequest {
     let request = to_origin(Method::GET, "/", Body::Empty);
-    OriginRequest { tls: true, host: Host::parse(host).unwrap(), ..request }
+    OriginRequest { tls: true, host: Host::parse(host).unwrap().into(), ..request }
 }
 
 async fn ask(outbound: &Outbound, origin: &Origin, host: &str) -> Result<(), OriginError> {

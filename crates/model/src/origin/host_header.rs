@@ -5,7 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::name::Invalid;
-use crate::url::Host;
+use crate::url::Authority;
 
 /// Which `Host` an origin gets. If it is not the viewer's, that one is in `X-Forwarded-Host`.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -15,18 +15,8 @@ pub enum HostHeader {
     Viewer,
     /// The origin's own `domain_name`: `origin`.
     Origin,
-    /// This one.
-    Named(Host),
-}
-
-impl HostHeader {
-    fn as_str(&self) -> &str {
-        match self {
-            HostHeader::Viewer => "viewer",
-            HostHeader::Origin => "origin",
-            HostHeader::Named(host) => host.as_str(),
-        }
-    }
+    /// This one, which may have a port.
+    Named(Authority),
 }
 
 impl TryFrom<String> for HostHeader {
@@ -37,23 +27,26 @@ impl TryFrom<String> for HostHeader {
             "origin" => return Ok(HostHeader::Origin),
             _ => {}
         }
-        let expected = "\"viewer\", \"origin\", or a host name or address without a port";
-        // With a port it would be valid too, but without it.
-        let is_alone = Host::parse(&format!("{given}:80")).is_ok();
-        let host = Host::parse(&given).ok().filter(|_| is_alone);
+        let expected = "\"viewer\", \"origin\", or a host name or address, with an optional port";
+        let host = Authority::parse(&given).ok();
+        let host = host.filter(|host| host.port != Some(0) && !given.ends_with(':'));
         host.map(HostHeader::Named).ok_or_else(|| Invalid::new("host", &given, expected))
     }
 }
 
 impl From<HostHeader> for String {
     fn from(choice: HostHeader) -> String {
-        choice.as_str().to_owned()
+        match choice {
+            HostHeader::Viewer => "viewer".to_owned(),
+            HostHeader::Origin => "origin".to_owned(),
+            HostHeader::Named(host) => host.to_string(),
+        }
     }
 }
 
 impl fmt::Debug for HostHeader {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
+        f.write_str(&String::from(self.clone()))
     }
 }
 
@@ -62,12 +55,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_host_is_a_choice_or_a_name_without_a_port() {
-        for given in ["viewer", "origin", "shop.example", "[::1]", "192.0.2.1"] {
+    fn a_host_is_a_choice_or_a_name_with_an_optional_port() {
+        for given in ["viewer", "origin", "shop.example", "[::1]", "192.0.2.1", "a:80", "[::1]:81"]
+        {
             let parsed = HostHeader::try_from(given.to_owned()).unwrap();
             assert_eq!(String::from(parsed), given);
         }
-        for given in ["", "shop.example:80", "a b", "[::1]:80"] {
+        for given in ["", "a:", "a:0", "a b", "a:65536"] {
             assert!(HostHeader::try_from(given.to_owned()).is_err(), "{given}");
         }
     }

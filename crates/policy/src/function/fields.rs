@@ -77,12 +77,13 @@ fn write(
 
 /// Whether functions neither see nor set a field.
 fn is_hidden(name: &str) -> bool {
-    const NAMES: [&str; 9] = [
+    const NAMES: [&str; 10] = [
         // Without it, a request could go round in circles.
         "cdn-loop",
         "connection",
         "expect",
         "keep-alive",
+        "shoal-port",
         "trailer",
         "upgrade",
         "x-cache",

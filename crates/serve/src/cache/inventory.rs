@@ -8,7 +8,9 @@ use std::sync::Arc;
 use control::{Names, Standing, State};
 use http::HeaderMap;
 use http::header::ETAG;
-use model::{Attributes, CacheKey, DistributionName, Invalidation, LogPosition, Object, Tags};
+use model::{
+    Attributes, Authority, CacheKey, DistributionName, Invalidation, LogPosition, Object, Tags,
+};
 use wire::exchange::{Finding, Sample};
 
 use crate::cache::entry::{CachedResponse, Entry};
@@ -137,7 +139,7 @@ pub fn sweep(world: &World, after: Option<CacheKey>) -> Swept {
 pub fn judge(world: &World, sample: &Sample) -> Finding {
     let attributes = Attributes {
         distribution: sample.distribution.clone(),
-        host: sample.host.clone(),
+        host: sample.host.host.clone(),
         path: sample.path.clone(),
     };
     let state = world.ledger.state();
@@ -154,7 +156,9 @@ pub fn judge(world: &World, sample: &Sample) -> Finding {
     };
     let resolved = Resolved::of(distribution.clone(), Arc::new(attributes));
     let behavior = resolved.behavior();
-    let key = policy::key(behavior, &resolved.kept, &HeaderMap::new());
+    let mut headers = HeaderMap::new();
+    Authority::set_port(&mut headers, sample.host.port);
+    let key = policy::key(behavior, &resolved.kept, &headers);
     // The sample does not name the other parts of the key, so this copy may be another variant.
     let entry = world.store.find(&key).filter(|_| policy::is_by_url_alone(behavior));
     let Some(copy) = entry.as_deref().and_then(|entry| entry.copy()) else {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use caching::{CDN_LOOP, Passage};
 use http::header::VIA;
 use http::{HeaderMap, HeaderValue, Method};
-use model::{Distribution, Origin, Party};
+use model::{Authority, Distribution, Origin, Party};
 use policy::Behalf;
 
 use crate::body::{Body, BodyStream};
@@ -83,6 +83,8 @@ impl Outgoing {
         let Outgoing { method, mut headers, body, websocket, interim, party, behalf, .. } = self;
         headers.append(VIA, via(world));
         let Resolved { distribution, asked, .. } = resolved;
+        let requested = Authority::requested(&asked.host, &headers);
+        Authority::set_port(&mut headers, None);
         headers.append(&CDN_LOOP, passage(world, distribution).field_value());
         for custom in &origin.custom_headers {
             headers.insert(custom.name.as_header(), custom.value.reveal().as_header().clone());
@@ -91,8 +93,8 @@ impl Outgoing {
         let target = policy::forwarded_target(resolved.behavior(), behalf, &resource);
         let below = origin.origin_path.as_ref().map_or("", |path| path.as_str());
         let target = [below, target.as_str()].concat();
-        let host = origin.host_for(&asked.host);
-        let forwarded_host = (host != asked.host).then(|| asked.host.clone());
+        let host = origin.host_for(&requested);
+        let forwarded_host = (host != requested).then_some(requested);
         let interim = interim.map(relayed);
         OriginRequest {
             method,

@@ -36,6 +36,7 @@ pub(crate) struct Finish {
     resolved: Resolved,
     method: Method,
     scheme: Scheme,
+    port: Option<u16>,
     asked: Asked,
     is_for_websocket: bool,
     tells_timing: bool,
@@ -51,6 +52,7 @@ impl Finish {
             resolved: visit.resolved.clone(),
             method: visit.method.clone(),
             scheme: visit.scheme,
+            port: visit.port,
             asked: Asked::of(&visit.method, &visit.headers),
             is_for_websocket: visit.websocket.is_some(),
             tells_timing: timing.is_some()
@@ -181,7 +183,8 @@ impl Finish {
     ) -> CacheRequest {
         let path = policy::asked(&self.resolved.distribution, path.clone());
         let asked = Attributes { path, ..self.resolved.asked.as_ref().clone() };
-        let mut visit = Visit::for_page(&self.resolved.distribution, asked, self.scheme);
+        let mut visit =
+            Visit::for_page(&self.resolved.distribution, asked, (self.scheme, self.port));
         rewrite::fields(world, &mut visit);
         let headers = mem::take(&mut visit.headers);
         visit.cache_request(world, headers, account.began, consistency)

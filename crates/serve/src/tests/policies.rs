@@ -7,7 +7,7 @@ use model::origin::HostHeader;
 use model::policy::origin_request::{ForwardedHeaders, ForwardedQueries};
 use model::policy::response_headers::{Cors, CustomHeader, Percent, ServerTiming};
 use model::policy::{KeyHeaders, Names, QueryOrder};
-use model::{CacheBehavior, CachePolicy, Distribution, FieldName, FieldValue, Host};
+use model::{Authority, CacheBehavior, CachePolicy, Distribution, FieldName, FieldValue};
 
 use super::origin::Reply;
 use super::viewer::Ask;
@@ -347,9 +347,11 @@ fn an_origin_with_a_host_of_its_own_is_told_the_viewers() {
     lab.origin.by("/a", |seen| Reply::new("", &seen.hosts.join(" for ")));
     assert_eq!(lab.get("e1", "/a").body(), ALIAS);
     lab.configure(|shop| {
-        shop.origins[0].host = Host::parse("internal.example").ok().map(HostHeader::Named)
+        shop.origins[0].host = Authority::parse("internal.example").ok().map(HostHeader::Named)
     });
     assert_eq!(lab.get("e1", "/a").body(), format!("internal.example for {ALIAS}"));
-    lab.configure(|shop| shop.origins[0].host = Host::parse(ALIAS).ok().map(HostHeader::Named));
+    lab.configure(|shop| {
+        shop.origins[0].host = Authority::parse(ALIAS).ok().map(HostHeader::Named)
+    });
     assert_eq!(lab.get("e1", "/a").body(), ALIAS);
 }

@@ -80,7 +80,7 @@ fn origin(at: &str, origin: &Origin) -> Result<(), Misfit> {
         return misfit(format!("{at}.domain_name"), problem);
     }
     let host = match &origin.host {
-        Some(HostHeader::Named(host)) => Some(host),
+        Some(HostHeader::Named(named)) => Some(&named.host),
         Some(HostHeader::Viewer | HostHeader::Origin) | None => None,
     };
     for (key, name) in [("host", host), ("sni", origin.sni.as_ref())] {
