@@ -97,7 +97,11 @@ fn account(keeper: &Keeper, site: &Arc<Distribution>, at: usize) -> Account {
             let (_, value) = fields.iter().find(|(name, _)| told == name)?;
             Some(http::HeaderValue::from_static(value))
         });
-        let channel = Channel { port: 5_000, tls: Some(("TLSv1.3", "TLS_AES_128_GCM_SHA256")) };
+        let channel = Channel {
+            port: 5_000,
+            tls: Some(("TLSv1.3", "TLS_AES_128_GCM_SHA256")),
+            ..Channel::default()
+        };
         Box::new(Said { fields, channel, ..Said::default() })
     });
     Account {

@@ -4,7 +4,9 @@
 //! bytes tell which one a viewer uses. With TLS, the handshake decides.
 
 use std::net::SocketAddr;
+use std::num::NonZeroU64;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::{fmt, io};
 
 use bytes::{Buf, BytesMut};
@@ -35,6 +37,8 @@ pub(crate) struct Guest<S> {
 /// Who is at the other end of a connection, and how it was made.
 #[derive(Clone, Debug)]
 pub(crate) struct Caller {
+    /// Tells it from a later connection with the same address and port.
+    id: Option<NonZeroU64>,
     pub(crate) address: SocketAddr,
     /// The host for which TLS was negotiated; none without TLS.
     pub(crate) secured_for: Option<Host>,
@@ -43,12 +47,21 @@ pub(crate) struct Caller {
 }
 
 impl Caller {
+    pub(crate) fn new(
+        address: SocketAddr,
+        secured_for: Option<Host>,
+        tls: Option<(&'static str, &'static str)>,
+    ) -> Caller {
+        static NEXT_ID: AtomicU64 = AtomicU64::new(1);
+        Caller { id: NonZeroU64::new(NEXT_ID.fetch_add(1, Relaxed)), address, secured_for, tls }
+    }
+
     pub(crate) fn viewer(&self) -> Viewer {
         Viewer::at(self.address.ip())
     }
 
     pub(crate) fn channel(&self) -> Channel {
-        Channel { port: self.address.port(), tls: self.tls }
+        Channel { id: self.id, is_from_proxy: false, port: self.address.port(), tls: self.tls }
     }
 
     pub(crate) fn scheme(&self) -> Scheme {
@@ -93,7 +106,7 @@ pub(crate) async fn serve<S: Socket>(terms: Arc<Terms>, mut guest: Guest<S>) {
     let greeting = greet(&mut stream, &mut input);
     let greeting = time::timeout_at(accepted + terms.limits.head, greeting);
     let Some(greeted) = terms.shutdown.all.run_until_cancelled(greeting).await else { return };
-    let caller = Caller { address: viewer, secured_for: None, tls: None };
+    let caller = Caller::new(viewer, None, None);
     match greeted.unwrap_or(Speaks::Http1) {
         Speaks::Http1 => {
             http1::connection::serve(&terms, stream, caller, &place, input, accepted).await;
@@ -124,7 +137,7 @@ pub(crate) async fn serve_secured<S: Socket>(
     };
     let has_http2 = stream.get_ref().1.alpn_protocol() == Some(HTTP_2);
     let tls = settings::names(stream.get_ref().1);
-    let caller = Caller { address: viewer, secured_for: Some(host), tls };
+    let caller = Caller::new(viewer, Some(host), tls);
     let input = BytesMut::new();
     match has_http2 {
         true => Box::pin(http2::serve(&terms, stream, caller, &place, input, accepted)).await,

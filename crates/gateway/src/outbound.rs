@@ -13,6 +13,7 @@ pub(crate) mod tls;
 pub(crate) mod trust;
 pub(crate) mod signature;
 pub(crate) mod stream;
+pub(crate) mod affinity;
 mod wait;
 mod http1;
 mod http2;
@@ -32,6 +33,7 @@ use serve::{Interim, OriginAnswer, OriginError, OriginRequest, Origins};
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::message::{Message, Upload, compose};
+use crate::outbound::affinity::Affinity;
 use crate::outbound::signature::{Unsigned, sign};
 use crate::outbound::wait::Timeouts;
 use crate::outbound::ways::{Reach, Ways};
@@ -93,6 +95,7 @@ struct Fetch {
     /// The name that the TLS handshake asks for.
     tls_name: Host,
     party: Party,
+    affinity: Affinity,
     message: Message,
     upload: Upload,
     interim: Option<Interim>,
@@ -105,14 +108,15 @@ impl Fetch {
         mut request: OriginRequest,
     ) -> Result<Fetch, OriginError> {
         let tls_name = origin.sni.as_ref().unwrap_or(&request.host.host).clone();
-        let party = request.party;
+        let (party, viewer) = (request.party, request.connection);
         let (interim, upload) = (request.interim.take(), Upload::default());
         let mut message = compose(&lane.address, request, &upload)?;
         if origin.access.is_some() {
             authorize(&mut message, origin, &lane)?;
         }
         let timeouts = Timeouts::of(origin);
-        Ok(Fetch { lane, timeouts, tls_name, party, message, upload, interim })
+        let affinity = Affinity::of(viewer, message.headers());
+        Ok(Fetch { lane, timeouts, tls_name, party, affinity, message, upload, interim })
     }
 }
 

@@ -25,6 +25,7 @@ use tokio::time::{self, Instant};
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::message::{Moved, Upload};
+use crate::outbound::affinity::{Affinity, Owner};
 use crate::outbound::names::Name;
 use crate::outbound::shared::SharedLinks;
 use crate::outbound::ways::Ways;
@@ -221,9 +222,9 @@ impl Lane {
     }
 
     /// An idle connection for requests to `host` that seems to be alive.
-    pub(crate) async fn reuse(&self, host: &Host) -> Option<Link> {
+    pub(crate) async fn reuse(&self, host: &Host, affinity: Affinity) -> Option<Link> {
         loop {
-            let kept = self.take_idle(host)?;
+            let kept = self.take_idle(host, affinity)?;
             if !kept.is_usable_at(Instant::now()) {
                 continue;
             }
@@ -234,11 +235,12 @@ impl Lane {
         }
     }
 
-    fn take_idle(&self, host: &Host) -> Option<Idle> {
+    fn take_idle(&self, host: &Host, affinity: Affinity) -> Option<Idle> {
         let mut idle = lock(&self.idle);
-        let at = idle.iter().rposition(|kept| kept.link.is_for(host));
+        let of = |owner| idle.iter().rposition(|kept| kept.link.is_for(host, owner));
+        let at = affinity.pinned().and_then(of).or_else(|| of(Owner::Shared));
         if at.is_none() && idle.len() > self.slots.available_permits() {
-            // The new connection takes the place of one that was opened for another host.
+            // The new connection takes the place of one for another host or viewer.
             idle.remove(0);
         }
         at.map(|at| idle.remove(at))
@@ -263,6 +265,7 @@ impl Slot {
 pub(crate) struct Link {
     /// The host whose requests it is for; with TLS, other hosts may need another certificate.
     pub(crate) host: Option<Host>,
+    pub(crate) owner: Owner,
     pub(crate) sender: SendRequest<Outgoing<Moved>>,
     /// Must be notified before every request.
     pub(crate) due: Due,
@@ -270,8 +273,8 @@ pub(crate) struct Link {
 }
 
 impl Link {
-    fn is_for(&self, host: &Host) -> bool {
-        self.host.as_ref().is_none_or(|own| own == host)
+    fn is_for(&self, host: &Host, owner: Owner) -> bool {
+        self.owner == owner && self.host.as_ref().is_none_or(|own| own == host)
     }
 }
 
@@ -293,7 +296,7 @@ impl Lease {
     /// answered before it had received the whole request.
     pub(crate) fn give_back(self) {
         let Lease { link, upload, keep, slot } = self;
-        if upload.is_over() && !keep.is_zero() {
+        if upload.is_over() && !keep.is_zero() && link.owner != Owner::Nobody {
             let kept = Idle { link, until: Instant::now() + keep };
             lock(&slot.lane.idle).push(kept);
         }

@@ -152,6 +152,7 @@ impl Terms {
         if self.is_proxy(sender) {
             // The proxy connects to us under one name for all of its viewers' hosts.
             request.secured_for = None;
+            request.channel.is_from_proxy = true;
         }
         let arrival = policy::arrival(&self.proxies, (sender, request.scheme), &request.headers);
         if let Some(host) = arrival.host {

@@ -32,6 +32,7 @@ mod proxies;
 mod origins;
 mod origins_http2;
 mod parting;
+mod pinned;
 mod secured;
 mod viewers;
 mod websockets;
@@ -234,5 +235,6 @@ fn to_origin(method: Method, target: &str, body: Body) -> serve::OriginRequest {
         websocket: None,
         interim: None,
         party: model::Party::NOBODY,
+        connection: None,
     }
 }

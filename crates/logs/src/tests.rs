@@ -50,7 +50,11 @@ fn account(logging: &Value) -> Account {
         fields: TOLD.each_ref().map(|name| headers.get(name).cloned()),
         headers,
         bytes: 420,
-        channel: Channel { port: 5_000, tls: Some(("TLSv1.3", "TLS_AES_128_GCM_SHA256")) },
+        channel: Channel {
+            port: 5_000,
+            tls: Some(("TLSv1.3", "TLS_AES_128_GCM_SHA256")),
+            ..Channel::default()
+        },
         country: None,
         stream: None,
         response: ["image/png", "100", "bytes 0-99/5000"].map(|value| value.parse().ok()),

@@ -58,7 +58,9 @@ pub use message::{Channel, Headers, Request, Response};
 pub use origin::check::tend;
 pub use origin::nearest::{keep_nearest, time};
 pub use origin::shields::shields_before;
-pub use origin::{Mark, Sight, Standings};
+pub use origin::{
+    Mark, Sight, Standings, ViewerConnection, authenticates_connection, continues_handshake,
+};
 pub use pass::running::Changes;
 pub use pass::websocket::WebSockets;
 pub use policy::{Scheme, TlsTerms};

@@ -3,6 +3,7 @@
 //! Cacheable requests are sent by [`ask`], all others by `pass`.
 
 mod outgoing;
+mod connection;
 pub(crate) mod shields;
 pub(crate) mod limit;
 mod standing;
@@ -30,6 +31,7 @@ use crate::ports::OriginError;
 use crate::world::World;
 
 pub(crate) use choose::send;
+pub use connection::{ViewerConnection, authenticates_connection, continues_handshake};
 pub(crate) use outgoing::{Occasion, Outgoing, passage, via, via_text};
 pub use standing::{Mark, Sight, Standings};
 
@@ -88,6 +90,7 @@ pub(crate) async fn ask(
         websocket: None,
         interim: request.interim.clone(),
         party: request.party,
+        connection: None,
         behalf: Behalf::of(behavior),
         occasion: request.occasion,
     };

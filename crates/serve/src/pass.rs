@@ -24,7 +24,7 @@ use policy::Behalf;
 use crate::account::{Account, Source, Verdict};
 use crate::body::Body;
 use crate::message::Response;
-use crate::origin::{self, Occasion, Outgoing};
+use crate::origin::{self, Occasion, Outgoing, ViewerConnection};
 use crate::pass::change::{Change, Changed};
 use crate::pass::invalidate::Spread;
 use crate::pass::post::Posted;
@@ -51,6 +51,7 @@ pub(crate) async fn through(
     let (distribution, behavior) = (&resolved.distribution, resolved.behavior());
     distribution.origin_of(behavior).ok_or(no_origin)?;
     let posted = Posted::leaving(world, &visit, account.began);
+    let connection = ViewerConnection::of(&visit, posted.is_some());
     let mut headers = visit.headers;
     policy::forwarded_headers(behavior, &mut headers);
     let bytes_max = behavior.origin_request_policy.body_bytes_max;
@@ -58,7 +59,8 @@ pub(crate) async fn through(
     let body = encrypt::fields(world, &resolved, &mut headers, body).await?;
     let (method, interim) = (visit.method.clone(), visit.interim);
     let (websocket, behalf, occasion) = (None, Behalf::OneViewer, Occasion::Wish);
-    let outgoing = Outgoing { method, headers, body, websocket, interim, party, behalf, occasion };
+    let outgoing =
+        Outgoing { method, headers, body, websocket, interim, party, connection, behalf, occasion };
     account.source = Source::Origin;
     account.verdict = Verdict::Forwarded(caching::Why::Method);
     let share = world.fills.by_viewer.take(party).await;

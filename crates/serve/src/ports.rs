@@ -28,6 +28,7 @@ use wire::exchange::{Answer, Question, Sample};
 
 use crate::account::Account;
 use crate::body::{Body, BodyStream};
+use crate::origin::ViewerConnection;
 
 pub use function::{FunctionCall, FunctionFault, Functions};
 pub use store::{Mirrored, Outline, Store};
@@ -129,6 +130,9 @@ pub struct OriginRequest {
     pub interim: Option<Interim>,
     /// The client that the request is counted for.
     pub party: Party,
+    /// The viewer's connection, if the request may use a connection that the origin has
+    /// authenticated for it. Without it, an authenticated connection is closed after the response.
+    pub connection: Option<ViewerConnection>,
 }
 
 /// An origin's response: the final head, then the body as a stream.

@@ -12,6 +12,7 @@ use policy::Scheme;
 use crate::body::{Body, BodyStream};
 use crate::cache::gate;
 use crate::cache_request::{Asker, CacheBypass, CacheRequest, Consistency};
+use crate::message::Channel;
 use crate::origin::Occasion;
 use crate::parse::{Parsed, SentUrl};
 use crate::ports::Interim;
@@ -28,6 +29,8 @@ pub(crate) struct Visit {
     pub(crate) port: Option<u16>,
     /// Whether this node accepted the TLS connection that it came over.
     pub(crate) has_tls: bool,
+    /// The connection that it came over.
+    pub(crate) channel: Channel,
     /// The viewer; `None` if this node itself requests an error page.
     pub(crate) viewer: Option<Viewer>,
     /// The URL as the viewer sent it.
@@ -48,7 +51,7 @@ impl Visit {
     /// Combines a parsed request with its distribution and behavior.
     pub(crate) fn new(parsed: Parsed, resolved: Resolved) -> Visit {
         let Parsed { method, scheme, secured_for, viewer, headers, body, .. } = parsed;
-        let Parsed { websocket, interim, url: sent, .. } = parsed;
+        let Parsed { websocket, interim, url: sent, channel, .. } = parsed;
         let (has_tls, viewer) = (secured_for.is_some(), Some(viewer));
         let port = Authority::port_in(&sent.host);
         Visit {
@@ -56,6 +59,7 @@ impl Visit {
             scheme,
             port,
             has_tls,
+            channel,
             viewer,
             sent,
             resolved,
@@ -78,6 +82,7 @@ impl Visit {
             scheme,
             port,
             has_tls: false,
+            channel: Channel::default(),
             viewer: None,
             sent: SentUrl::default(),
             resolved: Resolved::of(distribution.clone(), Arc::new(asked)),

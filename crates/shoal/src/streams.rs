@@ -242,6 +242,7 @@ pub(crate) async fn post(
         websocket: None,
         interim: None,
         party: Party::NOBODY,
+        connection: None,
     };
     let answer = origins.fetch(&origin, request).await;
     let mut answer = answer.map_err(|error| Failure::Passing(error.to_string()))?;

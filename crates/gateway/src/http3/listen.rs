@@ -114,7 +114,7 @@ async fn shake_hands(terms: Arc<Terms>, incoming: Incoming) -> Option<Arc<Link>>
     match time::timeout(terms.limits.head, handshake).await {
         Ok(Ok(quic)) => {
             let secured_for = name(&quic);
-            let caller = Caller { address: viewer, secured_for, tls: Some(("TLSv1.3", "")) };
+            let caller = Caller::new(viewer, secured_for, Some(("TLSv1.3", "")));
             Some(Arc::new(Link::new(terms, caller, quic)))
         }
         Ok(Err(error)) => {

@@ -19,6 +19,7 @@ use serve::{BodyError, BodyStream, OriginAnswer, OriginError};
 use tokio::time;
 use tokio_util::task::AbortOnDropHandle;
 
+use super::affinity::Owner;
 use super::wait::{Timeouts, Wait};
 use super::{Fetch, chain};
 use crate::dial;
@@ -31,18 +32,20 @@ use crate::strict::{Due, Strict, flaw_in};
 const HEAD_OVERHEAD: usize = 1024;
 
 pub(super) async fn fetch(fetch: Fetch) -> Result<OriginAnswer, OriginError> {
-    let Fetch { lane, timeouts, tls_name, party, mut message, upload, interim } = fetch;
+    let Fetch { lane, timeouts, tls_name, party, affinity, mut message, upload, interim } = fetch;
     if let Some(interim) = interim {
         relay_interims(&mut message, interim);
     }
     let slot = lane.slot(party, timeouts.connection).await?;
-    if let Some(mut link) = lane.reuse(&tls_name).await {
+    let answered = |mut link: Link, upload, response: Response<Incoming>, wait| {
+        link.owner = affinity.owner_after(link.owner, response.headers());
+        answer(slot.lease(link, upload, timeouts.keepalive), response, wait)
+    };
+    if let Some(mut link) = lane.reuse(&tls_name, affinity).await {
         let spare = replica(&message);
         let wait = timeouts.begin();
         match send(&mut link, message, &upload, wait).await {
-            Ok(response) => {
-                return answer(slot.lease(link, upload, timeouts.keepalive), response, wait);
-            }
+            Ok(response) => return answered(link, upload, response, wait),
             Err(failure) => {
                 message = failure.again(spare).map_err(|failure| failure.explain(&lane))?;
             }
@@ -51,7 +54,7 @@ pub(super) async fn fetch(fetch: Fetch) -> Result<OriginAnswer, OriginError> {
     let mut link = Box::pin(connect(&lane, &tls_name, timeouts)).await?;
     let wait = timeouts.begin();
     match send(&mut link, message, &upload, wait).await {
-        Ok(response) => answer(slot.lease(link, upload, timeouts.keepalive), response, wait),
+        Ok(response) => answered(link, upload, response, wait),
         Err(failure) => Err(failure.explain(&lane)),
     }
 }
@@ -78,7 +81,7 @@ pub(super) async fn connect(
         }
     });
     let host = lane.to.tls.then(|| host.clone());
-    Ok(Link { host, sender, due, _driver: AbortOnDropHandle::new(driver) })
+    Ok(Link { host, owner: Owner::Shared, sender, due, _driver: AbortOnDropHandle::new(driver) })
 }
 
 /// Why a connection gave no response.

@@ -35,16 +35,16 @@ use crate::pool::{Lane, Slot};
 type Content = Outgoing<Moved>;
 
 pub(super) async fn fetch(fetch: Fetch) -> Result<OriginAnswer, OriginError> {
-    let Fetch { lane, timeouts, tls_name, party, message, upload, interim } = fetch;
+    let Fetch { lane, timeouts, tls_name, party, affinity, message, upload, interim } = fetch;
     let slot = lane.slot(party, timeouts.connection).await?;
     let spare = replica(&message);
-    let mut seat = lane.shared.seat(&lane, &tls_name, timeouts).await?;
+    let mut seat = lane.shared.seat(&lane, &tls_name, affinity, timeouts).await?;
     let mut wait = timeouts.begin();
     let exchange = Exchange { lane: &lane, upload: &upload, interim };
     let answered = match exchange.run(&seat, message, wait).await {
         Err(failure) => match failure.again(&seat, spare) {
             Ok(message) => {
-                seat = lane.shared.seat(&lane, &tls_name, timeouts).await?;
+                seat = lane.shared.seat(&lane, &tls_name, affinity, timeouts).await?;
                 wait = timeouts.begin();
                 exchange.run(&seat, message, wait).await
             }

@@ -2,7 +2,8 @@
 //!
 //! They are opened one at a time: requests that find none with room wait for the next one, instead
 //! of opening one each. A connection that the origin closes, or on which it no longer answers, gets
-//! no further requests; those in progress may end.
+//! no further requests; those in progress may end. A request that authenticates its connection never
+//! gets one that others use.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
 use std::sync::{Arc, Mutex};
@@ -19,6 +20,7 @@ use tokio::time::{self, Instant};
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::dial;
+use crate::outbound::affinity::{Affinity, Owner};
 use crate::outbound::wait::Timeouts;
 use crate::pool::{Lane, lock};
 
@@ -37,6 +39,7 @@ pub(crate) struct SharedLinks {
 struct SharedLink {
     /// The host whose requests it is for, if it uses TLS.
     host: Option<Host>,
+    owner: Owner,
     sender: SendRequest<Bytes>,
     /// Requests in progress.
     seats: AtomicUsize,
@@ -59,9 +62,10 @@ impl SharedLinks {
         &self,
         lane: &Lane,
         host: &Host,
+        affinity: Affinity,
         timeouts: Timeouts,
     ) -> Result<Seat, OriginError> {
-        if let Some(seat) = self.free(host, timeouts.keepalive) {
+        if let Some(seat) = self.free(host, affinity, timeouts.keepalive) {
             return Ok(seat);
         }
         let Ok(_turn) = time::timeout(timeouts.connection, self.opening.lock()).await else {
@@ -69,17 +73,17 @@ impl SharedLinks {
             let why = format!("no connection to {} within {seconds} s", lane.address);
             return Err(OriginError::Unconnected(why));
         };
-        if let Some(seat) = self.free(host, timeouts.keepalive) {
+        if let Some(seat) = self.free(host, affinity, timeouts.keepalive) {
             return Ok(seat);
         }
         self.make_room(lane.connections_max);
-        let link = Arc::new(open(lane, host, timeouts).await?);
+        let link = Arc::new(open(lane, host, affinity.owner(), timeouts).await?);
         let seat = Seat::on(&link, timeouts.keepalive);
         lock(&self.open).push(link);
         Ok(seat)
     }
 
-    fn free(&self, host: &Host, keep: Duration) -> Option<Seat> {
+    fn free(&self, host: &Host, affinity: Affinity, keep: Duration) -> Option<Seat> {
         let mut open = lock(&self.open);
         open.retain(|link| !link.is_closing());
         let has_room = |link: &&Arc<SharedLink>| {
@@ -87,10 +91,15 @@ impl SharedLinks {
             link.host.as_ref().is_none_or(|own| own == host) && link.seats.load(SeqCst) < max
         };
         // Still locked, so that nobody else takes the last seat.
-        open.iter().find(has_room).map(|link| Seat::on(link, keep))
+        let of = |owner| open.iter().filter(|link| link.owner == owner).find(has_room);
+        affinity
+            .pinned()
+            .and_then(of)
+            .or_else(|| of(affinity.owner()))
+            .map(|link| Seat::on(link, keep))
     }
 
-    /// Closes unused connections if there are already `max`: they were opened for other hosts.
+    /// Closes unused connections if there are already `max`: they are for other hosts or viewers.
     fn make_room(&self, max: usize) {
         let mut open = lock(&self.open);
         while open.len() >= max {
@@ -141,7 +150,12 @@ impl Drop for Seat {
     }
 }
 
-async fn open(lane: &Lane, host: &Host, timeouts: Timeouts) -> Result<SharedLink, OriginError> {
+async fn open(
+    lane: &Lane,
+    host: &Host,
+    owner: Owner,
+    timeouts: Timeouts,
+) -> Result<SharedLink, OriginError> {
     let stream = dial::open(lane, host, timeouts.connection).await?;
     let (sender, connection) = h2::client::Builder::new()
         .enable_push(false)
@@ -160,10 +174,11 @@ async fn open(lane: &Lane, host: &Host, timeouts: Timeouts) -> Result<SharedLink
     });
     Ok(SharedLink {
         host: lane.to.tls.then(|| host.clone()),
+        owner,
         sender,
         seats: AtomicUsize::new(0),
         keep_until: Mutex::new(Instant::now() + timeouts.keepalive),
-        is_closing: AtomicBool::new(false),
+        is_closing: AtomicBool::new(owner == Owner::Nobody),
         driver: AbortOnDropHandle::new(driver),
     })
 }

@@ -130,6 +130,7 @@ pub(super) async fn ask(
         websocket: None,
         interim: None,
         party: Party::NOBODY,
+        connection: None,
         behalf: Behalf::OneViewer,
         occasion: Occasion::Wish,
     };

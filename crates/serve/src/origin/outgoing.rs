@@ -9,6 +9,7 @@ use model::{Authority, Distribution, Origin, Party};
 use policy::Behalf;
 
 use crate::body::{Body, BodyStream};
+use crate::origin::ViewerConnection;
 use crate::ports::{Interim, OriginRequest};
 use crate::resolve::Resolved;
 use crate::world::World;
@@ -27,6 +28,8 @@ pub(crate) struct Outgoing {
     pub(crate) interim: Option<Interim>,
     /// The client that the request is counted for.
     pub(crate) party: Party,
+    /// The viewer's connection, if the response goes to that viewer alone and is never stored.
+    pub(crate) connection: Option<ViewerConnection>,
     /// On whose behalf it is sent.
     pub(crate) behalf: Behalf,
     /// Why it is sent.
@@ -56,6 +59,7 @@ impl Outgoing {
             websocket: None,
             interim: self.interim.clone(),
             party: self.party,
+            connection: self.connection,
             behalf: self.behalf,
             occasion: self.occasion,
         })
@@ -107,6 +111,7 @@ impl Outgoing {
             websocket,
             interim,
             party,
+            connection: self.connection,
         }
     }
 }

@@ -46,8 +46,9 @@ pub(crate) async fn open(
     policy::forwarded_handshake(behavior, &mut headers);
     let (websocket, behalf, occasion) =
         (Some(traffic.of_viewer(sent)), Behalf::OneViewer, Occasion::Wish);
-    let body = Body::Empty;
-    let outgoing = Outgoing { method, headers, body, websocket, interim, party, behalf, occasion };
+    let (body, connection) = (Body::Empty, None);
+    let outgoing =
+        Outgoing { method, headers, body, websocket, interim, party, connection, behalf, occasion };
     account.source = Source::Origin;
     account.verdict = Verdict::Forwarded(caching::Why::Method);
     let answer = origin::send(world, &resolved, outgoing).await;

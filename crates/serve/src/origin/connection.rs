@@ -1,0 +1,75 @@
+//! Authentication that belongs to a connection instead of a request: NTLM and Negotiate (RFC 4559).
+//!
+//! After the handshake, the origin takes every request on that connection for the same user. So the
+//! connection to the origin is pinned to the viewer's connection.
+
+use http::header::{AUTHORIZATION, WWW_AUTHENTICATE};
+use http::{HeaderMap, HeaderValue};
+use model::Viewer;
+
+use crate::visit::Visit;
+
+const SCHEMES: [&[u8]; 3] = [b"ntlm", b"negotiate", b"kerberos"];
+
+/// One connection of one viewer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ViewerConnection {
+    /// Its [`crate::Channel::id`].
+    pub id: u64,
+    /// The viewer, since a proxy sends the requests of many over one connection.
+    pub viewer: Viewer,
+}
+
+impl ViewerConnection {
+    /// The connection of `visit`, for a request that is passed through. Without credentials, it
+    /// gets none if its response `may_be_stored`, or if it came through a proxy, behind which two
+    /// users can have one address. The origin then asks for a new handshake.
+    pub(crate) fn of(visit: &Visit, may_be_stored: bool) -> Option<ViewerConnection> {
+        let needs_credentials = may_be_stored || visit.channel.is_from_proxy;
+        if needs_credentials && !authenticates_connection(&visit.headers) {
+            return None;
+        }
+        Some(ViewerConnection { id: visit.channel.id?.get(), viewer: visit.viewer? })
+    }
+}
+
+/// Whether a request has credentials that authenticate the connection that it is sent on.
+pub fn authenticates_connection(request: &HeaderMap) -> bool {
+    request.get_all(AUTHORIZATION).iter().any(|value| token(value.as_bytes()).is_some())
+}
+
+/// Whether a response is a step of such a handshake. One that only offers the scheme is not.
+pub fn continues_handshake(response: &HeaderMap) -> bool {
+    let lines = response.get_all(WWW_AUTHENTICATE).iter().map(HeaderValue::as_bytes);
+    let mut challenges = lines.flat_map(|line| line.split(|byte| *byte == b','));
+    challenges.any(|challenge| token(challenge).is_some_and(|token| !token.is_empty()))
+}
+
+/// What follows the scheme, if that is one of [`SCHEMES`].
+fn token(credentials: &[u8]) -> Option<&[u8]> {
+    let mut words = credentials.trim_ascii().splitn(2, u8::is_ascii_whitespace);
+    let scheme = words.next()?;
+    let is_known = SCHEMES.iter().any(|known| scheme.eq_ignore_ascii_case(known));
+    is_known.then(|| words.next().unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_connection_schemes_count_and_an_offer_is_no_handshake() {
+        for (value, authenticates, continues) in [
+            ("NTLM TlRMTVNTUAAB", true, true),
+            ("negotiate\tYIIG", true, true),
+            ("NTLM", true, false),
+            ("Basic realm=\"a\", Negotiate YIIG", false, true),
+            ("Bearer NTLM", false, false),
+            ("NTLMv9 a", false, false),
+        ] {
+            let fields = |name| HeaderMap::from_iter([(name, HeaderValue::from_static(value))]);
+            assert_eq!(authenticates_connection(&fields(AUTHORIZATION)), authenticates, "{value}");
+            assert_eq!(continues_handshake(&fields(WWW_AUTHENTICATE)), continues, "{value}");
+        }
+    }
+}
