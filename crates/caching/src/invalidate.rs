@@ -54,7 +54,7 @@ fn url(target: &Attributes, path: Path) -> Scope {
 
 /// The path of the URL in the field `name`, if it is on the target's host.
 pub(crate) fn named(response: &HeaderMap, name: &HeaderName, target: &Attributes) -> Option<Path> {
-    let value = field::only(response, name)?.to_str().ok()?;
+    let value = str::from_utf8(field::only(response, name)?.as_bytes()).ok()?;
     resolve(value.trim(), target)
 }
 
@@ -187,7 +187,6 @@ mod tests {
             "mailto:a@shop.example",
             "https:/x",
             "/x|location:/y",
-            "/caf\u{e9}",
         ] {
             assert_eq!(scopes("POST", 200, &format!("location:{reference}")), [TARGET]);
         }

@@ -23,7 +23,7 @@ use crate::tls::settings::{self, HTTP_2};
 use crate::{http1, http2, proxy_header};
 
 /// The first bytes of an HTTP/2 connection (RFC 9113 §3.4).
-const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+pub(crate) const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 /// Bytes to read at first to detect the protocol; they may already contain the first request.
 const FIRST_BYTES: usize = 8 * 1024;
 

@@ -7,9 +7,11 @@
 //! forward (RFC 9110 §15.2).
 
 mod alarm;
+mod aliases;
 mod body;
 mod connection;
 mod exchange;
+mod frames;
 mod inbound;
 mod intake;
 mod outflow;
@@ -49,7 +51,7 @@ pub(crate) async fn serve<S: Socket>(
     accepted: Instant,
 ) {
     let pulse = Pulse::begin(terms.limits.stall);
-    let socket = Watched::new(stream, input.freeze(), Arc::clone(&pulse));
+    let socket = Watched::new(stream, input, Arc::clone(&pulse));
     match time::timeout_at(accepted + terms.limits.head, handshake(socket)).await {
         Ok(Ok(streams)) => Connection::new(terms, (caller, place), streams, pulse).run().await,
         Ok(Err(error)) => tracing::debug!(viewer = %caller, %error, "connection broke"),

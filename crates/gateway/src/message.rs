@@ -7,11 +7,13 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
+use bytes::Bytes;
 use http::header::{CONTENT_LENGTH, HOST, HeaderValue, TRANSFER_ENCODING};
 use http::uri::{PathAndQuery, Uri};
 use http::{HeaderMap, HeaderName, Method, Request};
 use http_body::Body as _;
 use model::Authority;
+use model::url::escape;
 use serve::{Body, Interim, OriginError, OriginRequest};
 
 use crate::outgoing::{Outgoing, Witness};
@@ -20,6 +22,20 @@ const X_FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host")
 
 /// A request to an origin, for hyper.
 pub(crate) type Message = Request<Outgoing<Moved>>;
+
+/// The target of a message whose `Uri` has characters escaped that the viewer did not escape, since
+/// a `Uri` cannot hold them.
+#[derive(Clone)]
+pub(crate) struct Verbatim(String);
+
+/// Gives `message` a placeholder that is as long as its [`Verbatim`] target, if it has one. Returns
+/// the bytes to write in place of the start of its request line.
+pub(crate) fn verbatim_start(message: &mut Message) -> Option<Bytes> {
+    let Verbatim(target) = message.extensions().get()?;
+    let start = [message.method().as_str(), " ", target].concat();
+    *message.uri_mut() = "/".repeat(target.len()).parse::<PathAndQuery>().ok()?.into();
+    Some(start.into())
+}
 
 /// Tracks the progress of a request's body.
 #[derive(Default)]
@@ -61,7 +77,11 @@ pub(crate) fn compose(
 ) -> Result<Message, OriginError> {
     let OriginRequest { method, host, forwarded_host, target, mut headers, body, .. } = request;
     let refuse = |what| OriginError::Unreachable(format!("{what} for {address} is unfit"));
-    let target = PathAndQuery::try_from(target).map_err(|_| refuse("the target"))?;
+    let (target, verbatim) = match PathAndQuery::try_from(target.as_str()) {
+        Ok(target) => (Ok(target), None),
+        Err(_) => (escape(target.as_bytes(), b"\"<>`").try_into(), Some(Verbatim(target))),
+    };
+    let target = target.map_err(|_| refuse("the target"))?;
     let value =
         |host: Authority| HeaderValue::try_from(host.to_string()).map_err(|_| refuse("the host"));
     headers.insert(HOST, value(host)?);
@@ -73,6 +93,9 @@ pub(crate) fn compose(
     *message.method_mut() = method;
     *message.uri_mut() = Uri::from(target);
     *message.headers_mut() = headers;
+    if let Some(verbatim) = verbatim {
+        message.extensions_mut().insert(verbatim);
+    }
     Ok(message)
 }
 

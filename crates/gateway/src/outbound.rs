@@ -32,7 +32,7 @@ use model::{Host, Origin, Party};
 use serve::{Interim, OriginAnswer, OriginError, OriginRequest, Origins};
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::message::{Message, Upload, compose};
+use crate::message::{Message, Upload, Verbatim, compose};
 use crate::outbound::affinity::Affinity;
 use crate::outbound::signature::{Unsigned, sign};
 use crate::outbound::wait::Timeouts;
@@ -143,6 +143,7 @@ fn authorize(message: &mut Message, origin: &Origin, lane: &Lane) -> Result<(), 
     let target = signed.map_err(|_| refuse("the node's AWS key cannot stand in a header field"))?;
     let target = target.parse().map_err(|_| refuse("the target cannot be signed"))?;
     *message.uri_mut() = target;
+    message.extensions_mut().remove::<Verbatim>();
     Ok(())
 }
 

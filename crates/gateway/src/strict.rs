@@ -4,31 +4,42 @@
 //! connection, the bytes after such a response could then be taken for the response to another
 //! request (RFC 9112 §11.2). So every head is first checked strictly here, and a flawed one ends
 //! the connection. Bodies are passed on unread.
+//!
+//! It also writes request targets that hyper cannot, in place of a placeholder of the same length.
 
 use std::error::Error;
 use std::io;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, ready};
 
-use bytes::{Buf, BytesMut};
+use bytes::{Buf, Bytes, BytesMut};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use crate::flaw::Flaw;
 use crate::http1::response::{self, Kind};
 use crate::http1::scan::{Hopeless, Scan};
 use crate::outbound::stream::Stream;
+use crate::pool::lock;
 use crate::socket::poll_write_slices;
 
 /// Marks that a response is due on a connection: the next bytes are a head.
 #[derive(Clone, Default)]
-pub(crate) struct Due(Arc<AtomicBool>);
+pub(crate) struct Due(Arc<Expected>);
+
+#[derive(Default)]
+struct Expected {
+    head: AtomicBool,
+    /// Replaces as many bytes at the start of the request.
+    start: Mutex<Bytes>,
+}
 
 impl Due {
-    /// Must be called before a request is sent.
-    pub(crate) fn expect(&self) {
-        self.0.store(true, Relaxed);
+    /// Must be called before a request is sent, whose first bytes are to be `start`.
+    pub(crate) fn expect(&self, start: Bytes) {
+        *lock(&self.0.start) = start;
+        self.0.head.store(true, Relaxed);
     }
 }
 
@@ -50,6 +61,21 @@ impl Strict {
         self.stream
     }
 
+    fn write(
+        &mut self,
+        cx: &mut Context<'_>,
+        slices: &[io::IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        let mut start = lock(&self.due.0.start);
+        if start.is_empty() {
+            return poll_write_slices(Pin::new(&mut self.stream), cx, slices);
+        }
+        let count = start.len().min(slices.iter().map(|slice| slice.len()).sum());
+        let written = ready!(Pin::new(&mut self.stream).poll_write(cx, &start[..count]))?;
+        start.advance(written);
+        Poll::Ready(Ok(written))
+    }
+
     /// Checks the next bytes of the head that is due.
     fn judge(&mut self, bytes: &[u8]) -> Result<(), Flaw> {
         self.head.extend_from_slice(bytes);
@@ -60,7 +86,7 @@ impl Strict {
             match response::check(&head.freeze())? {
                 Kind::Interim => {}
                 Kind::Final => {
-                    self.due.0.store(false, Relaxed);
+                    self.due.0.head.store(false, Relaxed);
                     self.head.clear();
                     break;
                 }
@@ -91,7 +117,7 @@ impl AsyncRead for Strict {
     ) -> Poll<io::Result<()>> {
         let before = buffer.filled().len();
         ready!(Pin::new(&mut self.stream).poll_read(cx, buffer))?;
-        if self.due.0.load(Relaxed)
+        if self.due.0.head.load(Relaxed)
             && let Err(flaw) = self.judge(&buffer.filled()[before..])
         {
             buffer.set_filled(before);
@@ -103,11 +129,11 @@ impl AsyncRead for Strict {
 
 impl AsyncWrite for Strict {
     fn poll_write(
-        mut self: Pin<&mut Self>,
+        self: Pin<&mut Self>,
         cx: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(cx, bytes)
+        self.poll_write_vectored(cx, &[io::IoSlice::new(bytes)])
     }
 
     fn poll_write_vectored(
@@ -115,7 +141,7 @@ impl AsyncWrite for Strict {
         cx: &mut Context<'_>,
         slices: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        poll_write_slices(Pin::new(&mut self.stream), cx, slices)
+        self.write(cx, slices)
     }
 
     fn is_write_vectored(&self) -> bool {

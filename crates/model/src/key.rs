@@ -50,6 +50,7 @@ pub enum Place {
     Scheme = 9,
     Detour = 10,
     Port = 20,
+    RawQuery = 21,
 }
 
 /// Makes a key from parts, each written as its place, its length and its bytes. Two different lists

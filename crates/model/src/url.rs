@@ -8,6 +8,7 @@
 //! that browsers send for it (UTS 46, RFC 5891).
 
 mod authority;
+mod raw;
 
 use std::borrow::Borrow;
 use std::sync::Arc;
@@ -18,6 +19,7 @@ use crate::limits::URL_BYTES_MAX;
 use crate::name::{Invalid, checked_text};
 
 pub use authority::{Authority, VIEWER_PORT};
+pub use raw::{RAW_QUERY, escape, has_raw_query, with_raw_query};
 
 /// The host a viewer asked for: lower case, without a port or trailing dot.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -87,11 +89,15 @@ fn strip_port(given: &str) -> Option<&str> {
 pub struct Path(Arc<str>);
 
 impl Path {
-    /// Parses the origin-form of a request target (RFC 9112 §3.2.1) or the path of a purge.
+    /// Parses the origin-form of a request target (RFC 9112 §3.2.1) or the path of a purge. Bytes
+    /// beyond ASCII are percent-encoded (RFC 3987 §3.1).
     pub fn parse(given: &str) -> Result<Path, Invalid> {
-        let refuse =
-            || Invalid::new("path", given, "printable ASCII starting with /, at most 8 KiB");
+        let expected = "printable characters starting with /, at most 8 KiB when percent-encoded";
+        let refuse = || Invalid::new("path", given, expected);
         let printable = given.bytes().all(|byte| (0x21..=0x7e).contains(&byte) && byte != b'#');
+        if !printable && !given.is_ascii() {
+            return Path::parse(&escape(given.as_bytes(), b"")).map_err(|_| refuse());
+        }
         if !given.starts_with('/') || given.len() > URL_BYTES_MAX || !printable {
             return Err(refuse());
         }
@@ -260,6 +266,7 @@ mod tests {
             ("/a//b", "/a//b"),
             ("/x?q=%7e/../y", "/x?q=%7e/../y"),
             ("/100%", "/100%"),
+            ("/ä?q=ä&j={\"a\":1}", "/%C3%A4?q=%C3%A4&j={\"a\":1}"),
             ("/%zz", "/%zz"),
         ] {
             let path = Path::parse(given).unwrap();
@@ -328,7 +335,7 @@ mod tests {
             "*",
             "/a b",
             "/a\tb",
-            "/ä",
+            "/ä b",
             "/a#b",
             &format!("/{}", "x".repeat(URL_BYTES_MAX)),
         ] {

@@ -35,7 +35,7 @@ impl Behalf {
 }
 
 /// Fields that may be sent on everybody's behalf without being in the cache key.
-static FOR_EVERYBODY: [HeaderName; 21] = [
+static FOR_EVERYBODY: [HeaderName; 22] = [
     // Negotiation (RFC 9110 §12.5, §10.1.5).
     header::ACCEPT,
     header::ACCEPT_CHARSET,
@@ -60,6 +60,7 @@ static FOR_EVERYBODY: [HeaderName; 21] = [
     HeaderName::from_static("x-forwarded-for"),
     HeaderName::from_static("x-forwarded-proto"),
     HeaderName::from_static("shoal-port"),
+    HeaderName::from_static("x-forwarded-raw-query"),
     // Numbers that connect requests (W3C Trace Context).
     HeaderName::from_static("traceparent"),
     HeaderName::from_static("tracestate"),

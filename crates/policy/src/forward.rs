@@ -21,7 +21,7 @@ use crate::{cookies, encoding, query};
 
 /// Fields that HTTP itself needs: about the body, the viewer's copy, caching and the path of the
 /// request.
-static NEEDED: [HeaderName; 25] = [
+static NEEDED: [HeaderName; 26] = [
     header::CACHE_CONTROL,
     header::PRAGMA,
     header::CONTENT_LENGTH,
@@ -32,6 +32,7 @@ static NEEDED: [HeaderName; 25] = [
     header::EXPECT,
     header::HOST,
     HeaderName::from_static("shoal-port"),
+    HeaderName::from_static("x-forwarded-raw-query"),
     header::IF_MATCH,
     header::IF_MODIFIED_SINCE,
     header::IF_NONE_MATCH,

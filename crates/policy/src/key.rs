@@ -12,7 +12,7 @@ use http::HeaderMap;
 use model::evidence::KeyPart;
 use model::key::{KeyHasher, Place};
 use model::policy::Names;
-use model::url::VIEWER_PORT;
+use model::url::{RAW_QUERY, VIEWER_PORT};
 use model::{Attributes, CacheBehavior, CacheKey, CachePolicy, FieldName, Path};
 
 use crate::cookies::{self, Cookie};
@@ -51,6 +51,9 @@ pub fn key(behavior: &CacheBehavior, kept: &Attributes, headers: &HeaderMap) -> 
     // An origin builds links from the port in `Host`, which any viewer can choose.
     if let Some(port) = headers.get(&VIEWER_PORT) {
         hasher.part(Place::Port, port.as_bytes());
+    }
+    if kept.path.as_str().contains('%') && headers.contains_key(&RAW_QUERY) {
+        hasher.part(Place::RawQuery, b"");
     }
     hasher.finish()
 }

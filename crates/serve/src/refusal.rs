@@ -20,7 +20,7 @@ pub(crate) enum Refusal {
     #[error("the Host field is missing or is not a host name")]
     Host,
     /// The target is not a valid path.
-    #[error("the request target is not a path of printable ASCII, or is too long")]
+    #[error("the request target is not a path of printable characters, or is too long")]
     Target,
     /// More header fields, or larger ones, than the distribution accepts.
     #[error("the header fields are too many or too large for this distribution")]

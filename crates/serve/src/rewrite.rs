@@ -4,7 +4,8 @@
 //! They contain the viewer's address and scheme, and what is derived from them, such as the
 //! country. A behavior selects which fields are part of the key and which the origin receives.
 
-use http::HeaderMap;
+use http::{HeaderMap, HeaderValue};
+use model::url::{RAW_QUERY, has_raw_query};
 
 use crate::visit::Visit;
 use crate::world::World;
@@ -19,6 +20,9 @@ pub(crate) fn fields(world: &World, visit: &mut Visit) {
 /// The same with `headers` of the visit.
 pub(crate) fn describe(world: &World, visit: &Visit, headers: &mut HeaderMap) {
     policy::tell_arrival(visit.viewer, (visit.scheme, visit.port), headers);
+    if has_raw_query(&visit.sent.target) {
+        headers.insert(&RAW_QUERY, HeaderValue::from_static("1"));
+    }
     let country = || visit.viewer.and_then(|viewer| world.countries.of(viewer.address()));
     policy::derive(visit.resolved.behavior(), country, headers);
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use model::limits::{FRAME_BYTES_MAX, HEADER_FIELDS_MAX, SLICE_BYTES, SLICED_BYTES_MAX, TAGS_MAX};
-use model::url::VIEWER_PORT;
+use model::url::{RAW_QUERY, VIEWER_PORT};
 use model::{Attributes, Authority, DistributionName, LogPosition, Party, Path, Tier};
 use serde::{Deserialize, Serialize, Serializer};
 
@@ -222,6 +222,11 @@ impl Question {
         let host = Authority::requested(&self.attributes.host, &self.headers).to_string();
         let mut headers = fields(&self.headers);
         headers.retain(|(Raw(name), _)| *name != VIEWER_PORT.as_str().as_bytes());
+        for (Raw(name), value) in &mut headers {
+            if *name == RAW_QUERY.as_str().as_bytes() {
+                *value = Raw(addressee(self.tier));
+            }
+        }
         codec::encode_within(
             USUAL_BYTES,
             &QuestionWire {
@@ -249,6 +254,9 @@ impl Question {
             Authority::parse(wire.host).map_err(|_| Malformed::Value("host"))?;
         let mut headers = header_map(frame, wire.headers)?;
         Authority::set_port(&mut headers, port);
+        if headers.get(&RAW_QUERY).is_some_and(|value| value.as_bytes() != addressee(*tier)) {
+            headers.remove(&RAW_QUERY);
+        }
         Ok(Question {
             tier: *tier,
             attributes: Arc::new(Attributes {
@@ -351,6 +359,16 @@ impl Opening {
     }
 }
 
+/// The value of [`RAW_QUERY`] for a node of `tier`. It holds for one hop only: an older node passes
+/// the header on, and does not have it in its key.
+fn addressee(tier: Tier) -> &'static [u8] {
+    match tier {
+        Tier::Edge => b"edge",
+        Tier::Regional => b"regional",
+        Tier::Shield => b"shield",
+    }
+}
+
 fn fields(headers: &HeaderMap) -> Fields<'_> {
     headers.iter().map(|(name, value)| (Raw(name.as_ref()), Raw(value.as_bytes()))).collect()
 }
@@ -420,6 +438,17 @@ mod tests {
         // As an older edge passes on what its viewer made up.
         wire.host = "shop.example";
         wire.headers.push((Raw(b"shoal-port"), Raw(b"666")));
+        assert_eq!(Question::decode(&codec::encode(&wire)).unwrap(), question());
+    }
+
+    #[test]
+    fn raw_query_mark_that_an_older_node_passed_on_is_dropped() {
+        let mut asked = Question { tier: Tier::Regional, ..question() };
+        Arc::make_mut(&mut asked.headers).insert(&RAW_QUERY, HeaderValue::from_static("1"));
+        let frame = asked.encode();
+        assert!(Question::decode(&frame).unwrap().headers.contains_key(&RAW_QUERY));
+        let mut wire: QuestionWire = codec::decode(&frame, FRAME_BYTES_MAX).unwrap();
+        wire.tier = Tier::Shield as u8;
         assert_eq!(Question::decode(&codec::encode(&wire)).unwrap(), question());
     }
 

@@ -3,8 +3,9 @@
 //! If the target names a host, `Host` is checked for validity and then ignored (RFC 9112 §3.2.2).
 //! So the distribution, the cache key and the origin always use the same host.
 
+use std::borrow::Cow;
+
 use bytes::Bytes;
-use http::uri::PathAndQuery;
 use http::{HeaderMap, Method, Version, header};
 use model::limits::URL_BYTES_MAX;
 
@@ -32,7 +33,7 @@ pub(crate) fn parse(
     if target.len() > URL_BYTES_MAX {
         return Err(Refusal::LongTarget);
     }
-    let text = std::str::from_utf8(target).map_err(|_| Refusal::NotATarget)?;
+    let text = &*text(target);
     let field = host_field(headers)?;
     match (Absolute::split(text), field) {
         (Some(_), None) if version == Version::HTTP_11 => Err(Refusal::NoHost),
@@ -68,14 +69,15 @@ fn host_field(headers: &HeaderMap) -> Result<Option<&str>, Refusal> {
     }
 }
 
-/// Checks a path: only characters that a URL may contain, and no fragment.
+/// A target as text. If it is not UTF-8, its bytes beyond ASCII are percent-encoded.
+pub(crate) fn text(target: &[u8]) -> Cow<'_, str> {
+    str::from_utf8(target).map_or_else(|_| model::url::escape(target, b"").into(), Cow::Borrowed)
+}
+
+/// Checks a path: no space, no control character and no fragment. Like nginx, we accept what
+/// clients should have escaped, since it cannot change where a message ends.
 pub(crate) fn path(given: &str) -> Result<&str, Refusal> {
-    // Nearly all consist of these, and need no copy to be checked.
-    let is_ordinary = |byte: u8| byte.is_ascii_alphanumeric() || b"/-._~%?=&+,:;@".contains(&byte);
-    let is_plain = |byte: u8| byte.is_ascii_graphic() && byte != b'#';
-    let fits = given.is_empty()
-        || given.starts_with('/') && given.bytes().all(is_ordinary)
-        || given.bytes().all(is_plain) && PathAndQuery::try_from(given).is_ok();
+    let fits = given.bytes().all(|byte| byte > b' ' && byte != 0x7f && byte != b'#');
     if fits { Ok(given) } else { Err(Refusal::NotATarget) }
 }
 
@@ -168,7 +170,7 @@ mod tests {
             ("GET ftp://a/", Err(Refusal::NotATarget)),
             ("GET b", Err(Refusal::NotATarget)),
             ("GET /a#b", Err(Refusal::NotATarget)),
-            ("GET /\u{e9}", Err(Refusal::NotATarget)),
+            ("GET /\u{e9}?\"<\u{e9}>\"", Ok(("a", "/\u{e9}?\"<\u{e9}>\""))),
             ("GET /\0", Err(Refusal::NotATarget)),
             ("GET /\u{7f}", Err(Refusal::NotATarget)),
             ("GET http://b/", Ok(("b", "/"))),

@@ -33,7 +33,7 @@ pub(crate) async fn run(
     let method = request.method().clone();
     let mut interims = Interims::default();
     let stall = terms.limits.stall;
-    let request = inbound::request(request, caller, stall, interims.teller(), pulse.intake.begin());
+    let request = inbound::request(request, caller, stall, interims.teller(), pulse);
     let answer = match request.and_then(|request| terms.answer(request)) {
         Ok(visit) => {
             let Some(answer) = visited(visit, &interims, &mut respond).await else { return };

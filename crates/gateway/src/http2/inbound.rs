@@ -22,7 +22,9 @@ use crate::connection::Caller;
 use crate::flaw::Flaw;
 use crate::heads;
 use crate::http1::{fields, target};
+use crate::http2::aliases::Aliases;
 use crate::http2::intake::Reading;
+use crate::http2::pulse::Pulse;
 use crate::refusal::Refusal;
 
 /// Converts a request; `stall` is how long its body may wait for the viewer.
@@ -31,7 +33,7 @@ pub(crate) fn request(
     caller: &Caller,
     stall: Duration,
     interim: Interim,
-    reading: Reading,
+    pulse: &Pulse,
 ) -> Result<serve::Request, Refusal> {
     let (head, body) = request.into_parts();
     let protocol = head.extensions.get().map(Protocol::as_str);
@@ -39,11 +41,11 @@ pub(crate) fn request(
     check_size(&head.headers)?;
     let authority = head.uri.authority().map(http::uri::Authority::as_str);
     let host = heads::host(authority, &head.headers)?;
-    let target = asked(&head)?;
+    let target = asked(&head, &pulse.aliases)?;
     let (method, body, websocket) = match is_for_websocket {
         true => (Method::GET, Body::Empty, Some(tunnelled(body))),
         false => {
-            let body = incoming_body(&head.headers, body, stall, reading);
+            let body = incoming_body(&head.headers, body, stall, pulse.intake.begin());
             (head.method, body, None)
         }
     };
@@ -98,14 +100,16 @@ fn check_size(headers: &HeaderMap) -> Result<(), Refusal> {
 }
 
 /// The path and query of a request. h2 has already removed a fragment (RFC 9113 §8.3.1 has none).
-fn asked(head: &Parts) -> Result<String, Refusal> {
+fn asked(head: &Parts, aliases: &Aliases) -> Result<String, Refusal> {
     // `https` is accepted too: a proxy that terminates TLS in front of us may send it.
     let is_http = head.uri.scheme_str().is_none_or(|scheme| ["http", "https"].contains(&scheme));
     let target = head.uri.path_and_query().ok_or(Refusal::NotATarget)?.as_str();
     if target.len() > URL_BYTES_MAX {
         return Err(Refusal::LongTarget);
     }
-    let target = target::path(target)?;
+    let aliased = aliases.resolve(target)?;
+    let target = aliased.as_deref().map_or(target.into(), target::text);
+    let target = target::path(&target)?;
     match target.as_bytes().first() {
         Some(b'/') if is_http => Ok(target.to_owned()),
         Some(b'*') if head.method == Method::OPTIONS && target == "*" => Ok(target.to_owned()),

@@ -14,6 +14,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::clock::Pace;
+use crate::http2::aliases::Aliases;
 use crate::http2::intake::Intake;
 use crate::http2::outflow::Outflow;
 use crate::terms::Limits;
@@ -39,6 +40,8 @@ pub(crate) struct Pulse {
     pub(crate) intake: Arc<Intake>,
     /// The output of all streams.
     pub(crate) outflow: Arc<Outflow>,
+    /// The paths for which h2 got an alias.
+    pub(crate) aliases: Aliases,
 }
 
 /// What to do about a connection.
@@ -66,6 +69,7 @@ impl Pulse {
             stall,
             intake: Arc::default(),
             outflow: Arc::default(),
+            aliases: Aliases::default(),
         })
     }
 

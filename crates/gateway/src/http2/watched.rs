@@ -1,27 +1,28 @@
 //! A viewer's socket that records its activity in the connection's `Pulse`. It first returns the
-//! bytes that were read to detect the protocol.
+//! bytes that were read to detect the protocol. All input passes through `Frames`.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
-use bytes::{Buf, Bytes};
+use bytes::BytesMut;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
+use crate::http2::frames::Frames;
 use crate::http2::pulse::Pulse;
 use crate::socket::Socket;
 
 /// A viewer's socket.
 pub(crate) struct Watched<S> {
     stream: S,
-    first: Bytes,
+    frames: Frames,
     pulse: Arc<Pulse>,
 }
 
 impl<S: Socket> Watched<S> {
-    pub(crate) fn new(stream: S, first: Bytes, pulse: Arc<Pulse>) -> Watched<S> {
-        Watched { stream, first, pulse }
+    pub(crate) fn new(stream: S, first: BytesMut, pulse: Arc<Pulse>) -> Watched<S> {
+        Watched { stream, frames: Frames::new(first, &pulse.aliases), pulse }
     }
 }
 
@@ -31,17 +32,22 @@ impl<S: Socket> AsyncRead for Watched<S> {
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        if self.first.is_empty() {
-            let before = buffer.filled().len();
-            let outcome = Pin::new(&mut self.stream).poll_read(cx, buffer);
-            if buffer.filled().len() > before {
-                self.pulse.note_read();
+        let Watched { stream, frames, pulse } = &mut *self;
+        let before = buffer.filled().len();
+        while frames.ready.is_empty() {
+            ready!(Pin::new(&mut *stream).poll_read(cx, buffer))?;
+            if buffer.filled().len() == before {
+                return Poll::Ready(Ok(()));
             }
-            return outcome;
+            pulse.note_read();
+            let passed = frames.filter(&buffer.filled()[before..], &pulse.aliases);
+            buffer.set_filled(before + passed);
+            if passed > 0 {
+                return Poll::Ready(Ok(()));
+            }
         }
-        let count = self.first.len().min(buffer.remaining());
-        buffer.put_slice(&self.first[..count]);
-        self.first.advance(count);
+        let count = frames.ready.len().min(buffer.remaining());
+        buffer.put_slice(&frames.ready.split_to(count));
         Poll::Ready(Ok(()))
     }
 }

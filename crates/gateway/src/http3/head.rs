@@ -173,7 +173,7 @@ fn path(pseudo: &Pseudo, method: &Method) -> Result<String, Unfit> {
     if path.len() > URL_BYTES_MAX {
         return Err(Refusal::LongTarget.into());
     }
-    let path = std::str::from_utf8(path).map_err(|_| Refusal::NotATarget)?;
+    let path = &*target::text(path);
     let is_http = [&b"https"[..], b"http"].contains(&scheme.as_ref());
     let is_asterisk = path == "*" && *method == Method::OPTIONS;
     match is_asterisk || is_http && path.starts_with('/') {
@@ -223,6 +223,12 @@ mod tests {
         ] {
             assert_eq!(but(name, value).err(), Some(expect), "{name} {value:?}");
         }
+    }
+
+    #[test]
+    fn unescaped_query_is_accepted() {
+        let path = "/?f={\"caf\u{e9}\":\"<1>\"}";
+        assert_eq!(but(":path", Some(path)).unwrap().path, path);
     }
 
     #[test]

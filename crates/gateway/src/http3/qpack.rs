@@ -4,7 +4,7 @@
 //! other. Without it, each field section stands for itself: it refers to the static table or has
 //! its text. We write text as it is, since Huffman's code saves less than it costs.
 
-mod huffman;
+pub(crate) mod huffman;
 pub(crate) mod instructions;
 mod table;
 

@@ -24,7 +24,7 @@ use super::wait::{Timeouts, Wait};
 use super::{Fetch, chain};
 use crate::dial;
 use crate::frame::chunk;
-use crate::message::{Message, Upload, relay_interims, replica};
+use crate::message::{Message, Upload, relay_interims, replica, verbatim_start};
 use crate::pool::{Lane, Lease, Link};
 use crate::strict::{Due, Strict, flaw_in};
 
@@ -139,11 +139,11 @@ impl Failure {
 /// body moves.
 pub(super) async fn send(
     link: &mut Link,
-    message: Message,
+    mut message: Message,
     upload: &Upload,
     wait: Wait,
 ) -> Result<Response<Incoming>, Failure> {
-    link.due.expect();
+    link.due.expect(verbatim_start(&mut message).unwrap_or_default());
     let mut sending = std::pin::pin!(link.sender.try_send_request(message));
     loop {
         match time::timeout_at(wait.due(), sending.as_mut()).await {

@@ -50,6 +50,13 @@ async fn a_request_is_written_in_origin_form() {
             format!("GET /a?b=%7e HTTP/1.1\r\n{host}\r\n"),
         ),
         (
+            get.clone(),
+            "/<a>?f={\"\u{e9}\":1}",
+            Body::Empty,
+            "\r\n\r\n",
+            format!("GET /<a>?f={{\"\u{e9}\":1}} HTTP/1.1\r\n{host}\r\n"),
+        ),
+        (
             post.clone(),
             "/",
             Body::Empty,

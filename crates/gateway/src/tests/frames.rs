@@ -352,3 +352,24 @@ async fn a_stopping_node_says_goaway_and_finishes_what_runs() {
     let answer = raw.next_of(Kind::Data).await.unwrap();
     assert_eq!((answer.stream, &*answer.payload), (1, &b"finished"[..]));
 }
+
+#[tokio::test]
+async fn unescaped_query_is_accepted_also_from_the_dynamic_table() {
+    let door = open(Limits::default(), |request: Request| async { text(request.target) });
+    let mut raw = Raw::open(&door).await;
+    let long = format!("/?q=<{}>", "x".repeat(122));
+    // `:path` enters the dynamic table; `:authority` does not.
+    let literal = |length: &[u8], path: &[u8]| [&[0x44], length, path].concat();
+    let paths = [
+        (literal(&[11], b"/?f={\"a\":1}"), "/?f={\"a\":1}"),
+        (literal(&[6], "/?q=\u{e9}".as_bytes()), "/?q=\u{e9}"),
+        (literal(&[5], b"/?q=\xe9"), "/?q=%E9"),
+        (literal(&[127, 1], long.as_bytes()), &long),
+        (vec![0x80 | 65], "/?f={\"a\":1}"),
+    ];
+    for (stream, (path, expect)) in (1..).step_by(2).zip(paths) {
+        let fields = [&[0x82, 0x86, 0x01, 1, b'a'], &path[..]].concat();
+        assert!(raw.send(&frame(Kind::Headers, END_STREAM | END_HEADERS, stream, &fields)).await);
+        assert_eq!(raw.next_of(Kind::Data).await.unwrap().payload, expect.as_bytes());
+    }
+}

@@ -236,3 +236,19 @@ async fn slow_readers_do_not_block_others_on_the_connection() {
     assert_eq!(content(came).await.0, "abc");
     assert_eq!(stage.connections.load(SeqCst), 1);
 }
+
+#[tokio::test]
+async fn target_is_escaped_only_if_h2_cannot_send_it() {
+    let stage = over_http2(|_, (request, mut respond)| async move {
+        let target = request.uri().path_and_query().unwrap().to_string();
+        let mut stream = respond.send_response(http::Response::new(()), false).unwrap();
+        stream.send_data(target.into(), true).unwrap();
+    })
+    .await;
+    for (target, expect) in [("/?q=\u{e9}", "/?q=\u{e9}"), ("/?q=\"a\"", "/?q=%22a%22")] {
+        let request = to_origin(Method::GET, target, Body::Empty);
+        let outbound = Outbound::new();
+        let came = outbound.fetch(&stage.origin, request).await.unwrap();
+        assert_eq!(content(came).await.0, expect);
+    }
+}

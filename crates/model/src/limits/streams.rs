@@ -21,6 +21,11 @@ pub const VIEWER_CONNECTION_WINDOW: u32 = 4 * VIEWER_WINDOW;
 /// Streams that a viewer reset before we accepted them, and resets that a viewer provoked from us:
 /// beyond either limit the connection is closed (CVE-2023-44487, CVE-2025-8671).
 pub const VIEWER_RESETS_MAX: usize = 64;
+/// Paths that one HTTP/2 connection remembers because h2 gets an alias for them: one for each
+/// stream, and as many as fit into HPACK's dynamic table.
+pub const VIEWER_ALIASES_MAX: usize = 256;
+/// Bytes of these paths together: eight of the longest.
+pub const VIEWER_ALIASES_BYTES_MAX: usize = 8 * URL_BYTES_MAX;
 /// How long we wait before we reset the stream of a response that broke: a reset drops all that has
 /// not left yet, even the header fields, and the viewer should see how far the response came.
 pub const RESET_DELAY: Duration = Duration::from_millis(100);

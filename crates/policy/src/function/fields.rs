@@ -77,7 +77,7 @@ fn write(
 
 /// Whether functions neither see nor set a field.
 fn is_hidden(name: &str) -> bool {
-    const NAMES: [&str; 10] = [
+    const NAMES: [&str; 11] = [
         // Without it, a request could go round in circles.
         "cdn-loop",
         "connection",
@@ -88,6 +88,7 @@ fn is_hidden(name: &str) -> bool {
         "upgrade",
         "x-cache",
         "x-forwarded-proto",
+        "x-forwarded-raw-query",
         "x-real-ip",
     ];
     const PREFIXES: [&str; 5] = ["proxy-", "x-accel-", "x-amz-cf-", "x-amzn-", "x-edge-"];

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use caching::{CDN_LOOP, Passage};
 use http::header::VIA;
 use http::{HeaderMap, HeaderValue, Method};
+use model::url::{RAW_QUERY, with_raw_query};
 use model::{Authority, Distribution, Origin, Party};
 use policy::Behalf;
 
@@ -89,6 +90,7 @@ impl Outgoing {
         let Resolved { distribution, asked, .. } = resolved;
         let requested = Authority::requested(&asked.host, &headers);
         Authority::set_port(&mut headers, None);
+        let is_raw = headers.remove(&RAW_QUERY).is_some();
         headers.append(&CDN_LOOP, passage(world, distribution).field_value());
         for custom in &origin.custom_headers {
             headers.insert(custom.name.as_header(), custom.value.reveal().as_header().clone());
@@ -97,6 +99,7 @@ impl Outgoing {
         let target = policy::forwarded_target(resolved.behavior(), behalf, &resource);
         let below = origin.origin_path.as_ref().map_or("", |path| path.as_str());
         let target = [below, target.as_str()].concat();
+        let target = if is_raw { with_raw_query(target) } else { target };
         let host = origin.host_for(&requested);
         let forwarded_host = (host != requested).then_some(requested);
         let interim = interim.map(relayed);

@@ -19,7 +19,7 @@ fn what_is_wrong_with_a_request_is_said_and_nobody_is_asked() {
         ("e1", Ask::get("/a").at_host("shop.example:x"), 400, "bad-host"),
         ("e1", Ask::get("a"), 400, "bad-target"),
         ("e1", Ask::get("*"), 400, "bad-target"),
-        ("e1", Ask::get("/\u{e9}"), 400, "bad-target"),
+        ("e1", Ask::get("/a\u{7f}"), 400, "bad-target"),
         ("e1", Ask::get(&format!("/{}", "a".repeat(9_000))), 400, "bad-target"),
         ("e1", Ask::with_method(Method::CONNECT, "/a"), 405, "method"),
         ("e1", Ask::with_method(Method::TRACE, "/a"), 405, "method"),

@@ -58,7 +58,7 @@ mod tests {
         let error = format!("{:#}", parse("paths.txt", "/a\n#\nb.css\n").unwrap_err());
         assert!(error.starts_with("paths.txt:3: "), "{error}");
         assert!(
-            error.contains("\"b.css\" is not valid: expected printable ASCII starting with /"),
+            error.contains("\"b.css\" is not valid: expected printable characters starting with /"),
             "{error}"
         );
         let error = parse("paths.txt", "# nothing\n").unwrap_err().to_string();

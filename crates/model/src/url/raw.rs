@@ -1,0 +1,88 @@
+//! Bytes beyond ASCII that a client did not escape, as curl and scripts send them in a query.
+//!
+//! A [`super::Path`] has them percent-encoded, so the log, purges and access logs know one
+//! spelling. The origin gets the query as it was sent. It may answer the two spellings differently,
+//! so they have separate copies.
+
+use std::fmt::Write as _;
+
+use http::HeaderName;
+
+/// The request header that says that the viewer sent its query with raw UTF-8. Only nodes write it,
+/// and neither functions nor origins see it. With this prefix, older edges remove a viewer's too.
+pub static RAW_QUERY: HeaderName = HeaderName::from_static("x-forwarded-raw-query");
+
+/// Percent-encodes the bytes beyond ASCII, and those in `also`.
+pub fn escape(bytes: &[u8], also: &[u8]) -> String {
+    let mut text = String::with_capacity(bytes.len());
+    for byte in bytes {
+        match byte.is_ascii() && !also.contains(byte) {
+            true => text.push(char::from(*byte)),
+            false => write!(text, "%{byte:02X}").expect("a string takes everything"),
+        }
+    }
+    text
+}
+
+/// Whether `target` has raw UTF-8 in its query, and [`with_raw_query`] would restore that query.
+pub fn has_raw_query(target: &str) -> bool {
+    let is_restored = |query: &str| unescape(&escape(query.as_bytes(), b"")) == query.as_bytes();
+    !target.is_ascii()
+        && target.split_once('?').is_some_and(|(_, query)| !query.is_ascii() && is_restored(query))
+}
+
+/// `target` with the UTF-8 in its query unescaped; unchanged if its escapes are no UTF-8.
+pub fn with_raw_query(target: String) -> String {
+    let raw = target.split_once('?').and_then(|(path, query)| {
+        Some([path, "?", &String::from_utf8(unescape(query)).ok()?].concat())
+    });
+    raw.unwrap_or(target)
+}
+
+/// Decodes the escapes that [`escape`] writes for bytes beyond ASCII.
+fn unescape(text: &str) -> Vec<u8> {
+    let digit = |digit: &u8| super::hex(*digit).filter(|_| !digit.is_ascii_lowercase());
+    let (mut rest, mut bytes) = (text.as_bytes(), Vec::with_capacity(text.len()));
+    while let Some(first) = rest.first() {
+        let escaped = match rest {
+            [b'%', high, low, ..] => digit(high).zip(digit(low)).map(|(high, low)| high << 4 | low),
+            _ => None,
+        };
+        let escaped = escaped.filter(|byte| !byte.is_ascii());
+        bytes.push(escaped.unwrap_or(*first));
+        rest = &rest[if escaped.is_some() { 3 } else { 1 }..];
+    }
+    bytes
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::Path;
+
+    #[test]
+    fn only_a_query_that_can_be_restored_counts_as_raw() {
+        for (target, expect) in [
+            ("/?q=caf\u{e9}", true),
+            ("/?q=\u{e9}%20%0D%c3%a9", true),
+            ("/?q=\u{e9}%C3%A9", false),
+            ("/?q=%C3%A9", false),
+            ("/caf\u{e9}?q", false),
+        ] {
+            assert_eq!(has_raw_query(target), expect, "{target}");
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn raw_query_is_restored_from_its_path(given in "/\\?[%C3A9a&\u{e9}\u{4e2d}]{0,12}") {
+            let path = Path::parse(&given).unwrap();
+            prop_assert!(path.as_str().is_ascii());
+            if has_raw_query(&given) {
+                prop_assert_eq!(with_raw_query(path.into()), given);
+            }
+        }
+    }
+}
