@@ -242,7 +242,7 @@ pub fn encode_fields(headers: &mut HeaderMap, coding: Coding) {
         headers.remove(ETAG);
         return;
     };
-    if etag.is_strong()
+    if !etag.is_marked_weak()
         && let Some(strong) = headers.get(ETAG)
         && let Ok(weak) = HeaderValue::from_bytes(&[b"W/", strong.as_bytes()].concat())
     {

@@ -1,7 +1,8 @@
 //! Entity tags and their two comparisons (RFC 9110 §8.8.3).
 //!
-//! An unquoted tag is invalid: it matches nothing and is never sent to an origin. Tags need their
-//! own list parser, since a comma may be part of one, and a backslash escapes nothing.
+//! Some servers send a tag without quotes. As in nginx, it matches the same text and nothing else.
+//! Tags need their own list parser, since a comma may be part of one, and a backslash escapes
+//! nothing.
 
 use http::HeaderMap;
 use http::header::{ETAG, HeaderName};
@@ -12,6 +13,7 @@ use crate::field;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct EntityTag<'a> {
     weak: bool,
+    /// With its quotes, if it has them.
     opaque: &'a [u8],
 }
 
@@ -27,14 +29,20 @@ impl<'a> EntityTag<'a> {
         rest.is_empty().then_some(tag)
     }
 
-    /// Whether it is a strong validator: it changes whenever a byte of the content does.
+    /// Whether it is a strong validator: it changes whenever a byte of the content does. A
+    /// server that leaves out the quotes is not trusted with that promise.
     pub(crate) fn is_strong(&self) -> bool {
-        !self.weak
+        !self.weak && self.opaque.starts_with(b"\"")
     }
 
-    /// Strong comparison (RFC 9110 §8.8.3.2): both are strong and equal.
+    /// Whether it begins with `W/`.
+    pub(crate) fn is_marked_weak(&self) -> bool {
+        self.weak
+    }
+
+    /// Strong comparison (RFC 9110 §8.8.3.2): neither is marked weak, and they are equal.
     pub(crate) fn equals_strongly(&self, other: &EntityTag<'_>) -> bool {
-        self.is_strong() && other.is_strong() && self.equals_weakly(other)
+        !self.weak && !other.weak && self.equals_weakly(other)
     }
 
     /// Weak comparison (RFC 9110 §8.8.3.2): both are equal, weak or not.
@@ -44,15 +52,24 @@ impl<'a> EntityTag<'a> {
 
     /// The tag that `value` begins with, and what follows it.
     fn take(value: &'a [u8]) -> Option<(Self, &'a [u8])> {
-        let (weak, quoted) = match value.strip_prefix(b"W/") {
-            Some(quoted) => (true, quoted),
+        let (weak, tag) = match value.strip_prefix(b"W/") {
+            Some(tag) => (true, tag),
             None => (false, value),
         };
-        let inside = quoted.strip_prefix(b"\"")?;
         let ordinary = |byte: &u8| matches!(byte, 0x21 | 0x23..=0x7e | 0x80..);
-        let end = inside.iter().position(|byte| !ordinary(byte))?;
-        let (opaque, after) = inside.split_at(end);
-        Some((EntityTag { weak, opaque }, after.strip_prefix(b"\"")?))
+        let end = match tag.strip_prefix(b"\"") {
+            Some(inside) => {
+                let end = inside.iter().position(|byte| !ordinary(byte))?;
+                (inside[end] == b'"').then_some(end + 2)?
+            }
+            None => {
+                let member = tag.split(|byte| *byte == b',').next()?.trim_ascii_end();
+                let is_tag = !matches!(member, b"" | b"*") && member.iter().all(ordinary);
+                is_tag.then_some(member.len())?
+            }
+        };
+        let (opaque, after) = tag.split_at(end);
+        Some((EntityTag { weak, opaque }, after))
     }
 }
 
@@ -105,6 +122,10 @@ mod tests {
             (r#"W/"1""#, r#"W/"2""#, false, false),
             (r#"W/"1""#, r#""1""#, false, true),
             (r#""1""#, r#""1""#, true, true),
+            // Not in the table.
+            ("1", "1", true, true),
+            ("W/1", "1", false, true),
+            (r#""1""#, "1", false, false),
         ] {
             let (a, b) = (tag(a).unwrap(), tag(b).unwrap());
             assert_eq!(a.equals_strongly(&b), strongly, "{a:?} {b:?}");
@@ -117,14 +138,24 @@ mod tests {
     }
 
     #[test]
-    fn only_a_quoted_tag_is_a_tag() {
-        // RFC 9110 §8.8.3: the weakness mark is case-sensitive, quotes are not optional.
-        for good in [r#""""#, r#""a,b\""#, r#"W/"xyzzy""#, "\"\u{e9}\""] {
+    fn a_tag_is_quoted_or_one_word() {
+        // RFC 9110 §8.8.3: the weakness mark is case-sensitive.
+        for good in [r#""""#, r#""a,b\""#, r#"W/"xyzzy""#, "\"\u{e9}\"", "a", "W/5f-3"] {
             assert!(tag(good).is_some(), "{good}");
         }
-        for bad in
-            ["", "a", "*", "\"", "\"a", "a\"", r#"w/"a""#, r#"W/ "a""#, r#""a b""#, r#""a"b"#]
-        {
+        for bad in [
+            "",
+            "a b",
+            "a,b",
+            "*",
+            "\"",
+            "\"a",
+            "a\"",
+            r#"w/"a""#,
+            r#"W/ "a""#,
+            r#""a b""#,
+            r#""a"b"#,
+        ] {
             assert!(tag(bad).is_none(), "{bad}");
         }
         assert!(EntityTag::of(&fields(r#"etag:"a"|etag:"a""#)).is_none());

@@ -73,12 +73,14 @@ const BOUND_TO_THE_BODY: [HeaderName; 3] = [CONTENT_LENGTH, CONTENT_ENCODING, CO
 /// Whether a 304 with the fields `answer` is about the copy with the fields `stored` (RFC 9111
 /// §4.3.4). A 304 without validators is, since the request named only this copy. If it is not, the
 /// copy is useless, and the whole response is fetched.
+///
+/// Tags are compared weakly, as `If-None-Match` was: nginx marks the tag of a response weak when it
+/// compresses it, and not that of its 304.
 pub fn matches(stored: &HeaderMap, answer: &HeaderMap) -> bool {
     let modified = |headers| field::date(headers, &LAST_MODIFIED);
     match (EntityTag::of(stored), EntityTag::of(answer)) {
-        (Some(ours), Some(theirs)) if theirs.is_strong() => ours.equals_strongly(&theirs),
         (Some(ours), Some(theirs)) => ours.equals_weakly(&theirs),
-        (None, Some(theirs)) if theirs.is_strong() => false,
+        (None, Some(theirs)) if !theirs.is_marked_weak() => false,
         (None, Some(_)) | (_, None) => match (modified(stored), modified(answer)) {
             (Some(ours), Some(theirs)) => ours == theirs,
             (None, _) | (_, None) => true,
@@ -98,6 +100,10 @@ pub fn matches_strongly(stored: &HeaderMap, answer: &HeaderMap) -> bool {
 pub fn freshen(stored: &Head, answer: &Head) -> Head {
     let mut news = answer.headers.clone();
     strip_hop_by_hop(&mut news);
+    // Only the stored tag says whether the stored bytes are those that a strong one stands for.
+    if EntityTag::of(&stored.headers).is_some() {
+        news.remove(ETAG);
+    }
     let mut headers = stored.headers.clone();
     // The stored Age is that of the old message; a 304 without one has just been generated.
     headers.remove(AGE);
@@ -264,7 +270,8 @@ mod tests {
                 format!("etag:\"a\"|last-modified:{NOON}"),
                 format!("if-none-match:\"a\"|if-modified-since:{NOON}"),
             ),
-            ("etag:a|last-modified:yesterday".into(), String::new()),
+            ("etag:a".into(), "if-none-match:a".into()),
+            ("etag:a b|last-modified:yesterday".into(), String::new()),
             ("etag:\"a\"|etag:\"b\"".into(), String::new()),
         ] {
             let validators = Validators::of(&fields(&response));
@@ -284,7 +291,9 @@ mod tests {
         for (stored, answer, expect) in [
             ("etag:\"a\"".into(), "etag:\"a\"".into(), true),
             ("etag:\"a\"".into(), "etag:\"b\"".into(), false),
-            ("etag:W/\"a\"".into(), "etag:\"a\"".into(), false),
+            ("etag:W/\"a\"".into(), "etag:\"a\"".into(), true),
+            ("etag:a".into(), "etag:a".into(), true),
+            ("etag:a".into(), "etag:b".into(), false),
             ("etag:\"a\"".into(), "etag:W/\"a\"".into(), true),
             ("etag:\"a\"".into(), "etag:W/\"b\"".into(), false),
             (dated("", NOON), "etag:\"a\"".into(), false),
@@ -295,6 +304,18 @@ mod tests {
             ("etag:\"a\"".into(), String::new(), true),
         ] {
             assert_eq!(matches(&fields(&stored), &fields(&answer)), expect, "{stored} / {answer}");
+        }
+    }
+
+    #[test]
+    fn weak_or_unquoted_tag_never_proves_the_bytes() {
+        // Rule R14 of the purge protocol.
+        for (ours, theirs) in [("W/\"a\"", "\"a\""), ("\"a\"", "W/\"a\""), ("a", "a")] {
+            let stored = head(200, &format!("etag:{ours}"), 1);
+            let answer = head(304, &format!("etag:{theirs}"), 2);
+            assert!(matches(&stored.headers, &answer.headers), "{ours}");
+            assert!(!matches_strongly(&stored.headers, &answer.headers), "{ours}");
+            assert_eq!(freshen(&stored, &answer).headers[ETAG], ours);
         }
     }
 
@@ -353,7 +374,8 @@ mod tests {
             ("*", "etag:\"a\"", NotModified),
             ("*", "", NotModified),
             ("\"a\"", "", Proceed),
-            ("a", "etag:a", Proceed),
+            ("b, a", "etag:a", NotModified),
+            ("a", "etag:\"a\"", Proceed),
         ] {
             check(&format!("if-none-match:{request}"), response, expect);
         }
