@@ -1,8 +1,8 @@
 //! A request to an origin: it has a target in origin form, our `Host`, the framing for its body,
 //! and otherwise the fields that `serve` gave it.
 //!
-//! This module also decides whether a request may be sent twice, and tracks whether its body still
-//! moves, so that a slow upload does not count as a slow origin.
+//! This module also tracks whether its body still moves, so that a slow upload does not count as a
+//! slow origin.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -11,7 +11,6 @@ use bytes::Bytes;
 use http::header::{CONTENT_LENGTH, HOST, HeaderValue, TRANSFER_ENCODING};
 use http::uri::{PathAndQuery, Uri};
 use http::{HeaderMap, HeaderName, Method, Request};
-use http_body::Body as _;
 use model::Authority;
 use model::url::escape;
 use serve::{Body, Interim, OriginError, OriginRequest};
@@ -104,20 +103,6 @@ pub(crate) fn relay_interims(message: &mut Message, interim: Interim) {
     hyper::ext::on_informational(message, move |head| {
         interim(head.status(), head.headers().clone());
     });
-}
-
-/// A copy of a request that may be sent twice: a `GET` or `HEAD` without a body.
-pub(crate) fn replica(message: &Message) -> Option<Message> {
-    let is_safe = [Method::GET, Method::HEAD].contains(message.method());
-    if !is_safe || !message.body().is_end_stream() {
-        return None;
-    }
-    let mut copy = Request::new(Outgoing::new(Body::Empty, Upload::default().witness()));
-    *copy.method_mut() = message.method().clone();
-    *copy.uri_mut() = message.uri().clone();
-    *copy.headers_mut() = message.headers().clone();
-    *copy.extensions_mut() = message.extensions().clone();
-    Some(copy)
 }
 
 /// Sets the fields that delimit the body (RFC 9112 §6.3); without them, hyper would drop the

@@ -14,6 +14,7 @@ pub(crate) mod trust;
 pub(crate) mod signature;
 pub(crate) mod stream;
 pub(crate) mod affinity;
+mod replay;
 mod wait;
 mod http1;
 mod http2;
@@ -27,6 +28,7 @@ use std::time::SystemTime;
 
 use futures_util::future::BoxFuture;
 use model::limits::VIEWER_FETCHES_MAX;
+use model::limits::origins::{RESPONSE_FIELDS_MAX, RESPONSE_HEADER_BYTES_MAX};
 use model::origin::OriginHttpVersion;
 use model::{Host, Origin, Party};
 use serve::{Interim, OriginAnswer, OriginError, OriginRequest, Origins};
@@ -34,6 +36,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::message::{Message, Upload, Verbatim, compose};
 use crate::outbound::affinity::Affinity;
+use crate::outbound::replay::Replay;
 use crate::outbound::signature::{Unsigned, sign};
 use crate::outbound::wait::Timeouts;
 use crate::outbound::ways::{Reach, Ways};
@@ -98,6 +101,7 @@ struct Fetch {
     affinity: Affinity,
     message: Message,
     upload: Upload,
+    replay: Option<Replay>,
     interim: Option<Interim>,
 }
 
@@ -110,13 +114,14 @@ impl Fetch {
         let tls_name = origin.sni.as_ref().unwrap_or(&request.host.host).clone();
         let (party, viewer) = (request.party, request.connection);
         let (interim, upload) = (request.interim.take(), Upload::default());
-        let mut message = compose(&lane.address, request, &upload)?;
+        let (body, replay) = Replay::of(&request.method, request.body);
+        let mut message = compose(&lane.address, OriginRequest { body, ..request }, &upload)?;
         if origin.access.is_some() {
             authorize(&mut message, origin, &lane)?;
         }
         let timeouts = Timeouts::of(origin);
         let affinity = Affinity::of(viewer, message.headers());
-        Ok(Fetch { lane, timeouts, tls_name, party, affinity, message, upload, interim })
+        Ok(Fetch { lane, timeouts, tls_name, party, affinity, message, upload, replay, interim })
     }
 }
 
@@ -145,6 +150,15 @@ fn authorize(message: &mut Message, origin: &Origin, lane: &Lane) -> Result<(), 
     *message.uri_mut() = target;
     message.extensions_mut().remove::<Verbatim>();
     Ok(())
+}
+
+/// The error for a response of the origin at `address` whose head is beyond our limits.
+fn large_head(address: &str) -> OriginError {
+    let kib = RESPONSE_HEADER_BYTES_MAX / 1024;
+    OriginError::LargeHead(format!(
+        "{address} sent a response with more than {kib} KiB of headers, or more than \
+         {RESPONSE_FIELDS_MAX} header lines"
+    ))
 }
 
 /// An error with all its sources, since those of libraries rarely say what happened.

@@ -15,7 +15,8 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, ready};
 
 use bytes::{Buf, Bytes, BytesMut};
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use model::limits::CHUNK_BYTES_MAX;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 
 use crate::flaw::Flaw;
 use crate::http1::response::{self, Kind};
@@ -23,6 +24,10 @@ use crate::http1::scan::{Hopeless, Scan};
 use crate::outbound::stream::Stream;
 use crate::pool::lock;
 use crate::socket::poll_write_slices;
+
+/// Bytes of one read. hyper doubles its buffer whenever a read fills it, up to the largest head; it
+/// stays at the size of a chunk if reads are just shorter than that.
+const READ_BYTES_MAX: u64 = CHUNK_BYTES_MAX as u64 - 1;
 
 /// Marks that a response is due on a connection: the next bytes are a head.
 #[derive(Clone, Default)]
@@ -49,11 +54,13 @@ pub(crate) struct Strict {
     due: Due,
     scan: Scan,
     head: BytesMut,
+    /// Why a write failed, after which nothing more is written.
+    write_error: Option<io::ErrorKind>,
 }
 
 impl Strict {
     pub(crate) fn new(stream: Stream, due: Due) -> Strict {
-        Strict { stream, due, scan: Scan::head(response::check_start), head: BytesMut::new() }
+        Strict { stream, due, scan: Scan::response(), head: BytesMut::new(), write_error: None }
     }
 
     /// The socket itself, for another protocol than HTTP.
@@ -76,13 +83,33 @@ impl Strict {
         Poll::Ready(Ok(written))
     }
 
+    /// Runs `write`, and stalls instead of failing if the origin has closed the connection. It may
+    /// have refused an upload early (RFC 9112 §9.5), and hyper would give up without reading that
+    /// response. The socket is readable by then, so hyper's task is woken.
+    fn keep_reading<T>(
+        &mut self,
+        write: impl FnOnce(&mut Strict) -> Poll<io::Result<T>>,
+    ) -> Poll<io::Result<T>> {
+        use io::ErrorKind::{BrokenPipe, ConnectionReset};
+        if self.write_error.is_some() {
+            return Poll::Pending;
+        }
+        match write(self) {
+            Poll::Ready(Err(error)) if matches!(error.kind(), BrokenPipe | ConnectionReset) => {
+                self.write_error = Some(error.kind());
+                Poll::Pending
+            }
+            outcome => outcome,
+        }
+    }
+
     /// Checks the next bytes of the head that is due.
     fn judge(&mut self, bytes: &[u8]) -> Result<(), Flaw> {
         self.head.extend_from_slice(bytes);
         while let Some(range) = self.scan.advance(&self.head).map_err(flaw)? {
             let mut head = self.head.split_to(range.end);
             head.advance(range.start);
-            self.scan = Scan::head(response::check_start);
+            self.scan = Scan::response();
             match response::check(&head.freeze())? {
                 Kind::Interim => {}
                 Kind::Final => {
@@ -116,7 +143,13 @@ impl AsyncRead for Strict {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         let before = buffer.filled().len();
-        ready!(Pin::new(&mut self.stream).poll_read(cx, buffer))?;
+        ready!(Pin::new(&mut (&mut self.stream).take(READ_BYTES_MAX)).poll_read(cx, buffer))?;
+        // The kernel reports a reset once. If a write got it, this is no clean end.
+        if buffer.filled().len() == before
+            && self.write_error == Some(io::ErrorKind::ConnectionReset)
+        {
+            return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
+        }
         if self.due.0.head.load(Relaxed)
             && let Err(flaw) = self.judge(&buffer.filled()[before..])
         {
@@ -141,7 +174,7 @@ impl AsyncWrite for Strict {
         cx: &mut Context<'_>,
         slices: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        self.write(cx, slices)
+        self.keep_reading(|strict| strict.write(cx, slices))
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -149,7 +182,7 @@ impl AsyncWrite for Strict {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(cx)
+        self.keep_reading(|strict| Pin::new(&mut strict.stream).poll_flush(cx))
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {

@@ -18,9 +18,9 @@ use std::time::Duration;
 pub const NAME_BYTES_MAX: usize = 63;
 /// Bytes of a request target or purge path. nginx, Varnish and CloudFront all accept 8 KiB.
 pub const URL_BYTES_MAX: usize = 8 * 1024;
-/// Bytes of all header fields of one message, names and values, as CloudFront counts them.
+/// Bytes of all header fields of one request, names and values, as CloudFront counts them.
 pub const HEADER_BYTES_MAX: usize = 32 * 1024;
-/// Header fields in one message.
+/// Header fields in one request.
 pub const HEADER_FIELDS_MAX: usize = 128;
 /// Bytes of a start line without its target: the longest method, spaces and version, and a reserve.
 pub const START_LINE_BYTES: usize = 256;

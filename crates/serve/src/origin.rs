@@ -164,6 +164,7 @@ pub(crate) fn failure_of(error: OriginError) -> Failure {
         | OriginError::Avoided(_) => Failure::Unreachable,
         OriginError::Unconnected(_) | OriginError::TimedOut(_) => Failure::TimedOut,
         OriginError::Overloaded | OriginError::NotEntitled => Failure::Overloaded,
+        OriginError::LargeHead(_) => Failure::LargeHead,
         OriginError::Crowded => Failure::Crowded,
     }
 }

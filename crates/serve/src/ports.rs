@@ -156,6 +156,9 @@ pub enum OriginError {
     /// The connection ended before the head was complete, or the head was not HTTP.
     #[error("the origin cannot be reached: {0}")]
     Unusable(String),
+    /// The head of the response was beyond the limits.
+    #[error("the response headers are too large: {0}")]
+    LargeHead(String),
     /// There was no connection in time.
     #[error("the origin cannot be reached in time: {0}")]
     Unconnected(String),

@@ -125,6 +125,7 @@ fn defect(fault: FunctionFault) -> &'static str {
 fn sentence(failure: Failure) -> &'static str {
     match failure {
         Failure::Unreachable => "the origin cannot be reached, or did not answer in HTTP",
+        Failure::LargeHead => "the headers of the origin's response are too many or too large",
         Failure::TimedOut => "the origin did not answer in time",
         Failure::Misdirected => "the distribution names no origin",
         Failure::Overloaded => "too many requests to the origin at once",
@@ -166,7 +167,7 @@ impl Refusal {
                 StatusCode::BAD_GATEWAY
             }
             Refusal::Failed(failure) => match failure {
-                Failure::Unreachable => StatusCode::BAD_GATEWAY,
+                Failure::Unreachable | Failure::LargeHead => StatusCode::BAD_GATEWAY,
                 Failure::TimedOut => StatusCode::GATEWAY_TIMEOUT,
                 Failure::Misdirected
                 | Failure::Overloaded
@@ -250,6 +251,7 @@ impl Refusal {
             Refusal::Fenced => "fenced",
             Refusal::Failed(failure) => match failure {
                 Failure::Unreachable => "origin-unreachable",
+                Failure::LargeHead => "origin-headers-too-large",
                 Failure::TimedOut => "origin-timed-out",
                 Failure::Misdirected => "no-origin",
                 Failure::Overloaded => "origin-overloaded",

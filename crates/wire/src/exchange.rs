@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use model::limits::origins::RESPONSE_FIELDS_MAX;
 use model::limits::{FRAME_BYTES_MAX, HEADER_FIELDS_MAX, SLICE_BYTES, SLICED_BYTES_MAX, TAGS_MAX};
 use model::url::{RAW_QUERY, VIEWER_PORT};
 use model::{Attributes, Authority, DistributionName, LogPosition, Party, Path, Tier};
@@ -66,16 +67,19 @@ pub enum Failure {
     Overtaken,
     /// The viewer's address already uses its share of connections to the origin.
     Crowded,
+    /// The head of the origin's response is beyond the limits. Since protocol 4.
+    LargeHead,
 }
 
 impl Failure {
-    const ALL: [Failure; 6] = [
+    const ALL: [Failure; 7] = [
         Failure::Unreachable,
         Failure::TimedOut,
         Failure::Misdirected,
         Failure::Overloaded,
         Failure::Overtaken,
         Failure::Crowded,
+        Failure::LargeHead,
     ];
 }
 
@@ -277,6 +281,16 @@ impl Question {
 }
 
 impl Answer {
+    /// The nearest answer that a peer with this `protocol` can decode.
+    pub fn for_protocol(self, protocol: u16) -> Answer {
+        match self {
+            Answer::Failed(Failure::LargeHead) if protocol < 4 => {
+                Answer::Failed(Failure::Unreachable)
+            }
+            answer => answer,
+        }
+    }
+
     /// The answer's head as one frame.
     pub fn encode(&self) -> Bytes {
         codec::encode_within(
@@ -375,7 +389,7 @@ fn fields(headers: &HeaderMap) -> Fields<'_> {
 
 /// The `fields` of `frame`, whose memory their values share.
 fn header_map(frame: &Bytes, fields: Fields<'_>) -> Result<HeaderMap, Malformed> {
-    if fields.len() > HEADER_FIELDS_MAX * 2 {
+    if fields.len() > RESPONSE_FIELDS_MAX + HEADER_FIELDS_MAX {
         return Err(Malformed::Value("number of header fields"));
     }
     let mut map = HeaderMap::with_capacity(fields.len());
@@ -467,6 +481,16 @@ mod tests {
         let all = [Answer::Response(head), Answer::Behind(LogPosition::new(0, 9))];
         for answer in all.into_iter().chain(failures) {
             assert_eq!(Answer::decode(&answer.encode()).unwrap(), answer);
+        }
+    }
+
+    #[test]
+    fn older_peer_gets_only_failures_that_it_knows() {
+        for failure in Failure::ALL {
+            let frame = Answer::Failed(failure).for_protocol(3).encode();
+            let wire = codec::decode(&frame, FRAME_BYTES_MAX).unwrap();
+            assert!(matches!(wire, AnswerWire::Failed(0..=5)), "{failure:?}");
+            assert_eq!(Answer::Failed(failure).for_protocol(4), Answer::Failed(failure));
         }
     }
 

@@ -22,7 +22,7 @@ pub struct Protocols {
 
 impl Protocols {
     /// The protocols that this program supports. Since 3, hellos contain a range.
-    pub const ALL: Protocols = Protocols { oldest: 2, newest: 3 };
+    pub const ALL: Protocols = Protocols { oldest: 2, newest: 4 };
 
     /// The range from `oldest` to `newest`; none if it is empty.
     pub const fn between(oldest: u16, newest: u16) -> Option<Protocols> {

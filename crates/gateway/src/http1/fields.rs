@@ -1,9 +1,10 @@
-//! Parses field lines strictly (RFC 9112 §5): no folding, no space before the colon, no control
-//! characters. Values share the memory of the bytes that were read.
+//! Parses field lines strictly (RFC 9112 §5): no folding, no control characters, and in a
+//! request no space before the colon. Values share the memory of the bytes that were read.
 
 use bytes::Bytes;
 use http::header::{self, HeaderName};
 use http::{HeaderMap, HeaderValue};
+use model::limits::origins::{RESPONSE_FIELDS_MAX, RESPONSE_HEADER_BYTES_MAX};
 use model::limits::{HEADER_BYTES_MAX, HEADER_FIELDS_MAX};
 
 use crate::flaw::Flaw;
@@ -28,22 +29,50 @@ static NEVER_TRAILERS: [HeaderName; 13] = [
 
 /// The fields of `lines`, each of which ends in CRLF.
 pub(crate) fn parse(lines: &Bytes) -> Result<HeaderMap, Flaw> {
+    let (fields, bytes) = read(lines, |name| HeaderName::from_bytes(name).ok())?;
+    let fits = fields.len() <= HEADER_FIELDS_MAX && bytes <= HEADER_BYTES_MAX;
+    if fits { Ok(fields) } else { Err(Flaw::LargeHead) }
+}
+
+/// The same for a response, in which a proxy removes spaces before a colon (RFC 9112 §5.1). In the
+/// fields that delimit the body they stay a flaw: a proxy before us may have ignored such a field.
+pub(crate) fn parse_response(lines: &Bytes) -> Result<HeaderMap, Flaw> {
+    let (fields, _) = read(lines, |given| {
+        let end = given.iter().rposition(|byte| !is_blank(*byte))? + 1;
+        let name = HeaderName::from_bytes(&given[..end]).ok()?;
+        let delimits = name == header::CONTENT_LENGTH || name == header::TRANSFER_ENCODING;
+        (end == given.len() || !delimits).then_some(name)
+    })?;
+    if fit_a_response(&fields) { Ok(fields) } else { Err(Flaw::LargeHead) }
+}
+
+/// Whether `fields` are within the limits for a response.
+pub(crate) fn fit_a_response(fields: &HeaderMap) -> bool {
+    let bytes: usize = fields.iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
+    fields.len() <= RESPONSE_FIELDS_MAX && bytes <= RESPONSE_HEADER_BYTES_MAX
+}
+
+/// The fields with the names that `name` accepts, and the bytes of their names and values.
+fn read(
+    lines: &Bytes,
+    name: impl Fn(&[u8]) -> Option<HeaderName>,
+) -> Result<(HeaderMap, usize), Flaw> {
     let mut fields = HeaderMap::with_capacity(16);
     let (mut begin, mut bytes) = (0, 0);
     while begin < lines.len() {
         let rest = &lines[begin..];
         let length = rest.iter().position(|byte| *byte == b'\n').ok_or(Flaw::LineEnd)?;
         let line = rest[..length].strip_suffix(b"\r").ok_or(Flaw::LineEnd)?;
-        let (name, value) = split(line)?;
-        let value = trimmed(line, value);
+        let colon = colon(line)?;
+        let name = name(&line[..colon]).ok_or(Flaw::FieldName)?;
+        let value = trimmed(line, colon + 1);
         bytes += name.as_str().len() + value.len();
         let value = lines.slice(begin + value.start..begin + value.end);
         let value = HeaderValue::from_maybe_shared(value).map_err(|_| Flaw::FieldValue)?;
         fields.try_append(name, value).map_err(|_| Flaw::LargeHead)?;
         begin += length + 1;
     }
-    let fits = fields.len() <= HEADER_FIELDS_MAX && bytes <= HEADER_BYTES_MAX;
-    if fits { Ok(fields) } else { Err(Flaw::LargeHead) }
+    Ok((fields, bytes))
 }
 
 /// Removes fields from `trailers` that must not come after a body.
@@ -53,14 +82,12 @@ pub(crate) fn clean_trailers(trailers: &mut HeaderMap) {
     }
 }
 
-/// The name, and the index after the colon.
-fn split(line: &[u8]) -> Result<(HeaderName, usize), Flaw> {
+/// The index of the colon behind the name.
+fn colon(line: &[u8]) -> Result<usize, Flaw> {
     if line.first().is_some_and(|first| is_blank(*first)) {
         return Err(Flaw::Folded);
     }
-    let colon = line.iter().position(|byte| *byte == b':').ok_or(Flaw::FieldName)?;
-    let name = HeaderName::from_bytes(&line[..colon]).map_err(|_| Flaw::FieldName)?;
-    Ok((name, colon + 1))
+    line.iter().position(|byte| *byte == b':').ok_or(Flaw::FieldName)
 }
 
 /// The range of `line` from `begin` on, without surrounding spaces.

@@ -1,4 +1,4 @@
-//! Checks the head of an origin's response (RFC 9112 §4) as strictly as that of a request.
+//! Checks the head of an origin's response (RFC 9112 §4) almost as strictly as that of a request.
 //!
 //! hyper parses responses; this module only checks that a head is unambiguous. It must be stricter
 //! than hyper: a head that both accept but read differently would be a risk.
@@ -15,7 +15,7 @@ pub(crate) fn check(head: &Bytes) -> Result<Kind, Flaw> {
     let end = head.iter().position(|byte| *byte == b'\n').ok_or(Flaw::LineEnd)? + 1;
     let line = head[..end].strip_suffix(b"\r\n").ok_or(Flaw::LineEnd)?;
     let (version, status) = status_line(line)?;
-    let headers = fields::parse(&head.slice(end..head.len() - b"\r\n".len()))?;
+    let headers = fields::parse_response(&head.slice(end..head.len() - b"\r\n".len()))?;
     let length = framing::length(&headers, version)?;
     match (status.is_informational(), length) {
         // RFC 9110 §8.6 and RFC 9112 §6.1: interim responses have no body.
@@ -79,7 +79,10 @@ mod tests {
             ("ICY 200 OK\r\n", start),
             ("HTTP/1.1\r\n", start),
             ("HELLO\r\n", start),
-            ("HTTP/1.1 200 OK\r\nA : b\r\n", Err(Flaw::FieldName)),
+            ("HTTP/1.1 200 OK\r\nA \t: b\r\n", Ok(Kind::Final)),
+            ("HTTP/1.1 200 OK\r\nA B: c\r\n", Err(Flaw::FieldName)),
+            ("HTTP/1.1 200 OK\r\nContent-Length : 1\r\n", Err(Flaw::FieldName)),
+            ("HTTP/1.1 200 OK\r\nTransfer-Encoding : chunked\r\n", Err(Flaw::FieldName)),
             ("HTTP/1.1 200 OK\r\nA: b\r\n c\r\n", Err(Flaw::Folded)),
             ("HTTP/1.1 200 OK\r\nA: b\rc\r\n", Err(Flaw::FieldValue)),
             ("HTTP/1.1 200 OK\r\nContent-Length: 1\r\nContent-Length: 1\r\n", Err(Flaw::Length)),

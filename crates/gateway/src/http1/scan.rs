@@ -5,16 +5,23 @@
 
 use std::ops::Range;
 
+use model::limits::origins::{RESPONSE_FIELDS_MAX, RESPONSE_HEADER_BYTES_MAX};
 use model::limits::{
     FIELD_LINE_BYTES, HEADER_BYTES_MAX, HEADER_FIELDS_MAX, START_LINE_BYTES, URL_BYTES_MAX,
 };
 
 use crate::flaw::Flaw;
+use crate::http1::response;
 
 /// Bytes of the longest start line.
 const START_MAX: usize = URL_BYTES_MAX + START_LINE_BYTES;
-/// Bytes of all field lines of the largest head.
+/// Bytes of all field lines of the largest request.
 const FIELDS_MAX: usize = HEADER_BYTES_MAX + HEADER_FIELDS_MAX * FIELD_LINE_BYTES;
+/// The same for a response.
+const RESPONSE_LINES_MAX: usize =
+    RESPONSE_HEADER_BYTES_MAX + RESPONSE_FIELDS_MAX * FIELD_LINE_BYTES;
+/// Bytes of the largest head of a response.
+pub(crate) const RESPONSE_MAX: usize = START_MAX + RESPONSE_LINES_MAX;
 
 /// Why these bytes cannot become a valid head.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,7 +44,10 @@ pub(crate) struct Scan {
     start: usize,
     /// The start of the field lines.
     fields: usize,
-    lines: usize,
+    /// Field lines that may still come.
+    lines_left: usize,
+    /// Bytes that all field lines may have.
+    fields_max: usize,
     judge: Judge,
 }
 
@@ -53,7 +63,22 @@ enum Part {
 impl Scan {
     /// Scans a start line and field lines.
     pub(crate) fn head(judge: Judge) -> Scan {
-        Scan { part: Part::Start, seen: 0, line: 0, start: 0, fields: 0, lines: 0, judge }
+        Scan {
+            part: Part::Start,
+            seen: 0,
+            line: 0,
+            start: 0,
+            fields: 0,
+            lines_left: HEADER_FIELDS_MAX,
+            fields_max: FIELDS_MAX,
+            judge,
+        }
+    }
+
+    /// Scans the head of a response, which may be larger.
+    pub(crate) fn response() -> Scan {
+        let scan = Scan::head(response::check_start);
+        Scan { lines_left: RESPONSE_FIELDS_MAX, fields_max: RESPONSE_LINES_MAX, ..scan }
     }
 
     /// Scans field lines only.
@@ -83,10 +108,10 @@ impl Scan {
                     self.fields = self.seen;
                 }
                 (Part::Fields, true) => return Ok(Some(self.start..self.seen)),
-                (Part::Fields, false) if self.lines == HEADER_FIELDS_MAX => {
+                (Part::Fields, false) if self.lines_left == 0 => {
                     return flawed(Flaw::LargeHead);
                 }
-                (Part::Fields, false) => self.lines += 1,
+                (Part::Fields, false) => self.lines_left -= 1,
             }
             self.line = self.seen;
         }
@@ -109,7 +134,7 @@ impl Scan {
     fn check_size(&self) -> Result<(), Hopeless> {
         match self.part {
             Part::Start if self.seen - self.start > START_MAX => Err(Hopeless::LongStart),
-            Part::Fields if self.seen - self.fields > FIELDS_MAX => {
+            Part::Fields if self.seen - self.fields > self.fields_max => {
                 Err(Hopeless::Flawed(Flaw::LargeHead))
             }
             Part::Start | Part::Fields => Ok(()),

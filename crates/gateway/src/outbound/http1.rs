@@ -1,8 +1,8 @@
 //! Requests over HTTP/1.1.
 //!
 //! An idle connection may have been closed unnoticed. So a request that was never sent is repeated
-//! on a new connection, and so, once, is a `GET` or `HEAD` without a body that got no response (RFC
-//! 9112 §9.3.1).
+//! on a new connection, and so, once, is an idempotent one that got no response (RFC 9112
+//! §9.3.1).
 //!
 //! Only if the origin gave no length does the end of the connection complete the body.
 
@@ -14,40 +14,46 @@ use hyper::body::Incoming;
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
 use model::Host;
-use model::limits::{CHUNK_BYTES_MAX, HEADER_BYTES_MAX, HEADER_FIELDS_MAX};
+use model::limits::origins::RESPONSE_FIELDS_MAX;
 use serve::{BodyError, BodyStream, OriginAnswer, OriginError};
 use tokio::time;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::affinity::Owner;
+use super::replay::Spare;
 use super::wait::{Timeouts, Wait};
-use super::{Fetch, chain};
+use super::{Fetch, chain, large_head};
 use crate::dial;
+use crate::flaw::Flaw;
 use crate::frame::chunk;
-use crate::message::{Message, Upload, relay_interims, replica, verbatim_start};
+use crate::http1::scan::RESPONSE_MAX;
+use crate::message::{Message, Upload, relay_interims, verbatim_start};
 use crate::pool::{Lane, Lease, Link};
 use crate::strict::{Due, Strict, flaw_in};
 
-/// Status line, separators and line ends of the largest head.
-const HEAD_OVERHEAD: usize = 1024;
-
 pub(super) async fn fetch(fetch: Fetch) -> Result<OriginAnswer, OriginError> {
-    let Fetch { lane, timeouts, tls_name, party, affinity, mut message, upload, interim } = fetch;
+    let Fetch { lane, timeouts, tls_name, party, affinity, mut message, upload, replay, interim } =
+        fetch;
     if let Some(interim) = interim {
         relay_interims(&mut message, interim);
     }
     let slot = lane.slot(party, timeouts.connection).await?;
     let answered = |mut link: Link, upload, response: Response<Incoming>, wait| {
         link.owner = affinity.owner_after(link.owner, response.headers());
-        answer(slot.lease(link, upload, timeouts.keepalive), response, wait)
+        answer(
+            slot.lease(link, upload, timeouts.keepalive_after(response.headers())),
+            response,
+            wait,
+        )
     };
     if let Some(mut link) = lane.reuse(&tls_name, affinity).await {
-        let spare = replica(&message);
+        let spare = replay.map(|replay| replay.with_head(&message));
         let wait = timeouts.begin();
         match send(&mut link, message, &upload, wait).await {
             Ok(response) => return answered(link, upload, response, wait),
             Err(failure) => {
-                message = failure.again(spare).map_err(|failure| failure.explain(&lane))?;
+                message =
+                    failure.again(spare, &upload).map_err(|failure| failure.explain(&lane))?;
             }
         }
     }
@@ -68,9 +74,10 @@ pub(super) async fn connect(
     let stream = dial::open(lane, host, timeouts.connection).await?;
     let due = Due::default();
     let (sender, connection) = http1::Builder::new()
-        .max_headers(HEADER_FIELDS_MAX)
-        .max_header_size(HEADER_BYTES_MAX + HEAD_OVERHEAD)
-        .max_buf_size(CHUNK_BYTES_MAX)
+        .allow_spaces_after_header_name_in_responses(true)
+        .max_headers(RESPONSE_FIELDS_MAX)
+        .max_header_size(RESPONSE_MAX)
+        .max_buf_size(RESPONSE_MAX)
         .handshake(TokioIo::new(Strict::new(stream, due.clone())))
         .await
         .map_err(|error| OriginError::Unreachable(format!("{}: {error}", lane.address)))?;
@@ -103,13 +110,11 @@ impl Failure {
     }
 
     /// The request to repeat on a new connection, if that is allowed.
-    fn again(self, spare: Option<Message>) -> Result<Message, Failure> {
-        match (self, spare) {
-            (Failure::Unsent(message, _), _) => Ok(*message),
-            (Failure::Silent(_), Some(spare)) => Ok(spare),
-            (failure @ (Failure::Silent(_) | Failure::Useless(_) | Failure::Late(_)), _) => {
-                Err(failure)
-            }
+    fn again(self, spare: Option<Spare>, upload: &Upload) -> Result<Message, Failure> {
+        match self {
+            Failure::Unsent(message, _) => Ok(*message),
+            Failure::Silent(_) => spare.and_then(|spare| spare.message(upload)).ok_or(self),
+            Failure::Useless(_) | Failure::Late(_) => Err(self),
         }
     }
 
@@ -123,9 +128,11 @@ impl Failure {
             Failure::Useless(error) if error.is_user() => {
                 OriginError::Unsent(format!("{address} did not get all of it: {}", chain(&error)))
             }
-            Failure::Useless(error) if error.is_parse_too_large() => OriginError::Unusable(
-                format!("{address} answered with too many or too large header fields"),
-            ),
+            Failure::Useless(error)
+                if error.is_parse_too_large() || flaw_in(&error) == Some(Flaw::LargeHead) =>
+            {
+                large_head(address)
+            }
             Failure::Useless(error) => OriginError::Unusable(format!(
                 "{address} answered with something that is not HTTP: {}",
                 chain(&error)

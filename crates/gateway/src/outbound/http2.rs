@@ -1,9 +1,9 @@
 //! Requests over HTTP/2, which gRPC needs: content and trailers flow in both directions at once.
 //!
 //! Each request is a stream of a shared connection. It is repeated once on another connection if it
-//! is a `GET` or `HEAD` without a body, and the origin refused the stream or closed the connection
-//! (RFC 9113 §8.7); any other only if it was never sent. Whoever stops reading a response resets
-//! its stream, and the others on the connection go on.
+//! is idempotent, and the origin refused the stream or closed the connection (RFC 9113 §8.7); any
+//! other only if it was never sent. Whoever stops reading a response resets its stream,
+//! and the others on the connection go on.
 
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -19,30 +19,32 @@ use http::uri::{Authority, Scheme, Uri};
 use http::{HeaderMap, Request, Response, Version};
 use http_body::Body as _;
 use http_body_util::BodyExt;
-use model::limits::HEADER_FIELDS_MAX;
 use serve::{BodyError, BodyStream, Chunk, Interim, OriginAnswer, OriginError};
 use tokio::time;
 use tokio_util::task::AbortOnDropHandle;
 
+use super::replay::Spare;
 use super::shared::Seat;
 use super::wait::Wait;
-use super::{Fetch, chain};
+use super::{Fetch, chain, large_head};
 use crate::heads;
-use crate::message::{Message, Moved, Upload, replica};
+use crate::http1::fields::fit_a_response;
+use crate::message::{Message, Moved, Upload};
 use crate::outgoing::Outgoing;
 use crate::pool::{Lane, Slot};
 
 type Content = Outgoing<Moved>;
 
 pub(super) async fn fetch(fetch: Fetch) -> Result<OriginAnswer, OriginError> {
-    let Fetch { lane, timeouts, tls_name, party, affinity, message, upload, interim } = fetch;
+    let Fetch { lane, timeouts, tls_name, party, affinity, message, upload, replay, interim } =
+        fetch;
     let slot = lane.slot(party, timeouts.connection).await?;
-    let spare = replica(&message);
+    let spare = replay.map(|replay| replay.with_head(&message));
     let mut seat = lane.shared.seat(&lane, &tls_name, affinity, timeouts).await?;
     let mut wait = timeouts.begin();
     let exchange = Exchange { lane: &lane, upload: &upload, interim };
     let answered = match exchange.run(&seat, message, wait).await {
-        Err(failure) => match failure.again(&seat, spare) {
+        Err(failure) => match failure.again(&seat, spare, &upload) {
             Ok(message) => {
                 seat = lane.shared.seat(&lane, &tls_name, affinity, timeouts).await?;
                 wait = timeouts.begin();
@@ -54,9 +56,8 @@ pub(super) async fn fetch(fetch: Fetch) -> Result<OriginAnswer, OriginError> {
     };
     let (response, sending) = answered.map_err(|failure| failure.explain(&seat, &lane))?;
     let (head, incoming) = response.into_parts();
-    if head.headers.len() > HEADER_FIELDS_MAX {
-        let why = format!("{} answered with too many header fields", lane.address);
-        return Err(OriginError::Unreachable(why));
+    if !fit_a_response(&head.headers) {
+        return Err(large_head(&lane.address));
     }
     let body_bytes = match incoming.is_end_stream() {
         true => Some(0),
@@ -83,7 +84,7 @@ enum Failure {
 
 impl Failure {
     /// The request to repeat on another connection, if that is allowed.
-    fn again(self, seat: &Seat, spare: Option<Message>) -> Result<Message, Failure> {
+    fn again(self, seat: &Seat, spare: Option<Spare>, upload: &Upload) -> Result<Message, Failure> {
         match (self, spare) {
             (Failure::Unsent(message, _), _) => {
                 seat.retire();
@@ -93,7 +94,7 @@ impl Failure {
                 if error.reason() != Some(Reason::REFUSED_STREAM) {
                     seat.retire();
                 }
-                Ok(spare)
+                spare.message(upload).ok_or(Failure::Ended(error))
             }
             (failure, _) => Err(failure),
         }
@@ -105,6 +106,9 @@ impl Failure {
             Failure::Unsent(_, error) | Failure::Ended(error) => {
                 if !error.is_reset() {
                     seat.retire();
+                }
+                if is_head_flood(&error) {
+                    return large_head(address);
                 }
                 let why = match error.reason() {
                     Some(Reason::HTTP_1_1_REQUIRED) => {
@@ -132,7 +136,13 @@ impl Failure {
 /// Whether the origin has not processed a request that ended with `error`, or may have lost it with
 /// its connection.
 fn is_repeatable(error: &h2::Error) -> bool {
-    error.is_go_away() || error.is_io() || error.reason() == Some(Reason::REFUSED_STREAM)
+    let is_lost = error.is_go_away() && !is_head_flood(error) || error.is_io();
+    is_lost || error.reason() == Some(Reason::REFUSED_STREAM)
+}
+
+/// Whether h2 has closed the connection because a head did not end.
+fn is_head_flood(error: &h2::Error) -> bool {
+    error.is_library() && error.reason() == Some(Reason::ENHANCE_YOUR_CALM)
 }
 
 /// The task that sends the body of a request, and stops when this is dropped.

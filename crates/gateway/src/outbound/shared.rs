@@ -12,9 +12,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use h2::client::SendRequest;
 use model::Host;
-use model::limits::origins::{ORIGIN_CONNECTION_WINDOW, ORIGIN_STREAM_WINDOW, ORIGIN_STREAMS_MAX};
+use model::limits::origins::{
+    ORIGIN_CONNECTION_WINDOW, ORIGIN_STREAM_WINDOW, ORIGIN_STREAMS_MAX, RESPONSE_HEADER_BYTES_MAX,
+};
 use model::limits::output::UNSENT_BYTES_MAX;
-use model::limits::{HEADER_BYTES_MAX, HEADER_FIELDS_MAX};
 use serve::OriginError;
 use tokio::time::{self, Instant};
 use tokio_util::task::AbortOnDropHandle;
@@ -24,8 +25,9 @@ use crate::outbound::affinity::{Affinity, Owner};
 use crate::outbound::wait::Timeouts;
 use crate::pool::{Lane, lock};
 
-/// Bytes of a header list as HTTP/2 counts it (RFC 9113 §6.5.2): 32 more for each field.
-const HEADER_LIST_BYTES_MAX: u32 = (HEADER_BYTES_MAX + 32 * HEADER_FIELDS_MAX) as u32;
+/// Bytes of a header list that h2 decodes (RFC 9113 §6.5.2). It is well above our own limit, since
+/// h2's error does not tell a large head from a malformed one.
+const HEADER_LIST_BYTES_MAX: u32 = 8 * RESPONSE_HEADER_BYTES_MAX as u32;
 
 /// The connections of a lane.
 #[derive(Default)]

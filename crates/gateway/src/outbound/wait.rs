@@ -2,8 +2,15 @@
 
 use std::time::Duration;
 
+use http::HeaderMap;
 use model::Origin;
 use tokio::time::Instant;
+
+use crate::heads::KEEP_ALIVE;
+
+/// How much earlier than the origin we give up an idle connection, so that no request is on its way
+/// when the origin closes it.
+const KEEP_ALIVE_MARGIN: Duration = Duration::from_secs(1);
 
 /// The timeouts of an origin.
 #[derive(Clone, Copy, Debug)]
@@ -26,6 +33,18 @@ impl Timeouts {
             completion: origin.completion_timeout(),
             keepalive: origin.keepalive_timeout(),
         }
+    }
+
+    /// How long a connection is kept after `response`, which may say `Keep-Alive: timeout=5`.
+    pub(crate) fn keepalive_after(self, response: &HeaderMap) -> Duration {
+        let lines = response.get_all(KEEP_ALIVE).iter().filter_map(|line| line.to_str().ok());
+        let stated = lines.flat_map(|line| line.split(',')).find_map(|parameter| {
+            let (name, seconds) = parameter.split_once('=')?;
+            let seconds = seconds.trim().trim_matches('"').parse().ok()?;
+            name.trim().eq_ignore_ascii_case("timeout").then(|| Duration::from_secs(seconds))
+        });
+        let allowed = stated.map(|stated| stated - KEEP_ALIVE_MARGIN.min(stated / 2));
+        allowed.map_or(self.keepalive, |allowed| allowed.min(self.keepalive))
     }
 
     /// Begins to wait for a response.
@@ -62,6 +81,28 @@ impl Wait {
                 format!("did not send all of it within {} s", time.as_secs())
             }
             Some(_) | None => format!("sent nothing for {} s", self.response.as_secs()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn keep_alive_timeout_of_the_origin_only_shortens_ours() {
+        let timeouts = Timeouts::of(&Origin::at("http://app").unwrap());
+        for (stated, millis) in [
+            ("timeout=5, max=100", 4_000),
+            ("max=3, Timeout = \"2\"", 1_000),
+            ("timeout=1", 500),
+            ("timeout=0", 0),
+            ("timeout=18446744073709551615", 5_000),
+            ("timeout=-1", 5_000),
+            ("max=1", 5_000),
+        ] {
+            let response = HeaderMap::from_iter([(KEEP_ALIVE, stated.parse().unwrap())]);
+            assert_eq!(timeouts.keepalive_after(&response).as_millis(), millis, "{stated}");
         }
     }
 }

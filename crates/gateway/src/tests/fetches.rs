@@ -340,6 +340,53 @@ async fn a_get_that_meets_a_dead_connection_is_asked_again() {
 }
 
 #[tokio::test]
+async fn idempotent_request_on_a_dead_connection_is_repeated_with_its_body() {
+    let max = model::limits::origins::REPLAY_BYTES_MAX;
+    for (method, bytes, is_repeated) in
+        [("DELETE", 3, true), ("PROPFIND", 3, true), ("PUT", max, true), ("PUT", max + 1, false)]
+    {
+        let stage = stage(|number, mut stream| async move {
+            if number == 0 {
+                read_until(&mut stream, "\r\n\r\n").await;
+                stream.write_all(THREE.as_bytes()).await.unwrap();
+            }
+            read_until(&mut stream, "\r\n\r\n").await;
+            let body = read_until(&mut stream, "$").await;
+            if number > 0 {
+                stream
+                    .write_all(format!("HTTP/1.1 200 OK\r\n\r\n{body}").as_bytes())
+                    .await
+                    .unwrap();
+            }
+        })
+        .await;
+        let outbound = Outbound::new();
+        get(&outbound, &stage).await.unwrap();
+        let start = "x".repeat(bytes - 1).leak();
+        let body = streamed(&[start, "$"], Some(bytes as u64));
+        let request = to_origin(method.parse().unwrap(), "/", body);
+        let came = outbound.fetch(&stage.origin, request).await;
+        assert_eq!(came.is_ok(), is_repeated, "{method} {bytes}");
+        if let Ok(came) = came {
+            let (content, ..) = read_all(Body::Stream { stream: came.body, bytes: None }).await;
+            assert_eq!(content, format!("{start}$"));
+        }
+    }
+}
+
+#[tokio::test]
+async fn connection_is_not_used_beyond_the_keep_alive_timeout_of_the_origin() {
+    for (seconds, connections) in [(0, 2), (60, 1)] {
+        let answer = THREE.replace("OK", &format!("OK\r\nKeep-Alive: timeout={seconds}"));
+        let stage = stage(move |_, stream| repeat(stream, answer.clone().leak())).await;
+        let outbound = Outbound::new();
+        get(&outbound, &stage).await.unwrap();
+        get(&outbound, &stage).await.unwrap();
+        assert_eq!(stage.connections.load(SeqCst), connections);
+    }
+}
+
+#[tokio::test]
 async fn a_post_that_meets_a_dead_connection_is_not_asked_again() {
     let (outbound, stage) = (Outbound::new(), forgetful().await);
     assert_eq!(get(&outbound, &stage).await.unwrap(), "abc");

@@ -1,5 +1,6 @@
 //! Correct and faulty responses of origins.
 
+use model::limits::origins::{RESPONSE_FIELDS_MAX, RESPONSE_HEADER_BYTES_MAX};
 use serve::{OriginError, Origins};
 
 use super::*;
@@ -104,8 +105,6 @@ async fn a_body_until_the_end_of_the_connection_is_broken_by_a_reset() {
 
 #[tokio::test]
 async fn an_invalid_response_is_refused_with_the_reason() {
-    let many = format!("HTTP/1.1 200 OK\r\n{}\r\n", "X: 1\r\n".repeat(129));
-    let large = format!("HTTP/1.1 200 OK\r\nX: {}\r\n\r\n", "x".repeat(40 * 1024));
     for (answer, expect) in [
         ("HELLO\r\n\r\n".to_owned(), "not HTTP"),
         ("HTTP/1.1 200 OK\r\nTransfer-Encoding: gzip, chunked\r\n\r\n".to_owned(), "coding"),
@@ -119,7 +118,7 @@ async fn an_invalid_response_is_refused_with_the_reason() {
         ),
         ("HTTP/1.1 200 OK\nContent-Length: 0\n\n".to_owned(), "CRLF"),
         ("HTTP/1.1 200 OK\r\nX: a\nContent-Length: 0\r\n\r\n".to_owned(), "CRLF"),
-        ("HTTP/1.1 200 OK\r\nX : a\r\nContent-Length: 0\r\n\r\n".to_owned(), "valid name"),
+        ("HTTP/1.1 200 OK\r\nContent-Length : 0\r\n\r\n".to_owned(), "valid name"),
         ("HTTP/1.1 200 OK\r\nX: a\r\n b\r\nContent-Length: 0\r\n\r\n".to_owned(), "folded"),
         ("HTTP/1.1 200 OK\r\nX: a\0\r\nContent-Length: 0\r\n\r\n".to_owned(), "control"),
         ("HTTP/1.1 103 Early Hints\r\nX: a\n\r\nHTTP/1.1 200 OK\r\n\r\n".to_owned(), "CRLF"),
@@ -130,8 +129,6 @@ async fn an_invalid_response_is_refused_with_the_reason() {
         ),
         ("HTTP/1.1 200 OK\r\nContent".to_owned(), "closed the connection before answering"),
         (String::new(), "closed the connection before answering"),
-        (many, "too many or too large"),
-        (large, "too many or too large"),
     ] {
         let shown = answer.chars().take(60).collect::<String>();
         let stage = stage(move |_, mut stream| {
@@ -144,6 +141,42 @@ async fn an_invalid_response_is_refused_with_the_reason() {
         .await;
         let said = sentence(get(&Outbound::new(), &stage, "/").await);
         assert!(said.contains("127.0.0.1:") && said.contains(expect), "{shown}: {said}");
+    }
+}
+
+#[tokio::test]
+async fn response_head_at_the_limits_is_taken_and_a_larger_one_is_named() {
+    let long = |bytes: usize| format!("X: {}\r\n", "x".repeat(bytes - 1));
+    for (fields, fits) in [
+        (long(RESPONSE_HEADER_BYTES_MAX), true),
+        (long(RESPONSE_HEADER_BYTES_MAX + 1), false),
+        (long(4 * RESPONSE_HEADER_BYTES_MAX), false),
+        ("X: 1\r\n".repeat(RESPONSE_FIELDS_MAX), true),
+        ("X: 1\r\n".repeat(RESPONSE_FIELDS_MAX + 1), false),
+    ] {
+        let answer = format!("HTTP/1.1 204 No Content\r\n{fields}\r\n");
+        let stage = stage(move |_, stream| repeat(stream, answer.clone().leak())).await;
+        let error = get(&Outbound::new(), &stage, "/").await.err();
+        assert_eq!(error.is_none(), fits, "{} bytes: {error:?}", fields.len());
+        assert!(matches!(error, None | Some(OriginError::LargeHead(_))), "{error:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn early_413_is_read_although_the_upload_fails() {
+    let stage = stage(|_, mut stream| async move {
+        read_until(&mut stream, "\r\n\r\n").await;
+        stream.write_all(b"HTTP/1.1 413 Too Large\r\nContent-Length: 2\r\n\r\nno").await.unwrap();
+    })
+    .await;
+    let outbound = Outbound::new();
+    // Whether the write or the read notices first is a race.
+    for _ in 0..200 {
+        let body = Body::Stream { stream: endless(&Arc::default()), bytes: None };
+        let asked = outbound.fetch(&stage.origin, to_origin(Method::POST, "/", body));
+        let came = timeout(LONG, asked).await.unwrap().unwrap();
+        assert_eq!(came.status, 413);
+        assert_eq!(content(came).await, ("no".into(), None, None));
     }
 }
 

@@ -252,3 +252,18 @@ async fn target_is_escaped_only_if_h2_cannot_send_it() {
         assert_eq!(content(came).await.0, expect);
     }
 }
+
+#[tokio::test]
+async fn response_head_at_the_limit_is_taken_and_a_larger_one_is_named() {
+    let max = model::limits::origins::RESPONSE_HEADER_BYTES_MAX;
+    for (bytes, fits) in [(max, true), (max + 1, false), (40 * max, false)] {
+        let stage = over_http2(move |_, (_, mut respond)| async move {
+            let head = http::Response::builder().header("x", "x".repeat(bytes - 1));
+            respond.send_response(head.body(()).unwrap(), true).unwrap();
+        })
+        .await;
+        let error = ask(&Outbound::new(), &stage, Body::Empty).await.err();
+        assert_eq!(error.is_none(), fits, "{bytes} bytes: {error:?}");
+        assert!(matches!(error, None | Some(OriginError::LargeHead(_))), "{error:?}");
+    }
+}

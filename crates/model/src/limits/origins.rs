@@ -14,6 +14,14 @@ pub const ORIGIN_HEADERS_MAX: usize = 30;
 /// Bytes of the certificates that one origin may use: a few authorities in PEM. All nodes have them
 /// in memory.
 pub const ORIGIN_ROOTS_BYTES_MAX: usize = 32 * 1024;
+/// Bytes of the names and values of a response's header fields: sign-in tokens, security policies
+/// and lists of cache tags are far larger than anything in a request.
+pub const RESPONSE_HEADER_BYTES_MAX: usize = 128 * 1024;
+/// Header fields of a response: as many lines of 128 bytes as fit.
+pub const RESPONSE_FIELDS_MAX: usize = 1024;
+/// Bytes of an idempotent request's body that are kept until its response begins, so that it can be
+/// sent again if the origin had just closed the connection.
+pub const REPLAY_BYTES_MAX: usize = 64 * 1024;
 /// Requests that a mesh can be allowed to have in progress at one origin.
 pub const ORIGIN_REQUESTS_MAX: u32 = 1_000_000;
 /// Requests that wait on one node for their turn at one origin: each takes a few kilobytes.

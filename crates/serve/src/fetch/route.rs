@@ -246,6 +246,7 @@ fn verdict(
             | Failure::TimedOut
             | Failure::Overloaded
             | Failure::Overtaken
+            | Failure::LargeHead
             | Failure::Crowded),
         ) => Some(Err(failure)),
         Answer::Response(said) => {

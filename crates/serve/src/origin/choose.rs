@@ -161,6 +161,6 @@ fn fails_over(group: &OriginGroup, answered: &Answered) -> bool {
             | OriginError::NotEntitled,
         ) => group.fails_over(503),
         Err(OriginError::TimedOut(_)) => group.fails_over(504),
-        Err(OriginError::Crowded | OriginError::Unsent(_)) => false,
+        Err(OriginError::Crowded | OriginError::LargeHead(_) | OriginError::Unsent(_)) => false,
     }
 }

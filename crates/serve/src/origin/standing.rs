@@ -259,6 +259,7 @@ pub(crate) fn fault_of(error: &OriginError) -> Option<Fault> {
         OriginError::Unconnected(_) => Some(Fault::Unconnected),
         OriginError::TimedOut(_) => Some(Fault::Silent),
         OriginError::Misnamed(_)
+        | OriginError::LargeHead(_)
         | OriginError::Avoided(_)
         | OriginError::Overloaded
         | OriginError::NotEntitled

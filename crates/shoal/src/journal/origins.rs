@@ -96,6 +96,7 @@ impl Origins {
             Err(
                 OriginError::Unreachable(why)
                 | OriginError::Unusable(why)
+                | OriginError::LargeHead(why)
                 | OriginError::Unconnected(why)
                 | OriginError::Misnamed(why)
                 | OriginError::TimedOut(why),

@@ -124,8 +124,9 @@ fn failure(error: LinkError) -> PeerError {
 
 /// Answers one question, unless the peer cancels it first.
 pub(crate) async fn answer(world: Arc<World>, mut channel: Channel) {
-    let answered =
-        prepare(&world, &mut channel).await.map(|(answer, body)| (answer.encode(), body));
+    let protocol = channel.sender.protocol();
+    let answered = prepare(&world, &mut channel).await;
+    let answered = answered.map(|(answer, body)| (answer.for_protocol(protocol).encode(), body));
     if let Some((head, body)) = answered
         && let Err(error) = send(channel.sender, head, body).await
     {
