@@ -87,6 +87,7 @@ impl Origin {
     /// Takes note of a request, and says what to do about it.
     fn hear(&self, asked: Asked) -> Reaction {
         let host = asked.head.field("host").unwrap_or_default();
+        let host = host.split(':').next().unwrap_or_default().to_owned();
         let mut scenes = self.scenes.lock().unwrap_or_else(PoisonError::into_inner);
         let place = format!("{host}{}", asked.head.target());
         let known = if scenes.contains_key(&place) { &place } else { &host };

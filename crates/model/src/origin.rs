@@ -64,8 +64,8 @@ pub struct Origin {
     /// A path that is put before that of every request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin_path: Option<OriginPath>,
-    /// The `Host` that it gets: `viewer`, which is the default, `origin`, or a name with an optional
-    /// port. `host_header` means the same.
+    /// The `Host` that it gets: `viewer`, which is the default, `origin`, or a name with an
+    /// optional port. `host_header` means the same.
     #[serde(default, alias = "host_header")]
     #[cfg_attr(feature = "schema", schema(value_type = Option<String>))]
     pub host: Option<HostHeader>,

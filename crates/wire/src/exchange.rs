@@ -226,9 +226,10 @@ impl Question {
         let host = Authority::requested(&self.attributes.host, &self.headers).to_string();
         let mut headers = fields(&self.headers);
         headers.retain(|(Raw(name), _)| *name != VIEWER_PORT.as_str().as_bytes());
+        // It holds for one hop: an older node passes it on, and does not have it in its key.
         for (Raw(name), value) in &mut headers {
             if *name == RAW_QUERY.as_str().as_bytes() {
-                *value = Raw(addressee(self.tier));
+                *value = Raw(self.tier.as_str().as_bytes());
             }
         }
         codec::encode_within(
@@ -258,7 +259,7 @@ impl Question {
             Authority::parse(wire.host).map_err(|_| Malformed::Value("host"))?;
         let mut headers = header_map(frame, wire.headers)?;
         Authority::set_port(&mut headers, port);
-        if headers.get(&RAW_QUERY).is_some_and(|value| value.as_bytes() != addressee(*tier)) {
+        if headers.get(&RAW_QUERY).is_some_and(|value| value != tier.as_str()) {
             headers.remove(&RAW_QUERY);
         }
         Ok(Question {
@@ -370,16 +371,6 @@ impl Opening {
                 })
             }
         }))
-    }
-}
-
-/// The value of [`RAW_QUERY`] for a node of `tier`. It holds for one hop only: an older node passes
-/// the header on, and does not have it in its key.
-fn addressee(tier: Tier) -> &'static [u8] {
-    match tier {
-        Tier::Edge => b"edge",
-        Tier::Regional => b"regional",
-        Tier::Shield => b"shield",
     }
 }
 

@@ -2,8 +2,8 @@
 //!
 //! They are opened one at a time: requests that find none with room wait for the next one, instead
 //! of opening one each. A connection that the origin closes, or on which it no longer answers, gets
-//! no further requests; those in progress may end. A request that authenticates its connection never
-//! gets one that others use.
+//! no further requests; those in progress may end. A request that authenticates its connection
+//! never gets one that others use.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
 use std::sync::{Arc, Mutex};
