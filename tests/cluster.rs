@@ -23,6 +23,7 @@ mod restarts;
 mod disks;
 mod succession;
 mod purges;
+mod posts;
 mod serving;
 mod strangers;
 mod belonging;

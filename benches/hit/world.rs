@@ -131,6 +131,17 @@ impl serve::Ledger for Ports {
     fn change(&self, _: Invalidation, _: Duration) -> BoxFuture<'static, Option<serve::Noted>> {
         unreachable!("nobody changes anything here")
     }
+    fn has_pending_changes(&self) -> bool {
+        false
+    }
+    fn pending_change(
+        &self,
+        _: &model::Attributes,
+        _: Option<&model::Tags>,
+        _: Duration,
+    ) -> Option<BoxFuture<'static, bool>> {
+        None
+    }
 
     fn confirm(&self, _: Duration) -> BoxFuture<'static, bool> {
         async { true }.boxed()

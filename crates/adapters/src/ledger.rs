@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::Guard;
+use control::changes::Widening;
 use control::{Command, CommandId, State};
-use follow::{Follow, SubmitError};
+use follow::{Follow, Queued, SubmitError};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either, select};
 use model::limits::SUBMIT;
-use model::{Invalidation, Level, LogPosition, Moment, Region};
+use model::{Attributes, DistributionName, Invalidation, Level, LogPosition, Moment, Region, Tags};
 use serve::{Knowledge, Noted, Purged};
 
 /// This node's view of the log.
@@ -67,12 +68,29 @@ impl serve::Ledger for Ledger {
     }
 
     fn change(&self, purge: Invalidation, patience: Duration) -> BoxFuture<'static, Option<Noted>> {
+        let Queued { ticket, widenings } = follow::change(&self.0, &purge);
+        widenings.iter().for_each(|(distribution, widening)| log_widening(distribution, widening));
         let follow = self.0.clone();
         async move {
-            let noted = follow::change(&follow, &purge, patience).await;
-            noted.map(|follow::Noted { position, is_alone }| Noted { position, is_alone })
+            follow.await_change(ticket, patience).await.then_some(())?;
+            let follow::Noted { position, is_alone } = follow.noted(ticket, &purge.distribution)?;
+            Some(Noted { position, is_alone })
         }
         .boxed()
+    }
+
+    fn has_pending_changes(&self) -> bool {
+        self.0.has_pending_changes()
+    }
+
+    fn pending_change(
+        &self,
+        url: &Attributes,
+        tags: Option<&Tags>,
+        timeout: Duration,
+    ) -> Option<BoxFuture<'static, bool>> {
+        let (ticket, follow) = (self.0.pending_change(url, tags)?, self.0.clone());
+        Some(async move { follow.await_change(ticket, timeout).await }.boxed())
     }
 
     fn place_shields(&self, server: String, region: Region) -> BoxFuture<'static, ()> {
@@ -89,5 +107,20 @@ impl serve::Ledger for Ledger {
 
     fn applied_at(&self, moment: Moment) -> LogPosition {
         self.0.applied_at(moment)
+    }
+}
+
+fn log_widening(distribution: &DistributionName, widening: &Widening) {
+    match widening {
+        Widening::Prefix(prefix) => tracing::info!(
+            %distribution, %prefix,
+            "unsafe requests change too many URLs with this prefix: each now invalidates all of \
+             them; a behavior with caching disabled avoids that"
+        ),
+        Widening::Site => tracing::warn!(
+            %distribution,
+            "unsafe requests changed more URLs than can be recorded: older copies of the whole \
+             distribution are fetched again; unsafe_methods = \"ignore\" avoids that"
+        ),
     }
 }

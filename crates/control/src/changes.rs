@@ -3,15 +3,22 @@
 //! strangers decide how many there are.
 //!
 //! They are kept in two generations. When the younger one is full, the older one is dropped, and
-//! every copy fetched before its end counts as invalidated, which is always safe (rule R15). A node
-//! refuses further URLs while that would cost copies younger than
-//! [`CHANGES_KEPT`](model::limits::CHANGES_KEPT). So viewers can only invalidate what they changed,
-//! and once in that time all older copies.
+//! every copy fetched before its end counts as invalidated, which is always safe (rule R15). To
+//! keep this rare, an edge logs many URLs with one path or directory as that prefix ([`Widener`]).
+//! Until it has applied its viewers' changes, it keeps them as [`Pending`].
 
-use model::{Attributes, DistributionName, Host, Invalidation, LogPosition, Scope, Secret};
+mod pending;
+mod prefix;
+mod widening;
+
+use model::{DistributionName, Host, Invalidation, LogPosition, Path, Scope, Secret};
 use serde::{Deserialize, Serialize};
 
 use crate::epochs::{Names, Purged, names};
+
+pub use pending::Pending;
+pub use prefix::Prefix;
+pub use widening::{Room, Widener, Widening};
 
 /// The invalidations in one log command for one distribution. It holds marks (64-bit hashes), so
 /// that a long URL costs no more than a short one.
@@ -47,27 +54,6 @@ impl Changed {
         }
         changed
     }
-
-    /// How many marks there are.
-    pub fn len(&self) -> usize {
-        self.urls.len() + self.tags.len() + self.hosts.len()
-    }
-
-    /// Whether there are none.
-    pub fn is_empty(&self) -> bool {
-        self.len() == 0
-    }
-}
-
-/// Whether one more URL can be recorded as changed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Room {
-    /// The URL is recorded already: recording it again needs no space.
-    Held,
-    /// There is room for one more.
-    Free,
-    /// There is no room until the younger generation is old enough to become the older one.
-    Full,
 }
 
 /// The log positions at which viewers last changed each part of a distribution's content.
@@ -75,7 +61,7 @@ pub enum Room {
 pub(crate) struct Changes {
     /// Copies fetched before this position are invalidated: the changes up to it were dropped.
     floor: LogPosition,
-    /// Where the younger generation begins.
+    /// Where the younger generation begins. Nodes of earlier versions read it in snapshots.
     began: LogPosition,
     young: Purged<LogPosition>,
     old: Purged<LogPosition>,
@@ -122,29 +108,25 @@ impl Changes {
         self.floor.max(of(&self.young)).max(of(&self.old))
     }
 
-    /// Whether `url` may be changed. A generation holds up to `max` marks, and copies fetched
-    /// before the position `aged` are old enough to be invalidated. A tenth is reserved for
-    /// requests under way, and for what responses name besides their URLs.
-    pub(crate) fn room(&self, url: u64, max: usize, aged: LogPosition) -> Room {
-        if self.young.holds_url(url) {
-            Room::Held
-        } else if self.young.len() < max / 10 * 9 || self.began <= aged {
-            Room::Free
-        } else {
-            Room::Full
-        }
+    /// Whether the younger generation has the URL with this mark.
+    pub(crate) fn holds(&self, url: u64) -> bool {
+        self.young.holds_url(url)
+    }
+
+    /// The memory for further changes, if a generation holds `capacity` marks.
+    pub(crate) fn room(&self, capacity: usize, edges: usize) -> Room {
+        Room { capacity, free: capacity.saturating_sub(self.young.len()), floor: self.floor, edges }
     }
 }
 
-/// The mark of a copy's URL.
-pub(crate) fn url_of(secret: &Secret, attributes: &Attributes) -> u64 {
-    let host: &Host = &attributes.host;
-    names::url(secret, Some(host), attributes.path.as_str())
+/// The mark of a URL.
+pub fn url_mark(secret: &Secret, host: &Host, path: &Path) -> u64 {
+    names::url(secret, Some(host), path.as_str())
 }
 
 #[cfg(test)]
 mod tests {
-    use model::{Effect, Path, Tags};
+    use model::{Attributes, Effect, Tags};
 
     use super::*;
 
@@ -207,22 +189,17 @@ mod tests {
     }
 
     #[test]
-    fn a_new_url_is_accepted_only_while_that_costs_no_young_copy() {
+    fn room_is_that_of_the_younger_generation() {
         let mut changes = Changes::default();
-        let url = |path| url_of(&SECRET, &attributes(path));
-        (1..=19).for_each(|index| {
+        (1..=23).for_each(|index| {
             changes.note(&changed(&[&format!("https://x/{index}")]), at(index), 10);
         });
-        assert_eq!((changes.began, changes.young.len()), (at(10), 9));
-        for (path, aged, room) in [
-            ("/new", at(9), Room::Full),
-            ("/new", at(10), Room::Free),
-            ("/19", at(9), Room::Held),
-            ("/9", at(9), Room::Full),
-        ] {
-            assert_eq!(changes.room(url(path), 10, aged), room, "{path} at {aged}");
-        }
-        assert_eq!(changes.room(url("/new"), 20, at(9)), Room::Free);
+        assert_eq!(changes.room(10, 1), Room { capacity: 10, free: 7, floor: at(10), edges: 1 });
+        let holds = |path| {
+            let Attributes { host, path, .. } = attributes(path);
+            changes.holds(url_mark(&SECRET, &host, &path))
+        };
+        assert_eq!(["/23", "/20", "/new"].map(holds), [true, false, false]);
     }
 
     #[test]

@@ -21,7 +21,7 @@ pub mod functions;
 pub mod state;
 pub mod tentative;
 
-pub use changes::{Changed, Room};
+pub use changes::Changed;
 pub use command::{Command, CommandId, Envelope, Fingerprint, Outcome, Record, Refusal, Site};
 pub use epochs::{Epochs, Names, Purged, Standing};
 pub use invites::{Digest, Invitation, Invited};

@@ -144,6 +144,10 @@ pub(crate) fn hear(node: &Follow, entry: &[u8], origin: Origin) {
 pub(crate) fn hear_one(node: &Follow, command: Bytes, origin: Origin) {
     let Ok(read) = codec::decode::<Envelope>(&command, COMMAND_BYTES_MAX) else { return };
     let Command::Invalidate(purge) = read.command else { return };
+    if read.id.is_of_change() {
+        // These come all the time, and every hit would have to look at them.
+        return;
+    }
     let mut queue = node.early_purges.lock();
     let known = node.replica.state().outcome(&read.id).is_some();
     if known || !queue.is_news(read.id) {

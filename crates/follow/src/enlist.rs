@@ -9,12 +9,13 @@
 use std::time::Duration;
 
 use control::{Command, CommandId, Envelope, State};
+use futures_util::future::join;
 use model::{Level, Moment};
 use wire::codec;
 use wire::log::Fate;
 
-use crate::Follow;
 use crate::submit::{HOPS_MAX, carry_once, submit};
+use crate::{Follow, gather};
 
 /// The timeout of one attempt to enter.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -64,7 +65,8 @@ async fn try_to_enter(node: &Follow) -> bool {
 
 /// Gives up the lease and removes this process from the list, after its last response: then no
 /// purge has to wait for it. Returns whether the log confirmed that within `patience`. If not,
-/// purges wait for this process as for one that crashed.
+/// purges wait for this process as for one that crashed. Its viewers' pending changes are logged
+/// meanwhile (R26).
 pub async fn leave(node: &Follow, patience: Duration) -> bool {
     node.retire();
     if node.replica.state().member(&node.name).is_none() {
@@ -72,5 +74,7 @@ pub async fn leave(node: &Follow, patience: Duration) -> bool {
     }
     let id = CommandId(node.host.dice());
     let command = Command::Stop { node: node.name.clone(), incarnation: node.incarnation };
-    submit(node, id, command, Level::Committed, patience).await.is_ok()
+    let stop = submit(node, id, command, Level::Committed, patience);
+    let (stopped, is_flushed) = join(stop, gather::flush(node, patience)).await;
+    stopped.is_ok() && is_flushed
 }

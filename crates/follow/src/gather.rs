@@ -1,19 +1,27 @@
-//! Gather: purges that viewers cause by changing something at an origin are collected into shared
-//! commands.
+//! Gather: purges that viewers cause by changing something at an origin wait on their edge, and
+//! enter the log in batches (rule R26).
 //!
-//! While one such command is on its way, further changes through this node wait for the next one,
-//! which names each of them once. So viewers cannot fill the log with entries, nor make these long.
+//! Nobody waits for that, except requests for what they cover. A change is pending from before its
+//! response is sent until this node has applied it, however long the log cannot be reached. URLs
+//! that would take too much memory are logged as a path or a directory (R27), in a queue of their
+//! own and less often.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod backlog;
+mod commit;
+
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
-use control::{Changed, Command, CommandId};
-use model::limits::{CHANGES_PER_COMMAND_MAX, CHANGES_QUEUED_MAX, PURGE_WAIT};
-use model::{DistributionName, Invalidation, Level, LogPosition};
+use control::changes::Widening;
+use futures_util::future::{Either, select};
+use model::{Attributes, DistributionName, Invalidation, LogPosition, Tags};
 
 use crate::Follow;
-use crate::queue::Queue;
-use crate::submit::submit;
+use crate::signal::Signal;
+
+use backlog::{Backlog, Kind};
+pub(crate) use commit::{flush, gather};
 
 /// The place of a change in the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,82 +32,108 @@ pub struct Noted {
     pub is_alone: bool,
 }
 
-/// Waiting changes. The answer is their place in the log, if known.
-pub(crate) type Gathered = Queue<Changed, Option<Noted>>;
-
-/// Purges on all nodes what a viewer changed. Returns the place in the log once the command is
-/// there, or `None` after `patience`. The command is still carried out then.
-pub async fn change(node: &Follow, purge: &Invalidation, patience: Duration) -> Option<Noted> {
-    let changed = marks(node, purge);
-    let timeout = node.host.sleep(patience);
-    node.gathered.bring(changed, CHANGES_QUEUED_MAX, timeout).await.ok().flatten()
+/// The batch that a pending change is in.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Ticket {
+    kind: Kind,
+    batch: u64,
 }
 
-fn marks(node: &Follow, purge: &Invalidation) -> Changed {
-    let state = node.replica.state();
-    let distribution = state.distribution(&purge.distribution);
-    let Invalidation { distribution: name, scopes, effect } = purge;
-    let merged = distribution.filter(|known| known.merge_slashes).map(|_| {
-        let scopes = scopes.iter().map(|scope| scope.with_slashes_merged()).collect();
-        Invalidation { distribution: name.clone(), scopes, effect: *effect }
-    });
-    Changed::of(state.secret(), merged.as_ref().unwrap_or(purge))
+/// A change that was queued.
+#[derive(Debug)]
+pub struct Queued {
+    /// Its batch.
+    pub ticket: Ticket,
+    /// What was widened because of it.
+    pub widenings: Vec<(DistributionName, Widening)>,
 }
 
-/// Submits the waiting changes, command after command, for as long as the node runs.
-pub(crate) async fn gather(node: &Follow) {
-    loop {
-        let waiting =
-            node.gathered.next(Changed::len, |_, marks| marks <= CHANGES_PER_COMMAND_MAX).await;
-        let (command, id) = (
-            Command::Change(merge(waiting.iter().map(|one| &one.work))),
-            CommandId(node.host.dice()),
-        );
-        let receipt = submit(node, id, command, Level::Committed, PURGE_WAIT).await;
-        let position = receipt.ok().map(|receipt| receipt.progressed.position);
-        let mut named: BTreeMap<DistributionName, usize> = BTreeMap::new();
-        for one in &waiting {
-            *named.entry(one.work.distribution.clone()).or_default() += 1;
-        }
-        node.gathered.answer(waiting.into_iter().map(|one| {
-            let is_alone = named[&one.work.distribution] == 1;
-            (one, position.map(|position| Noted { position, is_alone }))
-        }));
+/// The pending changes of one node.
+#[derive(Default)]
+pub(crate) struct Gathered {
+    backlog: RwLock<Backlog>,
+    /// Whether the backlog has any: all that a hit reads while it has none.
+    has_pending: AtomicBool,
+    /// Notified when a change is queued, and when the node stops.
+    queued: Signal,
+    /// Notified when a batch is committed, and when it is applied.
+    progressed: Signal,
+    /// Widenings to a path, to a directory, and to a site.
+    widenings: [AtomicU64; 3],
+}
+
+impl Gathered {
+    fn read(&self) -> RwLockReadGuard<'_, Backlog> {
+        self.backlog.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn update<T>(&self, change: impl FnOnce(&mut Backlog) -> T) -> T {
+        let mut backlog = self.backlog.write().unwrap_or_else(PoisonError::into_inner);
+        let result = change(&mut backlog);
+        self.has_pending.store(!backlog.is_empty(), Ordering::Release);
+        result
     }
 }
 
-/// Merges changes, so that each mark appears once.
-fn merge<'a>(changes: impl Iterator<Item = &'a Changed>) -> Vec<Changed> {
-    let mut merged: BTreeMap<&DistributionName, [BTreeSet<u64>; 3]> = BTreeMap::new();
-    for Changed { distribution, urls, tags, hosts } in changes {
-        let known = merged.entry(distribution).or_default();
-        for (known, marks) in known.iter_mut().zip([urls, tags, hosts]) {
-            known.extend(marks);
-        }
+/// Queues the purge of what a viewer changed. It is pending when this returns.
+pub fn change(node: &Follow, purge: &Invalidation) -> Queued {
+    let (state, now) = (node.replica.state(), node.host.now());
+    let mut purge = purge.clone();
+    if state.distribution(&purge.distribution).is_some_and(|known| known.merge_slashes) {
+        purge.scopes.iter_mut().for_each(|scope| *scope = scope.with_slashes_merged());
     }
-    let changed = |(distribution, marks): (&DistributionName, [BTreeSet<u64>; 3])| {
-        let [urls, tags, hosts] = marks.map(|marks| marks.into_iter().collect());
-        Changed { distribution: distribution.clone(), urls, tags, hosts }
-    };
-    merged.into_iter().map(changed).collect()
+    let queued = node.gathered.update(|backlog| backlog.add(&state, purge, now));
+    node.gathered.queued.notify();
+    for (_, widening) in &queued.widenings {
+        let [path, directory, site] = &node.gathered.widenings;
+        let counter = match widening {
+            Widening::Prefix(prefix) if prefix.is_path() => path,
+            Widening::Prefix(_) => directory,
+            Widening::Site => site,
+        };
+        counter.fetch_add(1, Ordering::Relaxed);
+    }
+    queued
+}
+
+impl Follow {
+    /// Whether any change by a viewer of this node is not applied here yet.
+    pub fn has_pending_changes(&self) -> bool {
+        self.gathered.has_pending.load(Ordering::Acquire)
+    }
+
+    /// The last batch with a pending change that covers a response for `url` with `tags`, or with
+    /// any tags if they are not known.
+    pub fn pending_change(&self, url: &Attributes, tags: Option<&Tags>) -> Option<Ticket> {
+        self.gathered.read().covering(self.replica.state().secret(), url, tags)
+    }
+
+    /// Waits until the batch of `ticket` and all before it are applied here, for up to `timeout`.
+    /// Returns whether they are. It does not wait in vain: not for widened changes, and not while
+    /// others have been pending for longer than `timeout`.
+    pub async fn await_change(&self, ticket: Ticket, timeout: Duration) -> bool {
+        let Ticket { kind, batch } = ticket;
+        let is_applied = || self.gathered.read().queue(kind).has_applied(batch);
+        let oldest = self.gathered.read().queue(kind).oldest();
+        let is_stalled = oldest.is_some_and(|oldest| self.host.now().since(oldest) >= timeout);
+        if kind == Kind::Widened || is_stalled {
+            return false;
+        }
+        let applied = self.gathered.progressed.until(|| is_applied().then_some(()));
+        matches!(select(applied, self.host.sleep(timeout)).await, Either::Left(_))
+    }
+
+    /// The place in the log of the change of `distribution` in the batch of `ticket`, if that is
+    /// the last one applied.
+    pub fn noted(&self, ticket: Ticket, distribution: &DistributionName) -> Option<Noted> {
+        self.gathered.read().queue(ticket.kind).noted(ticket.batch, distribution)
+    }
+
+    /// How often viewers' changes were widened to a path, to a directory, and to a whole site.
+    pub fn widenings(&self) -> [u64; 3] {
+        self.gathered.widenings.each_ref().map(|count| count.load(Ordering::Relaxed))
+    }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn changed(distribution: &str, urls: &[u64]) -> Changed {
-        let (tags, hosts) = (vec![7], Vec::new());
-        Changed { distribution: distribution.parse().unwrap(), urls: urls.to_vec(), tags, hosts }
-    }
-
-    #[test]
-    fn what_many_changed_is_named_once() {
-        let changes = [changed("b", &[2, 1]), changed("a", &[9]), changed("b", &[1, 3])];
-        let merged = merge(changes.iter());
-        let urls: Vec<_> =
-            merged.iter().map(|one| (one.distribution.as_str(), &one.urls)).collect();
-        assert_eq!(urls, [("a", &vec![9]), ("b", &vec![1, 2, 3])]);
-        assert!(merged.iter().all(|one| one.tags == [7] && one.hosts.is_empty()));
-    }
-}
+mod tests;

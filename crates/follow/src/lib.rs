@@ -51,7 +51,7 @@ use wire::log::News;
 pub use apply::{ApplyError, Barrier, Needs, Replica, Setting, read_outcome};
 pub use confirm::{Confirm, confirm};
 pub use enlist::leave;
-pub use gather::{Noted, change};
+pub use gather::{Noted, Queued, Ticket, change};
 pub use join::{Speaker, vet};
 pub use orders::{AcmeClient, change_orders, order_certificates};
 pub use ports::{

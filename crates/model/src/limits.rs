@@ -132,20 +132,21 @@ pub const EPOCHS_TOTAL_MAX: usize = 4_000_000;
 /// URLs and cache groups that viewers' unsafe requests invalidated, of all distributions together:
 /// 56 MiB at 28 bytes each.
 pub const CHANGES_TOTAL_MAX: usize = 2_000_000;
-/// How long invalidations by viewers' unsafe requests are recorded one by one, however many there
-/// are. Older ones may be merged when the record is full: then copies are fetched again without
-/// need.
-pub const CHANGES_KEPT: Duration = Duration::from_secs(60 * 60);
-/// URLs that one viewer may newly invalidate in that time through one node: a hundred viewers
-/// cannot fill the record of a distribution.
-pub const CHANGES_PER_VIEWER_MAX: u32 = 5_000;
-/// `Retry-After` for an unsafe request that is refused because the record of invalidations is full.
-pub const CHANGES_RETRY: Duration = Duration::from_secs(60);
-/// Invalidations by unsafe requests that wait for the log on one node: what arrives in half a
-/// minute without a reachable log, with [`CHANGES_MAX`] requests under way.
+/// How long a generation of these records should last. URLs that would fill it sooner are recorded
+/// as their path or directory, if they have one in common.
+pub const CHANGES_KEPT: Duration = Duration::from_secs(24 * 60 * 60);
+/// Such paths and directories of one distribution on one edge: half of [`GLOBS_MAX`].
+pub const CHANGES_PREFIXES_MAX: usize = 32;
+/// URLs and cache groups that wait for the log in one batch: 1.3 MB of a command. Beyond it, the
+/// distribution with the most is invalidated as a whole.
 pub const CHANGES_QUEUED_MAX: usize = 16 * CHANGES_MAX;
-/// URLs and cache groups in one log command that invalidates for unsafe requests: half a megabyte.
-pub const CHANGES_PER_COMMAND_MAX: usize = 65_536;
+/// The shortest time between two such batches of one edge.
+pub const CHANGES_INTERVAL: Duration = Duration::from_millis(100);
+/// The longest time between two batches with widened paths and directories.
+pub const CHANGES_WIDENED_INTERVAL_MAX: Duration = Duration::from_secs(30);
+/// How long a request waits until a change that covers it is applied on its edge. Then it goes to
+/// the origin, past all caches.
+pub const CHANGES_WAIT: Duration = Duration::from_secs(1);
 /// Purged patterns with a `*` inside that one distribution records. Beyond it the oldest is widened
 /// to its directory, so that a look-up stays cheap.
 pub const GLOBS_MAX: usize = 64;
@@ -286,8 +287,8 @@ pub const SUBMIT: Duration = Duration::from_secs(10);
 /// How long a caller waits for a purge unless it says otherwise: longer than a default lease takes
 /// to expire everywhere.
 pub const PURGE_WAIT: Duration = Duration::from_secs(30);
-/// How long the response to an unsafe request waits until its invalidation is in the log. Then the
-/// response is sent, and the invalidation is retried in the background.
+/// How long a response to `POST` that may be stored waits until its invalidation is in the log.
+/// Then it is sent without being stored.
 pub const INVALIDATION_WAIT: Duration = Duration::from_secs(2);
 /// Difference between a node's wall clock and a peer's above which a warning is logged:
 /// certificates and `Date` arithmetic depend on the clock.

@@ -73,6 +73,9 @@ pub(crate) enum Consistency {
     /// It does not, since the voters did not answer. Only content that the origin was asked for
     /// after the request arrived may be served.
     Unconfirmed,
+    /// It has: a change through this node covers the request, and is not applied yet (R26). Only
+    /// the origin may answer or confirm a copy, whatever the distribution allows without a lease.
+    Changed,
 }
 
 /// Which caches a fetch has to bypass.

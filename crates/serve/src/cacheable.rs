@@ -12,6 +12,7 @@ use crate::cache::gate;
 use crate::cache_request::{CacheRequest, Consistency};
 use crate::message::Response;
 use crate::obtain;
+use crate::pass::pending;
 use crate::refusal::Refusal;
 use crate::representation::Representation;
 use crate::respond::{self, canary};
@@ -60,6 +61,7 @@ impl Cacheable {
         world: &Arc<World>,
         account: &mut Account,
     ) -> Result<Response, Refusal> {
+        pending::catch_up(world, &mut self.request).await;
         match obtain::bring(world, &self.request, account).await {
             Ok(representation) => Ok(self.respond(world, representation, account)),
             Err(refusal) => {

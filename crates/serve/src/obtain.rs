@@ -13,6 +13,7 @@ use crate::cache_request::{Asker, CacheBypass, CacheRequest};
 use crate::fetch::collapse::{self, Coalescing, Turn};
 use crate::fetch::outcome::{self, FetchOutcome};
 use crate::fetch::{refresh, share};
+use crate::pass::pending;
 use crate::refusal::Refusal;
 use crate::representation::Representation;
 use crate::slice::{self, Entered, excerpt};
@@ -38,7 +39,11 @@ pub(crate) fn at_hand(
     request: &CacheRequest,
     account: &mut Account,
 ) -> Option<Representation> {
-    let found = lookup::peek(world, request).unsliced()?;
+    let has_pending = world.ledger.has_pending_changes();
+    let mut found = lookup::peek(world, request).unsliced()?;
+    if has_pending {
+        found = pending::unless_covered(world, request, found)?;
+    }
     let directives = RequestDirectives::of(&request.headers);
     let plan = caching::plan(&directives, found.facts(world.host.now()));
     (plan == Plan::Serve).then(|| found.serve(world, account, Verdict::Hit))

@@ -2,11 +2,12 @@
 //!
 //! Bodies are streamed both ways, with trailers and interim responses. Nothing is retried or
 //! collapsed, and only the response to a `POST` may be stored. What the response invalidates is
-//! purged before the viewer gets it, and also if the viewer has left.
+//! queued for the log before the viewer gets it, and also if the viewer has left.
 
 pub(crate) mod running;
 mod change;
 mod invalidate;
+pub(crate) mod pending;
 pub(crate) mod post;
 mod body_limit;
 mod encrypt;
@@ -43,9 +44,6 @@ pub(crate) async fn through(
         return Ok(end_here(world, account));
     }
     let changes = may_invalidate(&visit.resolved.distribution, &visit.method);
-    if changes {
-        change::admit(world, &visit)?;
-    }
     let no_origin = Refusal::Failed(wire::exchange::Failure::Misdirected);
     let (resolved, party) = (visit.resolved.clone(), visit.party());
     let (distribution, behavior) = (&resolved.distribution, resolved.behavior());
@@ -70,8 +68,7 @@ pub(crate) async fn through(
     };
     let changed = match changes {
         true => {
-            let (distribution, kept) = (distribution.clone(), resolved.kept.clone());
-            let change = Change { method: visit.method, distribution, kept };
+            let change = Change { method: visit.method, resolved: resolved.clone() };
             change::make(world, change, exchange).await
         }
         false => exchange.await.map(|answer| Changed { answer, spread: Spread::Nothing }),
@@ -81,8 +78,10 @@ pub(crate) async fn through(
         false => Refusal::Failed(origin::failure_of(error)),
     })?;
     let mut headers = origin::received(behavior, answer.headers);
-    let keepsake =
-        posted.and_then(|posted| posted.answered(world, (answer.status, &headers), &spread));
+    let keepsake = match posted {
+        Some(posted) => posted.answered(world, (answer.status, &headers), spread).await,
+        None => None,
+    };
     account.stored = keepsake.is_some();
     respond::hide_tags(distribution, &mut headers);
     cache_status::add(world, &mut headers, account, answer.status);

@@ -98,7 +98,6 @@ fn failure_of(refusal: &Refusal) -> Failure {
         | Refusal::Target
         | Refusal::Token
         | Refusal::Purge
-        | Refusal::Changes(_)
         | Refusal::Method
         | Refusal::Loop
         | Refusal::Expectation

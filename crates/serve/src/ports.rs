@@ -19,8 +19,8 @@ use flow::{Change, Fault};
 use futures_util::future::BoxFuture;
 use http::{HeaderMap, Method, StatusCode};
 use model::{
-    Authority, Country, DistributionName, FieldLevelEncryption, Invalidation, Level, LogPosition,
-    Moment, NodeName, Origin, Party, Region, SiteKey,
+    Attributes, Authority, Country, DistributionName, FieldLevelEncryption, Invalidation, Level,
+    LogPosition, Moment, NodeName, Origin, Party, Region, SiteKey, Tags,
 };
 use placement::{Seat, View};
 use policy::access::Claim;
@@ -323,9 +323,20 @@ pub trait Ledger: Send + Sync {
         level: Level,
         patience: Duration,
     ) -> BoxFuture<'static, Purged>;
-    /// Puts the purge that a viewer's request caused into the log, and returns its place there.
-    /// Returns `None` if that takes longer than `patience`, and then continues in the background.
+    /// Queues the purge that a viewer's request caused. It is pending from this call until it is
+    /// applied on this node, whether or not the result is awaited (R26). That is its place in the
+    /// log, or `None` if this is not known within `patience`.
     fn change(&self, purge: Invalidation, patience: Duration) -> BoxFuture<'static, Option<Noted>>;
+    /// Whether any such purge is pending. Every hit asks.
+    fn has_pending_changes(&self) -> bool;
+    /// If pending purges cover a response for `url` with `tags`, or with any tags if they are not
+    /// known: a wait of up to `timeout`, which returns whether they are applied.
+    fn pending_change(
+        &self,
+        url: &Attributes,
+        tags: Option<&Tags>,
+        timeout: Duration,
+    ) -> Option<BoxFuture<'static, bool>>;
     /// Puts into the log that the shields of `region` ask the origins at `server`.
     fn place_shields(&self, _server: String, _region: Region) -> BoxFuture<'static, ()> {
         Box::pin(std::future::ready(()))

@@ -1,7 +1,5 @@
 //! Refusals: why this node itself responds, instead of the origin. Such responses are never cached.
 
-use std::time::Duration;
-
 use http::{HeaderValue, StatusCode};
 use policy::{Denied, NoAccess, Unencryptable};
 use wire::exchange::Failure;
@@ -71,10 +69,6 @@ pub(crate) enum Refusal {
     /// A `PURGE` without the distribution's token.
     #[error("this purge does not show the token of its distribution")]
     Token,
-    /// Changes of more URLs than the mesh can remember, or than one viewer may cause. The viewer
-    /// may try again after this time.
-    #[error("too many different URLs have been changed: try again later")]
-    Changes(Duration),
     /// More WebSockets than this node has room for, or than one viewer address may have.
     #[error("too many WebSockets are open here, or for this address: try again later")]
     WebSockets,
@@ -142,7 +136,6 @@ impl Refusal {
                 StatusCode::BAD_REQUEST
             }
             Refusal::Token | Refusal::Country | Refusal::NoAccess(_) => StatusCode::FORBIDDEN,
-            Refusal::Changes(_) => StatusCode::TOO_MANY_REQUESTS,
             Refusal::Method => StatusCode::METHOD_NOT_ALLOWED,
             Refusal::Loop => StatusCode::LOOP_DETECTED,
             Refusal::Expectation => StatusCode::EXPECTATION_FAILED,
@@ -196,7 +189,6 @@ impl Refusal {
             | Refusal::UnknownHost
             | Refusal::OnlyIfCached
             | Refusal::Token
-            | Refusal::Changes(_)
             | Refusal::Purge
             | Refusal::WebSockets
             | Refusal::Failed(Failure::Crowded) => Fault::Request,
@@ -217,7 +209,6 @@ impl Refusal {
             Refusal::Loop => "cdn-loop",
             Refusal::Expectation => "expectation",
             Refusal::Token => "bad-token",
-            Refusal::Changes(_) => "too-many-changes",
             Refusal::Headers => "large-head",
             Refusal::Body => "large-body",
             Refusal::Denied(denied) => match denied {

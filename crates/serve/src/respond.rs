@@ -299,9 +299,6 @@ pub(crate) fn refuse(world: &World, refusal: &Refusal, account: &mut Account) ->
     if matches!(refusal, Refusal::Fenced | Refusal::Failed(Failure::Overloaded)) {
         headers.insert(RETRY_AFTER, HeaderValue::from_static("1"));
     }
-    if let Refusal::Changes(wait) = refusal {
-        headers.insert(RETRY_AFTER, HeaderValue::from(wait.as_secs() + 1));
-    }
     if *refusal == Refusal::Method {
         headers.insert(ALLOW, ALLOWED);
     }

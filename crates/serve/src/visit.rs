@@ -131,7 +131,7 @@ impl Visit {
             consistency,
             bypass: match consistency {
                 Consistency::Leased | Consistency::Confirmed => CacheBypass::None,
-                Consistency::Unconfirmed => CacheBypass::All,
+                Consistency::Unconfirmed | Consistency::Changed => CacheBypass::All,
             },
             interim: self.interim.clone(),
             asked: self.method.clone(),

@@ -339,6 +339,7 @@ impl admin::Backend for AdminBackend {
             applied,
             head: self.follow.confirm.head().max(applied),
             invalidation_entries: self.follow.replica.state().epochs_total() as u64,
+            invalidations_widened: self.follow.widenings(),
             lease_age: self.follow.lease_age(),
             fenced: self.follow.valid_until().is_none_or(|until| until < Machine.now()),
             responses_cut: self.follow.cut(),

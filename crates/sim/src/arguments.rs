@@ -28,7 +28,7 @@ network and disks are simulated, and everything follows from one seed.
                             l0: many nodes, a quarter of an hour, simple models of both
   --profile P               how many faults: calm, ordinary, heavy, correlated or all; or one of the
                             special cases comeback, recovery, restarts, orders, outages, keys,
-                            moves
+                            moves, writes
                             (default: ordinary for one seed, all for many)
   --from A                  the first seed of many (default: 0)
   --mutant M                breaks this rule; --mutants lists the names
@@ -65,6 +65,7 @@ cases are for situations that are rare with random faults:
   orders     edges order certificates, and are cut off or paused for longer than their claims
              on the orders last (only l0)
   moves      nodes leave and others join, while an origin takes only so many requests (only l0)
+  writes     viewers change pages with POST, and read them again through the same edge
 
 The full runs (cargo test runs a part of them):
   cargo run --release -p sim -- --level l0 --seeds 2000     500 simulated hours

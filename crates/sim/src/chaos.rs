@@ -33,7 +33,9 @@ pub(crate) async fn reign(stage: Arc<Stage>, mut dice: Dice, until: Duration) {
         Profile::Comeback => return come_back(&stage, &mut dice, until).await,
         Profile::Recovery => return recovery::reign(&stage, &mut dice, until).await,
         Profile::Restarts => return restarts::reign(&stage, &mut dice, until).await,
-        Profile::Ordinary | Profile::Outages | Profile::Moves => (800, 3_000, strike),
+        Profile::Ordinary | Profile::Outages | Profile::Moves | Profile::Writes => {
+            (800, 3_000, strike)
+        }
         Profile::Orders | Profile::Keys => (2_000, 9_000, strike_edge),
         Profile::Heavy => (100, 900, strike),
         Profile::Correlated => (2_000, 4_000, strike_region),

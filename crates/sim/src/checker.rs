@@ -17,6 +17,7 @@ pub(crate) mod extra;
 pub(crate) mod limit;
 pub(crate) mod revoked;
 pub(crate) mod recorded;
+pub(crate) mod own_writes;
 mod places;
 
 use std::fmt;
@@ -66,11 +67,13 @@ pub enum Promise {
     Revoked,
     /// Every request that was answered has one record.
     Recorded,
+    /// I9: after a process has answered a `POST`, it serves nothing from before the change.
+    OwnWrites,
 }
 
 impl Promise {
     /// All promises.
-    pub const ALL: [Promise; 17] = [
+    pub const ALL: [Promise; 18] = [
         Promise::Fenced,
         Promise::Stops,
         Promise::Monotonic,
@@ -88,6 +91,7 @@ impl Promise {
         Promise::Limit,
         Promise::Revoked,
         Promise::Recorded,
+        Promise::OwnWrites,
     ];
 
     /// The checker's name.
@@ -110,6 +114,7 @@ impl Promise {
             Promise::Limit => "limit",
             Promise::Revoked => "revoked",
             Promise::Recorded => "recorded",
+            Promise::OwnWrites => "own_writes",
         }
     }
 
@@ -132,6 +137,7 @@ impl Promise {
             Promise::Limit => limit::check(case),
             Promise::Revoked => revoked::check(case),
             Promise::Recorded => recorded::check(case),
+            Promise::OwnWrites => own_writes::check(case),
         }
     }
 }

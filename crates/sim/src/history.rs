@@ -13,11 +13,15 @@ use control::{CommandId, State};
 use follow::{Receipt, SubmitError};
 use model::{DistributionName, Effect, Host, Level, LogPosition, Scope};
 
+use crate::executor::Owner;
+
 /// One request of a viewer.
 #[derive(Clone, Debug)]
 pub(crate) struct Visit {
     /// The node that was asked.
     pub(crate) node: usize,
+    /// Its process.
+    pub(crate) process: Owner,
     /// The time at which it was sent; it arrives immediately.
     pub(crate) at: Duration,
     /// The position that the node had applied at that moment.
@@ -37,6 +41,19 @@ impl Visit {
     pub(crate) fn is_over(&self) -> bool {
         self.answer.as_ref().is_some_and(|answer| answer.ending != Ending::Coming)
     }
+}
+
+/// A viewer's request that has changed a page, and was answered.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Write {
+    /// The process that answered it.
+    pub(crate) process: Owner,
+    /// The page.
+    pub(crate) page: usize,
+    /// The version that it made.
+    pub(crate) version: u64,
+    /// The number of visits that were sent before the answer.
+    pub(crate) visits_before: usize,
 }
 
 /// The response to a viewer.
@@ -254,6 +271,8 @@ impl Crowd {
 pub(crate) struct Records {
     /// Viewers' requests.
     pub(crate) visits: Vec<Visit>,
+    /// Viewers' changes.
+    pub(crate) writes: Vec<Write>,
     /// Requests to the origin.
     pub(crate) fetches: Vec<Fetch>,
     /// Purges.

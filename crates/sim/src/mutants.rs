@@ -104,6 +104,10 @@ pub enum Mutant {
     OldKeys,
     /// One record in eight is lost, and nobody counts it.
     LostRecords,
+    /// An edge serves copies although its viewers' changes of them are not in the log yet.
+    NoPending,
+    /// A request that has waited in vain for such a change goes on as if it were applied.
+    TimeoutApplied,
 }
 
 /// The description of a mutant.
@@ -127,7 +131,7 @@ const fn about(
 
 impl Mutant {
     /// All mutants.
-    pub const ALL: [Mutant; 37] = [
+    pub const ALL: [Mutant; 39] = [
         Mutant::EarlyAnswer,
         Mutant::Restamp,
         Mutant::JoinAny,
@@ -165,11 +169,15 @@ impl Mutant {
         Mutant::Twofold,
         Mutant::OldKeys,
         Mutant::LostRecords,
+        Mutant::NoPending,
+        Mutant::TimeoutApplied,
     ];
 
     const fn about(self) -> About {
         use Level::{L0, L1};
-        use Profile::{Calm, Comeback, Heavy, Keys, Orders, Ordinary, Outages, Recovery, Restarts};
+        use Profile::{
+            Calm, Comeback, Heavy, Keys, Orders, Ordinary, Outages, Recovery, Restarts, Writes,
+        };
         match self {
             Mutant::EarlyAnswer => about("early-answer", "R1", Promise::Fenced, (L0, Ordinary)),
             Mutant::Restamp => about("restamp", "R2", Promise::Earliest, (L1, Ordinary)),
@@ -208,6 +216,10 @@ impl Mutant {
             Mutant::Twofold => about("twofold", "", Promise::Limit, (L0, Outages)),
             Mutant::OldKeys => about("old-keys", "", Promise::Revoked, (L0, Keys)),
             Mutant::LostRecords => about("lost-records", "", Promise::Recorded, (L0, Calm)),
+            Mutant::NoPending => about("no-pending", "R26", Promise::OwnWrites, (L1, Writes)),
+            Mutant::TimeoutApplied => {
+                about("timeout-applied", "R26", Promise::OwnWrites, (L1, Writes))
+            }
         }
     }
 
@@ -342,9 +354,12 @@ impl Dress {
             Some(inherited) => inherited,
             None if self.is(Mutant::Unlisted) => Box::new(knowledge::listed),
             None if self.is(Mutant::OldKeys) => knowledge::old_keys(),
+            None if self.is(Mutant::NoPending) || self.is(Mutant::TimeoutApplied) => {
+                Box::new(|_: &Follow, known| known)
+            }
             None => return Arc::new(honest),
         };
-        Arc::new(knowledge::Believer { honest, belief })
+        Arc::new(knowledge::Believer { honest, belief, mutant: self.mutant })
     }
 
     /// The cache.

@@ -18,7 +18,7 @@ use http::header::{
     AGE, CACHE_CONTROL, CONTENT_LENGTH, ETAG, IF_MODIFIED_SINCE, IF_NONE_MATCH, LAST_MODIFIED,
     TRANSFER_ENCODING, VARY,
 };
-use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
 use model::Origin as Address;
 use serve::{BodyError, BodyStream, Chunk, OriginAnswer, OriginError, OriginRequest};
 
@@ -30,6 +30,7 @@ use crate::mutants::Mutant;
 use crate::scenario::Scenario;
 use crate::scenario::outages::{BACKUP, Kind};
 use crate::setting::Setting;
+use crate::writes;
 
 use presence::Presence;
 
@@ -110,6 +111,17 @@ impl Origin {
         *version = Version { number: version.number + 1, made };
     }
 
+    /// A viewer changes `page` by a request that takes the time `way` in each direction, and that
+    /// the cache in front of the origin sees too. Returns the new version.
+    pub(crate) async fn write(&self, page: usize, way: Duration) -> u64 {
+        self.setting.clock.sleep(way).await;
+        self.change(page);
+        self.lock().fronts[page] = None;
+        let version = self.version(page);
+        self.setting.clock.sleep(way).await;
+        version
+    }
+
     /// The version for a response, and its age in whole seconds if it comes from the cache in front
     /// of the origin.
     fn read(&self, node: usize, page: usize, headers: &HeaderMap) -> (Version, Option<u64>) {
@@ -137,7 +149,8 @@ impl Origin {
         }
     }
 
-    fn page_of(&self, request: &OriginRequest) -> Option<usize> {
+    /// The page that `request` is for.
+    pub(crate) fn page_of(&self, request: &OriginRequest) -> Option<usize> {
         self.setting.scenario.site.pages.iter().position(|page| {
             let attributes = &page.attributes;
             attributes.host == request.host.host && attributes.path.as_str() == request.target
@@ -205,6 +218,10 @@ impl serve::Origins for Road {
         request: OriginRequest,
     ) -> BoxFuture<'static, Result<OriginAnswer, OriginError>> {
         let (origin, node) = (self.origin.clone(), self.node);
+        if request.method == Method::POST {
+            let way = origin.distance(node);
+            return writes::answer(origin, request, way).map(Ok).boxed();
+        }
         let Some(page) = origin.page_of(&request) else {
             return async { Ok(not_found()) }.boxed();
         };

@@ -136,6 +136,7 @@ impl Scenario {
             | Profile::Recovery
             | Profile::Restarts
             | Profile::Orders
+            | Profile::Writes
             | Profile::Keys => Stumbles { refused: 1, cut: 3 },
             Profile::Heavy => Stumbles { refused: 3, cut: 8 },
         };
@@ -276,6 +277,7 @@ fn rate(profile: Profile, dice: &mut Dice) -> f64 {
         | Profile::Orders
         | Profile::Outages
         | Profile::Moves
+        | Profile::Writes
         | Profile::Keys => dice.within(900..=1_100) as f64 / 1_000.0,
     }
 }

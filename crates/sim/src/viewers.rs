@@ -113,9 +113,18 @@ fn send(stage: &Arc<Stage>, dice: &mut Dice, node: usize, page: usize) {
     let applied = process.follow.replica.applied();
     let mut records = stage.setting.history.write();
     let number = records.visits.len();
-    records.visits.push(Visit { node, at, applied, page, answer: None, bereft: false, records: 0 });
-    drop(records);
     let (stage, owner) = (stage.clone(), process.owner);
+    records.visits.push(Visit {
+        node,
+        process: owner,
+        at,
+        applied,
+        page,
+        answer: None,
+        bereft: false,
+        records: 0,
+    });
+    drop(records);
     stage.setting.clone().clock.spawn(owner, visit(stage, process, number, wish));
 }
 

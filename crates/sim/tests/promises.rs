@@ -69,6 +69,12 @@ fn a_mesh_whose_keys_are_deleted_keeps_every_promise() {
 }
 
 #[test]
+fn viewers_read_their_own_writes_through_the_same_edge() {
+    good("--seeds 8 --profile writes");
+    good("1 --level l0 --profile writes");
+}
+
+#[test]
 fn an_origin_that_fails_is_not_flooded_and_its_substitute_answers() {
     good("1 --level l0 --profile outages");
 }

@@ -12,7 +12,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::{Registry, Unit};
 
-use super::labels::ReasonLabels;
+use super::labels::{ReasonLabels, WideningLabels};
 
 /// The present values of one node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -41,6 +41,8 @@ pub struct Readings {
     pub head: LogPosition,
     /// The number of entries in the invalidation maps of all distributions.
     pub invalidation_entries: u64,
+    /// How often viewers' invalidations were widened to a path, a directory, and a whole site.
+    pub invalidations_widened: [u64; 3],
     /// The age of the lease, if one is held.
     pub lease_age: Option<Duration>,
     /// Whether the lease has expired, or there is none.
@@ -97,6 +99,7 @@ pub(super) struct Gauges {
     certificates_late: Gauge,
     log_lines_dropped: Counter,
     access_log_lost: [Counter; 3],
+    invalidations_widened: [Counter; 3],
     dns_queries: [Counter; 4],
 }
 
@@ -149,6 +152,7 @@ impl Gauges {
         Gauges {
             access_log_lost: by_reason(registry, lost, ["behind", "disk", "stream"]),
             dns_queries: by_reason(registry, queries, fates),
+            invalidations_widened: widenings(registry),
             ..gauges
         }
     }
@@ -207,7 +211,8 @@ impl Gauges {
         self.lease_age.set(readings.lease_age.map_or(f64::NAN, |age| age.as_secs_f64()));
         let [behind, disk, stream] = &self.access_log_lost;
         let queries = self.dns_queries.iter().zip(readings.dns_queries);
-        for (counter, reached) in queries.chain([
+        let widened = self.invalidations_widened.iter().zip(readings.invalidations_widened);
+        for (counter, reached) in queries.chain(widened).chain([
             (behind, readings.access_log_lost[0]),
             (disk, readings.access_log_lost[1]),
             (stream, readings.access_log_lost[2]),
@@ -235,4 +240,11 @@ fn by_reason<const N: usize>(
     let family = Family::<ReasonLabels, Counter>::default();
     registry.register(name, help, family.clone());
     reasons.map(|reason| family.get_or_create_owned(&ReasonLabels { reason }))
+}
+
+fn widenings(registry: &mut Registry) -> [Counter; 3] {
+    let family = Family::<WideningLabels, Counter>::default();
+    let help = "Times that invalidations by unsafe requests were widened to save memory";
+    registry.register("invalidations_widened", help, family.clone());
+    ["path", "directory", "site"].map(|to| family.get_or_create_owned(&WideningLabels { to }))
 }

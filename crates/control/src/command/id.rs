@@ -12,7 +12,20 @@ use serde::{Deserialize, Serialize};
 #[serde(transparent)]
 pub struct CommandId(pub u128);
 
+/// The upper half of the ids of commands that viewers' changes cause: `changes:` in ASCII.
+const OF_CHANGE: u128 = 0x6368_616e_6765_733a;
+
 impl CommandId {
+    /// The id of a command that viewers' changes cause, with 64 bits of `random`.
+    pub fn of_change(random: u128) -> CommandId {
+        CommandId(OF_CHANGE << 64 | u128::from(random as u64))
+    }
+
+    /// Whether viewers' changes caused the command, and no operator.
+    pub fn is_of_change(self) -> bool {
+        self.0 >> 64 == OF_CHANGE
+    }
+
     /// An id that says when it was drawn, in time since 1970: 48 random bits, 48 bits with the
     /// milliseconds, and 32 bits of a hash of both, which tells such ids from others.
     pub fn drawn(dice: u128, at: Duration) -> CommandId {

@@ -4,7 +4,7 @@
 use model::limits::{CHANGES_TOTAL_MAX, EPOCHS_TOTAL_MAX, INVALIDATIONS_LISTED_MAX, SCOPES_MAX};
 use model::{Attributes, DistributionName, Invalidation, LogPosition, Tags};
 
-use crate::changes::{self, Changed, Changes, Room};
+use crate::changes::{Changed, Changes, Room};
 use crate::command::{CommandId, Record, Refusal};
 use crate::epochs::{Epochs, Names, Standing};
 use crate::state::State;
@@ -41,12 +41,17 @@ impl State {
         everything.max(purged.unwrap_or_default()).max(changed.unwrap_or_default())
     }
 
-    /// Whether viewers may change the resource that is cached with these attributes. The position
-    /// `aged` was applied [`CHANGES_KEPT`](model::limits::CHANGES_KEPT) ago.
-    pub fn room_to_change(&self, kept: &Attributes, aged: LogPosition) -> Room {
-        let changes = self.changes.get(&kept.distribution);
-        let url = changes::url_of(&self.secret, kept);
-        changes.map_or(Room::Free, |changes| changes.room(url, self.generation_max(), aged))
+    /// The memory for viewers' changes in a distribution, which so many `edges` share.
+    pub fn room_for_changes(&self, distribution: &DistributionName, edges: usize) -> Room {
+        match self.changes.get(distribution) {
+            Some(changes) => changes.room(self.generation_max(), edges),
+            None => Changes::default().room(self.generation_max(), edges),
+        }
+    }
+
+    /// Whether a change of the URL with this mark needs no new record.
+    pub fn holds_change(&self, distribution: &DistributionName, url: u64) -> bool {
+        self.changes.get(distribution).is_some_and(|changes| changes.holds(url))
     }
 
     /// Whether the viewers' change at `position` is the last invalidation of the distribution, and
@@ -118,6 +123,10 @@ impl State {
             }
         });
         self.bound_epochs(at);
+        if id.is_of_change() {
+            // The list is for operators' purges, and decides nothing.
+            return Ok(());
+        }
         let (distribution, effect) = (distribution.clone(), *effect);
         let scopes = scopes.len() as u32;
         self.invalidations.push_back(Record {

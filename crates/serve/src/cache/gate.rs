@@ -109,7 +109,7 @@ pub(crate) fn is_fresh(known: &Knowledge, now: Moment, consistency: Consistency)
     match consistency {
         Consistency::Leased => known.valid_until.is_some_and(|until| now <= until),
         Consistency::Confirmed => true,
-        Consistency::Unconfirmed => false,
+        Consistency::Unconfirmed | Consistency::Changed => false,
     }
 }
 
@@ -173,7 +173,8 @@ impl<'a> Judge<'a> {
         }
         let proof = Proof::of(&copy.object.head);
         if self.needs_proof()
-            && (proof.age_at(self.now) > self.copy_proof_age_max()
+            && (self.request.consistency == Consistency::Changed
+                || proof.age_at(self.now) > self.copy_proof_age_max()
                 || self.leaves_no_time(&copy.object.head))
         {
             return Gate::Unproven;
@@ -313,7 +314,9 @@ impl<'a> Judge<'a> {
         });
         let by_voters = match self.request.consistency {
             Consistency::Confirmed => Some(Proof::at(self.request.arrived_at)),
-            Consistency::Leased | Consistency::Unconfirmed => self.confirmed_at.map(Proof::at),
+            Consistency::Leased | Consistency::Unconfirmed | Consistency::Changed => {
+                self.confirmed_at.map(Proof::at)
+            }
         };
         let proofs = [Some(own), by_lease, by_voters].into_iter().flatten();
         let proof = proofs.min_by_key(|proof| proof.age_at(self.now)).unwrap_or(own);
@@ -347,6 +350,7 @@ impl<'a> Judge<'a> {
 
     fn is_stale_ok(&self) -> bool {
         self.request.resolved.distribution.purging.when_fenced == WhenFenced::StaleOk
+            && self.request.consistency != Consistency::Changed
     }
 
     fn accepts(&self, proof: Proof) -> bool {
@@ -362,9 +366,10 @@ impl<'a> Judge<'a> {
             Consistency::Leased if self.known.valid_until.is_some_and(is_listed) => {
                 self.known.state.times().recheck()
             }
-            Consistency::Leased | Consistency::Confirmed | Consistency::Unconfirmed => {
-                Duration::ZERO
-            }
+            Consistency::Leased
+            | Consistency::Confirmed
+            | Consistency::Unconfirmed
+            | Consistency::Changed => Duration::ZERO,
         }
     }
 

@@ -4,50 +4,24 @@
 //! any case, within the origin's timeouts, and what it invalidates is purged (RFC 9111 §4.4).
 //! Bodies are still streamed: a viewer that leaves while sending breaks the request off, and a
 //! response without a reader is dropped.
-//!
-//! Every node must remember each changed URL. If there is no room for another one, or the viewer
-//! has used up its share, the request is refused before the origin gets it, so that no purge is
-//! missed. A URL that is already remembered is never refused.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use control::Room;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use http::Method;
-use model::limits::{CHANGES_KEPT, CHANGES_RETRY};
-use model::{Attributes, Distribution};
 
 use crate::pass::invalidate::{self, Spread};
 use crate::ports::{OriginAnswer, OriginError};
-use crate::refusal::Refusal;
-use crate::visit::Visit;
+use crate::resolve::Resolved;
 use crate::world::World;
-
-/// Checks whether the visit may change content at the origin.
-pub(crate) fn admit(world: &World, visit: &Visit) -> Result<(), Refusal> {
-    let now = world.host.now();
-    let aged = now.before(CHANGES_KEPT).map(|moment| world.ledger.applied_at(moment));
-    let state = world.ledger.state();
-    match state.room_to_change(&visit.resolved.kept, aged.unwrap_or_default()) {
-        Room::Held => Ok(()),
-        Room::Full => Err(Refusal::Changes(CHANGES_RETRY)),
-        Room::Free => {
-            let Some(viewer) = visit.viewer else { return Ok(()) };
-            let viewer = state.secret().mark(&viewer.subscriber().to_string());
-            world.changes.shares.take(viewer, now).map_err(Refusal::Changes)
-        }
-    }
-}
 
 /// A request that may change something at the origin.
 pub(crate) struct Change {
     /// The method.
     pub(crate) method: Method,
-    /// The distribution of the URL.
-    pub(crate) distribution: Arc<Distribution>,
-    /// The URL under which its response is stored.
-    pub(crate) kept: Arc<Attributes>,
+    /// The URL, with its distribution and behavior.
+    pub(crate) resolved: Resolved,
 }
 
 /// The origin's response, and the result of the purge that it caused.
@@ -84,10 +58,10 @@ async fn settle(
     exchange: BoxFuture<'static, Result<OriginAnswer, OriginError>>,
 ) -> Result<Changed, OriginError> {
     let answer = exchange.await?;
-    let Change { method, distribution, kept } = change;
+    let Change { method, resolved } = change;
     let mut headers = answer.headers.clone();
     caching::strip_hop_by_hop(&mut headers);
-    let scopes = caching::invalidated(&method, answer.status, &headers, &kept);
-    let spread = invalidate::everywhere(&world, &distribution, scopes).await;
+    let scopes = caching::invalidated(&method, answer.status, &headers, &resolved.kept);
+    let spread = invalidate::everywhere(&world, &resolved, scopes);
     Ok(Changed { answer, spread })
 }

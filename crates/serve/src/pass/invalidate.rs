@@ -1,41 +1,44 @@
 //! Invalidate: purges on every node what a change at the origin has invalidated (RFC 9111 §4.4, RFC
 //! 9875).
 //!
-//! The change has happened even if the viewer leaves, so this is called from a task of its own. The
-//! response waits a while for the purge, so that its viewer gets nothing older through this node: a
-//! node that has applied the purge gets nothing older from others either (rule R2). If the log
-//! cannot be reached, the response is sent anyway, and the purge is retried in the background.
+//! The purge is only queued for the log, and the response does not wait for it. Until this node has
+//! applied it, `pending` keeps what it covers from this node's viewers (rule R26).
 
-use model::limits::{CONFIRM, INVALIDATION_WAIT};
-use model::{Distribution, Effect, Invalidation, Scope};
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use model::limits::INVALIDATION_WAIT;
+use model::{Attributes, CacheBehavior, Effect, Invalidation, Scope};
 
 use crate::ports::Noted;
+use crate::resolve::Resolved;
 use crate::world::World;
 
 /// The result of an invalidation.
-#[derive(Clone, Debug)]
 pub(crate) enum Spread {
     /// Nothing had to be purged.
     Nothing,
-    /// The purge is in the log at this position, and applied on this node.
-    Noted(Noted),
-    /// It is not known yet whether the purge is in the log.
-    Unknown,
+    /// The purge is queued. Only who needs its place in the log waits for this.
+    Queued(BoxFuture<'static, Option<Noted>>),
 }
 
-/// Purges `scopes`, on this node before it returns, and on others soon after.
-pub(crate) async fn everywhere(
-    world: &World,
-    distribution: &Distribution,
-    scopes: Vec<Scope>,
-) -> Spread {
+/// Queues the purge of `scopes`, which the response to a request for `resolved` invalidates.
+pub(crate) fn everywhere(world: &World, resolved: &Resolved, mut scopes: Vec<Scope>) -> Spread {
+    scopes.retain(|scope| may_be_cached(resolved, scope));
     if scopes.is_empty() {
         return Spread::Nothing;
     }
-    let distribution = distribution.name.clone();
+    let distribution = resolved.distribution.name.clone();
     let purge = Invalidation { distribution, scopes, effect: Effect::Hard };
-    match world.ledger.change(purge, INVALIDATION_WAIT).await {
-        Some(noted) if world.ledger.reach(noted.position, CONFIRM).await => Spread::Noted(noted),
-        Some(_) | None => Spread::Unknown,
-    }
+    Spread::Queued(world.ledger.change(purge, INVALIDATION_WAIT))
+}
+
+/// Whether `scope` may cover a copy: a URL does not if its behavior has caching disabled.
+fn may_be_cached(resolved: &Resolved, scope: &Scope) -> bool {
+    let Scope::Url { path, .. } = scope else { return true };
+    let caches = |behavior: &CacheBehavior| !behavior.cache_policy.max_ttl().is_zero();
+    // A function may have given the request another behavior than its URL has.
+    let is_cached_here = *path == resolved.kept.path && caches(resolved.behavior());
+    let url = Attributes { path: path.clone(), ..resolved.kept.as_ref().clone() };
+    is_cached_here || caches(Resolved::of(resolved.distribution.clone(), Arc::new(url)).behavior())
 }

@@ -4,7 +4,7 @@
 //! The response also invalidates what was stored for the URL (RFC 9111 §4.4), by a log entry after
 //! the position that the response reflects (rule R1). It is only stored if nothing else lies
 //! between the two. Then it reflects everything up to that entry, and the entry only covers what it
-//! replaces.
+//! replaces. So such a response waits for the log, which no other does (R26).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -49,20 +49,13 @@ impl Posted {
 
     /// The response to store, if it may be stored; `spread` is the result of the purge that it
     /// caused.
-    pub(crate) fn answered(
+    pub(crate) async fn answered(
         self,
         world: &Arc<World>,
         (status, headers): (StatusCode, &HeaderMap),
-        spread: &Spread,
+        spread: Spread,
     ) -> Option<Keepsake> {
         let Posted { request, as_of, requested_at } = self;
-        let as_of = match spread {
-            Spread::Nothing => as_of,
-            Spread::Noted(noted) => {
-                after(&world.ledger.state(), &request.resolved.distribution.name, as_of, *noted)?
-            }
-            Spread::Unknown => return None,
-        };
         // A response from a cache on the way is not an answer to this request (rule R13).
         if caching::said_age(headers).is_some() {
             return None;
@@ -81,6 +74,13 @@ impl Posted {
         let delay = received_at.since(requested_at);
         let initial_age = caching::initial_age(&headers, world.host.wall(), delay);
         let headers = caching::reusable(&headers, policy).unwrap_or(headers);
+        let as_of = match spread {
+            Spread::Nothing => as_of,
+            Spread::Queued(noted) => {
+                let (noted, name) = (noted.await?, &request.resolved.distribution.name);
+                after(&world.ledger.state(), name, as_of, noted)?
+            }
+        };
         let proof_age = Duration::ZERO;
         let head =
             Head { status, headers, as_of, requested_at, received_at, initial_age, proof_age };

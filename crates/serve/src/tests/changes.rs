@@ -5,8 +5,7 @@
 
 use control::{Changed, Command};
 use http::Method;
-use model::limits::CHANGES_PER_VIEWER_MAX;
-use model::{Effect, Invalidation, Purging, UnsafeMethods};
+use model::{CacheBehavior, Effect, Invalidation, Purging, UnsafeMethods, WhenFenced};
 
 use super::origin::{Gate, Reply};
 use super::viewer::{Ask, Viewer};
@@ -24,14 +23,6 @@ fn scopes(lab: &Lab) -> Vec<String> {
     let purged = lab.purged("e1");
     assert!(purged.iter().all(|purge| purge.effect == Effect::Hard));
     purged.iter().flat_map(|purge| &purge.scopes).map(ToString::to_string).collect()
-}
-
-/// Puts all purges by viewers of `e1` into the log, and applies them on `e1` only.
-fn commit(lab: &Lab) {
-    for purge in lab.purged("e1") {
-        lab.log(Command::Change(vec![Changed::of(&SECRET, &purge)]));
-    }
-    lab.catch_up("e1");
 }
 
 #[test]
@@ -55,7 +46,7 @@ fn who_has_the_answer_finds_nothing_old_through_the_same_node() {
     assert_eq!(lab.get("e1", "/a").body(), "old");
     lab.origin.on("/a", Reply::status(204, "", ""));
     assert_eq!(change(&lab, "DELETE", "/a").status(), 204);
-    commit(&lab);
+    lab.commit_changes("e1");
     lab.origin.on("/a", Reply::new(FRESH, "new"));
     let next = lab.get("e1", "/a");
     assert_eq!((next.body(), next.header("x-cache")), ("new".into(), "Miss from shoal".into()));
@@ -136,7 +127,7 @@ fn a_group_goes_with_everything_in_it() {
     lab.origin.on("/form", Reply::new("cache-group-invalidation:\"b c\"", "done"));
     change(&lab, "POST", "/form").body();
     assert_eq!(scopes(&lab)[1], "tag cache-group:shop.example:b%20c");
-    commit(&lab);
+    lab.commit_changes("e1");
     for (target, expect) in [("/1", "new"), ("/2", "new"), ("/3", "old")] {
         assert_eq!(lab.get("e1", target).body(), expect, "{target}");
     }
@@ -212,22 +203,123 @@ fn a_response_reflects_its_own_purge_when_nothing_else_came_between() {
 }
 
 #[test]
-fn who_changes_too_many_urls_hears_so_before_the_origin_does() {
+fn only_a_response_that_may_be_stored_waits_for_the_log() {
+    // RFC 9110 §9.3.3, rule R26.
     let lab = Lab::three_tiers();
-    let made = |number: u32| change(&lab, "PUT", &format!("/items/{number}"));
-    for number in 0..CHANGES_PER_VIEWER_MAX {
-        lab.origin.on(&format!("/items/{number}"), Reply::status(204, "", ""));
-        assert_eq!(made(number).status(), 204);
+    let storable = format!("{FRESH}|content-location:/a");
+    lab.hold_changes("e1");
+    lab.origin.on("/a", Reply::new(FRESH, "done"));
+    assert_eq!(change(&lab, "POST", "/a").body(), "done");
+    lab.origin.on("/a", Reply::new(&storable, "posted"));
+    assert_eq!(change(&lab, "PUT", "/a").body(), "posted");
+    lab.commit_changes("e1");
+
+    lab.hold_changes("e1");
+    let viewer = change(&lab, "POST", "/a");
+    assert!(viewer.waits());
+    lab.commit_changes("e1");
+    assert_eq!(viewer.body(), "posted");
+    assert_eq!(lab.get("e1", "/a").header("x-cache"), "Hit from shoal");
+}
+
+/// Has all tiers store `/a` and `/b`, and then changes `/a` with a response that has these fields.
+fn change_stored(lab: &Lab, fields: &str) {
+    for (target, group) in [("/a", "g"), ("/b", "h")] {
+        lab.origin.on(target, Reply::new(&format!("{FRESH}|cache-groups:\"{group}\""), "old"));
+        assert_eq!(lab.get("e1", target).body(), "old");
+        lab.origin.on(target, Reply::new(FRESH, "new"));
     }
-    let asked = lab.origin.count();
-    let refused = made(CHANGES_PER_VIEWER_MAX);
-    assert_eq!((refused.status(), refused.header("retry-after")), (429, "1".into()));
-    assert_eq!(lab.origin.count(), asked);
-    commit(&lab);
-    assert_eq!(made(7).status(), 204, "what was changed before takes no room");
-    lab.wait(2);
-    lab.origin.on("/items/new", Reply::status(204, "", ""));
-    assert_eq!(change(&lab, "PUT", "/items/new").status(), 204);
+    lab.origin.on("/form", Reply::new(fields, "done"));
+    assert_eq!(change(lab, "POST", "/form").body(), "done");
+}
+
+const NAMING_A: [&str; 2] = ["location:/a", "cache-group-invalidation:\"g\""];
+
+#[test]
+fn covered_request_waits_for_a_pending_change_and_other_hits_do_not() {
+    // Rule R26.
+    for (fields, is_evicted) in NAMING_A.into_iter().flat_map(|one| [(one, false), (one, true)]) {
+        let lab = Lab::three_tiers();
+        lab.hold_changes("e1");
+        change_stored(&lab, fields);
+        if is_evicted {
+            lab.evict("e1", "/a");
+        }
+        let covered = lab.get("e1", "/a");
+        assert!(covered.waits(), "{fields}");
+        assert_eq!(lab.get("e1", "/b").body(), "old", "{fields}");
+        lab.commit_changes("e1");
+        assert_eq!(covered.body(), "new", "{fields}");
+    }
+}
+
+#[test]
+fn covered_request_goes_to_the_origin_if_the_log_is_late() {
+    // Rule R26, whatever the distribution wants of a node without a lease.
+    for when_fenced in [WhenFenced::Revalidate, WhenFenced::Refuse, WhenFenced::StaleOk] {
+        for fields in NAMING_A {
+            let lab = Lab::three_tiers();
+            lab.purging(Purging { when_fenced, ..Purging::default() });
+            change_stored(&lab, fields);
+            assert_eq!(lab.get("e1", "/a").body(), "new", "{when_fenced:?}, {fields}");
+            assert_eq!(lab.origin.askers().last().unwrap(), "e1");
+            assert_eq!(lab.get("e1", "/b").body(), "old", "{when_fenced:?}, {fields}");
+        }
+    }
+}
+
+#[test]
+fn old_copy_does_not_replace_an_error_while_a_change_is_pending() {
+    let lab = Lab::three_tiers();
+    lab.origin.on("/a", Reply::new("cache-control:max-age=60, stale-if-error=600", "old"));
+    lab.get("e1", "/a").body();
+    change(&lab, "POST", "/a").body();
+    lab.origin.on("/a", Reply::status(503, "", "down"));
+    assert_eq!(lab.get("e1", "/a").status(), 503);
+}
+
+#[test]
+fn fetch_from_before_a_change_answers_no_request_after_it() {
+    // Rules R4 and R26.
+    for is_logged in [true, false] {
+        let lab = Lab::three_tiers();
+        let gate = Gate::default();
+        lab.origin.on("/a", Reply::new(FRESH, "old").held_at(&gate));
+        let _before = lab.get("e1", "/a");
+        lab.wait(1);
+        if is_logged {
+            lab.hold_changes("e1");
+        }
+        lab.origin.on("/a", Reply::new(FRESH, "new"));
+        change(&lab, "PUT", "/a").body();
+        let after = lab.get("e1", "/a");
+        if is_logged {
+            lab.commit_changes("e1");
+        }
+        gate.open();
+        lab.run();
+        assert_eq!(after.body(), "new", "{is_logged}");
+        assert_eq!(lab.get("e1", "/a").body(), "new", "{is_logged}");
+    }
+}
+
+#[test]
+fn behavior_without_caching_logs_only_what_other_behaviors_may_have_cached() {
+    let lab = Lab::three_tiers();
+    lab.configure(|shop| {
+        let api = serde_json::json!({
+            "path_pattern": "/api/*", "target_origin_id": "main", "cache_policy": "CachingDisabled",
+        });
+        shop.cache_behaviors = vec![serde_json::from_value::<CacheBehavior>(api).unwrap()];
+    });
+    lab.origin.on("/api/a", Reply::status(201, "location:/api/b", "made"));
+    assert_eq!(change(&lab, "POST", "/api/a").status(), 201);
+    assert_eq!(lab.purged("e1"), []);
+    let named = "location:/a|content-location:/b|cache-group-invalidation:\"g\"";
+    lab.origin.on("/api/a", Reply::status(201, named, "made"));
+    change(&lab, "POST", "/api/a").body();
+    let [a, b] = ["/a", "/b"].map(|path| format!("https://shop.example{path}"));
+    assert_eq!(scopes(&lab), [&a, &b, "tag cache-group:shop.example:g"]);
 }
 
 #[test]

@@ -11,13 +11,14 @@ use std::time::{Duration, SystemTime};
 use arc_swap::{ArcSwap, Guard};
 use bytes::Bytes;
 use caching::Coding;
-use control::{State, Tentative};
+use control::changes::Pending;
+use control::{Changed, State, Tentative};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use model::limits::SLICE_BYTES;
 use model::{
-    CacheKey, Country, FieldLevelEncryption, Invalidation, Level, LogPosition, Moment, NodeName,
-    Object, SiteKey,
+    Attributes, CacheKey, Country, FieldLevelEncryption, Invalidation, Level, LogPosition, Moment,
+    NodeName, Object, SiteKey, Tags,
 };
 use policy::access::Claim;
 
@@ -217,6 +218,10 @@ pub(super) struct Facts {
     pub(super) tentative: ArcSwap<Tentative>,
     /// The purges that viewers have requested.
     pub(super) purged: Mutex<Vec<Invalidation>>,
+    /// Viewers' changes that are not applied here.
+    pub(super) pending: Mutex<Pending>,
+    /// Opens when they are. Without it, waiting for them times out at once.
+    pub(super) changes_applied: Mutex<Option<Gate>>,
     /// The log positions, and when each was applied.
     pub(super) history: Mutex<Vec<(Moment, LogPosition)>>,
     pub(super) lease: Mutex<Granted>,
@@ -242,6 +247,8 @@ impl Facts {
         gate.open();
         Facts {
             purged: Mutex::default(),
+            pending: Mutex::default(),
+            changes_applied: Mutex::default(),
             desk: desk.clone(),
             state: ArcSwap::from_pointee(State::default()),
             tentative: ArcSwap::from_pointee(Tentative::default()),
@@ -249,6 +256,13 @@ impl Facts {
             lease: Mutex::new(Granted::Always),
             voters: Mutex::new((true, gate)),
         }
+    }
+
+    fn await_changes(&self) -> BoxFuture<'static, bool> {
+        let Some(gate) = self.changes_applied.lock().unwrap().clone() else {
+            return ready(false).boxed();
+        };
+        async move { gate.passed().await }.map(|()| true).boxed()
     }
 
     /// Replaces the state.
@@ -293,10 +307,26 @@ impl crate::Ledger for Facts {
     }
 
     fn change(&self, purge: Invalidation, _: Duration) -> BoxFuture<'static, Option<Noted>> {
+        let state = self.state.load();
+        self.pending.lock().unwrap().add(Changed::of(state.secret(), &purge), None);
         self.purged.lock().unwrap().push(purge);
-        let applied = self.state.load().applied();
-        let position = LogPosition::new(applied.epoch(), applied.index() + 1);
-        ready(Some(Noted { position, is_alone: true })).boxed()
+        let position = LogPosition::new(state.applied().epoch(), state.applied().index() + 1);
+        let noted = Noted { position, is_alone: true };
+        self.await_changes().map(move |is_applied| is_applied.then_some(noted)).boxed()
+    }
+
+    fn has_pending_changes(&self) -> bool {
+        !self.pending.lock().unwrap().is_empty()
+    }
+
+    fn pending_change(
+        &self,
+        url: &Attributes,
+        tags: Option<&Tags>,
+        _: Duration,
+    ) -> Option<BoxFuture<'static, bool>> {
+        let covers = self.pending.lock().unwrap().covers(self.state.load().secret(), url, tags);
+        covers.then(|| self.await_changes())
     }
 
     fn applied_at(&self, moment: Moment) -> LogPosition {

@@ -67,7 +67,9 @@ fn twice(case: &Case<'_>, sample: &Sample) -> Option<Violation> {
         // An epoch begins with a purge of everything.
         let last = last.map(|last| last.max(LogPosition::new(epoch, 0)));
         let holds = state.last_hard_purge(&page.attributes, &page.tags());
-        if last.is_some_and(|last| last != holds) {
+        // What viewers change is purged too, and may be purged twice.
+        let is_written = case.scenario.profile == Profile::Writes;
+        if last.is_some_and(|last| last > holds || last < holds && !is_written) {
             let (url, last) = (case.url(number), last.unwrap_or_default());
             let how =
                 format!("{name} holds that {url} was purged at {holds}, but it was at {last}");

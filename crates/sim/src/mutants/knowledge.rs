@@ -12,13 +12,14 @@ use follow::{Cache, Follow, Group, Pages, ProposeError, Purpose, Replica, Role};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use model::limits::COMMAND_BYTES_MAX;
-use model::{Invalidation, Level, LogPosition, Moment};
+use model::{Attributes, Invalidation, Level, LogPosition, Moment, Tags};
 use serve::{Knowledge, Noted, Purged};
 use wire::codec;
 use wire::exchange::{Finding, Sample};
 use wire::log::Entry;
 
 use crate::history::Records;
+use crate::mutants::Mutant;
 
 /// A leader that answers reads without asking a quorum.
 pub(super) struct LeaseReader {
@@ -56,6 +57,8 @@ pub(super) struct Believer {
     pub(super) honest: Ledger,
     /// What it believes.
     pub(super) belief: Belief,
+    /// The mutant, which may also concern pending changes.
+    pub(super) mutant: Option<Mutant>,
 }
 
 /// Turns what a node knows into what it believes.
@@ -115,6 +118,21 @@ impl serve::Ledger for Believer {
 
     fn change(&self, purge: Invalidation, patience: Duration) -> BoxFuture<'static, Option<Noted>> {
         self.honest.change(purge, patience)
+    }
+
+    fn has_pending_changes(&self) -> bool {
+        self.mutant != Some(Mutant::NoPending) && self.honest.has_pending_changes()
+    }
+
+    fn pending_change(
+        &self,
+        url: &Attributes,
+        tags: Option<&Tags>,
+        timeout: Duration,
+    ) -> Option<BoxFuture<'static, bool>> {
+        let ignores_timeout = self.mutant == Some(Mutant::TimeoutApplied);
+        let wait = self.honest.pending_change(url, tags, timeout)?;
+        Some(wait.map(move |is_applied| is_applied || ignores_timeout).boxed())
     }
 
     fn applied_at(&self, moment: Moment) -> LogPosition {

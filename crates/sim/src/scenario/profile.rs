@@ -31,6 +31,8 @@ pub enum Profile {
     Keys,
     /// Directed: nodes leave and others join, while an origin takes only so many requests.
     Moves,
+    /// Directed: viewers change pages with `POST` and read them again, among ordinary faults.
+    Writes,
 }
 
 impl Profile {
@@ -38,7 +40,7 @@ impl Profile {
     pub const ALL: [Profile; 4] =
         [Profile::Calm, Profile::Ordinary, Profile::Heavy, Profile::Correlated];
     /// The profiles with one fixed course of events, which random faults would cause too rarely.
-    pub const DIRECTED: [Profile; 7] = [
+    pub const DIRECTED: [Profile; 8] = [
         Profile::Comeback,
         Profile::Recovery,
         Profile::Restarts,
@@ -46,6 +48,7 @@ impl Profile {
         Profile::Outages,
         Profile::Keys,
         Profile::Moves,
+        Profile::Writes,
     ];
 
     /// The profile's name on the command line.
@@ -62,6 +65,7 @@ impl Profile {
             Profile::Outages => "outages",
             Profile::Keys => "keys",
             Profile::Moves => "moves",
+            Profile::Writes => "writes",
         }
     }
 }

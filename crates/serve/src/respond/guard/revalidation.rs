@@ -35,7 +35,7 @@ pub(super) fn begin(
     let (consistency, bypass) = match request.consistency {
         Consistency::Leased => (Consistency::Leased, CacheBypass::None),
         // The voters' confirmation only held for the time of the request.
-        Consistency::Confirmed | Consistency::Unconfirmed => {
+        Consistency::Confirmed | Consistency::Unconfirmed | Consistency::Changed => {
             (Consistency::Unconfirmed, CacheBypass::All)
         }
     };

@@ -60,6 +60,24 @@ impl Lab {
         facts.tentative.store(Arc::new(heard));
     }
 
+    /// From now on, who waits for a change by a viewer of the node `name` waits until
+    /// [`Lab::commit_changes`], and does not time out.
+    pub(in crate::tests) fn hold_changes(&self, name: &str) {
+        *self.nodes[name].facts.changes_applied.lock().unwrap() = Some(Gate::default());
+    }
+
+    /// Puts the changes by viewers of the node `name` into the log, and applies them there only.
+    pub(in crate::tests) fn commit_changes(&self, name: &str) {
+        let facts = &self.nodes[name].facts;
+        let pending = std::mem::take(&mut *facts.pending.lock().unwrap());
+        for command in pending.commands(&SECRET) {
+            self.log(command);
+        }
+        self.catch_up(name);
+        facts.changes_applied.lock().unwrap().take().inspect(|gate| gate.open());
+        self.run();
+    }
+
     /// Applies the whole log on all nodes.
     pub(in crate::tests) fn catch_up_all(&self) {
         self.nodes.keys().for_each(|name| self.catch_up(name));

@@ -1,0 +1,212 @@
+//! The pending changes of one node, in two queues of numbered batches.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::mem;
+
+use control::changes::{Pending, Prefix, Room, Widener, Widening, url_mark};
+use control::{Changed, Command, State};
+use model::limits::DISTRIBUTIONS_MAX;
+use model::{
+    Attributes, DistributionName, Host, Invalidation, LogPosition, Moment, Path, Scope, Secret,
+    Tags, Tier,
+};
+
+use super::{Noted, Queued, Ticket};
+
+/// How the changes in a queue are logged.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Kind {
+    /// Each URL, group or host by its own mark.
+    Exact,
+    /// By the path or directory of the URL.
+    Widened,
+}
+
+/// Both queues, and what decides between them.
+#[derive(Default)]
+pub(super) struct Backlog {
+    queues: [Queue; 2],
+    wideners: BTreeMap<DistributionName, Widener>,
+    /// The number of edges in this version of the roster.
+    edges: (LogPosition, usize),
+}
+
+/// Changes of one kind.
+#[derive(Default)]
+pub(super) struct Queue {
+    /// The next batch, and since when it has had a change.
+    next: Pending,
+    next_since: Option<Moment>,
+    /// All batches that were taken and are not applied, and since when the first has had a change.
+    taken: Pending,
+    taken_since: Option<Moment>,
+    /// The numbers of the last batches that were taken, committed, and applied here.
+    last_taken: u64,
+    last_committed: u64,
+    last_applied: u64,
+    /// The position of the last applied batch, and its distributions with only one change.
+    applied: Option<(LogPosition, BTreeSet<DistributionName>)>,
+}
+
+/// A batch on its way into the log.
+pub(super) struct Batch {
+    /// The commands that log it.
+    pub(super) commands: Vec<Command>,
+    /// The distributions with only one change in it.
+    pub(super) changed_once: BTreeSet<DistributionName>,
+}
+
+impl Backlog {
+    /// Queues `purge`, each URL by itself or under its widened prefix.
+    pub(super) fn add(&mut self, state: &State, mut purge: Invalidation, now: Moment) -> Queued {
+        let name = purge.distribution.clone();
+        let room = state.room_for_changes(&name, self.edges(state));
+        if self.wideners.len() > DISTRIBUTIONS_MAX {
+            self.wideners.retain(|name, _| state.distribution(name).is_some());
+        }
+        let has_dropped = self.wideners.entry(name.clone()).or_default().has_floor_risen(&room);
+        let mut widenings = Vec::from_iter(has_dropped.then_some(Widening::Site));
+        let mut kind = Kind::Exact;
+        purge.scopes.retain(|scope| {
+            let Scope::Url { host: Some(host), path } = scope else { return true };
+            let url = (&name, host, path);
+            let Some(prefix) = self.prefix_of(state, url, (&room, now), &mut widenings) else {
+                return true;
+            };
+            let urls = vec![url_mark(state.secret(), host, path)];
+            let (distribution, tags, hosts) = (name.clone(), Vec::new(), Vec::new());
+            kind = Kind::Widened;
+            self.queue_mut(kind).add(
+                Changed { distribution, urls, tags, hosts },
+                Some(prefix),
+                now,
+            );
+            false
+        });
+        if !purge.scopes.is_empty() {
+            self.queue_mut(Kind::Exact).add(Changed::of(state.secret(), &purge), None, now);
+        }
+        let whole = self.queues.iter_mut().flat_map(|queue| queue.next.shrink());
+        let own = widenings.into_iter().map(|widening| (name.clone(), widening));
+        let widenings = own.chain(whole.map(|name| (name, Widening::Site))).collect();
+        Queued { ticket: Ticket { kind, batch: self.queue(kind).last_taken + 1 }, widenings }
+    }
+
+    /// The prefix under which a URL is logged. One that has a record already needs none.
+    fn prefix_of(
+        &mut self,
+        state: &State,
+        (name, host, path): (&DistributionName, &Host, &Path),
+        (room, now): (&Room, Moment),
+        widenings: &mut Vec<Widening>,
+    ) -> Option<Prefix> {
+        let mark = url_mark(state.secret(), host, path);
+        let Queue { next, taken, .. } = self.queue(Kind::Exact);
+        if state.holds_change(name, mark) || next.holds(name, mark) || taken.holds(name, mark) {
+            return None;
+        }
+        let widener = self.wideners.get_mut(name)?;
+        let prefix = widener.prefix_of((host, path, mark), room, now);
+        if prefix.is_none() {
+            widenings.extend(widener.count(host, path, room, now).map(Widening::Prefix));
+        }
+        prefix
+    }
+
+    /// The number of edges in the mesh; at least this one.
+    pub(super) fn edges(&mut self, state: &State) -> usize {
+        if self.edges.0 != state.roster_version() {
+            let edges = state.roster().filter(|member| member.tiers.contains(Tier::Edge));
+            self.edges = (state.roster_version(), edges.count());
+        }
+        self.edges.1.max(1)
+    }
+
+    /// The batch that is applied last, of those that cover a response for `url` with `tags`.
+    pub(super) fn covering(
+        &self,
+        secret: &Secret,
+        url: &Attributes,
+        tags: Option<&Tags>,
+    ) -> Option<Ticket> {
+        [Kind::Widened, Kind::Exact].into_iter().find_map(|kind| {
+            let Queue { next, taken, last_taken, .. } = self.queue(kind);
+            let mut batches = [(next, last_taken + 1), (taken, *last_taken)].into_iter();
+            let (_, batch) = batches.find(|(pending, _)| pending.covers(secret, url, tags))?;
+            Some(Ticket { kind, batch })
+        })
+    }
+
+    /// Whether no change is pending.
+    pub(super) fn is_empty(&self) -> bool {
+        self.queues.iter().all(|queue| queue.oldest().is_none())
+    }
+
+    /// Whether the log has every change.
+    pub(super) fn is_committed(&self) -> bool {
+        let is_committed =
+            |queue: &Queue| !queue.has_next() && queue.last_committed == queue.last_taken;
+        self.queues.iter().all(is_committed)
+    }
+
+    /// The queue of this kind.
+    pub(super) fn queue(&self, kind: Kind) -> &Queue {
+        &self.queues[kind as usize]
+    }
+
+    /// The same, to change it.
+    pub(super) fn queue_mut(&mut self, kind: Kind) -> &mut Queue {
+        &mut self.queues[kind as usize]
+    }
+}
+
+impl Queue {
+    fn add(&mut self, changed: Changed, prefix: Option<Prefix>, now: Moment) {
+        self.next.add(changed, prefix);
+        self.next_since.get_or_insert(now);
+    }
+
+    /// Whether there is a batch to take.
+    pub(super) fn has_next(&self) -> bool {
+        !self.next.is_empty()
+    }
+
+    /// Takes the next batch. Its changes stay pending until [`Queue::note_applied`].
+    pub(super) fn take(&mut self, secret: &Secret) -> Batch {
+        let next = mem::take(&mut self.next);
+        let batch = Batch { commands: next.commands(secret), changed_once: next.changed_once() };
+        self.taken.merge(next);
+        // This only makes more requests wait here: the commands are made already.
+        self.taken.shrink();
+        self.taken_since = self.taken_since.or(self.next_since.take());
+        self.last_taken += 1;
+        batch
+    }
+
+    /// Notes that the log has all batches that were taken.
+    pub(super) fn note_committed(&mut self) {
+        self.last_committed = self.last_taken;
+    }
+
+    /// Notes that all batches that were taken are applied here, the last one at `position`.
+    pub(super) fn note_applied(&mut self, position: LogPosition, once: BTreeSet<DistributionName>) {
+        (self.taken, self.taken_since) = Default::default();
+        (self.last_applied, self.applied) = (self.last_taken, Some((position, once)));
+    }
+
+    /// Whether the batch with this number is applied here.
+    pub(super) fn has_applied(&self, batch: u64) -> bool {
+        batch <= self.last_applied
+    }
+
+    /// When the oldest pending change was queued.
+    pub(super) fn oldest(&self) -> Option<Moment> {
+        self.taken_since.or(self.next_since)
+    }
+
+    /// The place in the log of a change in this batch, if that is the last one applied.
+    pub(super) fn noted(&self, batch: u64, distribution: &DistributionName) -> Option<Noted> {
+        let (position, once) = self.applied.as_ref().filter(|_| batch == self.last_applied)?;
+        Some(Noted { position: *position, is_alone: once.contains(distribution) })
+    }
+}
