@@ -93,7 +93,7 @@ fn with(program: &str, story: impl AsyncFnOnce() -> Result<()>) {
 }
 
 /// The same with several programs.
-fn with_all(programs: &[&str], story: impl AsyncFnOnce() -> Result<()>) {
+pub(crate) fn with_all(programs: &[&str], story: impl AsyncFnOnce() -> Result<()>) {
     if let Some(program) = programs.iter().find(|program| !is_installed(program)) {
         let word = format!("{program} is not installed (tests/packages installs it)");
         assert!(std::env::var_os("CI").is_none(), "{word}");

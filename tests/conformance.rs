@@ -6,12 +6,12 @@
 //! these words in their names, `SHOAL_CONFORMANCE_CASES=directory` plays other files.
 
 pub(crate) mod template;
-mod message;
+pub(crate) mod message;
 mod fields;
 pub(crate) mod case;
 mod answer;
 mod origin;
-mod viewer;
+pub(crate) mod viewer;
 mod verdict;
 pub(crate) mod shapes;
 pub(crate) mod run;

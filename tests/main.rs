@@ -1,5 +1,6 @@
 //! Integration tests: one binary, a file per theme.
 
+mod apps;
 mod clients;
 mod cluster;
 mod conformance;

@@ -51,14 +51,18 @@ pub(crate) async fn shapes() -> Result<&'static [Shape; 2]> {
 
 async fn raise() -> Result<[Shape; 2]> {
     let alone = [Spec::new("alone", "eu", "edge,regional,shield")];
-    let tiers = [
+    let all = &[Version::Http1, Version::Http2, Version::Http3];
+    let alone = Shape::raise("one node", all, &alone).await?;
+    Ok([alone, Shape::raise("three tiers", &[Version::Http1], &three_tiers()).await?])
+}
+
+/// A node for each tier.
+pub(crate) fn three_tiers() -> [Spec; 3] {
+    [
         Spec::new("the-shield", "eu", "shield"),
         Spec::new("the-regional", "eu", "regional"),
         Spec::new("the-edge", "eu", "edge"),
-    ];
-    let all = &[Version::Http1, Version::Http2, Version::Http3];
-    let alone = Shape::raise("one node", all, &alone).await?;
-    Ok([alone, Shape::raise("three tiers", &[Version::Http1], &tiers).await?])
+    ]
 }
 
 impl Shape {
@@ -119,7 +123,7 @@ impl Shape {
 }
 
 /// Waits until every node sees every other alive: what is asked before goes past the tiers.
-async fn met(mesh: &LocalMesh) -> Result<()> {
+pub(crate) async fn met(mesh: &LocalMesh) -> Result<()> {
     for node in &mesh.nodes {
         eventually("every node sees every other", async || {
             let status = mesh.status(node.admin).await?;

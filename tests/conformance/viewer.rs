@@ -1,9 +1,9 @@
 //! A viewer on a raw socket: one connection for each step, bytes out, messages back. It says the
 //! same over each version of HTTP.
 
-mod asked;
-mod http2;
-mod http3;
+pub(crate) mod asked;
+pub(crate) mod http2;
+pub(crate) mod http3;
 
 use std::net::SocketAddr;
 use std::time::Duration;

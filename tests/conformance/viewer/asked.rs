@@ -7,13 +7,13 @@ use crate::conformance::case::Step;
 use crate::conformance::template::{Template, bytes_of};
 
 /// A request.
-pub(super) struct Asked {
-    pub(super) method: String,
-    pub(super) host: String,
-    pub(super) target: String,
+pub(crate) struct Asked {
+    pub(crate) method: String,
+    pub(crate) host: String,
+    pub(crate) target: String,
     /// Field lines, with names in lower case.
-    pub(super) fields: Vec<(String, Vec<u8>)>,
-    pub(super) body: Option<Bytes>,
+    pub(crate) fields: Vec<(String, Vec<u8>)>,
+    pub(crate) body: Option<Bytes>,
 }
 
 /// What `step` asks.

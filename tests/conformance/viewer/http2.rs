@@ -21,7 +21,7 @@ use crate::conformance::template::text_of;
 const WINDOW_BYTES: u32 = 4 * 1024 * 1024;
 
 /// Sends a request and reads what comes.
-pub(super) async fn exchange(door: SocketAddr, asked: Asked) -> Result<Reply> {
+pub(crate) async fn exchange(door: SocketAddr, asked: Asked) -> Result<Reply> {
     let mut settings = Builder::new();
     settings.initial_window_size(WINDOW_BYTES).initial_connection_window_size(WINDOW_BYTES);
     let stream = TcpStream::connect(door).await?;

@@ -19,7 +19,7 @@ use crate::conformance::template::text_of;
 const CONTROL: [u8; 3] = [0x0, 0x4, 0];
 
 /// Sends a request and reads what comes.
-pub(super) async fn exchange(shape: &Shape, asked: Asked) -> Result<Reply> {
+pub(crate) async fn exchange(shape: &Shape, asked: Asked) -> Result<Reply> {
     let endpoint = Endpoint::client("127.0.0.1:0".parse()?)?;
     let quic = endpoint.connect_with(trusting(shape)?, shape.secure_door()?, SECURED_FOR)?.await?;
     let mut control = quic.open_uni().await?;

@@ -1,0 +1,84 @@
+//! Unmodified applications work through Shoal as they do directly, with no setting.
+//!
+//! Each application is a Python file in `apps/` that can start it and use it (`apps/kit.py`). It is
+//! used three times, each time from a new installation: directly, which shows that the scenario
+//! itself is right, through `shoal serve --origin`, and through three tiers. Nothing connects
+//! beyond loopback. [`differential`] makes the same comparison with generated requests.
+
+mod differential;
+mod route;
+mod script;
+
+use anyhow::{Context, Result, anyhow, ensure};
+
+use crate::clients::with_all;
+use crate::cluster::stage;
+use route::Route;
+use script::Script;
+
+#[test]
+fn wordpress_is_installed_edited_and_commented_on_in_a_browser() {
+    let servers = ["/usr/sbin/nginx", "/usr/sbin/mariadbd", "php-cgi", "setpriv"];
+    let theme = "/usr/share/wordpress/wp-content/themes/twentytwentythree/style.css";
+    works("wordpress", &[&servers[..], &[theme, "chromium", "chromedriver"]].concat());
+}
+
+#[test]
+fn django_accepts_logins_forms_and_cors_requests() {
+    works("django_site", &[]);
+}
+
+#[test]
+fn flask_visitors_never_share_a_session() {
+    works("flask_sessions", &[]);
+}
+
+#[test]
+fn socketio_polls_and_upgrades_to_websocket() {
+    works("socketio_chat", &[]);
+}
+
+#[test]
+fn mcp_event_stream_stays_open_during_posts() {
+    works("mcp_server", &[]);
+}
+
+#[test]
+fn git_clones_and_pulls_with_protocol_v2() {
+    works("git_http", &["git"]);
+}
+
+#[test]
+fn ffmpeg_seeks_in_a_private_video_without_downloading_it() {
+    works("private_video", &["ffmpeg", "/usr/sbin/nginx"]);
+}
+
+/// Uses the application `apps/NAME.py` over each route, if `programs` are installed.
+fn works(name: &str, programs: &[&str]) {
+    let python = script::python();
+    with_all(&[programs, &[&python]].concat(), async || {
+        let _turn = stage::turn().await?;
+        visit(name, Route::Direct).await.context("even without Shoal")?;
+        let mut failures = Vec::new();
+        for route in [Route::Serve, Route::ThreeTiers] {
+            if let Err(error) = visit(name, route).await {
+                failures.push(format!("--- {route:?}: {error:#}"));
+            }
+        }
+        ensure!(failures.is_empty(), "{}", failures.join("\n"));
+        Ok(())
+    });
+}
+
+async fn visit(name: &str, route: Route) -> Result<()> {
+    let directory = tempfile::Builder::new().prefix("shoal-apps-").tempdir()?;
+    let origin = route::free_address()?;
+    let mut server = Script::start(name, "serve", &[origin.port().to_string()], directory.path())?;
+    server.listens_on(origin).await?;
+    let proxy = route.start(origin, directory.path()).await?;
+    let urls = [proxy.address, origin].map(|address| format!("http://{address}"));
+    let visited = Script::start(name, "visit", &urls, directory.path())?.succeeds().await;
+    visited.map_err(|error| {
+        anyhow!("{error:#}\nthe application:\n{}\n{}", server.log_tail(), proxy.log_tail())
+    })
+}

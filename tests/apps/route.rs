@@ -1,0 +1,103 @@
+//! What stands between a viewer and an application: nothing, or Shoal with its defaults.
+
+use std::fs::File;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+
+use anyhow::{Result, ensure};
+use http::Method;
+use local::{LocalMesh, client};
+use model::Distribution;
+use tokio::process::{Child, Command};
+
+use super::script::tail;
+use crate::cluster::stage::{command, eventually};
+use crate::conformance::shapes::{met, three_tiers};
+
+const SHOAL: &str = env!("CARGO_BIN_EXE_shoal");
+
+/// How viewers reach an application.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Route {
+    Direct,
+    /// `shoal serve --origin`.
+    Serve,
+    /// An edge, a regional and a shield, with the site that `--origin` would write.
+    ThreeTiers,
+}
+
+/// A route that is set up. Its nodes end with it.
+pub(super) struct Proxy {
+    /// Where viewers connect.
+    pub(super) address: SocketAddr,
+    nodes: Nodes,
+}
+
+enum Nodes {
+    None,
+    One { _process: Box<Child>, log: PathBuf },
+    Mesh(LocalMesh),
+}
+
+impl Route {
+    /// Sets it up in front of `origin`, with its files in `directory`.
+    pub(super) async fn start(self, origin: SocketAddr, directory: &Path) -> Result<Proxy> {
+        let url = format!("http://{origin}");
+        match self {
+            Route::Direct => Ok(Proxy { address: origin, nodes: Nodes::None }),
+            Route::Serve => serve(&url, directory).await,
+            Route::ThreeTiers => mesh(&url, directory).await,
+        }
+    }
+}
+
+impl Proxy {
+    /// The end of each node's log.
+    pub(super) fn log_tail(&self) -> String {
+        match &self.nodes {
+            Nodes::None => String::new(),
+            Nodes::One { log, .. } => format!("the node:\n{}", tail(log)),
+            Nodes::Mesh(mesh) => {
+                let nodes = mesh.nodes.iter();
+                let logs =
+                    nodes.map(|node| format!("{}:\n{}", node.spec.name, node.last_log_lines()));
+                logs.collect::<Vec<_>>().join("\n")
+            }
+        }
+    }
+}
+
+/// An address on loopback where nothing listens.
+pub(super) fn free_address() -> Result<SocketAddr> {
+    Ok((Ipv4Addr::LOCALHOST, local::free_port()?).into())
+}
+
+async fn serve(origin: &str, directory: &Path) -> Result<Proxy> {
+    let (address, log) = (free_address()?, directory.join("shoal.log"));
+    let output = File::create(&log)?;
+    let mut node = Command::new(SHOAL);
+    node.args(["serve", "--origin", origin, &format!("--http={address}")]);
+    for flag in ["--https", "--listen", "--admin-listen"] {
+        node.arg(format!("{flag}={}", free_address()?));
+    }
+    node.env_clear().current_dir(directory).kill_on_drop(true);
+    let process = node.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output).spawn()?;
+    eventually("`shoal serve` prints its URL", async || {
+        let printed = tail(&log);
+        ensure!(printed.contains("curl -I http://"), "{printed}");
+        Ok(())
+    })
+    .await?;
+    Ok(Proxy { address, nodes: Nodes::One { _process: Box::new(process), log } })
+}
+
+async fn mesh(origin: &str, directory: &Path) -> Result<Proxy> {
+    let mesh = LocalMesh::start(directory, Path::new(SHOAL), &three_tiers(), &[]).await?;
+    met(&mesh).await?;
+    let site = serde_json::to_value(Distribution::of_origin("site".parse()?, origin)?)?;
+    let target = "/v1/distributions/site?wait=applied";
+    let answer = command(mesh.nodes[0].admin, Method::PUT, target, &site).await?;
+    ensure!(answer.status.is_success(), "{}", client::problem(&answer));
+    Ok(Proxy { address: mesh.edges()[0].http, nodes: Nodes::Mesh(mesh) })
+}
