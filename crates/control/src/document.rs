@@ -21,6 +21,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
 mod distribution;
+mod methods;
 
 /// Characters of a parser's message that an error quotes; peers choose part of the text.
 const COMPLAINT_CHARS_MAX: usize = 120;
@@ -35,11 +36,17 @@ pub(crate) trait Document: Serialize + DeserializeOwned {
     /// For each version but the newest, the step that turns a document of it into one of the next.
     /// Where a default changes, the step writes the old default into documents that lack the key.
     const STEPS: &'static [fn(&mut Table)] = &[];
+    /// Turns its serialized form into the stored one, where the two differ.
+    const STORE: fn(&mut Table) = |_| {};
+    /// The inverse of `STORE`.
+    const LOAD: fn(&mut Table) = |_| {};
 }
 
 impl Document for Distribution {
     const NOUN: &'static str = "distribution";
     const STEPS: &'static [fn(&mut Table)] = &[distribution::from_version_1];
+    const STORE: fn(&mut Table) = methods::store;
+    const LOAD: fn(&mut Table) = methods::load;
 }
 
 impl Document for Definitions {
@@ -49,6 +56,8 @@ impl Document for Definitions {
 impl<T: Document> Document for Arc<T> {
     const NOUN: &'static str = T::NOUN;
     const STEPS: &'static [fn(&mut Table)] = T::STEPS;
+    const STORE: fn(&mut Table) = T::STORE;
+    const LOAD: fn(&mut Table) = T::LOAD;
 }
 
 /// Why a document is refused.
@@ -72,7 +81,10 @@ pub(crate) fn serialize<T: Document, S: Serializer>(
     noun: &T,
     serializer: S,
 ) -> Result<S::Ok, S::Error> {
-    let text = serde_json::to_value(noun).and_then(|value| serde_json::to_string(&Said::of(value)));
+    let text = serde_json::to_value(noun).and_then(|mut value| {
+        value.as_object_mut().into_iter().for_each(T::STORE);
+        serde_json::to_string(&Said::of(value))
+    });
     (newest::<T>(), text.map_err(S::Error::custom)?).serialize(serializer)
 }
 
@@ -119,6 +131,7 @@ fn read<T: Document>(version: u16, text: &str) -> Result<T, Unreadable> {
     let steps = steps.ok_or(Unreadable::Version { noun, given: version, newest })?;
     let table = serde_json::from_str(text).and_then(|mut table: Table| {
         steps.iter().for_each(|step| step(&mut table));
+        T::LOAD(&mut table);
         serde_json::from_value(Value::Object(table))
     });
     table.map_err(|source| Unreadable::Content { noun, source })

@@ -17,7 +17,7 @@ use serve::{Body, Interim, OriginError, OriginRequest};
 
 use crate::outgoing::{Outgoing, Witness};
 
-const X_FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
+pub(crate) const X_FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 
 /// A request to an origin, for hyper.
 pub(crate) type Message = Request<Outgoing<Moved>>;

@@ -29,8 +29,9 @@ pub struct CacheBehavior {
     #[cfg_attr(feature = "schema", schema(default = origin_id))]
     pub target_origin_id: String,
     /// Methods that viewers may use: `GET` and `HEAD`; these and `OPTIONS`; or these and `PUT`,
-    /// `POST`, `PATCH` and `DELETE`. Other methods get a 405.
-    #[serde(default = "Methods::all")]
+    /// `POST`, `PATCH` and `DELETE`. Other methods get a 405. Without this key, an origin with
+    /// `access` gets only `GET` and `HEAD`.
+    #[serde(default = "Methods::unlisted", skip_serializing_if = "Methods::is_unlisted")]
     #[cfg_attr(feature = "schema", schema(value_type = Vec<String>, default = Methods::all))]
     pub allowed_methods: Methods,
     /// Methods that may be answered from the cache: `GET` and `HEAD`. CloudFront also accepts
@@ -95,6 +96,11 @@ impl CacheBehavior {
             functions: None,
         }
     }
+
+    /// The default behavior of a distribution that has no such table.
+    pub(crate) fn unwritten() -> CacheBehavior {
+        CacheBehavior { allowed_methods: Methods::Unlisted, ..CacheBehavior::default() }
+    }
 }
 
 impl Default for CacheBehavior {
@@ -113,11 +119,23 @@ pub enum Methods {
     ReadingAndOptions,
     /// GET, HEAD, OPTIONS, PUT, POST, PATCH and DELETE.
     All,
+    /// The site names none: `Reading` for an origin that gets signed requests, else `All`. Only
+    /// distributions with such an origin have it.
+    Unlisted,
 }
 
 impl Methods {
+    #[cfg(feature = "schema")]
     fn all() -> Methods {
         Methods::All
+    }
+
+    fn unlisted() -> Methods {
+        Methods::Unlisted
+    }
+
+    fn is_unlisted(&self) -> bool {
+        *self == Methods::Unlisted
     }
 
     fn reading() -> Methods {
@@ -129,7 +147,9 @@ impl Methods {
         match self {
             Methods::Reading => &["GET", "HEAD"],
             Methods::ReadingAndOptions => &["GET", "HEAD", "OPTIONS"],
-            Methods::All => &["GET", "HEAD", "OPTIONS", "PUT", "POST", "PATCH", "DELETE"],
+            Methods::All | Methods::Unlisted => {
+                &["GET", "HEAD", "OPTIONS", "PUT", "POST", "PATCH", "DELETE"]
+            }
         }
     }
 

@@ -19,12 +19,13 @@ use crate::viewer_certificate::{CertificateChoice, HttpVersion, ViewerCertificat
 
 mod check;
 mod cookies;
+mod methods;
 mod secrets;
 
 /// One site: its host names, its origins, and how its content is cached.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, remote = "Self")]
 pub struct Distribution {
     /// The name that commands and purges use for it.
     pub name: DistributionName,
@@ -42,7 +43,7 @@ pub struct Distribution {
     #[cfg_attr(feature = "schema", schema(max_items = 10))]
     pub origin_groups: Vec<OriginGroup>,
     /// How requests are handled that no entry of `cache_behaviors` covers.
-    #[serde(default)]
+    #[serde(default = "CacheBehavior::unwritten")]
     pub default_cache_behavior: CacheBehavior,
     /// How requests to certain paths are handled: the first entry whose pattern matches applies.
     #[serde(default)]

@@ -47,4 +47,4 @@ pub use proxies::{Arrival, arrival, came_with_tls, tell_arrival};
 pub use timing::{CacheDetail, Timing, is_told, upstream};
 pub use tls::{TlsTerms, http3_offer, is_misdirected, tls_terms, uncovered};
 pub use url::{asked, resource};
-pub use verdict::{Denied, Scheme, admit, https_url};
+pub use verdict::{Denied, Scheme, admit, admit_to_origin, https_url};

@@ -5,7 +5,7 @@
 
 use http::{Method, StatusCode};
 use model::behavior::{Methods, ViewerProtocolPolicy};
-use model::{CacheBehavior, Host, Path};
+use model::{CacheBehavior, Distribution, Host, Path};
 
 /// The scheme of a viewer's request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,13 +54,25 @@ pub fn admit(behavior: &CacheBehavior, scheme: Scheme, method: &Method) -> Resul
             return Err(Denied::Redirect(redirect_status(method)));
         }
     }
-    let allowed = behavior.allowed_methods;
+    allow(behavior.allowed_methods, method)
+}
+
+fn allow(allowed: Methods, method: &Method) -> Result<(), Denied> {
     // The seven methods of `All` are all that CloudFront knows. HTTP has more, which are allowed
     // too.
-    match allowed == Methods::All || allowed.has(method) {
+    match matches!(allowed, Methods::All | Methods::Unlisted) || allowed.has(method) {
         true => Ok(()),
         false => Err(Denied::Method(allowed)),
     }
+}
+
+/// Whether `behavior` allows `method` for the origin that it targets in the end, after functions.
+pub fn admit_to_origin(
+    distribution: &Distribution,
+    behavior: &CacheBehavior,
+    method: &Method,
+) -> Result<(), Denied> {
+    allow(distribution.methods_of(behavior), method)
 }
 
 /// The URL with `https` of what was requested without.

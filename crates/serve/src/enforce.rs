@@ -75,3 +75,10 @@ pub(crate) fn access(visit: &Visit) -> Result<(), Refusal> {
     let admitted = policy::admit(visit.resolved.behavior(), visit.scheme, &visit.method);
     admitted.map_err(Refusal::Denied)
 }
+
+/// Checks the method again once the origin is chosen, since a signed one allows fewer.
+pub(crate) fn origin_method(visit: &Visit) -> Result<(), Refusal> {
+    let Visit { resolved, method, .. } = visit;
+    policy::admit_to_origin(&resolved.distribution, resolved.behavior(), method)
+        .map_err(Refusal::Denied)
+}

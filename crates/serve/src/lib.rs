@@ -182,6 +182,7 @@ async fn answer(
     {
         return Ok(written);
     }
+    enforce::origin_method(&visit)?;
     if let Some(sent) = visit.websocket.take() {
         return Box::pin(pass::websocket::open(world, *visit, sent, account)).await;
     }

@@ -52,3 +52,4 @@ mod encryption;
 mod groups;
 mod shields;
 mod viewer_port;
+mod signed_origins;

@@ -73,7 +73,9 @@ fn a_private_bucket_answers_a_node_that_has_the_key() {
             "[[distribution]]\nname = \"site\"\n[[distribution.origins]]\n\
              domain_name = \"127.0.0.1\"\nhttp_port = {port}\norigin_path = \"/files\"\n\
              host = \"origin\"\n\
-             access = {{ kind = \"s3\", region = \"eu-central-1\", credentials = \"env\" }}\n"
+             access = {{ kind = \"s3\", region = \"eu-central-1\", credentials = \"env\" }}\n\
+             [[distribution.cache_behaviors]]\npath_pattern = \"/new\"\nallowed_methods = \
+             [\"GET\", \"HEAD\", \"OPTIONS\", \"PUT\", \"POST\", \"PATCH\", \"DELETE\"]\n"
         );
         for (secret, expect) in [("of somebody else", 403), (&secret, 200)] {
             let (mut node, door) = serve(directory.path(), &site, [&port, &id, secret]).await?;
@@ -87,6 +89,9 @@ fn a_private_bucket_answers_a_node_that_has_the_key() {
             let upload = Call { method: Method::PUT, body, ..Call::get("a", "/new") };
             let answer = client::send(door, upload, stage::PATIENCE).await?;
             ensure!(answer.status == expect, "{}", answer.status);
+            let removal = Call { method: Method::DELETE, ..Call::get("a", target) };
+            let answer = client::send(door, removal, stage::PATIENCE).await?;
+            ensure!(answer.status == 405, "{}", answer.status);
             node.kill().await?;
             fs::remove_dir_all(directory.path().join(&id))?;
         }

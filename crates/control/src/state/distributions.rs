@@ -74,7 +74,9 @@ impl Distributions {
         let known: BTreeMap<_, _> = known.iter().map(|one| (&one.name, one)).collect();
         let mut next = self.clone();
         for Distribution { name, .. } in given {
-            if self.get(name).map(Arc::as_ref) != known.get(name).copied() {
+            // All nodes must agree, also those that do not know whether methods were listed.
+            let plain = |one: &Distribution| one.clone().with_methods_listed();
+            if self.get(name).map(Arc::as_ref).map(plain) != known.get(name).copied().map(plain) {
                 return Err(Refusal::DistributionChanged(name.clone()));
             }
             next.remove(name);

@@ -13,6 +13,8 @@ use http::header::{AUTHORIZATION, CONTENT_TYPE, HOST};
 use http::{HeaderMap, HeaderName, HeaderValue, Method};
 use model::date::Date;
 
+use crate::message::X_FORWARDED_HOST;
+
 const ALGORITHM: &str = "AWS4-HMAC-SHA256";
 const S3: &str = "s3";
 /// All fields of S3's own begin with this.
@@ -67,6 +69,8 @@ pub(crate) fn sign(
     for name in names.cloned().collect::<Vec<_>>() {
         headers.remove(name);
     }
+    // Some services check the signature against this host instead of `Host`.
+    headers.remove(X_FORWARDED_HOST);
     let payload = if has_body { UNSIGNED } else { NOTHING };
     let time = timestamp(now);
     headers.insert(DATE, HeaderValue::try_from(&time)?);

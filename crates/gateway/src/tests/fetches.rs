@@ -445,3 +445,22 @@ async fn a_large_body_passes_from_origin_to_viewer() {
     assert!(head.contains("content-length: 20000000"), "{head}");
     assert_eq!(content.len(), 20_000_000);
 }
+
+#[tokio::test]
+async fn signed_request_has_no_x_forwarded_host() {
+    use model::origin::{AccessKind, Credentials, OriginAccess};
+    let (mut stage, mut told) = listening("\r\n\r\n").await;
+    let (kind, region, credentials) = (AccessKind::S3, "eu".into(), Credentials::Env);
+    stage.origin.access = Some(OriginAccess { kind, region, credentials });
+    let key = crate::AccessKey { id: "id".into(), secret: "secret".into(), session_token: None };
+    for forwarded_host in [Authority::parse("files.example").ok(), None] {
+        let reach = crate::Reach { access_key: Some(key.clone()), ..crate::Reach::default() };
+        let request = to_origin(Method::GET, "/?a=\"", Body::Empty);
+        let mut request = OriginRequest { forwarded_host, ..request };
+        request.headers.insert("x-forwarded-host", "viewer.example".parse().unwrap());
+        Outbound::within(reach, 9).fetch(&stage.origin, request).await.unwrap();
+        let head = told.recv().await.unwrap();
+        assert!(head.starts_with("GET /?a=%22 ") && head.contains("AWS4-HMAC-SHA256"), "{head}");
+        assert!(!head.contains("x-forwarded-host"), "{head}");
+    }
+}

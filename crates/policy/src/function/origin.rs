@@ -206,3 +206,26 @@ impl Changes {
 fn read<T: DeserializeOwned>(what: &str, value: Value) -> Result<T, Flaw> {
     serde_json::from_value(value).map_err(|error| Flaw::Invalid(format!("{what}: {error}")))
 }
+
+#[cfg(test)]
+mod tests {
+    use model::behavior::Methods;
+
+    use super::*;
+
+    #[test]
+    fn signed_origin_that_a_function_chooses_is_only_read_from() {
+        let access = json!({ "kind": "s3", "region": "eu", "credentials": "env" });
+        let bucket = json!({ "id": "bucket", "domain_name": "s3", "access": access });
+        let site = json!({ "name": "shop", "origins": [{ "domain_name": "app" }, bucket] });
+        let site: Distribution = serde_json::from_value(site).unwrap();
+        for (chosen, expect) in [
+            (r#"{"id":"bucket"}"#, Methods::Reading),
+            (r#"{"group":{"originIds":["origin","bucket"]}}"#, Methods::Reading),
+            (r#"{"changes":{"originPath":"/a"}}"#, Methods::All),
+        ] {
+            let site = ChosenOrigin::from_text(chosen.as_bytes()).within(&site, None).unwrap();
+            assert_eq!(site.methods_of(&site.default_cache_behavior), expect, "{chosen}");
+        }
+    }
+}

@@ -6,6 +6,7 @@ mod contents;
 pub(crate) mod definitions;
 mod difference;
 mod limits;
+mod signed;
 #[cfg(test)]
 mod mistakes;
 
@@ -71,6 +72,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     let mut report = Report::of(&known, &sites, arguments.dry_run)?;
     report.definitions = definitions::changes(&definitions, &known_definitions);
     report.warnings = limits::warnings(&sites, globals).await?;
+    report.warnings.extend(sites.iter().flat_map(signed::warnings));
     let is_new = |change: &Change| *change != Change::Unchanged;
     let is_defined_anew = report.definitions.values().any(is_new);
     let differs = |one: &Distribution| !known.iter().any(|known| **known == *one);
