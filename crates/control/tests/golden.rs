@@ -657,5 +657,10 @@ fn origins_with_every_key_are_read_and_written_as_they_were() {
         "members": ["web", "backup"],
         "failover_status_codes": [500, 503],
     }]);
-    check("origins-1", &Command::PutDistribution(distribution(site)));
+    check("origins-1", &Command::PutDistribution(distribution(site.clone())));
+    site["origins"][0]["host"] = json!("app.internal:3000");
+    site["origins"][0]["stream_idle_timeout_seconds"] = json!(86_400);
+    site["origins"][0]["long_poll_timeout_seconds"] = json!(600);
+    site["default_cache_behavior"]["allowed_methods"] = json!(model::behavior::Methods::All);
+    check("origins-2", &Command::PutDistribution(distribution(site)));
 }

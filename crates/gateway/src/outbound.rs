@@ -56,7 +56,7 @@ impl Outbound {
     }
 
     /// The same with the settings in `reach`. The viewers of one address have at most
-    /// `by_viewer_max` requests in progress at an origin.
+    /// `by_viewer_max` requests in progress at an origin, beside long polls and event streams.
     pub fn within(reach: Reach, by_viewer_max: usize) -> Outbound {
         let pool = Arc::new(Pool::new(Ways::new(reach), by_viewer_max));
         let sweeper = AbortOnDropHandle::new(tokio::spawn(Arc::clone(&pool).sweep()));
@@ -119,7 +119,7 @@ impl Fetch {
         if origin.access.is_some() {
             authorize(&mut message, origin, &lane)?;
         }
-        let timeouts = Timeouts::of(origin);
+        let timeouts = Timeouts::of(origin, message.headers());
         let affinity = Affinity::of(viewer, message.headers());
         Ok(Fetch { lane, timeouts, tls_name, party, affinity, message, upload, replay, interim })
     }

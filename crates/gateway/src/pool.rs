@@ -5,22 +5,25 @@
 //! a slot before it takes or opens a connection, and an idle connection is returned before its
 //! slot, so idle and busy connections together never exceed the limit. With HTTP/2, a slot is one
 //! request on a shared connection. The viewers of one address get at most half of the slots, so
-//! that nobody can occupy an origin alone.
+//! that nobody can occupy an origin alone. Event streams move to slots of their own.
 //!
 //! Origins that differ in name, port, limit or protocol have separate lanes, and so have
 //! WebSockets. A connection with TLS is only used for the `Host` that it was opened for. An unused
 //! lane without idle connections is removed. A connection is closed when its holder drops it.
 
+mod slots;
+
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use http::HeaderMap;
 use hyper::client::conn::http1::SendRequest;
-use model::limits::VIEWER_TURN;
-use model::origin::OriginHttpVersion;
+use model::limits::origins::LONG_POLLS_PER_VIEWER_MAX;
+use model::origin::{OriginHttpVersion, is_event_stream};
 use model::{Host, Origin, Party};
 use serve::OriginError;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::Semaphore;
 use tokio::time::{self, Instant};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -30,6 +33,7 @@ use crate::outbound::names::Name;
 use crate::outbound::shared::SharedLinks;
 use crate::outbound::ways::Ways;
 use crate::outgoing::Outgoing;
+use crate::pool::slots::{Permit, Slots};
 use crate::strict::Due;
 
 /// How often expired idle connections are closed.
@@ -58,7 +62,7 @@ pub(crate) enum Purpose {
 
 impl Pool {
     /// An empty pool, in which the viewers of one address have at most `by_viewer_max` slots of a
-    /// lane.
+    /// lane beside those for long polls.
     pub(crate) fn new(ways: Ways, by_viewer_max: usize) -> Pool {
         Pool { lanes: Mutex::default(), ways: Arc::new(ways), by_viewer_max }
     }
@@ -78,7 +82,7 @@ impl Pool {
 
     fn lane_to(&self, origin: &Origin, tls: bool, purpose: Purpose) -> Lane {
         let by_viewer_max = match purpose {
-            Purpose::Fetches => self.by_viewer_max,
+            Purpose::Fetches => self.by_viewer_max.saturating_add(LONG_POLLS_PER_VIEWER_MAX),
             // `serve` has already counted those of each viewer.
             Purpose::WebSockets => usize::MAX,
         };
@@ -91,9 +95,8 @@ impl Pool {
             to,
             purpose,
             connections_max: slots,
-            slots: Arc::new(Semaphore::new(slots)),
-            share: by_viewer_max.min(slots / 2).max(1),
-            parties: Mutex::default(),
+            slots: Slots::new(slots, by_viewer_max),
+            streams: Slots::new(slots, usize::MAX),
             idle: Mutex::default(),
             shared: SharedLinks::default(),
         }
@@ -164,10 +167,9 @@ pub(crate) struct Lane {
     pub(crate) shared: SharedLinks,
     purpose: Purpose,
     pub(crate) connections_max: usize,
-    slots: Arc<Semaphore>,
-    /// The number of slots that each party may use.
-    share: usize,
-    parties: Mutex<BTreeMap<Party, Arc<Semaphore>>>,
+    slots: Slots,
+    /// Those of open event streams, which must not keep fetches waiting.
+    streams: Slots,
     idle: Mutex<Vec<Idle>>,
 }
 
@@ -183,7 +185,8 @@ impl Lane {
     }
 
     fn is_needed_at(self: &Arc<Self>, now: Instant) -> bool {
-        lock(&self.parties).retain(|_, share| Arc::strong_count(share) > 1);
+        self.slots.sweep();
+        self.streams.sweep();
         let mut idle = lock(&self.idle);
         idle.retain(|kept| kept.is_usable_at(now));
         let has_shared = self.shared.close_idle(now);
@@ -191,34 +194,14 @@ impl Lane {
         Arc::strong_count(self) > 1 || !idle.is_empty() || has_shared
     }
 
-    /// Waits for the right to hold a connection: first behind other fetches of the same viewer
-    /// address, then behind all others.
+    /// Waits for the right to hold a connection.
     pub(crate) async fn slot(
         self: &Arc<Self>,
         party: Party,
         wait: Duration,
     ) -> Result<Slot, OriginError> {
-        let share = match self.share_of(party) {
-            None => None,
-            Some(share) => {
-                let turn = time::timeout(wait.min(VIEWER_TURN), share.acquire_owned()).await;
-                let turn = turn.map_err(|_| OriginError::Crowded)?;
-                Some(turn.expect("the semaphore is never closed"))
-            }
-        };
-        let permit = time::timeout(wait, Arc::clone(&self.slots).acquire_owned())
-            .await
-            .map_err(|_| OriginError::Overloaded)?
-            .expect("the semaphore is never closed");
-        Ok(Slot { lane: Arc::clone(self), _permit: permit, _share: share })
-    }
-
-    fn share_of(&self, party: Party) -> Option<Arc<Semaphore>> {
-        (party != Party::NOBODY).then(|| {
-            let mut parties = lock(&self.parties);
-            let share = parties.entry(party).or_insert_with(|| Semaphore::new(self.share).into());
-            Arc::clone(share)
-        })
+        let permit = self.slots.take(party, wait).await?;
+        Ok(Slot { lane: Arc::clone(self), party, is_stream: false, permit })
     }
 
     /// An idle connection for requests to `host` that seems to be alive.
@@ -239,7 +222,7 @@ impl Lane {
         let mut idle = lock(&self.idle);
         let of = |owner| idle.iter().rposition(|kept| kept.link.is_for(host, owner));
         let at = affinity.pinned().and_then(of).or_else(|| of(Owner::Shared));
-        if at.is_none() && idle.len() > self.slots.available_permits() {
+        if at.is_none() && idle.len() > self.slots.free() {
             // The new connection takes the place of one for another host or viewer.
             idle.remove(0);
         }
@@ -250,11 +233,22 @@ impl Lane {
 /// The right to hold one connection.
 pub(crate) struct Slot {
     lane: Arc<Lane>,
-    _permit: OwnedSemaphorePermit,
-    _share: Option<OwnedSemaphorePermit>,
+    party: Party,
+    is_stream: bool,
+    permit: Permit,
 }
 
 impl Slot {
+    /// The slot for the body of `response`: one for streams if it is one, and if there is room.
+    pub(crate) fn for_body(mut self, response: &HeaderMap) -> Slot {
+        if is_event_stream(response)
+            && let Some(permit) = self.lane.streams.try_take(self.party)
+        {
+            (self.permit, self.is_stream) = (permit, true);
+        }
+        self
+    }
+
     /// Uses `link` with this right, and keeps it afterwards for as long as `keep`.
     pub(crate) fn lease(self, link: Link, upload: Upload, keep: Duration) -> Lease {
         Lease { link, upload, keep, slot: self }
@@ -296,7 +290,9 @@ impl Lease {
     /// answered before it had received the whole request.
     pub(crate) fn give_back(self) {
         let Lease { link, upload, keep, slot } = self;
-        if upload.is_over() && !keep.is_zero() && link.owner != Owner::Nobody {
+        // A stream's connection may be one more than the lane keeps.
+        let has_room = !slot.is_stream || lock(&slot.lane.idle).len() < slot.lane.slots.free();
+        if upload.is_over() && !keep.is_zero() && link.owner != Owner::Nobody && has_room {
             let kept = Idle { link, until: Instant::now() + keep };
             lock(&slot.lane.idle).push(kept);
         }

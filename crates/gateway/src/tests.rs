@@ -34,6 +34,7 @@ mod origins_http2;
 mod parting;
 mod pinned;
 mod secured;
+mod streams;
 mod viewers;
 mod websockets;
 

@@ -17,6 +17,7 @@ mod access;
 mod shield;
 mod group;
 mod reading;
+mod streams;
 
 pub use access::{AccessKind, Credentials, OriginAccess};
 pub use group::{FAILOVER_CODES, OriginGroup};
@@ -26,6 +27,7 @@ pub use host_header::HostHeader;
 pub use path::OriginPath;
 pub use protocol::{OriginHttpVersion, OriginProtocolPolicy};
 pub use shield::ShieldChoice;
+pub use streams::is_event_stream;
 
 pub(crate) use reading::list_or_url;
 
@@ -101,6 +103,15 @@ pub struct Origin {
     #[serde(default = "response_timeout")]
     #[cfg_attr(feature = "schema", schema(default = response_timeout, minimum = 1, maximum = 120))]
     pub response_timeout_seconds: u32,
+    /// Seconds that an event stream (`text/event-stream`) may be quiet. Without it, an hour.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 86_400))]
+    pub stream_idle_timeout_seconds: Option<u32>,
+    /// Replaces `response_timeout_seconds` for viewers' requests, for an origin with long polls or
+    /// other quiet responses that nothing marks as such.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 86_400))]
+    pub long_poll_timeout_seconds: Option<u32>,
     /// Seconds until the last byte of a response. Without it, there is no limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schema(minimum = 1))]
@@ -183,6 +194,8 @@ impl Origin {
             connection_attempts: connection_attempts(),
             connection_timeout_seconds: connection_timeout(),
             response_timeout_seconds: response_timeout(),
+            stream_idle_timeout_seconds: None,
+            long_poll_timeout_seconds: None,
             response_completion_timeout_seconds: None,
             keepalive_timeout_seconds: keepalive_timeout(),
             connections_max: connections_max(),
@@ -223,9 +236,10 @@ impl Origin {
         Duration::from_secs(self.connection_timeout_seconds.into())
     }
 
-    /// Time allowed to the first byte, and between bytes.
+    /// Time allowed to the first byte, and between bytes, except for event streams.
     pub fn response_timeout(&self) -> Duration {
-        Duration::from_secs(self.response_timeout_seconds.into())
+        let seconds = self.long_poll_timeout_seconds.unwrap_or(self.response_timeout_seconds);
+        Duration::from_secs(seconds.into())
     }
 
     /// Time allowed to the last byte.

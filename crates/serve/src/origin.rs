@@ -30,7 +30,7 @@ use crate::cache_request::{Asker, CacheBypass, CacheRequest};
 use crate::ports::OriginError;
 use crate::world::World;
 
-pub(crate) use choose::send;
+pub(crate) use choose::{peer_timeout, send};
 pub use connection::{ViewerConnection, authenticates_connection, continues_handshake};
 pub(crate) use outgoing::{Occasion, Outgoing, passage, via, via_text};
 pub use standing::{Mark, Sight, Standings};

@@ -39,6 +39,8 @@ pub(super) async fn fetch(fetch: Fetch) -> Result<OriginAnswer, OriginError> {
     }
     let slot = lane.slot(party, timeouts.connection).await?;
     let answered = |mut link: Link, upload, response: Response<Incoming>, wait| {
+        let (slot, wait) =
+            (slot.for_body(response.headers()), timeouts.for_body(wait, response.headers()));
         link.owner = affinity.owner_after(link.owner, response.headers());
         answer(
             slot.lease(link, upload, timeouts.keepalive_after(response.headers())),

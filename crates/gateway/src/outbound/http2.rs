@@ -63,6 +63,7 @@ pub(super) async fn fetch(fetch: Fetch) -> Result<OriginAnswer, OriginError> {
         true => Some(0),
         false => length(&head.headers),
     };
+    let (slot, wait) = (slot.for_body(&head.headers), timeouts.for_body(wait, &head.headers));
     let held = Held { lane, wait, seat, upload, _sending: sending, _slot: slot };
     let body = receive(incoming, held);
     Ok(OriginAnswer { status: head.status, headers: head.headers, body_bytes, body })

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use http::HeaderMap;
 use model::Origin;
+use model::origin::is_event_stream;
 use tokio::time::Instant;
 
 use crate::heads::KEEP_ALIVE;
@@ -17,8 +18,12 @@ const KEEP_ALIVE_MARGIN: Duration = Duration::from_secs(1);
 pub(crate) struct Timeouts {
     /// For a connection.
     pub(crate) connection: Duration,
-    /// For the head of a response, and between two pieces of its body.
-    pub(crate) response: Duration,
+    /// For the head of a response.
+    head: Duration,
+    /// Between two pieces of its body.
+    body: Duration,
+    /// The same for an event stream.
+    events: Duration,
     /// For all of it.
     pub(crate) completion: Option<Duration>,
     /// For a connection that is not in use.
@@ -26,10 +31,12 @@ pub(crate) struct Timeouts {
 }
 
 impl Timeouts {
-    pub(crate) fn of(origin: &Origin) -> Timeouts {
+    pub(crate) fn of(origin: &Origin, request: &HeaderMap) -> Timeouts {
         Timeouts {
             connection: origin.connection_timeout(),
-            response: origin.response_timeout(),
+            head: origin.head_timeout(request),
+            body: origin.response_timeout(),
+            events: origin.stream_idle_timeout(),
             completion: origin.completion_timeout(),
             keepalive: origin.keepalive_timeout(),
         }
@@ -50,7 +57,12 @@ impl Timeouts {
     /// Begins to wait for a response.
     pub(crate) fn begin(self) -> Wait {
         let end = self.completion.map(|time| (Instant::now() + time, time));
-        Wait { response: self.response, end }
+        Wait { response: self.head, end }
+    }
+
+    /// The wait for the body, once `wait` has brought a head with the headers `response`.
+    pub(crate) fn for_body(self, wait: Wait, response: &HeaderMap) -> Wait {
+        Wait { response: if is_event_stream(response) { self.events } else { self.body }, ..wait }
     }
 }
 
@@ -91,7 +103,7 @@ mod tests {
 
     #[test]
     fn keep_alive_timeout_of_the_origin_only_shortens_ours() {
-        let timeouts = Timeouts::of(&Origin::at("http://app").unwrap());
+        let timeouts = Timeouts::of(&Origin::at("http://app").unwrap(), &HeaderMap::new());
         for (stated, millis) in [
             ("timeout=5, max=100", 4_000),
             ("max=3, Timeout = \"2\"", 1_000),

@@ -199,6 +199,8 @@ impl Changes {
         ] {
             *number = given.unwrap_or(*number);
         }
+        origin.long_poll_timeout_seconds =
+            origin.long_poll_timeout_seconds.filter(|_| read_timeout.is_none());
         Ok(origin)
     }
 }

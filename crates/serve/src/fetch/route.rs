@@ -11,7 +11,6 @@ use std::sync::Arc;
 use caching::Validators;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either};
-use model::limits::PEER_FIRST_BYTE;
 use model::object::Head;
 use model::{Member, Moment, NodeName, Tier};
 use placement::{Hop, Walk};
@@ -207,7 +206,8 @@ async fn ask_peer(
 ) -> Verdict {
     let question = question(world, request, validators, tier);
     let requested_at = world.host.now();
-    match world.peers.ask(&name, question, PEER_FIRST_BYTE, request.interim.clone()).await {
+    let timeout = origin::peer_timeout(&request.resolved, &request.headers);
+    match world.peers.ask(&name, question, timeout, request.interim.clone()).await {
         Ok(answer) => verdict(world, request, answer, (name, tier), requested_at),
         Err(PeerError::Unreachable(_)) => {
             world.members.doubt(&name);

@@ -123,6 +123,8 @@ pub(super) async fn ask(
     let host = named.or_else(|| Host::parse(&origin.domain_name).ok())?;
     let attributes = Attributes { distribution: distribution.name.clone(), host, path };
     let resolved = Resolved::of(distribution.clone(), Arc::new(attributes));
+    // A check is no long poll.
+    let origin = &Origin { long_poll_timeout_seconds: None, ..origin.clone() };
     let outgoing = Outgoing {
         method,
         headers: HeaderMap::new(),

@@ -5,10 +5,14 @@
 //! was no connection, or if it allows that for late responses.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use flow::{Admission, Choice, backoff, choose};
 use futures_util::FutureExt;
 use futures_util::future::Either;
+use http::HeaderMap;
+use model::limits::PEER_FIRST_BYTE;
+use model::limits::origins::PEER_MARGIN;
 use model::{Origin, OriginGroup};
 
 use crate::origin::exchange::{self, Purpose};
@@ -40,6 +44,21 @@ pub(crate) async fn send(world: &World, resolved: &Resolved, outgoing: Outgoing)
         }
         None => line.alone(first, [outgoing, again]).await,
     }
+}
+
+/// How long a peer may take to begin its answer to a request with `headers`: longer than it waits
+/// for either origin, or the next peer would send the request again.
+pub(crate) fn peer_timeout(resolved: &Resolved, headers: &HeaderMap) -> Duration {
+    let (distribution, behavior) = (&resolved.distribution, resolved.behavior());
+    let group = distribution.group_of(behavior);
+    let second = group.and_then(|group| distribution.origin_called(group.members.get(1)?));
+    let origins = distribution.origin_of(behavior).into_iter().chain(second);
+    origins.map(|origin| origin.head_timeout(headers) + PEER_MARGIN).fold(PEER_FIRST_BYTE, Ord::max)
+}
+
+/// Whether `origin` may hold a request with `headers` on purpose, as a long poll or event stream.
+fn may_be_quiet(origin: &Origin, headers: &HeaderMap) -> bool {
+    origin.head_timeout(headers).as_secs() > origin.response_timeout_seconds.into()
 }
 
 /// The way from this node to the origins of one distribution.
@@ -99,6 +118,10 @@ impl Line<'_> {
                 let outgoing = Outgoing { occasion: Occasion::Wish, ..outgoing };
                 return self.hedged(second, outgoing).await;
             }
+            // That it takes long says nothing about the origin.
+            Choice::First if may_be_quiet(first, &outgoing.headers) => {
+                first.head_timeout(&outgoing.headers)
+            }
             Choice::First => standing.substitute_after(host.now()),
             Choice::FirstThenBoth(patience) => patience,
         };
@@ -124,7 +147,10 @@ impl Line<'_> {
     /// usual time.
     async fn hedged(&self, origin: &Origin, outgoing: Outgoing) -> Answered {
         // A request that only waits for its turn gains nothing from a second one.
-        if !origin.hedge || self.world.standings.limits.is_reached(origin) {
+        if !origin.hedge
+            || may_be_quiet(origin, &outgoing.headers)
+            || self.world.standings.limits.is_reached(origin)
+        {
             return self.once(origin, outgoing).await;
         }
         let standing = self.standing(origin, &outgoing);

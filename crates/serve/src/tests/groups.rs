@@ -158,6 +158,29 @@ fn a_response_that_is_unusually_late_is_requested_twice_if_the_origin_allows_it(
 }
 
 #[test]
+fn long_poll_is_not_sent_to_the_other_origin_for_being_slow() {
+    let (lab, gate) = (lab(), Gate::default());
+    lab.configure(|shop| shop.origins[0].long_poll_timeout_seconds = Some(600));
+    let held = gate.clone();
+    scripted(&lab, "/poll", move |_| Reply::new("cache-control:no-store", "news").held_at(&held));
+    let viewer = lab.get("n1", "/poll");
+    lab.wait(599);
+    lab.run();
+    assert!(viewer.waits());
+    assert_eq!(asked(&lab), ["main"]);
+}
+
+#[test]
+fn lower_tiers_wait_longer_than_the_origin_may_take() {
+    let lab = Lab::three_tiers();
+    lab.configure(|shop| shop.origins[0].long_poll_timeout_seconds = Some(86_400));
+    lab.origin.on("/poll", Reply::new(FRESH, "news"));
+    lab.get("e1", "/poll");
+    let timeouts = lab.wires.timeouts.lock().unwrap();
+    assert_eq!(timeouts.iter().map(|it| it.as_secs()).collect::<Vec<_>>(), [86_405; 2]);
+}
+
+#[test]
 fn a_copy_is_revalidated_only_by_a_tag_that_two_origins_cannot_share() {
     for (tag, condition) in [("\"1\"", Some("\"1\"")), ("W/\"1\"", None)] {
         let lab = lab();

@@ -22,6 +22,8 @@ pub(super) struct Wires {
     worlds: Mutex<BTreeMap<NodeName, Arc<World>>>,
     faults: Mutex<BTreeMap<String, VecDeque<Fault>>>,
     asked: Mutex<Vec<Asked>>,
+    /// How long each asker would wait for the head.
+    pub(super) timeouts: Mutex<Vec<Duration>>,
 }
 
 /// A question that was sent.
@@ -94,10 +96,11 @@ impl crate::Peers for End {
         &self,
         to: &NodeName,
         question: Question,
-        _patience: Duration,
+        timeout: Duration,
         interim: Option<crate::Interim>,
     ) -> BoxFuture<'static, Result<PeerAnswer, PeerError>> {
         let wires = self.wires.upgrade().expect("the lab still stands");
+        wires.timeouts.lock().unwrap().push(timeout);
         let fault = wires.note(&self.from, to, question.tier);
         let world = wires.worlds.lock().unwrap()[to].clone();
         let question = Question::decode(&question.encode()).unwrap();

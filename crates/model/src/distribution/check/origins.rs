@@ -4,7 +4,8 @@ use super::{count, misfit, within};
 use crate::distribution::{Distribution, Misfit};
 use crate::field::FieldName;
 use crate::limits::origins::{
-    ORIGIN_GROUPS_MAX, ORIGIN_HEADERS_MAX, ORIGIN_REQUESTS_MAX, ORIGIN_ROOTS_BYTES_MAX, ORIGINS_MAX,
+    ORIGIN_GROUPS_MAX, ORIGIN_HEADERS_MAX, ORIGIN_REQUESTS_MAX, ORIGIN_ROOTS_BYTES_MAX,
+    ORIGINS_MAX, QUIET_SECONDS_MAX,
 };
 use crate::origin::{FAILOVER_CODES, HostHeader, Origin, OriginGroup};
 use crate::url::Host;
@@ -108,6 +109,12 @@ fn timeouts(at: &str, origin: &Origin) -> Result<(), Misfit> {
     if let Some(check) = &origin.health_check {
         let key = format!("{at}.health_check.interval_seconds");
         within(&key, check.interval_seconds, 1, 300)?;
+    }
+    for (key, seconds) in [
+        ("stream_idle_timeout_seconds", origin.stream_idle_timeout_seconds),
+        ("long_poll_timeout_seconds", origin.long_poll_timeout_seconds),
+    ] {
+        within(&format!("{at}.{key}"), seconds.unwrap_or(1), 1, QUIET_SECONDS_MAX)?;
     }
     let least = origin.response_timeout_seconds;
     match origin.response_completion_timeout_seconds {
