@@ -401,7 +401,8 @@ mod tests {
                 "etag:W/\"1\"|content-encoding:br|x:y",
             ),
             ("etag:W/\"1\"", "etag:W/\"1\"|content-encoding:br"),
-            ("etag:1|content-md5:x", "content-encoding:br"),
+            ("etag:1|content-md5:x", "etag:W/1|content-encoding:br"),
+            ("etag:1 2", "content-encoding:br"),
         ] {
             let mut headers = fields(plain);
             encode_fields(&mut headers, Coding::Brotli);

@@ -681,7 +681,7 @@ mod tests {
         check("", 200, "cache-control:max-age=0", Err(Unstorable::NeverFresh));
         check("", 200, "cache-control:no-cache", Err(Unstorable::NeverFresh));
         check("", 200, "expires:0", Err(Unstorable::NeverFresh));
-        check("", 200, "etag:unquoted|expires:0", Err(Unstorable::NeverFresh));
+        check("", 200, "etag:no tag|expires:0", Err(Unstorable::NeverFresh));
         check("", 200, "etag:\"a\"|cache-control:max-age=0", Ok(0));
         check("", 200, "etag:\"a\"|cache-control:no-cache", Ok(86_400));
         check("", 200, "cache-control:max-age=0, stale-while-revalidate=5", Ok(0));

@@ -360,9 +360,10 @@ mod tests {
     fn a_hello_that_names_a_range_is_these_bytes() {
         let single = said(&hello(), SINGLE);
         let golden = [b"SHOAL\x03\x00\x2a\x00\x02\x00".as_slice(), &single[PREFIX_BYTES..]];
-        assert_eq!(said(&hello(), RANGE), golden.concat());
+        let up_to_3 = Protocols::up_to(3).unwrap();
+        assert_eq!(said(&hello(), (Form::Range, up_to_3)), golden.concat());
         let refused = Answer::Refused { reason: Reason::Name, text: "no".into() };
-        let bytes = refused.encode(Form::Range, Protocols::ALL);
+        let bytes = refused.encode(Form::Range, up_to_3);
         assert_eq!(bytes[..11], *b"SHOAL\x03\x00\x15\x00\x02\x00");
         assert_eq!(bytes[11..], refused.encode(Form::Single, Protocols::ALL)[PREFIX_BYTES..]);
     }

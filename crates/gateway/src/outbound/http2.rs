@@ -2,8 +2,8 @@
 //!
 //! Each request is a stream of a shared connection. It is repeated once on another connection if it
 //! is idempotent, and the origin refused the stream or closed the connection (RFC 9113 §8.7); any
-//! other only if it was never sent. Whoever stops reading a response resets its stream, and the others
-//! on the connection go on.
+//! other only if it was never sent. Whoever stops reading a response resets its stream, and the
+//! others on the connection go on.
 
 use std::future::poll_fn;
 use std::pin::Pin;

@@ -40,7 +40,7 @@ fn what_is_wrong_with_a_request_is_said_and_nobody_is_asked() {
 fn a_host_is_matched_however_it_is_written() {
     let lab = Lab::three_tiers();
     lab.origin.on("/a", Reply::new("cache-control:max-age=60", "hello"));
-    for host in ["shop.example", "SHOP.Example", "shop.example:8443", "shop.example."] {
+    for host in ["shop.example", "SHOP.Example", "shop.example:80", "shop.example."] {
         assert_eq!(lab.ask("e1", Ask::get("/a").at_host(host)).status(), 200, "{host}");
     }
     assert_eq!(lab.origin.count(), 1);

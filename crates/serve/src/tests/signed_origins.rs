@@ -3,7 +3,7 @@
 use http::Method;
 use model::behavior::Methods;
 use model::origin::{AccessKind, Credentials, OriginAccess};
-use model::{Origin, OriginGroup};
+use model::{Distribution, Origin, OriginGroup};
 
 use super::origin::Reply;
 use super::viewer::Ask;
@@ -13,7 +13,7 @@ use super::world::Lab;
 fn signed_origin_allows_only_get_and_head_unless_methods_are_listed() {
     let lab = Lab::three_tiers();
     lab.origin.on("/a", Reply::new("cache-control:no-store", "done"));
-    lab.configure(|shop| {
+    let add_origins = |shop: &mut Distribution| {
         let (kind, region, credentials) = (AccessKind::S3, "eu".into(), Credentials::Env);
         let access = Some(OriginAccess { kind, region, credentials });
         let plain = Origin { id: "plain".into(), ..shop.origins[0].clone() };
@@ -21,7 +21,7 @@ fn signed_origin_allows_only_get_and_head_unless_methods_are_listed() {
         let members = vec!["plain".into(), "bucket".into()];
         shop.origin_groups =
             vec![OriginGroup { id: "both".into(), members, failover_status_codes: vec![503] }];
-    });
+    };
     for (target, methods, may_write) in [
         ("bucket", Methods::Unlisted, false),
         ("both", Methods::Unlisted, false),
@@ -29,6 +29,7 @@ fn signed_origin_allows_only_get_and_head_unless_methods_are_listed() {
         ("bucket", Methods::All, true),
     ] {
         lab.configure(|shop| {
+            add_origins(shop);
             shop.default_cache_behavior.target_origin_id = target.into();
             shop.default_cache_behavior.allowed_methods = methods;
         });

@@ -138,6 +138,8 @@ fn elaborate() -> Value {
         ("health_check", json!({ "path": "/up" })),
         ("shield", json!("auto")),
         ("response_completion_timeout_seconds", json!(60)),
+        ("stream_idle_timeout_seconds", json!(600)),
+        ("long_poll_timeout_seconds", json!(300)),
         ("hedge", json!(true)),
         ("requests_max", json!(100)),
         ("sni", json!("www.example")),
@@ -151,6 +153,7 @@ fn elaborate() -> Value {
     written["geo_restriction"] = json!({ "type": "whitelist", "locations": ["CH"] });
     written["logging"] = json!({ "prefix": "shop/" });
     written["price_class"] = json!("PriceClass_100");
+    written["default_cache_behavior"]["allowed_methods"] = json!(["GET", "HEAD"]);
     written["default_cache_behavior"]["trusted_key_groups"] = json!(["players"]);
     written["default_cache_behavior"]["field_level_encryption"] = json!("payment");
     written["default_cache_behavior"]["real_time_log_config"] = json!("live");
