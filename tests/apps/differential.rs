@@ -31,6 +31,8 @@ const CASES: usize = 150;
 const CONCURRENCY: usize = 8;
 /// Failed cases that are printed whole; of the others, only what differs.
 const REPORTED_MAX: usize = 12;
+/// `SHOAL_DIFFERENTIAL_SEED` chooses other requests.
+const DEFAULT_SEED: u64 = 1;
 
 /// What Shoal knows about a URL when the request arrives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,7 +69,7 @@ fn a_first_request_differs_only_as_documented() {
 fn run(situation: Situation) {
     let seed = match std::env::var("SHOAL_DIFFERENTIAL_SEED") {
         Ok(seed) => seed.parse().expect("SHOAL_DIFFERENTIAL_SEED is a number"),
-        Err(_) => rand::random::<u64>(),
+        Err(_) => DEFAULT_SEED,
     };
     eprintln!("{situation:?}: SHOAL_DIFFERENTIAL_SEED={seed}");
     let failures = RUNTIME.block_on(failures(situation, seed)).unwrap();

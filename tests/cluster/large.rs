@@ -39,9 +39,15 @@ async fn a_large_file_fetched_in_pieces_at_every_door_is_the_same_file() -> Resu
             ensure!(answer.body == expected[*first..last], "other bytes at {first}");
         }
     }
-    let mut ranges: BTreeMap<String, usize> = BTreeMap::new();
+    let mut ranges: BTreeMap<usize, usize> = BTreeMap::new();
     for asked in stage.origin.asked("/film") {
-        *ranges.entry(asked.range.unwrap_or_default()).or_default() += 1;
+        let range = asked.range.context("no range")?;
+        let (first, last) =
+            range.trim_start_matches("bytes=").split_once('-').context("no dash")?;
+        let last = last.parse::<usize>()?.min(FILM - 1);
+        for slice in first.parse::<usize>()? / MEBIBYTE..=last / MEBIBYTE {
+            *ranges.entry(slice).or_default() += 1;
+        }
     }
     let twice: Vec<_> = ranges.iter().filter(|(_, times)| **times > 1).collect();
     ensure!(twice.is_empty(), "slices that left the origin more than once: {twice:?}");

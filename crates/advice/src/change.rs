@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use model::evidence::{KeyPart, Obstacle};
 use model::origin::ShieldChoice;
-use model::policy::{KeyHeaders, Names};
+use model::policy::{KeyHeaders, Names, SetCookie};
 use model::{CacheBehavior, CustomErrorResponse, Distribution};
 use serde::{Deserialize, Serialize};
 
@@ -128,6 +128,7 @@ impl Change {
                 match obstacle {
                     Obstacle::Private => policy.dangerously_cache_private = true,
                     Obstacle::Cookie => behavior.origin_request_policy.cookies = Names::None,
+                    Obstacle::SetCookie => policy.set_cookie = SetCookie::Strip,
                     Obstacle::Other => {}
                 }
                 if let Some(time) = time {

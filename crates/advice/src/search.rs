@@ -178,7 +178,7 @@ fn steady(trace: &Trace, scopes: &Scopes<'_>, changes: &[Change]) -> Vec<Found> 
             let change = Change::Lifetime { scope: scope.clone(), time, is_stated };
             found.push((change, Reason::Steady(steadiness)));
         }
-        for obstacle in [Obstacle::Private, Obstacle::Cookie] {
+        for obstacle in [Obstacle::Private, Obstacle::Cookie, Obstacle::SetCookie] {
             let Some(pairs) = sharing::common(requests, obstacle, key) else { continue };
             let held = requests.iter().filter(|one| one.seen.shelf_life.obstacle == Some(obstacle));
             let held: Vec<&Request> = held.copied().collect();

@@ -43,6 +43,9 @@ impl fmt::Display for Change {
             Change::Share { obstacle, time, .. } => {
                 f.write_str(match obstacle {
                     Obstacle::Private => "keep what the origin calls private",
+                    Obstacle::SetCookie => {
+                        "strip the Set-Cookie that keeps responses out of the cache"
+                    }
                     Obstacle::Cookie | Obstacle::Other => "send no cookies to the origin",
                 })?;
                 time.iter().try_for_each(|time| write!(f, ", for {}", span(*time)))

@@ -1,10 +1,10 @@
 //! Compression at the edge: which responses are compressed, with which coding, and how their fields
 //! change (RFC 9110 §8.4 and §12.5.3).
 //!
-//! As in CloudFront, these are text types of 1,000 to 10,000,000 bytes that the origin sent
-//! uncompressed and without `no-transform`. The encoded content is another representation: its
-//! `ETag` is weak, and it has no ranges. Responses that can be encoded always get `Vary:
-//! Accept-Encoding`, whether or not this viewer gets them encoded.
+//! These are text types of 1,000 to 10,000,000 bytes, as in CloudFront, or of unknown length, that
+//! the origin sent uncompressed and without `no-transform`. The encoded content is another
+//! representation: its `ETag` is weak, and it has no ranges. Responses that can be encoded always
+//! get `Vary: Accept-Encoding`, whether or not this viewer gets them encoded.
 
 use http::header::{
     ACCEPT_ENCODING, ACCEPT_RANGES, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG,
@@ -43,8 +43,10 @@ impl Coding {
         }
     }
 
+    /// A policy that enables no coding leaves the choice among all of them.
     fn is_enabled(self, policy: &CachePolicy) -> bool {
         match self {
+            _ if !policy.normalises_accept_encoding() => true,
             Coding::Brotli => policy.enable_accept_encoding_brotli,
             Coding::Zstd => policy.enable_accept_encoding_zstd,
             Coding::Gzip => policy.enable_accept_encoding_gzip,
@@ -61,7 +63,7 @@ pub enum Unencodable {
     Encoded,
     /// `no-transform` (RFC 9111 §5.2.2.6).
     NoTransform,
-    /// Its length is unknown or out of bounds.
+    /// Its length is out of bounds.
     Length,
     /// Its type is not in the list of text types.
     Type,
@@ -109,7 +111,7 @@ fn check(head: &Head, length: Option<u64>) -> Result<(), Unencodable> {
     if directives.into_iter().any(|word| word.eq_ignore_ascii_case(b"no-transform")) {
         return Err(Unencodable::NoTransform);
     }
-    if !length.is_some_and(|bytes| WORTH_IT.contains(&bytes)) {
+    if length.is_some_and(|bytes| !WORTH_IT.contains(&bytes)) {
         return Err(Unencodable::Length);
     }
     if !is_text(headers) {
@@ -120,26 +122,23 @@ fn check(head: &Head, length: Option<u64>) -> Result<(), Unencodable> {
 
 /// CloudFront's list without types that only old browser plug-ins read. Formats with their own
 /// compression, such as `woff2`, are not in it.
-const TEXTS: [&str; 41] = [
-    "application/dash+xml",
+const TEXTS: [&str; 37] = [
     "application/eot",
     "application/font",
     "application/font-sfnt",
     "application/javascript",
     "application/json",
-    "application/manifest+json",
     "application/opentype",
     "application/otf",
     "application/pdf",
     "application/pkcs7-mime",
     "application/protobuf",
-    "application/rss+xml",
     "application/truetype",
     "application/ttf",
     "application/vnd.apple.mpegurl",
     "application/vnd.mapbox-vector-tile",
     "application/vnd.ms-fontobject",
-    "application/xhtml+xml",
+    "application/wasm",
     "application/xml",
     "application/x-font-opentype",
     "application/x-font-truetype",
@@ -155,7 +154,6 @@ const TEXTS: [&str; 41] = [
     "font/opentype",
     "font/otf",
     "font/ttf",
-    "image/svg+xml",
     "text/css",
     "text/csv",
     "text/html",
@@ -164,10 +162,17 @@ const TEXTS: [&str; 41] = [
     "text/xml",
 ];
 
+/// Types with these endings are text, whatever they are called (RFC 6839).
+const TEXT_SUFFIXES: [&str; 2] = ["+json", "+xml"];
+
 fn is_text(headers: &HeaderMap) -> bool {
     let Some(value) = field::only(headers, &CONTENT_TYPE) else { return false };
     let essence = value.as_bytes().split(|byte| *byte == b';').next().unwrap_or_default();
-    TEXTS.iter().any(|text| essence.trim_ascii().eq_ignore_ascii_case(text.as_bytes()))
+    let essence = essence.trim_ascii();
+    let suffix =
+        essence.iter().rposition(|byte| *byte == b'+').map_or(&b""[..], |at| &essence[at..]);
+    TEXTS.iter().any(|text| essence.eq_ignore_ascii_case(text.as_bytes()))
+        || TEXT_SUFFIXES.iter().any(|text| suffix.eq_ignore_ascii_case(text.as_bytes()))
 }
 
 /// The coding with the greatest weight among those that the policy enables (RFC 9110 §12.5.3); none
@@ -343,11 +348,11 @@ mod tests {
     }
 
     #[test]
-    fn only_what_the_policy_enables_is_offered() {
+    fn policy_that_enables_codings_limits_the_choice_to_them() {
         let policy = CachePolicy { enable_accept_encoding_gzip: true, ..CachePolicy::default() };
         let request = fields("accept-encoding:br, gzip;q=0.1");
         assert_eq!(negotiate(&request, &policy), Some(Coding::Gzip));
-        assert_eq!(negotiate(&request, &CachePolicy::default()), None);
+        assert_eq!(negotiate(&request, &CachePolicy::default()), Some(Coding::Brotli));
     }
 
     #[test]
@@ -364,7 +369,11 @@ mod tests {
             (206, "content-type:text/html", Some(min), Never(Unencodable::Status)),
             (200, "content-type:text/html", Some(min - 1), Never(Unencodable::Length)),
             (200, "content-type:text/html", Some(max + 1), Never(Unencodable::Length)),
-            (200, "content-type:text/html", None, Never(Unencodable::Length)),
+            (200, "content-type:text/html", None, Encoding::As(Coding::Gzip)),
+            (200, "content-type:application/wasm", None, Encoding::As(Coding::Gzip)),
+            (200, "content-type:application/LD+json; a=b", None, Encoding::As(Coding::Gzip)),
+            (200, "content-type:image/svg+xml", None, Encoding::As(Coding::Gzip)),
+            (200, "content-type:text/event-stream", None, Never(Unencodable::Type)),
             (200, "content-type:image/png", Some(min), Never(Unencodable::Type)),
             (200, "content-type:text/htmlx", Some(min), Never(Unencodable::Type)),
             (200, "", Some(min), Never(Unencodable::Type)),

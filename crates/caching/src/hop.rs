@@ -37,6 +37,11 @@ static HOP_BY_HOP: [HeaderName; 9] = [
 /// `Cache-Control`, a `no-store` would be lost; without `Host`, the request would have no target.
 static END_TO_END: [HeaderName; 2] = [CACHE_CONTROL, HOST];
 
+/// The `Content-Length` of a message, if it has a valid one.
+pub fn stated_length(headers: &HeaderMap) -> Option<u64> {
+    headers.get(http::header::CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
+}
+
 /// Whether `Connection` cannot remove a field. An attacker who builds a loop would list `CDN-Loop`
 /// first (RFC 8586 §3).
 fn is_end_to_end(name: &HeaderName) -> bool {

@@ -37,21 +37,25 @@ pub use encode::{
 };
 pub use forward::{CDN_LOOP, Expectation, Passage, Reach, count_forward, meet_expectation};
 pub use freshness::{ensure_date, initial_age, said_age, states_lifetime};
-pub use hop::{is_hop_by_hop, set_length, strip_hop_by_hop};
+pub use hop::{is_hop_by_hop, set_length, stated_length, strip_hop_by_hop};
 pub use invalidate::{invalidated, is_safe};
 pub use multipart::Multipart;
 pub use plan::{Plan, Stored, Validity, Why, is_failure, may_serve_on_error, plan};
-pub use range::{ByteRange, Ranged, content_range, first_byte, resolve, unsatisfied_range};
+pub use range::{
+    ByteRange, Ranged, content_range, first_byte, resolve, unsatisfied_range, widened_range,
+};
 pub use rest::Missing;
 pub use revalidate::{
     Condition, Validators, confirms, evaluate, freshen, matches, matches_strongly,
     not_modified_fields,
 };
 pub use slice::{
-    Piece, ask_for_slice, fields_of_whole, is_better_sliced, is_same_version, piece, slice_key,
+    Part, ask_for_slice, fields_of_whole, is_better_sliced, is_same_version, part, slice_key,
     slice_of, slice_range, version,
 };
 pub use status::{CacheStatus, Handling};
-pub use storable::{Rules, Terms, Unstorable, reusable, storable, storable_post};
+pub use storable::{Rules, Terms, Unstorable, is_public, reusable, storable, storable_post};
 pub use tags::{TAG_FIELDS, tag_names, tags};
-pub use variant::{Vary, variant_key, vary};
+pub use variant::{
+    IMPLICIT_VARY, Vary, implicit_vary, selectors, set_implicit_vary, variant_key, vary,
+};

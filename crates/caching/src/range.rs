@@ -9,7 +9,7 @@ use std::fmt;
 
 use http::header::{HeaderValue, IF_RANGE, RANGE};
 use http::{HeaderMap, Method, StatusCode};
-use model::limits::{PART_HEAD_BYTES, RANGES_MAX};
+use model::limits::{PART_HEAD_BYTES, RANGES_MAX, SLICE_BYTES, SLICED_BYTES_MAX, SLICED_BYTES_MIN};
 
 use crate::etag::EntityTag;
 use crate::field;
@@ -78,6 +78,32 @@ pub fn first_byte(method: &Method, request: &HeaderMap) -> Option<u64> {
         Spec::From { first, .. } => *first,
         Spec::Suffix(_) => 0,
     })
+}
+
+/// One range that has all slices which the ranges of a request touch, before the length is known;
+/// none if the ranges are so far apart that it would cost much more than they do.
+pub fn widened_range(request: &HeaderMap) -> Option<HeaderValue> {
+    let specs = asked(request)?;
+    let text = match specs[..] {
+        [Spec::Suffix(0)] => return None,
+        [Spec::Suffix(bytes)] => format!("bytes=-{}", bytes.checked_add(SLICE_BYTES - 1)?),
+        _ => match hull(&specs)? {
+            (first, last) if last >= SLICED_BYTES_MAX => format!("bytes={first}-"),
+            (first, last) => format!("bytes={first}-{last}"),
+        },
+    };
+    HeaderValue::try_from(text).ok()
+}
+
+/// The first and last byte of the slices that `specs` touch.
+fn hull(specs: &[Spec]) -> Option<(u64, u64)> {
+    let (mut start, mut end) = (u64::MAX, 0);
+    for spec in specs {
+        let Spec::From { first, last } = *spec else { return None };
+        start = start.min(first - first % SLICE_BYTES);
+        end = end.max((last - last % SLICE_BYTES).saturating_add(SLICE_BYTES - 1));
+    }
+    (specs.len() == 1 || end - start < SLICED_BYTES_MIN).then_some((start, end))
 }
 
 /// `Content-Range` of `range` of `length` bytes (RFC 9110 §14.4).

@@ -1,13 +1,16 @@
 //! Large objects in slices: how a representation is divided, when it may be, and whether a 206 is
 //! one of its slices.
 //!
-//! Slices are fetched one by one, and only a strong `ETag` proves that they belong together (RFC
-//! 9110 §15.3.7.3, RFC 9111 §3.4). The tag and the length identify the version, which is part of
-//! every slice's key. So slices of two versions are never mixed, and those of an old version are
-//! never found.
+//! Only a strong validator proves that slices of several responses belong together (RFC 9110
+//! §15.3.7.3, RFC 9111 §3.4): a strong `ETag`, or else a strong `Last-Modified`. Validator and
+//! length identify the version, which is part of every slice's key. So slices of two versions are
+//! never mixed, and those of an old version are never found.
+
+use std::ops::Range;
 
 use http::header::{
-    ACCEPT_RANGES, CONTENT_LENGTH, CONTENT_RANGE, CONTENT_TYPE, ETAG, HeaderName, RANGE,
+    ACCEPT_RANGES, CONTENT_LENGTH, CONTENT_RANGE, CONTENT_TYPE, ETAG, HeaderName, LAST_MODIFIED,
+    RANGE,
 };
 use http::{HeaderMap, HeaderValue, StatusCode};
 use model::CacheKey;
@@ -15,7 +18,7 @@ use model::limits::{SLICE_BYTES, SLICED_BYTES_MAX, SLICED_BYTES_MIN};
 
 use crate::field;
 use crate::range::ByteRange;
-use crate::revalidate::Validators;
+use crate::revalidate::{Validators, strong_date};
 
 /// The range of slice `number` in `length` bytes; none if it starts beyond the end.
 pub fn slice_range(number: u64, length: u64) -> Option<ByteRange> {
@@ -37,10 +40,16 @@ pub fn ask_for_slice(request: &mut HeaderMap, number: u64) {
     }
 }
 
-/// The key of one version of the object with the key `key`; none without a strong `ETag`.
+/// The key of one version of the object with the key `key`; none without a strong validator.
 pub fn version(key: &CacheKey, response: &HeaderMap, length: u64) -> Option<CacheKey> {
-    let etag = Validators::strong(response).etag?;
-    Some(CacheKey::of(&[b"version", key.as_bytes(), etag.as_bytes(), &length.to_le_bytes()]))
+    let (key, length) = (key.as_bytes(), length.to_le_bytes());
+    if let Some(etag) = Validators::strong(response).etag {
+        return Some(CacheKey::of(&[b"version", key, etag.as_bytes(), &length]));
+    }
+    strong_date(response)?;
+    let [date, weak] =
+        [LAST_MODIFIED, ETAG].map(|name| response.get(name).map_or(&b""[..], |it| it.as_bytes()));
+    Some(CacheKey::of(&[b"dated", key, date, weak, &length]))
 }
 
 /// The key of one slice of a version.
@@ -48,48 +57,60 @@ pub fn slice_key(version: &CacheKey, number: u64) -> CacheKey {
     CacheKey::of(&[b"slice", version.as_bytes(), &number.to_le_bytes()])
 }
 
-/// Whether a response whose body is about to arrive should be fetched in slices instead: it is
-/// large, its origin serves ranges, and it has a strong `ETag`.
+/// Whether a response whose body is about to arrive should be stored in slices: it is large, and
+/// its origin serves ranges, by which evicted slices can be fetched again.
 pub fn is_better_sliced(status: StatusCode, response: &HeaderMap, length: Option<u64>) -> bool {
     let serves_ranges = field::all_members(response, &ACCEPT_RANGES)
         .any(|unit| unit.eq_ignore_ascii_case(b"bytes"));
     let is_large =
         length.is_some_and(|bytes| (SLICED_BYTES_MIN..=SLICED_BYTES_MAX).contains(&bytes));
-    let is_strong = !Validators::strong(response).is_none();
-    status == StatusCode::OK && is_large && serves_ranges && is_strong
+    status == StatusCode::OK && is_large && serves_ranges
 }
 
-/// The content of a 206 that answers a request for one slice.
+/// The content of a 206 with one range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Piece {
-    /// The whole representation, with its length.
-    Whole(u64),
-    /// One slice.
-    Slice {
-        /// Its number.
-        number: u64,
-        /// Bytes of the whole representation.
-        length: u64,
-    },
+pub struct Part {
+    /// The bytes that it has.
+    pub range: ByteRange,
+    /// Bytes of the whole representation.
+    pub length: u64,
 }
 
-/// The content of a 206; none if it cannot be combined with other slices: it has other boundaries,
-/// several parts, an unknown length, or no strong `ETag`.
-pub fn piece(response: &HeaderMap, body_bytes: Option<u64>) -> Option<Piece> {
+impl Part {
+    /// All of `length` bytes, of which there is at least one.
+    pub fn whole(length: u64) -> Part {
+        Part { range: ByteRange { first: 0, last: length.saturating_sub(1) }, length }
+    }
+
+    /// Whether it is the whole representation.
+    pub fn is_whole(&self) -> bool {
+        *self == Part::whole(self.length)
+    }
+
+    /// Where it has the bytes `range` of the whole.
+    pub fn locate(&self, range: ByteRange) -> ByteRange {
+        ByteRange { first: range.first - self.range.first, last: range.last - self.range.first }
+    }
+
+    /// The numbers of the slices that it has completely.
+    pub fn slices(&self) -> Range<u64> {
+        let end = match self.range.last + 1 {
+            _ if self.length > SLICED_BYTES_MAX => 0,
+            end if end == self.length => end.div_ceil(SLICE_BYTES),
+            end => end / SLICE_BYTES,
+        };
+        self.range.first.div_ceil(SLICE_BYTES)..end
+    }
+}
+
+/// The content of a 206; none if it has several parts, or the length of the whole is unknown.
+pub fn part(response: &HeaderMap, body_bytes: Option<u64>) -> Option<Part> {
     let (range, length) = parse_content_range(field::only(response, &CONTENT_RANGE)?)?;
     let is_announced = body_bytes.is_none_or(|bytes| bytes == range.bytes());
     let content_type = response.get(CONTENT_TYPE).map_or(&b""[..], |value| value.as_bytes());
     let prefix = content_type.get(..b"multipart/".len()).unwrap_or_default();
-    if !is_announced || prefix.eq_ignore_ascii_case(b"multipart/") {
-        return None;
-    }
-    if range.first == 0 && range.bytes() == length {
-        return Some(Piece::Whole(length));
-    }
-    let number = slice_of(range.first);
-    let is_ours = slice_range(number, length) == Some(range) && length <= SLICED_BYTES_MAX;
-    let is_strong = !Validators::strong(response).is_none();
-    (is_ours && is_strong).then_some(Piece::Slice { number, length })
+    let is_one = is_announced && !prefix.eq_ignore_ascii_case(b"multipart/");
+    is_one.then_some(Part { range, length })
 }
 
 /// The fields of the whole representation, from those of a part of it.
@@ -100,12 +121,13 @@ pub fn fields_of_whole(part: &HeaderMap, length: u64) -> HeaderMap {
     whole
 }
 
-/// Whether two responses are of the same version: they have the same strong `ETag`, type and
+/// Whether two responses are of the same version: they have the same strong validator, type and
 /// encoding.
 pub fn is_same_version(one: &HeaderMap, other: &HeaderMap) -> bool {
-    const OF_THE_CONTENT: [HeaderName; 2] = [http::header::CONTENT_ENCODING, CONTENT_TYPE];
+    const OF_THE_CONTENT: [HeaderName; 3] = [http::header::CONTENT_ENCODING, CONTENT_TYPE, ETAG];
     let agree = |name: &HeaderName| one.get_all(name).iter().eq(other.get_all(name));
-    !Validators::strong(one).is_none() && agree(&ETAG) && OF_THE_CONTENT.iter().all(agree)
+    let has_same_date = || strong_date(one).is_some() && agree(&LAST_MODIFIED);
+    (!Validators::strong(one).is_none() || has_same_date()) && OF_THE_CONTENT.iter().all(agree)
 }
 
 /// Parses `bytes first-last/length` (RFC 9110 §14.4); none if the length is unknown.
@@ -134,18 +156,16 @@ mod tests {
     const MIB: u64 = 1024 * 1024;
 
     #[test]
-    fn a_206_is_a_slice_only_with_our_boundaries_and_a_strong_etag() {
-        // RFC 9110 §14.4 and §15.3.7.3.
-        let slice = |number, length| Some(Piece::Slice { number, length });
+    fn part_has_the_slices_that_lie_within_it() {
+        // RFC 9110 §14.4.
         for (lines, expect) in [
-            ("content-range:bytes 0-1048575/9000000|etag:\"1\"", slice(0, 9_000_000)),
-            ("content-range:BYTES 1048576-2097151/9000000|etag:\"1\"", slice(1, 9_000_000)),
-            ("content-range:bytes 8388608-8999999/9000000|etag:\"1\"", slice(8, 9_000_000)),
-            ("content-range:bytes 0-99/100", Some(Piece::Whole(100))),
-            ("content-range:bytes 0-1048575/9000000", None),
-            ("content-range:bytes 0-1048575/9000000|etag:W/\"1\"", None),
-            ("content-range:bytes 0-1048574/9000000|etag:\"1\"", None),
-            ("content-range:bytes 1-1048576/9000000|etag:\"1\"", None),
+            ("content-range:bytes 0-1048575/9000000", Some(0..1)),
+            ("content-range:BYTES 1048576-2097151/9000000", Some(1..2)),
+            ("content-range:bytes 8388608-8999999/9000000", Some(8..9)),
+            ("content-range:bytes 5-8999999/9000000", Some(1..9)),
+            ("content-range:bytes 0-99/100", Some(0..1)),
+            ("content-range:bytes 0-1048574/9000000", Some(0..0)),
+            ("content-range:bytes 1-1048576/9000000", Some(1..1)),
             ("content-range:bytes 0-1048575/*|etag:\"1\"", None),
             ("content-range:bytes 5-4/100|etag:\"1\"", None),
             ("content-range:bytes 0-100/100|etag:\"1\"", None),
@@ -155,15 +175,15 @@ mod tests {
             ("content-range:bytes 0-99/100|content-type:Multipart/byteranges", None),
             ("etag:\"1\"", None),
         ] {
-            assert_eq!(piece(&fields(lines), None), expect, "{lines}");
+            assert_eq!(part(&fields(lines), None).map(|part| part.slices()), expect, "{lines}");
         }
         let lines = fields("content-range:bytes 0-99/100");
-        assert_eq!(piece(&lines, Some(100)), Some(Piece::Whole(100)));
-        assert_eq!(piece(&lines, Some(99)), None);
+        assert_eq!(part(&lines, Some(100)), Some(Part::whole(100)));
+        assert_eq!(part(&lines, Some(99)), None);
     }
 
     #[test]
-    fn only_what_is_large_strong_and_served_in_ranges_is_sliced() {
+    fn only_what_is_large_and_served_in_ranges_is_sliced() {
         let good = "etag:\"1\"|accept-ranges:bytes";
         let ok = StatusCode::OK;
         for (status, lines, length, expect) in [
@@ -173,8 +193,6 @@ mod tests {
             (ok, good, Some(SLICED_BYTES_MAX + 1), false),
             (ok, good, None, false),
             (StatusCode::NOT_FOUND, good, Some(9 * MIB), false),
-            (ok, "etag:W/\"1\"|accept-ranges:bytes", Some(9 * MIB), false),
-            (ok, "accept-ranges:bytes", Some(9 * MIB), false),
             (ok, "etag:\"1\"|accept-ranges:none", Some(9 * MIB), false),
             (ok, "etag:\"1\"", Some(9 * MIB), false),
         ] {
@@ -193,6 +211,37 @@ mod tests {
         assert_ne!(version(&one, &strong, 11), name);
         assert_ne!(version(&other, &strong, 10), name);
         assert_eq!(version(&one, &fields("etag:W/\"1\""), 10), None);
+    }
+
+    #[test]
+    fn date_is_a_version_once_it_is_a_second_old() {
+        let key = CacheKey::of(&[b"1"]);
+        let time = |second: u8| format!("Sun, 06 Nov 1994 08:49:{second} GMT");
+        let at = |date, modified| {
+            fields(&format!("date:{}|last-modified:{}", time(date), time(modified)))
+        };
+        assert_eq!(version(&key, &at(37, 37), 10), None);
+        assert!(version(&key, &at(38, 37), 10).is_some());
+        assert_eq!(version(&key, &at(38, 37), 10), version(&key, &at(59, 37), 10));
+        assert!(is_same_version(&at(38, 37), &at(59, 37)));
+        assert!(!is_same_version(&at(38, 37), &at(59, 38)));
+    }
+
+    #[test]
+    fn range_is_widened_to_whole_slices_unless_its_parts_are_far_apart() {
+        for (asked, widened) in [
+            ("5-9", Some("0-1048575")),
+            ("1048576-", Some("1048576-")),
+            ("2000000-2100000", Some("1048576-3145727")),
+            ("-10", Some("-1048585")),
+            ("2000000-2000001,5-9", Some("0-2097151")),
+            ("900000000-900000001,5-9", None),
+            ("5-9,-3", None),
+            ("-0", None),
+        ] {
+            let found = crate::widened_range(&fields(&format!("range:bytes={asked}")));
+            assert_eq!(found, widened.map(|it| format!("bytes={it}").parse().unwrap()), "{asked}");
+        }
     }
 
     #[test]

@@ -9,6 +9,7 @@ use std::time::Duration;
 use http::header::{AUTHORIZATION, CONTENT_LOCATION, COOKIE, SET_COOKIE};
 use http::{HeaderMap, Method, StatusCode};
 use model::limits::VARY_FIELDS_MAX;
+use model::policy::SetCookie;
 use model::{Attributes, CachePolicy};
 
 use crate::directive::{CacheControl, RequestDirectives, Seconds};
@@ -16,7 +17,7 @@ use crate::freshness;
 use crate::invalidate;
 use crate::revalidate::Validators;
 use crate::tags;
-use crate::variant::{Vary, vary};
+use crate::variant::{Vary, selectors, vary};
 
 /// How a stored response may be served.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -121,7 +122,7 @@ pub enum Unstorable {
     VaryAny,
     /// More `Vary` fields than [`VARY_FIELDS_MAX`].
     VaryTooMany,
-    /// It sets a cookie, and the origin did not ask for reuse.
+    /// It sets a cookie, which the policy neither strips nor shares.
     SetCookie,
     /// The request has a cookie, and the response has no explicit lifetime.
     Cookie,
@@ -162,7 +163,7 @@ pub fn storable(
     rules: &Rules<'_>,
 ) -> Result<Terms, Unstorable> {
     let Rules { policy, error_min_ttl } = *rules;
-    let control = CacheControl::of(response, &policy.cache_control_targets);
+    let control = directives(response, policy);
     check_message(method, status, &control)?;
     if !policy.dangerously_cache_private {
         check_privacy(&control)?;
@@ -177,11 +178,11 @@ pub fn storable(
     if explicit.is_none() && !is_wanted && !is_cacheable_by_default(status) {
         return Err(Unstorable::Status);
     }
-    // A cookie is shared with other viewers only if the origin itself asked for reuse: the policy's
-    // default or minimum does not count, nor does a 304 to another viewer's request.
+    // A cookie is shared with other viewers only if both the site and the origin itself ask for it:
+    // the policy's default or minimum does not count, nor does a 304 to another viewer's request.
     let reuse_asked = explicit.is_some_and(|time| !time.is_zero()) && !control.no_cache;
     let is_kept = |name| response.contains_key(&name) && !control.withheld.contains(&name);
-    if is_kept(SET_COOKIE) && !reuse_asked {
+    if is_kept(SET_COOKIE) && !(reuse_asked && policy.set_cookie == SetCookie::Share) {
         return Err(Unstorable::SetCookie);
     }
     // The response may depend on the request's cookie, so it is only shared if the origin gives a
@@ -224,12 +225,27 @@ pub fn storable_post(
 /// The fields of a response that may be reused; none if all may be. Those that `no-cache` or
 /// `private` name are only for the request that got them (RFC 9111 §5.2.2.4 and §5.2.2.7).
 pub fn reusable(response: &HeaderMap, policy: &CachePolicy) -> Option<HeaderMap> {
-    let CacheControl { withheld, .. } = CacheControl::of(response, &policy.cache_control_targets);
+    let CacheControl { withheld, .. } = directives(response, policy);
     withheld.iter().any(|name| response.contains_key(name)).then(|| {
         let mut kept = response.clone();
         withheld.iter().for_each(|name| drop(kept.remove(name)));
         kept
     })
+}
+
+/// Whether the origin says in so many words that a response is the same for everybody.
+pub fn is_public(response: &HeaderMap, policy: &CachePolicy) -> bool {
+    let control = directives(response, policy);
+    control.public || control.s_maxage.is_some()
+}
+
+/// The directives of a response. Stripping its cookie is like `private="Set-Cookie"`.
+fn directives(response: &HeaderMap, policy: &CachePolicy) -> CacheControl {
+    let mut control = CacheControl::of(response, &policy.cache_control_targets);
+    if policy.set_cookie == SetCookie::Strip {
+        control.withheld.push(SET_COOKIE);
+    }
+    control
 }
 
 /// Checks the method, the status and `must-understand` (RFC 9111 §3).
@@ -276,7 +292,7 @@ fn check_sharing(
         return Err(Unstorable::Authorization);
     }
     tags::check(response)?;
-    match vary(response) {
+    match selectors(response) {
         Vary::Any => Err(Unstorable::VaryAny),
         Vary::Fields(fields) if fields.len() > VARY_FIELDS_MAX => Err(Unstorable::VaryTooMany),
         Vary::None | Vary::Fields(_) => Ok(()),
@@ -666,13 +682,19 @@ mod tests {
     }
 
     #[test]
-    fn a_cookie_is_shared_only_when_the_origin_asked_for_reuse() {
+    fn cookie_is_shared_only_if_site_and_origin_ask_for_it() {
         // RFC 9111 §7.3 leaves it to explicit directives.
-        let cookie = "set-cookie:a=b|etag:\"a\"|cache-control:";
-        check("", 200, &format!("{cookie}max-age=60"), Ok(60));
-        check("", 200, &format!("{cookie}s-maxage=60"), Ok(60));
-        for value in ["", "public", "max-age=0", "max-age=60, no-cache"] {
-            check("", 200, &format!("{cookie}{value}"), Err(Unstorable::SetCookie));
+        let stored = |set_cookie, control: &str| {
+            let policy = CachePolicy { set_cookie, ..CachePolicy::default() };
+            under(policy, &format!("set-cookie:a=b|etag:\"a\"|cache-control:{control}")).map(drop)
+        };
+        for control in ["max-age=60", "s-maxage=60"] {
+            assert_eq!(stored(SetCookie::Pass, control), Err(Unstorable::SetCookie));
+            assert_eq!(stored(SetCookie::Share, control), Ok(()));
+        }
+        for control in ["", "public", "max-age=0", "max-age=60, no-cache"] {
+            assert_eq!(stored(SetCookie::Share, control), Err(Unstorable::SetCookie));
+            assert_eq!(stored(SetCookie::Strip, control), Ok(()));
         }
     }
 

@@ -30,10 +30,48 @@ pub enum Vary {
     Fields(Vec<HeaderName>),
 }
 
+/// Names the request headers that select a copy although its `Vary` does not name them. The node
+/// that asks the origin writes it; it is stored and travels between tiers, but not to viewers.
+pub static IMPLICIT_VARY: HeaderName = HeaderName::from_static("shoal-vary");
+
 /// Reads `Vary`.
 pub fn vary(response: &HeaderMap) -> Vary {
+    named(field::all_members(response, &VARY))
+}
+
+/// All request headers that select a response: those in `Vary` and in [`IMPLICIT_VARY`].
+pub fn selectors(response: &HeaderMap) -> Vary {
+    named(field::all_members(response, &VARY).chain(field::all_members(response, &IMPLICIT_VARY)))
+}
+
+/// The names in [`IMPLICIT_VARY`].
+pub fn implicit_vary(response: &HeaderMap) -> Vec<HeaderName> {
+    named(field::all_members(response, &IMPLICIT_VARY)).into_fields()
+}
+
+/// Replaces [`IMPLICIT_VARY`] by `names`.
+pub fn set_implicit_vary(response: &mut HeaderMap, names: &[HeaderName]) {
+    response.remove(&IMPLICIT_VARY);
+    for (at, name) in names.iter().enumerate() {
+        if !names[..at].contains(name) {
+            response.append(&IMPLICIT_VARY, name.clone().into());
+        }
+    }
+}
+
+impl Vary {
+    /// The listed fields; none if there is no list.
+    pub fn into_fields(self) -> Vec<HeaderName> {
+        match self {
+            Vary::None | Vary::Any => Vec::new(),
+            Vary::Fields(fields) => fields,
+        }
+    }
+}
+
+fn named<'a>(members: impl Iterator<Item = &'a [u8]>) -> Vary {
     let mut fields: Vec<HeaderName> = Vec::new();
-    for member in field::all_members(response, &VARY) {
+    for member in members {
         if member == b"*" {
             return Vary::Any;
         }

@@ -98,7 +98,7 @@ struct Case {
 /// The known differences: the reason why our decision is right, and which cases it applies to.
 type Difference = (&'static str, fn(&Case) -> bool);
 
-const DIFFERENCES: [Difference; 18] = [
+const DIFFERENCES: [Difference; 17] = [
     ("RFC 9111 §5.2: no space belongs before the =, so it is no lifetime (§4.2.1)", |case| {
         case.response.contains("max-age =")
     }),
@@ -135,9 +135,6 @@ const DIFFERENCES: [Difference; 18] = [
         case.response.contains("age:30, 0")
     }),
     ("RFC 9111 §4.2.3: Date tells an age too", |case| case.response.contains("date:EARLIER")),
-    ("RFC 9111 §7.3 leaves it to us: a cookie is shared when its answer has a lifetime", |case| {
-        case.response.contains("set-cookie")
-    }),
     ("an answer that a cookie may have shaped is shared only with a lifetime of its own", |case| {
         case.first.contains("cookie")
     }),

@@ -320,6 +320,15 @@ fn tls_terms_are_read_and_written_as_they_were() {
     check("tls-terms-1", &Command::PutDistribution(distribution(secured)));
 }
 
+#[test]
+fn sharing_settings_are_read_and_written_as_they_were() {
+    let mut site = plain();
+    site["ignore_headers"] = json!(["x-trace-*"]);
+    site["default_cache_behavior"]["cache_policy"] =
+        json!({ "set_cookie": "strip", "collapse_timeout_ms": 250 });
+    check("sharing-1", &Command::PutDistribution(distribution(site)));
+}
+
 /// Edges, a vault, and what is in it. `apply` accepts all of it after [`all_commands`].
 fn secrets() -> Vec<Envelope> {
     let known = "a name written in this file";

@@ -27,8 +27,8 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use futures_util::future::BoxFuture;
-use model::limits::VIEWER_FETCHES_MAX;
 use model::limits::origins::{RESPONSE_FIELDS_MAX, RESPONSE_HEADER_BYTES_MAX};
+use model::limits::{VIEWER_FETCHES_MAX, VIEWER_STREAMS_OPEN_MAX};
 use model::origin::OriginHttpVersion;
 use model::{Host, Origin, Party};
 use serve::{Interim, OriginAnswer, OriginError, OriginRequest, Origins};
@@ -52,7 +52,7 @@ pub struct Outbound {
 impl Outbound {
     /// An empty pool without settings of its own; must be called inside a tokio runtime.
     pub fn new() -> Outbound {
-        Outbound::within(Reach::default(), VIEWER_FETCHES_MAX)
+        Outbound::within(Reach::default(), VIEWER_FETCHES_MAX + VIEWER_STREAMS_OPEN_MAX)
     }
 
     /// The same with the settings in `reach`. The viewers of one address have at most

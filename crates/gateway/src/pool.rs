@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use http::HeaderMap;
 use hyper::client::conn::http1::SendRequest;
-use model::limits::origins::LONG_POLLS_PER_VIEWER_MAX;
+
 use model::origin::{OriginHttpVersion, is_event_stream};
 use model::{Host, Origin, Party};
 use serve::OriginError;
@@ -82,7 +82,7 @@ impl Pool {
 
     fn lane_to(&self, origin: &Origin, tls: bool, purpose: Purpose) -> Lane {
         let by_viewer_max = match purpose {
-            Purpose::Fetches => self.by_viewer_max.saturating_add(LONG_POLLS_PER_VIEWER_MAX),
+            Purpose::Fetches => self.by_viewer_max,
             // `serve` has already counted those of each viewer.
             Purpose::WebSockets => usize::MAX,
         };

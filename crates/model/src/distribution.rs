@@ -19,6 +19,7 @@ use crate::viewer_certificate::{CertificateChoice, HttpVersion, ViewerCertificat
 
 mod check;
 mod cookies;
+mod headers;
 mod methods;
 mod secrets;
 
@@ -66,6 +67,12 @@ pub struct Distribution {
     #[serde(default = "cookies::usual")]
     #[cfg_attr(feature = "schema", schema(default = cookies::usual))]
     pub ignore_cookies: Vec<NamePattern>,
+    /// Request headers that count as not sent wherever a response may be shared, unless its `Vary`
+    /// names them. By default these are the ones that browsers and load balancers add to every
+    /// request. Case does not matter.
+    #[serde(default = "headers::usual", skip_serializing_if = "headers::is_usual")]
+    #[cfg_attr(feature = "schema", schema(default = headers::usual))]
+    pub ignore_headers: Vec<NamePattern>,
     /// How large the header of a request may be.
     #[serde(default)]
     pub limits: RequestLimits,
@@ -172,6 +179,7 @@ impl Distribution {
             default_root_object: None,
             merge_slashes: false,
             ignore_cookies: cookies::usual(),
+            ignore_headers: headers::usual(),
             limits: RequestLimits::default(),
             purging: Purging::default(),
             viewer_certificate: None,

@@ -180,6 +180,8 @@ pub enum Obstacle {
     Cookie,
     /// Another reason, which no setting should change.
     Other,
+    /// The response sets a cookie.
+    SetCookie,
 }
 
 /// The hash of a URL without its query.

@@ -220,6 +220,11 @@ pub const CROWD_PIECES_MAX: usize = 32;
 /// configured otherwise: an eighth of the connections that an origin takes by default. Further
 /// fetches wait in turn.
 pub const VIEWER_FETCHES_MAX: usize = 128;
+/// Event streams, long polls and long downloads that one address may have open besides: together
+/// less than the half of an origin's connections that an address may use by default.
+pub const VIEWER_STREAMS_OPEN_MAX: usize = 256;
+/// How long a request to an origin runs before it counts as a stream, not as a fetch.
+pub const FETCH_TO_STREAM: Duration = Duration::from_secs(1);
 /// How long a fetch waits for others of the same viewer address before the requests that wait for
 /// it start over.
 pub const VIEWER_TURN: Duration = Duration::from_secs(2);
@@ -247,6 +252,9 @@ pub const SLICED_BYTES_MAX: u64 = 1_000_000 * SLICE_BYTES;
 pub const SLICES_AHEAD_MAX: u64 = 8;
 /// Slices fetched beyond the end of a range when the viewer seems to read the object in order.
 pub const SLICES_BEYOND: u64 = 2;
+/// Slices at the start of an unfinished download from which on its rest is fetched by ranges. With
+/// fewer, the object is fetched anew as one response, which works with every origin.
+pub const RESUMED_SLICES_MIN: u64 = 32;
 /// Attempts to fetch one slice: a fetch can break, be purged, or return another version.
 pub const SLICE_ATTEMPTS_MAX: usize = 4;
 /// Bytes of the smallest response that is compressed at the edge, as CloudFront does: below, the
@@ -276,9 +284,12 @@ pub const PEER_FIRST_BYTE: Duration = Duration::from_secs(35);
 /// How long a node that is behind the asking node's log position waits to catch up before it
 /// refuses.
 pub const CATCH_UP: Duration = Duration::from_millis(500);
-/// How long requests for an uncacheable resource are fetched in parallel instead of collapsed
-/// (hit-for-miss).
-pub const HIT_FOR_MISS: Duration = Duration::from_secs(10);
+/// How long a URL counts as uncacheable after such a response, as in Varnish.
+pub const HIT_FOR_MISS: Duration = Duration::from_secs(120);
+/// How long a request waits for the fetch that shows whether its own headers change a response.
+pub const COMPARISON_WAIT: Duration = Duration::from_secs(5);
+/// How long a node that cannot connect to an origin passes requests through a shield instead.
+pub const RELAY_MEMORY: Duration = Duration::from_secs(60 * 60);
 /// How long a request of a distribution with `freshness = "confirm"` waits for the voters: a few
 /// round trips across the world.
 pub const CONFIRM: Duration = Duration::from_secs(1);
@@ -319,8 +330,9 @@ pub const REASON_BYTES_MAX: usize = 1024;
 /// Bytes of the URI in a certificate that identifies its node: three names, the tiers, and a
 /// reserve.
 pub const IDENTITY_BYTES_MAX: usize = 512;
-/// Streams that a peer may have open at once on one connection.
-pub const STREAMS_MAX: usize = 1024;
+/// Streams that a peer may have open at once on one connection. Event streams and long polls keep
+/// theirs for long.
+pub const STREAMS_MAX: usize = 4096;
 /// Unidirectional streams that a peer may have open at once: one gossip message each.
 pub const CASTS_MAX: usize = 64;
 /// Gossip messages that wait for one peer; beyond it they are dropped, since gossip repeats itself.
@@ -337,6 +349,9 @@ pub const FAILURES_QUEUED_MAX: usize = 1024;
 pub const STREAM_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
 /// Bytes in flight on one connection, in each direction.
 pub const LINK_WINDOW_BYTES: u32 = 64 * 1024 * 1024;
+/// Bytes that have arrived on one connection and are not read yet. A download that waits for a slow
+/// viewer leaves a stream's window unread, and 256 of them must not stop all other streams.
+pub const LINK_UNREAD_BYTES_MAX: u32 = 257 * STREAM_WINDOW_BYTES;
 /// How long a peer may take to shake hands and say hello.
 pub const HANDSHAKE: Duration = Duration::from_secs(5);
 /// How often an idle connection sends a keep-alive.

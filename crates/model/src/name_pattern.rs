@@ -5,8 +5,8 @@ use serde::{Deserialize, Serialize};
 use crate::limits::NAME_PATTERN_BYTES_MAX;
 use crate::name::{Invalid, checked_text};
 
-/// The name of a cookie or of a form's field. One `*` in it stands for any characters. Case
-/// matters.
+/// The name of a cookie, a header or a form's field. One `*` in it stands for any characters. Case
+/// matters, except for headers.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema), schema(value_type = String))]
 #[cfg_attr(feature = "schema", schema(examples("_ga_*")))]
@@ -30,6 +30,17 @@ impl NamePattern {
     /// The pattern as written.
     pub fn as_str(&self) -> &str {
         &self.0
+    }
+
+    /// Whether it covers the header called `name`, in which case does not matter.
+    pub fn matches_header(&self, name: &http::HeaderName) -> bool {
+        let name = name.as_str();
+        let Some((start, end)) = self.0.split_once('*') else {
+            return name.eq_ignore_ascii_case(&self.0);
+        };
+        name.len() >= start.len() + end.len()
+            && name[..start.len()].eq_ignore_ascii_case(start)
+            && name[name.len() - end.len()..].eq_ignore_ascii_case(end)
     }
 
     /// Whether it covers `name`.

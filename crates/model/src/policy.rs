@@ -72,6 +72,39 @@ pub struct CachePolicy {
     /// Whether responses with `private` or `no-store` are cached nevertheless, and shared by all
     /// viewers. If that is wrong for a page, one viewer gets the page of another.
     pub dangerously_cache_private: bool,
+    /// What happens to a response with `Set-Cookie`.
+    #[serde(skip_serializing_if = "SetCookie::is_default")]
+    pub set_cookie: SetCookie,
+    /// Milliseconds that a viewer with credentials waits for another viewer's fetch of a URL that
+    /// is not known to be cacheable. Then it sends its own request.
+    #[serde(skip_serializing_if = "is_default_collapse_timeout")]
+    pub collapse_timeout_ms: u32,
+}
+
+/// What happens to a response with `Set-Cookie`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "lowercase")]
+pub enum SetCookie {
+    /// It is not stored.
+    #[default]
+    Pass,
+    /// It is stored without the cookie, which only the viewer gets whose request was answered.
+    Strip,
+    /// It is stored with the cookie if the origin gives it a lifetime: all viewers get that cookie.
+    Share,
+}
+
+impl SetCookie {
+    fn is_default(&self) -> bool {
+        *self == SetCookie::default()
+    }
+}
+
+const COLLAPSE_TIMEOUT_MS: u32 = 1_000;
+
+fn is_default_collapse_timeout(milliseconds: &u32) -> bool {
+    *milliseconds == COLLAPSE_TIMEOUT_MS
 }
 
 /// Which query strings or cookies a policy selects, by name. Case matters.
@@ -173,6 +206,16 @@ impl CachePolicy {
         seconds(self.stale_if_error_seconds)
     }
 
+    /// How long a viewer with credentials waits for another viewer's fetch of an unknown URL.
+    pub fn collapse_timeout(&self) -> Duration {
+        Duration::from_millis(self.collapse_timeout_ms.into())
+    }
+
+    /// Whether nothing is ever stored.
+    pub fn is_disabled(&self) -> bool {
+        self.max_ttl_seconds == 0
+    }
+
     /// Whether `Accept-Encoding` is reduced to the codings enabled here, instead of used as it was
     /// sent.
     pub fn normalises_accept_encoding(&self) -> bool {
@@ -204,6 +247,8 @@ impl Default for CachePolicy {
             enable_accept_encoding_brotli: false,
             enable_accept_encoding_zstd: false,
             dangerously_cache_private: false,
+            set_cookie: SetCookie::default(),
+            collapse_timeout_ms: COLLAPSE_TIMEOUT_MS,
         }
     }
 }

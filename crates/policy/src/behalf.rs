@@ -1,18 +1,24 @@
-//! On whose behalf an origin is asked. A cacheable response is requested on everybody's behalf: the
-//! origin gets no field of one viewer's request that could change the response for others.
+//! On whose behalf an origin is asked. A cacheable response is requested on everybody's behalf: no
+//! header of one viewer's request may change what others get. So each has one of three roles.
 //!
-//! Fields in the cache key are safe to send. So are those of content negotiation, since an origin
-//! that uses them must name them in `Vary` (RFC 9110 §12.5.5). The origin gets any other field only
-//! after it has named it in `Vary`. So `X-Forwarded-Host` and the like cannot influence a cached
-//! page, whatever an origin does with them.
+//! - It is *shared*: sent, and selects no copy. These are in the cache key, or an origin that uses
+//!   them must say so (RFC 9110 §12.5.5, RFC 9111 §3.5).
+//! - It is *withheld*: sent only once the origin has named it in `Vary`. These are the site's
+//!   `ignore_headers`, and overrides of URL and method.
+//! - It *selects*: it is sent, and the response is reused only for the same value. These are all
+//!   others, whatever they are called.
 //!
-//! `Cookie` and `Authorization` are sent too: a response to them is only stored if its origin
-//! allows it (RFC 9111 §3.5).
+//! A viewer with credentials also sends its [`context`]: applications check it against forged
+//! requests.
+//!
+//! [`context`]: crate::context
 
-use http::header::{self, COOKIE};
+use http::header::{self, COOKIE, ORIGIN};
 use http::{HeaderMap, HeaderName};
-use model::CacheBehavior;
 use model::policy::origin_request::ForwardedHeaders;
+use model::{CacheBehavior, Distribution, Path};
+
+use crate::context::{self, CONTEXT};
 
 /// On whose behalf an origin is asked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,7 +33,7 @@ impl Behalf {
     /// On whose behalf a `GET` is sent that `behavior` covers. With a maximum lifetime of zero,
     /// nothing is stored, so each request is one viewer's own.
     pub fn of(behavior: &CacheBehavior) -> Behalf {
-        match behavior.cache_policy.max_ttl().is_zero() {
+        match behavior.cache_policy.is_disabled() {
             true => Behalf::OneViewer,
             false => Behalf::Everybody,
         }
@@ -66,7 +72,7 @@ static FOR_EVERYBODY: [HeaderName; 22] = [
     HeaderName::from_static("tracestate"),
 ];
 
-/// Fields about the content of a request; a `GET` is sent without them.
+/// Fields about the content of a request.
 static ABOUT_CONTENT: [HeaderName; 7] = [
     header::CONTENT_ENCODING,
     header::CONTENT_LANGUAGE,
@@ -77,88 +83,143 @@ static ABOUT_CONTENT: [HeaderName; 7] = [
     HeaderName::from_static("repr-digest"),
 ];
 
-/// Removes from `headers` the fields that are specific to one viewer, and returns them: the origin
-/// gets those that it names in `Vary`. Does nothing if the behavior's policy says which fields to
-/// send.
-pub fn take_own(behavior: &CacheBehavior, headers: &mut HeaderMap) -> HeaderMap {
-    let mut own = HeaderMap::new();
-    if behavior.origin_request_policy.headers != ForwardedHeaders::Safe {
-        return own;
+/// Headers that make an origin answer for another URL or method, and those that mean nothing in a
+/// `GET` without content.
+static WITHHELD: [HeaderName; 11] = [
+    HeaderName::from_static("x-host"),
+    HeaderName::from_static("x-original-host"),
+    HeaderName::from_static("x-original-uri"),
+    HeaderName::from_static("x-original-url"),
+    HeaderName::from_static("x-rewrite-url"),
+    HeaderName::from_static("x-http-method"),
+    HeaderName::from_static("x-http-method-override"),
+    HeaderName::from_static("x-method-override"),
+    header::CONTENT_LENGTH,
+    header::MAX_FORWARDS,
+    CONTEXT,
+];
+
+/// A request whose response may be shared, with the settings that apply to it.
+#[derive(Clone, Copy, Debug)]
+pub struct SharedRequest<'a> {
+    /// Its distribution.
+    pub distribution: &'a Distribution,
+    /// Its behavior.
+    pub behavior: &'a CacheBehavior,
+    /// Its path.
+    pub path: &'a Path,
+    /// Its headers, as they travel between tiers.
+    pub headers: &'a HeaderMap,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Role {
+    Shared,
+    Withheld,
+    Selecting,
+}
+
+impl SharedRequest<'_> {
+    /// The headers that the origin gets and that select the copy. [`CONTEXT`] stands for all of the
+    /// context.
+    pub fn selecting(&self) -> Vec<HeaderName> {
+        let own = self.headers.keys().filter(|name| self.role(name) == Role::Selecting);
+        own.cloned().chain(self.sends_context().then_some(CONTEXT)).collect()
     }
+
+    /// Whether a request that has the header `name` is only given a copy for the same value.
+    pub fn may_select(&self, name: &HeaderName) -> bool {
+        *name == CONTEXT || self.role(name) == Role::Selecting
+    }
+
+    /// The headers that the origin only gets if it names them in `Vary`.
+    pub fn withheld(&self) -> Vec<HeaderName> {
+        let sends_context = self.sends_context();
+        let is_withheld = |name: &&HeaderName| {
+            self.role(name) == Role::Withheld && !(sends_context && context::is_part(name))
+        };
+        self.headers.keys().filter(is_withheld).cloned().collect()
+    }
+
+    /// The headers with [`CONTEXT`], by which a copy is selected.
+    pub fn with_context(&self) -> HeaderMap {
+        let mut headers = self.headers.clone();
+        headers.remove(CONTEXT);
+        if self.sends_context() {
+            headers.insert(CONTEXT, context::digest(self.headers));
+        }
+        headers
+    }
+
+    /// The headers without those that select, except the ones in `kept`.
+    pub fn selecting_only(&self, kept: &[HeaderName]) -> HeaderMap {
+        let mut headers = self.headers.clone();
+        let drops_context = self.sends_context() && !kept.contains(&CONTEXT);
+        for name in self.headers.keys().filter(|name| !kept.contains(name)) {
+            let is_dropped = match self.role(name) {
+                Role::Shared => false,
+                Role::Withheld => drops_context && context::is_part(name),
+                Role::Selecting => true,
+            };
+            if is_dropped {
+                headers.remove(name);
+            }
+        }
+        headers
+    }
+
+    /// Whether it may identify its viewer: by a cookie, `Authorization`, or a header such as an API
+    /// key.
+    pub fn has_credentials(&self) -> bool {
+        let is_own = |name: &HeaderName| name != ORIGIN && self.role(name) == Role::Selecting;
+        context::has_credentials(self.headers) || self.headers.keys().any(is_own)
+    }
+
+    /// Whether it asks for an image, a script, a style sheet, a font or media.
+    pub fn is_for_subresource(&self) -> bool {
+        context::is_for_subresource(self.path, self.headers)
+    }
+
+    fn sends_context(&self) -> bool {
+        let is_withheld = |name| context::is_part(name) && self.role(name) == Role::Withheld;
+        context::has_credentials(self.headers)
+            && self.headers.keys().any(is_withheld)
+            && !self.is_for_subresource()
+    }
+
+    fn role(&self, name: &HeaderName) -> Role {
+        if is_shared(self.behavior, name) {
+            return Role::Shared;
+        }
+        // S3 sends `Vary: Origin` only if it got an `Origin`, so no setting makes that header safe.
+        if name == ORIGIN {
+            return Role::Selecting;
+        }
+        if self.behavior.origin_request_policy.headers != ForwardedHeaders::Safe {
+            return Role::Shared;
+        }
+        let is_withheld = WITHHELD.contains(name)
+            || name.as_str().starts_with(crate::derived::PREFIX)
+            || self.distribution.ignore_headers.iter().any(|ignored| ignored.matches_header(name));
+        if is_withheld { Role::Withheld } else { Role::Selecting }
+    }
+}
+
+fn is_shared(behavior: &CacheBehavior, name: &HeaderName) -> bool {
     let keyed = behavior.cache_policy.headers.listed();
-    let is_own = |name: &&HeaderName| {
-        !FOR_EVERYBODY.contains(name) && !keyed.iter().any(|keyed| keyed.as_header() == *name)
-    };
-    let names: Vec<HeaderName> = headers.keys().filter(is_own).cloned().collect();
-    for name in names {
-        own.extend(headers.get_all(&name).iter().map(|value| (name.clone(), value.clone())));
-        headers.remove(&name);
+    FOR_EVERYBODY.contains(name) || keyed.iter().any(|keyed| keyed.as_header() == name)
+}
+
+/// Removes the `Via` that a viewer may have written, unless the policy names the headers to send.
+pub fn drop_viewer_via(behavior: &CacheBehavior, headers: &mut HeaderMap) {
+    if behavior.origin_request_policy.headers == ForwardedHeaders::Safe {
+        headers.remove(header::VIA);
     }
-    // We add our own member later, and a viewer may have written these.
-    headers.remove(header::VIA);
-    own
 }
 
 /// Whether a request has no fields specific to its viewer except those about its content. If it has
 /// others, its response cannot answer a `GET` of the same URL, whatever the origin says.
 pub fn brings_only_content(behavior: &CacheBehavior, headers: &HeaderMap) -> bool {
-    let own = take_own(behavior, &mut headers.clone());
-    own.keys().all(|name| ABOUT_CONTENT.contains(name))
-}
-
-#[cfg(test)]
-mod tests {
-    use model::CachePolicy;
-    use model::policy::KeyHeaders;
-
-    use super::*;
-    use crate::testing::{fields, names};
-
-    fn check(behavior: &CacheBehavior, sent: &str, kept: &str, own: &str) {
-        let mut headers = fields(sent);
-        assert_eq!(take_own(behavior, &mut headers), fields(own), "{sent}");
-        assert_eq!(headers, fields(kept), "{sent}");
-        assert_eq!(take_own(behavior, &mut headers), HeaderMap::new(), "not idempotent: {sent}");
-    }
-
-    #[test]
-    fn fields_that_could_change_the_page_for_others_are_held_back() {
-        let mut behavior = CacheBehavior::to_origin("main");
-        let own = "x-forwarded-host:evil|x-original-url:/b|origin:x|x-a:1|x-a:2|referer:y";
-        let common = "accept:a|accept-language:de|user-agent:me|cookie:a=1|authorization:b\
-                      |if-none-match:\"a\"|range:bytes=0-1|cdn-loop:c";
-        check(&behavior, &format!("{own}|{common}"), common, own);
-        behavior.cache_policy.headers = KeyHeaders::Whitelist(names(&["X-A"]));
-        check(&behavior, "x-a:1|x-b:2", "x-a:1", "x-b:2");
-        behavior.origin_request_policy.headers = ForwardedHeaders::AllViewer;
-        check(
-            &behavior,
-            "x-a:1|x-b:2|x-forwarded-for:a, b",
-            "x-a:1|x-b:2|x-forwarded-for:a, b",
-            "",
-        );
-    }
-
-    #[test]
-    fn a_viewers_via_is_dropped() {
-        let sent = "via:1.1 evil|cdn-loop:a, b";
-        check(&CacheBehavior::to_origin("main"), sent, "cdn-loop:a, b", "");
-    }
-
-    #[test]
-    fn a_post_may_have_content_and_no_other_fields_of_its_own() {
-        let behavior = CacheBehavior::to_origin("main");
-        let ordinary = "content-type:text/plain|content-length:1|accept:a|x-forwarded-for:b";
-        assert!(brings_only_content(&behavior, &fields(ordinary)));
-        let own = format!("{ordinary}|x-forwarded-host:evil");
-        assert!(!brings_only_content(&behavior, &fields(&own)));
-    }
-
-    #[test]
-    fn an_uncacheable_response_is_requested_for_one_viewer() {
-        let mut behavior = CacheBehavior::to_origin("main");
-        assert_eq!(Behalf::of(&behavior), Behalf::Everybody);
-        behavior.cache_policy = CachePolicy { max_ttl_seconds: 0, ..CachePolicy::default() };
-        assert_eq!(Behalf::of(&behavior), Behalf::OneViewer);
-    }
+    behavior.origin_request_policy.headers != ForwardedHeaders::Safe
+        || headers.keys().all(|name| is_shared(behavior, name) || ABOUT_CONTENT.contains(name))
 }

@@ -41,10 +41,15 @@ pub(crate) fn is_selected(names: &Names, cookie: &Cookie<'_>) -> bool {
 
 /// Removes the cookies that `distribution` ignores from a `GET` or `HEAD` that `behavior` covers,
 /// unless one of its policies lists them, and those with which viewers get restricted content. If
-/// no response is ever stored, the origin gets them all.
-pub fn ignore(distribution: &Distribution, behavior: &CacheBehavior, headers: &mut HeaderMap) {
+/// no response is ever stored, the origin gets them all. Returns the `Cookie` lines as they were
+/// sent, if it changes them.
+pub fn ignore(
+    distribution: &Distribution,
+    behavior: &CacheBehavior,
+    headers: &mut HeaderMap,
+) -> Vec<HeaderValue> {
     if !headers.contains_key(COOKIE) || Behalf::of(behavior) == Behalf::OneViewer {
-        return;
+        return Vec::new();
     }
     let policies = [&behavior.cache_policy.cookies, &behavior.origin_request_policy.cookies];
     let is_listed = |cookie: &Cookie<'_>| {
@@ -56,9 +61,12 @@ pub fn ignore(distribution: &Distribution, behavior: &CacheBehavior, headers: &m
         let is_ours = is_signed_cookie(cookie.name);
         is_ours || ignored.any(|pattern| pattern.matches(cookie.name)) && !is_listed(cookie)
     };
-    if all(headers).any(|cookie| is_ignored(&cookie)) {
-        retain(headers, |cookie| !is_ignored(cookie));
+    if !all(headers).any(|cookie| is_ignored(&cookie)) {
+        return Vec::new();
     }
+    let sent = headers.get_all(COOKIE).iter().cloned().collect();
+    retain(headers, |cookie| !is_ignored(cookie));
+    sent
 }
 
 /// Keeps only the cookies that `key` or `origin` selects.

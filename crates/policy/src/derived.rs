@@ -11,7 +11,8 @@ use model::{CacheBehavior, Country};
 /// The country of an address that is not in the table.
 const UNKNOWN: &str = "ZZ";
 const COUNTRY: &str = "cloudfront-viewer-country";
-const PREFIX: &str = "cloudfront-";
+/// The start of the names of all derived fields.
+pub(crate) const PREFIX: &str = "cloudfront-";
 
 /// The kind of device, as guessed from a `User-Agent`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -142,6 +142,18 @@ pub fn beyond_the_key<'a>(behavior: &CacheBehavior, headers: &'a HeaderMap) -> C
     left
 }
 
+/// Removes `Authorization` and the cookies from a request, as far as they are not in its key.
+pub fn drop_credentials(behavior: &CacheBehavior, headers: &mut HeaderMap) {
+    let policy = &behavior.cache_policy;
+    let is_keyed = |name| policy.headers.listed().iter().any(|keyed| *keyed.as_header() == name);
+    if !is_keyed(header::AUTHORIZATION) {
+        headers.remove(header::AUTHORIZATION);
+    }
+    if !is_keyed(COOKIE) {
+        cookies::keep(headers, &policy.cookies, &Names::None);
+    }
+}
+
 /// A policy that sends nothing besides the cache key.
 #[cfg(test)]
 pub(crate) fn strictest() -> model::OriginRequestPolicy {

@@ -20,6 +20,7 @@ pub mod query;
 pub mod key;
 pub mod forward;
 pub mod behalf;
+pub mod context;
 pub mod cors;
 pub mod headers;
 pub mod timing;
@@ -30,8 +31,9 @@ pub mod function;
 mod testing;
 
 pub use access::{NoAccess, guards, is_blocked};
-pub use behalf::{Behalf, brings_only_content, take_own};
+pub use behalf::{Behalf, SharedRequest, brings_only_content, drop_viewer_via};
 pub use behavior::{matches, place};
+pub use context::CONTEXT;
 pub use cookies::ignore as ignore_cookies;
 pub use cors::Asked;
 pub use country::CountryTable;
@@ -39,7 +41,8 @@ pub use derived::derive;
 pub use encryption::Unencryptable;
 pub use error_page::{ErrorPage, error_min_ttl, error_page};
 pub use forward::{
-    beyond_the_key, forwarded_handshake, forwarded_headers, forwarded_target, withhold_cookies,
+    beyond_the_key, drop_credentials, forwarded_handshake, forwarded_headers, forwarded_target,
+    withhold_cookies,
 };
 pub use headers::{Dressing, dress};
 pub use key::{is_by_url_alone, kept_path, key, parts};

@@ -110,7 +110,7 @@ pub enum Outcome {
     Revalidated,
     /// From the next hop.
     Miss,
-    /// From the origin, since no cache may answer the method.
+    /// From the origin, since no cache may answer the request.
     Pass,
     /// From this node itself: a purge by a viewer, or `OPTIONS` that goes no further.
     Local,
@@ -286,7 +286,7 @@ impl Account {
             (None, Verdict::Hit) => Outcome::Hit,
             (None, Verdict::Stale) => Outcome::Stale,
             (None, Verdict::Revalidated(_)) => Outcome::Revalidated,
-            (None, Verdict::Forwarded(Why::Method)) => Outcome::Pass,
+            (None, Verdict::Forwarded(Why::Method | Why::Bypass)) => Outcome::Pass,
             (None, Verdict::Forwarded(_)) => Outcome::Miss,
         }
     }

@@ -2,14 +2,17 @@
 
 use std::sync::Arc;
 
-use caching::{Coding, Missing, Rules, Terms, Unstorable, Vary};
+use caching::{Coding, Missing, Rules, Terms, Unstorable};
 use control::{Standing, State, Tentative};
 use http::header::{
-    IF_MATCH, IF_MODIFIED_SINCE, IF_NONE_MATCH, IF_RANGE, IF_UNMODIFIED_SINCE, RANGE,
+    IF_MATCH, IF_MODIFIED_SINCE, IF_NONE_MATCH, IF_RANGE, IF_UNMODIFIED_SINCE, ORIGIN, RANGE,
 };
-use http::{HeaderMap, Method, StatusCode};
+use http::{HeaderMap, HeaderName, Method, StatusCode};
 use model::object::Head;
 use model::{Attributes, CacheBehavior, CacheKey, LogPosition, Moment, Party, Tags, Tier};
+
+use policy::SharedRequest;
+use wire::exchange::Mode;
 
 use crate::origin::Occasion;
 use crate::ports::Interim;
@@ -18,6 +21,13 @@ use crate::resolve::Resolved;
 /// A request for one object, by a viewer or by a peer.
 #[derive(Clone)]
 pub(crate) struct CacheRequest {
+    /// How it gets a response that is not in the cache.
+    pub(crate) mode: Mode,
+    /// Whether it takes the pass path if no shared copy can answer it. Otherwise it is fetched
+    /// alone.
+    pub(crate) may_pass: bool,
+    /// What it has in common with a second question for the same viewer's request.
+    pub(crate) hedge_id: Option<u64>,
     /// The tier in which this node is asked.
     pub(crate) tier: Tier,
     /// Whether a viewer or a peer waits. Only a viewer may get stale content.
@@ -50,7 +60,7 @@ pub(crate) struct CacheRequest {
     pub(crate) bypass: CacheBypass,
     /// Receives interim responses, if this request starts a fetch.
     pub(crate) interim: Option<Interim>,
-    /// The method of the request; a peer's is GET.
+    /// The method of the request; a peer's is GET, unless it is passed through.
     pub(crate) asked: Method,
     /// The slice to begin with if this is a large object. It is set if a viewer asks for a range,
     /// or a peer for a slice.
@@ -139,6 +149,11 @@ impl CacheRequest {
         self.resolved.behavior()
     }
 
+    /// Whether its response may come from one of several origins.
+    pub(crate) fn has_origin_group(&self) -> bool {
+        self.resolved.distribution.group_of(self.behavior()).is_some()
+    }
+
     /// The distribution's rules for how long a response with this status may be cached.
     pub(crate) fn rules(&self, status: StatusCode) -> Rules<'_> {
         let error_min_ttl = policy::error_min_ttl(&self.resolved.distribution, status);
@@ -171,19 +186,104 @@ impl CacheRequest {
         }
     }
 
-    /// Whether a response may be stored, and on what terms.
+    /// Whether a response may be stored, and on what terms. A part is judged like the whole.
     pub(crate) fn terms(&self, head: &Head) -> Result<Terms, Unstorable> {
-        let asked = policy::beyond_the_key(self.behavior(), &self.headers);
-        let rules = self.rules(head.status);
-        caching::storable(&self.method(), &asked, head.status, &head.headers, &rules)
+        self.terms_of(head.status, &head.headers)
+    }
+
+    /// The same for a response with this status and these fields.
+    pub(crate) fn terms_of(
+        &self,
+        status: StatusCode,
+        response: &HeaderMap,
+    ) -> Result<Terms, Unstorable> {
+        self.terms_for(&policy::beyond_the_key(self.behavior(), &self.headers), status, response)
+    }
+
+    /// The same for a request without credentials or directives: only the response decides.
+    pub(crate) fn anonymous_terms(&self, head: &Head) -> Result<Terms, Unstorable> {
+        self.terms_for(&HeaderMap::new(), head.status, &head.headers)
+    }
+
+    fn terms_for(
+        &self,
+        asked: &HeaderMap,
+        status: StatusCode,
+        response: &HeaderMap,
+    ) -> Result<Terms, Unstorable> {
+        let status = match status {
+            StatusCode::PARTIAL_CONTENT => StatusCode::OK,
+            status => status,
+        };
+        caching::storable(&self.method(), asked, status, response, &self.rules(status))
+    }
+
+    /// The request, for the rules about which of its headers an origin gets.
+    pub(crate) fn shared(&self) -> SharedRequest<'_> {
+        SharedRequest {
+            distribution: &self.resolved.distribution,
+            behavior: self.behavior(),
+            path: &self.resolved.asked.path,
+            headers: &self.headers,
+        }
     }
 
     /// The key of the variant that the request selects, given the head of a response.
     pub(crate) fn variant(&self, head: &Head) -> CacheKey {
-        match caching::vary(&head.headers) {
-            Vary::None | Vary::Any => self.key,
-            Vary::Fields(fields) => caching::variant_key(&self.key, &fields, &self.headers),
+        self.variant_by(&caching::selectors(&head.headers).into_fields(), &self.headers)
+    }
+
+    /// The key of the variant that a request with `headers` selects by `fields`.
+    pub(crate) fn variant_by(&self, fields: &[HeaderName], headers: &HeaderMap) -> CacheKey {
+        if !fields.contains(&policy::CONTEXT) {
+            return caching::variant_key(&self.key, fields, headers);
         }
+        let headers = SharedRequest { headers, ..self.shared() }.with_context();
+        caching::variant_key(&self.key, fields, &headers)
+    }
+
+    /// Whether a response with `status` that `fields` select may answer the request. Content also
+    /// answers requests with further headers, except `Origin`. An error or a temporary redirect
+    /// does not: it may be the answer to a missing API key.
+    pub(crate) fn accepts(&self, status: StatusCode, fields: &[HeaderName]) -> bool {
+        let is_content = status.is_success() || matches!(status.as_u16(), 300 | 301 | 308);
+        if !is_content {
+            return self.shared().selecting().iter().all(|name| fields.contains(name));
+        }
+        !self.headers.contains_key(ORIGIN)
+            || fields.contains(&ORIGIN)
+            || !self.shared().may_select(&ORIGIN)
+    }
+
+    /// Whether the response with `head`, which is shared under `key`, may answer the request.
+    pub(crate) fn selects(&self, head: &Head, key: CacheKey) -> bool {
+        let fields = caching::selectors(&head.headers).into_fields();
+        self.variant_by(&fields, &self.headers) == key && self.accepts(head.status, &fields)
+    }
+
+    /// The request for more of a shared response with the fields `response`, or for a newer version
+    /// of it. It has no header that could change that response without selecting it.
+    pub(crate) fn for_copy(&self, response: &HeaderMap) -> CacheRequest {
+        self.selecting_only(&caching::selectors(response).into_fields())
+    }
+
+    /// The request without conditions, ranges, and the headers that select a copy, except `kept`.
+    pub(crate) fn selecting_only(&self, kept: &[HeaderName]) -> CacheRequest {
+        let mut headers = self.shared().selecting_only(kept);
+        ABOUT_THE_ASKERS_COPY.iter().for_each(|name| drop(headers.remove(name)));
+        CacheRequest { headers: Arc::new(headers), ..self.clone() }
+    }
+
+    /// Adds `Range` and `If-Range` to the headers for the next tier, if slices are wanted.
+    pub(crate) fn add_range(&self, headers: &mut HeaderMap) {
+        for name in [RANGE, IF_RANGE].into_iter().filter(|_| self.has_range()) {
+            headers.extend(self.headers.get_all(&name).iter().map(|it| (name.clone(), it.clone())));
+        }
+    }
+
+    /// Whether it has a viewer's valid `Range`.
+    pub(crate) fn has_range(&self) -> bool {
+        self.slice.is_some() && self.headers.contains_key(RANGE)
     }
 
     /// The header fields for the next tier: all except those about the asker's own copy.

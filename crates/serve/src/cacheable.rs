@@ -1,28 +1,35 @@
-//! A viewer's request that a cache may answer, from its look-up to its response.
+//! A viewer's request that a cache may answer, from its look-up to its response. If no shared copy
+//! can, it takes the pass path.
 
 use std::mem;
 use std::sync::Arc;
 
 use futures_util::future::Either;
-use http::Method;
+use http::header::COOKIE;
+use http::{HeaderValue, Method};
 use model::Moment;
 
-use crate::account::{Account, Clue};
-use crate::cache::gate;
+use crate::account::{Account, Clue, Verdict};
+use crate::cache::{gate, lookup};
 use crate::cache_request::{CacheRequest, Consistency};
+use crate::fetch::uncacheable;
 use crate::message::Response;
-use crate::obtain;
+use crate::obtain::{self, Miss};
+use crate::origin::ViewerConnection;
 use crate::pass::pending;
 use crate::refusal::Refusal;
 use crate::representation::Representation;
 use crate::respond::{self, canary};
 use crate::visit::Visit;
 use crate::world::World;
+use crate::{pass, rewrite};
 
 /// The request, with what its response depends on.
 pub(crate) struct Cacheable {
     method: Method,
     request: CacheRequest,
+    /// The `Cookie` lines as they were sent, if some cookies are ignored.
+    cookies: Vec<HeaderValue>,
     clue: Option<Clue>,
 }
 
@@ -34,13 +41,15 @@ impl Cacheable {
         arrived_at: Moment,
         consistency: Consistency,
     ) -> Result<Box<Cacheable>, Refusal> {
+        let cookies = rewrite::cookies(visit);
         let clue = Clue::begin(world, visit);
         let headers = mem::take(&mut visit.headers);
-        let request = visit.cache_request(world, headers, arrived_at, consistency);
-        match gate::refuses(world, &request) {
-            true => Err(Refusal::Fenced),
-            false => Ok(Box::new(Cacheable { method: visit.method.clone(), request, clue })),
+        let mut request = visit.cache_request(world, headers, arrived_at, consistency);
+        request.may_pass = true;
+        if gate::refuses(world, &request) && !request.behavior().cache_policy.is_disabled() {
+            return Err(Refusal::Fenced);
         }
+        Ok(Box::new(Cacheable { method: visit.method.clone(), request, cookies, clue }))
     }
 
     /// The response, if it is at hand and may be served as it is; or else the request.
@@ -55,22 +64,71 @@ impl Cacheable {
         }
     }
 
-    /// The response from a disk or from the next tier.
+    /// The response from a disk, from the next tier, or by the pass path for this `connection`.
     pub(crate) async fn bring(
         mut self: Box<Self>,
         world: &Arc<World>,
+        connection: Option<ViewerConnection>,
         account: &mut Account,
     ) -> Result<Response, Refusal> {
         pending::catch_up(world, &mut self.request).await;
-        match obtain::bring(world, &self.request, account).await {
-            Ok(representation) => Ok(self.respond(world, representation, account)),
-            Err(refusal) => {
-                let clue = self.clue.take();
-                account.clue =
-                    clue.and_then(|clue| clue.complete(world, &self.request, account, None));
-                Err(refusal)
+        let answered = match obtain::bring(world, &self.request, account).await {
+            Ok(representation) if respond::partial::suffices(&self.request, &representation) => {
+                Ok(self.respond(world, representation, account))
             }
+            Ok(useless) => {
+                drop(useless);
+                Box::pin(self.pass(world, connection, account)).await
+            }
+            Err(Miss::Pass) => Box::pin(self.pass(world, connection, account)).await,
+            Err(Miss::Refused(refusal)) => Err(refusal),
+        };
+        if let Some(clue) = self.clue.take() {
+            account.clue = clue.complete(world, &self.request, account, None);
         }
+        answered
+    }
+
+    /// Sends the request to the origin as the viewer sent it. If that fails, a stale copy may still
+    /// answer it (RFC 5861 §4).
+    async fn pass(
+        &mut self,
+        world: &Arc<World>,
+        connection: Option<ViewerConnection>,
+        account: &mut Account,
+    ) -> Result<Response, Refusal> {
+        account.verdict = Verdict::Forwarded(caching::Why::Bypass);
+        (account.stored, account.collapsed) = (false, false);
+        let answered = pass::read::for_viewer(world, &self.as_sent(), connection).await;
+        let request = &self.request;
+        let found = lookup::find(world, request);
+        let status = answered.as_ref().map_or_else(Refusal::status, |answer| answer.head.status);
+        let may_stand_in = found.facts(world.host.now()).is_some_and(caching::may_serve_on_error);
+        if caching::is_failure(status) && may_stand_in {
+            let stale = found.serve(world, account, Verdict::Stale);
+            return Ok(self.respond(world, stale, account));
+        }
+        let mut answer = answered?;
+        let terms = request.terms(&answer.head);
+        uncacheable::note_passed(world, request, found.key, &answer.head, terms);
+        account.detail = match request.behavior().cache_policy.is_disabled() {
+            true => Some(caching::Unstorable::Disabled.as_str()),
+            false => terms.err().map(caching::Unstorable::as_str),
+        };
+        account.clue = self.clue.take().map(|clue| clue.passed(request, &mut answer));
+        Ok(respond::passed::to_viewer(world, request, *answer, account))
+    }
+
+    /// The request with the cookies that were ignored.
+    fn as_sent(&self) -> CacheRequest {
+        let mut request = self.request.clone();
+        if !self.cookies.is_empty() {
+            let headers = Arc::make_mut(&mut request.headers);
+            headers.remove(COOKIE);
+            headers.extend(self.cookies.iter().map(|line| (COOKIE, line.clone())));
+            policy::forwarded_headers(self.request.behavior(), headers);
+        }
+        request
     }
 
     fn respond(
@@ -79,7 +137,7 @@ impl Cacheable {
         mut representation: Representation,
         account: &mut Account,
     ) -> Response {
-        let Cacheable { method, request, clue } = self;
+        let Cacheable { method, request, clue, .. } = self;
         let clue = clue.take();
         account.clue =
             clue.and_then(|clue| clue.complete(world, request, account, Some(&mut representation)));

@@ -8,7 +8,9 @@
 pub(crate) mod share;
 pub(crate) mod fill;
 pub(crate) mod leftovers;
+mod marks;
 pub(crate) mod fills;
+pub(crate) mod uncacheable;
 pub(crate) mod memory_budget;
 pub(crate) mod collapse;
 pub(crate) mod route;
@@ -20,11 +22,12 @@ mod large;
 pub(crate) mod resume;
 pub(crate) mod refresh;
 pub(crate) mod outcome;
+pub(crate) mod compare;
 
 use std::sync::Arc;
 
 use bytes::Bytes;
-use caching::Terms;
+use caching::{Terms, Unstorable};
 use futures_util::StreamExt;
 use http::StatusCode;
 use model::limits::{CROWD_MIN, CROWD_PAUSE, OBJECT_BYTES_MAX};
@@ -41,7 +44,7 @@ use crate::cache_request::CacheRequest;
 use crate::fetch::collapse::Places;
 use crate::fetch::fill::writer::Writer;
 use crate::fetch::fill::{Brings, Opening, Sharing};
-use crate::fetch::large::Arranged;
+
 use crate::fetch::memory_budget::MemoryBudget;
 use crate::fetch::revalidate::Confirmed;
 use crate::fetch::route::Route;
@@ -57,14 +60,14 @@ pub(crate) async fn fetch(
     writer: Writer,
     places: Places,
     stale: Option<Arc<Entry>>,
-    _share: Option<share::Share>,
+    share: Option<share::Share>,
 ) {
     let fill = writer.fill().clone();
-    request.slice =
-        request.slice.filter(|_| may_slice(&places, &world, &request, stale.as_deref()));
+    // What is stored whole is small, and is fetched whole again.
+    request.slice = request.slice.filter(|_| !matches!(stale.as_deref(), Some(Entry::Object(_))));
     let request = &*request;
     let mut fetch = Fetch { world: &world, request, places, fill };
-    let mut route = fetch.route();
+    let mut route = fetch.route().hedged_as(places.hedge_id);
     let question = stale
         .as_deref()
         .and_then(Entry::copy)
@@ -94,31 +97,17 @@ pub(crate) async fn fetch(
         route = fetch.route();
         answered = route::first_answer(&world, request, None, &mut route).await;
     }
-    let arranged = match answered {
+    let mut answer = match answered {
         Err(failure) => return writer.fail(failure),
         Ok(answer) if answer.head.status == StatusCode::NOT_MODIFIED => {
             return writer.fail(Failure::Unreachable);
         }
-        Ok(answer) => fetch.arranged(answer, route).await,
+        Ok(answer) => answer,
     };
-    match arranged {
-        Err(failure) => writer.fail(failure),
-        Ok(Arranged::Whole(answer, route)) => fetch.take(writer, route, answer).await,
-        Ok(Arranged::Slice(answer, part)) => Box::pin(fetch.take_slice(writer, answer, part)).await,
+    match fetch.slices_of(&mut answer) {
+        Some(slices) => fetch.take_slices(writer, *answer, slices, share),
+        None => fetch.take(writer, route, answer).await,
     }
-}
-
-/// Whether to ask for one slice: only if the response may be stored, is not already stored whole,
-/// and is not known to be indivisible.
-fn may_slice(
-    places: &Places,
-    world: &World,
-    request: &CacheRequest,
-    stale: Option<&Entry>,
-) -> bool {
-    places.own.is_some()
-        && !matches!(stale, Some(Entry::Object(_)))
-        && !world.fills.is_unsliceable(&request.key, world.host.now())
 }
 
 impl Fetch<'_> {
@@ -128,12 +117,14 @@ impl Fetch<'_> {
         if writer.readers() >= CROWD_MIN {
             answer.body = crowd::gather(answer.body, self.world.host.sleep(CROWD_PAUSE)).await;
         }
-        let terms = self.terms(&answer.head);
-        let sharing = match &terms {
-            Ok(_) => self.share(&answer.head),
-            Err(reason) => Sharing::Nobody(reason.as_str()),
+        let terms = match answer.head.status {
+            // A part that is no slice marks its URL only if the whole is uncacheable too.
+            StatusCode::PARTIAL_CONTENT => {
+                self.terms(&answer.head, answer.privacy).and(Err(Unstorable::Partial))
+            }
+            _ => self.terms(&answer.head, answer.privacy),
         };
-        self.note_cacheability(answer.head.status, sharing);
+        let sharing = self.sharing(&answer.head, &answer, terms);
         let tags = self.tags(&answer.head);
         let Answered { head, body_bytes, trail, source, bypass, body, .. } = *answer;
         let is_wanted = terms.is_ok() && body_bytes.unwrap_or(0) <= OBJECT_BYTES_MAX;
@@ -141,6 +132,7 @@ impl Fetch<'_> {
             true => MemoryBudget::wanted(&self.world.fills, &writer, body_bytes),
             false => MemoryBudget::none(&self.world.fills, &writer),
         };
+        let is_stored = budget.is_wanted() && self.will_store(sharing, &head, body_bytes);
         let opening = writer.open(Opening {
             head,
             tags: tags.clone(),
@@ -149,6 +141,7 @@ impl Fetch<'_> {
             trail,
             source,
             sharing,
+            is_stored,
             revalidated: false,
             brings: Brings::Whole,
         });
@@ -157,7 +150,11 @@ impl Fetch<'_> {
             (Ok(_) | Err(_), _) => None,
         };
         let pumped = self.pump(&writer, &mut budget, &mut keeping, route, &opening, body);
-        match pumped.await {
+        let pumped = pumped.await;
+        if let (Sharing::Variant(key), None) = (sharing, body_bytes) {
+            self.world.fills.note_size(key, writer.written_bytes(), self.world.host.now());
+        }
+        match pumped {
             Ok(()) => writer.complete(),
             Err(Unfinished::GivenUp) => writer.give_up(),
             Err(Unfinished::Broken) => {}
@@ -172,12 +169,15 @@ impl Fetch<'_> {
         budget: &mut MemoryBudget<'_>,
         keeping: &mut Option<Keeping>,
         mut route: Route,
-        Opening { head, source, .. }: &Opening,
+        Opening { head, source, sharing, .. }: &Opening,
         mut body: BodyStream,
     ) -> Result<(), Unfinished> {
-        let expected = self.expected_bytes(head);
+        let expected = caching::stated_length(&head.headers);
         let mut weakened: Option<Box<Head>> = None;
-        let mut resumes = resume::ATTEMPTS_MAX;
+        // The origin is not asked again for what it has made for one request.
+        let is_final =
+            matches!(sharing, Sharing::Private(_)) || head.status == StatusCode::PARTIAL_CONTENT;
+        let mut resumes = if is_final { 0 } else { resume::ATTEMPTS_MAX };
         let (unfinished, occasion) = match source {
             Source::Origin => (Unfinished::GivenUp, Occasion::Completion),
             Source::Here | Source::Peer(..) => (Unfinished::Broken, Occasion::Wish),
@@ -243,11 +243,6 @@ impl Fetch<'_> {
         is_unasked
             || writer.readers() > 0
             || self.world.fills.leftovers.take(party, bytes, left, now)
-    }
-
-    fn expected_bytes(&self, head: &Head) -> Option<u64> {
-        let length = head.headers.get(http::header::CONTENT_LENGTH)?;
-        length.to_str().ok()?.parse().ok()
     }
 
     /// Stores the object if it may be stored and is still completely in memory.

@@ -186,17 +186,16 @@ async fn answer(
     if let Some(sent) = visit.websocket.take() {
         return Box::pin(pass::websocket::open(world, *visit, sent, account)).await;
     }
-    if !visit.is_cacheable_method() {
+    if !visit.is_plain_read() || authenticates_connection(&visit.headers) {
         return Box::pin(pass::through(world, *visit, account)).await;
     }
-    rewrite::cookies(&mut visit);
-    let consistency = visit::consistency(world, &visit.resolved.distribution).await;
+    let consistency = visit::consistency(world, &visit.resolved).await;
     let lookup = Cacheable::of(world, &mut visit, account.began, consistency)?;
     let missing = match lookup.at_hand(world, account) {
         Either::Left(response) => return Ok(response),
         Either::Right(missing) => missing,
     };
-    Box::pin(missing.bring(world, account)).await
+    Box::pin(missing.bring(world, ViewerConnection::of(&visit, false), account)).await
 }
 
 #[cfg(test)]

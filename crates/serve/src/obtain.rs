@@ -4,20 +4,45 @@
 use std::sync::Arc;
 
 use caching::{Plan, RequestDirectives};
-use model::limits::RESTARTS_MAX;
-use wire::exchange::Failure;
+use futures_util::future::Either;
+use model::limits::{COMPARISON_WAIT, RESTARTS_MAX};
+use wire::exchange::{Failure, Mode};
 
 use crate::account::{Account, Verdict};
-use crate::cache::lookup;
+use crate::cache::lookup::{self, Found};
 use crate::cache_request::{Asker, CacheBypass, CacheRequest};
 use crate::fetch::collapse::{self, Coalescing, Turn};
 use crate::fetch::outcome::{self, FetchOutcome};
-use crate::fetch::{refresh, share};
+use crate::fetch::{compare, refresh, share, uncacheable};
 use crate::pass::pending;
+use crate::race::within;
 use crate::refusal::Refusal;
 use crate::representation::Representation;
 use crate::slice::{self, Entered, excerpt};
 use crate::world::World;
+
+/// Why there is no representation.
+pub(crate) enum Miss {
+    /// No shared copy can answer the request, and it [may pass](CacheRequest::may_pass).
+    Pass,
+    /// It is refused, or has failed.
+    Refused(Refusal),
+}
+
+impl Miss {
+    fn into_refusal(self) -> Refusal {
+        match self {
+            Miss::Pass => Refusal::Restarted,
+            Miss::Refused(refusal) => refusal,
+        }
+    }
+}
+
+impl From<Refusal> for Miss {
+    fn from(refusal: Refusal) -> Miss {
+        Miss::Refused(refusal)
+    }
+}
 
 /// The response for `request`, from the cache or while it arrives. For a large object, it starts
 /// with the slice that the request needs first.
@@ -28,7 +53,7 @@ pub(crate) async fn obtain(
 ) -> Result<Representation, Refusal> {
     match at_hand(world, request, account) {
         Some(representation) => Ok(representation),
-        None => Box::pin(bring(world, request, account)).await,
+        None => Box::pin(bring(world, request, account)).await.map_err(Miss::into_refusal),
     }
 }
 
@@ -54,7 +79,7 @@ pub(crate) async fn bring(
     world: &Arc<World>,
     request: &CacheRequest,
     account: &mut Account,
-) -> Result<Representation, Refusal> {
+) -> Result<Representation, Miss> {
     let mut settled = None;
     for _ in 0..RESTARTS_MAX {
         let request = settled.as_deref().unwrap_or(request);
@@ -65,88 +90,162 @@ pub(crate) async fn bring(
         match Box::pin(slice::enter(world, request, representation, account)).await {
             Entered::Here(representation) => return Ok(representation),
             Entered::Again => settled = Some(Box::new(request.settled())),
-            Entered::Failed(failure) => return Err(Refusal::Failed(failure)),
+            Entered::Failed(failure) => return Err(Refusal::Failed(failure).into()),
         }
     }
-    Err(Refusal::Restarted)
+    Err(Refusal::Restarted.into())
 }
 
 /// How many entries one look-up may have to read from disk: the list of a resource's `Vary` fields,
 /// and the variant that it selects.
 const LOADS_MAX: usize = 2;
 
-/// Like [`obtain`], but does not load the slices of a large object.
+/// Like [`bring`], but does not load the slices of a large object.
 pub(crate) async fn find_or_fetch(
     world: &Arc<World>,
     request: &CacheRequest,
     account: &mut Account,
-) -> Result<Representation, Refusal> {
-    let directives = RequestDirectives::of(&request.headers);
-    let mut coalescing = Coalescing::Allowed;
+) -> Result<Representation, Miss> {
+    let mut progress = Progress::of(request);
     let mut revised = None;
     for _ in 0..RESTARTS_MAX {
         let request = revised.as_deref().unwrap_or(request);
-        let mut found = lookup::find(world, request);
-        for _ in 0..LOADS_MAX {
-            if let Some(outline) = found.outline(world, request) {
-                match Box::pin(excerpt::serve(world, request, (found.key, outline), account)).await
-                {
-                    Some(representation) => return Ok(representation),
-                    None => found = lookup::find(world, request),
-                }
-            }
-            let Some(load) = found.load(world) else { break };
-            load.await;
-            found = lookup::find(world, request);
-        }
-        let plan = caching::plan(&directives, found.facts(world.host.now()));
-        let why = match (plan, request.asker) {
-            (Plan::Serve, _) => return Ok(found.serve(world, account, Verdict::Hit)),
-            (Plan::ServeStale(_), Asker::Viewer) => {
-                refresh::later(world, request, &found);
-                return Ok(found.serve(world, account, Verdict::Stale));
-            }
-            (Plan::Revalidate(why) | Plan::Fetch(why), Asker::Viewer)
-                if found.is_excused(why, world.host.now()) =>
-            {
-                return Ok(found.serve(world, account, Verdict::Stale));
-            }
-            (Plan::ServeStale(why), Asker::Peer) => why,
-            (Plan::Refuse, _) => return Err(Refusal::OnlyIfCached),
-            (Plan::Revalidate(why) | Plan::Fetch(why), _) => found.why(why),
+        let mut found = match from_cache(world, request, account).await? {
+            Either::Left(representation) => return Ok(representation),
+            Either::Right(found) => found,
         };
-        account.verdict = Verdict::Forwarded(why);
-        let share = share::of(&world.fills.by_viewer, request).await;
-        let outcome = match collapse::join(world, request, &found, coalescing) {
-            Turn::LookAgain => continue,
-            Turn::Await(reader) => {
-                drop(reader.opening().await);
-                continue;
-            }
-            Turn::Follow(reader) => outcome::follow(world, request, reader, account).await,
-            Turn::Lead(lead) => {
-                let reader = refresh::begin(world, request, lead, &found, share);
-                outcome::lead(world, request, reader, account).await
-            }
-        };
+        let outcome = fetch(world, request, &found, &mut progress, account).await?;
         match outcome.or_stale(world, &mut found, request) {
             FetchOutcome::Response(representation) => return Ok(representation),
             FetchOutcome::ServeStale => return Ok(found.serve(world, account, Verdict::Stale)),
             FetchOutcome::LookAgain => {}
             FetchOutcome::Overtaken if request.asker == Asker::Peer => {
-                return Err(Refusal::Failed(Failure::Overtaken));
+                return Err(Refusal::Failed(Failure::Overtaken).into());
             }
             FetchOutcome::Overtaken => revised = Some(Box::new(request.settled())),
             FetchOutcome::BypassCaches => {
                 let bypass = CacheBypass::All;
                 revised = Some(Box::new(CacheRequest { bypass, ..request.clone() }));
             }
-            FetchOutcome::NotShared => coalescing = Coalescing::Alone,
+            // The next fetch is likelier to suit. If it does not either, requests would queue.
+            FetchOutcome::Unsuitable if !progress.has_waited_in_vain => {
+                progress.has_waited_in_vain = true;
+            }
+            FetchOutcome::Late if request.may_pass => return Err(Miss::Pass),
+            FetchOutcome::Unsuitable | FetchOutcome::Late | FetchOutcome::NotShared => {
+                progress.coalescing = Coalescing::Alone;
+            }
             // The viewer address that started the fetch has used up its share of connections. This
             // request may have joined it from another address, so it tries again.
             FetchOutcome::Failed(Failure::Crowded) if request.asker == Asker::Viewer => {}
-            FetchOutcome::Failed(failure) => return Err(Refusal::Failed(failure)),
+            FetchOutcome::Failed(failure) => return Err(Refusal::Failed(failure).into()),
         }
     }
-    Err(Refusal::Restarted)
+    Err(Refusal::Restarted.into())
+}
+
+/// What a request has tried.
+struct Progress {
+    coalescing: Coalescing,
+    /// Its `hedge_id`, until it has started a fetch.
+    hedge_id: Option<u64>,
+    /// Whether it has waited for a response that was not for it.
+    has_waited_in_vain: bool,
+    /// Whether it has waited for a comparison.
+    has_compared: bool,
+}
+
+impl Progress {
+    fn of(request: &CacheRequest) -> Progress {
+        Progress {
+            coalescing: match request.mode {
+                Mode::Legacy | Mode::Collapse => Coalescing::Allowed,
+                Mode::Alone | Mode::PassGet | Mode::PassHead => Coalescing::Alone,
+            },
+            hedge_id: request.hedge_id,
+            has_waited_in_vain: false,
+            has_compared: false,
+        }
+    }
+}
+
+/// The response from memory or from a disk, or else what the cache has instead.
+async fn from_cache(
+    world: &Arc<World>,
+    request: &CacheRequest,
+    account: &mut Account,
+) -> Result<Either<Representation, Found>, Refusal> {
+    let mut found = lookup::find(world, request);
+    for _ in 0..LOADS_MAX {
+        if let Some(outline) = found.outline(world, request) {
+            match Box::pin(excerpt::serve(world, request, (found.key, outline), account)).await {
+                Some(representation) => return Ok(Either::Left(representation)),
+                None => found = lookup::find(world, request),
+            }
+        }
+        let Some(load) = found.load(world) else { break };
+        load.await;
+        found = lookup::find(world, request);
+    }
+    let now = world.host.now();
+    let plan = caching::plan(&RequestDirectives::of(&request.headers), found.facts(now));
+    let verdict = match (plan, request.asker) {
+        (Plan::Serve, _) => Verdict::Hit,
+        (Plan::ServeStale(_), Asker::Viewer) => {
+            refresh::later(world, request, &found);
+            Verdict::Stale
+        }
+        (Plan::Revalidate(why) | Plan::Fetch(why), Asker::Viewer) if found.is_excused(why, now) => {
+            Verdict::Stale
+        }
+        (Plan::Refuse, _) => return Err(Refusal::OnlyIfCached),
+        (Plan::ServeStale(why) | Plan::Revalidate(why) | Plan::Fetch(why), _) => {
+            account.verdict = Verdict::Forwarded(found.why(why));
+            return Ok(Either::Right(found));
+        }
+    };
+    Ok(Either::Left(found.serve(world, account, verdict)))
+}
+
+/// Joins a fetch or starts one, and waits for its head.
+async fn fetch(
+    world: &Arc<World>,
+    request: &CacheRequest,
+    found: &Found,
+    progress: &mut Progress,
+    account: &mut Account,
+) -> Result<FetchOutcome, Miss> {
+    if uncacheable::is_known(world, request, found.key) {
+        if request.may_pass {
+            return Err(Miss::Pass);
+        }
+        progress.coalescing = Coalescing::Alone;
+    }
+    if !progress.has_compared
+        && let Some(comparison) = compare::begin(world, request, found)
+    {
+        progress.has_compared = true;
+        within(&*world.host, COMPARISON_WAIT, comparison).await;
+        return Ok(FetchOutcome::LookAgain);
+    }
+    let share = share::of(world, request).await?;
+    Ok(match collapse::join(world, request, found, progress.coalescing, progress.hedge_id) {
+        Turn::LookAgain => FetchOutcome::LookAgain,
+        Turn::Duplicate => FetchOutcome::Failed(Failure::Crowded),
+        Turn::Await(reader) | Turn::Follow(reader)
+            if !collapse::is_in_time(world, request, found, &reader).await =>
+        {
+            FetchOutcome::Late
+        }
+        Turn::Await(reader) => {
+            drop(reader.opening().await);
+            FetchOutcome::LookAgain
+        }
+        Turn::Follow(reader) => outcome::follow(world, request, reader, account).await,
+        Turn::Lead(lead) => {
+            progress.hedge_id = None;
+            let reader = refresh::begin(world, request, lead, found, share);
+            outcome::lead(world, request, reader, account).await
+        }
+    })
 }

@@ -15,19 +15,19 @@ pub(crate) mod behalf;
 
 use std::time::Duration;
 
-use caching::{Missing, Validators};
+use caching::Validators;
 use control::lease::wait_for;
-use http::header::CACHE_CONTROL;
+use http::header::{CACHE_CONTROL, RANGE};
 use http::{HeaderMap, HeaderValue, StatusCode};
 use model::object::Head;
 use model::{CacheBehavior, Fields, LogPosition, Moment};
 use policy::Behalf;
-use wire::exchange::Failure;
+use wire::exchange::{Failure, Privacy};
 
 use crate::account::Source;
 use crate::body::{Body, BodyStream};
 use crate::cache_request::{Asker, CacheBypass, CacheRequest};
-use crate::ports::OriginError;
+use crate::ports::{OriginAnswer, OriginError};
 use crate::world::World;
 
 pub(crate) use choose::{peer_timeout, send};
@@ -38,6 +38,7 @@ pub use standing::{Mark, Sight, Standings};
 /// The header fields of an origin's response that are passed on.
 pub(crate) fn received(behavior: &CacheBehavior, mut headers: HeaderMap) -> HeaderMap {
     caching::strip_hop_by_hop(&mut headers);
+    headers.remove(&caching::IMPLICIT_VARY);
     policy::withhold_cookies(behavior, &mut headers);
     headers
 }
@@ -56,6 +57,8 @@ pub(crate) struct Answered {
     pub(crate) bypass: CacheBypass,
     /// The first byte of the response that the body has: 0, unless only the rest was asked for.
     pub(crate) begins_at: u64,
+    /// Who may get it, as far as its source says.
+    pub(crate) privacy: Privacy,
     /// The body.
     pub(crate) body: BodyStream,
 }
@@ -74,9 +77,7 @@ pub(crate) async fn ask(
     if let Some(validators) = validators {
         validators.add_to(&mut headers);
     }
-    if let Some(number) = request.slice {
-        caching::ask_for_slice(&mut headers, number);
-    }
+    add_range(world, request, &mut headers);
     if let Some(missing) = &request.missing {
         missing.add_to(&mut headers);
     }
@@ -98,30 +99,60 @@ pub(crate) async fn ask(
     // the response.
     let as_of = world.ledger.state().applied();
     let requested_at = world.host.now();
-    let answer = behalf::ask(world, request, outgoing).await.map_err(|error| match error {
-        // The peer then asks the next node, which may have a share.
-        OriginError::NotEntitled if request.asker == Asker::Peer => Failure::Misdirected,
-        other => failure_of(other),
-    })?;
+    let failure = |error| failure_for(request, error);
+    let answer = behalf::ask(world, request, outgoing).await.map_err(failure)?;
+    let mut answered = answered(world, request, answer, (as_of, requested_at));
+    let head = &mut answered.head;
+    if let (Some(missing), StatusCode::PARTIAL_CONTENT) = (&request.missing, head.status)
+        && let Some(whole) = missing.whole(&head.headers)
+    {
+        (head.status, head.headers) = (StatusCode::OK, whole);
+        answered.begins_at = missing.from();
+    }
+    let is_private = match head.status {
+        StatusCode::NOT_MODIFIED => false,
+        StatusCode::PARTIAL_CONTENT if request.slice.is_none() => true,
+        _ => request.anonymous_terms(head).is_err(),
+    };
+    match is_private {
+        true => answered.privacy = Privacy::Private,
+        false => behalf::add_implicit_vary(world, request, &mut head.headers),
+    }
+    Ok(answered)
+}
+
+/// Asks for the slices that the request needs. If the response cannot be stored, it still has all
+/// bytes that the viewer wants.
+fn add_range(world: &World, request: &CacheRequest, headers: &mut HeaderMap) {
+    let Some(number) = request.slice else { return };
+    if !request.has_range() {
+        return caching::ask_for_slice(headers, number);
+    }
+    request.add_range(headers);
+    if !world.fills.is_unsliceable(&request.key, world.host.now())
+        && let Some(widened) = caching::widened_range(headers)
+    {
+        headers.insert(RANGE, widened);
+    }
+}
+
+/// The origin's `answer` to a request that was sent at this log position and time.
+pub(crate) fn answered(
+    world: &World,
+    request: &CacheRequest,
+    answer: OriginAnswer,
+    (as_of, requested_at): (LogPosition, Moment),
+) -> Box<Answered> {
     let received_at = world.host.now();
-    let headers = received(behavior, answer.headers);
+    let headers = received(request.behavior(), answer.headers);
     // Copies the fields out of the connection's read buffer, which they would keep in memory.
     let mut headers = Fields::pack(&headers).unpack();
     caching::ensure_date(&mut headers, world.host.wall());
     let delay = received_at.since(requested_at);
     let initial_age = caching::initial_age(&headers, world.host.wall(), delay);
     let from_before = caching::said_age(&headers).map(longest);
-    let whole = match (&request.missing, answer.status) {
-        (Some(missing), StatusCode::PARTIAL_CONTENT) => missing.whole(&headers),
-        _ => None,
-    };
-    let (status, begins_at) = match &whole {
-        Some(_) => (StatusCode::OK, request.missing.as_ref().map_or(0, Missing::from)),
-        None => (answer.status, 0),
-    };
-    let headers = whole.unwrap_or(headers);
     let head = Head {
-        status,
+        status: answer.status,
         headers,
         as_of: from_before.map_or(as_of, |age| as_of.min(applied_before(world, requested_at, age))),
         requested_at,
@@ -129,15 +160,16 @@ pub(crate) async fn ask(
         initial_age,
         proof_age: from_before.unwrap_or_default(),
     };
-    Ok(Box::new(Answered {
+    Box::new(Answered {
         head,
         body_bytes: answer.body_bytes,
         trail: String::new(),
         source: Source::Origin,
         bypass: request.bypass,
-        begins_at,
+        begins_at: 0,
+        privacy: Privacy::Unshared,
         body: answer.body,
-    }))
+    })
 }
 
 /// `Age` has whole seconds, so a response may be up to this much older than it says.
@@ -152,6 +184,15 @@ fn longest(age: Duration) -> Duration {
 fn applied_before(world: &World, requested_at: Moment, age: Duration) -> LogPosition {
     let then = requested_at.since_start().checked_sub(age);
     then.map_or(LogPosition::ZERO, |then| world.ledger.applied_at(Moment::at(then)))
+}
+
+/// What an origin's error means for `request`.
+pub(crate) fn failure_for(request: &CacheRequest, error: OriginError) -> Failure {
+    match error {
+        // The peer then asks the next node, which may have a share.
+        OriginError::NotEntitled if request.asker == Asker::Peer => Failure::Misdirected,
+        other => failure_of(other),
+    }
 }
 
 /// What an origin's error means for the requests that wait.

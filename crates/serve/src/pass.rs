@@ -4,6 +4,7 @@
 //! collapsed, and only the response to a `POST` may be stored. What the response invalidates is
 //! queued for the log before the viewer gets it, and also if the viewer has left.
 
+pub(crate) mod read;
 pub(crate) mod running;
 mod change;
 mod invalidate;
@@ -15,7 +16,7 @@ pub(crate) mod websocket;
 
 use std::sync::Arc;
 
-use caching::Reach;
+use caching::{Reach, Why};
 use futures_util::FutureExt;
 use http::header::ALLOW;
 use http::{HeaderMap, Method, StatusCode};
@@ -24,6 +25,7 @@ use policy::Behalf;
 
 use crate::account::{Account, Source, Verdict};
 use crate::body::Body;
+use crate::fetch::share;
 use crate::message::Response;
 use crate::origin::{self, Occasion, Outgoing, ViewerConnection};
 use crate::pass::change::{Change, Changed};
@@ -44,6 +46,7 @@ pub(crate) async fn through(
         return Ok(end_here(world, account));
     }
     let changes = may_invalidate(&visit.resolved.distribution, &visit.method);
+    let why = if visit.is_cacheable_method() { Why::Bypass } else { Why::Method };
     let no_origin = Refusal::Failed(wire::exchange::Failure::Misdirected);
     let (resolved, party) = (visit.resolved.clone(), visit.party());
     let (distribution, behavior) = (&resolved.distribution, resolved.behavior());
@@ -60,8 +63,8 @@ pub(crate) async fn through(
     let outgoing =
         Outgoing { method, headers, body, websocket, interim, party, connection, behalf, occasion };
     account.source = Source::Origin;
-    account.verdict = Verdict::Forwarded(caching::Why::Method);
-    let share = world.fills.by_viewer.take(party).await;
+    account.verdict = Verdict::Forwarded(why);
+    let share = share::take(world, party, &outgoing.headers).await?;
     let exchange = {
         let (world, resolved) = (world.clone(), resolved.clone());
         async move { origin::send(&world, &resolved, outgoing).await }.boxed()

@@ -3,11 +3,13 @@
 //! Rule R2: a node never answers with an older state than the asker has. If it has applied less of
 //! the log, it waits a moment, and then says that it is behind.
 
+pub(crate) mod legacy;
+
 use std::sync::Arc;
 
 use http::Method;
 use model::limits::CATCH_UP;
-use wire::exchange::{Answer, Failure, Question};
+use wire::exchange::{Answer, Failure, Mode, Question};
 
 use crate::account::Account;
 use crate::body::Body;
@@ -17,10 +19,10 @@ use crate::origin::Occasion;
 use crate::ports::Interim;
 use crate::refusal::Refusal;
 use crate::resolve::{Detour, Resolved};
-use crate::respond;
 use crate::respond::delivery::Delivery;
 use crate::trace::Trace;
 use crate::world::World;
+use crate::{pass, respond};
 
 /// Answers a peer's question. Interim responses before the answer go to `interim`.
 pub async fn answer(
@@ -39,11 +41,20 @@ pub async fn answer(
     let Some(request) = cache_request(world, question, interim) else {
         return (Answer::Failed(Failure::Misdirected), Body::Empty);
     };
-    let mut account = Box::new(Account::open(request.arrived_at, request.tier, Method::GET));
+    let mut account =
+        Box::new(Account::open(request.arrived_at, request.tier, request.asked.clone()));
     account.trace = trace;
     account.note(&request.resolved);
-    let (answer, body) = match obtain(world, &request, &mut account).await {
-        Ok(representation) => respond::to_peer(world, &request, representation, &mut account),
+    let answered = match request.mode {
+        Mode::PassGet | Mode::PassHead => Box::pin(pass::read::for_peer(world, &request))
+            .await
+            .map(|answer| respond::passed::to_peer(world, *answer, &mut account)),
+        Mode::Legacy | Mode::Collapse | Mode::Alone => obtain(world, &request, &mut account)
+            .await
+            .map(|representation| respond::to_peer(world, &request, representation, &mut account)),
+    };
+    let (answer, body) = match answered {
+        Ok(answered) => answered,
         Err(refusal) => {
             account.refused(&refusal);
             account.status = refusal.status();
@@ -81,7 +92,10 @@ fn cache_request(
         consistency: Consistency::Leased,
         bypass: CacheBypass::None,
         interim,
-        asked: Method::GET,
+        asked: if question.mode == Mode::PassHead { Method::HEAD } else { Method::GET },
+        mode: question.mode,
+        may_pass: false,
+        hedge_id: question.hedge_id,
         slice: question.slice,
         missing: None,
         occasion: Occasion::Wish,
@@ -110,6 +124,7 @@ fn failure_of(refusal: &Refusal) -> Failure {
         | Refusal::Function(_)
         | Refusal::NotAnEdge
         | Refusal::Misdirected
+        | Refusal::Streams
         | Refusal::WebSockets
         | Refusal::NoWebSocket
         | Refusal::UnknownHost => Failure::Misdirected,

@@ -72,6 +72,9 @@ pub(crate) enum Refusal {
     /// More WebSockets than this node has room for, or than one viewer address may have.
     #[error("too many WebSockets are open here, or for this address: try again later")]
     WebSockets,
+    /// More event streams than one viewer address may have.
+    #[error("too many event streams are open for this address: close some, or try again later")]
+    Streams,
     /// The answer to a request for a WebSocket would look like one to the viewer.
     #[error("the origin did not open a WebSocket")]
     NoWebSocket,
@@ -138,6 +141,7 @@ impl Refusal {
             Refusal::Token | Refusal::Country | Refusal::NoAccess(_) => StatusCode::FORBIDDEN,
             Refusal::Method => StatusCode::METHOD_NOT_ALLOWED,
             Refusal::Loop => StatusCode::LOOP_DETECTED,
+            Refusal::Streams => StatusCode::TOO_MANY_REQUESTS,
             Refusal::Expectation => StatusCode::EXPECTATION_FAILED,
             Refusal::Headers => StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE,
             Refusal::Body => StatusCode::PAYLOAD_TOO_LARGE,
@@ -191,6 +195,7 @@ impl Refusal {
             | Refusal::Token
             | Refusal::Purge
             | Refusal::WebSockets
+            | Refusal::Streams
             | Refusal::Failed(Failure::Crowded) => Fault::Request,
             Refusal::Restarted
             | Refusal::Fenced
@@ -228,6 +233,7 @@ impl Refusal {
             },
             Refusal::Purge => "bad-purge",
             Refusal::WebSockets => "too-many-websockets",
+            Refusal::Streams => "too-many-streams",
             Refusal::NoWebSocket => "no-websocket",
             Refusal::Function(fault) => match fault {
                 FunctionFault::Failed => "FunctionExecutionError",

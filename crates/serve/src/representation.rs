@@ -20,6 +20,7 @@ use crate::cache::manifest::Manifest;
 use crate::cache_request::CacheRequest;
 use crate::fetch::fill::reader::Reader;
 use crate::fetch::fill::{Opening, Sharing};
+use crate::slice::download::Download;
 use crate::world::World;
 
 /// A response to send: from the cache, or while it arrives.
@@ -188,7 +189,7 @@ impl Representation {
     pub(crate) fn is_shared(&self) -> bool {
         match self.opening().map(|opening| opening.sharing) {
             None | Some(Sharing::Variant(_)) => true,
-            Some(Sharing::Nobody(_)) => false,
+            Some(Sharing::Nobody(_) | Sharing::Private(_)) => false,
         }
     }
 
@@ -248,6 +249,8 @@ pub(crate) struct Sliced {
     pub(crate) manifest: Manifest,
     /// What is known of the fetch that brought it; `None` if the manifest was in the cache.
     pub(crate) opening: Option<Arc<Opening>>,
+    /// The response that is arriving with slices that the request needs, if there is one.
+    pub(crate) download: Option<Arc<Download>>,
     /// The slice with which the response begins, if it has any content; it is already open.
     pub(crate) start: Option<(u64, Opened)>,
 }
@@ -255,7 +258,7 @@ pub(crate) struct Sliced {
 impl Sliced {
     /// An object whose manifest was in the cache.
     pub(crate) fn kept(manifest: Manifest) -> Sliced {
-        Sliced { manifest, opening: None, start: None }
+        Sliced { manifest, opening: None, download: None, start: None }
     }
 
     /// The byte range of the open slice.

@@ -10,6 +10,9 @@ pub(crate) mod delivery;
 pub(crate) mod cache_status;
 mod prepared;
 mod steady;
+pub(crate) mod partial;
+pub(crate) mod passed;
+mod peer;
 mod encode;
 pub(crate) mod finish;
 pub(crate) mod fixed;
@@ -17,16 +20,16 @@ pub(crate) mod canary;
 
 use std::sync::Arc;
 
-use caching::{ByteRange, Coding, Condition, Encoding, Multipart, Ranged};
+use caching::{ByteRange, Coding, Condition, Encoding, Multipart, Part, Ranged};
 use http::header::{
     ACCEPT_RANGES, AGE, ALLOW, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_RANGE, CONTENT_TYPE,
-    RETRY_AFTER,
+    RETRY_AFTER, SET_COOKIE,
 };
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use model::fields::with_room;
 use model::{CacheKey, Distribution, Moment};
 use policy::{Denied, NoAccess};
-use wire::exchange::{Answer, AnswerHead, Failure};
+use wire::exchange::Failure;
 
 use crate::account::Account;
 use crate::body::{Body, Cut};
@@ -37,9 +40,12 @@ use crate::refusal::{ALLOWED, Refusal};
 use crate::representation::Representation;
 use crate::respond::delivery::Delivery;
 use crate::respond::guard::Recall;
+use crate::respond::partial::Narrowed;
 use crate::respond::steady::Steady;
 use crate::slice::assemble;
 use crate::world::World;
+
+pub(crate) use peer::to_peer;
 
 /// The response to a viewer.
 pub(crate) fn to_viewer(
@@ -67,26 +73,35 @@ fn evaluated(
     let now = world.host.now();
     let status = representation.head().status;
     let encoding = encode::decide(world, request, &representation);
+    let narrowed = partial::narrow(request, &representation);
+    let is_private = representation.permit().is_private();
     let mut headers = match encoding {
         // These fields are still needed, to find the compressed body in the cache.
         Some(Encoding::As(_)) => representation.head().headers.clone(),
         Some(Encoding::Plain | Encoding::Never(_)) | None => representation.take_headers(with_room),
     };
     hide_tags(&request.resolved.distribution, &mut headers);
-    headers.insert(AGE, HeaderValue::from(representation.head().age_at(now).as_secs()));
+    headers.remove(&caching::IMPLICIT_VARY);
+    if !is_private {
+        headers.insert(AGE, HeaderValue::from(representation.head().age_at(now).as_secs()));
+    }
     let trail = cache_status::trail(world, request, &representation, account, now);
     let coding = negotiated(encoding, &mut headers);
+    // What the origin has done for this request alone, such as a 201, is not replaced by a 304.
+    let is_final = is_private && !matches!(status, StatusCode::OK | StatusCode::PARTIAL_CONTENT);
     match caching::evaluate(method, &request.headers, status, &headers) {
+        _ if is_final => {}
         Condition::Proceed => {}
         Condition::NotModified => {
-            let age = HeaderValue::from(representation.head().age_at(now).as_secs());
-            let mut headers = caching::not_modified_fields(&headers);
-            headers.insert(AGE, age);
+            let mut headers = not_modified(headers, &representation);
             cache_status::add_to(world, &mut headers, account, status, &trail);
             return Response::new(StatusCode::NOT_MODIFIED, headers, Body::Empty);
         }
         Condition::PreconditionFailed => {
-            return failed_precondition(world, account, &trail);
+            let (status, mut headers) =
+                (StatusCode::PRECONDITION_FAILED, own_cookies(&headers, &representation));
+            cache_status::add_to(world, &mut headers, account, status, &trail);
+            return Response::new(status, headers, Body::Empty);
         }
     }
     cache_status::add_to(world, &mut headers, account, status, &trail);
@@ -99,13 +114,66 @@ fn evaluated(
             _ => sending(status, headers, encoded(world, request, representation, coding)),
         };
     }
-    let Some(bytes) = representation.body_bytes() else {
+    let Some((ranged, part)) = ranged(request, &representation, narrowed, &headers) else {
         return sending(status, headers, whole(world, method, request, representation));
     };
-    if status == StatusCode::OK {
+    if status == StatusCode::OK && !is_private {
         headers.insert(ACCEPT_RANGES, HeaderValue::from_static("bytes"));
     }
-    match caching::resolve(method, &request.headers, status, &headers, bytes) {
+    ranges(world, request, (status, headers), representation, (ranged, part))
+}
+
+/// What to send of a representation with `headers`, and which part of the whole its body is; `None`
+/// if its length is unknown.
+fn ranged(
+    request: &CacheRequest,
+    representation: &Representation,
+    narrowed: Narrowed,
+    headers: &HeaderMap,
+) -> Option<(Ranged, Part)> {
+    if let Narrowed::To(ranged, part) = narrowed {
+        return Some((ranged, part));
+    }
+    let (status, bytes) = (representation.head().status, representation.body_bytes()?);
+    let ranged = match caching::resolve(&request.asked, &request.headers, status, headers, bytes) {
+        // The origin has ignored the range, and a 416 would lose its response.
+        Ranged::Unsatisfiable if representation.permit().is_private() => Ranged::Whole,
+        ranged => ranged,
+    };
+    Some((ranged, Part::whole(bytes)))
+}
+
+/// The header fields of a 304 in place of a response with `headers`. What the origin has just sent
+/// for this viewer, such as a cookie, is not lost.
+fn not_modified(mut headers: HeaderMap, representation: &Representation) -> HeaderMap {
+    if !representation.is_shared() {
+        [CONTENT_LENGTH, CONTENT_RANGE, CONTENT_TYPE, CONTENT_ENCODING]
+            .iter()
+            .for_each(|name| drop(headers.remove(name)));
+        return headers;
+    }
+    let mut fields = caching::not_modified_fields(&headers);
+    fields.extend(headers.get(AGE).map(|age| (AGE, age.clone())));
+    fields.extend(own_cookies(&headers, representation));
+    fields
+}
+
+/// The `Set-Cookie` lines in `headers`, unless the representation is from the cache.
+fn own_cookies(headers: &HeaderMap, representation: &Representation) -> HeaderMap {
+    let lines = headers.get_all(SET_COOKIE).iter().filter(|_| representation.kept().is_none());
+    lines.map(|line| (SET_COOKIE, line.clone())).collect()
+}
+
+/// The response with what is `ranged` of a representation, whose body is this `part` of the whole.
+fn ranges(
+    world: &Arc<World>,
+    request: &CacheRequest,
+    (status, mut headers): (StatusCode, HeaderMap),
+    representation: Representation,
+    (ranged, part): (Ranged, Part),
+) -> Response {
+    let (method, bytes) = (&request.asked, part.length);
+    match ranged {
         Ranged::Whole => {
             if status != StatusCode::NO_CONTENT {
                 caching::set_length(&mut headers, bytes);
@@ -115,10 +183,14 @@ fn evaluated(
         Ranged::Part(range) => {
             headers.insert(CONTENT_RANGE, caching::content_range(range, bytes));
             headers.insert(CONTENT_LENGTH, HeaderValue::from(range.bytes()));
-            let part = guarded(world, request, representation, Cut::Part(range));
-            sending(StatusCode::PARTIAL_CONTENT, headers, part)
+            let cut = Cut::Part(part.locate(range));
+            sending(
+                StatusCode::PARTIAL_CONTENT,
+                headers,
+                guarded(world, request, representation, cut),
+            )
         }
-        Ranged::Parts(ranges) => parts(world, request, headers, representation, ranges),
+        Ranged::Parts(ranges) => parts(world, request, headers, representation, (ranges, part)),
         Ranged::Unsatisfiable => {
             headers.insert(CONTENT_RANGE, caching::unsatisfied_range(bytes));
             for of_the_content in [CONTENT_LENGTH, CONTENT_TYPE, CONTENT_ENCODING] {
@@ -150,15 +222,16 @@ fn parts(
     request: &CacheRequest,
     mut headers: HeaderMap,
     representation: Representation,
-    mut ranges: Vec<ByteRange>,
+    (mut ranges, part): (Vec<ByteRange>, Part),
 ) -> Response {
     if representation.is_arriving() {
         // A body that is only streamed can only be sent in its own order.
         ranges.sort_unstable();
     }
-    let length = representation.body_bytes().unwrap_or_default();
     let boundary = boundary(request, world.host.now());
-    let frame = Multipart::new(&ranges, headers.get(CONTENT_TYPE), length, &boundary);
+    let mut frame = Multipart::new(&ranges, headers.get(CONTENT_TYPE), part.length, &boundary);
+    frame.parts.iter_mut().for_each(|(_, range)| *range = part.locate(*range));
+    headers.remove(CONTENT_RANGE);
     headers.insert(CONTENT_TYPE, frame.content_type.clone());
     headers.insert(CONTENT_LENGTH, HeaderValue::from(frame.bytes));
     let parts = guarded(world, request, representation, Cut::Parts(frame));
@@ -232,58 +305,6 @@ pub(crate) fn hide_tags(distribution: &Distribution, headers: &mut HeaderMap) {
     if !distribution.purging.expose_tags && headers.keys().any(is_tag) {
         caching::TAG_FIELDS.iter().for_each(|name| drop(headers.remove(*name)));
     }
-}
-
-fn failed_precondition(world: &World, account: &mut Account, trail: &str) -> Response {
-    let status = StatusCode::PRECONDITION_FAILED;
-    let mut headers = HeaderMap::new();
-    cache_status::add_to(world, &mut headers, account, status, trail);
-    Response::new(status, headers, Body::Empty)
-}
-
-/// The response to a peer. If the peer's validators match, it gets a 304 without a body. Of a large
-/// object, it gets one slice, with the header fields of the whole.
-pub(crate) fn to_peer(
-    world: &World,
-    request: &CacheRequest,
-    mut representation: Representation,
-    account: &mut Account,
-) -> (Answer, Body) {
-    let now = world.host.now();
-    let headers = representation.take_headers(HeaderMap::clone);
-    let head = representation.head();
-    let trail = cache_status::trail(world, request, &representation, account, now);
-    let proof_age = representation.permit().proof().age_at(now);
-    let is_same = caching::confirms(&request.headers, head.status, &headers);
-    let mut said = AnswerHead {
-        status: head.status,
-        headers,
-        as_of: head.as_of,
-        age: head.age_at(now),
-        proof_age,
-        body_bytes: representation.body_bytes(),
-        trail,
-    };
-    if is_same {
-        // The 304 has all fields, so that the peer updates its copy with what the origin has sent
-        // since (RFC 9111 §3.2). Only the viewer's own edge omits fields that a 304 need not have.
-        (said.status, said.body_bytes) = (StatusCode::NOT_MODIFIED, Some(0));
-        account.status = said.status;
-        return (Answer::Response(said), Body::Empty);
-    }
-    if let Representation::Sliced(sliced, _) = &representation {
-        let Some(range) = sliced.range_at_hand() else {
-            return (Answer::Failed(Failure::Unreachable), Body::Empty);
-        };
-        said.as_of = sliced.as_of(world, request);
-        said.status = StatusCode::PARTIAL_CONTENT;
-        said.body_bytes = Some(range.bytes());
-        let length = sliced.manifest.length();
-        said.headers.insert(CONTENT_RANGE, caching::content_range(range, length));
-        said.headers.insert(CONTENT_LENGTH, HeaderValue::from(range.bytes()));
-    }
-    account.status = said.status;
-    (Answer::Response(said), representation.into_body(world))
 }
 
 /// The response to a viewer whose request is refused.

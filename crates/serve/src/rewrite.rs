@@ -29,7 +29,8 @@ pub(crate) fn describe(world: &World, visit: &Visit, headers: &mut HeaderMap) {
 
 /// Removes the cookies that the distribution ignores, from a request that a cache may answer. All
 /// others are sent complete: for example, a shop may report orders with the cookies of analytics.
-pub(crate) fn cookies(visit: &mut Visit) {
+/// Returns the `Cookie` lines as they were sent, if it changes them.
+pub(crate) fn cookies(visit: &mut Visit) -> Vec<HeaderValue> {
     let Visit { resolved, headers, .. } = visit;
-    policy::ignore_cookies(&resolved.distribution, resolved.behavior(), headers);
+    policy::ignore_cookies(&resolved.distribution, resolved.behavior(), headers)
 }

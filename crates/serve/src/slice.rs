@@ -1,35 +1,39 @@
 //! Slices: a large object is stored as a manifest and slices of 1 MiB. The manifest is looked up
-//! and revalidated like any object. Slices are fetched when a reader reaches them, and evicted one
-//! by one.
+//! and revalidated like any object. Slices are cut from the response that brought it, or fetched
+//! when a reader reaches them, and are evicted one by one.
 //!
 //! The manifest decides whether the object is fresh and may be served. A slice belongs to it by its
 //! version, and is only checked for hard purges (rule R16). Each tier runs one fetch per slice,
 //! shared by all readers. Slices of two versions are never mixed: a slice must have the manifest's
-//! strong `ETag`, or the manifest is dropped (rule R3).
+//! strong validator, or the manifest is dropped (rule R3).
 
+mod cutter;
+pub(crate) mod download;
 pub(crate) mod fetch;
 pub(crate) mod assemble;
 pub(crate) mod excerpt;
 
 use std::sync::Arc;
 
-use caching::{ByteRange, Condition, Ranged};
+use caching::{ByteRange, Condition, Part, Ranged};
 use control::Standing;
 use futures_util::FutureExt;
 use http::Method;
-use model::limits::SLICE_ATTEMPTS_MAX;
-use wire::exchange::Failure;
+use model::CacheKey;
+use model::limits::{RESUMED_SLICES_MIN, SLICE_ATTEMPTS_MAX};
+use wire::exchange::{Failure, Mode};
 
 use crate::account::{Account, Verdict};
-use crate::cache::entry::Entry;
-use crate::cache::gate::{Arrival, Judge};
+use crate::cache::entry::{CachedResponse, Entry};
+use crate::cache::gate::{Arrival, Gate, Judge};
 use crate::cache::manifest::Manifest;
 use crate::cache_request::{Asker, CacheBypass, CacheRequest};
 use crate::fetch::fill::reader::Reader;
 use crate::fetch::fill::{Absent, Fill};
 use crate::fetch::route::Route;
 use crate::fetch::share::{self, Share};
-use crate::representation::{Opened, Representation};
+use crate::representation::{Opened, Representation, Sliced};
+use crate::slice::download::Download;
 use crate::world::World;
 
 /// Why there is no slice.
@@ -64,9 +68,11 @@ pub(crate) async fn enter(
         return Entered::Here(representation);
     };
     let first = first_slice(&sliced.manifest, request);
-    let at_hand = sliced.start.as_ref().map(|(number, _)| *number);
-    if let Some(number) = first.filter(|first| Some(*first) != at_hand) {
-        match open(world, request, &sliced.manifest, number).await {
+    let download =
+        sliced.download.take().or_else(|| Download::find(world, request, &sliced.manifest));
+    sliced.download = download.filter(|it| first.is_some_and(|first| it.is_near(first)));
+    if let Some(number) = first {
+        match open(world, request, (&sliced.manifest, sliced.download.as_ref()), number).await {
             Ok(opened) => {
                 if let (Opened::Coming(..), Verdict::Hit) = (&opened, account.verdict) {
                     account.verdict = Verdict::Forwarded(caching::Why::Partial);
@@ -82,9 +88,7 @@ pub(crate) async fn enter(
             return Entered::Again;
         }
     }
-    if first.is_none() {
-        sliced.start = None;
-    }
+
     Entered::Here(Representation::Sliced(sliced, permit))
 }
 
@@ -100,26 +104,80 @@ fn ranges(manifest: &Manifest, request: &CacheRequest) -> Vec<ByteRange> {
     if request.asked != Method::GET || condition != Condition::Proceed {
         return Vec::new();
     }
-    if request.asker == Asker::Peer {
-        let slice = |number| caching::slice_range(number, length);
-        return request.slice.and_then(slice).or(slice(0)).into_iter().collect();
-    }
-    match caching::resolve(&request.asked, &request.headers, head.status, &head.headers, length) {
-        Ranged::Whole => vec![ByteRange { first: 0, last: length.saturating_sub(1) }],
+    let whole = Part::whole(length).range;
+    let ranges = match caching::resolve(
+        &request.asked,
+        &request.headers,
+        head.status,
+        &head.headers,
+        length,
+    ) {
+        Ranged::Whole => vec![whole],
         Ranged::Part(range) => vec![range],
         Ranged::Parts(ranges) => ranges,
         Ranged::Unsatisfiable => Vec::new(),
+    };
+    if request.asker == Asker::Viewer {
+        return ranges;
     }
+    // A peer gets whole slices, and at least one.
+    let (first, last) = match (request.slice, ranges.first()) {
+        (Some(number), _) if !request.has_range() => (number, number),
+        (_, Some(range)) => (caching::slice_of(range.first), caching::slice_of(range.last)),
+        (_, None) => (0, 0),
+    };
+    let slice = |number| caching::slice_range(number, length);
+    let wanted =
+        slice(first).zip(slice(last)).map(|(first, last)| ByteRange { last: last.last, ..first });
+    wanted.or(slice(0)).into_iter().collect()
 }
 
-/// Opens a slice: from the store, from a fetch in progress, or by fetching it. If another version
-/// arrives, the origin itself is asked, past all caches, before the manifest is dropped.
+/// The bytes that a peer gets in one response, if that is more than one slice: those of a download,
+/// which the origin may be unable to send again. An older node cannot join slices by a date.
+pub(crate) fn streamed_to_peer(request: &CacheRequest, sliced: &Sliced) -> Option<ByteRange> {
+    let wanted = *ranges(&sliced.manifest, request).first()?;
+    let (first, last) = (caching::slice_of(wanted.first), caching::slice_of(wanted.last));
+    let is_arriving = sliced.download.as_ref().is_some_and(|download| download.reaches(last));
+    let cannot_join = request.mode == Mode::Legacy && sliced.manifest.is_dated();
+    (first < last && (is_arriving || cannot_join)).then_some(wanted)
+}
+
+/// Whether `entry` under `key` is a manifest of which the request wants everything, and the cache
+/// has next to nothing. The object is then fetched anew: one response arrives whole from any
+/// origin, and many ranges may not.
+pub(crate) fn is_barely_begun(
+    world: &World,
+    request: &CacheRequest,
+    key: CacheKey,
+    entry: &Arc<Entry>,
+) -> bool {
+    let Entry::Manifest(_) = **entry else { return false };
+    if request.asked != Method::GET || request.speaks_of_a_copy() || request.slice.is_some() {
+        return false;
+    }
+    let Some(manifest) = Manifest::of(key, entry) else { return false };
+    let is_missing = |number| {
+        let key = manifest.slice_key(number);
+        world.store.find(&key).is_none() && world.store.load(&key).is_none()
+    };
+    let last = caching::slice_of(manifest.length().saturating_sub(1));
+    is_missing(last)
+        && is_missing(last.min(RESUMED_SLICES_MIN))
+        && Download::registered(world, request, &manifest).is_none()
+}
+
+/// Opens a slice: from a download, from the store, from a fetch in progress, or by fetching it. If
+/// another version arrives, the origin itself is asked, past all caches, before the manifest is
+/// dropped.
 pub(crate) async fn open(
     world: &Arc<World>,
     request: &CacheRequest,
-    manifest: &Manifest,
+    (manifest, download): (&Manifest, Option<&Arc<Download>>),
     number: u64,
 ) -> Result<Opened, Closed> {
+    if let Some(opened) = download.and_then(|download| download.open(number)) {
+        return Ok(opened);
+    }
     if manifest.is_on_disk() {
         return excerpt::open(world, manifest, number).await.ok_or(Closed::Another);
     }
@@ -133,7 +191,9 @@ pub(crate) async fn open(
     for _ in 0..SLICE_ATTEMPTS_MAX {
         let share = match world.store.find(&key) {
             Some(_) => None,
-            None => share::of(&world.fills.by_viewer, &request).await,
+            None => {
+                share::of(world, &request).await.map_err(|_| Closed::Failed(Failure::Crowded))?
+            }
         };
         let reader = match turn(world, &request, manifest, number, share) {
             Turn::Kept(entry) => {
@@ -170,7 +230,7 @@ pub(crate) fn fetch_ahead(
     let key = manifest.slice_key(number);
     if world.store.find(&key).is_none()
         && manifest.load(world, number).is_none()
-        && let Ok(share) = share::spare(&world.fills.by_viewer, request)
+        && let Ok(share) = share::spare(world, request)
     {
         let request = CacheRequest { slice: Some(number), ..request.clone() };
         drop(turn(world, &request, manifest, number, share));
@@ -195,7 +255,7 @@ fn turn(
     let (mut bypass, mut is_old) = (request.bypass, false);
     let mut kept = || {
         let entry = world.store.find(&key)?;
-        is_old = judge.slice(entry.copy()?) == Standing::Old;
+        is_old = !is_usable(&judge, manifest, entry.copy()?);
         (!is_old).then_some(entry)
     };
     if let Some(entry) = kept() {
@@ -219,7 +279,7 @@ fn turn(
     let Some(writer) = begun else { return Turn::Read(reader) };
     // A fetch may have ended since the look-up; it stores its slice before it leaves its place.
     if let Some(entry) = world.store.find(&key)
-        && entry.copy().is_some_and(|slice| judge.slice(slice) != Standing::Old)
+        && entry.copy().is_some_and(|slice| is_usable(&judge, manifest, slice))
     {
         world.fills.leave(place, writer.fill());
         return Turn::Kept(entry);
@@ -228,4 +288,14 @@ fn turn(
     let task = fetch::fetch(world.clone(), request, manifest.clone(), number, writer, place);
     world.host.spawn(task.map(move |()| drop(share)).boxed());
     Turn::Read(reader)
+}
+
+/// Whether a stored slice may be sent as a part of `manifest`. A date says nothing about a purge
+/// that this node has missed, so then the slice needs a proof of its own (rule R14).
+fn is_usable(judge: &Judge<'_>, manifest: &Manifest, slice: &CachedResponse) -> bool {
+    if !manifest.is_dated() {
+        return judge.slice(slice) != Standing::Old;
+    }
+    matches!(judge.copy(slice), Gate::Serve(_) | Gate::Softened(..))
+        && manifest.joins(judge, slice.object.head.as_of)
 }

@@ -46,6 +46,8 @@ mod changes;
 mod standards;
 mod policies;
 mod behalf;
+mod own_headers;
+mod passed_reads;
 mod error_pages;
 mod access;
 mod encryption;

@@ -8,6 +8,7 @@ use model::{
     Attributes, Authority, Distribution, Freshness, LogPosition, Moment, Party, Tier, Viewer,
 };
 use policy::Scheme;
+use wire::exchange::Mode;
 
 use crate::body::{Body, BodyStream};
 use crate::cache::gate;
@@ -103,6 +104,11 @@ impl Visit {
         self.method == Method::GET || self.method == Method::HEAD
     }
 
+    /// Whether it only reads, and has no content: then it can be repeated, and sent to other nodes.
+    pub(crate) fn is_plain_read(&self) -> bool {
+        self.is_cacheable_method() && self.body.bytes() == Some(0)
+    }
+
     /// The cache request of this visit with its `headers`, which arrived at `arrived_at`.
     pub(crate) fn cache_request(
         &self,
@@ -117,6 +123,9 @@ impl Visit {
         let coding = caching::negotiate(&headers, &behavior.cache_policy);
         policy::forwarded_headers(behavior, &mut headers);
         CacheRequest {
+            mode: Mode::Collapse,
+            may_pass: false,
+            hedge_id: None,
             tier: Tier::Edge,
             asker: Asker::Viewer,
             party: self.party(),
@@ -145,8 +154,11 @@ impl Visit {
 
 /// How this node knows that it has missed no purge. If the distribution demands it, the voters are
 /// asked (rule R22).
-pub(crate) async fn consistency(world: &World, distribution: &Distribution) -> Consistency {
-    match distribution.purging.freshness {
+pub(crate) async fn consistency(world: &World, resolved: &Resolved) -> Consistency {
+    match resolved.distribution.purging.freshness {
+        Freshness::Confirm if resolved.behavior().cache_policy.is_disabled() => {
+            Consistency::Unconfirmed
+        }
         Freshness::Leased => Consistency::Leased,
         Freshness::Confirm => match world.ledger.confirm(CONFIRM).await {
             true => Consistency::Confirmed,

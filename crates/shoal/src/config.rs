@@ -17,6 +17,7 @@ use control::Times;
 use gateway::CertificateFile;
 use model::limits::{
     CAPACITY_MAX, LEASE, LEASE_MAX, LEASE_MIN, RECHECK, RECHECK_MAX, VIEWER_FETCHES_MAX,
+    VIEWER_STREAMS_OPEN_MAX,
 };
 use model::{NodeName, Prefix, Region, Tiers};
 use serde::Deserialize;
@@ -99,6 +100,7 @@ struct HttpTable {
     connections_max: Option<usize>,
     connections_per_viewer_max: Option<usize>,
     fetches_per_viewer_max: Option<usize>,
+    streams_per_viewer_max: Option<usize>,
     drain_seconds: Option<u64>,
 }
 
@@ -192,6 +194,8 @@ pub(crate) struct Config {
     pub(crate) limits: gateway::Limits,
     /// The number of fetches that viewers with one address may cause at the same time.
     pub(crate) fetches_per_viewer_max: usize,
+    /// The number of event streams, long polls and long downloads that they may have besides.
+    pub(crate) streams_per_viewer_max: usize,
     /// How it reaches origins.
     pub(crate) origins: OriginSettings,
     /// How operators reach it.
@@ -268,7 +272,10 @@ impl Config {
             proxy_protocol: proxy_protocol(&file.http)?,
             countries_file: file.http.countries_file,
             trusted_proxies: file.http.trusted_proxies,
-            fetches_per_viewer_max: by_viewer(file.http.fetches_per_viewer_max)?,
+            fetches_per_viewer_max: by_viewer("fetches", file.http.fetches_per_viewer_max)?
+                .unwrap_or(VIEWER_FETCHES_MAX),
+            streams_per_viewer_max: by_viewer("streams", file.http.streams_per_viewer_max)?
+                .unwrap_or(VIEWER_STREAMS_OPEN_MAX),
             origins: file.origins.settings()?,
             admin,
             cache,
@@ -352,11 +359,11 @@ fn times(lease: Option<u64>, recheck: Option<u64>) -> anyhow::Result<Times> {
     Ok(Times { lease_ms, recheck_ms })
 }
 
-/// The number of simultaneous fetches for one viewer address.
-fn by_viewer(given: Option<usize>) -> anyhow::Result<usize> {
+/// The number of simultaneous fetches or streams for one viewer address.
+fn by_viewer(what: &str, given: Option<usize>) -> anyhow::Result<Option<usize>> {
     match given {
-        Some(0) => bail!("http.fetches_per_viewer_max: 0 given, expected 1 or more"),
-        given => Ok(given.unwrap_or(VIEWER_FETCHES_MAX)),
+        Some(0) => bail!("http.{what}_per_viewer_max: 0 given, expected 1 or more"),
+        given => Ok(given),
     }
 }
 

@@ -134,7 +134,9 @@ impl Origin {
         };
         let until = now + self.setting.scenario.site.pages[page].thinking;
         state.running.insert((node, page), (present, until));
-        if self.setting.scenario.site.pages[page].front == Front::None {
+        let about = &self.setting.scenario.site.pages[page];
+        // The cache in front of the origin obeys `no-store` too.
+        if about.front == Front::None || matches!(about.keeping, Keeping::Never) {
             return (present, None);
         }
         let passes_by = headers.get(CACHE_CONTROL).is_some_and(|value| value == "no-cache");

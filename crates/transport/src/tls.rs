@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use model::limits::{
-    CASTS_MAX, GREETING_WINDOW_BYTES, KEEP_ALIVE, LINK_WINDOW_BYTES, PULSE_BYTES_MAX, SILENCE,
-    STREAM_WINDOW_BYTES, STREAMS_MAX,
+    CASTS_MAX, GREETING_WINDOW_BYTES, KEEP_ALIVE, LINK_UNREAD_BYTES_MAX, LINK_WINDOW_BYTES,
+    PULSE_BYTES_MAX, SILENCE, STREAM_WINDOW_BYTES, STREAMS_MAX,
 };
 use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use quinn::{
@@ -94,7 +94,7 @@ pub(crate) fn accepting(
 
 /// Lets an accepted peer open all its streams.
 pub(crate) fn welcome(connection: &Connection) {
-    connection.set_receive_window(LINK_WINDOW_BYTES.into());
+    connection.set_receive_window(LINK_UNREAD_BYTES_MAX.into());
     connection.set_max_concurrent_bi_streams(VarInt::from_u32(STREAMS_MAX as u32));
     connection.set_max_concurrent_uni_streams(VarInt::from_u32(CASTS_MAX as u32));
 }
@@ -197,7 +197,7 @@ fn transport(streams: usize, casts: usize) -> TransportConfig {
         .mtu_discovery_config(Some(discovery))
         .ack_frequency_config(Some(acks))
         .stream_receive_window(STREAM_WINDOW_BYTES.into())
-        .receive_window(LINK_WINDOW_BYTES.into())
+        .receive_window(LINK_UNREAD_BYTES_MAX.into())
         .send_window(LINK_WINDOW_BYTES.into())
         .datagram_receive_buffer_size(Some(PULSE_BYTES_MAX));
     transport

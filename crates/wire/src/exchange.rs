@@ -1,43 +1,35 @@
 //! Requests for objects from one tier to the next, and the heads of their responses. Body chunks
 //! follow as plain frames.
 //!
-//! Only GET and HEAD go through the tiers; the edge sends all other requests directly to the
-//! origin.
+//! Only GET and HEAD without content go to other nodes; the edge sends all other requests directly
+//! to the origin.
 
-use std::sync::Arc;
+mod question;
+
 use std::time::Duration;
 
 use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use model::limits::origins::RESPONSE_FIELDS_MAX;
-use model::limits::{FRAME_BYTES_MAX, HEADER_FIELDS_MAX, SLICE_BYTES, SLICED_BYTES_MAX, TAGS_MAX};
-use model::url::{RAW_QUERY, VIEWER_PORT};
-use model::{Attributes, Authority, DistributionName, LogPosition, Party, Path, Tier};
+use model::limits::{FRAME_BYTES_MAX, HEADER_FIELDS_MAX, TAGS_MAX};
+use model::{Authority, DistributionName, LogPosition, Path};
 use serde::{Deserialize, Serialize, Serializer};
 
 use crate::codec::{self, Malformed};
 
-/// A request for one object, from a lower tier to a higher one.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Question {
-    /// The tier in whose role the node is asked; it may only ask higher tiers itself.
-    pub tier: Tier,
-    /// The distribution and URL of the object.
-    pub attributes: Arc<Attributes>,
-    /// The end-to-end fields of the request, with validators of the asking node's own copy.
-    pub headers: Arc<HeaderMap>,
-    /// The log position that the asking node has applied: a node behind it must not answer (rule
-    /// R2).
-    pub applied: LogPosition,
-    /// The log position that the viewer's node had applied when the request arrived. A response
-    /// that was requested from the origin after this position is acceptable, even if a purge covers
-    /// it by now.
-    pub since: LogPosition,
-    /// The viewer address on whose behalf the object is fetched.
-    pub party: Party,
-    /// The requested slice, if the object is large. The response is then a 206 with one slice: this
-    /// one, if it exists.
-    pub slice: Option<u64>,
+pub use question::{Mode, Question};
+
+/// Who may get a response.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Privacy {
+    /// One of the two nodes speaks an older protocol.
+    Unknown,
+    /// It is a shared copy, whatever credentials the request had.
+    Shared,
+    /// It is not shared, but may be based on a copy, or be the same as one.
+    Unshared,
+    /// The origin has made it for this request, and no cache may store it. So no purge covers it.
+    Private,
 }
 
 /// The first frame of an answer.
@@ -102,6 +94,8 @@ pub struct AnswerHead {
     /// `Cache-Status` members of the higher tiers, the one closest to the origin first (RFC 9211
     /// §2).
     pub trail: String,
+    /// Who may get it.
+    pub privacy: Privacy,
 }
 
 /// A cache hit that a node asks the shield owner of its key to check: what it served, and its log
@@ -187,98 +181,23 @@ impl Serialize for Raw<'_> {
 }
 
 #[derive(Serialize, Deserialize)]
-struct QuestionWire<'a> {
-    tier: u8,
-    distribution: &'a str,
-    /// With the viewer's port. Older nodes drop it here. A header they would pass on, and then
-    /// store the response for that port under a key without it.
-    host: &'a str,
-    path: &'a str,
+struct HeadWire<'a> {
+    status: u16,
     headers: Fields<'a>,
-    applied: LogPosition,
-    since: LogPosition,
-    party: Party,
-    slice: Option<u64>,
+    as_of: LogPosition,
+    age_ms: u64,
+    proof_age_ms: u64,
+    body_bytes: Option<u64>,
+    trail: &'a str,
 }
 
 #[derive(Serialize, Deserialize)]
 enum AnswerWire<'a> {
-    Response {
-        status: u16,
-        headers: Fields<'a>,
-        as_of: LogPosition,
-        age_ms: u64,
-        proof_age_ms: u64,
-        body_bytes: Option<u64>,
-        trail: &'a str,
-    },
+    Response(#[serde(borrow)] HeadWire<'a>),
     Behind(LogPosition),
     Failed(u8),
-    Hint {
-        status: u16,
-        headers: Fields<'a>,
-    },
-}
-
-impl Question {
-    /// The question as one frame.
-    pub fn encode(&self) -> Bytes {
-        let host = Authority::requested(&self.attributes.host, &self.headers).to_string();
-        let mut headers = fields(&self.headers);
-        headers.retain(|(Raw(name), _)| *name != VIEWER_PORT.as_str().as_bytes());
-        // It holds for one hop: an older node passes it on, and does not have it in its key.
-        for (Raw(name), value) in &mut headers {
-            if *name == RAW_QUERY.as_str().as_bytes() {
-                *value = Raw(self.tier.as_str().as_bytes());
-            }
-        }
-        codec::encode_within(
-            USUAL_BYTES,
-            &QuestionWire {
-                tier: self.tier as u8,
-                distribution: self.attributes.distribution.as_str(),
-                host: &host,
-                path: self.attributes.path.as_str(),
-                headers,
-                applied: self.applied,
-                since: self.since,
-                party: self.party,
-                slice: self.slice,
-            },
-        )
-    }
-
-    /// Decodes a peer's message.
-    pub fn decode(frame: &Bytes) -> Result<Question, Malformed> {
-        let wire: QuestionWire = codec::decode(frame, FRAME_BYTES_MAX)?;
-        let tier = Tier::ALL.get(usize::from(wire.tier)).ok_or(Malformed::Value("tier"))?;
-        if wire.slice.is_some_and(|number| number >= SLICED_BYTES_MAX / SLICE_BYTES) {
-            return Err(Malformed::Value("slice"));
-        }
-        let Authority { host, port } =
-            Authority::parse(wire.host).map_err(|_| Malformed::Value("host"))?;
-        let mut headers = header_map(frame, wire.headers)?;
-        Authority::set_port(&mut headers, port);
-        if headers.get(&RAW_QUERY).is_some_and(|value| value != tier.as_str()) {
-            headers.remove(&RAW_QUERY);
-        }
-        Ok(Question {
-            tier: *tier,
-            attributes: Arc::new(Attributes {
-                distribution: wire
-                    .distribution
-                    .parse()
-                    .map_err(|_| Malformed::Value("distribution"))?,
-                host,
-                path: Path::parse(wire.path).map_err(|_| Malformed::Value("path"))?,
-            }),
-            headers: Arc::new(headers),
-            applied: wire.applied,
-            since: wire.since,
-            party: wire.party,
-            slice: wire.slice,
-        })
-    }
+    Hint { status: u16, headers: Fields<'a> },
+    ResponseFor(HeadWire<'a>, Privacy),
 }
 
 impl Answer {
@@ -299,16 +218,9 @@ impl Answer {
             &match self {
                 Answer::Behind(applied) => AnswerWire::Behind(*applied),
                 Answer::Failed(failure) => AnswerWire::Failed(*failure as u8),
-                Answer::Response(head) => AnswerWire::Response {
-                    status: head.status.as_u16(),
-                    headers: fields(&head.headers),
-                    as_of: head.as_of,
-                    age_ms: u64::try_from(head.age.as_millis()).unwrap_or(u64::MAX),
-                    // Rounded up: the proof may be newer than stated, never older.
-                    proof_age_ms: u64::try_from(head.proof_age.as_nanos().div_ceil(1_000_000))
-                        .unwrap_or(u64::MAX),
-                    body_bytes: head.body_bytes,
-                    trail: &head.trail,
+                Answer::Response(head) => match head.privacy {
+                    Privacy::Unknown => AnswerWire::Response(head.to_wire()),
+                    privacy => AnswerWire::ResponseFor(head.to_wire(), privacy),
                 },
             },
         )
@@ -346,31 +258,44 @@ impl Opening {
                 let failure = Failure::ALL.get(usize::from(code));
                 Answer::Failed(*failure.ok_or(Malformed::Value("failure"))?)
             }
-            AnswerWire::Response {
-                status,
-                headers,
-                as_of,
-                age_ms,
-                proof_age_ms,
-                body_bytes,
-                trail,
-            } => {
-                let status =
-                    StatusCode::from_u16(status).map_err(|_| Malformed::Value("status"))?;
-                if HeaderValue::from_str(trail).is_err() {
-                    return Err(Malformed::Value("trail"));
-                }
-                Answer::Response(AnswerHead {
-                    status,
-                    headers: header_map(frame, headers)?,
-                    as_of,
-                    age: Duration::from_millis(age_ms),
-                    proof_age: Duration::from_millis(proof_age_ms),
-                    body_bytes,
-                    trail: trail.to_owned(),
-                })
-            }
+            AnswerWire::Response(head) => Answer::Response(head.read(frame, Privacy::Unknown)?),
+            AnswerWire::ResponseFor(head, privacy) => Answer::Response(head.read(frame, privacy)?),
         }))
+    }
+}
+
+impl AnswerHead {
+    fn to_wire(&self) -> HeadWire<'_> {
+        HeadWire {
+            status: self.status.as_u16(),
+            headers: fields(&self.headers),
+            as_of: self.as_of,
+            age_ms: u64::try_from(self.age.as_millis()).unwrap_or(u64::MAX),
+            // Rounded up: the proof may be newer than stated, never older.
+            proof_age_ms: u64::try_from(self.proof_age.as_nanos().div_ceil(1_000_000))
+                .unwrap_or(u64::MAX),
+            body_bytes: self.body_bytes,
+            trail: &self.trail,
+        }
+    }
+}
+
+impl HeadWire<'_> {
+    fn read(self, frame: &Bytes, privacy: Privacy) -> Result<AnswerHead, Malformed> {
+        let status = StatusCode::from_u16(self.status).map_err(|_| Malformed::Value("status"))?;
+        if HeaderValue::from_str(self.trail).is_err() {
+            return Err(Malformed::Value("trail"));
+        }
+        Ok(AnswerHead {
+            status,
+            headers: header_map(frame, self.headers)?,
+            as_of: self.as_of,
+            age: Duration::from_millis(self.age_ms),
+            proof_age: Duration::from_millis(self.proof_age_ms),
+            body_bytes: self.body_bytes,
+            trail: self.trail.to_owned(),
+            privacy,
+        })
     }
 }
 
@@ -396,8 +321,13 @@ fn header_map(frame: &Bytes, fields: Fields<'_>) -> Result<HeaderMap, Malformed>
 
 #[cfg(test)]
 mod tests {
-    use model::Host;
+    use std::sync::Arc;
 
+    use model::limits::{SLICE_BYTES, SLICED_BYTES_MAX};
+    use model::url::RAW_QUERY;
+    use model::{Attributes, Host, Party, Tier};
+
+    use super::question::QuestionWire;
     use super::*;
 
     fn question() -> Question {
@@ -416,6 +346,8 @@ mod tests {
             since: LogPosition::new(1, 5),
             party: Party::of([192, 0, 2, 1].into()),
             slice: Some(9_999),
+            mode: Mode::Alone,
+            hedge_id: Some(7),
         }
     }
 
@@ -434,7 +366,8 @@ mod tests {
 
     #[test]
     fn viewer_port_travels_in_the_host_and_never_as_a_header() {
-        let mut asked = question();
+        let legacy = Question { mode: Mode::Legacy, hedge_id: None, ..question() };
+        let mut asked = legacy.clone();
         Authority::set_port(Arc::make_mut(&mut asked.headers), Some(8080));
         let frame = asked.encode();
         assert_eq!(Question::decode(&frame).unwrap(), asked);
@@ -443,18 +376,30 @@ mod tests {
         // As an older edge passes on what its viewer made up.
         wire.host = "shop.example";
         wire.headers.push((Raw(b"shoal-port"), Raw(b"666")));
-        assert_eq!(Question::decode(&codec::encode(&wire)).unwrap(), question());
+        assert_eq!(Question::decode(&codec::encode(&wire)).unwrap(), legacy);
     }
 
     #[test]
     fn raw_query_mark_that_an_older_node_passed_on_is_dropped() {
-        let mut asked = Question { tier: Tier::Regional, ..question() };
+        let legacy = Question { mode: Mode::Legacy, hedge_id: None, ..question() };
+        let mut asked = Question { tier: Tier::Regional, ..legacy.clone() };
         Arc::make_mut(&mut asked.headers).insert(&RAW_QUERY, HeaderValue::from_static("1"));
         let frame = asked.encode();
         assert!(Question::decode(&frame).unwrap().headers.contains_key(&RAW_QUERY));
         let mut wire: QuestionWire = codec::decode(&frame, FRAME_BYTES_MAX).unwrap();
         wire.tier = Tier::Shield as u8;
-        assert_eq!(Question::decode(&codec::encode(&wire)).unwrap(), question());
+        assert_eq!(Question::decode(&codec::encode(&wire)).unwrap(), legacy);
+    }
+
+    #[test]
+    fn older_peer_gets_no_mode_and_no_pass() {
+        let legacy = Question { mode: Mode::Legacy, hedge_id: None, ..question() };
+        let frame = question().encode_for(3).unwrap();
+        assert!(codec::decode::<QuestionWire>(&frame, FRAME_BYTES_MAX).is_ok());
+        assert_eq!(Question::decode(&frame).unwrap(), legacy);
+        let pass = Question { mode: Mode::PassHead, ..question() };
+        assert_eq!(pass.encode_for(3), None);
+        assert_eq!(Question::decode(&pass.encode_for(4).unwrap()).unwrap(), pass);
     }
 
     #[test]
@@ -467,9 +412,11 @@ mod tests {
             proof_age: Duration::from_millis(7),
             body_bytes: Some(12),
             trail: "shield-1; fwd=miss".into(),
+            privacy: Privacy::Private,
         };
+        let legacy = Answer::Response(AnswerHead { privacy: Privacy::Unknown, ..head.clone() });
         let failures = Failure::ALL.map(Answer::Failed);
-        let all = [Answer::Response(head), Answer::Behind(LogPosition::new(0, 9))];
+        let all = [Answer::Response(head), legacy, Answer::Behind(LogPosition::new(0, 9))];
         for answer in all.into_iter().chain(failures) {
             assert_eq!(Answer::decode(&answer.encode()).unwrap(), answer);
         }
@@ -508,7 +455,7 @@ mod tests {
 
     #[test]
     fn a_trail_that_could_split_a_header_is_refused() {
-        let wire = AnswerWire::Response {
+        let wire = AnswerWire::Response(HeadWire {
             status: 200,
             headers: vec![],
             as_of: LogPosition::ZERO,
@@ -516,7 +463,7 @@ mod tests {
             proof_age_ms: 0,
             body_bytes: None,
             trail: "a\r\nb: c",
-        };
+        });
         assert!(Answer::decode(&codec::encode(&wire)).is_err());
     }
 }

@@ -21,7 +21,8 @@ pub struct Protocols {
 }
 
 impl Protocols {
-    /// The protocols that this program supports. Since 3, hellos contain a range.
+    /// The protocols that this program supports. Since 3, hellos contain a range. Since 4,
+    /// questions for objects have a mode.
     pub const ALL: Protocols = Protocols { oldest: 2, newest: 4 };
 
     /// The range from `oldest` to `newest`; none if it is empty.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use model::behavior::PathPattern;
-use model::evidence::Evidence;
+use model::evidence::{Evidence, Obstacle};
 use model::traffic::{Counts, Period, Rank};
 use serde::{Deserialize, Serialize};
 
@@ -145,6 +145,19 @@ pub struct Ended {
 
 message!(Ask, ASK_BYTES_MAX);
 message!(Told, ANSWER_BYTES_MAX);
+
+impl Told {
+    /// The nearest answer that a peer with this `protocol` can decode.
+    pub fn for_protocol(mut self, protocol: u16) -> Told {
+        if let (Told::Evidence(evidence), ..4) = (&mut self, protocol) {
+            let obstacles = evidence.samples.iter_mut().map(|one| &mut one.shelf_life.obstacle);
+            obstacles
+                .filter(|it| **it == Some(Obstacle::SetCookie))
+                .for_each(|it| *it = Some(Obstacle::Other));
+        }
+        self
+    }
+}
 
 #[cfg(test)]
 mod tests {

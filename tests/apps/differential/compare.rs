@@ -13,7 +13,9 @@ use crate::conformance::template::text_of;
 const PROXY_HEADERS: &[&str] = &[
     // Towards the origin.
     "cdn-loop",
+    "forwarded",
     "x-forwarded-for",
+    "x-forwarded-host",
     "x-forwarded-proto",
     // Towards the viewer.
     "alt-svc",
@@ -35,10 +37,7 @@ const WITHHELD: &[&str] = &[
     "dnt",
     "pragma",
     "x-request-id",
-    "traceparent",
-    "x-forwarded-host",
     "x-original-url",
-    "forwarded",
     "x-http-method-override",
 ];
 /// The response to a first request may gain these.
@@ -62,7 +61,13 @@ pub(super) fn differences(case: &Case, direct: &Exchange, proxied: &Exchange) ->
 }
 
 fn of_requests(expected: &Request, got: &Request) -> Vec<String> {
-    let mut found = of_headers(&expected.headers, &got.headers);
+    let mut headers = got.headers.clone();
+    // RFC 9110 §8.6: a method that expects content states that it has none.
+    let expects_content = ["POST", "PUT", "PATCH"].contains(&&*expected.method);
+    if expects_content && expected.body.is_empty() && !expected.headers.has("content-length") {
+        headers.remove("content-length");
+    }
+    let mut found = of_headers(&expected.headers, &headers);
     if (&expected.method, &expected.target) != (&got.method, &got.target) {
         found.push(format!("the request is {} {}", got.method, got.target));
     }
@@ -112,7 +117,7 @@ fn as_fill(sent: &Request, seen: &Request) -> Request {
         let is_context = name == "referer" || name.starts_with("sec-");
         let may_lack = EVALUATED.contains(&&*name)
             || WITHHELD.contains(&&*name)
-            || is_context && !keeps_context(&sent.headers);
+            || is_context && !keeps_context(sent);
         seen.headers.has(&name) || !may_lack
     });
     if let Some(range) = seen.headers.first("range").filter(|_| sent.headers.has("range")) {
@@ -129,9 +134,12 @@ fn as_fill(sent: &Request, seen: &Request) -> Request {
 }
 
 /// Whether a request has credentials, and is not for an image, script, style, font or media.
-fn keeps_context(headers: &Headers) -> bool {
+fn keeps_context(Request { headers, target, .. }: &Request) -> bool {
     let assets = ["image", "script", "style", "font", "audio", "video"];
-    let is_for_asset = headers.first("sec-fetch-dest").is_some_and(|dest| assets.contains(&dest));
+    let is_for_asset = match headers.first("sec-fetch-dest") {
+        None | Some("empty") => target.split('?').next().is_some_and(|path| path.ends_with(".js")),
+        Some(destination) => assets.contains(&destination),
+    };
     (headers.has("authorization") || counted_cookies(headers).is_some()) && !is_for_asset
 }
 

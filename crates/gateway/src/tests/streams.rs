@@ -1,7 +1,6 @@
 //! Event streams and long polls: they may be quiet for long, and keep no page waiting.
 
-use model::limits::VIEWER_FETCHES_MAX;
-use model::limits::origins::LONG_POLLS_PER_VIEWER_MAX;
+use model::limits::{VIEWER_FETCHES_MAX, VIEWER_STREAMS_OPEN_MAX};
 use serve::{OriginRequest, Origins};
 
 use super::*;
@@ -86,7 +85,7 @@ async fn long_polls_of_one_address_leave_room_for_its_pages_at_the_defaults() {
     let address = format!("http://127.0.0.1:{}", stage.origin.http_port);
     stage.origin = model::Origin::at(&address).unwrap();
     let (outbound, mut polls) = (Outbound::new(), tokio::task::JoinSet::new());
-    for open in 1..LONG_POLLS_PER_VIEWER_MAX + VIEWER_FETCHES_MAX {
+    for open in 1..VIEWER_STREAMS_OPEN_MAX + VIEWER_FETCHES_MAX {
         polls.spawn(outbound.fetch(&stage.origin, request("/poll")));
         while stage.connections.load(SeqCst) < open {
             assert!(polls.try_join_next().is_none(), "poll {open} has ended");

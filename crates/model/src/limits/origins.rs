@@ -33,9 +33,6 @@ pub const ORIGIN_QUEUE: Duration = Duration::from_secs(4);
 pub const STREAM_IDLE: Duration = Duration::from_secs(60 * 60);
 /// Seconds that an origin's settings may allow a stream or a long poll to be quiet: a day.
 pub const QUIET_SECONDS_MAX: u32 = 24 * 60 * 60;
-/// Requests of one viewer address that may wait for an origin beside its fetches. A long poll looks
-/// like a fetch until it is answered, and must not keep that address's pages waiting.
-pub const LONG_POLLS_PER_VIEWER_MAX: usize = 256;
 /// What a peer may need beyond the origin's timeout, to queue a request and to report the timeout.
 pub const PEER_MARGIN: Duration = Duration::from_secs(5);
 /// Health checks that one node has in progress at once. Beyond it, they are sent later.

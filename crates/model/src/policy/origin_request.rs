@@ -1,8 +1,8 @@
 //! What the origin gets of a request besides the parts in the cache key: CloudFront's origin
 //! request policy. The origin gets what either policy lists, even if the other excludes it.
 //!
-//! The default is `safe`: a cacheable response is requested without anything that is specific to
-//! one viewer, so one viewer's request cannot influence what the next one gets.
+//! The default is `safe`: whatever the origin gets of one viewer's request also selects the copy,
+//! so that request cannot influence what the next viewer gets.
 
 use serde::{Deserialize, Serialize};
 
@@ -71,8 +71,8 @@ impl ForwardedQueries {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "camelCase")]
 pub enum ForwardedHeaders {
-    /// For cacheable requests, the fields in the key, those that HTTP itself needs or negotiates
-    /// by, and those that the origin names in `Vary`. For others, all of the viewer's.
+    /// For cacheable requests, all but those in `ignore_headers` and overrides of URL and method;
+    /// a response is only reused for the same values. For others, all of the viewer's.
     Safe,
     /// The fields in the key, and those that HTTP itself needs.
     None,

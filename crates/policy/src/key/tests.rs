@@ -7,11 +7,11 @@ use model::policy::{KeyHeaders, QueryOrder};
 use proptest::prelude::*;
 
 use super::*;
-use crate::behalf::{Behalf, take_own};
+use crate::behalf::{Behalf, SharedRequest};
 use crate::cors::Asked;
 use crate::derived::derive;
 use crate::forward::{forwarded_headers, forwarded_target};
-use crate::testing::{fields, listed, names};
+use crate::testing::{distribution, fields, listed, names};
 
 fn attributes(policy: &CachePolicy, host: &str, path: &str) -> Attributes {
     let path = Path::parse(path).unwrap();
@@ -270,7 +270,10 @@ proptest! {
             let kept = Attributes { path, ..attributes(&policy, "shop.example", "/") };
             key(&behavior, &kept, &headers);
             forwarded_target(&behavior, Behalf::Everybody, &kept.path);
-            take_own(&behavior, &mut headers.clone());
+            let (distribution, path) = (&distribution(Vec::new()), &kept.path);
+            let shared =
+                SharedRequest { distribution, behavior: &behavior, path, headers: &headers };
+            drop((shared.selecting(), shared.withheld(), shared.with_context()));
             derive(&behavior, || None, &mut headers);
             Asked::of(&Method::OPTIONS, &headers);
             forwarded_headers(&behavior, &mut headers);

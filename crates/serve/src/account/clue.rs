@@ -1,20 +1,25 @@
 //! What is remembered of a request for advice on settings: the parts of its cache key, and what the
 //! response was. Only requests for some URLs have it.
 
+use std::mem;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use caching::{Terms, Unstorable, Vary};
+use caching::{Terms, Unstorable, Validators, Vary};
+use futures_util::{StreamExt, stream};
 use http::StatusCode;
 use http::header::{AUTHORIZATION, COOKIE, LOCATION, SET_COOKIE};
 use model::evidence::{self, KeyPart, Obstacle, ShelfLife};
 use model::object::Head;
+use model::policy::SetCookie;
 use model::{CacheKey, CachePolicy};
 
 use crate::account::{Account, Verdict};
+use crate::body::Chunk;
 use crate::cache::entry::Entry;
 use crate::cache_request::CacheRequest;
+use crate::origin::Answered;
 use crate::representation::Representation;
 use crate::visit::Visit;
 use crate::world::World;
@@ -54,15 +59,16 @@ enum Content {
 
 impl Content {
     /// That of a response which is arriving.
-    fn of(representation: &mut Representation) -> Content {
-        let fields = told(representation.head());
-        match representation.version().read().etag {
-            Some(etag) => Content::Labelled(hash(&[&fields.to_le_bytes(), etag.as_bytes()])),
-            None => match representation.read_along() {
-                Some(reading) => Content::Read(fields, reading),
-                None => Content::Unknown,
-            },
-        }
+    fn of(request: &CacheRequest, representation: &mut Representation) -> Content {
+        Content::labelled(request, representation.head()).unwrap_or_else(|| {
+            let fields = told(request, representation.head());
+            representation.read_along().map_or(Content::Unknown, |it| Content::Read(fields, it))
+        })
+    }
+
+    fn labelled(request: &CacheRequest, head: &Head) -> Option<Content> {
+        let etag = Validators::strong(&head.headers).etag?;
+        Some(Content::Labelled(hash(&[&told(request, head).to_le_bytes(), etag.as_bytes()])))
     }
 }
 
@@ -113,13 +119,35 @@ impl Clue {
         }
         self.ask(request);
         if let Some(representation) = obtained {
-            self.add(world, request, representation);
+            let kept = representation.kept().and_then(Entry::copy).map(|copy| copy.terms);
+            self.add(request, representation.head(), representation.body_bytes(), kept);
+            self.age = representation.head().age_at(world.host.now());
             // Those who only joined a fetch add nothing to what is known of the origin.
             if representation.kept().is_none() && !account.collapsed {
-                self.content = Content::of(representation);
+                self.content = Content::of(request, representation);
             }
         }
         Some(Box::new(self))
+    }
+
+    /// Adds what was asked, and the `answer` that it got on the pass path.
+    pub(crate) fn passed(mut self, request: &CacheRequest, answer: &mut Answered) -> Box<Clue> {
+        self.others = 0;
+        self.ask(request);
+        self.add(request, &answer.head, answer.body_bytes, None);
+        self.content = Content::labelled(request, &answer.head).unwrap_or_else(|| {
+            let (reading, body) = (Arc::new(Reading::default()), &mut answer.body);
+            let along = reading.clone();
+            *body = mem::replace(body, stream::empty().boxed())
+                .inspect(move |piece| {
+                    if let Ok(Chunk::Data(data)) = piece {
+                        along.add(data);
+                    }
+                })
+                .boxed();
+            Content::Read(told(request, &answer.head), reading)
+        });
+        Box::new(self)
     }
 
     /// Adds what is in the key of the request.
@@ -129,9 +157,14 @@ impl Clue {
         self.parts.extend(parts);
     }
 
-    /// Adds what the response is.
-    fn add(&mut self, world: &World, request: &CacheRequest, representation: &Representation) {
-        let head = representation.head();
+    /// Adds what the response is, and on which terms it was `kept` before the request.
+    fn add(
+        &mut self,
+        request: &CacheRequest,
+        head: &Head,
+        bytes: Option<u64>,
+        kept: Option<Terms>,
+    ) {
         if let Vary::Fields(fields) = caching::vary(&head.headers) {
             let none = CacheKey::of(&[]);
             self.parts.extend(fields.iter().map(|name| {
@@ -141,10 +174,8 @@ impl Clue {
                 (part, value.ring_point() as u32)
             }));
         }
-        self.age = head.age_at(world.host.now());
-        self.bytes = representation.body_bytes().unwrap_or_default();
-        let kept = representation.kept().and_then(Entry::copy);
-        self.shelf_life = shelf_life(request, head, kept.map(|copy| copy.terms));
+        self.bytes = bytes.unwrap_or_default();
+        self.shelf_life = shelf_life(request, head, kept);
     }
 
     /// The hash of what the origin has sent, if `account`, to which this belongs, has brought it.
@@ -167,10 +198,14 @@ fn hash(parts: &[&[u8]]) -> u64 {
 }
 
 /// Of a response without a body, such as a redirect, these fields are the content.
-fn told(head: &Head) -> u64 {
+/// A cookie that is all that keeps a response out of the cache is not, since it can be stripped.
+fn told(request: &CacheRequest, head: &Head) -> u64 {
+    let is_obstacle =
+        head.headers.contains_key(SET_COOKIE) && request.terms(head) == Err(Unstorable::SetCookie);
     let status = head.status.as_u16().to_le_bytes();
     let fields = [SET_COOKIE, LOCATION].map(|name| {
-        let values = head.headers.get_all(name).iter();
+        let values =
+            head.headers.get_all(&name).iter().filter(|_| name != SET_COOKIE || !is_obstacle);
         values.flat_map(|value| [value.as_bytes(), b"\n"].concat()).collect::<Vec<u8>>()
     });
     hash(&[&status, &fields[0], &fields[1]])
@@ -205,11 +240,15 @@ fn shelf_life(request: &CacheRequest, head: &Head, kept: Option<Terms>) -> Shelf
         Err(Unstorable::NeverFresh) => return ShelfLife { is_stated, ..ShelfLife::default() },
         Err(Unstorable::Private | Unstorable::NoStore) => Some(Obstacle::Private),
         Err(Unstorable::Cookie) => Some(Obstacle::Cookie),
+        Err(Unstorable::SetCookie) => Some(Obstacle::SetCookie),
         Err(_) => Some(Obstacle::Other),
     };
     let mut asked = policy::beyond_the_key(request.behavior(), &request.headers).into_owned();
     asked.remove(COOKIE);
-    let willing = CachePolicy { dangerously_cache_private: true, ..rules.policy.clone() };
+    let mut willing = CachePolicy { dangerously_cache_private: true, ..rules.policy.clone() };
+    if obstacle == Some(Obstacle::SetCookie) {
+        willing.set_cookie = SetCookie::Strip;
+    }
     let rules = caching::Rules { policy: &willing, ..rules };
     match caching::storable(&request.method(), &asked, head.status, &head.headers, &rules) {
         Ok(terms) => life(terms, obstacle),

@@ -6,10 +6,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use caching::Terms;
 use http::HeaderName;
+use http::header::SET_COOKIE;
 use model::limits::CHUNK_BYTES_MAX;
 use model::object::Head;
 use model::position::Watermark;
-use model::{Attributes, Moment, Object};
+use model::{Attributes, Moment, Object, Tags};
 
 /// What the store holds under one key.
 #[derive(Debug)]
@@ -49,6 +50,8 @@ pub struct CachedResponse {
 /// The `softened_at` of a copy that comes from a disk.
 const RESTORED: u64 = 1;
 
+/// The bit beside the [`Preparation`] of a copy that is known to have no `Set-Cookie`.
+const NO_COOKIE: u8 = 8;
 /// The number of hits that are counted: writing to popular objects at each would slow them down.
 pub const HITS_MAX: u8 = 15;
 
@@ -92,8 +95,8 @@ impl Stamp {
         (self.0.load(Ordering::Relaxed) & Stamp::NUMBER) as u8
     }
 
-    fn set_number(&self, number: u8) {
-        self.update(|old| Some(old & !Stamp::NUMBER | u32::from(number)));
+    fn set_bits(&self, bits: u8) {
+        self.update(|old| Some(old | u32::from(bits)));
     }
 
     /// Adds one to the number, up to [`HITS_MAX`], and returns whether it was zero.
@@ -112,6 +115,20 @@ impl Entry {
             | Entry::Slice(copy)
             | Entry::Encoded(copy) => Some(copy),
             Entry::Varies(_) => None,
+        }
+    }
+
+    /// The content of an object or manifest under another `head`. It was made by `born_at`.
+    pub(crate) fn under(&self, head: &Head, tags: Tags, terms: Terms, born_at: Moment) -> Entry {
+        let old = &self.copy().expect("only copies have content").object;
+        let mut object = Object::new(old.attributes.clone(), tags, head, old.body().to_vec());
+        object.body_bytes = old.body_bytes;
+        let copy = CachedResponse::new(object, terms).born_by(born_at);
+        match self {
+            Entry::Manifest(_) => Entry::Manifest(copy),
+            Entry::Object(_) | Entry::Slice(_) | Entry::Encoded(_) | Entry::Varies(_) => {
+                Entry::Object(copy)
+            }
         }
     }
 
@@ -222,13 +239,23 @@ impl CachedResponse {
     /// What its head needs in a plain hit; `find` is only asked the first time.
     pub(crate) fn preparation(&self, find: impl FnOnce() -> Preparation) -> Preparation {
         use Preparation::{Encodable, EncodableWithVary, Plain, Unfit};
-        let number = self.read_at.number();
+        let number = self.read_at.number() & !NO_COOKIE;
         let mut all = [Unfit, Plain, Encodable, EncodableWithVary].into_iter();
         all.find(|known| *known as u8 == number).unwrap_or_else(|| {
             let found = find();
-            self.read_at.set_number(found as u8);
+            self.read_at.set_bits(found as u8);
             found
         })
+    }
+
+    /// Whether it has a `Set-Cookie`. If not, its fields are only read the first time.
+    pub(crate) fn sets_cookie(&self) -> bool {
+        if self.read_at.number() & NO_COOKIE != 0 {
+            return false;
+        }
+        let has_one = self.object.head.headers.get(&SET_COOKIE).is_some();
+        self.read_at.set_bits(if has_one { 0 } else { NO_COOKIE });
+        has_one
     }
 
     /// Sets the time when its content was made to `born_at`, if that is earlier.
@@ -260,8 +287,11 @@ mod tests {
         excuse.reach(at(7));
         excuse.reach(at(5));
         assert_eq!((first, excuse.number(), excuse.second()), (1, HITS_MAX, 7));
-        excuse.set_number(2);
-        assert_eq!((excuse.number(), excuse.second()), (2, 7));
+        let read_at = Stamp::default();
+        read_at.reach(at(7));
+        read_at.set_bits(2);
+        read_at.set_bits(NO_COOKIE);
+        assert_eq!((read_at.number(), read_at.second()), (10, 7));
     }
 
     #[test]

@@ -8,6 +8,8 @@
 //! On a node that the log does not list as running, it may not be older at all, since purges do not
 //! wait for such nodes (R23, R25).
 
+mod permit;
+
 use std::time::Duration;
 
 use control::Standing;
@@ -19,49 +21,14 @@ use model::{Attributes, LogPosition, Moment, Tags, WhenFenced};
 use crate::cache::entry::CachedResponse;
 use crate::cache::proof::Proof;
 use crate::cache_request::{Asker, CacheBypass, CacheRequest, Consistency};
-use crate::fetch::fill::{Fill, Opening};
+use crate::fetch::fill::{Fill, Opening, Provenance};
 use crate::ports::Knowledge;
 use crate::world::World;
 
+pub(crate) use permit::ServePermit;
+
 /// A copy is due for a check up to `recheck / JITTER` early, so that not all are due at once.
 const JITTER: u32 = 5;
-
-/// The permission to send content. Only the gate can create it.
-#[derive(Debug)]
-pub(crate) struct ServePermit {
-    judged_at: LogPosition,
-    proof: Proof,
-    runs_from: Proof,
-    vouched_until: Moment,
-}
-
-impl ServePermit {
-    /// No purge up to this log position forbids sending the content.
-    pub(crate) fn judged_at(&self) -> LogPosition {
-        self.judged_at
-    }
-
-    /// The proof of the content: as of when no purge covers it.
-    pub(crate) fn proof(&self) -> Proof {
-        self.proof
-    }
-
-    /// The time from which a node without a lease counts how long it may continue to send.
-    pub(crate) fn runs_from(&self) -> Proof {
-        self.runs_from
-    }
-
-    /// The same for a running response that the answer with `head` confirms. Unlike a new one, it
-    /// gets no extra time if that answer was slow.
-    pub(crate) fn renews_from(&self, head: &Head) -> Proof {
-        if self.runs_from == self.proof { self.proof } else { Proof::at(head.requested_at) }
-    }
-
-    /// When the current lease ends.
-    pub(crate) fn vouched_until(&self) -> Moment {
-        self.vouched_until
-    }
-}
 
 /// What may be done with a cached copy.
 #[derive(Debug)]
@@ -129,17 +96,17 @@ impl<'a> Judge<'a> {
         Judge { known, now: world.host.now(), request, confirmed_at: None }
     }
 
-    /// The judge of a response that arrives with `head`. If the response took longer than a recheck
+    /// The judge of a response that arrives. If the response took longer than a recheck
     /// and this node has no lease, it asks the voters first. So a node that was paused or cut off
     /// learns of missed purges, if it can, before it sends a byte.
     pub(crate) async fn of_arrival(
         world: &World,
         request: &'a CacheRequest,
-        head: &Head,
+        opening: &Opening,
     ) -> Judge<'a> {
         let asked_at = {
             let judge = Judge::new(world, request);
-            let is_late = judge.is_spent(Proof::of(head));
+            let is_late = judge.is_spent(Proof::of(&opening.head)) && !opening.is_private();
             if !is_late || !judge.needs_proof() {
                 return judge;
             }
@@ -147,11 +114,6 @@ impl<'a> Judge<'a> {
         };
         let is_confirmed = world.ledger.confirm(CONFIRM).await;
         Judge { confirmed_at: is_confirmed.then_some(asked_at), ..Judge::new(world, request) }
-    }
-
-    /// When the known purges were read.
-    pub(crate) fn now(&self) -> Moment {
-        self.now
     }
 
     /// The log position that this node has applied.
@@ -218,13 +180,20 @@ impl<'a> Judge<'a> {
     /// Whether the request may wait for `fill` (rule R4): no known purge covers its response, and
     /// it began late enough for this request.
     pub(crate) fn lets_join(&self, fill: &Fill) -> bool {
-        let origin = fill.provenance();
-        let began_since = fill.began_at >= self.request.arrived_at;
-        if self.request.bypass == CacheBypass::All {
-            return fill.bypass == CacheBypass::All && began_since;
+        match self.request.bypass {
+            CacheBypass::All => {
+                fill.bypass == CacheBypass::All && fill.began_at >= self.request.arrived_at
+            }
+            CacheBypass::None | CacheBypass::OriginSide => {
+                self.lets_read(&fill.provenance(), fill.began_at)
+            }
         }
+    }
+
+    /// Whether the request may read content of a fetch that another one began at `began_at`.
+    pub(crate) fn lets_read(&self, origin: &Provenance, began_at: Moment) -> bool {
         let tentative = &self.known.tentative;
-        let tentative = self.request.tentative_standing(tentative, &origin.tags, fill.began_at);
+        let tentative = self.request.tentative_standing(tentative, &origin.tags, began_at);
         tentative == Standing::Good
             && self.is_current(origin.as_of, &origin.tags)
             && self.accepts(origin.proof)
@@ -253,7 +222,8 @@ impl<'a> Judge<'a> {
         self.request.settles_for.is_some_and(|arrival| as_of >= arrival)
     }
 
-    fn is_good(&self, as_of: LogPosition, tags: &Tags) -> bool {
+    /// Whether no known purge, not even a soft one, covers content that reflects `as_of`.
+    pub(crate) fn is_good(&self, as_of: LogPosition, tags: &Tags) -> bool {
         self.request.standing(&self.known.state, tags, as_of) == Standing::Good
     }
 
@@ -262,6 +232,9 @@ impl<'a> Judge<'a> {
     pub(crate) fn arrival(&self, fill: &Fill, opening: &Opening) -> Arrival {
         let Opening { head, tags, .. } = opening;
         let proof = Proof::of(head);
+        if opening.is_private() {
+            return Arrival::Admitted(ServePermit { is_private: true, ..self.exception(proof) });
+        }
         let asked_anew = opening.bypass != CacheBypass::None;
         let is_anew = asked_anew && fill.began_at >= self.request.arrived_at;
         if self.was_heard_of_between(tags, fill.began_at) {
@@ -302,7 +275,7 @@ impl<'a> Judge<'a> {
     fn exception(&self, proof: Proof) -> ServePermit {
         let vouched_until = self.known.valid_until.unwrap_or(Moment::START);
         let (judged_at, runs_from) = (self.applied(), Proof::at(self.now));
-        ServePermit { judged_at, proof, runs_from, vouched_until }
+        ServePermit { judged_at, proof, runs_from, vouched_until, is_private: false }
     }
 
     fn permit(&self, judged_at: LogPosition, own: Proof) -> ServePermit {
@@ -323,7 +296,7 @@ impl<'a> Judge<'a> {
         let vouched_until = self.known.valid_until.unwrap_or(Moment::START);
         // A slow origin's response may take a whole recheck to arrive; it gets another to be sent.
         let runs_from = if self.is_spent(proof) { Proof::at(self.now) } else { proof };
-        ServePermit { judged_at, proof, runs_from, vouched_until }
+        ServePermit { judged_at, proof, runs_from, vouched_until, is_private: false }
     }
 
     /// Whether `proof` is older than a recheck.

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use http::HeaderName;
+use http::{HeaderName, StatusCode};
 use model::CacheKey;
 
 use crate::cache::entry::Entry;
@@ -32,14 +32,25 @@ pub(crate) fn or_drop(world: &World, request: &CacheRequest, key: CacheKey, entr
 
 /// Stores under `key` which fields select the variants of a resource.
 pub(crate) fn signpost(world: &World, key: CacheKey, fields: Vec<HeaderName>) {
-    world.store.keep(key, Arc::new(Entry::Varies(fields.into_boxed_slice())));
+    if lookup::selectors(world, &key) != fields {
+        world.store.keep(key, Arc::new(Entry::Varies(fields.into_boxed_slice())));
+    }
 }
 
 fn may_keep(world: &World, request: &CacheRequest, key: CacheKey, entry: &Entry) -> bool {
     let Some(copy) = entry.copy() else { return false };
     let object = &copy.object;
-    let is_worse =
-        caching::is_failure(object.head.status) && lookup::outlives_failures(world, request, key);
+    let is_worse = is_worse(world, request, key, object.head.status);
     let judge = Judge::new(world, request);
     !is_worse && judge.lets_keep(object.head.as_of, &object.tags, copy.born_at)
+}
+
+/// Whether a response with `status` would replace a copy that may be served instead of it.
+pub(crate) fn is_worse(
+    world: &World,
+    request: &CacheRequest,
+    key: CacheKey,
+    status: StatusCode,
+) -> bool {
+    caching::is_failure(status) && lookup::outlives_failures(world, request, key)
 }

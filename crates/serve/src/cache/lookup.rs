@@ -8,8 +8,9 @@ use std::sync::{Arc, OnceLock};
 
 use caching::{Stored, Validators, Validity, Why};
 use futures_util::future::BoxFuture;
-use http::StatusCode;
 use http::header::{ETAG, LAST_MODIFIED, RANGE};
+use http::{HeaderName, StatusCode};
+use model::policy::SetCookie;
 use model::{CacheKey, Moment};
 
 use crate::account::{Account, Verdict};
@@ -20,6 +21,7 @@ use crate::cache::manifest::Manifest;
 use crate::cache_request::{Asker, CacheBypass, CacheRequest};
 use crate::ports::Outline;
 use crate::representation::{Representation, Sliced};
+use crate::slice;
 use crate::world::World;
 
 /// The result of a look-up, with the key of the variant that the request selects.
@@ -51,6 +53,11 @@ impl Found {
             (Some(_), None) | (None, Some(_)) => false,
         };
         same && self.key == other.key
+    }
+
+    /// Whether the resource has had a response that could be stored.
+    pub(crate) fn is_known(&self) -> bool {
+        !self.is_missing || self.varies
     }
 
     /// The same if it has a copy of an object that is not stored in slices.
@@ -210,7 +217,7 @@ fn select(
     let mut signpost = None;
     let (key, varies, entry) = match entry.as_deref() {
         Some(Entry::Varies(fields)) => {
-            let key = caching::variant_key(&request.key, fields, &request.headers);
+            let key = request.variant_by(fields, &request.headers);
             signpost = entry.clone();
             (key, true, stored(&key))
         }
@@ -218,7 +225,11 @@ fn select(
         | None => (request.key, false, entry),
     };
     let is_missing = entry.is_none();
-    let copy = entry.filter(|entry| entry.copy().is_some_and(|copy| is_of(copy, request)));
+    let fields = fields_of(signpost.as_deref());
+    let copy = entry.filter(|entry| {
+        entry.copy().is_some_and(|copy| is_for(copy, request, fields))
+            && !slice::is_barely_begun(world, request, key, entry)
+    });
     let judge = Judge::new(world, request);
     let gate = copy.as_deref().and_then(Entry::copy).map(|copy| judge.copy(copy));
     let is_lenient = judge.is_lenient();
@@ -236,8 +247,26 @@ pub(crate) fn outlives_failures(world: &World, request: &CacheRequest, key: Cach
     found.key == key && facts.is_some_and(caching::may_serve_on_error)
 }
 
-/// The key is a strong hash, but the gate checks purges by the copy's attributes, so these must be
-/// equal to the request's.
-fn is_of(copy: &CachedResponse, request: &CacheRequest) -> bool {
+/// The request headers that select among the copies under `key`, as far as memory knows them.
+pub(crate) fn selectors(world: &World, key: &CacheKey) -> Vec<HeaderName> {
+    fields_of(world.store.find(key).as_deref()).to_vec()
+}
+
+fn fields_of(entry: Option<&Entry>) -> &[HeaderName] {
+    match entry {
+        Some(Entry::Varies(fields)) => fields,
+        Some(Entry::Object(_) | Entry::Manifest(_) | Entry::Slice(_) | Entry::Encoded(_))
+        | None => &[],
+    }
+}
+
+/// Whether `copy`, which `fields` select, may answer the request. The key is a strong hash, but the
+/// gate checks purges by the copy's attributes, so these must be equal to the request's. A copy
+/// with a cookie may be from an older release, or from before the policy was changed.
+fn is_for(copy: &CachedResponse, request: &CacheRequest, fields: &[HeaderName]) -> bool {
+    let policy = &request.behavior().cache_policy;
     *copy.object.attributes == *request.resolved.kept
+        && !policy.is_disabled()
+        && (!copy.sets_cookie() || policy.set_cookie == SetCookie::Share)
+        && request.accepts(copy.object.head.status, fields)
 }

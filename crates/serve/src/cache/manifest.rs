@@ -2,10 +2,12 @@
 
 use std::sync::Arc;
 
-use model::CacheKey;
+use caching::Validators;
 use model::object::Head;
+use model::{CacheKey, LogPosition};
 
 use crate::cache::entry::{CachedResponse, Entry};
+use crate::cache::gate::Judge;
 use crate::cache::load::Load;
 use crate::ports::Outline;
 use crate::world::World;
@@ -63,6 +65,26 @@ impl Manifest {
     /// The size of the whole object in bytes.
     pub(crate) fn length(&self) -> u64 {
         self.copy().object.body_bytes
+    }
+
+    /// What identifies its content.
+    pub(crate) fn version(&self) -> CacheKey {
+        self.version
+    }
+
+    /// Whether only a date tells its version from others.
+    pub(crate) fn is_dated(&self) -> bool {
+        Validators::strong(&self.head.headers).is_none()
+    }
+
+    /// Whether a slice of its version that reflects `as_of` belongs to it. A date does not prove
+    /// that across a purge, not even a soft one (rule R3).
+    pub(crate) fn joins(&self, judge: &Judge<'_>, as_of: LogPosition) -> bool {
+        let own = self.head.as_of;
+        as_of == own
+            || !self.is_dated()
+            || own.max(as_of) <= judge.applied()
+                && judge.is_good(own.min(as_of), &self.copy().object.tags)
     }
 
     /// The key of slice `number`.

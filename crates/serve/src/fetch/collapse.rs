@@ -3,20 +3,24 @@
 //! A request only joins a fetch whose content passes the purge gate now (rule R4). Tiers are kept
 //! apart, since a node may be both the edge and the shield of a key, and its shield must not wait
 //! for its edge. A node that owns the key acts as the owner's tier from the start, so its own
-//! requests and those of other nodes share one fetch. Uncacheable resources are marked for a while
-//! (hit-for-miss), so that requests for them do not queue.
+//! requests and those of other nodes share one fetch.
 
-use std::sync::Arc;
+use futures_util::FutureExt;
+use futures_util::future::Either;
+use model::Tier;
+use model::limits::HIT_FOR_MISS;
+use wire::exchange::Failure;
 
 use crate::cache::entry::Entry;
 use crate::cache::gate::Judge;
 use crate::cache::lookup::{self, Found};
 use crate::cache_request::CacheRequest;
-use crate::fetch::fill::Fill;
 use crate::fetch::fill::reader::Reader;
 use crate::fetch::fill::writer::Writer;
-use crate::fetch::fills::Place;
+use crate::fetch::fill::{Absent, Fill};
+use crate::fetch::fills::{Place, Shard};
 use crate::fetch::route::Route;
+use crate::race::within;
 use crate::world::World;
 
 /// What a request does next if the cache could not answer it.
@@ -29,6 +33,8 @@ pub(crate) enum Turn {
     LookAgain,
     /// Wait for the head of the response that another request is fetching, then look again.
     Await(Reader),
+    /// Give up: the origin was asked for another question with the same `hedge_id`.
+    Duplicate,
 }
 
 /// Whether a request may wait for a fetch that another one began.
@@ -50,6 +56,8 @@ pub(crate) struct Lead {
     pub(crate) place: Option<Place>,
     /// Where requests for this variant look for a fill, or for a mark that it is uncacheable.
     pub(crate) looked_at: Place,
+    /// The `hedge_id` to pass on.
+    pub(crate) hedge_id: Option<u64>,
 }
 
 /// The places where others find a fill.
@@ -61,14 +69,19 @@ pub(crate) struct Places {
     pub(crate) looked_at: Place,
     /// The place of its variant, if that turns out to be another.
     pub(crate) variant: Option<Place>,
-    /// The place of the slice that it contains, if any.
-    pub(crate) slice: Option<Place>,
+    /// The `hedge_id` to pass on.
+    pub(crate) hedge_id: Option<u64>,
 }
 
 impl Places {
     /// The places of a fetch that has just been started.
     pub(crate) fn of(lead: &Lead) -> Places {
-        Places { own: lead.place, looked_at: lead.looked_at, variant: None, slice: None }
+        Places {
+            own: lead.place,
+            looked_at: lead.looked_at,
+            variant: None,
+            hedge_id: lead.hedge_id,
+        }
     }
 }
 
@@ -78,20 +91,21 @@ pub(crate) fn join(
     request: &CacheRequest,
     found: &Found,
     coalescing: Coalescing,
+    hedge_id: Option<u64>,
 ) -> Turn {
     let place = (found.key, Route::plan(world, request).rank(), request.audience());
     let judge = Judge::new(world, request);
+    if coalescing == Coalescing::Alone {
+        let mut shard = world.fills.shard(&place.0);
+        return lead(world, request, found, &mut shard, (None, place), hedge_id);
+    }
     if let Some(reader) = begun_before_the_signpost(world, &judge, request, found, place) {
         return Turn::Follow(reader);
     }
     let mut shard = world.fills.shard(&place.0);
-    let marked = shard.uncacheable.has(&place, judge.now());
-    if marked || coalescing == Coalescing::Alone {
-        return lead(world, request, found, None, place).1;
-    }
     if let Some(fill) = shard.running.get(&place)
         && judge.lets_join(fill)
-        && let Some(reader) = fill.join_if(|head, key| request.variant(head) == key)
+        && let Some(reader) = fill.join_if(|head, key| request.selects(head, key))
     {
         return Turn::Follow(reader);
     }
@@ -105,23 +119,56 @@ pub(crate) fn join(
     if !lookup::find(world, request).is_same(found) {
         return Turn::LookAgain;
     }
-    let (fill, turn) = lead(world, request, found, Some(place), place);
-    shard.running.insert(place, fill);
-    turn
+    lead(world, request, found, &mut shard, (Some(place), place), hedge_id)
+}
+
+/// Waits for the head of another request's fetch, if the request may not wait long. Returns whether
+/// it can continue with that fetch.
+///
+/// Nothing is known about the URL, so the fetch may be another viewer's long poll. Only those with
+/// credentials stop waiting, and not for subresources, which are nearly always shared.
+pub(crate) async fn is_in_time(
+    world: &World,
+    request: &CacheRequest,
+    found: &Found,
+    reader: &Reader,
+) -> bool {
+    let shared = request.shared();
+    let may_wait = !reader.fill().is_awaited()
+        || found.is_known()
+        || !shared.has_credentials()
+        || shared.is_for_subresource();
+    if may_wait {
+        return true;
+    }
+    let waited = world.host.now().since(request.arrived_at);
+    let timeout = request.behavior().cache_policy.collapse_timeout().saturating_sub(waited);
+    match within(&*world.host, timeout, reader.opening().boxed()).await {
+        Either::Left(Err(Absent::Failed(Failure::TimedOut))) | Either::Right(_) => false,
+        Either::Left(_) => true,
+    }
 }
 
 fn lead(
     world: &World,
     request: &CacheRequest,
     found: &Found,
-    place: Option<Place>,
-    looked_at: Place,
-) -> (Arc<Fill>, Turn) {
+    shard: &mut Shard,
+    (place, looked_at): (Option<Place>, Place),
+    hedge_id: Option<u64>,
+) -> Turn {
     let (started, began_at) = (world.ledger.state().applied(), world.host.now());
+    if let (Some(id), (_, Tier::Shield, _)) = (hedge_id, looked_at) {
+        if shard.hedged.has(&id, began_at) {
+            return Turn::Duplicate;
+        }
+        shard.hedged.set(id, (), began_at.plus(HIT_FOR_MISS));
+    }
     let bypass = found.bypass(request);
     let (fill, writer) = Fill::start(started, began_at, bypass, request.headers.clone());
     let reader = fill.join().expect("a fill that has just started has room for its reader");
-    (fill, Turn::Lead(Lead { writer, reader, place, looked_at }))
+    shard.running.extend(place.map(|place| (place, fill)));
+    Turn::Lead(Lead { writer, reader, place, looked_at, hedge_id })
 }
 
 /// A fetch of the same variant that began before the resource was known to have variants.
@@ -135,7 +182,7 @@ fn begun_before_the_signpost(
     let Some(Entry::Varies(fields)) = found.signpost.as_deref() else { return None };
     let shard = world.fills.shard(&request.key);
     let fill = shard.running.get(&(request.key, rank, audience))?;
-    let same = caching::variant_key(&request.key, fields, &fill.asked) == found.key;
+    let same = request.variant_by(fields, &fill.asked) == found.key;
     let suits = same && judge.lets_join(fill);
     suits.then(|| fill.join_if(|_, key| key == found.key))?
 }

@@ -27,6 +27,7 @@ use crate::cache::manifest::Manifest;
 use crate::cache::proof::Proof;
 use crate::cache_request::CacheBypass;
 use crate::fetch::fill::content::{Content, Place};
+use crate::slice::download::Download;
 
 /// What is known of a response once its head has arrived.
 #[derive(Clone, Debug)]
@@ -45,10 +46,19 @@ pub(crate) struct Opening {
     pub(crate) source: Source,
     /// Who else may read it.
     pub(crate) sharing: Sharing,
+    /// Whether it is going to be stored, unless a purge covers it.
+    pub(crate) is_stored: bool,
     /// Whether it is an older copy that was revalidated, not a new response.
     pub(crate) revalidated: bool,
     /// Which part of the body the fill contains.
     pub(crate) brings: Brings,
+}
+
+impl Opening {
+    /// Whether the origin has made it for the request that started the fetch, and for no other.
+    pub(crate) fn is_private(&self) -> bool {
+        matches!(self.sharing, Sharing::Private(_))
+    }
 }
 
 /// Which part of the body a fill contains.
@@ -56,8 +66,8 @@ pub(crate) struct Opening {
 pub(crate) enum Brings {
     /// All of it.
     Whole,
-    /// One slice of a large object, or only its manifest.
-    Slice(Manifest, Option<u64>),
+    /// None: it is a large object with this manifest. Its slices may be arriving.
+    Slices(Manifest, Option<Arc<Download>>),
 }
 
 /// Who may read a fill besides the request that started it.
@@ -67,6 +77,8 @@ pub(crate) enum Sharing {
     Variant(CacheKey),
     /// Nobody, since the response is not cacheable, for this reason.
     Nobody(&'static str),
+    /// The same, and the origin has made it for this request: no purge covers it (rule R28).
+    Private(&'static str),
 }
 
 #[derive(Debug)]

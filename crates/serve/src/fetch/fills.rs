@@ -1,21 +1,24 @@
 //! The fetches in progress on one node, so that requests for the same response can share one.
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use model::limits::{HIT_FOR_MISS, VIEWER_FETCHES_MAX};
-use model::{CacheKey, Moment, Tier};
+use model::limits::{HIT_FOR_MISS, OBJECT_BYTES_MAX, VIEWER_FETCHES_MAX, VIEWER_STREAMS_OPEN_MAX};
+use model::{CacheKey, Moment, Origin, Tier};
 
 use crate::cache::load::Loads;
 use crate::cache_request::Audience;
+use crate::fetch::compare::Comparison;
 use crate::fetch::fill::Fill;
 use crate::fetch::fill::reader::Reader;
 use crate::fetch::leftovers::Leftovers;
+use crate::fetch::marks::Marks;
 use crate::fetch::share::Shares;
+use crate::fetch::uncacheable::Credentials;
+use crate::slice::download::Downloads;
 
 const SHARDS: usize = 16;
-const MARKS_MAX: usize = 1_024;
 
 /// What requests must have in common to share a fetch: the key, the tier, and the audience.
 pub(crate) type Place = (CacheKey, Tier, Audience);
@@ -25,45 +28,16 @@ pub(crate) type Place = (CacheKey, Tier, Audience);
 pub(super) struct Shard {
     /// The fetch in progress at each place.
     pub(super) running: HashMap<Place, Arc<Fill>>,
-    /// The places whose responses cannot be shared.
-    pub(super) uncacheable: Marks<Place>,
+    /// The keys whose responses cannot be shared.
+    pub(super) uncacheable: Marks<(CacheKey, Credentials)>,
+    /// The resources whose copies depend on headers that may make no difference.
+    pub(super) comparisons: Marks<CacheKey, Comparison>,
+    /// The `hedge_id`s of the requests that the origin was asked for.
+    pub(super) hedged: Marks<u64>,
     unsliceable: Marks<CacheKey>,
-}
-
-/// Keys that were marked a short while ago; the oldest are dropped when there are too many.
-pub(super) struct Marks<K> {
-    until: BTreeMap<K, Moment>,
-    order: VecDeque<K>,
-}
-
-impl<K> Default for Marks<K> {
-    fn default() -> Self {
-        Marks { until: BTreeMap::new(), order: VecDeque::new() }
-    }
-}
-
-impl<K: Ord + Copy> Marks<K> {
-    /// Whether `key` is marked at `now`.
-    pub(super) fn has(&self, key: &K, now: Moment) -> bool {
-        self.until.get(key).is_some_and(|until| now < *until)
-    }
-
-    fn set(&mut self, key: K, until: Moment) {
-        if self.until.insert(key, until).is_none() {
-            self.order.push_back(key);
-        }
-        if self.order.len() > MARKS_MAX
-            && let Some(oldest) = self.order.pop_front()
-        {
-            self.until.remove(&oldest);
-        }
-    }
-
-    fn clear(&mut self, key: &K) {
-        if let Some(until) = self.until.get_mut(key) {
-            *until = Moment::START;
-        }
-    }
+    too_large: Marks<CacheKey>,
+    /// The origins that this node cannot connect to, and shields can.
+    relayed: Marks<CacheKey>,
 }
 
 /// The fetches in progress on one node.
@@ -77,6 +51,9 @@ pub struct Fills {
     pub(crate) leftovers: Leftovers,
     /// The reads from the node's own disk in progress.
     pub(crate) loads: Loads,
+    /// The large objects that are arriving.
+    pub(crate) downloads: Downloads,
+    hedges: AtomicU64,
 }
 
 impl Fills {
@@ -88,15 +65,22 @@ impl Fills {
             shards,
             retained_bytes: AtomicU64::new(0),
             retained_bytes_max,
-            by_viewer: Shares::new(VIEWER_FETCHES_MAX),
+            by_viewer: Shares::with_streams(VIEWER_FETCHES_MAX, VIEWER_STREAMS_OPEN_MAX),
             leftovers: Leftovers::default(),
             loads: Loads::default(),
+            downloads: Downloads::default(),
+            hedges: AtomicU64::new(0),
         }
     }
 
-    /// Allows `by_viewer_max` fetches at once for each viewer address.
-    pub fn sharing(self, by_viewer_max: usize) -> Fills {
-        Fills { by_viewer: Shares::new(by_viewer_max), ..self }
+    /// Allows so many fetches at once for each viewer address, and so many streams besides.
+    pub fn sharing(self, fetches_max: usize, streams_max: usize) -> Fills {
+        Fills { by_viewer: Shares::with_streams(fetches_max, streams_max), ..self }
+    }
+
+    /// A number that this node has not returned before.
+    pub(super) fn next_hedge(&self) -> u64 {
+        self.hedges.fetch_add(1, Ordering::Relaxed)
     }
 
     /// Locks the shard of `key`.
@@ -167,19 +151,36 @@ impl Fills {
         }
     }
 
-    /// Marks `place` as uncacheable for a while.
-    pub(crate) fn mark_uncacheable(&self, place: Place, now: Moment) {
-        self.shard(&place.0).uncacheable.set(place, now.plus(HIT_FOR_MISS));
+    /// Remembers for a while whether a body under `key`, whose length was unknown, had too many
+    /// `bytes` to be stored.
+    pub(super) fn note_size(&self, key: CacheKey, bytes: u64, now: Moment) {
+        let marks = &mut self.shard(&key).too_large;
+        match bytes > OBJECT_BYTES_MAX.min(self.retained_bytes_max) {
+            true => marks.set(key, (), now.plus(HIT_FOR_MISS)),
+            false => marks.clear(&key),
+        }
     }
 
-    /// Removes the mark, since `place` turned out to be cacheable.
-    pub(crate) fn unmark(&self, place: Place) {
-        self.shard(&place.0).uncacheable.clear(&place);
+    /// Whether the last such body had.
+    pub(super) fn was_too_large(&self, key: &CacheKey, now: Moment) -> bool {
+        self.shard(key).too_large.has(key, now)
+    }
+
+    /// Notes that requests for `origin` are passed through a shield until that time.
+    pub(crate) fn relay_until(&self, origin: &Origin, until: Moment) {
+        let key = CacheKey::of(&[origin.server().as_bytes()]);
+        self.shard(&key).relayed.set(key, (), until);
+    }
+
+    /// Whether they are at `now`.
+    pub(crate) fn needs_relay(&self, origin: &Origin, now: Moment) -> bool {
+        let key = CacheKey::of(&[origin.server().as_bytes()]);
+        self.shard(&key).relayed.has(&key, now)
     }
 
     /// Marks `key` for a while, since the origin does not serve this resource in slices.
     pub(crate) fn mark_unsliceable(&self, key: CacheKey, now: Moment) {
-        self.shard(&key).unsliceable.set(key, now.plus(HIT_FOR_MISS));
+        self.shard(&key).unsliceable.set(key, (), now.plus(HIT_FOR_MISS));
     }
 
     /// Whether `key` is marked as not available in slices.

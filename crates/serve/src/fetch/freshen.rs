@@ -4,11 +4,11 @@
 
 use std::sync::Arc;
 
-use caching::{Terms, Validators};
+use caching::{Terms, Unstorable};
 use model::object::Head;
-use model::{LogPosition, Moment, Object, Tags};
+use model::{LogPosition, Moment, Tags};
 
-use crate::cache::entry::{CachedResponse, Entry};
+use crate::cache::entry::Entry;
 use crate::cache::keep;
 use crate::cache::lend::Loan;
 use crate::cache::manifest::Manifest;
@@ -23,7 +23,7 @@ pub(super) struct Freshened {
     entry: Arc<Entry>,
     head: Head,
     tags: Tags,
-    terms: Option<Terms>,
+    terms: Result<Terms, Unstorable>,
     born_at: Moment,
 }
 
@@ -42,10 +42,12 @@ impl Fetch<'_> {
         let stored = object.head.unpacked();
         let mut head = Head { as_of, ..caching::freshen(&stored, &answer.head) };
         proof.into_iter().for_each(|proof| proof.weaken(&mut head, self.world.host.now()));
-        let terms = self.terms(&head).ok();
+        // The stored fields may depend on all headers that have selected the copy so far.
+        let implicit = [&stored, &answer.head].map(|head| caching::implicit_vary(&head.headers));
+        caching::set_implicit_vary(&mut head.headers, &implicit.concat());
+        let terms = self.terms(&head, answer.privacy);
         if let Entry::Manifest(_) = entry.as_ref() {
-            let etag = |head: &Head| Validators::strong(&head.headers).etag;
-            terms.filter(|_| etag(&head).is_some() && etag(&head) == etag(&stored))?;
+            terms.ok().filter(|_| caching::is_same_version(&head.headers, &stored.headers))?;
         }
         // Rule R3: the union of both, since the content is old and the tags are new.
         let tags = self.tags(&head).union(&object.tags);
@@ -61,11 +63,10 @@ impl Fetch<'_> {
     ) {
         let Freshened { mut entry, head, tags, terms, born_at } = freshened;
         let old = &entry.copy().expect("only copies are freshened").object;
-        let sharing = match &terms {
-            Some(_) => self.share(&head),
-            None => Sharing::Nobody("not-storable-any-more"),
+        let sharing = match self.sharing(&head, answer, terms) {
+            Sharing::Nobody(_) | Sharing::Private(_) => Sharing::Nobody("not-storable-any-more"),
+            sharing @ Sharing::Variant(_) => sharing,
         };
-        self.note_cacheability(head.status, sharing);
         let mut opening = Opening {
             head: head.clone(),
             tags: tags.clone(),
@@ -74,22 +75,14 @@ impl Fetch<'_> {
             trail: answer.trail.clone(),
             source: answer.source.clone(),
             sharing,
+            is_stored: true,
             revalidated: true,
             brings: Brings::Whole,
         };
-        if let (Some(terms), Sharing::Variant(key)) = (terms, sharing) {
-            let (attributes, body) = (old.attributes.clone(), old.body().to_vec());
-            let mut object = Object::new(attributes, tags, &self.reusable(&head), body);
-            object.body_bytes = old.body_bytes;
-            let copy = CachedResponse::new(object, terms).born_by(born_at);
-            entry = Arc::new(match entry.as_ref() {
-                Entry::Manifest(_) => Entry::Manifest(copy),
-                Entry::Object(_) | Entry::Slice(_) | Entry::Encoded(_) | Entry::Varies(_) => {
-                    Entry::Object(copy)
-                }
-            });
+        if let (Ok(terms), Sharing::Variant(key)) = (terms, sharing) {
+            entry = Arc::new(entry.under(&self.reusable(&head), tags, terms, born_at));
             if let Some(manifest) = Manifest::of(key, &entry) {
-                opening.brings = Brings::Slice(manifest, None);
+                opening.brings = Brings::Slices(manifest, None);
             }
             keep::or_lend(self.world, self.request, key, &entry);
         }

@@ -1,175 +1,139 @@
-//! Decides how to take a response that may be large: whole, as one slice of a large object, or not
-//! at all.
+//! Decides how to take a response that may be large: as it is, or in slices.
 //!
-//! If a viewer asks for a range, only a slice is requested at first. Of a large response that the
-//! origin could also send in ranges, only the first slice is taken. A response that cannot be
-//! divided is requested whole, and that is remembered for a while.
+//! No response is thrown away. One that cannot be cut into slices is passed on as it came, be it
+//! the whole object or a range of it.
 
 use std::sync::Arc;
 
-use caching::{Piece, Terms};
-use http::StatusCode;
+use caching::{Part, Ranged, Terms, Validators};
+use http::{Method, StatusCode};
 use model::Object;
 use model::limits::SLICED_BYTES_MIN;
-use wire::exchange::Failure;
+use model::object::Head;
+use wire::exchange::{Failure, Privacy};
 
 use crate::account::Source;
 use crate::cache::entry::{CachedResponse, Entry};
 use crate::cache::keep;
 use crate::cache::manifest::Manifest;
-use crate::cache_request::CacheRequest;
 use crate::fetch::fill::writer::Writer;
 use crate::fetch::fill::{Brings, Opening, Sharing};
-use crate::fetch::route::{self, Route};
+use crate::fetch::share::Share;
 use crate::fetch::task::Fetch;
 use crate::origin::Answered;
-use crate::slice::fetch;
+use crate::slice::download::Download;
 
-/// How to take an answer.
-pub(super) enum Arranged {
-    /// As it is. If the body breaks off, the rest is requested along this route.
-    Whole(Box<Answered>, Route),
-    /// As one slice of a large object, with the head of the whole object.
-    Slice(Box<Answered>, Part),
-}
-
-/// The part of a large object that an answer contains.
-pub(super) struct Part {
-    number: u64,
-    length: u64,
+/// The slices of a large object that an answer contains.
+pub(super) struct Slices {
+    part: Part,
     terms: Terms,
 }
 
-enum Arrangement {
-    Whole,
-    Slice(Part),
-    Useless,
-}
-
 impl Fetch<'_> {
-    /// Decides how to take an answer, and asks again if it is useless.
-    pub(super) async fn arranged(
-        &self,
-        mut answer: Box<Answered>,
-        route: Route,
-    ) -> Result<Arranged, Failure> {
-        match self.arrangement(&mut answer) {
-            Arrangement::Whole => return Ok(Arranged::Whole(answer, route)),
-            Arrangement::Slice(part) => return Ok(Arranged::Slice(answer, part)),
-            Arrangement::Useless => drop(answer),
+    /// The slices in an answer, if it is to be stored in slices. If so, or if it is a range with
+    /// every byte that others may get too, it gets the head of the whole object.
+    pub(super) fn slices_of(&self, answer: &mut Answered) -> Option<Slices> {
+        match answer.head.status {
+            StatusCode::OK if answer.source == Source::Origin => self.slices_of_whole(answer),
+            StatusCode::PARTIAL_CONTENT => self.slices_of_part(answer),
+            _ => None,
         }
-        let request = Box::new(CacheRequest { slice: None, ..self.request.clone() });
-        let mut route = self.route();
-        let mut answer =
-            Box::pin(route::first_answer(self.world, &request, None, &mut route)).await?;
-        let length = answer.body_bytes;
-        Ok(match self.part_of_whole(&mut answer, length) {
-            Some(part) => Arranged::Slice(answer, part),
-            None => Arranged::Whole(answer, route),
-        })
     }
 
-    fn arrangement(&self, answer: &mut Answered) -> Arrangement {
+    fn slices_of_whole(&self, answer: &Answered) -> Option<Slices> {
+        let (fills, request, head) = (&self.world.fills, self.request, &answer.head);
+        if !caching::is_better_sliced(head.status, &head.headers, answer.body_bytes) {
+            return None;
+        }
+        let length = answer.body_bytes?;
+        let ranged =
+            caching::resolve(&Method::GET, &request.headers, head.status, &head.headers, length);
+        let is_whole_due = request.has_range() && ranged == Ranged::Whole;
+        if request.slice.is_some() && !is_whole_due {
+            fills.mark_unsliceable(request.key, self.world.host.now());
+        }
+        if fills.is_unsliceable(&request.key, self.world.host.now()) {
+            return None;
+        }
+        self.slices(head, answer.privacy, Part::whole(length))
+    }
+
+    fn slices_of_part(&self, answer: &mut Answered) -> Option<Slices> {
+        let request = self.request;
+        let is_unasked = request.slice.is_none()
+            && (answer.source == Source::Origin || answer.privacy == Privacy::Private);
+        let part =
+            caching::part(&answer.head.headers, answer.body_bytes).filter(|_| !is_unasked)?;
+        let headers = caching::fields_of_whole(&answer.head.headers, part.length);
+        let whole = Head { status: StatusCode::OK, ..answer.head.with(headers) };
+        // An older node only sends a slice of what it shares.
+        let privacy = match answer.privacy {
+            Privacy::Unknown => Privacy::Shared,
+            privacy => privacy,
+        };
+        let is_small = part.is_whole() && part.length < SLICED_BYTES_MIN;
+        let slices = (!is_small).then(|| self.slices(&whole, privacy, part)).flatten();
+        if slices.is_some() || part.is_whole() && privacy != Privacy::Private {
+            (answer.head, answer.body_bytes) = (whole, Some(part.length));
+        } else if answer.source == Source::Origin && !self.has_version(&whole, part.length) {
+            self.world.fills.mark_unsliceable(request.key, self.world.host.now());
+        }
+        slices
+    }
+
+    fn slices(&self, whole: &Head, privacy: Privacy, part: Part) -> Option<Slices> {
+        let terms = match privacy {
+            // The other slices are only to be had by the manifest, whatever the request says.
+            Privacy::Shared => self.request.anonymous_terms(whole),
+            Privacy::Private | Privacy::Unshared | Privacy::Unknown => self.terms(whole, privacy),
+        };
+        let is_useful = !part.slices().is_empty() && self.has_version(whole, part.length);
+        terms.ok().filter(|_| is_useful).map(|terms| Slices { part, terms })
+    }
+
+    /// Whether slices of other responses can be recognised as parts of this one. Two origins may
+    /// give one date to different content.
+    fn has_version(&self, whole: &Head, length: u64) -> bool {
+        let is_dated = Validators::strong(&whole.headers).is_none();
+        caching::version(&self.request.key, &whole.headers, length).is_some()
+            && !(is_dated && self.request.has_origin_group())
+    }
+
+    /// Stores the manifest, and hands the body to the waiting requests, which read on as they need.
+    pub(super) fn take_slices(
+        &mut self,
+        writer: Writer,
+        answer: Answered,
+        Slices { part, terms }: Slices,
+        share: Option<Share>,
+    ) {
         let (world, request) = (self.world, self.request);
-        let length = answer.body_bytes;
-        match (answer.head.status, request.slice) {
-            (StatusCode::PARTIAL_CONTENT, asked) => {
-                let is_asked_for = asked.is_some() || answer.source != Source::Origin;
-                let piece = caching::piece(&answer.head.headers, length);
-                let taken = match piece.filter(|_| is_asked_for) {
-                    Some(piece) => self.take_for(piece, answer),
-                    None => None,
-                };
-                match taken {
-                    Some(arrangement) => arrangement,
-                    None if asked.is_none() => Arrangement::Whole,
-                    None => {
-                        world.fills.mark_unsliceable(request.key, world.host.now());
-                        Arrangement::Useless
-                    }
-                }
-            }
-            (StatusCode::RANGE_NOT_SATISFIABLE, Some(_)) => Arrangement::Useless,
-            (StatusCode::OK, Some(_)) if answer.source == Source::Origin => {
-                if length.is_none_or(|bytes| bytes >= SLICED_BYTES_MIN) {
-                    world.fills.mark_unsliceable(request.key, world.host.now());
-                }
-                Arrangement::Whole
-            }
-            (_, None) => match self.part_of_whole(answer, length) {
-                Some(part) => Arrangement::Slice(part),
-                None => Arrangement::Whole,
-            },
-            (_, Some(_)) => Arrangement::Whole,
-        }
-    }
-
-    /// Gives a partial response the head of the whole object, if its range can be used.
-    fn take_for(&self, piece: Piece, answer: &mut Answered) -> Option<Arrangement> {
-        let (Piece::Whole(length) | Piece::Slice { length, .. }) = piece;
-        let mut head = answer.head.clone();
-        head.status = StatusCode::OK;
-        head.headers = caching::fields_of_whole(&head.headers, length);
-        let arrangement = match piece {
-            Piece::Whole(_) => {
-                answer.body_bytes = Some(length);
-                Arrangement::Whole
-            }
-            Piece::Slice { number, length } => {
-                let terms = self.terms(&head).ok()?;
-                Arrangement::Slice(Part { number, length, terms })
-            }
-        };
-        answer.head = head;
-        Some(arrangement)
-    }
-
-    /// The first slice of a whole response, if the object is better fetched in slices.
-    fn part_of_whole(&self, answer: &mut Answered, length: Option<u64>) -> Option<Part> {
-        let (world, head) = (self.world, &answer.head);
-        let is_sliced = answer.source == Source::Origin
-            && caching::is_better_sliced(head.status, &head.headers, length)
-            && !world.fills.is_unsliceable(&self.request.key, world.host.now());
-        let terms = is_sliced.then(|| self.terms(head).ok())??;
-        Some(Part { number: 0, length: length?, terms })
-    }
-
-    /// Stores the manifest, and takes one slice. Waiting requests then fetch the slices they need.
-    pub(super) async fn take_slice(&mut self, writer: Writer, answer: Box<Answered>, part: Part) {
-        let Part { number, length, terms } = part;
-        let Answered { head, trail, source, bypass, body, .. } = *answer;
-        let tags = self.tags(&head);
-        let sharing = self.share(&head);
-        self.note_cacheability(head.status, sharing);
-        let Sharing::Variant(key) = sharing else {
-            return writer.fail(Failure::Unreachable);
-        };
-        let reusable = self.reusable(&head);
-        let mut object =
-            Object::new(self.request.resolved.kept.clone(), tags.clone(), &reusable, Vec::new());
-        object.body_bytes = length;
+        let tags = self.tags(&answer.head);
+        let sharing = self.sharing(&answer.head, &answer, Ok(terms));
+        let Answered { head, trail, source, bypass, body, .. } = answer;
+        let Sharing::Variant(key) = sharing else { return writer.fail(Failure::Unreachable) };
+        let kept = request.resolved.kept.clone();
+        let mut object = Object::new(kept, tags.clone(), &self.reusable(&head), Vec::new());
+        object.body_bytes = part.length;
         let entry = Arc::new(Entry::Manifest(CachedResponse::new(object, terms)));
         let Some(manifest) = Manifest::of(key, &entry) else {
             return writer.fail(Failure::Unreachable);
         };
-        keep::or_lend(self.world, self.request, key, &entry);
-        let (_, rank, audience) = self.places.looked_at;
-        let place = (manifest.slice_key(number), rank, audience);
-        self.world.fills.also_at(place, &self.fill);
-        self.places.slice = Some(place);
-        let opening = Opening {
-            head: head.clone(),
+        let (_, rank, _) = self.places.looked_at;
+        let download = Download::begin(world, request, (manifest.clone(), rank), part, body, share);
+        keep::or_lend(world, request, key, &entry);
+        writer.open(Opening {
+            head,
             tags,
             bypass,
-            body_bytes: Some(length),
+            body_bytes: Some(part.length),
             trail,
             source,
             sharing,
+            is_stored: true,
             revalidated: false,
-            brings: Brings::Slice(manifest.clone(), Some(number)),
-        };
-        writer.open(opening);
-        let (world, request) = (self.world, self.request);
-        fetch::fill_slice(world, request, writer, &manifest, number, &head, body).await;
+            brings: Brings::Slices(manifest, Some(download)),
+        });
+        writer.complete();
     }
 }

@@ -39,6 +39,11 @@ impl<'a> MemoryBudget<'a> {
         MemoryBudget { fills, bytes: 0, ahead: 0, is_wanted: false }
     }
 
+    /// Whether the body is still collected.
+    pub(crate) fn is_wanted(&self) -> bool {
+        self.is_wanted
+    }
+
     /// Reserves memory for `bytes` more. If there is not enough, `writer` only streams the body
     /// from then on.
     pub(crate) fn take(&mut self, writer: &Writer, bytes: u64) {

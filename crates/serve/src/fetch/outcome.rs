@@ -14,7 +14,7 @@ use crate::cache_request::{Asker, CacheRequest};
 use crate::fetch::fill::reader::Reader;
 use crate::fetch::fill::{Absent, Brings, Opening, Sharing};
 use crate::refusal::Refusal;
-use crate::representation::{Opened, Representation, Sliced};
+use crate::representation::{Representation, Sliced};
 use crate::world::World;
 
 /// The outcome of a fetch for one of the requests that waited for it.
@@ -24,14 +24,18 @@ pub(crate) enum FetchOutcome {
     Response(Representation),
     /// Serve the stored stale copy, since the fetch failed.
     ServeStale,
-    /// The response is not for this request: look into the cache again.
+    /// The cache has changed: look into it again.
     LookAgain,
     /// A purge has covered the response: start over, or tell the peer that asked.
     Overtaken,
     /// The response was cached before the fetch began: start over, and bypass all caches.
     BypassCaches,
-    /// The response is for another request only.
+    /// The response is an error for another request only.
     NotShared,
+    /// The response is for another request only, or is another variant.
+    Unsuitable,
+    /// The head of another request's fetch has not arrived in time.
+    Late,
     /// There is no response.
     Failed(Failure),
 }
@@ -56,9 +60,13 @@ pub(crate) async fn follow(
 ) -> FetchOutcome {
     account.collapsed = true;
     let judge = |opening: &Opening| match opening.sharing {
-        Sharing::Nobody(_) => Some(FetchOutcome::NotShared),
-        Sharing::Variant(key) if key == request.variant(&opening.head) => None,
-        Sharing::Variant(_) => Some(FetchOutcome::LookAgain),
+        Sharing::Variant(key) if request.selects(&opening.head, key) => None,
+        Sharing::Nobody(_) | Sharing::Private(_) if opening.head.status.is_server_error() => {
+            Some(FetchOutcome::NotShared)
+        }
+        Sharing::Variant(_) | Sharing::Nobody(_) | Sharing::Private(_) => {
+            Some(FetchOutcome::Unsuitable)
+        }
     };
     match read(world, request, reader, account, judge).await {
         FetchOutcome::Response(representation) => {
@@ -80,7 +88,7 @@ async fn read(
         Err(Absent::Failed(failure)) => return FetchOutcome::Failed(failure),
         Err(Absent::Overtaken) => return FetchOutcome::Overtaken,
     };
-    let judge = Judge::of_arrival(world, request, &opening.head).await;
+    let judge = Judge::of_arrival(world, request, &opening).await;
     let head = &opening.head;
     let is_kept = judge.lets_keep(head.as_of, &opening.tags, entry::born_at(head));
     let judged = match judge.arrival(reader.fill(), &opening) {
@@ -97,8 +105,8 @@ async fn read(
     };
     account.source = opening.source.clone();
     match opening.sharing {
-        Sharing::Variant(_) => account.stored = is_kept,
-        Sharing::Nobody(reason) => account.detail = Some(reason),
+        Sharing::Variant(_) => account.stored = is_kept && opening.is_stored,
+        Sharing::Nobody(reason) | Sharing::Private(reason) => account.detail = Some(reason),
     }
     if let (true, Verdict::Forwarded(why)) = (opening.revalidated, account.verdict) {
         account.verdict = Verdict::Revalidated(why);
@@ -106,10 +114,9 @@ async fn read(
     let brings = opening.brings.clone();
     FetchOutcome::Response(match brings {
         Brings::Whole => Representation::Filling(opening, reader, permit),
-        Brings::Slice(manifest, number) => {
-            let as_of = opening.head.as_of;
-            let start = number.map(|number| (number, Opened::Coming(reader, as_of)));
-            Representation::Sliced(Sliced { manifest, opening: Some(opening), start }, permit)
+        Brings::Slices(manifest, download) => {
+            let opening = Some(opening);
+            Representation::Sliced(Sliced { manifest, opening, download, start: None }, permit)
         }
     })
 }
@@ -130,6 +137,8 @@ impl FetchOutcome {
             | FetchOutcome::Overtaken
             | FetchOutcome::BypassCaches
             | FetchOutcome::NotShared
+            | FetchOutcome::Unsuitable
+            | FetchOutcome::Late
             | FetchOutcome::ServeStale => return self,
         };
         if !caching::is_failure(status) || request.asker == Asker::Peer {

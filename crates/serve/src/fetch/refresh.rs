@@ -30,9 +30,11 @@ pub(crate) fn begin(
 
 /// Updates a stale copy in the background, unless that is in progress already (RFC 5861 §3).
 pub(crate) fn later(world: &Arc<World>, request: &CacheRequest, found: &Found) {
-    let Ok(share) = share::spare(&world.fills.by_viewer, request) else { return };
-    match collapse::join(world, request, found, Coalescing::Allowed) {
-        Turn::Follow(_) | Turn::Await(_) | Turn::LookAgain => {}
+    let Ok(share) = share::spare(world, request) else { return };
+    let Some(copy) = found.copy() else { return };
+    let request = &request.for_copy(&copy.object.head.headers.unpack());
+    match collapse::join(world, request, found, Coalescing::Allowed, None) {
+        Turn::Follow(_) | Turn::Await(_) | Turn::LookAgain | Turn::Duplicate => {}
         Turn::Lead(lead) => {
             let request = CacheRequest { interim: None, is_unasked: true, ..request.clone() };
             drop(begin(world, &request, lead, found, share));

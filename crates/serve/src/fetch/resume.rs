@@ -56,7 +56,8 @@ pub(crate) async fn rest(
     let from = if head.status == StatusCode::OK { writer.written_bytes() } else { 0 };
     let missing = Some(Missing::after(from, &head.headers));
     let applied = request.applied.max(head.as_of);
-    let request = &CacheRequest { applied, slice: None, missing, ..request.clone() };
+    let request =
+        &CacheRequest { applied, slice: None, missing, ..request.for_copy(&head.headers) };
     let answered = match route::first_answer(world, request, None, route).await {
         Ok(answered) => answered,
         Err(_) => {
@@ -92,7 +93,8 @@ pub(crate) fn is_same_response(first: &Head, second: &Head) -> bool {
     const OF_THE_BODY: [HeaderName; 4] = [CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG];
     let (one, two) = (&first.headers, &second.headers);
     let agree = |name: &HeaderName| one.get_all(name).iter().eq(two.get_all(name));
-    let told = |name: &&HeaderName| !OF_THE_MESSAGE.contains(name);
+    let told =
+        |name: &&HeaderName| !OF_THE_MESSAGE.contains(name) && **name != caching::IMPLICIT_VARY;
     first.status == second.status
         && match has_strong_etag(first) {
             true => OF_THE_BODY.iter().all(agree),

@@ -55,7 +55,7 @@ pub(crate) fn question<'a>(
 ) -> Option<Question<'a>> {
     let headers = &copy.object.head.headers.unpack();
     let (validators, strength) = match Judge::new(world, request).copy(copy) {
-        Gate::Serve(_) if may_come_from_another_origin(request) => {
+        Gate::Serve(_) if request.has_origin_group() => {
             (Validators::strong(headers), Strength::Any)
         }
         Gate::Serve(_) => (Validators::of(headers), Strength::Any),
@@ -63,10 +63,6 @@ pub(crate) fn question<'a>(
         Gate::Old => return None,
     };
     (!validators.is_none()).then_some(Question { copy, validators, strength })
-}
-
-fn may_come_from_another_origin(request: &CacheRequest) -> bool {
-    request.resolved.distribution.group_of(request.behavior()).is_some()
 }
 
 /// What `answer`, a 304 to `question`, means. It asks the gate again, since a purge may have

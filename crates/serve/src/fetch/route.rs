@@ -11,17 +11,18 @@ use std::sync::Arc;
 use caching::Validators;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either};
+use http::HeaderMap;
 use model::object::Head;
 use model::{Member, Moment, NodeName, Tier};
 use placement::{Hop, Walk};
-use wire::exchange::{Answer, AnswerHead, Failure, Question};
+use wire::exchange::{Answer, AnswerHead, Failure, Mode, Privacy, Question};
 
 use crate::account::Source;
 use crate::body::Body;
 use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::origin::shields::Chosen;
-use crate::origin::{self, Answered, Occasion, behalf, limit};
-use crate::peer;
+use crate::origin::{self, Answered, Occasion, limit};
+use crate::peer::{self, legacy};
 use crate::ports::{Interim, Mesh, PeerAnswer, PeerError};
 use crate::race::{best, within};
 use crate::resolve::Detour;
@@ -33,6 +34,8 @@ pub(crate) struct Route {
     hops: Walk,
     /// Whether a shield was asked, and did not answer completely.
     lost_shield: bool,
+    mode: Mode,
+    hedge_id: Option<u64>,
 }
 
 impl Route {
@@ -52,7 +55,17 @@ impl Route {
         let (region, shields) = (&world.region, shields.as_shields());
         let hops =
             placement::walk(&mesh.view, me, region, request.tier, &request.key, shields, able);
-        Route { hops, mesh: mesh.clone(), lost_shield: false }
+        Route { hops, mesh: mesh.clone(), lost_shield: false, mode: Mode::Collapse, hedge_id: None }
+    }
+
+    /// The same hops, none of which lets the request wait for another one's fetch.
+    pub(crate) fn alone(self) -> Route {
+        Route { mode: Mode::Alone, ..self }
+    }
+
+    /// The same hops for one of two questions that have this `hedge_id`.
+    pub(crate) fn hedged_as(self, hedge_id: Option<u64>) -> Route {
+        Route { hedge_id, ..self }
     }
 
     /// The tier in which this node handles `request`: the one in which it was asked, or a higher
@@ -82,6 +95,22 @@ impl Route {
             }
         }
         None
+    }
+
+    /// The question for the next peer, which is asked in `tier`.
+    fn question(
+        &self,
+        world: &World,
+        request: &CacheRequest,
+        validators: Option<&Validators>,
+        tier: Tier,
+    ) -> Question {
+        let mut headers = request.shared_upward_headers();
+        validators.inspect(|validators| validators.add_to(Arc::make_mut(&mut headers)));
+        if request.has_range() {
+            request.add_range(Arc::make_mut(&mut headers));
+        }
+        Question { hedge_id: self.hedge_id, ..question(world, request, headers, tier, self.mode) }
     }
 
     /// The next regional owner, if there is another one.
@@ -121,14 +150,17 @@ pub(crate) async fn first_answer(
     while let Some(next) = route.next() {
         match next {
             Next::Origin if route.lost_shield && world.tiers.contains(Tier::Shield) => {
-                return Box::pin(ask_itself(world, request, validators)).await;
+                let question = route.question(world, request, validators, Tier::Shield);
+                return Box::pin(ask_itself(world, request, question)).await;
             }
             Next::Origin => return Box::pin(origin::ask(world, request, validators)).await,
             Next::Peer(name, tier) => {
-                let asked = ask_peer(world, request, validators, name, tier).boxed();
+                let question = route.question(world, request, validators, tier);
+                // The first peer may have asked the origin, and the next one must be able to.
+                route.hedge_id = None;
                 let verdict = match tier {
-                    Tier::Regional => hedged(world, request, validators, route, asked).await,
-                    Tier::Edge | Tier::Shield => asked.await,
+                    Tier::Regional => hedged(world, request, route, name, question).await,
+                    Tier::Edge | Tier::Shield => ask_peer(world, request, name, question).await,
                 };
                 if let Some(verdict) = verdict {
                     return verdict;
@@ -141,32 +173,39 @@ pub(crate) async fn first_answer(
 }
 
 /// What a peer answered; `None` means that the next hop must be asked.
-type Verdict = Option<Result<Box<Answered>, Failure>>;
+pub(crate) type Verdict = Option<Result<Box<Answered>, Failure>>;
 
 /// Awaits the answer of a regional owner. If that takes longer than nearly all of them, its
 /// successor is asked, too, and the first answer counts. The origin does not notice, since both ask
-/// the same shield.
-async fn hedged<'a>(
-    world: &'a World,
-    request: &'a CacheRequest,
-    validators: Option<&'a Validators>,
+/// the same shield, which knows the two questions for one by their `hedge_id`.
+async fn hedged(
+    world: &World,
+    request: &CacheRequest,
     route: &mut Route,
-    first: BoxFuture<'a, Verdict>,
+    name: NodeName,
+    mut question: Question,
 ) -> Verdict {
     let regionals = &world.standings.regionals;
     let sent = regionals.send(world.host.now(), Occasion::Wish);
     let verdict = match regionals.hedge_after(world.host.now()) {
-        None => first.await,
-        Some(patience) => match within(&*world.host, patience, first).await {
-            Either::Left(verdict) => verdict,
-            Either::Right(first) => match route.successor() {
-                Some(name) if regionals.allows_extra() => {
-                    let other = ask_peer(world, request, validators, name, Tier::Regional);
-                    best(first, other.boxed(), Verdict::is_some).await.into_inner()
-                }
-                Some(_) | None => first.await,
-            },
-        },
+        None => ask_peer(world, request, name, question).await,
+        Some(patience) => {
+            question.hedge_id = Some(world.host.dice() as u64 ^ world.fills.next_hedge());
+            let first = ask_peer(world, request, name, question.clone()).boxed();
+            match within(&*world.host, patience, first).await {
+                Either::Left(verdict) => verdict,
+                Either::Right(first) => match route.successor() {
+                    Some(name) if regionals.allows_extra() => {
+                        let other = ask_peer(world, request, name, question).boxed();
+                        let is_final = |verdict: &Verdict| {
+                            !matches!(verdict, None | Some(Err(Failure::Crowded)))
+                        };
+                        best(first, other, is_final).await.into_inner()
+                    }
+                    Some(_) | None => first.await,
+                },
+            }
+        }
     };
     sent.map(|sent| sent.ended(world.host.now(), Ok(()), 0));
     verdict
@@ -176,9 +215,8 @@ async fn hedged<'a>(
 async fn ask_itself(
     world: &Arc<World>,
     request: &CacheRequest,
-    validators: Option<&Validators>,
+    question: Question,
 ) -> Result<Box<Answered>, Failure> {
-    let question = question(world, request, validators, Tier::Shield);
     let requested_at = world.host.now();
     let (answer, body) = answer_itself(world.clone(), question, request.interim.clone()).await;
     let answer = PeerAnswer { answer, body: body.into_stream() };
@@ -197,14 +235,13 @@ fn answer_itself(
 }
 
 /// Asks a peer.
-async fn ask_peer(
+pub(crate) async fn ask_peer(
     world: &World,
     request: &CacheRequest,
-    validators: Option<&Validators>,
     name: NodeName,
-    tier: Tier,
+    question: Question,
 ) -> Verdict {
-    let question = question(world, request, validators, tier);
+    let tier = question.tier;
     let requested_at = world.host.now();
     let timeout = origin::peer_timeout(&request.resolved, &request.headers);
     match world.peers.ask(&name, question, timeout, request.interim.clone()).await {
@@ -217,19 +254,19 @@ async fn ask_peer(
     }
 }
 
-fn question(
+/// The question for `request` with `headers`.
+pub(crate) fn question(
     world: &World,
     request: &CacheRequest,
-    validators: Option<&Validators>,
+    mut headers: Arc<HeaderMap>,
     tier: Tier,
+    mode: Mode,
 ) -> Question {
-    let mut headers = request.shared_upward_headers();
     Detour::tell(request.resolved.detour(), &mut headers);
-    validators.inspect(|validators| validators.add_to(Arc::make_mut(&mut headers)));
     let applied = request.applied.max(world.ledger.state().applied());
     let attributes = request.resolved.asked.clone();
     let CacheRequest { since, party, slice, .. } = *request;
-    Question { tier, attributes, headers, applied, since, party, slice }
+    Question { tier, attributes, headers, applied, since, party, slice, mode, hedge_id: None }
 }
 
 fn verdict(
@@ -250,8 +287,11 @@ fn verdict(
             | Failure::Crowded),
         ) => Some(Err(failure)),
         Answer::Response(said) => {
-            let AnswerHead { status, headers, as_of, age, proof_age, body_bytes, trail } = said;
-            behalf::note(world, request, &headers);
+            let AnswerHead { status, mut headers, as_of, age, proof_age, body_bytes, .. } = said;
+            let AnswerHead { trail, privacy, .. } = said;
+            if privacy == Privacy::Unknown {
+                legacy::drop_foreign_cookie(request, &trail, &mut headers);
+            }
             let head = Head {
                 status,
                 headers,
@@ -270,6 +310,7 @@ fn verdict(
                 source,
                 bypass,
                 begins_at,
+                privacy,
                 body,
             })))
         }

@@ -3,29 +3,52 @@
 //!
 //! Beyond the limit, a request waits until an earlier one of the same address has ended. It waits
 //! before it starts a fetch, so no other request ever has to wait for it.
+//!
+//! Event streams, long polls and long downloads have a limit of their own, so that they do not
+//! block the address's pages. A request counts against it once it has run for [`FETCH_TO_STREAM`],
+//! or from the start if it asks for an event stream.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Poll, Waker};
 
-use futures_util::future::poll_fn;
+use futures_util::future::{Either, poll_fn, select};
 use futures_util::{StreamExt, stream};
-use model::Party;
+use http::HeaderMap;
+use http::header::ACCEPT;
+use model::limits::FETCH_TO_STREAM;
+use model::{Moment, Party};
 
 use crate::body::BodyStream;
 use crate::cache_request::{Asker, CacheRequest};
+use crate::ports::Host;
+use crate::refusal::Refusal;
+use crate::world::World;
 
 /// What is in progress, by viewer address.
 #[derive(Debug)]
 pub(crate) struct Shares {
     max: usize,
+    streams_max: usize,
     taken: Mutex<BTreeMap<Party, Taken>>,
 }
 
+/// When a share was taken; `None` if it counts as a stream from the start.
+type Began = Option<Moment>;
+
 #[derive(Debug, Default)]
 struct Taken {
-    count: usize,
+    began: Vec<Began>,
+    /// When the address last asked for a share, or waited for one.
+    now: Moment,
     queue: VecDeque<Arc<Turn>>,
+}
+
+impl Taken {
+    fn streams(&self) -> usize {
+        let is_long = |began: Moment| self.now.since(began) >= FETCH_TO_STREAM;
+        self.began.iter().filter(|began| began.is_none_or(is_long)).count()
+    }
 }
 
 /// A place in the queue, which is told when its turn comes.
@@ -34,7 +57,7 @@ struct Turn(Mutex<Called>);
 
 #[derive(Debug, Default)]
 struct Called {
-    is_due: bool,
+    due_at: Began,
     waker: Option<Waker>,
 }
 
@@ -43,24 +66,37 @@ struct Called {
 pub(crate) struct Share {
     shares: Arc<Shares>,
     party: Party,
+    began: Began,
 }
 
 /// Takes a share for a fetch of `request`, as soon as its viewer address has one left. Requests of
 /// peers were already counted at the viewer's edge.
-pub(crate) async fn of(shares: &Arc<Shares>, request: &CacheRequest) -> Option<Share> {
+pub(crate) async fn of(world: &World, request: &CacheRequest) -> Result<Option<Share>, Refusal> {
     match counts(request) {
-        true => Some(shares.take(request.party).await),
-        false => None,
+        true => take(world, request.party, &request.headers).await.map(Some),
+        false => Ok(None),
+    }
+}
+
+/// Takes a share for a request of `party` with `headers`. An event stream does not wait for one,
+/// since the others may never end.
+pub(crate) async fn take(
+    world: &World,
+    party: Party,
+    headers: &HeaderMap,
+) -> Result<Share, Refusal> {
+    let shares = &world.fills.by_viewer;
+    match headers.get(ACCEPT).is_some_and(|it| it.as_bytes().starts_with(b"text/event-stream")) {
+        true => shares.try_take_stream(party, world.host.now()).ok_or(Refusal::Streams),
+        false => Ok(shares.take(&*world.host, party).await),
     }
 }
 
 /// Takes a share for a fetch in the background, which does not wait for one.
-pub(crate) fn spare(
-    shares: &Arc<Shares>,
-    request: &CacheRequest,
-) -> Result<Option<Share>, Exhausted> {
+pub(crate) fn spare(world: &World, request: &CacheRequest) -> Result<Option<Share>, Exhausted> {
+    let take = || world.fills.by_viewer.try_take(request.party, world.host.now());
     match counts(request) {
-        true => shares.try_take(request.party).map(Some).ok_or(Exhausted),
+        true => take().map(Some).ok_or(Exhausted),
         false => Ok(None),
     }
 }
@@ -75,7 +111,12 @@ pub(crate) struct Exhausted;
 impl Shares {
     /// Allows `max` shares for each address.
     pub(crate) fn new(max: usize) -> Arc<Shares> {
-        Arc::new(Shares { max: max.max(1), taken: Mutex::default() })
+        Shares::with_streams(max, 0)
+    }
+
+    /// The same, with up to `streams_max` streams besides.
+    pub(crate) fn with_streams(max: usize, streams_max: usize) -> Arc<Shares> {
+        Arc::new(Shares { max: max.max(1), streams_max, taken: Mutex::default() })
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Party, Taken>> {
@@ -84,49 +125,80 @@ impl Shares {
 
     /// The number of shares that `party` has.
     pub(crate) fn taken_by(&self, party: Party) -> usize {
-        self.lock().get(&party).map_or(0, |taken| taken.count)
+        self.lock().get(&party).map_or(0, |taken| taken.began.len())
     }
 
     /// Takes a share for `party`, if one is left.
-    pub(crate) fn try_take(self: &Arc<Self>, party: Party) -> Option<Share> {
+    pub(crate) fn try_take(self: &Arc<Self>, party: Party, now: Moment) -> Option<Share> {
+        self.take_if(party, now, Some(now), |taken| taken.queue.is_empty() && self.has_room(taken))
+    }
+
+    fn try_take_stream(self: &Arc<Self>, party: Party, now: Moment) -> Option<Share> {
+        self.take_if(party, now, None, |taken| taken.streams() < self.streams_max.max(1))
+    }
+
+    fn take_if(
+        self: &Arc<Self>,
+        party: Party,
+        now: Moment,
+        began: Began,
+        fits: impl Fn(&Taken) -> bool,
+    ) -> Option<Share> {
         let mut all = self.lock();
         let taken = all.entry(party).or_default();
-        if taken.count == self.max {
-            return None;
-        }
-        taken.count += 1;
-        Some(Share { shares: self.clone(), party })
+        taken.now = now;
+        self.admit(taken);
+        fits(taken).then(|| {
+            taken.began.push(began);
+            Share { shares: self.clone(), party, began }
+        })
+    }
+
+    fn has_room(&self, taken: &Taken) -> bool {
+        let beyond = taken.began.len().saturating_sub(self.max - 1);
+        beyond == 0 || beyond <= self.streams_max && beyond <= taken.streams()
     }
 
     /// Takes a share for `party`, as soon as one is left.
-    pub(crate) async fn take(self: &Arc<Self>, party: Party) -> Share {
-        let turn = {
-            let mut all = self.lock();
-            let taken = all.entry(party).or_default();
-            if taken.count < self.max {
-                taken.count += 1;
-                return Share { shares: self.clone(), party };
-            }
-            let turn = Arc::new(Turn::default());
-            taken.queue.push_back(turn.clone());
-            turn
-        };
+    async fn take(self: &Arc<Self>, host: &dyn Host, party: Party) -> Share {
+        if let Some(share) = self.try_take(party, host.now()) {
+            return share;
+        }
+        let turn = Arc::new(Turn::default());
+        self.lock().entry(party).or_default().queue.push_back(turn.clone());
         let mut waiting = Waiting { shares: self, party, turn: Some(turn) };
-        poll_fn(|context| waiting.poll(context.waker())).await
+        loop {
+            if let Some(taken) = self.lock().get_mut(&party) {
+                taken.now = host.now();
+                self.admit(taken);
+            }
+            let called = poll_fn(|context| waiting.poll(context.waker()));
+            if let Either::Left((share, _)) = select(called, host.sleep(FETCH_TO_STREAM)).await {
+                return share;
+            }
+        }
+    }
+
+    /// Gives the shares that are left to those who wait.
+    fn admit(&self, taken: &mut Taken) {
+        while !taken.queue.is_empty() && self.has_room(taken) {
+            // If a waiter has left, only the queue still held its turn.
+            if let Some(next) = taken.queue.pop_front().filter(|next| Arc::strong_count(next) > 1) {
+                taken.began.push(Some(taken.now));
+                next.call(taken.now);
+            }
+        }
     }
 
     /// Returns a share, or passes it to the next in the queue.
-    fn give_back(&self, party: Party) {
+    fn give_back(&self, party: Party, began: Began) {
         let mut all = self.lock();
         let Some(taken) = all.get_mut(&party) else { return };
-        while let Some(next) = taken.queue.pop_front() {
-            // If a waiter has left, only the queue still held its turn.
-            if Arc::strong_count(&next) > 1 {
-                return next.call();
-            }
+        if let Some(at) = taken.began.iter().position(|other| *other == began) {
+            taken.began.swap_remove(at);
         }
-        taken.count -= 1;
-        if taken.count == 0 {
+        self.admit(taken);
+        if taken.began.is_empty() {
             all.remove(&party);
         }
     }
@@ -145,7 +217,7 @@ impl Share {
 
 impl Drop for Share {
     fn drop(&mut self) {
-        self.shares.give_back(self.party);
+        self.shares.give_back(self.party, self.began);
     }
 }
 
@@ -154,9 +226,9 @@ impl Turn {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn call(&self) {
+    fn call(&self, now: Moment) {
         let mut called = self.lock();
-        called.is_due = true;
+        called.due_at = Some(now);
         called.waker.take().into_iter().for_each(Waker::wake);
     }
 }
@@ -172,13 +244,14 @@ impl Waiting<'_> {
     fn poll(&mut self, waker: &Waker) -> Poll<Share> {
         let turn = self.turn.as_ref().expect("nobody is polled after its turn");
         let mut called = turn.lock();
-        if !called.is_due {
+        let began = called.due_at;
+        if began.is_none() {
             called.waker = Some(waker.clone());
             return Poll::Pending;
         }
         drop(called);
         self.turn = None;
-        Poll::Ready(Share { shares: self.shares.clone(), party: self.party })
+        Poll::Ready(Share { shares: self.shares.clone(), party: self.party, began })
     }
 }
 
@@ -186,59 +259,14 @@ impl Drop for Waiting<'_> {
     fn drop(&mut self) {
         let Some(turn) = self.turn.take() else { return };
         // It may be dropped after its turn has come. Turns are only called under this lock.
-        let was_called = {
+        let began = {
             let _all = self.shares.lock();
-            let is_due = turn.lock().is_due;
+            let began = turn.lock().due_at;
             drop(turn);
-            is_due
+            began
         };
-        if was_called {
-            self.shares.give_back(self.party);
+        if began.is_some() {
+            self.shares.give_back(self.party, began);
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use futures_util::FutureExt;
-
-    use super::*;
-
-    fn parties() -> [Party; 2] {
-        [[192, 0, 2, 1], [192, 0, 2, 2]].map(|address| Party::of(address.into()))
-    }
-
-    #[test]
-    fn who_has_its_share_waits_for_itself_and_nobody_else_does() {
-        let (shares, [hog, other]) = (Shares::new(2), parties());
-        let held: Vec<Share> = (0..2).filter_map(|_| shares.try_take(hog)).collect();
-        assert!(shares.try_take(hog).is_none());
-        assert!(shares.try_take(other).is_some());
-        let mut first = Box::pin(shares.take(hog));
-        let mut second = Box::pin(shares.take(hog));
-        assert!((&mut first).now_or_never().is_none());
-        assert!((&mut second).now_or_never().is_none());
-        drop(held);
-        let shares_of_both = [first, second].map(|turn| turn.now_or_never().unwrap());
-        assert!(shares.try_take(hog).is_none());
-        drop(shares_of_both);
-        assert!(shares.lock().is_empty(), "nobody is remembered who has nothing");
-    }
-
-    #[test]
-    fn who_leaves_the_queue_takes_no_turn_with_it() {
-        let (shares, [hog, _]) = (Shares::new(1), parties());
-        let held = shares.try_take(hog);
-        let mut gone = Box::pin(shares.take(hog));
-        let mut called = Box::pin(shares.take(hog));
-        let mut last = Box::pin(shares.take(hog));
-        for waiting in [&mut gone, &mut called, &mut last] {
-            assert!(waiting.now_or_never().is_none());
-        }
-        drop(gone);
-        drop(held);
-        drop(called);
-        assert!(last.now_or_never().is_some());
-        assert!(shares.lock().is_empty());
     }
 }

@@ -3,17 +3,19 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use caching::{Terms, Vary};
-use http::{HeaderName, StatusCode};
+use caching::{RequestDirectives, Terms, Unstorable};
 use model::Tags;
 use model::object::Head;
+use wire::exchange::Privacy;
 
-use crate::cache::entry::Entry;
+use crate::account::Source;
 use crate::cache::keep;
 use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::fetch::collapse::Places;
 use crate::fetch::fill::{Fill, Sharing};
 use crate::fetch::route::Route;
+use crate::fetch::{compare, uncacheable};
+use crate::origin::Answered;
 use crate::world::World;
 
 /// A fetch in progress.
@@ -26,8 +28,8 @@ pub(super) struct Fetch<'a> {
 
 impl Drop for Fetch<'_> {
     fn drop(&mut self) {
-        let Places { own, variant, slice, .. } = self.places;
-        for place in [own, variant, slice].into_iter().flatten() {
+        let Places { own, variant, .. } = self.places;
+        for place in [own, variant].into_iter().flatten() {
             self.world.fills.leave(place, &self.fill);
         }
     }
@@ -36,11 +38,10 @@ impl Drop for Fetch<'_> {
 impl Fetch<'_> {
     /// The hops to ask.
     pub(super) fn route(&self) -> Route {
-        match (self.places.own, self.request.bypass) {
-            (None, _) | (_, CacheBypass::All) => Route::straight(self.world, self.request),
-            (Some(_), CacheBypass::None | CacheBypass::OriginSide) => {
-                Route::plan(self.world, self.request)
-            }
+        match (self.request.bypass, self.places.own) {
+            (CacheBypass::All, _) => Route::straight(self.world, self.request),
+            (_, None) => Route::plan(self.world, self.request).alone(),
+            (_, Some(_)) => Route::plan(self.world, self.request),
         }
     }
 
@@ -50,52 +51,63 @@ impl Fetch<'_> {
         caching::tags(state.secret(), host, &head.headers).unwrap_or_default()
     }
 
-    /// Whether a response may be stored, and on what terms.
-    pub(super) fn terms(&self, head: &Head) -> Result<Terms, caching::Unstorable> {
-        self.request.terms(head)
+    /// Whether a response may be stored, and on what terms. A copy that a higher tier shares does
+    /// not depend on the credentials of this request.
+    pub(super) fn terms(&self, head: &Head, privacy: Privacy) -> Result<Terms, Unstorable> {
+        match privacy {
+            Privacy::Private => self.request.terms(head).and(Err(Unstorable::Partial)),
+            Privacy::Shared if !RequestDirectives::of(&self.request.headers).no_store => {
+                self.request.anonymous_terms(head)
+            }
+            Privacy::Shared | Privacy::Unshared | Privacy::Unknown => self.request.terms(head),
+        }
     }
 
-    /// The variant that the response belongs to. This also updates the stored `Vary` fields and the
-    /// places of the fill, before anybody reads the response.
-    pub(super) fn share(&mut self, head: &Head) -> Sharing {
-        let fields = match caching::vary(&head.headers) {
-            Vary::None | Vary::Any => return Sharing::Variant(self.request.key),
-            Vary::Fields(fields) => fields,
+    /// Who may read the response with `head`, which came with `answer` and has these `terms`. This
+    /// also updates what is known of the resource, before anybody reads the response.
+    pub(super) fn sharing(
+        &mut self,
+        head: &Head,
+        answer: &Answered,
+        terms: Result<Terms, Unstorable>,
+    ) -> Sharing {
+        let (world, request) = (self.world, self.request);
+        uncacheable::note(world, request, self.places.looked_at.0, head.status, terms);
+        let terms = match (terms, answer.privacy) {
+            (Ok(terms), _) => terms,
+            (Err(reason), Privacy::Private) => return Sharing::Private(reason.as_str()),
+            (Err(reason), _) => return Sharing::Nobody(reason.as_str()),
         };
-        let key = caching::variant_key(&self.request.key, &fields, &self.request.headers);
-        self.keep_signpost(fields);
+        let fields = caching::selectors(&head.headers).into_fields();
+        if fields.is_empty() {
+            return Sharing::Variant(request.key);
+        }
+        let key = request.variant_by(&fields, &request.headers);
+        if answer.source == Source::Origin {
+            compare::offer(world, request, (key, head, terms), &self.fill);
+        }
+        keep::signpost(world, request.key, fields);
         let (_, rank, audience) = self.places.looked_at;
         let place = (key, rank, audience);
         if self.places.own.is_some_and(|own| own != place) {
-            self.world.fills.also_at(place, &self.fill);
+            world.fills.also_at(place, &self.fill);
             self.places.variant = Some(place);
         }
         Sharing::Variant(key)
     }
 
-    fn keep_signpost(&self, fields: Vec<HeaderName>) {
-        let known = self.world.store.find(&self.request.key);
-        let same = match known.as_deref() {
-            Some(Entry::Varies(known)) => **known == *fields,
-            Some(Entry::Object(_) | Entry::Manifest(_) | Entry::Slice(_) | Entry::Encoded(_))
-            | None => false,
-        };
-        if !same {
-            keep::signpost(self.world, self.request.key, fields);
-        }
-    }
-
-    /// Notes whether the resource is cacheable. Errors do not count, or all requests would go to a
-    /// failing origin.
-    pub(super) fn note_cacheability(&self, status: StatusCode, sharing: Sharing) {
-        let place = self.places.looked_at;
-        match sharing {
-            Sharing::Nobody(_) if caching::is_failure(status) => {}
-            Sharing::Nobody(_) => {
-                self.world.fills.mark_uncacheable(place, self.world.host.now());
-            }
-            Sharing::Variant(_) => self.world.fills.unmark(place),
-        }
+    /// Whether a response for which there is memory is going to be stored. Of one whose length is
+    /// unknown, the last one tells.
+    pub(super) fn will_store(
+        &self,
+        sharing: Sharing,
+        head: &Head,
+        body_bytes: Option<u64>,
+    ) -> bool {
+        let (world, Sharing::Variant(key)) = (self.world, sharing) else { return false };
+        let is_too_large =
+            body_bytes.is_none() && world.fills.was_too_large(&key, world.host.now());
+        !is_too_large && !keep::is_worse(world, self.request, key, head.status)
     }
 
     /// The head without the fields that must not be reused.

@@ -1,16 +1,17 @@
 //! Asks an origin on behalf of all viewers, if the response may be cached.
 //!
-//! The origin then only gets those of the viewer's own header fields that it uses, which it names
-//! in `Vary`. The cache remembers these names for each URL, so only the first request with such a
-//! field is sent twice.
+//! The origin gets the headers that `policy::behalf` does not withhold, and the response names
+//! those that select it. If the `Vary` of a response that may be stored names a withheld header,
+//! the request is repeated with it. The cache remembers these names, so that happens once per URL.
 
 use caching::Vary;
 use http::header::VARY;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use model::limits::VARY_FIELDS_MAX;
 use policy::Behalf;
 
-use crate::cache::entry::Entry;
 use crate::cache::keep;
+use crate::cache::lookup;
 use crate::cache_request::CacheRequest;
 use crate::origin::{self, Outgoing};
 use crate::ports::{OriginAnswer, OriginError};
@@ -30,12 +31,14 @@ pub(crate) async fn ask(
     if outgoing.behalf == Behalf::OneViewer {
         return origin::send(world, &request.resolved, outgoing).await;
     }
-    let own = policy::take_own(behavior, &mut outgoing.headers);
-    let mut shown = match world.store.find(&request.key).as_deref() {
-        Some(Entry::Varies(fields)) => looked_at(&own, fields),
-        Some(Entry::Object(_) | Entry::Manifest(_) | Entry::Slice(_) | Entry::Encoded(_))
-        | None => Vec::new(),
-    };
+    let mut own = HeaderMap::new();
+    for name in request.shared().withheld() {
+        own.extend(outgoing.headers.get_all(&name).iter().map(|it| (name.clone(), it.clone())));
+        outgoing.headers.remove(name);
+    }
+    policy::drop_viewer_via(behavior, &mut outgoing.headers);
+    own.remove(policy::CONTEXT);
+    let mut shown = looked_at(&own, &lookup::selectors(world, &request.key));
     for asks_left in (0..ASKS_MAX).rev() {
         let outgoing = with(&outgoing, &own, &shown);
         let answer = origin::send(world, &request.resolved, outgoing).await?;
@@ -47,7 +50,7 @@ pub(crate) async fn ask(
             Vary::Fields(fields) => fields,
         };
         let looked_at = looked_at(&own, &named);
-        if looked_at == shown {
+        if looked_at == shown || !is_storable(world, request, &answer) {
             return Ok(answer);
         }
         if asks_left == 0 {
@@ -74,18 +77,31 @@ fn with(outgoing: &Outgoing, own: &HeaderMap, shown: &[HeaderName]) -> Outgoing 
     outgoing
 }
 
-/// Remembers the `Vary` of a peer's answer, since the next request to the origin may come from this
-/// node.
-pub(crate) fn note(world: &World, request: &CacheRequest, answer: &HeaderMap) {
-    let Vary::Fields(fields) = caching::vary(answer) else { return };
-    let own = policy::take_own(request.behavior(), &mut HeaderMap::clone(&request.headers));
-    if !looked_at(&own, &fields).is_empty() {
-        remember(world, request, fields);
-    }
+/// Whether `answer` could be stored. If not, it is good as it is: only its own viewer gets it.
+fn is_storable(world: &World, request: &CacheRequest, answer: &OriginAnswer) -> bool {
+    let mut headers = origin::received(request.behavior(), answer.headers.clone());
+    caching::ensure_date(&mut headers, world.host.wall());
+    request.terms_of(answer.status, &headers).is_ok()
 }
 
-/// Stores the `Vary` fields even if the response will not be stored, or every request for it would
-/// be sent twice.
+/// Makes the `response` say which headers select it besides those in its `Vary`: those that the
+/// origin got, and those that select other copies of the resource, so that these are still found.
+pub(super) fn add_implicit_vary(world: &World, request: &CacheRequest, response: &mut HeaderMap) {
+    let shared = request.shared();
+    let (mut names, mut known) = (shared.selecting(), lookup::selectors(world, &request.key));
+    if names.is_empty() && known.is_empty() {
+        return;
+    }
+    let explicit = caching::vary(response).into_fields();
+    known.retain(|name| shared.may_select(name) && !names.contains(name));
+    if explicit.len() + names.len() + known.len() <= VARY_FIELDS_MAX {
+        names.append(&mut known);
+    }
+    names.retain(|name| !explicit.contains(name));
+    caching::set_implicit_vary(response, &names);
+}
+
+/// Stores the `Vary` fields at once, for the requests that come before the response.
 fn remember(world: &World, request: &CacheRequest, fields: Vec<HeaderName>) {
     let has_copy = world.store.find(&request.key).is_some_and(|entry| entry.copy().is_some());
     if !has_copy && !fields.is_empty() {

@@ -3,8 +3,9 @@
 //! All nodes reach the same result from the distribution, the roster and the log.
 
 use control::State;
+use model::limits::TIER_ATTEMPTS_MAX;
 use model::origin::ShieldChoice;
-use model::{CacheKey, Origin, Region};
+use model::{CacheKey, NodeName, Origin, Region, Tier};
 use placement::{Seat, Shields, View};
 
 use crate::ports::Mesh;
@@ -54,6 +55,24 @@ impl Chosen {
             Chosen::Nobody => Shields::Nobody,
         }
     }
+}
+
+/// The other shields before `origin` that own `key` and seem alive, in their order; none if this
+/// node is such a shield itself.
+pub(crate) fn relays(world: &World, origin: &Origin, key: &CacheKey) -> Vec<NodeName> {
+    let mesh = world.members.mesh();
+    let chosen = Chosen::before(origin, &world.ledger.state(), &mesh.view);
+    let is_here = match &chosen {
+        Chosen::Of(region) => {
+            mesh.view.shields_near(region).is_none_or(|near| *near == world.region)
+        }
+        Chosen::All | Chosen::Nobody => true,
+    };
+    if chosen == Chosen::Nobody || is_here && world.tiers.contains(Tier::Shield) {
+        return Vec::new();
+    }
+    let owners = living(world, &mesh, chosen.as_shields(), key).take(TIER_ATTEMPTS_MAX);
+    owners.map(|seat| mesh.view.member(seat).name.clone()).collect()
 }
 
 /// The living owners of `key` among `shields`, in their order. This node counts as alive.

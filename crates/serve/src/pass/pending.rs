@@ -14,6 +14,7 @@ use model::limits::CHANGES_WAIT;
 use crate::cache::gate;
 use crate::cache::lookup::Found;
 use crate::cache_request::{Asker, CacheBypass, CacheRequest, Consistency};
+use crate::fetch::uncacheable;
 use crate::world::World;
 
 /// What was `found`, unless a pending change covers it.
@@ -35,8 +36,10 @@ pub(crate) fn unless_covered(
 /// change that this node has answered.
 pub(crate) async fn catch_up(world: &World, request: &mut CacheRequest) {
     if world.ledger.has_pending_changes() {
-        let are_applied = join_all(covering(world, request, None)).await;
-        if are_applied.contains(&false) {
+        let waits = covering(world, request, None);
+        // What goes to the origin anyway has nothing to wait for.
+        let skips = !waits.is_empty() && uncacheable::is_known(world, request, request.key);
+        if skips || join_all(waits).await.contains(&false) {
             (request.consistency, request.bypass) = (Consistency::Changed, CacheBypass::All);
         }
     }

@@ -11,8 +11,8 @@ use std::task::Poll;
 
 use futures_util::{StreamExt, stream};
 use http::StatusCode;
-use model::Party;
 use model::limits::websockets;
+use model::{Moment, Party};
 use policy::{Behalf, Unencryptable};
 use wire::exchange::Failure;
 
@@ -86,7 +86,8 @@ impl WebSockets {
 
     /// Counts one more for `party`, unless there are too many.
     fn begin(&self, party: Party) -> Option<Arc<Traffic>> {
-        let shares = [self.by_viewer.try_take(party)?, self.in_all.try_take(Party::NOBODY)?];
+        let take = |shares: &Arc<Shares>, party| shares.try_take(party, Moment::START);
+        let shares = [take(&self.by_viewer, party)?, take(&self.in_all, Party::NOBODY)?];
         Some(Arc::new(Traffic {
             received_bytes: AtomicU64::new(0),
             ended_by: OnceLock::new(),

@@ -17,8 +17,12 @@ pub(crate) const X_CACHE: HeaderName = HeaderName::from_static("x-cache");
 
 /// Adds `Via`, `X-Cache` and `Cache-Status` to a response that no tier above has handled.
 pub(crate) fn add(world: &World, headers: &mut HeaderMap, account: &Account, status: StatusCode) {
-    let trail = members(world, "", account, (None, None));
-    add_to(world, headers, account, status, &trail);
+    add_to(world, headers, account, status, &after(world, "", account));
+}
+
+/// The members of `Cache-Status` for a response that no cache has, after those from `above`.
+pub(crate) fn after(world: &World, above: &str, account: &Account) -> String {
+    members(world, above, account, (None, None))
 }
 
 /// The `X-Cache` of a response that a function has made, or failed to make.

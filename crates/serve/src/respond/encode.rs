@@ -77,8 +77,7 @@ pub(crate) fn begin(
     let (head, tags) = (representation.head().clone(), representation.tags().clone());
     let terms = request.terms(&head).ok().filter(|_| representation.is_shared());
     let (plain, permit) = assemble::body(world, request, representation, Cut::Whole);
-    let encoder = world.encoders.as_ref().map(|encoders| encoders.begin(coding));
-    let stream = encoded(plain.into_stream(), encoder.and_then(Result::ok));
+    let stream = stream(world, plain.into_stream(), coding);
     let Some(terms) = terms else {
         return (Body::Stream { stream, bytes: None }, permit);
     };
@@ -90,6 +89,7 @@ pub(crate) fn begin(
         trail: String::new(),
         source: Source::Here,
         sharing: Sharing::Variant(key),
+        is_stored: true,
         revalidated: false,
         brings: Brings::Whole,
     };
@@ -162,7 +162,8 @@ struct Encode {
 
 /// Compresses `plain`. The output is flushed after every chunk, so that it does not wait for the
 /// next.
-fn encoded(plain: BodyStream, encoder: Option<Box<dyn Encoder>>) -> BodyStream {
+pub(super) fn stream(world: &World, plain: BodyStream, coding: Coding) -> BodyStream {
+    let encoder = world.encoders.as_ref().and_then(|encoders| encoders.begin(coding).ok());
     if encoder.is_none() {
         return stream::iter([Err(BodyError::Broken("there is no encoder".into()))]).boxed();
     }

@@ -17,7 +17,7 @@ use policy::{Asked, CacheDetail, Dressing, ErrorPage, Scheme, Timing};
 
 use crate::account::{Account, Source, Verdict};
 use crate::cache::gate;
-use crate::cache_request::{CacheRequest, Consistency};
+use crate::cache_request::CacheRequest;
 use crate::functions::Watching;
 use crate::message::Response;
 use crate::obtain::obtain;
@@ -150,8 +150,8 @@ impl Finish {
             _ => Method::GET,
         };
         let mut own = Account::open(account.began, Tier::Edge, method.clone());
-        let consistency = visit::consistency(world, &self.resolved.distribution).await;
-        let request = self.page_request(world, page.path, account, consistency);
+        let mut request = self.page_request(world, page.path, account).await;
+        request.asked = method.clone();
         let mut shown = match &request.behavior().fixed_response {
             Some(fixed) => respond::fixed::answer(world, fixed, &mut own),
             None if gate::refuses(world, &request) => return None,
@@ -174,18 +174,13 @@ impl Finish {
         Some(shown)
     }
 
-    fn page_request(
-        &self,
-        world: &World,
-        path: &Path,
-        account: &Account,
-        consistency: Consistency,
-    ) -> CacheRequest {
+    async fn page_request(&self, world: &World, path: &Path, account: &Account) -> CacheRequest {
         let path = policy::asked(&self.resolved.distribution, path.clone());
         let asked = Attributes { path, ..self.resolved.asked.as_ref().clone() };
         let mut visit =
             Visit::for_page(&self.resolved.distribution, asked, (self.scheme, self.port));
         rewrite::fields(world, &mut visit);
+        let consistency = visit::consistency(world, &visit.resolved).await;
         let headers = mem::take(&mut visit.headers);
         visit.cache_request(world, headers, account.began, consistency)
     }

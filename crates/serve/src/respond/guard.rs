@@ -49,6 +49,9 @@ pub(crate) fn guard(
     permit: ServePermit,
     body: Body,
 ) -> (Body, Recall) {
+    if permit.is_private() {
+        return (body, Recall::default());
+    }
     let departure = Departure {
         world: world.clone(),
         attributes: request.resolved.kept.clone(),

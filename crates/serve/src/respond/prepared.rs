@@ -74,7 +74,7 @@ fn is_plain(request: &CacheRequest, account: &Account) -> bool {
 fn prepare(head: &Head, body_bytes: u64) -> Preparation {
     let Head { status, headers, .. } = head;
     let is_complete = headers.contains_key(DATE) && !headers.keys().any(caching::is_hop_by_hop);
-    if *status != StatusCode::OK || !is_complete {
+    if *status != StatusCode::OK || !is_complete || headers.contains_key(&caching::IMPLICIT_VARY) {
         return Preparation::Unfit;
     }
     match caching::encoding(&HeaderMap::new(), None, head, Some(body_bytes)) {

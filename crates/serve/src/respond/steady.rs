@@ -63,7 +63,8 @@ impl Steady {
     /// Makes `body` continue if it is evicted.
     pub(crate) fn hold(self, world: &Arc<World>, request: &CacheRequest, body: Body) -> Body {
         let Body::Stream { stream, bytes } = body else { return body };
-        let request = CacheRequest { slice: None, interim: None, ..request.clone() };
+        let request =
+            CacheRequest { may_pass: false, slice: None, interim: None, ..request.clone() };
         let held = Held {
             world: world.clone(),
             request,

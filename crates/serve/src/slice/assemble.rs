@@ -11,14 +11,16 @@ use bytes::Bytes;
 use caching::{ByteRange, Multipart};
 use futures_util::StreamExt;
 use futures_util::stream::{self, BoxStream};
-use model::limits::{SLICE_ATTEMPTS_MAX, SLICE_BYTES, SLICES_AHEAD_MAX, SLICES_BEYOND};
+use model::limits::{CATCH_UP, SLICE_ATTEMPTS_MAX, SLICE_BYTES, SLICES_AHEAD_MAX, SLICES_BEYOND};
+use wire::exchange::Failure;
 
 use crate::body::{Body, BodyError, BodyStream, Chunk, Cut};
 use crate::cache::gate::ServePermit;
 use crate::cache::lend;
 use crate::cache::manifest::Manifest;
-use crate::cache_request::CacheRequest;
+use crate::cache_request::{Asker, CacheRequest};
 use crate::representation::{Opened, Representation, Sliced};
+use crate::slice::download::Download;
 use crate::slice::{self, Closed};
 use crate::world::World;
 
@@ -51,6 +53,19 @@ fn sliced_body(world: &Arc<World>, request: &CacheRequest, sliced: Sliced, cut: 
     }
 }
 
+/// The bytes `range` of a large object for a peer, which takes all of them to be as recent as the
+/// manifest. So no slice may be older than a purge before that (rule R3).
+pub(crate) fn for_peer(
+    world: &Arc<World>,
+    request: &CacheRequest,
+    sliced: Sliced,
+    range: ByteRange,
+) -> Body {
+    let since = request.since.max(sliced.manifest.head.as_of);
+    let request = CacheRequest { since, settles_for: Some(since), ..request.clone() };
+    sliced_range(world, &request, sliced, range)
+}
+
 /// The bytes `range` of a large object.
 fn sliced_range(
     world: &Arc<World>,
@@ -58,9 +73,9 @@ fn sliced_range(
     sliced: Sliced,
     range: ByteRange,
 ) -> Body {
-    let Sliced { manifest, start, .. } = sliced;
+    let Sliced { manifest, download, start, .. } = sliced;
     let bytes = Some(range.bytes());
-    let stream = Assembly::new(world, request, manifest, start, range).into_stream();
+    let stream = Assembly::new(world, request, (manifest, download), start, range).into_stream();
     Body::Stream { stream, bytes }
 }
 
@@ -71,10 +86,11 @@ fn sliced_parts(
     sliced: Sliced,
     frame: Multipart,
 ) -> Body {
-    let Sliced { manifest, mut start, .. } = sliced;
+    let Sliced { manifest, download, mut start, .. } = sliced;
     let (world, request) = (world.clone(), request.clone());
     let part = move |(head, range): (Bytes, ByteRange)| -> BodyStream {
-        let assembly = Assembly::new(&world, &request, manifest.clone(), start.take(), range);
+        let object = (manifest.clone(), download.clone());
+        let assembly = Assembly::new(&world, &request, object, start.take(), range);
         stream::iter([Ok(Chunk::Data(head))]).chain(assembly.into_stream()).boxed()
     };
     let end = stream::iter([Ok(Chunk::Data(frame.end))]);
@@ -88,6 +104,7 @@ struct Assembly {
     world: Arc<World>,
     request: CacheRequest,
     manifest: Manifest,
+    download: Option<Arc<Download>>,
     start: Option<(u64, Opened)>,
     slice: Option<BodyStream>,
     left: Option<ByteRange>,
@@ -101,7 +118,7 @@ impl Assembly {
     fn new(
         world: &Arc<World>,
         request: &CacheRequest,
-        manifest: Manifest,
+        (manifest, download): (Manifest, Option<Arc<Download>>),
         start: Option<(u64, Opened)>,
         range: ByteRange,
     ) -> Assembly {
@@ -117,6 +134,7 @@ impl Assembly {
             world: world.clone(),
             request: request.clone(),
             manifest,
+            download,
             start,
             slice: None,
             left: Some(range),
@@ -178,7 +196,8 @@ impl Assembly {
         let number = caching::slice_of(left.first);
         let opened = match self.start.take() {
             Some((at_hand, opened)) if at_hand == number => opened,
-            Some(_) | None => slice::open(&self.world, &self.request, &self.manifest, number)
+            Some(_) | None => self
+                .open_slice(number)
                 .await
                 .map_err(|closed| BodyError::Broken(sentence(closed).into()))?,
         };
@@ -194,8 +213,24 @@ impl Assembly {
         })
     }
 
+    async fn open_slice(&mut self, number: u64) -> Result<Opened, Closed> {
+        let Assembly { world, request, manifest, download, .. } = self;
+        // A slice from elsewhere is checked against the purges that this node knows.
+        let is_downloaded = download.as_ref().is_some_and(|download| download.brings(number));
+        if request.asker == Asker::Peer
+            && !is_downloaded
+            && !world.ledger.reach(manifest.head.as_of, CATCH_UP).await
+        {
+            return Err(Closed::Failed(Failure::Overtaken));
+        }
+        slice::open(world, request, (manifest, download.as_ref()), number).await
+    }
+
     fn fetch_ahead(&mut self, number: u64) {
-        for next in number + 1..=self.horizon.min(number + self.ahead) {
+        let is_downloaded = |next: &u64| self.download.as_ref().is_some_and(|it| it.brings(*next));
+        for next in
+            (number + 1..=self.horizon.min(number + self.ahead)).filter(|it| !is_downloaded(it))
+        {
             slice::fetch_ahead(&self.world, &self.request, &self.manifest, next);
         }
         self.ahead = (self.ahead * 2).min(SLICES_AHEAD_MAX);

@@ -6,16 +6,17 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use caching::Piece;
-use futures_util::StreamExt;
+use caching::Part;
 use http::{HeaderMap, StatusCode};
+use model::limits::CATCH_UP;
 use model::object::Head;
 use model::{Object, Secret};
 use wire::exchange::Failure;
 
 use crate::account::Source;
-use crate::body::{BodyStream, Chunk};
+
 use crate::cache::entry::{CachedResponse, Entry};
+use crate::cache::gate::Judge;
 use crate::cache::keep;
 use crate::cache::lend::Loan;
 use crate::cache::manifest::Manifest;
@@ -26,6 +27,7 @@ use crate::fetch::fills::Place;
 use crate::fetch::memory_budget::MemoryBudget;
 use crate::fetch::route::{self, Route};
 use crate::origin::Answered;
+use crate::slice::cutter::Cutter;
 use crate::world::World;
 
 /// Fetches slice `number` of `manifest` into `writer`'s fill, which others find at `place`.
@@ -37,6 +39,7 @@ pub(super) async fn fetch(
     writer: Writer,
     place: Place,
 ) {
+    let request = request.for_copy(&manifest.head.headers);
     let _stay = Stay { world: &world, place, fill: writer.fill().clone() };
     let mut route = match request.bypass {
         CacheBypass::All => Route::straight(&world, &request),
@@ -57,18 +60,38 @@ pub(super) async fn fetch(
         }
     }
     let Answered { head, trail, source, bypass, body, .. } = *answer;
-    writer.open(Opening {
-        head: head.clone(),
+    let Some(range) = caching::slice_range(number, manifest.length()) else { return };
+    if manifest.is_dated() {
+        world.ledger.reach(head.as_of.max(manifest.head.as_of), CATCH_UP).await;
+        if request.has_origin_group() || !manifest.joins(&Judge::new(&world, &request), head.as_of)
+        {
+            return writer.overtaken();
+        }
+    }
+    writer.open(Opening { trail, source, ..opening(&manifest, number, head.clone(), bypass) });
+    let mut body = Cutter::new(body, range);
+    fill_slice(&world, &request, writer, (&manifest, number), &head, &mut body).await;
+}
+
+/// What is known of slice `number`, which arrives in a response with `head`.
+pub(super) fn opening(
+    manifest: &Manifest,
+    number: u64,
+    head: Head,
+    bypass: CacheBypass,
+) -> Opening {
+    Opening {
+        head,
         tags: manifest.copy().object.tags.clone(),
         bypass,
         body_bytes: Some(manifest.slice_bytes(number)),
-        trail,
-        source,
+        trail: String::new(),
+        source: Source::Here,
         sharing: Sharing::Variant(manifest.slice_key(number)),
+        is_stored: true,
         revalidated: false,
         brings: Brings::Whole,
-    });
-    fill_slice(&world, &request, writer, &manifest, number, &head, body).await;
+    }
 }
 
 /// Removes the fill from its place, however the fetch ends.
@@ -101,8 +124,8 @@ fn verdict(secret: &Secret, manifest: &Manifest, number: u64, answer: &Answered)
     let (head, length) = (&answer.head, manifest.length());
     match head.status {
         StatusCode::PARTIAL_CONTENT => {
-            let piece = caching::piece(&head.headers, answer.body_bytes);
-            let is_ours = piece == Some(Piece::Slice { number, length })
+            let asked = caching::slice_range(number, length).map(|range| Part { range, length });
+            let is_ours = caching::part(&head.headers, answer.body_bytes) == asked
                 && caching::is_same_version(&manifest.head.headers, &head.headers);
             // Rule R3: purges find the body by the manifest's tags, so the slice may have no
             // others.
@@ -117,27 +140,21 @@ fn verdict(secret: &Secret, manifest: &Manifest, number: u64, answer: &Answered)
     }
 }
 
-/// Moves the start of `body`, up to the length of slice `number`, into the fill. The slice is
-/// stored before its last byte is sent.
-pub(crate) async fn fill_slice(
+/// Moves slice `number`, with which `body` continues, into the fill. The slice is stored before its
+/// last byte is sent.
+pub(super) async fn fill_slice(
     world: &World,
     request: &CacheRequest,
     writer: Writer,
-    manifest: &Manifest,
-    number: u64,
+    (manifest, number): (&Manifest, u64),
     head: &Head,
-    mut body: BodyStream,
+    body: &mut Cutter,
 ) {
     let expected = manifest.slice_bytes(number);
     let mut budget = MemoryBudget::wanted(&world.fills, &writer, Some(expected));
     let mut written = 0;
     while written < expected {
-        let mut chunk = match body.next().await {
-            Some(Ok(Chunk::Data(chunk))) => chunk,
-            Some(Ok(Chunk::Trailers(_))) => continue,
-            None | Some(Err(_)) => return,
-        };
-        chunk.truncate(usize::try_from(expected - written).unwrap_or(usize::MAX));
+        let Some(chunk) = body.next(expected - written).await else { return };
         written += chunk.len() as u64;
         budget.take(&writer, chunk.len() as u64);
         if written == expected
@@ -145,13 +162,14 @@ pub(crate) async fn fill_slice(
         {
             let slice = keep(world, request, manifest, number, head, blocks);
             writer.complete_with(Loan::of(&world.host, &slice));
-            return;
+            return body.release().await;
         }
         if writer.push(chunk).await.is_err() {
             return;
         }
     }
     writer.complete();
+    body.release().await;
 }
 
 /// Stores a slice, unless it was purged meanwhile. Purges match the manifest's attributes and tags

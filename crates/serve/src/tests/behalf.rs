@@ -61,6 +61,7 @@ fn next(lab: &Lab, strangely: impl FnOnce(&str) -> Ask) -> [String; 2] {
         lab.origin.by(target, reflects(FRESH));
     }
     lab.ask("e1", strangely(&touched)).body();
+    lab.get("e1", &touched).body();
     let next = lab.get("e1", &touched);
     assert_eq!(next.header("x-cache"), "Hit from shoal");
     [lab.get("e1", &untouched).body(), next.body()]
@@ -85,14 +86,14 @@ fn what_an_origin_names_in_vary_it_sees_and_shares_accordingly() {
     let lab = Lab::three_tiers();
     lab.origin.by("/a", |seen| {
         let said = |name| seen.headers.get(name).map_or("none", |value| value.to_str().unwrap());
-        let lines = format!("{FRESH}|vary:x-a, accept-encoding");
-        Reply::new(&lines, &format!("{} {}", said("x-a"), said("x-b")))
+        let lines = format!("{FRESH}|vary:referer, accept-encoding");
+        Reply::new(&lines, &format!("{} {}", said("referer"), said("priority")))
     });
     let ask = |lines: &str| lab.ask("e1", Ask::get("/a").with(lines)).body();
-    assert_eq!(ask("x-a:1|x-b:2"), "1 none");
-    assert_eq!(lab.origin.count(), 2, "it says by its first answer that it looks at x-a");
-    assert_eq!(ask("x-a:1|x-b:3"), "1 none");
-    assert_eq!(ask("x-a:2"), "2 none");
+    assert_eq!(ask("referer:1|priority:2"), "1 none");
+    assert_eq!(lab.origin.count(), 2, "it says by its first answer that it looks at referer");
+    assert_eq!(ask("referer:1|priority:3"), "1 none");
+    assert_eq!(ask("referer:2"), "2 none");
     assert_eq!(ask(""), "none none");
     assert_eq!(lab.origin.count(), 4);
 }
@@ -101,10 +102,10 @@ fn what_an_origin_names_in_vary_it_sees_and_shares_accordingly() {
 fn an_origin_that_always_names_another_field_is_asked_three_times_and_not_kept() {
     let lab = Lab::three_tiers();
     lab.origin.by("/a", |seen| {
-        let next = format!("x-{}", seen.earlier % 10);
+        let next = format!("sec-{}", seen.earlier % 10);
         Reply::new(&format!("{FRESH}|vary:{next}"), "dizzy")
     });
-    let all: Vec<String> = (0..10).map(|at| format!("x-{at}:1")).collect();
+    let all: Vec<String> = (0..10).map(|at| format!("sec-{at}:1")).collect();
     let first = lab.ask("e1", Ask::get("/a").with(&all.join("|")));
     assert_eq!((first.body(), lab.origin.count()), ("dizzy".into(), 3));
     assert!(first.header("cache-status").contains("detail=vary-any"));

@@ -77,10 +77,11 @@ fn the_viewer_s_condition_and_range_never_reach_the_origin() {
     let viewer = lab.ask("e1", Ask::get("/a").with(asked));
     assert_eq!(viewer.status(), 304);
     let [seen] = &lab.origin.seen()[..] else { panic!("one request") };
-    for name in ["if-none-match", "if-range", "if-modified-since"] {
+    for name in ["if-none-match", "if-modified-since"] {
         assert!(!seen.headers.contains_key(name), "{name}");
     }
     assert_eq!(seen.headers["range"], "bytes=0-1048575", "a slice, in case it is large");
+    assert_eq!(seen.headers["if-range"], "\"1\"", "so that another version comes whole");
     assert_eq!(lab.get("e1", "/a").body(), "0123456789");
 }
 

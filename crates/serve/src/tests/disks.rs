@@ -83,8 +83,8 @@ fn a_large_object_is_read_slice_by_slice() {
     let shelf = lab.leave_memory("n1");
     shelf.spins.open();
     assert_eq!(lab.get("n1", "/big").body(), content);
-    // One slice for each fetch, and the manifest.
-    assert_eq!((shelf.reads.lock().unwrap().len(), lab.origin.count()), (asked + 1, asked));
+    // Ten slices, and the manifest.
+    assert_eq!((shelf.reads.lock().unwrap().len(), lab.origin.count()), (11, asked));
 }
 
 /// A disk with four slices of `a`, `b`, `c` and `d`, from an origin without ranges.

@@ -151,13 +151,13 @@ fn what_took_longer_than_a_recheck_to_come_is_held_against_what_the_voters_know(
         let lab = Lab::alone();
         let [origin, voters] = [(); 2].map(|()| Gate::default());
         lab.voters("n1", voters_answer, &voters);
-        lab.origin.on("/a", Reply::new("cache-control:no-store", "old").held_at(&origin));
+        lab.origin.on("/a", Reply::new(FRESH, "old").held_at(&origin));
         let viewer = lab.send("n1", Ask::get("/a"));
         lab.run();
         lab.cut_off("n1");
         lab.wait(11);
         lab.log_purge("/a");
-        lab.origin.on("/a", Reply::new("cache-control:no-store", "new"));
+        lab.origin.on("/a", Reply::new(FRESH, "new"));
         origin.open();
         lab.run();
         assert!(viewer.waits(), "for the voters");

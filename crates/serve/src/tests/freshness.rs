@@ -76,8 +76,8 @@ fn a_copy_whose_304_takes_it_out_of_the_cache_still_answers_a_crowd() {
     lab.get("n1", "/a").body();
     lab.wait(20);
     let gate = Gate::default();
-    let reply = Reply::status(304, "cache-control:private|etag:\"1\"", "").held_at(&gate);
-    lab.origin.on("/a", reply);
+    let (reply, held) = (Reply::new("cache-control:private|etag:\"1\"", "hello"), gate.clone());
+    lab.origin.by("/a", move |seen| reply.clone().or_not_modified(seen).held_at(&held));
     let viewers: Vec<_> = (0..20).map(|_| lab.send("n1", Ask::get("/a"))).collect();
     lab.run();
     gate.open();

@@ -63,8 +63,16 @@ impl Large {
             return self.send(Reply::new(&self.lines, ""), 0, self.length - 1);
         };
         let range = range.to_str().unwrap().strip_prefix("bytes=").unwrap();
-        let (first, last) = range.split_once('-').unwrap();
-        let (first, last) = (first.parse().unwrap(), last.parse::<u64>().unwrap());
+        let number = |digits: &str| digits.parse::<u64>();
+        let (first, last) =
+            match range.split_once('-').map(|(a, b)| (number(a), number(b))).unwrap() {
+                _ if range.contains(',') => {
+                    let lines = format!("{}|content-type:multipart/byteranges", self.lines);
+                    return Reply::status(206, &lines, range);
+                }
+                (Ok(first), last) => (first, last.unwrap_or(u64::MAX)),
+                (Err(_), suffix) => (self.length.saturating_sub(suffix.unwrap()), u64::MAX),
+            };
         if first >= self.length {
             let lines = format!("content-range:bytes */{}", self.length);
             return Reply::status(416, &lines, "");

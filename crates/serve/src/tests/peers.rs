@@ -142,3 +142,21 @@ fn a_regional_owner_that_is_slower_than_all_others_is_not_waited_for() {
     assert_eq!(lab.wires.asked_by("e1")[30..], owners);
     assert_eq!(lab.origin.count(), 31, "the origin does not notice");
 }
+
+#[test]
+fn hedged_long_poll_reaches_the_origin_once() {
+    let lab = Lab::of(&["e1 eu edge", "r1 eu regional", "r2 eu regional", "s1 us shield"]);
+    for at in 0..30 {
+        lab.origin.on(&format!("/{at}"), Reply::new("cache-control:max-age=60", "fast"));
+        lab.get("e1", &format!("/{at}"));
+    }
+    let gate = Gate::default();
+    lab.origin.on("/poll", Reply::new("cache-control:no-store", "message").held_at(&gate));
+    let viewer = lab.get("e1", "/poll");
+    lab.wait(2);
+    lab.run();
+    assert_eq!(lab.wires.asked_by("e1").len(), 32, "both regionals are asked");
+    gate.open();
+    lab.run();
+    assert_eq!((viewer.body(), lab.origin.count()), ("message".into(), 31));
+}

@@ -36,6 +36,11 @@ fn slice(number: u64) -> String {
     format!("bytes={}-{}", number * SLICE_BYTES, (number + 1) * SLICE_BYTES - 1)
 }
 
+/// Stores the manifest and the first slice, so that a range is fetched slice by slice.
+fn prime(lab: &Lab) {
+    ask(lab, "e1", "range:bytes=0-9").body();
+}
+
 /// Removes all slices that the node `name` stores.
 fn evict_slices(lab: &Lab, name: &str) -> usize {
     let store = &lab.world(name).store;
@@ -66,20 +71,23 @@ fn a_range_of_a_cold_object_of_ten_gigabytes_costs_one_slice() {
 fn what_is_asked_for_in_other_ways_costs_no_more_than_it_must() {
     let large = Large::of_slices(99);
     let end = large.length - 1;
-    for (lines, status, expect, slices) in [
-        ("range:bytes=-10", 206, large.content(end - 9, end), vec![0, 99]),
-        ("range:bytes=999999999-", 416, String::new(), vec![999_999_999 / SLICE_BYTES]),
-        ("range:bytes=5-6|if-none-match:\"1\"", 304, String::new(), vec![0]),
-        ("range:bytes=1048570-1048580", 206, large.content(1_048_570, 1_048_580), vec![0, 1]),
+    for (lines, status, expect, range) in [
+        ("range:bytes=-10", 206, large.content(end - 9, end), "bytes=-1048585".into()),
+        ("range:bytes=999999999-", 416, String::new(), "bytes=999292928-".into()),
+        ("range:bytes=5-6|if-none-match:\"1\"", 304, String::new(), slice(0)),
+        (
+            "range:bytes=1048570-1048580",
+            206,
+            large.content(1_048_570, 1_048_580),
+            "bytes=0-2097151".into(),
+        ),
     ] {
         let lab = Lab::three_tiers();
         serve(&lab, &large);
         let viewer = ask(&lab, "e1", lines);
         assert_eq!(viewer.answer(), (status, expect), "{lines}");
-        let ranges: Vec<String> = slices.into_iter().map(slice).collect();
-        let mut asked = asked(&lab);
-        asked.retain(|range| range != "whole");
-        assert_eq!(asked, ranges, "{lines}");
+        assert_eq!(asked(&lab), [range], "{lines}");
+        assert!(lab.origin.sent_bytes() <= 2 * SLICE_BYTES, "{lines}");
     }
     let lab = Lab::three_tiers();
     serve(&lab, &large);
@@ -96,16 +104,19 @@ fn parts_that_lie_far_apart_cost_their_slices() {
     let lab = Lab::three_tiers();
     let large = Large { length: 10 * GIB, ..Large::of_slices(0) };
     serve(&lab, &large);
-    let viewer = ask(&lab, "e1", "range:bytes=9000000000-9000000009,5-9");
+    let lines = "range:bytes=9000000000-9000000009,5-9";
+    assert_eq!(ask(&lab, "e1", lines).answer(), (206, "9000000000-9000000009,5-9".into()));
+    prime(&lab);
+    let viewer = ask(&lab, "e1", lines);
     let body = viewer.body();
     assert_eq!(viewer.header("content-length"), body.len().to_string());
     let far = body.find(&large.content(9_000_000_000, 9_000_000_009)).unwrap();
     assert!(far < body.find(&format!("\r\n\r\n{}", large.content(5, 9))).unwrap());
-    assert_eq!(asked(&lab), [slice(9_000_000_000 / SLICE_BYTES), slice(0)]);
+    assert_eq!(asked(&lab)[1..], [slice(0), slice(9_000_000_000 / SLICE_BYTES)]);
 }
 
 #[test]
-fn the_whole_is_fetched_slice_by_slice_once_for_the_mesh() {
+fn the_whole_is_fetched_by_one_request_for_the_mesh() {
     let lab = Lab::of(&["e1 eu edge", "e2 eu edge", "r1 eu regional", "s1 us shield"]);
     let large = Large::of_slices(20);
     serve(&lab, &large);
@@ -116,15 +127,12 @@ fn the_whole_is_fetched_slice_by_slice_once_for_the_mesh() {
         assert_eq!(viewer.header("content-length"), large.length.to_string());
         assert!(viewer.body() == large.content(0, large.length - 1));
     }
-    let mut once = asked(&lab);
-    once.sort_unstable();
-    once.dedup();
-    assert_eq!((once.len(), lab.origin.count()), (21, 21));
+    assert_eq!(asked(&lab), ["whole"]);
     assert!(lab.origin.sent_bytes() < large.length + 100_000, "{}", lab.origin.sent_bytes());
     let again = ask(&lab, "e1", "");
     assert_eq!(again.header("x-cache"), "Hit from shoal");
     assert!(again.body() == large.content(0, large.length - 1));
-    assert_eq!(lab.origin.count(), 21);
+    assert_eq!(lab.origin.count(), 1);
 }
 
 #[test]
@@ -140,7 +148,7 @@ fn a_reader_in_the_middle_of_a_download_joins_it_slice_by_slice() {
     gate.open();
     lab.run();
     assert!(slow.body() == large.content(0, large.length - 1));
-    assert_eq!(lab.origin.count(), 13);
+    assert_eq!(lab.origin.count(), 1);
 }
 
 #[test]
@@ -182,7 +190,7 @@ fn what_was_evicted_is_fetched_again_and_nothing_else() {
     assert_eq!(viewer.answer(), (206, large.content(1_048_576, 1_048_579)));
     assert!(viewer.header("cache-status").contains("fwd=partial"));
     assert_eq!(asked(&lab)[count..], [slice(1)]);
-    ask(&lab, "n1", "").body();
+    ask(&lab, "n1", "range:bytes=0-").body();
     assert_eq!(lab.origin.count(), count + 10);
 }
 
@@ -223,7 +231,8 @@ fn two_versions_are_never_mixed_in_one_body() {
     let lab = Lab::three_tiers();
     let (large, gate) = (Large::of_slices(30), Gate::default());
     serve(&lab, &large);
-    let viewer = lab.ask("e1", Ask::get("/big").reading_after(&gate));
+    prime(&lab);
+    let viewer = lab.ask("e1", Ask::get("/big").with("range:bytes=0-").reading_after(&gate));
     let new = large.version(1);
     serve(&lab, &new);
     gate.open();
@@ -288,7 +297,7 @@ fn a_soft_purge_renews_manifest_and_slices_by_one_304() {
     let (count, bytes) = (lab.origin.count(), lab.origin.sent_bytes());
     let softened_at = lab.soften("/big");
     evict_slices(&lab, "e1");
-    let viewer = ask(&lab, "e1", "");
+    let viewer = ask(&lab, "e1", "range:bytes=0-");
     assert_eq!(viewer.header("x-cache"), "RefreshHit from shoal");
     assert!(viewer.body() == large.content(0, large.length - 1));
     assert_eq!((lab.origin.count(), lab.origin.sent_bytes()), (count + 1, bytes));
@@ -329,9 +338,7 @@ fn an_origin_that_promises_ranges_and_sends_the_whole_is_found_out() {
     let lab = Lab::three_tiers();
     let large = Large { ranges: Ranges::Ignored, ..Large::of_slices(20) };
     serve(&lab, &large);
-    let first = ask(&lab, "e1", "");
-    assert!(first.is_broken(), "it cannot be gone on with");
-    assert!(first.so_far() == large.content(0, SLICE_BYTES - 1));
+    lab.ask("e1", Ask::head("/big")).body();
     assert!(ask(&lab, "e1", "").body() == large.content(0, large.length - 1));
     let (count, bytes) = (lab.origin.count(), lab.origin.sent_bytes());
     assert!(bytes < 2 * large.length, "{bytes} bytes in {count} answers");
@@ -348,9 +355,10 @@ fn without_a_strong_etag_nothing_is_put_together() {
         serve(&lab, &large);
         let viewer = ask(&lab, "e1", "range:bytes=3000000-3000009");
         assert_eq!(viewer.answer(), (206, large.content(3_000_000, 3_000_009)), "{etag}");
-        assert_eq!(asked(&lab), [slice(2), "whole".into()], "{etag}");
+        assert_eq!(ask(&lab, "e1", "range:bytes=7-8").answer(), (206, large.content(7, 8)));
+        assert_eq!(asked(&lab), [slice(2), "bytes=7-8".into()], "{etag}");
         assert!(ask(&lab, "e1", "").body() == large.content(0, large.length - 1));
-        assert_eq!(lab.origin.count(), 2, "{etag}");
+        assert_eq!(lab.origin.count(), 3, "{etag}");
     }
 }
 
@@ -401,7 +409,8 @@ fn a_slice_that_breaks_off_is_opened_again() {
         .announced(SLICE_BYTES),
         _ => broken.reply(seen),
     });
-    assert!(ask(&lab, "e1", "").body() == large.content(0, large.length - 1));
+    prime(&lab);
+    assert!(ask(&lab, "e1", "range:bytes=0-").body() == large.content(0, large.length - 1));
     assert_eq!(lab.origin.count(), 11);
 }
 
@@ -428,10 +437,78 @@ fn an_origin_that_fails_in_the_middle_breaks_the_body_and_not_the_cache() {
         Some(range) if *range == slice(5) => Reply::status(503, "", "no"),
         _ => failing.reply(seen),
     });
-    let viewer = ask(&lab, "e1", "");
+    prime(&lab);
+    let viewer = ask(&lab, "e1", "range:bytes=0-");
     assert!(viewer.is_broken());
     assert!(viewer.so_far() == large.content(0, 5 * SLICE_BYTES - 1));
     assert_eq!(ask(&lab, "e1", "range:bytes=5242880-5242889").status(), 502);
     serve(&lab, &large);
     assert!(ask(&lab, "e1", "").body() == large.content(0, large.length - 1));
+}
+
+#[test]
+fn complete_response_arrives_whole_from_an_origin_that_never_sends_it_again() {
+    for lab in [Lab::of(&["e1 eu edge,regional,shield"]), Lab::three_tiers()] {
+        let (large, gate) = (Large::of_slices(40), Gate::default());
+        serve(&lab, &large);
+        let viewer = lab.ask("e1", Ask::get("/big").reading_after(&gate));
+        assert!(lab.origin.sent_bytes() <= 2 * SLICE_BYTES, "the viewer sets the pace");
+        lab.origin.on("/big", Reply::status(410, "", ""));
+        lab.wait(120);
+        gate.open();
+        lab.run();
+        assert!(viewer.body() == large.content(0, large.length - 1));
+        assert_eq!(lab.origin.count(), 1);
+    }
+}
+
+#[test]
+fn private_range_costs_one_request_and_little_more_than_its_bytes() {
+    let large = Large::of_slices(99);
+    let large = Large { lines: large.lines.replace("max-age=60", "private"), ..large };
+    let end = large.length - 1;
+    for (range, first, last) in [("-10", end - 9, end), ("1048570-1048580", 1_048_570, 1_048_580)] {
+        let lab = Lab::three_tiers();
+        serve(&lab, &large);
+        for _ in 0..2 {
+            let viewer = ask(&lab, "e1", &format!("range:bytes={range}"));
+            assert_eq!(viewer.answer(), (206, large.content(first, last)));
+            assert_eq!(viewer.header("content-range"), format!("bytes {first}-{last}/{}", end + 1));
+        }
+        assert_eq!(asked(&lab)[1..], [format!("bytes={range}")]);
+        assert!(lab.origin.sent_bytes() < 3 * SLICE_BYTES);
+    }
+}
+
+#[test]
+fn viewer_with_a_cookie_gets_all_of_a_large_object_that_a_higher_tier_has() {
+    let lab = Lab::of(&["e1 eu edge", "e2 eu edge", "r1 eu regional", "s1 us shield"]);
+    let large = dated();
+    serve(&lab, &large);
+    ask(&lab, "e1", "").body();
+    let viewer = ask(&lab, "e2", "cookie:id=1");
+    assert!(viewer.answer() == (200, large.content(0, large.length - 1)));
+    assert_eq!(lab.origin.count(), 1);
+}
+
+/// An object whose only strong validator is its date.
+fn dated() -> Large {
+    let lines = "last-modified:Sat, 01 Jan 1994 00:00:00 GMT|accept-ranges:bytes";
+    Large { lines: lines.into(), ..Large::of_slices(9) }
+}
+
+#[test]
+fn date_joins_slices_but_not_across_a_purge() {
+    let lab = Lab::three_tiers();
+    let large = dated();
+    serve(&lab, &large);
+    prime(&lab);
+    assert!(ask(&lab, "e1", "range:bytes=0-").body() == large.content(0, large.length - 1));
+    assert_eq!(ask(&lab, "e1", "").header("x-cache"), "Hit from shoal");
+    assert_eq!(lab.origin.count(), 10);
+    lab.soften("/big");
+    let new = Large { version: 1, ..large };
+    serve(&lab, &new);
+    prime(&lab);
+    assert!(ask(&lab, "e1", "range:bytes=0-").body() == new.content(0, new.length - 1));
 }

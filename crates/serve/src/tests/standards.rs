@@ -125,13 +125,13 @@ fn what_a_304_says_reaches_the_viewer_through_every_tier() {
 #[test]
 fn what_the_next_hop_said_is_told_where_the_viewer_hears_something_else() {
     // RFC 9211 §2.3: without `fwd-status`, it would be the status that was sent.
-    let lab = Lab::alone();
-    lab.origin.on("/a", Reply::new("cache-control:no-store|etag:\"1\"", "hello"));
     for (fields, status, expect) in [
         ("", 200, "fwd=uri-miss; detail=no-store"),
         ("if-none-match:\"1\"", 304, "fwd=uri-miss; fwd-status=200; detail=no-store"),
         ("range:bytes=0-1", 206, "fwd=uri-miss; fwd-status=200; detail=no-store"),
     ] {
+        let lab = Lab::alone();
+        lab.origin.on("/a", Reply::new("cache-control:no-store|etag:\"1\"", "hello"));
         let viewer = lab.ask("n1", Ask::get("/a").with(fields));
         assert_eq!(viewer.status(), status);
         assert_eq!(viewer.header("cache-status"), format!("\"n1\"; {expect}"), "{fields}");

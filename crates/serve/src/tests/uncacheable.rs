@@ -2,6 +2,8 @@
 //!
 //! A response for one viewer must not reach another, even if both waited for the same fetch.
 
+use model::policy::SetCookie;
+
 use super::origin::{Gate, Reply};
 use super::viewer::{Ask, Viewer};
 use super::world::Lab;
@@ -84,13 +86,33 @@ fn what_was_uncacheable_is_tried_through_the_tiers_again_after_a_while() {
 }
 
 #[test]
-fn a_cookie_with_an_explicit_lifetime_is_shared() {
+fn cookie_reaches_other_viewers_only_if_the_policy_shares_it() {
+    for (set_cookie, fetches, cookies) in
+        [(SetCookie::Pass, 12, 12), (SetCookie::Strip, 1, 1), (SetCookie::Share, 1, 12)]
+    {
+        let lab = Lab::three_tiers();
+        lab.configure(|shop| shop.default_cache_behavior.cache_policy.set_cookie = set_cookie);
+        lab.origin.on("/a", Reply::new("set-cookie:a=b|cache-control:max-age=60", "hello"));
+        let viewers = crowd(&lab, "e1");
+        lab.run();
+        assert!(viewers.iter().all(|viewer| viewer.body() == "hello"));
+        let with_cookie = viewers.iter().filter(|viewer| viewer.header("set-cookie") == "a=b");
+        assert_eq!((lab.origin.count(), with_cookie.count()), (fetches, cookies), "{set_cookie:?}");
+    }
+}
+
+#[test]
+fn stored_copy_with_a_cookie_is_a_miss() {
     let lab = Lab::three_tiers();
-    lab.origin.on("/a", Reply::new("set-cookie:a=b|cache-control:max-age=60", "hello"));
-    let viewers = crowd(&lab, "e1");
-    lab.run();
-    assert!(viewers.iter().all(|viewer| viewer.body() == "hello"));
-    assert_eq!(lab.origin.count(), 1);
+    lab.origin.by("/a", |seen| {
+        Reply::new(&format!("set-cookie:id={}|cache-control:max-age=60", seen.earlier), "hello")
+    });
+    lab.configure(|shop| shop.default_cache_behavior.cache_policy.set_cookie = SetCookie::Share);
+    lab.get("e1", "/a").body();
+    lab.configure(|_| ());
+    let next = lab.get("e1", "/a");
+    assert_eq!(next.header("set-cookie"), "id=1");
+    assert!(next.header("cache-status").ends_with("detail=set-cookie"));
 }
 
 #[test]

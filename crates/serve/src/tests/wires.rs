@@ -151,5 +151,6 @@ pub(super) fn head(lines: &str, as_of: model::LogPosition, body_bytes: u64) -> A
         proof_age: Duration::ZERO,
         body_bytes: Some(body_bytes),
         trail: String::new(),
+        privacy: wire::exchange::Privacy::Shared,
     })
 }

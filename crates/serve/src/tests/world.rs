@@ -21,7 +21,7 @@ use model::{
     Member, NodeName, Origin, Party, Path, Purging, Secret, Tier,
 };
 use placement::View;
-use wire::exchange::{Answer, Question};
+use wire::exchange::{Answer, Mode, Question};
 
 use super::origin::Script;
 use super::ports::{Atlas, Capitals, Desk, Facts, Notes, Roster, Shelf, Stamps};
@@ -267,7 +267,9 @@ impl Lab {
         let world = self.world(name).clone();
         let (attributes, headers, applied) = (attributes.into(), Arc::default(), LogPosition::ZERO);
         let (since, party, slice) = (applied, Party::default(), None);
-        let question = Question { tier, attributes, headers, applied, since, party, slice };
+        let (mode, hedge_id) = (Mode::Collapse, None);
+        let question =
+            Question { tier, attributes, headers, applied, since, party, slice, mode, hedge_id };
         self.finish(async move { crate::peer::answer(&world, question, None).await.0 })
     }
 

@@ -189,7 +189,7 @@ impl Service for Dispatcher {
                 None => async { Err(starting()) }.boxed(),
             },
             Kind::Traffic => match self.journal.get() {
-                Some(journal) => ready(traffic::answer(journal, &request)).boxed(),
+                Some(journal) => ready(traffic::answer(journal, &request, from.protocol)).boxed(),
                 None => ready(Err(starting())).boxed(),
             },
             Kind::Routing => match self.routing.get() {

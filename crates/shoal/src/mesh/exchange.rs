@@ -39,7 +39,7 @@ impl serve::Peers for Exchange {
         interim: Option<Interim>,
     ) -> BoxFuture<'static, Result<PeerAnswer, PeerError>> {
         let (links, target) = (self.links.clone(), Target::Node(to.clone()));
-        ask(links, target, question.encode(), patience, interim).boxed()
+        ask(links, target, question, patience, interim).boxed()
     }
 
     fn time(
@@ -57,7 +57,7 @@ impl serve::Peers for Exchange {
 async fn ask(
     links: Links,
     to: Target,
-    question: Bytes,
+    question: Question,
     patience: Duration,
     interim: Option<Interim>,
 ) -> Result<PeerAnswer, PeerError> {
@@ -66,6 +66,8 @@ async fn ask(
     let opening = until(began + CONNECT_PATIENCE, pin!(links.open(&to, Kind::Exchange))).await;
     let opening = opening.unwrap_or(Err(LinkError::Silent(CONNECT_PATIENCE)));
     let Channel { sender, mut receiver } = opening.map_err(failure)?;
+    let question = question.encode_for(sender.protocol());
+    let question = question.ok_or_else(|| PeerError::Broken("its protocol is too old".into()))?;
     until(due, pin!(sender.message(question))).await.ok_or_else(late)?.map_err(failure)?;
     receiver.admitted().await.map_err(failure)?;
     for _ in 0..=HINTS_MAX {
@@ -179,7 +181,12 @@ async fn send(mut sender: Sender, head: Bytes, body: Body) -> Result<(), LinkErr
             Poll::Ready(piece) => piece,
             Poll::Pending => {
                 sender.flush().await?;
-                body.next().await
+                // A quiet stream must not keep the origin busy for an asker who has left.
+                tokio::select! {
+                    biased;
+                    piece = body.next() => piece,
+                    () = async { sender.stopped().await } => return Ok(()),
+                }
             }
         };
         match piece {

@@ -17,10 +17,10 @@ use crate::mesh::poll::{self, Question, poll};
 /// How long a node may take. Who watches a screen waits no longer for a node that has just died.
 const PATIENCE: Duration = Duration::from_millis(900);
 
-/// Answers a peer.
-pub(crate) fn answer(journal: &Journal, question: &[u8]) -> Result<Bytes, Refused> {
+/// Answers a peer that speaks `protocol`.
+pub(crate) fn answer(journal: &Journal, question: &[u8], protocol: u16) -> Result<Bytes, Refused> {
     let ask = Ask::decode(question).map_err(|error| Refused(error.to_string()))?;
-    Ok(tell(journal, ask).encode())
+    Ok(tell(journal, ask).for_protocol(protocol).encode())
 }
 
 fn tell(journal: &Journal, ask: Ask) -> Told {

@@ -123,7 +123,7 @@ impl Services {
             ledger: Arc::new(Ledger(follow.clone())),
             journal: journal.clone(),
             fills: Fills::new(config.cache.memory_bytes / FILLS_SHARE)
-                .sharing(config.fetches_per_viewer_max),
+                .sharing(config.fetches_per_viewer_max, config.streams_per_viewer_max),
             changes: Changes::default(),
             standings: standings(foundation),
             websockets: WebSockets::at_most(files::websockets(config.limits.connections)),
@@ -272,7 +272,8 @@ fn origins(config: &Config, admin: SocketAddr) -> anyhow::Result<Outbound> {
         client_certificate: client_certificate.context("[origins] client_certificate")?,
         access_key: access_key.clone(),
     };
-    Ok(Outbound::within(reach, config.fetches_per_viewer_max))
+    let by_viewer_max = config.fetches_per_viewer_max.saturating_add(config.streams_per_viewer_max);
+    Ok(Outbound::within(reach, by_viewer_max))
 }
 
 /// A node that the log on its disk does not list has no share of any origin yet.

@@ -6,10 +6,12 @@
 //! checked here. Later requests are checked elsewhere. Two kinds of processes may continue a
 //! response for one more recheck: unlisted ones, which purges cannot wait for, and those without a
 //! lease whose origin took longer than a recheck to answer. Complete bodies leave the node at once,
-//! so only streamed ones are checked, by the time of their last piece.
+//! so only streamed ones are checked, by the time of their last piece. A response that may not be
+//! stored is never stopped (R28).
 
 use super::bounds::SLOWEST;
 use super::{Case, Promise, Violation, no_old};
+use crate::content::Keeping;
 use crate::history::{Answer, Fetch, Footing, Visit};
 
 /// Finds bytes that were sent too late.
@@ -17,7 +19,8 @@ pub(crate) fn check(case: &Case<'_>) -> Vec<Violation> {
     let one_more = case.scenario.times.recheck().div_f64(SLOWEST);
     let mut broken = Vec::new();
     for (visit, purge, version) in no_old::older(case) {
-        let Some(answer) = &visit.answer else { continue };
+        let is_private = matches!(case.scenario.site.pages[visit.page].keeping, Keeping::Never);
+        let Some(answer) = visit.answer.as_ref().filter(|_| !is_private) else { continue };
         let (Some(last), Some((at, _))) = (answer.last_piece, purge.fenced()) else { continue };
         let knew = case.has_applied(answer.applied, purge);
         if last <= at || answer.at > at || knew {

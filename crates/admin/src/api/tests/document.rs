@@ -152,8 +152,11 @@ fn elaborate() -> Value {
     written["origins"].as_array_mut().unwrap().push(origin);
     written["geo_restriction"] = json!({ "type": "whitelist", "locations": ["CH"] });
     written["logging"] = json!({ "prefix": "shop/" });
-    written["price_class"] = json!("PriceClass_100");
     written["default_cache_behavior"]["allowed_methods"] = json!(["GET", "HEAD"]);
+    written["ignore_headers"] = json!(["x-trace-*"]);
+    written["default_cache_behavior"]["cache_policy"]["set_cookie"] = json!("strip");
+    written["default_cache_behavior"]["cache_policy"]["collapse_timeout_ms"] = json!(250);
+    written["price_class"] = json!("PriceClass_100");
     written["default_cache_behavior"]["trusted_key_groups"] = json!(["players"]);
     written["default_cache_behavior"]["field_level_encryption"] = json!("payment");
     written["default_cache_behavior"]["real_time_log_config"] = json!("live");

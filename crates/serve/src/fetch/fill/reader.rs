@@ -45,7 +45,7 @@ impl Fill {
             Stage::Waiting => true,
             Stage::Open(opening) => match opening.sharing {
                 Sharing::Variant(key) => fits(&opening.head, key),
-                Sharing::Nobody(_) => false,
+                Sharing::Nobody(_) | Sharing::Private(_) => false,
             },
             Stage::Complete(_) | Stage::Broken(..) | Stage::Failed(_) | Stage::Overtaken => false,
         };

@@ -29,6 +29,7 @@ fn opening(sharing: Sharing) -> Opening {
         trail: String::new(),
         source: Source::Origin,
         sharing,
+        is_stored: true,
         revalidated: false,
         brings: Brings::Whole,
     }

@@ -49,6 +49,7 @@ pub(super) fn begin(
         consistency,
         bypass,
         interim: None,
+        asked: Method::HEAD,
         slice: None,
         ..request.clone()
     };

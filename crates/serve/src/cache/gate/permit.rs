@@ -1,0 +1,49 @@
+//! The permit that the gate issues, and that sending a body needs (rule R5).
+
+use model::object::Head;
+use model::{LogPosition, Moment};
+
+use crate::cache::proof::Proof;
+
+/// The permission to send content. Only the gate can create it.
+#[derive(Debug)]
+pub(crate) struct ServePermit {
+    pub(super) judged_at: LogPosition,
+    pub(super) proof: Proof,
+    pub(super) runs_from: Proof,
+    pub(super) vouched_until: Moment,
+    pub(super) is_private: bool,
+}
+
+impl ServePermit {
+    /// Whether the origin has made the content for this request alone. No purge stops it (R28).
+    pub(crate) fn is_private(&self) -> bool {
+        self.is_private
+    }
+
+    /// No purge up to this log position forbids sending the content.
+    pub(crate) fn judged_at(&self) -> LogPosition {
+        self.judged_at
+    }
+
+    /// The proof of the content: as of when no purge covers it.
+    pub(crate) fn proof(&self) -> Proof {
+        self.proof
+    }
+
+    /// The time from which a node without a lease counts how long it may continue to send.
+    pub(crate) fn runs_from(&self) -> Proof {
+        self.runs_from
+    }
+
+    /// The same for a running response that the answer with `head` confirms. Unlike a new one, it
+    /// gets no extra time if that answer was slow.
+    pub(crate) fn renews_from(&self, head: &Head) -> Proof {
+        if self.runs_from == self.proof { self.proof } else { Proof::at(head.requested_at) }
+    }
+
+    /// When the current lease ends.
+    pub(crate) fn vouched_until(&self) -> Moment {
+        self.vouched_until
+    }
+}

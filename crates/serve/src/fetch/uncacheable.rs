@@ -1,0 +1,83 @@
+//! Remembers which keys have just had an uncacheable response (hit-for-pass), so that requests for
+//! them neither queue nor lose any headers.
+//!
+//! A mark is only looked at when the cache cannot answer, so it never hides a copy.
+
+use caching::{RequestDirectives, Terms, Unstorable};
+use http::StatusCode;
+use http::header::{AUTHORIZATION, COOKIE};
+use model::CacheKey;
+use model::limits::HIT_FOR_MISS;
+use model::object::Head;
+
+use crate::cache_request::CacheRequest;
+use crate::world::World;
+
+/// Requests that share a mark. A page may be private only for those who are logged in.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Credentials {
+    /// Those without any.
+    None,
+    /// Those with a cookie.
+    Cookie,
+    /// Those with `Authorization`, which has rules of its own (RFC 9111 §3.5).
+    Authorization,
+}
+
+impl Credentials {
+    fn of(request: &CacheRequest) -> Credentials {
+        if request.headers.contains_key(AUTHORIZATION) {
+            Credentials::Authorization
+        } else if request.headers.contains_key(COOKIE) {
+            Credentials::Cookie
+        } else {
+            Credentials::None
+        }
+    }
+}
+
+/// Whether the response to `request`, which selects `key`, is known to be uncacheable.
+pub(crate) fn is_known(world: &World, request: &CacheRequest, key: CacheKey) -> bool {
+    let mark = (key, Credentials::of(request));
+    request.behavior().cache_policy.is_disabled()
+        || world.fills.shard(&key).uncacheable.has(&mark, world.host.now())
+}
+
+/// Sets or clears the mark of `key` after a response with `status`, which has these `terms`.
+pub(super) fn note(
+    world: &World,
+    request: &CacheRequest,
+    key: CacheKey,
+    status: StatusCode,
+    terms: Result<Terms, Unstorable>,
+) {
+    let mark = (key, Credentials::of(request));
+    // A failing origin must not get all requests at once. The others are about one request.
+    let says_nothing = status.is_server_error()
+        || matches!(status.as_u16(), 304 | 412 | 416)
+        || RequestDirectives::of(&request.headers).no_store;
+    match terms {
+        Ok(_) | Err(Unstorable::Partial) => world.fills.shard(&key).uncacheable.clear(&mark),
+        Err(Unstorable::Disabled) => {}
+        Err(_) if says_nothing => {}
+        Err(_) => {
+            let until = world.host.now().plus(HIT_FOR_MISS);
+            world.fills.shard(&key).uncacheable.set(mark, (), until);
+        }
+    }
+}
+
+/// The same after a response on the pass path. If only the request's credentials forbid storing it,
+/// the mark is left to expire, since a higher tier may get a copy for another request.
+pub(crate) fn note_passed(
+    world: &World,
+    request: &CacheRequest,
+    key: CacheKey,
+    head: &Head,
+    terms: Result<Terms, Unstorable>,
+) {
+    let is_disabled = request.behavior().cache_policy.is_disabled();
+    if !is_disabled && (terms.is_ok() || request.anonymous_terms(head).is_err()) {
+        note(world, request, key, head.status, terms);
+    }
+}

@@ -1,0 +1,109 @@
+//! Passes a `GET` or `HEAD` that no shared copy can answer to the origin, as the viewer sent it.
+//!
+//! The edge asks the origin itself. It goes through one shield instead if the origin names the
+//! region of its shields, or if the edge cannot connect to it. Nothing is looked up, shared or
+//! stored on the way, and no purge stops the response.
+
+use std::sync::Arc;
+
+use http::Method;
+use model::limits::{HIT_FOR_MISS, RELAY_MEMORY};
+use model::origin::ShieldChoice;
+use model::{Origin, Tier};
+use policy::Behalf;
+use wire::exchange::{Failure, Mode};
+
+use crate::body::Body;
+use crate::cache_request::CacheRequest;
+use crate::fetch::{route, share};
+use crate::origin::{self, Answered, Occasion, Outgoing, ViewerConnection, shields};
+use crate::ports::OriginError;
+use crate::refusal::Refusal;
+use crate::world::World;
+
+/// The origin's response to a viewer of this edge, who uses `connection`.
+pub(crate) async fn for_viewer(
+    world: &Arc<World>,
+    request: &CacheRequest,
+    connection: Option<ViewerConnection>,
+) -> Result<Box<Answered>, Refusal> {
+    let origin = request.resolved.distribution.origin_of(request.behavior());
+    let origin = origin.ok_or(Refusal::Failed(Failure::Misdirected))?;
+    let share = share::take(world, request.party, &request.headers).await?;
+    let mut answer = ask(world, request, origin, connection).await.map_err(Refusal::Failed)?;
+    answer.body = share.during(answer.body);
+    Ok(answer)
+}
+
+/// The origin's response to a viewer of another edge.
+pub(crate) async fn for_peer(
+    world: &World,
+    request: &CacheRequest,
+) -> Result<Box<Answered>, Refusal> {
+    let answered = directly(world, request, None).await;
+    answered.map_err(|error| Refusal::Failed(origin::failure_for(request, error)))
+}
+
+async fn ask(
+    world: &World,
+    request: &CacheRequest,
+    origin: &Origin,
+    connection: Option<ViewerConnection>,
+) -> Result<Box<Answered>, Failure> {
+    let prefers_shield = matches!(origin.shield, Some(ShieldChoice::In(_) | ShieldChoice::Auto))
+        || world.fills.needs_relay(origin, world.host.now());
+    if prefers_shield && let Some(answered) = through_shield(world, request, origin).await {
+        return answered;
+    }
+    let error = match directly(world, request, connection).await {
+        Ok(answer) => return Ok(answer),
+        Err(error) => error,
+    };
+    // After these errors the origin has not got the request. A refused connection costs little to
+    // try again, and one that a firewall drops costs a timeout.
+    let memory = match error {
+        _ if prefers_shield => return Err(origin::failure_of(error)),
+        OriginError::Unconnected(_) => Some(RELAY_MEMORY),
+        OriginError::Unreachable(_) => Some(HIT_FOR_MISS),
+        OriginError::Avoided(_) | OriginError::NotEntitled => None,
+        _ => return Err(origin::failure_of(error)),
+    };
+    let answered = through_shield(world, request, origin).await;
+    if let (Some(Ok(_)), Some(memory)) = (&answered, memory) {
+        world.fills.relay_until(origin, world.host.now().plus(memory));
+    }
+    answered.unwrap_or(Err(origin::failure_of(error)))
+}
+
+async fn directly(
+    world: &World,
+    request: &CacheRequest,
+    connection: Option<ViewerConnection>,
+) -> Result<Box<Answered>, OriginError> {
+    let outgoing = Outgoing {
+        method: request.asked.clone(),
+        headers: model::fields::with_room(&request.headers),
+        body: Body::Empty,
+        websocket: None,
+        interim: request.interim.clone(),
+        party: request.party,
+        connection,
+        behalf: Behalf::OneViewer,
+        occasion: Occasion::Wish,
+    };
+    let sent = (world.ledger.state().applied(), world.host.now());
+    let answer = origin::send(world, &request.resolved, outgoing).await?;
+    Ok(origin::answered(world, request, answer, sent))
+}
+
+/// The answer of the first shield that has one; `None` if there is none to ask.
+async fn through_shield(world: &World, request: &CacheRequest, origin: &Origin) -> route::Verdict {
+    let mode = if request.asked == Method::HEAD { Mode::PassHead } else { Mode::PassGet };
+    for name in shields::relays(world, origin, &request.key) {
+        let question = route::question(world, request, request.headers.clone(), Tier::Shield, mode);
+        if let Some(answered) = route::ask_peer(world, request, name, question).await {
+            return Some(answered);
+        }
+    }
+    None
+}

@@ -1,0 +1,60 @@
+//! Responses on the pass path: the origin's status, headers and body, compressed if the behavior
+//! wants that.
+
+use caching::{Encoding, Why};
+use http::Method;
+use wire::exchange::{Answer, AnswerHead, Privacy};
+
+use crate::account::{Account, Verdict};
+use crate::body::Body;
+use crate::cache_request::CacheRequest;
+use crate::message::Response;
+use crate::origin::Answered;
+use crate::respond::{self, cache_status, encode};
+use crate::world::World;
+
+/// The response to a viewer.
+pub(crate) fn to_viewer(
+    world: &World,
+    request: &CacheRequest,
+    answer: Answered,
+    account: &mut Account,
+) -> Response {
+    let Answered { mut head, body_bytes, trail, source, body, .. } = answer;
+    account.source = source;
+    let length = match request.asked {
+        Method::HEAD => caching::stated_length(&head.headers),
+        _ => body_bytes,
+    };
+    let encoding: Option<Encoding> = encode::is_enabled(world, request)
+        .then(|| caching::encoding(&request.headers, request.coding, &head, length));
+    let coding = respond::negotiated(encoding, &mut head.headers);
+    respond::hide_tags(&request.resolved.distribution, &mut head.headers);
+    let trail = cache_status::after(world, &trail, account);
+    cache_status::add_to(world, &mut head.headers, account, head.status, &trail);
+    let body = match coding {
+        _ if request.asked == Method::HEAD => Body::Empty,
+        Some(coding) => Body::Stream { stream: encode::stream(world, body, coding), bytes: None },
+        None => Body::Stream { stream: body, bytes: body_bytes },
+    };
+    Response::new(head.status, head.headers, body)
+}
+
+/// The response to the edge that has asked this node to pass its viewer's request.
+pub(crate) fn to_peer(world: &World, answer: Answered, account: &mut Account) -> (Answer, Body) {
+    let Answered { head, body_bytes, source, body, .. } = answer;
+    (account.verdict, account.source) = (Verdict::Forwarded(Why::Bypass), source);
+    account.status = head.status;
+    let now = world.host.now();
+    let said = AnswerHead {
+        status: head.status,
+        as_of: head.as_of,
+        age: head.age_at(now),
+        proof_age: head.proof_age_at(now),
+        body_bytes,
+        trail: cache_status::after(world, "", account),
+        privacy: Privacy::Private,
+        headers: head.headers,
+    };
+    (Answer::Response(said), Body::Stream { stream: body, bytes: body_bytes })
+}

@@ -1,0 +1,61 @@
+//! Reads a body in pieces that end where its reader wants them to.
+
+use bytes::Bytes;
+use caching::ByteRange;
+use futures_util::StreamExt;
+
+use crate::body::{BodyStream, Chunk};
+
+/// A body that is a range of a large object.
+pub(super) struct Cutter {
+    body: BodyStream,
+    /// What has arrived and was not taken yet.
+    rest: Bytes,
+    /// The offset of the next byte in the object.
+    at: u64,
+    last: u64,
+    is_broken: bool,
+}
+
+impl Cutter {
+    /// For a `body` that has the bytes `range`.
+    pub(super) fn new(body: BodyStream, range: ByteRange) -> Cutter {
+        Cutter { body, rest: Bytes::new(), at: range.first, last: range.last, is_broken: false }
+    }
+
+    /// The next bytes, at most so many; `None` if the body has broken off.
+    pub(super) async fn next(&mut self, bytes_max: u64) -> Option<Bytes> {
+        while self.rest.is_empty() && !self.is_broken {
+            match self.body.next().await {
+                Some(Ok(Chunk::Data(data))) => self.rest = data,
+                Some(Ok(Chunk::Trailers(_))) => {}
+                None | Some(Err(_)) => self.is_broken = true,
+            }
+        }
+        let piece = match usize::try_from(bytes_max) {
+            Ok(bytes) if bytes < self.rest.len() => self.rest.split_to(bytes),
+            // As a whole it may still become a block without a copy.
+            Ok(_) | Err(_) => std::mem::take(&mut self.rest),
+        };
+        self.at += piece.len() as u64;
+        (!self.is_broken).then_some(piece)
+    }
+
+    /// Discards the bytes before `offset`, and returns whether all of them came.
+    pub(super) async fn skip_to(&mut self, offset: u64) -> bool {
+        while self.at < offset && self.next(offset - self.at).await.is_some() {}
+        !self.is_broken
+    }
+
+    /// Reads the end of the body if all bytes were taken, so that its connection is used again.
+    pub(super) async fn release(&mut self) {
+        if self.at > self.last {
+            while let Some(Ok(Chunk::Trailers(_))) = self.body.next().await {}
+        }
+    }
+
+    /// Whether the body has ended early.
+    pub(super) fn is_broken(&self) -> bool {
+        self.is_broken
+    }
+}

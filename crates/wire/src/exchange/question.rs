@@ -1,0 +1,159 @@
+//! A request for an object, from one tier to the next.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use http::HeaderMap;
+use model::limits::{FRAME_BYTES_MAX, SLICE_BYTES, SLICED_BYTES_MAX};
+use model::url::{RAW_QUERY, VIEWER_PORT};
+use model::{Attributes, Authority, LogPosition, Party, Path, Tier};
+use serde::{Deserialize, Serialize};
+
+use super::{Fields, Raw, USUAL_BYTES, fields, header_map};
+use crate::codec::{self, Malformed};
+
+/// A request for one object, from a lower tier to a higher one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Question {
+    /// The tier in whose role the node is asked; it may only ask higher tiers itself.
+    pub tier: Tier,
+    /// The distribution and URL of the object.
+    pub attributes: Arc<Attributes>,
+    /// The end-to-end fields of the request, with validators of the asking node's own copy.
+    pub headers: Arc<HeaderMap>,
+    /// The log position that the asking node has applied: a node behind it must not answer (rule
+    /// R2).
+    pub applied: LogPosition,
+    /// The log position that the viewer's node had applied when the request arrived. A response
+    /// that was requested from the origin after this position is acceptable, even if a purge covers
+    /// it by now.
+    pub since: LogPosition,
+    /// The viewer address on whose behalf the object is fetched.
+    pub party: Party,
+    /// The first requested slice, if the object is large. The response is then a 206 that begins
+    /// with this slice, if it exists. It only has further ones if `Range` asks for them.
+    pub slice: Option<u64>,
+    /// How the node is to get a response that it does not have.
+    pub mode: Mode,
+    /// The same number in two questions if they are for one request: its edge may ask a second
+    /// regional. The origin is only asked for one of them.
+    pub hedge_id: Option<u64>,
+}
+
+/// The protocol since which questions have a [`Mode`], and answers a [`super::Privacy`].
+const MODES_SINCE: u16 = 4;
+
+/// How a node is to get a response that it does not have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Mode {
+    /// As [`Mode::Collapse`], for a node that speaks an older protocol.
+    Legacy,
+    /// By a fetch that it may share with other requests.
+    Collapse,
+    /// By a fetch of its own: the request has waited for another one already.
+    Alone,
+    /// By sending this `GET` to the origin as it is, without looking into its cache.
+    PassGet,
+    /// The same for a `HEAD`.
+    PassHead,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct QuestionWire<'a> {
+    pub(super) tier: u8,
+    distribution: &'a str,
+    /// With the viewer's port. Older nodes drop it here. A header they would pass on, and then
+    /// store the response for that port under a key without it.
+    pub(super) host: &'a str,
+    path: &'a str,
+    pub(super) headers: Fields<'a>,
+    applied: LogPosition,
+    since: LogPosition,
+    party: Party,
+    slice: Option<u64>,
+}
+
+/// Set in the tier of a question that is followed by its mode and `hedge_id`.
+const HAS_MODE: u8 = 0x80;
+
+impl Question {
+    /// The question as one frame.
+    pub fn encode(&self) -> Bytes {
+        self.encode_as(self.mode)
+    }
+
+    /// The same for a connection with `protocol`; `None` if the peer could not do what it asks.
+    pub fn encode_for(&self, protocol: u16) -> Option<Bytes> {
+        match self.mode {
+            _ if protocol >= MODES_SINCE => Some(self.encode()),
+            Mode::Legacy | Mode::Collapse | Mode::Alone => Some(self.encode_as(Mode::Legacy)),
+            Mode::PassGet | Mode::PassHead => None,
+        }
+    }
+
+    fn encode_as(&self, mode: Mode) -> Bytes {
+        let host = Authority::requested(&self.attributes.host, &self.headers).to_string();
+        let mut headers = fields(&self.headers);
+        headers.retain(|(Raw(name), _)| *name != VIEWER_PORT.as_str().as_bytes());
+        // It holds for one hop: an older node passes it on, and does not have it in its key.
+        for (Raw(name), value) in &mut headers {
+            if *name == RAW_QUERY.as_str().as_bytes() {
+                *value = Raw(self.tier.as_str().as_bytes());
+            }
+        }
+        let wire = QuestionWire {
+            tier: self.tier as u8,
+            distribution: self.attributes.distribution.as_str(),
+            host: &host,
+            path: self.attributes.path.as_str(),
+            headers,
+            applied: self.applied,
+            since: self.since,
+            party: self.party,
+            slice: self.slice,
+        };
+        if mode == Mode::Legacy {
+            return codec::encode_within(USUAL_BYTES, &wire);
+        }
+        let wire = QuestionWire { tier: wire.tier | HAS_MODE, ..wire };
+        codec::encode_within(USUAL_BYTES, &(wire, mode, self.hedge_id))
+    }
+
+    /// Decodes a peer's message.
+    pub fn decode(frame: &Bytes) -> Result<Question, Malformed> {
+        let (wire, mode, hedge_id): (QuestionWire, _, _) = match frame[..] {
+            [_version, tier, ..] if tier & HAS_MODE != 0 => codec::decode(frame, FRAME_BYTES_MAX)?,
+            _ => (codec::decode(frame, FRAME_BYTES_MAX)?, Mode::Legacy, None),
+        };
+        let tier = Tier::ALL.get(usize::from(wire.tier & !HAS_MODE));
+        let tier = tier.ok_or(Malformed::Value("tier"))?;
+        if wire.slice.is_some_and(|number| number >= SLICED_BYTES_MAX / SLICE_BYTES) {
+            return Err(Malformed::Value("slice"));
+        }
+        let Authority { host, port } =
+            Authority::parse(wire.host).map_err(|_| Malformed::Value("host"))?;
+        let mut headers = header_map(frame, wire.headers)?;
+        Authority::set_port(&mut headers, port);
+        if headers.get(&RAW_QUERY).is_some_and(|value| value != tier.as_str()) {
+            headers.remove(&RAW_QUERY);
+        }
+        Ok(Question {
+            tier: *tier,
+            attributes: Arc::new(Attributes {
+                distribution: wire
+                    .distribution
+                    .parse()
+                    .map_err(|_| Malformed::Value("distribution"))?,
+                host,
+                path: Path::parse(wire.path).map_err(|_| Malformed::Value("path"))?,
+            }),
+            headers: Arc::new(headers),
+            applied: wire.applied,
+            since: wire.since,
+            party: wire.party,
+            slice: wire.slice,
+            mode,
+            hedge_id,
+        })
+    }
+}
