@@ -14,7 +14,7 @@ use http::{HeaderMap, HeaderValue, Method, Version};
 use model::Viewer;
 use serve::{Body, Channel, Chunk, Request, Response, Scheme};
 
-use crate::content::{Edition, VARIANTS, Validator};
+use crate::content::{Edition, VARIANTS, Validator, Variance};
 use crate::dice::Dice;
 use crate::history::{Answer, Ending, Footing, Visit};
 use crate::origin::{X_VARIANT, X_VERSION, tag};
@@ -168,7 +168,10 @@ fn request(stage: &Stage, number: usize, wish: Wish) -> Request {
     let attributes = &stage.setting.scenario.site.pages[page].attributes;
     let text = |text: String| HeaderValue::try_from(text).expect("printable ASCII");
     let mut headers = HeaderMap::new();
-    headers.insert(X_VARIANT, HeaderValue::from_static(VARIANTS[variant]));
+    // An unknown header selects a copy of its own, which is another object for the checkers.
+    if stage.setting.scenario.site.pages[page].variance == Variance::ByField {
+        headers.insert(X_VARIANT, HeaderValue::from_static(VARIANTS[variant]));
+    }
     match manner {
         Manner::Plain => {}
         Manner::Part { first, last } => {
