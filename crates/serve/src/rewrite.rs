@@ -20,7 +20,7 @@ pub(crate) fn fields(world: &World, visit: &mut Visit) {
 /// The same with `headers` of the visit.
 pub(crate) fn describe(world: &World, visit: &Visit, headers: &mut HeaderMap) {
     policy::tell_arrival(visit.viewer, (visit.scheme, visit.port), headers);
-    if has_raw_query(&visit.sent.target) {
+    if !visit.sent.target.is_ascii() && has_raw_query(&visit.sent.target) {
         headers.insert(&RAW_QUERY, HeaderValue::from_static("1"));
     }
     let country = || visit.viewer.and_then(|viewer| world.countries.of(viewer.address()));

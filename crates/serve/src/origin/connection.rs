@@ -35,7 +35,8 @@ impl ViewerConnection {
 
 /// Whether a request has credentials that authenticate the connection that it is sent on.
 pub fn authenticates_connection(request: &HeaderMap) -> bool {
-    request.get_all(AUTHORIZATION).iter().any(|value| token(value.as_bytes()).is_some())
+    request.contains_key(AUTHORIZATION)
+        && request.get_all(AUTHORIZATION).iter().any(|value| token(value.as_bytes()).is_some())
 }
 
 /// Whether a response is a step of such a handshake. One that only offers the scheme is not.
