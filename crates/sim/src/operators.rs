@@ -131,7 +131,11 @@ fn distributions(scenario: &Scenario) -> impl Iterator<Item = Distribution> {
     DISTRIBUTIONS.into_iter().map(move |(name, hosts)| {
         let mut site = distribution(name, hosts);
         site.origins[0].requests_max = limit;
-        if limit.is_some() && name == COVERED { covered(site) } else { site }
+        let mut site = if limit.is_some() && name == COVERED { covered(site) } else { site };
+        // The variant header counts as a credential. One fetch is promised to such requests only if
+        // the origin answers within this timeout.
+        site.default_cache_behavior.cache_policy.collapse_timeout_ms = 30_000;
+        site
     })
 }
 
