@@ -81,7 +81,8 @@ fn run(situation: Situation) {
 }
 
 async fn failures(situation: Situation, seed: u64) -> Result<Vec<String>> {
-    let _turn = stage::turn().await?;
+    // A peer that gets no CPU for 400 ms counts as silent, and its requests are sent again.
+    let _turn = stage::turn_alone().await?;
     let (origin, mut rng) = (Origin::start().await?, StdRng::seed_from_u64(seed));
     let site = format!("differential-{situation:?}").to_lowercase();
     let mut cases = Vec::new();
