@@ -6,6 +6,7 @@
 use std::future::poll_fn;
 use std::sync::Arc;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -34,6 +35,9 @@ use crate::places::Busy;
 use crate::refusal::Refusal;
 
 const PRIORITY: HeaderName = HeaderName::from_static("priority");
+/// How long a request without `Content-Length` may take to show whether it has a body: enough for a
+/// lost packet. After that it has one, since the viewer may be waiting for the response first.
+const BODY_START_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Answers the request on a stream. `_running` is held until the end.
 pub(crate) async fn run(
@@ -204,12 +208,14 @@ async fn request(inbound: &mut Inbound) -> Result<(Head, Begun), Stop> {
     if head.is_for_websocket {
         return Ok((head, Begun::Some(None)));
     }
-    // The end of a stream may come a little later than its last frame. Where nobody expects a body,
-    // it is worth waiting for, since it says that there is none.
-    let has_surely_none = head.length.is_none() && head.method.is_safe();
-    let next = match has_surely_none {
-        true => Some(inbound.next().await),
-        false => inbound.next().now_or_never(),
+    // The end of a stream may come later than its last frame. Without a length, only the end says
+    // that there is no body; if it is missed, the origin gets a chunked request, which many refuse.
+    let next = match head.length {
+        None if head.method.is_safe() => Some(inbound.next().await),
+        None if !head.expects_continue => {
+            time::timeout(BODY_START_TIMEOUT, inbound.next()).await.ok()
+        }
+        None | Some(_) => inbound.next().now_or_never(),
     };
     let begun = match next.transpose()? {
         None => Begun::Some(None),

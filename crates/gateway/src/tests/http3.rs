@@ -244,6 +244,21 @@ async fn a_held_body_is_asked_for_when_it_is_read() {
 }
 
 #[tokio::test]
+async fn request_whose_stream_ends_after_its_headers_has_no_body() {
+    let front = open_front(Limits::default(), |request: Request| async move {
+        text(if matches!(request.body, Body::Empty) { "no body" } else { "a body" })
+    });
+    let caller = Caller::connect(&front).await;
+    let (mut stream, answer) = caller.begin(&head("PATCH", "/", &[])).await;
+    // Once a later request is answered, the headers of the first have arrived.
+    caller.ask(&get("/")).await.unwrap();
+    let _ = stream.finish();
+    assert_eq!(read(answer).await.unwrap().text(), "no body");
+    let (_still_open, answer) = caller.begin(&head("PATCH", "/", &[])).await;
+    assert_eq!(read(answer).await.unwrap().text(), "a body");
+}
+
+#[tokio::test]
 async fn a_broken_body_resets_its_stream_over_http3() {
     let front = open_front(Limits::default(), |_| async move {
         ok(Body::Stream { stream: broken_stream(&["abc"]), bytes: None })
