@@ -7,17 +7,23 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::Context;
 use async_trait::async_trait;
 use bytes::Bytes;
 use chitchat::transport::{Socket, Transport};
-use chitchat::{ChitchatId, ChitchatMessage, Deserializable, Serializable};
+use chitchat::{ChitchatMessage, Deserializable, Serializable};
 use model::limits::{GOSSIP_BLOCKS_MAX, GOSSIP_BYTES_MAX};
 use tokio::sync::{Mutex, mpsc};
-use tracing::debug;
+use tokio::time::Instant;
+use tracing::{debug, warn};
 
 use crate::beginnings::Beginnings;
+use crate::digest::{self, DigestLimiter};
+
+/// The shortest time between two warnings of a full digest.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Carries gossip to other nodes.
 pub trait Datagrams: Send + Sync {
@@ -31,9 +37,34 @@ pub(crate) type Datagram = (SocketAddr, Bytes);
 /// Chitchat's transport. Every run of chitchat uses the same one.
 #[derive(Clone)]
 pub(crate) struct DatagramSocket {
-    pub(crate) datagrams: Arc<dyn Datagrams>,
-    pub(crate) inbox: Arc<Mutex<mpsc::Receiver<Datagram>>>,
-    pub(crate) beginnings: Beginnings,
+    datagrams: Arc<dyn Datagrams>,
+    inbox: Arc<Mutex<mpsc::Receiver<Datagram>>>,
+    beginnings: Beginnings,
+    digest: DigestLimiter,
+    warned_at: Option<Instant>,
+}
+
+impl DatagramSocket {
+    /// A socket that sends through `datagrams` and receives from `inbox`.
+    pub(crate) fn new(datagrams: Arc<dyn Datagrams>, inbox: mpsc::Receiver<Datagram>) -> Self {
+        let (inbox, (beginnings, digest)) = (Arc::new(Mutex::new(inbox)), Default::default());
+        DatagramSocket { datagrams, inbox, beginnings, digest, warned_at: None }
+    }
+
+    /// Decodes a peer's message, without the runs for which this node's digest has no room.
+    fn read(&mut self, message: &[u8]) -> Result<ChitchatMessage, Malformed> {
+        let now = Instant::now();
+        let (message, ignored) = self.digest.filter(message, now).map_err(Malformed::Unreadable)?;
+        if ignored > 0 && self.warned_at.is_none_or(|at| now - at >= WARNING_INTERVAL) {
+            self.warned_at = Some(now);
+            warn!(
+                ignored,
+                "gossip has no room for more nodes, so some that started last seem dead for up to \
+                 five minutes: restart fewer nodes at once, or use shorter node names"
+            );
+        }
+        decode(&message)
+    }
 }
 
 #[async_trait]
@@ -48,6 +79,9 @@ impl Socket for DatagramSocket {
     async fn send(&mut self, to: SocketAddr, message: ChitchatMessage) -> anyhow::Result<()> {
         let begins = matches!(message, ChitchatMessage::Syn { .. });
         let message = message.serialize_to_vec();
+        if begins {
+            self.digest.note_own(&message, Instant::now());
+        }
         if begins && !self.beginnings.begin(message.len()) {
             return Ok(());
         }
@@ -60,10 +94,10 @@ impl Socket for DatagramSocket {
     }
 
     async fn recv(&mut self) -> anyhow::Result<(SocketAddr, ChitchatMessage)> {
-        let mut inbox = self.inbox.lock().await;
+        let mut inbox = Arc::clone(&self.inbox).lock_owned().await;
         loop {
             let (from, message) = inbox.recv().await.context("this node stops")?;
-            match decode(&message) {
+            match self.read(&message) {
                 Ok(message) => return Ok((from, message)),
                 Err(malformed) => debug!(%from, %malformed, "gossip dropped"),
             }
@@ -106,11 +140,7 @@ fn count_blocks(message: &[u8]) -> anyhow::Result<usize> {
     let mut rest = message;
     let [_, _, _, kind] = <[u8; 4]>::deserialize(&mut rest)?;
     if kind == SYN_ACK {
-        for _ in 0..u16::deserialize(&mut rest)? {
-            ChitchatId::deserialize(&mut rest)?;
-            // Heartbeat, last version collected, last version.
-            <[u8; 24]>::deserialize(&mut rest)?;
-        }
+        rest = digest::split(message)?.map_or(rest, |(_, blocks)| blocks);
     } else if kind != ACK {
         return Ok(0);
     }

@@ -9,6 +9,7 @@
 pub mod liveness;
 pub mod datagrams;
 mod beginnings;
+mod digest;
 pub mod facts;
 mod life;
 pub mod members;

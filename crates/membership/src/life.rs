@@ -35,8 +35,7 @@ const PHI: f64 = 8.0;
 /// node counts as dead after 6 to 13 rounds of silence (1.2 s to 2.6 s with the usual rounds),
 /// however frequent the messages are.
 const SAMPLES: usize = 8;
-/// How long dead nodes are remembered. For half of that time they count towards chitchat's limit of
-/// about 1,200 generations in a mesh.
+/// How long dead nodes are remembered. For half of that time they take room in the digest.
 const GRACE: Duration = Duration::from_secs(600);
 /// Rounds after which a new run has heard of all nodes.
 const ROUNDS_TO_SETTLE: u32 = 10;

@@ -13,13 +13,12 @@ use bytes::Bytes;
 use follow::Replica;
 use model::limits::{GOSSIP_BYTES_MAX, GOSSIP_QUEUED_MAX};
 use model::{Instance, Moment, NodeName};
-use tokio::sync::{Mutex, mpsc, watch};
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use tracing::debug;
 use wire::gossip::Facts;
 
-use crate::beginnings::Beginnings;
 use crate::datagrams::{Datagram, DatagramSocket, Datagrams};
 use crate::facts::Hearsay;
 use crate::life::{Life, keep_alive};
@@ -61,8 +60,7 @@ impl Gossip {
     pub fn start(options: Options, datagrams: Arc<dyn Datagrams>, replica: Arc<Replica>) -> Gossip {
         let name = options.name.clone();
         let (inbox, queue) = mpsc::channel(GOSSIP_QUEUED_MAX);
-        let queue = Arc::new(Mutex::new(queue));
-        let socket = DatagramSocket { datagrams, inbox: queue, beginnings: Beginnings::default() };
+        let socket = DatagramSocket::new(datagrams, queue);
         let (own, said) = watch::channel(Facts::default());
         let (hear, heard) = watch::channel(Arc::default());
         let (hear, began) = (Arc::new(hear), Instant::now());

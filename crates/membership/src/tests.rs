@@ -337,3 +337,19 @@ async fn a_node_that_is_not_in_the_roster_with_its_instance_is_ignored() {
     town.log(Command::Leave { name: name(2), instance: Instance(7) });
     until(&nodes[1], |heard| heard.len() == 1).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn more_runs_than_a_digest_holds_do_not_end_gossip() {
+    let town = Town::of(2);
+    let nodes = town.start_all(2).await;
+    for from in [0, 600] {
+        nodes[0].deliver(address(1), crate::digest::tests::syn(from..from + 600).into());
+    }
+    pass(&nodes[1], Duration::from_secs(3), |_| true).await;
+    nodes[0].publish(&Facts { load: 7, ..Facts::default() });
+    let heard = until(&nodes[1], |heard| heard[&name(0)].facts.load == 7).await;
+    assert_eq!(heard[&name(0)].generation, 1, "its gossip never ended");
+    let sent = town.hub.last.lock().unwrap();
+    let longest = sent.iter().map(Bytes::len).max().unwrap();
+    assert!((63_900..=65_507).contains(&longest), "{longest} bytes");
+}
