@@ -24,6 +24,8 @@ mod disks;
 mod succession;
 mod purges;
 mod posts;
+mod quotas;
+mod roster;
 mod serving;
 mod strangers;
 mod belonging;

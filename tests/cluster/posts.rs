@@ -124,7 +124,7 @@ async fn post(door: SocketAddr, host: &str, target: &str) -> Result<()> {
     Ok(())
 }
 
-async fn metric(node: &Process, name: &str) -> Result<usize> {
+pub(crate) async fn metric(node: &Process, name: &str) -> Result<usize> {
     let answer = client::send(node.admin, Call::get("localhost", "/metrics"), DEADLINE).await?;
     let text = String::from_utf8_lossy(&answer.body);
     let value = text.lines().find_map(|line| line.strip_prefix(name)?.trim().parse().ok());

@@ -9,6 +9,7 @@ mod raft;
 mod voters;
 pub mod succession;
 pub mod outdated;
+mod flushes;
 mod upkeep;
 
 pub use cache_port::CachePort;

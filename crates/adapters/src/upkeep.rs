@@ -14,7 +14,7 @@ use futures_util::future::BoxFuture;
 use membership::{Gossip, Neighbours};
 use wire::gossip::Facts;
 
-use crate::{outdated, succession, voters};
+use crate::{flushes, outdated, succession, voters};
 
 /// How often facts about this node are published.
 const PUBLISH: Duration = Duration::from_millis(250);
@@ -40,13 +40,14 @@ pub fn upkeep(
     node: &Node,
     rules: Rules,
     count: impl Fn(&mut Facts) + Send + 'static,
-) -> [BoxFuture<'static, ()>; 6] {
+) -> [BoxFuture<'static, ()>; 7] {
     let Node { group, neighbours, follow, .. } = node.clone();
     let host = follow.host.clone();
     [
         voters::look_after(group.clone(), neighbours.clone(), host, rules).boxed(),
         succession::watch(group.clone(), follow.replica.clone()).boxed(),
         outdated::watch(group, follow.replica.clone()).boxed(),
+        flushes::log(follow.replica.clone()).boxed(),
         async move { follow::run(&follow).await }.boxed(),
         async move { neighbours.run().await }.boxed(),
         publish(node.clone(), count).boxed(),

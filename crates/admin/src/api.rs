@@ -134,6 +134,7 @@ fn documented() -> OpenApiRouter<Shared> {
     OpenApiRouter::with_openapi(Document::openapi())
         .routes(routes!(status::read))
         .routes(routes!(distributions::list, distributions::put_all))
+        .routes(routes!(distributions::names))
         .routes(routes!(distributions::read, distributions::put, distributions::delete))
         .routes(routes!(definitions::list))
         .routes(routes!(definitions::delete))

@@ -28,7 +28,8 @@ pub use cache::{
 pub use certificate::{CertificateReceipt, CertificateRequest, CertificateStatus, Certificates};
 pub use command::{Applied, InvalidationRequest, Receipt};
 pub use distribution::{
-    Change, DistributionReceipt, Distributions, DistributionsReceipt, DistributionsRequest,
+    Change, DistributionNames, DistributionReceipt, Distributions, DistributionsReceipt,
+    DistributionsRequest,
 };
 pub use function::{
     FunctionRequest, FunctionStatus, FunctionTrial, FunctionTried, Functions, StoreContent,

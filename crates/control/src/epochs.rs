@@ -64,6 +64,19 @@ impl Epochs {
         self.len() == 0
     }
 
+    /// The position before which all copies count as purged with `effect`.
+    pub(crate) fn floor(&self, effect: Effect) -> LogPosition {
+        match effect {
+            Effect::Hard => self.hard.floor,
+            Effect::Soft => self.soft.floor,
+        }
+    }
+
+    /// The effect that most entries have.
+    pub(crate) fn commonest_effect(&self) -> Effect {
+        if self.hard.len() > self.soft.len() { Effect::Hard } else { Effect::Soft }
+    }
+
     /// The position of the last purge: a copy fetched as of this position or later is covered by
     /// none.
     pub fn newest(&self) -> LogPosition {

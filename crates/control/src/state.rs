@@ -5,6 +5,7 @@
 //! invalidation maps, floors and applied position change together (R15).
 
 mod acme;
+mod admission;
 mod certificates;
 mod definitions;
 mod functions;
@@ -33,9 +34,11 @@ use crate::epochs::Epochs;
 use crate::functions::{Stages, Values};
 use crate::invites::{Digest, Invited};
 use crate::processes::Processes;
+use crate::quota::Flush;
 use crate::times::Times;
 use crate::vault::Vault;
 
+pub use admission::Admission;
 use definitions::Defined;
 use distributions::Distributions;
 use outcomes::Outcomes;
@@ -62,6 +65,8 @@ pub struct State {
     epochs_total: usize,
     changes: OrdMap<DistributionName, Changes>,
     changes_total: usize,
+    /// Those of the last entry, until they are taken. Not in snapshots.
+    flushes: Vec<Flush>,
     outcomes: Outcomes,
     invalidations: Vector<Record>,
     vault: Vault,
@@ -137,6 +142,11 @@ impl State {
         self.distributions.iter()
     }
 
+    /// The number of distributions.
+    pub fn distribution_count(&self) -> usize {
+        self.distributions.count()
+    }
+
     /// The distribution of that name.
     pub fn distribution(&self, name: &DistributionName) -> Option<&Arc<Distribution>> {
         self.distributions.get(name)
@@ -195,6 +205,7 @@ impl State {
     ) -> Vec<Outcome> {
         let is_new = position > self.applied;
         self.skip(position);
+        self.flushes.clear();
         let commands = entry.iter();
         commands.map(|(command, mark)| self.apply_one(position, is_new, command, *mark)).collect()
     }
@@ -376,18 +387,6 @@ impl State {
     fn check_member(&self, name: &NodeName, instance: Instance) -> Result<(), Refusal> {
         let holds = self.roster.get(name).is_some_and(|member| member.instance == instance);
         if holds { Ok(()) } else { Err(Refusal::NoSuchNode(name.clone())) }
-    }
-
-    /// The invalidation map outlives the distribution: one that is created later under the same
-    /// name must not serve its copies.
-    fn delete(&mut self, at: LogPosition, name: &DistributionName) -> Result<(), Refusal> {
-        if !self.distributions.remove(name) {
-            return Err(Refusal::NoSuchDistribution(name.clone()));
-        }
-        self.change_epochs(name, |epochs| epochs.raise_floor(at));
-        let forgotten = self.changes.remove(name);
-        self.changes_total -= forgotten.map_or(0, |changes| changes.len());
-        Ok(())
     }
 }
 

@@ -13,8 +13,10 @@ use crate::epochs::{Names, Purged, Standing};
 
 /// How long a purge is remembered at least; by then the log has long delivered it.
 const LIFE: Duration = Duration::from_secs(15);
-/// Scopes remembered at once. Beyond it, each further purge covers its whole distribution.
+/// Scopes remembered within one [`LIFE`]. Further purges take effect when the log brings them.
 const SCOPES_MAX: usize = 100_000;
+/// The same for one distribution, so that one that purges in bulk leaves room for the others.
+const DISTRIBUTION_SCOPES_MAX: usize = 10_000;
 
 type Heard = OrdMap<DistributionName, [Purged<Moment>; 2]>;
 
@@ -37,21 +39,22 @@ impl Tentative {
             self.old = std::mem::take(&mut self.young);
             (self.scopes, self.turned_at) = (0, now);
         }
+        let known = self.young.get(&purge.distribution).into_iter().flatten();
+        let (own, added) = (known.map(Purged::len).sum::<usize>(), purge.scopes.len());
+        if own + added > DISTRIBUTION_SCOPES_MAX || self.scopes + added > SCOPES_MAX {
+            return;
+        }
         self.newest = self.newest.max(now);
-        self.scopes += purge.scopes.len();
+        self.scopes += added;
         let [hard, soft] = self.young.entry(purge.distribution.clone()).or_default();
         let covered = match purge.effect {
             Effect::Hard => hard,
             Effect::Soft => soft,
         };
-        match self.scopes > SCOPES_MAX {
-            true => covered.raise_floor(now),
-            false => purge.scopes.iter().for_each(|scope| {
-                // Only the log knows whether the distribution merges slashes, so both forms are
-                // covered.
-                covered.purge(secret, scope, now);
-                covered.purge(secret, &scope.with_slashes_merged(), now);
-            }),
+        for scope in &purge.scopes {
+            // Only the log knows whether the distribution merges slashes, so both forms count.
+            covered.purge(secret, scope, now);
+            covered.purge(secret, &scope.with_slashes_merged(), now);
         }
     }
 
@@ -118,6 +121,27 @@ mod tests {
         assert_eq!(standing(&heard, "/a", 100), Standing::Good);
         assert_eq!(standing(&heard, "/b", 100), Standing::Softened);
         assert_eq!(standing(&heard, "/c", 99), Standing::Good);
+    }
+
+    fn bulk(distribution: &str, urls: usize) -> Invalidation {
+        let scopes = (0..urls).map(|url| Scope::parse(&format!("/{url}")).unwrap()).collect();
+        Invalidation { distribution: distribution.parse().unwrap(), scopes, effect: Effect::Hard }
+    }
+
+    #[test]
+    fn a_purge_beyond_a_limit_is_left_to_the_log_and_covers_nothing_else() {
+        let most = DISTRIBUTION_SCOPES_MAX;
+        let others = (1..SCOPES_MAX / most).map(|site| bulk(&format!("site{site}"), most));
+        let full_mesh = others.chain([bulk("blog", most - 1)]).collect();
+        for before in [vec![bulk("shop", most - 1)], full_mesh] {
+            let mut heard = Tentative::default();
+            let last = ["/at", "/above"].map(|path| purge(path, Effect::Hard));
+            for purge in before.iter().chain(&last) {
+                heard.note(&Secret::default(), purge, second(100));
+            }
+            let standings = ["/at", "/above", "/other"].map(|path| standing(&heard, path, 99));
+            assert_eq!(standings, [Standing::Old, Standing::Good, Standing::Good]);
+        }
     }
 
     #[test]

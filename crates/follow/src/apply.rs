@@ -21,6 +21,7 @@ use model::position::Watermark;
 use wire::codec::{self, Malformed};
 use wire::log::Entry;
 
+use crate::flushes::Flushes;
 use crate::signal::Signal;
 
 /// The number of entries kept in memory for children.
@@ -100,6 +101,7 @@ pub struct Replica {
     epoch: AtomicU16,
     changed: Signal,
     settings: Mutex<VecDeque<Setting>>,
+    flushes: Flushes,
 }
 
 /// A change of settings by an operator.
@@ -214,6 +216,7 @@ impl Replica {
                     if position > applied {
                         self.note_settings(&commands, &outcome);
                     }
+                    state.take_flushes().into_iter().for_each(|flush| self.flushes.note(flush));
                     outcomes.push(codec::encode(&outcome));
                 }
                 Err(malformed) => {
@@ -236,6 +239,11 @@ impl Replica {
     pub fn settings(&self) -> Vec<Setting> {
         let settings = self.settings.lock().unwrap_or_else(PoisonError::into_inner);
         settings.iter().cloned().collect()
+    }
+
+    /// The distributions that lost copies because the memory for their purges was full.
+    pub fn flushes(&self) -> &Flushes {
+        &self.flushes
     }
 
     fn note_settings(&self, commands: &[(Envelope, Fingerprint)], outcomes: &[Outcome]) {

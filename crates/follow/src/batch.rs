@@ -5,17 +5,20 @@
 //! leader that is busy with viewers lets some time pass between two. Only a command that closely
 //! follows another waits for that.
 
+use std::iter::once;
 use std::time::Duration;
 
 use bytes::Bytes;
+use control::{Admission, Command, CommandId, Envelope, Fingerprint, Outcome};
 use model::limits::{COMMAND_BYTES_MAX, COMMANDS_PER_ENTRY_MAX};
 use model::{LogPosition, Moment};
+use wire::codec;
 use wire::log::Entry;
 
 use crate::Follow;
 use crate::apply::split_outcomes;
 use crate::ports::ProposeError;
-use crate::queue::{Queue, Unanswered};
+use crate::queue::{Queue, Unanswered, Waiting};
 
 /// The timeout of one proposal, so that waiting in vain on a deposed leader does not use up the
 /// whole deadline.
@@ -30,6 +33,9 @@ pub(crate) type Proposed = Result<(LogPosition, Bytes), ProposeError>;
 
 /// The encoded commands that wait for the next entry.
 pub(crate) type Batch = Queue<Bytes, Proposed>;
+
+/// An encoded command for the log, and its caller unless the leader added it.
+type Admitted = (Bytes, Option<Waiting<Bytes, Proposed>>);
 
 /// Puts `command` into the log, together with others that wait. This node must be the leader.
 pub(crate) async fn propose(node: &Follow, command: Bytes, deadline: Moment) -> Proposed {
@@ -48,17 +54,76 @@ pub(crate) async fn propose(node: &Follow, command: Bytes, deadline: Moment) -> 
 /// Proposes the waiting commands, entry after entry, for as long as the node runs.
 pub(crate) async fn clerk(node: &Follow) {
     loop {
-        let fit = |count, bytes| count <= COMMANDS_PER_ENTRY_MAX && bytes <= COMMAND_BYTES_MAX;
-        let waiting = node.batch.next(|command| command.len() + 16, fit).await;
-        let entry = Entry(waiting.iter().map(|one| one.work.clone()).collect());
+        let waiting = node.batch.next(size, fits).await;
         let next_at = node.host.now().plus(BUSY_INTERVAL);
-        let proposed = node.group.propose(entry.encode(), PROPOSE).await;
-        let answers = split(proposed, waiting.len());
-        node.batch.answer(waiting.into_iter().zip(answers));
+        let mut commands = admit(node, waiting);
+        // The leader's own commands may make them too many for one entry.
+        while !commands.is_empty() {
+            let rest = commands.split_off(fitting(&commands));
+            commit(node, std::mem::replace(&mut commands, rest)).await;
+        }
         if node.host.is_busy() && node.host.now() < next_at {
             node.host.sleep(node.left_until(next_at)).await;
         }
     }
+}
+
+fn size(command: &Bytes) -> usize {
+    command.len() + 16
+}
+
+fn fits(count: usize, bytes: usize) -> bool {
+    count <= COMMANDS_PER_ENTRY_MAX && bytes <= COMMAND_BYTES_MAX
+}
+
+/// How many of `commands` fit into one entry: at least one.
+fn fitting(commands: &[Admitted]) -> usize {
+    let mut bytes = 0;
+    let within = (1..).zip(commands).take_while(|(count, (command, _))| {
+        bytes += size(command);
+        fits(*count, bytes)
+    });
+    within.count().max(1)
+}
+
+/// Answers the commands that the leader refuses. Returns the others, with those that it adds (R30).
+fn admit(node: &Follow, waiting: Vec<Waiting<Bytes, Proposed>>) -> Vec<Admitted> {
+    let (mut envelopes, mut readable) = (Vec::new(), Vec::new());
+    for one in &waiting {
+        let envelope = codec::decode::<Envelope>(&one.work, COMMAND_BYTES_MAX).ok();
+        readable.push(envelope.is_some());
+        envelopes.extend(envelope);
+    }
+    let state = node.replica.state();
+    let mut admissions = state.admit(&envelopes, node.purge_quota()).into_iter();
+    let mut admitted = Vec::with_capacity(waiting.len());
+    for (one, is_readable) in waiting.into_iter().zip(readable) {
+        match is_readable.then(|| admissions.next()).flatten() {
+            None => admitted.push((one.work.clone(), Some(one))),
+            Some(Admission::Accept(flushes)) => {
+                admitted.push((one.work.clone(), Some(one)));
+                admitted.extend(flushes.into_iter().map(|flush| {
+                    let id = CommandId::of_change(node.host.dice());
+                    (codec::encode(&Envelope { id, command: Command::Invalidate(flush) }), None)
+                }));
+            }
+            Some(Admission::Refuse(refusal)) => {
+                let (position, fingerprint) = (state.applied(), Fingerprint::of(&one.work));
+                let outcome = Outcome { position, verdict: Err(refusal), fingerprint };
+                node.batch.answer(once((one, Ok((position, codec::encode(&outcome))))));
+            }
+        }
+    }
+    admitted
+}
+
+/// Proposes `commands` as one entry, and answers their callers.
+async fn commit(node: &Follow, commands: Vec<Admitted>) {
+    let (commands, callers): (Vec<_>, Vec<_>) = commands.into_iter().unzip();
+    let proposed = node.group.propose(Entry(commands).encode(), PROPOSE).await;
+    let answers = split(proposed, callers.len());
+    let answered = callers.into_iter().zip(answers);
+    node.batch.answer(answered.filter_map(|(caller, answer)| Some((caller?, answer))));
 }
 
 /// The results for each of the `count` commands that were proposed as one entry.
@@ -119,6 +184,19 @@ mod tests {
                 proposed.now_or_never().is_some()
             });
             assert_eq!(answered, expect, "{is_busy}");
+        }
+    }
+
+    #[test]
+    fn an_entry_takes_commands_up_to_its_limits_and_always_one() {
+        let commands = |count, bytes| -> Vec<Admitted> {
+            (0..count).map(|_| (Bytes::from(vec![0; bytes]), None)).collect()
+        };
+        let (most, half) = (COMMANDS_PER_ENTRY_MAX, COMMAND_BYTES_MAX / 2 - 16);
+        for (count, bytes, expected) in
+            [(most, 1, most), (most + 1, 1, most), (3, half, 2), (2, half + 1, 1), (2, 3 * half, 1)]
+        {
+            assert_eq!(fitting(&commands(count, bytes)), expected, "{count} of {bytes} bytes");
         }
     }
 

@@ -24,6 +24,7 @@ mod spread;
 mod child;
 mod parents;
 mod apply;
+mod flushes;
 mod mint;
 mod fence;
 mod acknowledge;
@@ -42,7 +43,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use arc_swap::Guard;
-use control::{Holder, Progress, State, Tentative};
+use control::{Holder, Progress, PurgeQuota, State, Tentative};
 use futures_util::FutureExt;
 use futures_util::future::join;
 use model::{Instance, LogPosition, Moment, NodeName};
@@ -51,6 +52,7 @@ use wire::log::News;
 pub use apply::{ApplyError, Barrier, Needs, Replica, Setting, read_outcome};
 pub use confirm::{Confirm, confirm};
 pub use enlist::leave;
+pub use flushes::Flushes;
 pub use gather::{Noted, Queued, Ticket, change};
 pub use join::{Speaker, vet};
 pub use orders::{AcmeClient, change_orders, order_certificates};
@@ -95,6 +97,7 @@ pub struct Follow {
     listed_since: OnceLock<LogPosition>,
     fence: Fence,
     batch: batch::Batch,
+    purge_quota: OnceLock<PurgeQuota>,
     gathered: gather::Gathered,
     early_purges: EarlyPurges,
     below: Mutex<Progress>,
@@ -155,6 +158,7 @@ impl Follow {
             confirm: Confirm::default(),
             fence: Fence::default(),
             batch: batch::Batch::default(),
+            purge_quota: OnceLock::new(),
             gathered: gather::Gathered::default(),
             early_purges: EarlyPurges::default(),
             below: Mutex::default(),
@@ -187,6 +191,10 @@ impl Follow {
         self.fence.enter(state.applied().epoch());
         let is_listed = state.processes().of(&self.name) == Some(self.incarnation);
         self.is_listed.store(is_listed, Ordering::Release);
+        if self.listed_since.get().is_none() {
+            // A process that starts applies old entries again.
+            self.replica.flushes().clear();
+        }
         if is_listed {
             self.listed_since.get_or_init(|| state.applied());
         }
@@ -239,6 +247,15 @@ impl Follow {
 
     fn has_retired(&self) -> bool {
         self.retired.load(Ordering::Acquire)
+    }
+
+    /// Sets the quota that this node enforces while it leads. Later calls have no effect.
+    pub fn set_purge_quota(&self, quota: PurgeQuota) {
+        self.purge_quota.get_or_init(|| quota);
+    }
+
+    fn purge_quota(&self) -> PurgeQuota {
+        self.purge_quota.get().copied().unwrap_or_default()
     }
 
     /// Adds a node that may be followed and sent commands before the roster is known.

@@ -340,6 +340,7 @@ impl admin::Backend for AdminBackend {
             head: self.follow.confirm.head().max(applied),
             invalidation_entries: self.follow.replica.state().epochs_total() as u64,
             invalidations_widened: self.follow.widenings(),
+            purge_flushes: self.follow.replica.flushes().counts(),
             lease_age: self.follow.lease_age(),
             fenced: self.follow.valid_until().is_none_or(|until| until < Machine.now()),
             responses_cut: self.follow.cut(),

@@ -5,6 +5,7 @@ mod access_logs;
 mod admin;
 mod cache;
 mod origins;
+mod purges;
 mod routing;
 mod tracing;
 
@@ -13,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use control::Times;
+use control::{PurgeQuota, Times};
 use gateway::CertificateFile;
 use model::limits::{
     CAPACITY_MAX, LEASE, LEASE_MAX, LEASE_MIN, RECHECK, RECHECK_MAX, VIEWER_FETCHES_MAX,
@@ -83,6 +84,7 @@ struct MeshTable {
     advertise: Option<SocketAddr>,
     lease_seconds: Option<u64>,
     recheck_seconds: Option<u64>,
+    purge_records: Option<usize>,
     protocol: Option<u16>,
 }
 
@@ -166,6 +168,8 @@ pub(crate) struct Config {
     pub(crate) bootstrap: bool,
     /// The lease and recheck times of the mesh that it forms.
     pub(crate) times: Times,
+    /// What it enforces while it leads.
+    pub(crate) purge_quota: PurgeQuota,
     /// Its share of keys, relative to other nodes; 100 is the default.
     pub(crate) capacity: u32,
     /// The protocol versions that it may use with peers.
@@ -252,6 +256,7 @@ impl Config {
         let cache = file.cache.settings(flags.memory_mib, flags.disk_gib, &data_dir)?;
         Ok(Config {
             times,
+            purge_quota: purges::quota(file.mesh.purge_records)?,
             protocols: protocols(flags.protocol.or(file.mesh.protocol))?,
             tls_dir: flags.tls_dir.or(file.tls_dir).unwrap_or_else(|| data_dir.join("tls")),
             name,
@@ -438,6 +443,7 @@ mod tests {
             ("name = \"a\"\n[https]\ncertificate = [{ chain = \"a\" }]", "missing field `key`"),
             ("name = \"a\"\n[mesh]\nlease_seconds = 61", "expected 1 to 60"),
             ("name = \"a\"\n[mesh]\nlease_seconds = 2\nrecheck_seconds = 3", "expected 1 to 2"),
+            ("name = \"a\"\n[mesh]\npurge_records = 2999", "expected 3000 to 3000000"),
             ("name = \"a\"\n[mesh]\nprotocol = 1", "speaks protocols 2 to 4"),
             ("name = \"a\"\n[mesh]\nprotocol = 5", "mesh.protocol: 5 given"),
             ("name = \"a\"\n[logs]\nsize_mib = 1", "expected 100 to 1048576"),

@@ -4,6 +4,7 @@
 //! A dry run applies the command to a copy of the state, by the log's own `apply`, so its result is
 //! always that of the log. Nothing here validates the distribution itself.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::Json;
@@ -21,7 +22,8 @@ use crate::demand::Demand;
 use crate::extract::{Asked, Given, Named};
 use crate::problem::{Fault, Problem};
 use crate::view::{
-    Change, DistributionReceipt, Distributions, DistributionsReceipt, DistributionsRequest,
+    Change, DistributionNames, DistributionReceipt, Distributions, DistributionsReceipt,
+    DistributionsRequest,
 };
 
 /// How distributions are shown.
@@ -35,13 +37,26 @@ pub(crate) struct ReadQuery {
     secrets: bool,
 }
 
-impl ReadQuery {
-    fn shown(&self, distribution: &Arc<Distribution>) -> Arc<Distribution> {
-        match self.secrets {
-            true => distribution.clone(),
-            false => Arc::new(distribution.without_secrets()),
-        }
-    }
+/// Which distributions are shown, and how.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct ListQuery {
+    /// Also show the values of `custom_headers` of origins. Without it, `(not shown)` stands for
+    /// each; when a distribution is written, that means the present value.
+    #[serde(default)]
+    secrets: bool,
+    /// Only those of these names that exist, separated by commas.
+    names: Option<String>,
+}
+
+/// How many names are listed.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(crate) struct NamesQuery {
+    /// Only the first so many; by default all.
+    limit: Option<usize>,
 }
 
 /// How a distribution is written.
@@ -101,16 +116,44 @@ pub(crate) struct DeleteQuery {
     path = "/v1/distributions",
     operation_id = "list_distributions",
     tag = "distributions",
-    params(ReadQuery),
+    params(ListQuery),
     responses((status = 200, description = "Sorted by name", body = Distributions), ReadProblems)
 )]
 pub(crate) async fn list(
     State(backend): State<Shared>,
-    Asked(query): Asked<ReadQuery>,
-) -> Json<Distributions> {
+    Asked(ListQuery { secrets, names }): Asked<ListQuery>,
+) -> Result<Json<Distributions>, Problem> {
     let state = backend.state();
-    let distributions = state.distributions().map(|one| query.shown(one)).collect();
-    Json(Distributions { distributions })
+    let found: Vec<_> = match names {
+        None => state.distributions().collect(),
+        Some(names) => {
+            let names: Result<BTreeSet<DistributionName>, _> =
+                names.split(',').map(str::parse).collect();
+            let malformed = |error| Problem::new(Fault::Malformed, format!("names: {error}"));
+            names.map_err(malformed)?.iter().filter_map(|name| state.distribution(name)).collect()
+        }
+    };
+    let distributions = found.into_iter().map(|one| shown(one, secrets)).collect();
+    Ok(Json(Distributions { distributions }))
+}
+
+/// The names of the distributions
+#[utoipa::path(
+    get,
+    path = "/v1/distribution-names",
+    operation_id = "list_distribution_names",
+    tag = "distributions",
+    params(NamesQuery),
+    responses((status = 200, description = "Sorted", body = DistributionNames), ReadProblems)
+)]
+pub(crate) async fn names(
+    State(backend): State<Shared>,
+    Asked(NamesQuery { limit }): Asked<NamesQuery>,
+) -> Json<DistributionNames> {
+    let state = backend.state();
+    let listed = state.distributions().take(limit.unwrap_or(usize::MAX));
+    let names = listed.map(|one| one.name.clone()).collect();
+    Json(DistributionNames { names, total: state.distribution_count() })
 }
 
 /// Create or replace several distributions at once
@@ -184,7 +227,7 @@ pub(crate) async fn read(
     Named(name): Named<DistributionName>,
     Asked(query): Asked<ReadQuery>,
 ) -> Result<Json<Arc<Distribution>>, Problem> {
-    let found = backend.state().distribution(&name).map(|found| query.shown(found));
+    let found = backend.state().distribution(&name).map(|found| shown(found, query.secrets));
     Ok(Json(found.ok_or(Refusal::NoSuchDistribution(name))?))
 }
 
@@ -251,6 +294,13 @@ pub(crate) async fn delete(
     let command = Command::DeleteDistribution(name);
     let receipt = Some(api::submit(backend.as_ref(), command, demand).await?);
     Ok(Json(DistributionReceipt { change: Change::Deleted, receipt }))
+}
+
+fn shown(distribution: &Arc<Distribution>, secrets: bool) -> Arc<Distribution> {
+    match secrets {
+        true => distribution.clone(),
+        false => Arc::new(distribution.without_secrets()),
+    }
 }
 
 /// Puts the present secrets where they were not shown.

@@ -43,6 +43,8 @@ pub struct Readings {
     pub invalidation_entries: u64,
     /// How often viewers' invalidations were widened to a path, a directory, and a whole site.
     pub invalidations_widened: [u64; 3],
+    /// Distributions flushed for their own limit of purge records, the quota, and the mesh's limit.
+    pub purge_flushes: [u64; 3],
     /// The age of the lease, if one is held.
     pub lease_age: Option<Duration>,
     /// Whether the lease has expired, or there is none.
@@ -100,6 +102,7 @@ pub(super) struct Gauges {
     log_lines_dropped: Counter,
     access_log_lost: [Counter; 3],
     invalidations_widened: [Counter; 3],
+    purge_flushes: [Counter; 3],
     dns_queries: [Counter; 4],
 }
 
@@ -149,7 +152,10 @@ impl Gauges {
         let lost = ("access_log_lost", "Requests that are missing in access logs, by reason");
         let queries = ("dns_queries", "DNS queries, by what became of them");
         let fates = ["answered", "refused", "truncated", "malformed"];
+        let flushes = ("purge_flushes", "Distributions flushed to free memory for purge records");
+        let limits = ["distribution_limit", "quota", "mesh_limit"];
         Gauges {
+            purge_flushes: by_reason(registry, flushes, limits),
             access_log_lost: by_reason(registry, lost, ["behind", "disk", "stream"]),
             dns_queries: by_reason(registry, queries, fates),
             invalidations_widened: widenings(registry),
@@ -212,7 +218,8 @@ impl Gauges {
         let [behind, disk, stream] = &self.access_log_lost;
         let queries = self.dns_queries.iter().zip(readings.dns_queries);
         let widened = self.invalidations_widened.iter().zip(readings.invalidations_widened);
-        for (counter, reached) in queries.chain(widened).chain([
+        let flushes = self.purge_flushes.iter().zip(readings.purge_flushes);
+        for (counter, reached) in queries.chain(widened).chain(flushes).chain([
             (behind, readings.access_log_lost[0]),
             (disk, readings.access_log_lost[1]),
             (stream, readings.access_log_lost[2]),

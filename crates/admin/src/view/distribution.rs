@@ -20,6 +20,16 @@ pub struct Distributions {
     pub distributions: Vec<Arc<model::Distribution>>,
 }
 
+/// The names of the mesh's distributions.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct DistributionNames {
+    /// Sorted; only the first ones if a limit was given.
+    #[schema(value_type = Vec<String>)]
+    pub names: Vec<model::DistributionName>,
+    /// The number of all distributions.
+    pub total: usize,
+}
+
 /// Distributions to create or replace together.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

@@ -16,7 +16,8 @@ pub struct CommandId(pub u128);
 const OF_CHANGE: u128 = 0x6368_616e_6765_733a;
 
 impl CommandId {
-    /// The id of a command that viewers' changes cause, with 64 bits of `random`.
+    /// The id of a command that viewers' changes cause, or of the leader's flush, with 64 bits of
+    /// `random`.
     pub fn of_change(random: u128) -> CommandId {
         CommandId(OF_CHANGE << 64 | u128::from(random as u64))
     }

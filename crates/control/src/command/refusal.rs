@@ -28,7 +28,10 @@ pub enum Refusal {
     #[error("no node {0} with that instance in the roster")]
     NoSuchNode(NodeName),
     /// The roster is full.
-    #[error("the roster is full: a mesh has at most {0} nodes")]
+    #[error(
+        "the roster is full: a mesh has at most {0} nodes: remove unused nodes with \
+         `shoal delete node`"
+    )]
     RosterFull(u64),
     /// There is no such distribution.
     #[error("no distribution is called {0}")]

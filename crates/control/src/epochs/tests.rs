@@ -5,6 +5,13 @@ use super::*;
 
 const SECRET: Secret = Secret::new(42);
 
+impl Epochs {
+    /// Records hard purges of URLs by their marks, which is faster than hashing paths.
+    pub(crate) fn fill(&mut self, marks: &[u64], position: LogPosition) {
+        self.hard.note(marks, &[], &[], position);
+    }
+}
+
 fn at(index: u64) -> LogPosition {
     LogPosition::new(0, index)
 }

@@ -43,6 +43,11 @@ impl Distributions {
         self.named.values()
     }
 
+    /// How many there are.
+    pub(super) fn count(&self) -> usize {
+        self.named.len()
+    }
+
     /// The one of that name.
     pub(super) fn get(&self, name: &DistributionName) -> Option<&Arc<Distribution>> {
         self.named.get(name)

@@ -1,12 +1,14 @@
 //! Invalidations in the replicated state: operators' purges, viewers' changes, and how both affect
-//! a copy. When memory runs out, the distribution that uses most of it pays (I8).
+//! a copy. The limits of all distributions together are a last resort: the leader keeps purges
+//! below theirs (`admission`).
 
 use model::limits::{CHANGES_TOTAL_MAX, EPOCHS_TOTAL_MAX, INVALIDATIONS_LISTED_MAX, SCOPES_MAX};
-use model::{Attributes, DistributionName, Invalidation, LogPosition, Tags};
+use model::{Attributes, DistributionName, Invalidation, LogPosition, Scope, Tags};
 
 use crate::changes::{Changed, Changes, Room};
 use crate::command::{CommandId, Record, Refusal};
 use crate::epochs::{Epochs, Names, Standing};
+use crate::quota::{Flush, FlushReason};
 use crate::state::State;
 
 impl State {
@@ -72,6 +74,15 @@ impl State {
         self.epochs_total + self.changes_total
     }
 
+    /// Takes the flushes that the last entry caused.
+    pub fn take_flushes(&mut self) -> Vec<Flush> {
+        std::mem::take(&mut self.flushes)
+    }
+
+    fn note_flush(&mut self, position: LogPosition, name: &DistributionName, reason: FlushReason) {
+        self.flushes.push(Flush { distribution: name.clone(), position, reason });
+    }
+
     /// Records what viewers changed, unless the distribution was deleted meanwhile.
     pub(super) fn note_change(&mut self, at: LogPosition, changed: &Changed) {
         if self.distributions.get(&changed.distribution).is_none() {
@@ -83,6 +94,7 @@ impl State {
             let largest = self.changes.iter().max_by_key(|(_, changes)| changes.len());
             let Some(name) = largest.map(|(name, _)| name.clone()) else { return };
             self.change_changes(&name, |changes| changes.turn(at));
+            self.note_flush(at, &name, FlushReason::MeshLimit);
         }
     }
 
@@ -113,15 +125,25 @@ impl State {
         let Some(first) = first.cloned() else {
             return Err(Refusal::Scopes { given: scopes.len() as u64, max: SCOPES_MAX as u64 });
         };
-        let secret = self.secret;
+        let (secret, mut is_flushed) = (self.secret, false);
         self.change_epochs(distribution, |epochs| {
+            let floor = epochs.floor(*effect);
             for scope in scopes {
                 match known.merge_slashes {
                     true => epochs.purge(&secret, &scope.with_slashes_merged(), *effect, at),
                     false => epochs.purge(&secret, scope, *effect, at),
                 }
             }
+            is_flushed = epochs.floor(*effect) != floor;
         });
+        match (scopes.contains(&Scope::All), id.is_of_change()) {
+            // No change by a viewer is logged like this: only the leader's flush.
+            (true, true) => self.note_flush(at, distribution, FlushReason::Quota),
+            (false, _) if is_flushed => {
+                self.note_flush(at, distribution, FlushReason::DistributionLimit);
+            }
+            (_, _) => {}
+        }
         self.bound_epochs(at);
         if id.is_of_change() {
             // The list is for operators' purges, and decides nothing.
@@ -143,6 +165,22 @@ impl State {
         Ok(())
     }
 
+    /// The invalidation map outlives the distribution: one that is created later under the same
+    /// name must not serve its copies.
+    pub(super) fn delete(
+        &mut self,
+        at: LogPosition,
+        name: &DistributionName,
+    ) -> Result<(), Refusal> {
+        if !self.distributions.remove(name) {
+            return Err(Refusal::NoSuchDistribution(name.clone()));
+        }
+        self.change_epochs(name, |epochs| epochs.raise_floor(at));
+        let forgotten = self.changes.remove(name);
+        self.changes_total -= forgotten.map_or(0, |changes| changes.len());
+        Ok(())
+    }
+
     pub(super) fn change_epochs(
         &mut self,
         name: &DistributionName,
@@ -155,12 +193,13 @@ impl State {
     }
 
     /// Raises the floor of the distribution with the most entries until the total is within its
-    /// limit (I8).
+    /// limit.
     fn bound_epochs(&mut self, at: LogPosition) {
         while self.epochs_total > EPOCHS_TOTAL_MAX {
             let largest = self.epochs.iter().max_by_key(|(_, epochs)| epochs.len());
             let Some(name) = largest.map(|(name, _)| name.clone()) else { return };
             self.change_epochs(&name, |epochs| epochs.raise_floor(at));
+            self.note_flush(at, &name, FlushReason::MeshLimit);
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Tests of the replicated state. This file has those of the log and of its commands in general.
 
+mod admission;
 mod roster;
 mod shields;
 mod routing;

@@ -1,5 +1,6 @@
 //! The certificates for viewers that the mesh distributes. Their private keys are in the vault.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -100,8 +101,8 @@ fn check_aliases<'a>(
 ) -> Result<(), Refusal> {
     let is_imported = |held: &&Held| held.certificate.origin == CertificateOrigin::Imported;
     let imported = certificates.values().filter(is_imported);
-    let covered: BTreeSet<&str> =
-        imported.flat_map(|held| &held.certificate.hosts).map(Host::as_str).collect();
+    let hosts = imported.flat_map(|held| &held.certificate.hosts).map(Host::as_str);
+    let covered = LazyCell::new(|| hosts.collect::<BTreeSet<&str>>());
     let relies = |distribution: &&Distribution| {
         let choice = distribution.viewer_certificate.and_then(|terms| terms.certificate);
         choice == Some(CertificateChoice::Imported)

@@ -6,6 +6,7 @@ mod contents;
 pub(crate) mod definitions;
 mod difference;
 mod limits;
+mod present;
 mod signed;
 #[cfg(test)]
 mod mistakes;
@@ -14,12 +15,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::sync::Arc;
 use std::time::Duration;
 
-use admin::view::{Change, Distributions, DistributionsRequest};
+use admin::view::{Change, DistributionsRequest};
 use anyhow::Context;
-use bytes::Bytes;
 use http::Method;
 use local::output::{BAD, DIM, paint};
 use model::{Definitions, Distribution, DistributionName};
@@ -27,6 +26,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use crate::client::Globals;
+use present::Present;
 use site::Site;
 
 const DEADLINE: Duration = Duration::from_secs(30);
@@ -60,27 +60,23 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         return Ok(ExitCode::SUCCESS);
     }
     let admin = &globals.admin;
-    let target = "/v1/distributions?secrets=true";
-    let answer = admin.expect(Method::GET, target, Bytes::new(), DEADLINE).await?;
-    let Distributions { distributions: known } = admin.read(&answer)?;
+    let present = present::read(&sites, globals).await?;
+    let known = &present.known;
     for site in &mut sites {
-        let present = known.iter().find(|known| known.name == site.name);
-        let completed = site.complete_from(present.map(|present| &**present));
+        let completed = site.complete_from(known.get(&site.name).map(|known| &**known));
         completed.with_context(|| format!("{}: {}", arguments.file.display(), site.name))?;
     }
     let known_definitions = definitions::read(globals).await?;
-    let mut report = Report::of(&known, &sites, arguments.dry_run)?;
+    let mut report = Report::of(&present, &sites, arguments.dry_run)?;
     report.definitions = definitions::changes(&definitions, &known_definitions);
     report.warnings = limits::warnings(&sites, globals).await?;
     report.warnings.extend(sites.iter().flat_map(signed::warnings));
     let is_new = |change: &Change| *change != Change::Unchanged;
     let is_defined_anew = report.definitions.values().any(is_new);
-    let differs = |one: &Distribution| !known.iter().any(|known| **known == *one);
+    let differs = |one: &Distribution| known.get(&one.name).is_none_or(|known| **known != *one);
     let distributions: Vec<_> = sites.into_iter().filter(differs).collect();
     if !distributions.is_empty() || is_defined_anew {
-        let is_replaced =
-            |known: &Arc<Distribution>| distributions.iter().any(|one| one.name == known.name);
-        let known = known.into_iter().filter(is_replaced).collect();
+        let known = distributions.iter().filter_map(|one| known.get(&one.name)).cloned().collect();
         let definitions = if is_defined_anew { definitions } else { Definitions::default() };
         let request = DistributionsRequest { known, distributions, definitions, known_definitions };
         let body = serde_json::to_vec(&request)?;
@@ -109,6 +105,9 @@ struct Report {
     distributions: BTreeMap<DistributionName, Changed>,
     /// Those that are not in the file.
     others: Vec<DistributionName>,
+    /// Their number: the text names only the first.
+    #[serde(skip)]
+    others_total: usize,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
     dry_run: bool,
@@ -121,13 +120,9 @@ struct Changed {
 }
 
 impl Report {
-    fn of(
-        known: &[Arc<Distribution>],
-        sites: &[Distribution],
-        dry_run: bool,
-    ) -> anyhow::Result<Report> {
+    fn of(present: &Present, sites: &[Distribution], dry_run: bool) -> anyhow::Result<Report> {
         let changed = |one: &Distribution| {
-            let (change, differences) = match known.iter().find(|known| known.name == one.name) {
+            let (change, differences) = match present.known.get(&one.name) {
                 None => (Change::Created, Vec::new()),
                 Some(old) if **old == *one => (Change::Unchanged, Vec::new()),
                 Some(old) => (Change::Changed, difference::shown(old, one)?),
@@ -136,10 +131,17 @@ impl Report {
         };
         let distributions: BTreeMap<_, _> =
             sites.iter().map(changed).collect::<anyhow::Result<_>>()?;
-        let names = known.iter().map(|known| known.name.clone());
-        let others = names.filter(|name| !distributions.contains_key(name)).collect();
+        let (others, others_total) = (present.others.clone(), present.others_total);
         let (definitions, warnings) = Default::default();
-        Ok(Report { authority: None, definitions, distributions, others, warnings, dry_run })
+        Ok(Report {
+            authority: None,
+            definitions,
+            distributions,
+            others,
+            others_total,
+            warnings,
+            dry_run,
+        })
     }
 }
 
@@ -163,7 +165,10 @@ impl fmt::Display for Report {
         }
         if !self.others.is_empty() {
             let names: Vec<&str> = self.others.iter().map(DistributionName::as_str).collect();
-            let text = format!("not in the file, and left as they are: {}", names.join(", "));
+            let mut text = format!("not in the file, and left as they are: {}", names.join(", "));
+            if self.others_total > names.len() {
+                text += &format!(" and {} more", self.others_total - names.len());
+            }
             writeln!(f, "{}", paint(DIM, text))?;
         }
         self.warnings.iter().try_for_each(|warning| writeln!(f, "{}", paint(BAD, warning)))?;

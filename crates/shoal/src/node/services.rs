@@ -104,6 +104,7 @@ impl Services {
         foundation.directory.connect(neighbours.clone());
         let cache_port = Arc::new(CachePort::default());
         let follow = follow(foundation, &neighbours, cache_port.clone());
+        follow.set_purge_quota(config.purge_quota);
         let metrics = Arc::new(admin::Metrics::new());
         let (canary, picked) = Canary::new();
         let canary = Arc::new(canary);

@@ -30,6 +30,19 @@ async fn what_was_written_is_read() {
 }
 
 #[tokio::test]
+async fn distributions_are_listed_by_name_and_names_up_to_a_limit() {
+    let caller = Caller::of(&FakeBackend::new());
+    let some = caller.get("/v1/distributions?names=wiki,shop,shop").await.json();
+    assert_eq!(some["distributions"].as_array().unwrap().len(), 1);
+    assert_eq!(some["distributions"][0]["name"], "shop");
+    assert_eq!(caller.get("/v1/distributions?names=shop,,blog").await.status, 400);
+    for (query, names) in [("", json!(["blog", "shop"])), ("?limit=1", json!(["blog"]))] {
+        let listed = caller.get(&format!("/v1/distribution-names{query}")).await.json();
+        assert_eq!(listed, json!({ "names": names, "total": 2 }));
+    }
+}
+
+#[tokio::test]
 async fn secrets_are_shown_on_demand_and_stay_when_a_distribution_is_sent_back() {
     let backend = FakeBackend::new();
     let caller = Caller::of(&backend);

@@ -64,6 +64,7 @@ fn every_route_is_documented() {
         "get /v1/certificate-authority",
         "get /v1/certificates",
         "get /v1/definitions",
+        "get /v1/distribution-names",
         "get /v1/distributions",
         "get /v1/distributions/{name}",
         "get /v1/functions",

@@ -1,0 +1,71 @@
+//! Reads what the mesh has under the names in a file, at a cost that does not depend on how many
+//! other distributions there are.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use admin::view::{DistributionNames, Distributions};
+use bytes::Bytes;
+use http::{Method, StatusCode};
+use model::{Distribution, DistributionName};
+
+use super::DEADLINE;
+use crate::client::{Admin, Globals};
+
+/// Names in one request: the longest keep its target below 8 KiB.
+const NAMES_PER_REQUEST: usize = 100;
+/// Other distributions that the text names: a few lines. JSON has all of them.
+const OTHERS_SHOWN_MAX: usize = 20;
+
+/// The distributions of the mesh, as far as a file concerns them.
+pub(super) struct Present {
+    /// Those that are in the file too, with their secrets.
+    pub(super) known: BTreeMap<DistributionName, Arc<Distribution>>,
+    /// The names of the others, or of the first of them.
+    pub(super) others: Vec<DistributionName>,
+    /// The number of the others.
+    pub(super) others_total: usize,
+}
+
+/// Asks the mesh about `sites`.
+pub(super) async fn read(sites: &[Distribution], globals: &Globals) -> anyhow::Result<Present> {
+    let admin = &globals.admin;
+    let given: BTreeSet<&str> = sites.iter().map(|site| site.name.as_str()).collect();
+    let others_max = if globals.json { usize::MAX } else { OTHERS_SHOWN_MAX };
+    let target = match globals.json {
+        true => "/v1/distribution-names".to_owned(),
+        false => format!("/v1/distribution-names?limit={}", given.len() + others_max),
+    };
+    let answer = admin.call(Method::GET, &target, Bytes::new(), DEADLINE).await?;
+    let (DistributionNames { names, total }, mut found) = match answer.status {
+        StatusCode::OK => (admin.read(&answer)?, named(admin, &given).await?),
+        // A node of an earlier version only lists everything.
+        StatusCode::NOT_FOUND => {
+            let all = list(admin, "").await?;
+            let names = all.iter().map(|one| one.name.clone()).collect();
+            (DistributionNames { names, total: all.len() }, all)
+        }
+        _ => return Err(admin.refused(&answer).into()),
+    };
+    found.retain(|one| given.contains(one.name.as_str()));
+    let others = names.into_iter().filter(|name| !given.contains(name.as_str()));
+    Ok(Present {
+        others: others.take(others_max).collect(),
+        others_total: total.saturating_sub(found.len()),
+        known: found.into_iter().map(|one| (one.name.clone(), one)).collect(),
+    })
+}
+
+async fn named(admin: &Admin, names: &BTreeSet<&str>) -> anyhow::Result<Vec<Arc<Distribution>>> {
+    let mut found = Vec::new();
+    for names in Vec::from_iter(names.iter().copied()).chunks(NAMES_PER_REQUEST) {
+        found.extend(list(admin, &format!("&names={}", names.join(","))).await?);
+    }
+    Ok(found)
+}
+
+async fn list(admin: &Admin, filter: &str) -> anyhow::Result<Vec<Arc<Distribution>>> {
+    let target = format!("/v1/distributions?secrets=true{filter}");
+    let answer = admin.expect(Method::GET, &target, Bytes::new(), DEADLINE).await?;
+    Ok(admin.read::<Distributions>(&answer)?.distributions)
+}
