@@ -28,7 +28,7 @@ network and disks are simulated, and everything follows from one seed.
                             l0: many nodes, a quarter of an hour, simple models of both
   --profile P               how many faults: calm, ordinary, heavy, correlated or all; or one of the
                             special cases comeback, recovery, restarts, orders, outages, keys,
-                            moves, writes
+                            moves, writes, sites
                             (default: ordinary for one seed, all for many)
   --from A                  the first seed of many (default: 0)
   --mutant M                breaks this rule; --mutants lists the names
@@ -64,6 +64,7 @@ cases are for situations that are rare with random faults:
              one regional (only l0)
   orders     edges order certificates, and are cut off or paused for longer than their claims
              on the orders last (only l0)
+  sites      forty sites without faults, of which one purges more than the mesh can record
   moves      nodes leave and others join, while an origin takes only so many requests (only l0)
   writes     viewers change pages with POST, and read them again through the same edge
 

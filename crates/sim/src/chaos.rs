@@ -29,7 +29,7 @@ pub(crate) async fn reign(stage: Arc<Stage>, mut dice: Dice, until: Duration) {
         clock.spawn(Owner::WORLD, moves::reign(stage.clone(), dice.fork(), until));
     }
     let (least, most, strike): (usize, usize, Strike) = match scenario.profile {
-        Profile::Calm => return,
+        Profile::Calm | Profile::Sites => return,
         Profile::Comeback => return come_back(&stage, &mut dice, until).await,
         Profile::Recovery => return recovery::reign(&stage, &mut dice, until).await,
         Profile::Restarts => return restarts::reign(&stage, &mut dice, until).await,

@@ -4,6 +4,7 @@
 //! has at least one mutant that it must detect.
 
 pub(crate) mod one_fetch;
+pub(crate) mod sites;
 pub(crate) mod no_old;
 pub(crate) mod stops;
 pub(crate) mod earliest;
@@ -127,7 +128,7 @@ impl Promise {
             Promise::Staleness => bounds::staleness(case),
             Promise::Waiting => bounds::waiting(case),
             Promise::Receipts => receipts::check(case),
-            Promise::Isolation => one_fetch::isolation(case),
+            Promise::Isolation => [one_fetch::isolation(case), sites::check(case)].concat(),
             Promise::OneFetch => one_fetch::check(case),
             Promise::Whole => whole::check(case),
             Promise::Alive => alive::check(case),

@@ -9,10 +9,11 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use model::{Attributes, Host, Path, Secret, Tag, Tags};
+use model::{Attributes, DistributionName, Host, Path, Secret, Tag, Tags};
 
 use crate::dice::Dice;
 use crate::scenario::Level;
+use crate::sites;
 
 /// The secret of the mesh.
 pub(crate) const SECRET: Secret = Secret::new(42);
@@ -156,6 +157,29 @@ impl Site {
             pages: (0..PAGES).map(|number| page(level, number, dice)).collect(),
             made: Mutex::default(),
         }
+    }
+
+    /// Generates pages that stay fresh for a whole run, each in a distribution of its own.
+    pub(crate) fn draw_many(level: Level, dice: &mut Dice) -> Site {
+        let pages = (0..sites::SITES).map(|number| {
+            let (page, distribution) = (page(level, number, dice), sites::name(number));
+            let host = Host::parse(&format!("{distribution}.example")).expect("a host name");
+            let attributes = Attributes { distribution, host, ..page.attributes };
+            Page { attributes, keeping: Keeping::MaxAge(3_600), front: Front::None, ..page }
+        });
+        Site { pages: pages.collect(), made: Mutex::default() }
+    }
+
+    /// The distributions with their hosts: [`DISTRIBUTIONS`], and those of further pages.
+    pub(crate) fn distributions(&self) -> Vec<(DistributionName, Vec<Host>)> {
+        let host = |host: &&str| Host::parse(host).expect("a host name");
+        let usual = DISTRIBUTIONS.iter().map(|(name, hosts)| {
+            (name.parse().expect("a DNS label"), hosts.iter().map(host).collect())
+        });
+        let pages = self.pages.iter().map(|page| &page.attributes);
+        let further = pages.filter(|page| !HOSTS.contains(&page.host.as_str()));
+        let further = further.map(|page| (page.distribution.clone(), vec![page.host.clone()]));
+        usual.chain(further).collect()
     }
 
     /// The body of `edition`.

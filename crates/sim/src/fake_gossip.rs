@@ -18,7 +18,6 @@ use serve::Mesh;
 use crate::dice::Dice;
 use crate::executor::Owner;
 use crate::network::{Network, Way};
-use crate::scenario::Profile;
 use crate::setting::Setting;
 
 /// The pause between two updates, and for large meshes.
@@ -146,7 +145,7 @@ impl FakeGossip {
             }
         }
         let errs =
-            self.setting.scenario.profile != Profile::Calm && !self.settled.load(Ordering::Relaxed);
+            !self.setting.scenario.profile.is_calm() && !self.settled.load(Ordering::Relaxed);
         if errs && dice.chance(ERRORS) {
             let (one, other) = (dice.below(nodes), dice.below(nodes));
             if one != other {

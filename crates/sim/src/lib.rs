@@ -29,6 +29,7 @@ mod viewers;
 mod operators;
 mod orders;
 mod keys;
+mod sites;
 mod writes;
 mod chaos;
 mod checker;
@@ -191,6 +192,9 @@ async fn play(stage: Arc<Stage>, mut dice: Dice) {
     let (work, last) = (dice.fork(), dice.fork());
     if stage.setting.scenario.profile == Profile::Keys {
         stage.setting.clock.spawn(Owner::WORLD, keys::work(stage.clone(), dice.fork(), until));
+    }
+    if stage.setting.scenario.profile == Profile::Sites {
+        stage.setting.clock.spawn(Owner::WORLD, sites::work(stage.clone(), dice.fork(), until));
     }
     if stage.setting.scenario.profile == Profile::Writes {
         stage.setting.clock.spawn(Owner::WORLD, writes::work(stage.clone(), dice.fork(), until));

@@ -66,6 +66,8 @@ pub enum Mutant {
     Mute,
     /// Every log entry empties the cache.
     SweepAll,
+    /// The site with the most purge records is flushed in place of the one that purges.
+    FlushLargest,
     /// Every node has different rings.
     ShuffledRings,
     /// The store keeps nothing.
@@ -131,7 +133,7 @@ const fn about(
 
 impl Mutant {
     /// All mutants.
-    pub const ALL: [Mutant; 39] = [
+    pub const ALL: [Mutant; 40] = [
         Mutant::EarlyAnswer,
         Mutant::Restamp,
         Mutant::JoinAny,
@@ -150,6 +152,7 @@ impl Mutant {
         Mutant::NoStop,
         Mutant::Mute,
         Mutant::SweepAll,
+        Mutant::FlushLargest,
         Mutant::ShuffledRings,
         Mutant::ForgetfulStore,
         Mutant::CleanCut,
@@ -176,7 +179,8 @@ impl Mutant {
     const fn about(self) -> About {
         use Level::{L0, L1};
         use Profile::{
-            Calm, Comeback, Heavy, Keys, Orders, Ordinary, Outages, Recovery, Restarts, Writes,
+            Calm, Comeback, Heavy, Keys, Orders, Ordinary, Outages, Recovery, Restarts, Sites,
+            Writes,
         };
         match self {
             Mutant::EarlyAnswer => about("early-answer", "R1", Promise::Fenced, (L0, Ordinary)),
@@ -197,6 +201,7 @@ impl Mutant {
             Mutant::NoStop => about("no-stop", "R21", Promise::Stops, (L0, Ordinary)),
             Mutant::Mute => about("mute", "R24", Promise::Waiting, (L0, Calm)),
             Mutant::SweepAll => about("sweep-all", "R16", Promise::Isolation, (L1, Calm)),
+            Mutant::FlushLargest => about("flush-largest", "R30", Promise::Isolation, (L0, Sites)),
             Mutant::ShuffledRings => about("shuffled-rings", "", Promise::OneFetch, (L1, Calm)),
             Mutant::ForgetfulStore => about("forgetful-store", "", Promise::OneFetch, (L1, Calm)),
             Mutant::CleanCut => about("clean-cut", "", Promise::Whole, (L1, Heavy)),
@@ -318,7 +323,9 @@ impl Dress {
         if self.is(Mutant::LeaseRead) {
             Arc::new(knowledge::LeaseReader { inner, replica })
         } else if self.is(Mutant::StrikeAny) {
-            Arc::new(leaders::Striker { inner, replica })
+            Arc::new(leaders::Editor { inner, replica, edit: leaders::strike_any })
+        } else if self.is(Mutant::FlushLargest) {
+            Arc::new(leaders::Editor { inner, replica, edit: leaders::flush_largest })
         } else if self.is(Mutant::BoldLeader) {
             Arc::new(leaders::Founder(inner))
         } else {

@@ -21,7 +21,7 @@ use model::{
 use wire::codec;
 use wire::log::Entry;
 
-use crate::content::{DIRECTORIES, DISTRIBUTIONS, Page, SECRET};
+use crate::content::{DIRECTORIES, Page, SECRET};
 use crate::dice::Dice;
 use crate::executor::Owner;
 use crate::history::{Acknowledged, Purge};
@@ -128,10 +128,11 @@ async fn settle(stage: &Arc<Stage>, node: usize, command: Command) {
 
 fn distributions(scenario: &Scenario) -> impl Iterator<Item = Distribution> {
     let limit = scenario.has_limit().then(|| requests_max(scenario.members.len()));
-    DISTRIBUTIONS.into_iter().map(move |(name, hosts)| {
-        let mut site = distribution(name, hosts);
+    scenario.site.distributions().into_iter().map(move |(name, aliases)| {
+        let is_covered = limit.is_some() && name.as_str() == COVERED;
+        let mut site = distribution(name, aliases);
         site.origins[0].requests_max = limit;
-        let mut site = if limit.is_some() && name == COVERED { covered(site) } else { site };
+        let mut site = if is_covered { covered(site) } else { site };
         // The variant header counts as a credential. One fetch is promised to such requests only if
         // the origin answers within this timeout.
         site.default_cache_behavior.cache_policy.collapse_timeout_ms = 30_000;
@@ -156,9 +157,8 @@ fn covered(site: Distribution) -> Distribution {
     }
 }
 
-fn distribution(name: &str, hosts: &[&str]) -> Distribution {
-    let site = Distribution::of_origin(name.parse().expect("a DNS label"), "http://origin.example");
-    let aliases = hosts.iter().map(|host| Host::parse(host).expect("a host name")).collect();
+fn distribution(name: DistributionName, aliases: Vec<Host>) -> Distribution {
+    let site = Distribution::of_origin(name, "http://origin.example");
     let (prefix, format) = Default::default();
     let logging = Some(Logging { enabled: true, include_cookies: false, prefix, format });
     Distribution { aliases, logging, ..site.expect("the URL of an origin") }

@@ -129,7 +129,9 @@ impl Scenario {
     pub(crate) fn draw(level: Level, profile: Profile, dice: &mut Dice) -> Scenario {
         let regions = dice.within(1..=REGIONS.len());
         let stumbles = match profile {
-            Profile::Calm | Profile::Outages | Profile::Moves => Stumbles { refused: 0, cut: 0 },
+            Profile::Calm | Profile::Sites | Profile::Outages | Profile::Moves => {
+                Stumbles { refused: 0, cut: 0 }
+            }
             Profile::Ordinary
             | Profile::Correlated
             | Profile::Comeback
@@ -140,7 +142,7 @@ impl Scenario {
             | Profile::Keys => Stumbles { refused: 1, cut: 3 },
             Profile::Heavy => Stumbles { refused: 3, cut: 8 },
         };
-        let roomy = profile == Profile::Calm || dice.chance(50);
+        let roomy = profile.is_calm() || dice.chance(50);
         let members = match level {
             Level::L0 => tree(regions, dice),
             Level::L1 => members(regions, dice),
@@ -167,7 +169,10 @@ impl Scenario {
                 false => Caches::Warm,
             },
             shelves: if dice.chance(50) { Shelves::Whole } else { Shelves::Torn },
-            site: Site::draw(level, dice),
+            site: match profile {
+                Profile::Sites => Site::draw_many(level, dice),
+                _ => Site::draw(level, dice),
+            },
             open_for: Duration::from_secs(open_for),
             rest: Duration::from_secs(rest),
             store_entries_max: if roomy { 1_000 } else { dice.within(3..=12) },
@@ -267,7 +272,7 @@ fn tree(regions: usize, dice: &mut Dice) -> Vec<Member> {
 /// The rate of a clock: wrong by up to a tenth, which all promises allow for.
 fn rate(profile: Profile, dice: &mut Dice) -> f64 {
     match profile {
-        Profile::Calm => 1.0,
+        Profile::Calm | Profile::Sites => 1.0,
         Profile::Ordinary
         | Profile::Heavy
         | Profile::Correlated

@@ -7,6 +7,7 @@
 mod disks;
 mod farewells;
 mod losses;
+mod sweep;
 mod under;
 mod voters;
 
@@ -17,15 +18,15 @@ use std::time::Duration;
 use adapters::{CachePort, Node, RaftGroup};
 use consensus::autopilot::Rules;
 use control::CommandId;
-use follow::{Follow, Ports, Replica, Shelf};
+use follow::{Follow, Ports, Shelf};
 use membership::Neighbours;
 use model::limits::{OBJECT_BYTES_MAX, SILENCE};
-use model::{LogPosition, Member, Tier};
+use model::{Member, Tier};
 use serve::{Changes, Fills, Flights, NoCountries, Signatures, WebSockets, World};
 
 use crate::content::DISTRIBUTIONS;
 use crate::dice::Dice;
-use crate::executor::{Clock, Owner};
+use crate::executor::Owner;
 use crate::gossip;
 use crate::host::{self, Counts, Host, Machine};
 use crate::keys::Lenient;
@@ -39,6 +40,7 @@ use crate::setting::Setting;
 use crate::store::{self, Watched};
 
 use disks::Disks;
+use sweep::sweep;
 use under::{Fakes, Under};
 
 /// A running process of a node.
@@ -270,6 +272,7 @@ impl Stage {
         };
         let follow = Follow::new((name.clone(), instance), ports, replica.clone());
         follow.add_seed(setting.name(0).clone());
+        follow.set_purge_quota(crate::sites::quota());
         let kept = match scenario.caches {
             Caches::Warm => self.disks[node].cache.clone(),
             Caches::Cold => Arc::new(store::Memory::new(scenario.store_entries_max)),
@@ -377,24 +380,5 @@ impl Stage {
     /// An id for a command.
     pub(crate) fn new_id(&self) -> CommandId {
         CommandId(host::roll(&self.dice))
-    }
-}
-
-/// The pause between two sweeps of a cache.
-const SWEEP: Duration = Duration::from_secs(5);
-
-/// Frees the memory of purged copies, as the real node does.
-async fn sweep(clock: Clock, world: Arc<World>, replica: Arc<Replica>) {
-    let mut swept_at = LogPosition::ZERO;
-    loop {
-        clock.sleep(SWEEP).await;
-        let applied = replica.applied();
-        let mut after = None;
-        while applied != swept_at {
-            after = serve::sweep(&world, after).next;
-            if after.is_none() {
-                swept_at = applied;
-            }
-        }
     }
 }

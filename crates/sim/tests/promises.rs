@@ -69,6 +69,11 @@ fn a_mesh_whose_keys_are_deleted_keeps_every_promise() {
 }
 
 #[test]
+fn a_site_that_purges_in_bulk_costs_the_others_no_copy() {
+    good("1 --level l0 --profile sites");
+}
+
+#[test]
 fn viewers_read_their_own_writes_through_the_same_edge() {
     good("--seeds 8 --profile writes");
     good("1 --level l0 --profile writes");

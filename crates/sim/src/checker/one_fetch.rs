@@ -20,7 +20,7 @@ use crate::scenario::Profile;
 /// More seconds than any run takes.
 const A_RUN: u32 = 600;
 /// How long a purge may be on its way into the log.
-const ON_ITS_WAY: Duration = Duration::from_secs(2);
+pub(super) const ON_ITS_WAY: Duration = Duration::from_secs(2);
 
 /// Finds unnecessary fetches.
 pub(crate) fn check(case: &Case<'_>) -> Vec<Violation> {

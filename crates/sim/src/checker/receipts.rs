@@ -12,6 +12,7 @@ use model::{Effect, LogPosition};
 use super::{Case, Promise, Violation};
 use crate::history::{Acknowledged, Fork, Purge, Sample};
 use crate::scenario::Profile;
+use crate::sites::{BULK, LARGEST};
 
 /// Finds commands that were lost or took effect twice.
 pub(crate) fn check(case: &Case<'_>) -> Vec<Violation> {
@@ -19,7 +20,7 @@ pub(crate) fn check(case: &Case<'_>) -> Vec<Violation> {
     let kept = |sample| lost(case, sample).or_else(|| twice(case, sample));
     let samples = records.samples.iter().chain(&records.last).filter_map(kept);
     let ends = records.last.iter().filter_map(|sample| behind(case, sample));
-    let calm = case.scenario.profile == Profile::Calm;
+    let calm = case.scenario.profile.is_calm();
     let purges = records.purges.iter().filter(|_| calm).filter_map(unfulfilled);
     let forks = records.forks.iter().map(|fork| forked(case, fork));
     let strays = records.acknowledged.iter().filter(|one| !case.places.hold(one.id, one.position));
@@ -67,8 +68,10 @@ fn twice(case: &Case<'_>, sample: &Sample) -> Option<Violation> {
         // An epoch begins with a purge of everything.
         let last = last.map(|last| last.max(LogPosition::new(epoch, 0)));
         let holds = state.last_hard_purge(&page.attributes, &page.tags());
-        // What viewers change is purged too, and may be purged twice.
-        let is_written = case.scenario.profile == Profile::Writes;
+        // What viewers change is purged too, and may be purged twice. So is a flushed site.
+        let is_flushed =
+            case.scenario.profile == Profile::Sites && [BULK, LARGEST].contains(&number);
+        let is_written = case.scenario.profile == Profile::Writes || is_flushed;
         if last.is_some_and(|last| last > holds || last < holds && !is_written) {
             let (url, last) = (case.url(number), last.unwrap_or_default());
             let how =

@@ -33,6 +33,8 @@ pub enum Profile {
     Moves,
     /// Directed: viewers change pages with `POST` and read them again, among ordinary faults.
     Writes,
+    /// Directed: many sites without faults, of which one purges in bulk.
+    Sites,
 }
 
 impl Profile {
@@ -40,16 +42,22 @@ impl Profile {
     pub const ALL: [Profile; 4] =
         [Profile::Calm, Profile::Ordinary, Profile::Heavy, Profile::Correlated];
     /// The profiles with one fixed course of events, which random faults would cause too rarely.
-    pub const DIRECTED: [Profile; 8] = [
+    pub const DIRECTED: [Profile; 9] = [
         Profile::Comeback,
         Profile::Recovery,
         Profile::Restarts,
         Profile::Orders,
         Profile::Outages,
         Profile::Keys,
+        Profile::Sites,
         Profile::Moves,
         Profile::Writes,
     ];
+
+    /// Whether its runs have no faults.
+    pub(crate) const fn is_calm(self) -> bool {
+        matches!(self, Profile::Calm | Profile::Sites)
+    }
 
     /// The profile's name on the command line.
     pub const fn as_str(self) -> &'static str {
@@ -64,6 +72,7 @@ impl Profile {
             Profile::Orders => "orders",
             Profile::Outages => "outages",
             Profile::Keys => "keys",
+            Profile::Sites => "sites",
             Profile::Moves => "moves",
             Profile::Writes => "writes",
         }
