@@ -103,6 +103,7 @@ tests:
       - {series: 'shoal_raft_is_leader{instance="a"}', values: '0x60'}
       - {series: 'shoal_raft_is_leader{instance="b"}', values: '1x9 _x50'}
       - {series: 'shoal_fenced{instance="a"}', values: '0x10 1x50'}
+      - {series: 'shoal_raft_log_failing{instance="a"}', values: '0x10 1x50'}
       - {series: 'shoal_purges_total{level="fenced",outcome="unknown"}', values: '0x12 1x48'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -110,6 +111,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="ShoalNoLeader"}', value: 1}
           - {labels: '{alertname="ShoalFenced"}', value: 1}
+          - {labels: '{alertname="ShoalRaftLogFailing"}', value: 1}
           - {labels: '{alertname="ShoalNodeDown"}', value: 1}
           - {labels: '{alertname="ShoalPurgesShort"}', value: 1}
 

@@ -87,6 +87,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is fenced: it checks every copy with the origin"
           description: "It cannot reach the leader. Check its network connections, and the voters."
+      - alert: ShoalRaftLogFailing
+        expr: shoal_raft_log_failing == 1
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its log, and does not vote"
+          description: "Free space on its disk; /readyz has the cause. Stop no other voter until then."
       - alert: ShoalNodeDown
         expr: up{job="shoal"} == 0
         for: 2m

@@ -95,6 +95,8 @@ impl Newcomer {
 async fn wrong_beginnings(stage: &Stage) -> Result<()> {
     let second = Newcomer::new(stage, "mid-eu-9").joining(stage, "mid-eu-1").forming();
     second.run().await?.refuses(&["mid-eu-1", "already runs", "without --bootstrap"])?;
+    let edge = Newcomer::new(stage, "edge-eu-1").forming();
+    edge.run().await?.refuses(&["only an edge", "regional or shield", "--seed"])?;
     let lost = Newcomer::new(stage, "mid-eu-9");
     lost.run().await?.refuses(&["not in a mesh", "--seed", "--bootstrap"])
 }

@@ -40,11 +40,12 @@ pub fn upkeep(
     node: &Node,
     rules: Rules,
     count: impl Fn(&mut Facts) + Send + 'static,
-) -> [BoxFuture<'static, ()>; 7] {
-    let Node { group, neighbours, follow, .. } = node.clone();
-    let host = follow.host.clone();
+) -> [BoxFuture<'static, ()>; 8] {
+    let Node { group, gossip, neighbours, follow } = node.clone();
+    let (host, supervised) = (follow.host.clone(), group.clone());
     [
-        voters::look_after(group.clone(), neighbours.clone(), host, rules).boxed(),
+        voters::look_after(group.clone(), (neighbours.clone(), gossip), host, rules).boxed(),
+        async move { supervised.supervise().await }.boxed(),
         succession::watch(group.clone(), follow.replica.clone()).boxed(),
         outdated::watch(group, follow.replica.clone()).boxed(),
         flushes::log(follow.replica.clone()).boxed(),
@@ -61,6 +62,7 @@ async fn publish(node: Node, count: impl Fn(&mut Facts) + Send) {
         let role = group.role();
         facts.applied = follow.replica.applied();
         facts.votes = role.voter;
+        facts.log_fault = group.fault();
         facts.leads = role.leads.then_some(role.term);
         if round % COUNTS_EVERY == 0 {
             facts.lease = follow.lease_age();

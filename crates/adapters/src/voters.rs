@@ -6,22 +6,24 @@ use std::sync::{Arc, Mutex, PoisonError};
 use consensus::Group;
 use consensus::autopilot::{self, Candidate, Rules};
 use follow::{Host, Members, Peer};
+use membership::Gossip;
 use model::{Instance, Moment};
 
 /// Adjusts the set of voters whenever this node leads, for as long as it runs.
 pub(crate) async fn look_after(
     group: Group,
-    members: Arc<dyn Members>,
+    (members, gossip): (Arc<dyn Members>, Arc<Gossip>),
     host: Arc<dyn Host>,
     rules: Rules,
 ) {
-    let roster = Roster { members, host: host.clone(), seen: Mutex::default() };
+    let roster = Roster { members, gossip, host: host.clone(), seen: Mutex::default() };
     autopilot::run(group, Arc::new(roster), rules, move || host.now()).await;
 }
 
 /// The roster for the autopilot: which nodes may vote, which are alive, and since when.
 struct Roster {
     members: Arc<dyn Members>,
+    gossip: Arc<Gossip>,
     host: Arc<dyn Host>,
     /// Whether each node was alive when last seen, and since when.
     seen: Mutex<BTreeMap<Instance, (bool, Moment)>>,
@@ -33,7 +35,10 @@ impl autopilot::Roster for Roster {
         let peers = self.members.peers();
         let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
         seen.retain(|instance, _| peers.iter().any(|peer| peer.instance == *instance));
-        let candidate = |peer: Peer| {
+        let heard = self.gossip.heard();
+        let candidate = |mut peer: Peer| {
+            // A node that cannot write its log is as useless to the group as a dead one.
+            peer.alive &= heard.get(&peer.name).is_none_or(|heard| heard.facts.log_fault.is_none());
             let entry = seen.entry(peer.instance).or_insert((peer.alive, now));
             if entry.0 != peer.alive {
                 *entry = (peer.alive, now);

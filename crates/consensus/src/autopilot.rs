@@ -5,10 +5,10 @@
 //! failure of either would stop the group. Failures never shrink the group below three, only a
 //! shorter roster does.
 //!
-//! A new voter is promoted before the one it replaces is removed, and only once it has the log. The
-//! group grows by two voters at a time, so that it has an even number only for one step. Voters are
-//! spread over the regions. No voter is removed if that would leave fewer living voters than a
-//! quorum.
+//! A new voter is promoted once it has the log, and before the one it replaces is removed, unless
+//! that one has left the roster. The group grows by two voters at a time, so that it has an even
+//! number only briefly. Voters are spread over the regions. No voter is removed if that would leave
+//! fewer living voters than a quorum.
 
 mod decide;
 mod run;

@@ -13,10 +13,11 @@ use std::fs::{self, File, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
+use wire::gossip::LogFault;
 
 use crate::error::ConsensusError;
 use crate::mark::Mark;
@@ -73,7 +74,7 @@ impl Disk {
         let medium = Medium::memory(name, memory);
         let tree = |name| match &medium {
             Medium::Memory(_, memory) => Tree::Memory(memory.clone(), name),
-            Medium::Directory(_) => unreachable!("it was just made of memory"),
+            Medium::Directory(..) => unreachable!("it was just made of memory"),
         };
         let trees = [tree("facts"), tree("log"), tree("journal")];
         Disk::serve(medium, trees, None, Mark::none())
@@ -140,6 +141,17 @@ impl Disk {
     /// The record of what the log must still contain when it is opened again.
     pub(crate) fn mark(&self) -> &Mark {
         &self.files.mark
+    }
+
+    /// When the database file was created, since 1970, if the file system records that.
+    pub(crate) fn created(&self) -> Option<Duration> {
+        let created = self.files.open.as_ref()?.log.metadata().ok()?.created().ok()?;
+        created.duration_since(UNIX_EPOCH).ok()
+    }
+
+    /// Whether the database was created just now, whatever files lie beside it.
+    pub(crate) fn is_new(&self) -> bool {
+        self.files.open.as_ref().is_some_and(|open| !open.db.was_recovered())
     }
 
     /// Lets a caller observe when the directory is closed.
@@ -212,7 +224,7 @@ fn open(directory: PathBuf) -> Result<Arc<Disk>, ConsensusError> {
     let tree = |name| db.open_tree(name).map_err(|error| refused(&directory, error));
     let trees = [(*db).clone(), tree("log")?, tree("journal")?].map(Tree::Sled);
     let open = Open { db, log, _lock: lock };
-    Ok(Disk::serve(Medium::Directory(directory), trees, Some(open), mark))
+    Ok(Disk::serve(directory.as_path().into(), trees, Some(open), mark))
 }
 
 /// Syncs the files and directories of a new database, so that they survive a crash, and opens our
@@ -234,12 +246,19 @@ fn settle(directory: &Path, home: &Path, db: &sled::Db) -> io::Result<File> {
 fn refused(directory: &Path, error: sled::Error) -> ConsensusError {
     let directory = directory.to_owned();
     match error {
+        sled::Error::Io(source) if is_damage(&source) => {
+            ConsensusError::Damaged { directory, source }
+        }
         sled::Error::Io(source) => ConsensusError::Directory { directory, source },
         other => {
             let source = io::Error::new(io::ErrorKind::InvalidData, other);
             ConsensusError::Damaged { directory, source }
         }
     }
+}
+
+fn is_damage(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof)
 }
 
 /// Runs one sync at a time for all requests that arrived before it. Ends with the last [`Disk`].
@@ -255,7 +274,8 @@ async fn keep_durable(medium: Medium, files: Arc<Files>, mut requests: mpsc::Rec
             let outcome = medium.blocking(move || files.sync()).await;
             failure = outcome.err().map(|error| (error.kind(), error.to_string()));
             if let Some((_, reason)) = &failure {
-                tracing::error!(reason, "the disk under the log failed, this node stops voting");
+                tracing::error!(reason, "the log could not be written");
+                medium.fault().set(LogFault::Io);
             }
         }
         for report in waiting {
@@ -311,7 +331,7 @@ mod tests {
         fs::write(sled.join("conf"), "this is no configuration at all").unwrap();
         let refusal = Disk::open(home.path()).await.err().unwrap();
         assert!(matches!(refusal, ConsensusError::Damaged { .. }), "{refusal:?}");
-        assert!(refusal.to_string().contains("move the directory away"), "{refusal}");
+        assert!(refusal.is_loss() && refusal.to_string().contains("is damaged"), "{refusal}");
         assert!(fs::read_to_string(sled.join("conf")).unwrap().contains("at all"));
     }
 

@@ -1,13 +1,15 @@
 //! Errors, one variant for each thing that a caller or an operator can do about it.
 //!
 //! [`ConsensusError`] is about a data directory, [`ProposeError`] about a command, [`ChangeError`]
-//! about a change of the membership. Never react to any of them by deleting a directory
-//! automatically: a voter that forgets its vote can elect two leaders.
+//! about a change of the membership. After [`ConsensusError::is_loss`] a node needs a new id: a
+//! voter that forgets its vote can elect two leaders, and one that forgets an entry loses a purge.
 
 use std::io;
 use std::path::{Path, PathBuf};
 
 use model::Instance;
+
+use crate::identity::Distrust;
 
 /// Why a group or its journal cannot be opened or kept.
 #[derive(Debug, thiserror::Error)]
@@ -28,16 +30,21 @@ pub enum ConsensusError {
         directory: PathBuf,
     },
     /// The content of the directory cannot be read.
-    #[error(
-        "the log in {directory} is damaged: move the directory away and start again, so that this \
-         node joins the mesh again and gets the log from the other nodes"
-    )]
+    #[error("the log in {directory} is damaged")]
     Damaged {
         /// The data directory.
         directory: PathBuf,
         /// What is damaged.
         #[source]
         source: io::Error,
+    },
+    /// The log must not be used under this id.
+    #[error("the log in {directory} {why}")]
+    Distrusted {
+        /// The data directory.
+        directory: PathBuf,
+        /// The reason.
+        why: Distrust,
     },
     /// The disk failed while in use. Nothing written afterwards is trusted.
     #[error("the disk under {directory} failed: check its health and the free space, then restart")]
@@ -79,6 +86,11 @@ pub enum ConsensusError {
 }
 
 impl ConsensusError {
+    /// Whether the log is lost to its id, so that the node can only continue as a new member.
+    pub fn is_loss(&self) -> bool {
+        matches!(self, ConsensusError::Damaged { .. } | ConsensusError::Distrusted { .. })
+    }
+
     /// The error to show an operator for an I/O error in `directory`.
     pub(crate) fn met(directory: &Path, source: io::Error) -> ConsensusError {
         let directory = directory.to_owned();

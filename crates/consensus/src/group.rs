@@ -5,12 +5,16 @@
 //! term. So a proposal only enters the log if a quorum answered recently: on a disconnected leader,
 //! proposals fail at their deadline and the log does not grow.
 //!
-//! After a disk failure a group stops, and reports that in its [`Role`].
+//! After a disk failure a group stops, and reports that in its [`Role`] and as its fault.
+
+mod inbound;
+mod session;
+mod supervise;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -19,21 +23,20 @@ use model::limits::COMMAND_BYTES_MAX;
 use openraft::error::{CheckIsLeaderError, ClientWriteError, InitializeError, RaftError};
 use openraft::{ChangeMembers, EmptyNode, LogIdOptionExt, Raft};
 use tokio::sync::{Semaphore, watch};
-use tokio::task::JoinHandle;
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 
 use crate::disk::{self, Disk};
 use crate::error::{ChangeError, ConsensusError, ProposeError};
+use crate::identity::Claim;
 use crate::journal::Journal;
-use crate::log_store::LogStore;
-use crate::machine::{Machine, Replica};
+use crate::machine::Machine;
 use crate::medium::MemoryDisk;
-use crate::network::{Network, Wires};
+use crate::network::Network;
 use crate::raft::TypeConfig;
 use crate::role::{self, Role};
-use crate::rpc::{Answer, Message, Part, Refusal};
 use crate::timings::Timings;
-use crate::transfer::{Assembly, Progress};
+use crate::transfer::Assembly;
+use session::Session;
 
 /// Proposals in progress at once; further ones wait.
 const PROPOSALS_MAX: usize = 1_024;
@@ -45,6 +48,8 @@ pub struct Options {
     pub directory: PathBuf,
     /// The instance of this directory, which is the node's Raft id.
     pub me: Instance,
+    /// Whether that id was used before.
+    pub claim: Claim,
     /// Heartbeat and election times; the same on every node.
     pub timings: Timings,
 }
@@ -57,15 +62,20 @@ pub struct Group {
 
 struct Inner {
     options: Options,
-    raft: Raft<TypeConfig>,
+    ports: Ports,
+    session: RwLock<Arc<Session>>,
     journal: Journal,
-    committed: Arc<AtomicU64>,
     retired: AtomicBool,
-    roles: watch::Receiver<Role>,
-    watcher: JoinHandle<()>,
+    stands_aside: AtomicBool,
+    is_lost: watch::Sender<bool>,
+    roles: watch::Sender<Role>,
     assembly: Mutex<Assembly>,
     places: Semaphore,
-    directory_in_use: Weak<()>,
+}
+
+struct Ports {
+    machine: Arc<dyn Machine>,
+    network: Arc<dyn Network>,
 }
 
 impl Group {
@@ -97,56 +107,38 @@ impl Group {
         machine: Arc<dyn Machine>,
         network: Arc<dyn Network>,
     ) -> Result<Group, ConsensusError> {
-        let Options { directory, me, timings } = options.clone();
-        let config = timings.config()?;
-        let directory_in_use = disk.occupancy();
-        let met = |error| ConsensusError::met(&directory, error);
-        let log = LogStore::open(disk.clone()).map_err(met)?;
-        let replica = Replica::open(disk.medium(), machine).await?;
-        let journal = Journal::open(disk).await?;
-        let committed = log.committed();
-        let wires = Wires::new(network, timings);
-        let raft = Raft::new(me.0, config, wires, log, replica).await.map_err(|fatal| {
-            // openraft only reads the log here, so that is what failed.
-            let source = std::io::Error::new(std::io::ErrorKind::InvalidData, fatal);
-            ConsensusError::met(&directory, source)
-        })?;
-        // openraft answers this after its first metrics, so no role is read before them.
-        raft.with_raft_state(|_| ()).await.map_err(|_| ConsensusError::Stopped)?;
-        let patience = timings.election_max;
-        let now = Role::of(&raft.metrics().borrow(), committed.load(Ordering::Acquire), patience);
-        let (seats, roles) = watch::channel(now);
-        let watcher = role::publish(raft.metrics(), seats, committed.clone(), patience);
+        let (ports, roles) = (Ports { machine, network }, watch::Sender::default());
+        let (session, journal) = Session::begin(disk, &options, &ports, &roles).await?;
         let inner = Inner {
             options,
-            raft,
+            ports,
+            session: RwLock::new(Arc::new(session)),
             journal,
-            committed,
             retired: AtomicBool::new(false),
+            stands_aside: AtomicBool::new(false),
+            is_lost: watch::Sender::new(false),
             roles,
-            watcher: tokio::spawn(watcher),
             assembly: Mutex::default(),
             places: Semaphore::new(PROPOSALS_MAX),
-            directory_in_use,
         };
         Ok(Group { inner: Arc::new(inner) })
     }
 
     /// Forms a mesh with this node as its only voter; on return it leads.
     pub async fn bootstrap(&self) -> Result<(), ConsensusError> {
-        let Options { directory, me, timings } = &self.inner.options;
+        let Options { directory, me, timings, .. } = &self.inner.options;
         let already = || ConsensusError::AlreadyMember { directory: directory.clone() };
         if !self.inner.journal.is_empty() {
             return Err(already());
         }
-        match self.inner.raft.initialize(BTreeSet::from([me.0])).await {
+        match self.raft().initialize(BTreeSet::from([me.0])).await {
             Ok(()) => {}
             Err(RaftError::APIError(InitializeError::NotAllowed(_))) => return Err(already()),
             Err(RaftError::APIError(InitializeError::NotInMembers(_)) | RaftError::Fatal(_)) => {
                 return Err(ConsensusError::Stopped);
             }
         }
-        let wait = self.inner.raft.wait(Some(timings.election_max * 10));
+        let wait = self.raft().wait(Some(timings.election_max * 10));
         let led = wait.metrics(|metrics| metrics.state.is_leader(), "the founder leads").await;
         led.map(drop).map_err(|_| ConsensusError::Stopped)
     }
@@ -163,42 +155,25 @@ impl Group {
         timeout(deadline, self.agree(command)).await.unwrap_or(Err(ProposeError::NoQuorum))
     }
 
-    /// Handles a message and returns the answer. The caller has authenticated `from` as its sender.
-    pub async fn receive(&self, from: Instance, message: Bytes) -> Bytes {
-        self.assembly().drop_stale(Instant::now());
-        let answer = match Message::decode(&message) {
-            Err(_) => Answer::Refused(Refusal::Malformed),
-            Ok(message) => match message.refusal(from) {
-                Some(refusal) => Answer::Refused(refusal),
-                None => self.hear(from, message).await,
-            },
-        };
-        match &answer {
-            Answer::Refused(Refusal::Stopped) => {}
-            Answer::Refused(refusal) => tracing::warn!(%refusal, "refused a raft message"),
-            Answer::Append(_) | Answer::Vote(_) | Answer::Held(_) | Answer::Ended(_) => {}
-        }
-        answer.encode()
-    }
-
     /// The present role of this node.
     pub fn role(&self) -> Role {
-        if self.inner.retired.load(Ordering::Acquire) {
+        let session = self.session();
+        if self.inner.retired.load(Ordering::Acquire) || session.fault.get().is_some() {
             return Role { stopped: true, ..Role::default() };
         }
-        let committed = self.inner.committed.load(Ordering::Acquire);
-        Role::of(&self.inner.raft.metrics().borrow(), committed, self.patience())
+        let committed = session.committed.load(Ordering::Acquire);
+        Role::of(&session.raft.metrics().borrow(), committed, self.patience())
     }
 
     /// Reports every change of the role, except for log positions, which change with every command.
     pub fn changes(&self) -> watch::Receiver<Role> {
-        self.inner.roles.clone()
+        self.inner.roles.subscribe()
     }
 
     /// Confirms by a round to a quorum that this node leads. Returns an index that includes
     /// everything committed before the call; this node has applied it.
     pub async fn confirm_leadership(&self, deadline: Duration) -> Result<u64, ProposeError> {
-        let confirmed = timeout(deadline, self.inner.raft.ensure_linearizable()).await;
+        let confirmed = timeout(deadline, self.raft().ensure_linearizable()).await;
         match confirmed.map_err(|_| ProposeError::NoQuorum)? {
             Ok(log_id) => Ok(log_id.index().unwrap_or(0)),
             Err(RaftError::APIError(CheckIsLeaderError::ForwardToLeader(forward))) => {
@@ -213,7 +188,7 @@ impl Group {
 
     /// The index up to which `peer` is known to have the log; none unless this node leads.
     pub fn matched(&self, peer: Instance) -> Option<u64> {
-        let metrics = self.inner.raft.metrics();
+        let metrics = self.raft().metrics();
         let metrics = metrics.borrow();
         metrics.replication.as_ref()?.get(&peer.0)?.as_ref().map(|log_id| log_id.index)
     }
@@ -249,29 +224,26 @@ impl Group {
 
     /// The index of the last entry in the Raft log; none on a node that never got any.
     pub fn log_end(&self) -> Option<u64> {
-        self.inner.raft.metrics().borrow().last_log_index
+        self.raft().metrics().borrow().last_log_index
     }
 
     /// Keeps voting, but never becomes a candidate again while the process runs.
     pub fn stand_aside(&self) {
-        self.inner.raft.runtime_config().elect(false);
+        self.inner.stands_aside.store(true, Ordering::Release);
+        self.raft().runtime_config().elect(false);
     }
 
     /// Leaves the group for as long as the process runs: the node no longer votes and knows no
     /// leader. The journal stays usable.
     pub async fn retire(&self) {
         self.inner.retired.store(true, Ordering::Release);
-        if self.inner.raft.shutdown().await.is_err() {
-            tracing::warn!("the raft group had already failed");
-        }
+        self.session().stop().await;
     }
 
     /// Stops the group. The directory is closed once every clone and journal is dropped too.
     pub async fn shutdown(self) {
-        if self.inner.raft.shutdown().await.is_err() {
-            tracing::warn!("the raft group had already failed");
-        }
-        let in_use = self.inner.directory_in_use.clone();
+        self.session().stop().await;
+        let in_use = self.session().directory_in_use.clone();
         drop(self);
         disk::released(&in_use).await;
     }
@@ -281,10 +253,18 @@ impl Group {
         self.inner.options.me
     }
 
+    fn session(&self) -> Arc<Session> {
+        self.inner.session.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    fn raft(&self) -> Raft<TypeConfig> {
+        self.session().raft.clone()
+    }
+
     async fn agree(&self, command: Bytes) -> Result<(u64, Bytes), ProposeError> {
         let _place = self.inner.places.acquire().await.map_err(|_| ProposeError::Stopped)?;
         self.await_quorum().await?;
-        match self.inner.raft.client_write(command).await {
+        match self.raft().client_write(command).await {
             Ok(written) => Ok((written.log_id.index, written.data)),
             Err(RaftError::APIError(ClientWriteError::ForwardToLeader(forward))) => {
                 Err(ProposeError::NotLeader { leader: self.other(forward.leader_id) })
@@ -297,7 +277,7 @@ impl Group {
     }
 
     async fn await_quorum(&self) -> Result<(), ProposeError> {
-        let mut metrics = self.inner.raft.metrics();
+        let mut metrics = self.raft().metrics();
         loop {
             {
                 let now = metrics.borrow_and_update();
@@ -316,44 +296,13 @@ impl Group {
         }
     }
 
-    async fn hear(&self, from: Instance, message: Message) -> Answer {
-        let stopped = Answer::Refused(Refusal::Stopped);
-        match message {
-            Message::Append(append) => {
-                self.inner.raft.append_entries(append).await.map_or(stopped, Answer::Append)
-            }
-            Message::Vote(request) => {
-                self.inner.raft.vote(request).await.map_or(stopped, Answer::Vote)
-            }
-            Message::Snapshot(part) => self.hear_part(from, part).await.unwrap_or(stopped),
-        }
-    }
-
-    /// None if the group has stopped.
-    async fn hear_part(&self, from: Instance, part: Part) -> Option<Answer> {
-        let vote = part.vote;
-        let present = self.inner.raft.with_raft_state(|state| *state.vote_ref()).await.ok()?;
-        if vote < present {
-            return Some(Answer::Ended(present));
-        }
-        let progress = self.assembly().add(Instant::now(), from, part);
-        match progress {
-            Err(refusal) => Some(Answer::Refused(refusal)),
-            Ok(Progress::Held(held)) => Some(Answer::Held(held)),
-            Ok(Progress::Whole(snapshot)) => {
-                let installed = self.inner.raft.install_full_snapshot(vote, snapshot).await;
-                installed.ok().map(|response| Answer::Ended(response.vote))
-            }
-        }
-    }
-
     async fn change(
         &self,
         change: ChangeMembers<u64, EmptyNode>,
         deadline: Duration,
     ) -> Result<(), ChangeError> {
         // A voter that loses its vote stays as a learner, so that it learns of the change.
-        let changed = timeout(deadline, self.inner.raft.change_membership(change, true)).await;
+        let changed = timeout(deadline, self.raft().change_membership(change, true)).await;
         match changed.map_err(|_| ChangeError::NoQuorum)? {
             Ok(_) => Ok(()),
             Err(RaftError::APIError(ClientWriteError::ForwardToLeader(forward))) => {
@@ -374,22 +323,9 @@ impl Group {
     fn patience(&self) -> Duration {
         self.inner.options.timings.election_max
     }
-
-    fn assembly(&self) -> MutexGuard<'_, Assembly> {
-        self.inner.assembly.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
-impl Drop for Inner {
-    /// openraft's tasks hold each other, so a group dropped without a shutdown is stopped here.
-    fn drop(&mut self) {
-        self.watcher.abort();
-        let raft = self.raft.clone();
-        if let Ok(runtime) = tokio::runtime::Handle::try_current() {
-            runtime.spawn(async move { raft.shutdown().await });
-        }
-    }
-}
-
+#[cfg(test)]
+mod loss_tests;
 #[cfg(test)]
 mod tests;

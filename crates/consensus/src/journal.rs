@@ -19,7 +19,8 @@ use crate::snapshot_file::SnapshotFile;
 /// The journal of one data directory. Clones share it.
 #[derive(Clone)]
 pub struct Journal {
-    inner: Arc<Inner>,
+    /// None while the directory is closed after a fault.
+    inner: Arc<Mutex<Option<Arc<Inner>>>>,
 }
 
 struct Inner {
@@ -54,7 +55,8 @@ impl Journal {
     /// Opens the journal in `disk`, and removes what a crash left incomplete.
     pub(crate) async fn open(disk: Arc<Disk>) -> Result<Journal, ConsensusError> {
         let file = disk.medium().file("journal.snapshot");
-        let journal = Journal { inner: Arc::new(Inner { disk, file, ends: Mutex::default() }) };
+        let inner = Arc::new(Inner { disk, file, ends: Mutex::default() });
+        let journal = Journal { inner: Arc::new(Mutex::new(Some(inner))) };
         journal.blocking(Inner::recover).await?;
         Ok(journal)
     }
@@ -67,7 +69,8 @@ impl Journal {
     /// Appends entries in order. Those that are there already are skipped; a gap is an error. They
     /// are not durable yet.
     pub fn append(&self, entries: &[(u64, Bytes)]) -> Result<(), ConsensusError> {
-        let mut ends = self.inner.ends();
+        let inner = self.inner()?;
+        let mut ends = inner.ends();
         for (index, entry) in entries {
             match ends.last {
                 Some(last) if *index <= last => continue,
@@ -76,8 +79,7 @@ impl Journal {
                 }
                 Some(_) | None => {}
             }
-            records::put(&self.inner.disk.journal, *index, entry)
-                .map_err(|error| self.inner.met(error))?;
+            records::put(&inner.disk.journal, *index, entry).map_err(|error| inner.met(error))?;
             ends.last = Some(*index);
         }
         Ok(())
@@ -91,22 +93,41 @@ impl Journal {
 
     /// Returns once everything appended is durable.
     pub async fn flush(&self) -> Result<(), ConsensusError> {
-        self.inner.disk.durable().await.map_err(|error| self.inner.met(error))
+        let inner = self.inner()?;
+        inner.disk.durable().await.map_err(|error| inner.met(error))
     }
 
     /// Whether the journal never had any content.
     pub fn is_empty(&self) -> bool {
-        self.inner.ends().last.is_none()
+        self.inner().is_ok_and(|inner| inner.ends().last.is_none())
+    }
+
+    /// Lets go of the directory; calls fail with [`ConsensusError::Stopped`] from now on.
+    pub(crate) fn close(&self) {
+        *self.slot() = None;
+    }
+
+    /// Continues with the same directory, which `reopened` has opened again.
+    pub(crate) fn continue_with(&self, reopened: &Journal) {
+        *self.slot() = reopened.inner().ok();
+    }
+
+    fn inner(&self) -> Result<Arc<Inner>, ConsensusError> {
+        self.slot().clone().ok_or(ConsensusError::Stopped)
+    }
+
+    fn slot(&self) -> MutexGuard<'_, Option<Arc<Inner>>> {
+        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     async fn blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Inner) -> io::Result<T> + Send + 'static,
     ) -> Result<T, ConsensusError> {
-        let inner = self.inner.clone();
-        let medium = self.inner.disk.medium();
-        let outcome = medium.blocking(move || work(&inner)).await;
-        outcome.map_err(|error| self.inner.met(error))
+        let inner = self.inner()?;
+        let shared = inner.clone();
+        let outcome = inner.disk.medium().blocking(move || work(&shared)).await;
+        outcome.map_err(|error| inner.met(error))
     }
 }
 
@@ -186,7 +207,7 @@ mod tests {
     }
 
     async fn reopen(home: &tempfile::TempDir, journal: Journal) -> Journal {
-        let occupancy = journal.inner.disk.occupancy();
+        let occupancy = journal.inner().unwrap().disk.occupancy();
         drop(journal);
         crate::disk::released(&occupancy).await;
         open(home).await
@@ -233,16 +254,16 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_damaged_record_names_the_directory_and_the_way_out() {
+    async fn a_damaged_record_names_the_directory_and_counts_as_a_loss() {
         let home = tempfile::tempdir().unwrap();
         let journal = open(&home).await;
         journal.append(&entries(1..=3)).unwrap();
-        let tree = &journal.inner.disk.journal;
+        let tree = &journal.inner().unwrap().disk.journal;
         let (key, _) = tree.range::<[u8; 10]>(..).nth(1).unwrap().unwrap();
         tree.insert(&key, b"garbage that is no record").unwrap();
         let error = journal.load().await.unwrap_err();
         let text = error.to_string();
         assert!(text.contains(&*home.path().to_string_lossy()), "{text}");
-        assert!(text.contains("move the directory away"), "{text}");
+        assert!(error.is_loss(), "{text}");
     }
 }

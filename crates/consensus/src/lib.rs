@@ -12,9 +12,12 @@
 //! disks, a remaining one can continue alone (`recovery`).
 
 pub mod autopilot;
+pub mod compaction;
 mod disk;
 mod error;
+mod fault;
 mod group;
+mod identity;
 mod journal;
 mod log_store;
 mod machine;
@@ -25,6 +28,7 @@ mod raft;
 mod records;
 mod recovery;
 mod role;
+mod rollback;
 mod rpc;
 mod snapshot_file;
 mod timings;
@@ -36,6 +40,7 @@ mod mesh;
 
 pub use error::{ChangeError, ConsensusError, ProposeError};
 pub use group::{Group, Options};
+pub use identity::{Claim, Distrust};
 pub use journal::{Journal, Kept};
 pub use machine::Machine;
 pub use medium::MemoryDisk;

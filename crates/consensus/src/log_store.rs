@@ -14,12 +14,14 @@ use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use model::Instance;
 use openraft::storage::{LogFlushed, RaftLogStorage};
 use openraft::{AnyError, LogIdOptionExt, LogState, OptionalSend, RaftLogReader, StorageIOError};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use wire::codec;
 
+use crate::compaction::Sizes;
 use crate::disk::Disk;
 use crate::mark::Height;
 use crate::raft::{Entry, LogId, StorageError, TypeConfig, Vote};
@@ -39,12 +41,16 @@ const PURGED: &str = "purged";
 pub(crate) struct LogStore {
     disk: Arc<Disk>,
     committed: Arc<AtomicU64>,
+    sizes: Sizes,
+    /// The id that must be elected again before it leads.
+    follower: Option<Instance>,
 }
 
 impl LogStore {
     /// Opens the log in `disk`, and removes what a crash left incomplete.
     pub(crate) fn open(disk: Arc<Disk>) -> io::Result<LogStore> {
-        let log = LogStore { disk, committed: Arc::default() };
+        let log =
+            LogStore { disk, committed: Arc::default(), sizes: Sizes::default(), follower: None };
         if let Some(index) = records::drop_torn_end(&log.disk.entries)? {
             tracing::warn!(index, "dropped a log entry that a crash cut short");
         }
@@ -54,9 +60,37 @@ impl LogStore {
         let vote = log.fact(VOTE)?.unwrap_or_default();
         let next = log.log_state()?.last_log_id.next_index();
         log.disk.mark().check(Height { vote, next })?;
+        for record in records::scan(&log.disk.entries, 0) {
+            let (index, record) = record?;
+            log.sizes.append(index, record.len());
+        }
         let committed = log.fact::<LogId>(COMMITTED)?;
         log.committed.store(committed.map_or(0, |id| id.index), Ordering::Release);
         Ok(log)
+    }
+
+    /// Makes `me` win an election before it leads again. openraft would let a former leader go on
+    /// in its term: with an older copy of its log, it would give other entries the same ids.
+    pub(crate) fn as_follower(self, me: Instance) -> LogStore {
+        LogStore { follower: Some(me), ..self }
+    }
+
+    /// Whether there never was a vote or an entry.
+    pub(crate) fn is_empty(&self) -> io::Result<bool> {
+        Ok(self.fact::<Vote>(VOTE)?.is_none() && self.log_state()?.last_log_id.is_none())
+    }
+
+    /// Checks that the entries which were removed from the log are in the `snapshot`.
+    pub(crate) fn check_snapshot(&self, snapshot: Option<LogId>) -> io::Result<()> {
+        match self.fact::<LogId>(PURGED)?.index() > snapshot.index() {
+            true => Err(hole(snapshot.next_index())),
+            false => Ok(()),
+        }
+    }
+
+    /// The sizes of the entries.
+    pub(crate) fn sizes(&self) -> Sizes {
+        self.sizes.clone()
     }
 
     /// The index up to which this node knows the log to be committed.
@@ -129,7 +163,9 @@ impl LogStore {
     fn write(&self, entries: impl IntoIterator<Item = Entry>) -> io::Result<()> {
         for entry in entries {
             let index = entry.log_id.index;
-            records::put(&self.disk.entries, index, &codec::encode(&entry))?;
+            let record = codec::encode(&entry);
+            records::put(&self.disk.entries, index, &record)?;
+            self.sizes.append(index, record.len());
             self.disk.mark().appended(index + 1);
         }
         Ok(())
@@ -137,6 +173,7 @@ impl LogStore {
 
     fn forget_through(&self, log_id: LogId) -> io::Result<()> {
         self.state(PURGED, &log_id)?;
+        self.sizes.remove_through(log_id.index);
         records::remove_through(&self.disk.entries, log_id.index)
     }
 }
@@ -186,7 +223,14 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, StorageError> {
-        self.fact(VOTE).map_err(|error| StorageIOError::read_vote(AnyError::new(&error)).into())
+        let vote = self.fact::<Vote>(VOTE);
+        let vote = vote.map_err(|error| StorageIOError::read_vote(AnyError::new(&error)))?;
+        Ok(vote.map(|vote| match self.follower {
+            Some(me) if vote.leader_id().voted_for() == Some(me.0) => {
+                Vote::new(vote.leader_id().term, me.0)
+            }
+            Some(_) | None => vote,
+        }))
     }
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), StorageError> {
@@ -215,6 +259,7 @@ impl RaftLogStorage<TypeConfig> for LogStore {
     }
 
     async fn truncate(&mut self, log_id: LogId) -> Result<(), StorageError> {
+        self.sizes.remove_from(log_id.index);
         let disk = self.disk.clone();
         let remove = move || {
             disk.mark().lower(log_id.index, || records::remove_from(&disk.entries, log_id.index))
@@ -250,132 +295,4 @@ fn unvoted(error: io::Error) -> StorageError {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::path::Path;
-
-    use bytes::Bytes;
-    use openraft::storage::RaftLogStorageExt;
-    use openraft::testing::{StoreBuilder, Suite};
-    use openraft::{CommittedLeaderId, EntryPayload};
-
-    use super::*;
-    use crate::machine::Replica;
-    use crate::medium::MemoryDisk;
-    use crate::mesh::Tape;
-
-    struct Builder;
-
-    impl StoreBuilder<TypeConfig, LogStore, Replica, tempfile::TempDir> for Builder {
-        async fn build(&self) -> Result<(tempfile::TempDir, LogStore, Replica), StorageError> {
-            let home = tempfile::tempdir().unwrap();
-            let disk = Disk::open(home.path()).await.unwrap();
-            let replica = Replica::open(disk.medium(), Arc::new(Tape::default())).await.unwrap();
-            Ok((home, LogStore::open(disk).unwrap(), replica))
-        }
-    }
-
-    struct InMemory;
-
-    impl StoreBuilder<TypeConfig, LogStore, Replica, ()> for InMemory {
-        async fn build(&self) -> Result<((), LogStore, Replica), StorageError> {
-            let disk = Disk::in_memory(Path::new("here"), &MemoryDisk::default());
-            let replica = Replica::open(disk.medium(), Arc::new(Tape::default())).await.unwrap();
-            Ok(((), LogStore::open(disk).unwrap(), replica))
-        }
-    }
-
-    fn entry_at(index: u64, bytes: usize) -> Entry {
-        let payload = EntryPayload::Normal(Bytes::from(vec![7; bytes]));
-        Entry { log_id: LogId::new(CommittedLeaderId::new(1, 1), index), payload }
-    }
-
-    async fn reopened(home: &tempfile::TempDir, log: LogStore) -> LogStore {
-        let occupancy = log.disk.occupancy();
-        drop(log);
-        crate::disk::released(&occupancy).await;
-        LogStore::open(Disk::open(home.path()).await.unwrap()).unwrap()
-    }
-
-    /// The same promise as for snapshots: see `machine`.
-    #[test]
-    fn the_bytes_of_an_entry_on_disk_are_pinned() {
-        let word = |word: u64| word.to_le_bytes().to_vec();
-        let id = [vec![codec::VERSION], word(1), word(1), word(5)].concat();
-        let normal = [id, vec![1, 0, 0, 0], word(2), vec![7, 7]].concat();
-        assert_eq!(codec::encode(&entry_at(5, 2)), normal);
-        assert!(codec::decode::<Entry>(&normal, 1_024).unwrap() == entry_at(5, 2));
-    }
-
-    #[test]
-    fn it_passes_openrafts_own_storage_tests() {
-        Suite::test_all(Builder).unwrap();
-        Suite::test_all(InMemory).unwrap();
-    }
-
-    #[tokio::test]
-    async fn vote_log_and_marks_survive_reopening() {
-        let home = tempfile::tempdir().unwrap();
-        let mut log = LogStore::open(Disk::open(home.path()).await.unwrap()).unwrap();
-        let vote = Vote::new(3, 9);
-        log.save_vote(&vote).await.unwrap();
-        log.blocking_append((1..=9).map(|index| entry_at(index, 10))).await.unwrap();
-        log.save_committed(Some(entry_at(7, 0).log_id)).await.unwrap();
-        log.truncate(entry_at(9, 0).log_id).await.unwrap();
-        log.purge(entry_at(2, 0).log_id).await.unwrap();
-
-        let mut log = reopened(&home, log).await;
-        assert_eq!(log.read_vote().await.unwrap(), Some(vote));
-        assert_eq!(log.committed().load(Ordering::Acquire), 7);
-        let state = log.get_log_state().await.unwrap();
-        assert_eq!(state.last_purged_log_id, Some(entry_at(2, 0).log_id));
-        assert_eq!(state.last_log_id, Some(entry_at(8, 0).log_id));
-        assert_eq!(log.try_get_log_entries(..).await.unwrap().len(), 6);
-    }
-
-    #[tokio::test]
-    async fn a_log_with_a_missing_entry_is_not_replicated() {
-        let home = tempfile::tempdir().unwrap();
-        let mut log = LogStore::open(Disk::open(home.path()).await.unwrap()).unwrap();
-        log.blocking_append((1..=9).map(|index| entry_at(index, 10))).await.unwrap();
-        log.purge(entry_at(2, 0).log_id).await.unwrap();
-        assert!(log.limited_get_log_entries(2, 6).await.unwrap().is_empty());
-        let (five, _) = log.disk.entries.range(5u64.to_be_bytes()..).next().unwrap().unwrap();
-        log.disk.entries.remove(&five).unwrap();
-        assert_eq!(log.limited_get_log_entries(3, 5).await.unwrap().len(), 2);
-        assert!(log.limited_get_log_entries(3, 9).await.is_err());
-        assert!(log.limited_get_log_entries(5, 9).await.is_err());
-    }
-
-    #[tokio::test]
-    async fn a_log_that_silently_lost_its_end_is_damaged() {
-        let home = tempfile::tempdir().unwrap();
-        let mut log = LogStore::open(Disk::open(home.path()).await.unwrap()).unwrap();
-        log.blocking_append((1..=9).map(|index| entry_at(index, 10))).await.unwrap();
-        log.truncate(entry_at(8, 0).log_id).await.unwrap();
-        let mut log = reopened(&home, log).await;
-        log.blocking_append([entry_at(8, 10)]).await.unwrap();
-        records::remove_from(&log.disk.entries, 8).unwrap();
-        let disk = log.disk.clone();
-        drop(log);
-        let error = LogStore::open(disk).err().unwrap();
-        assert_eq!(error.kind(), io::ErrorKind::InvalidData);
-        assert!(error.to_string().contains("entries before 9"), "{error}");
-    }
-
-    #[tokio::test]
-    async fn an_append_message_stays_small_but_always_holds_an_entry() {
-        let home = tempfile::tempdir().unwrap();
-        let mut log = LogStore::open(Disk::open(home.path()).await.unwrap()).unwrap();
-        let large = model::limits::COMMAND_BYTES_MAX;
-        let sizes = [10, large, 400_000, 400_000, 400_000, 10];
-        let entries: Vec<Entry> = (0..).zip(sizes).map(|(at, size)| entry_at(at, size)).collect();
-        log.blocking_append(entries.clone()).await.unwrap();
-        for (from, count) in [(0, 1), (1, 1), (2, 2), (4, 2)] {
-            let read = log.limited_get_log_entries(from, 6).await.unwrap();
-            assert_eq!(read.len(), count, "from {from}");
-        }
-        assert!(log.try_get_log_entries(0..6).await.unwrap() == entries);
-        let blobs = home.path().join("sled/blobs");
-        assert_eq!(std::fs::read_dir(blobs).unwrap().count(), 0, "sled never syncs its blobs");
-    }
-}
+mod tests;

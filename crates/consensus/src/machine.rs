@@ -9,6 +9,7 @@
 //! A snapshot is on disk before openraft learns of it, so the log before it may be purged.
 
 use std::io;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
@@ -68,6 +69,7 @@ struct Shelf {
     medium: Medium,
     file: SnapshotFile,
     newest: Mutex<Option<LogId>>,
+    bytes: Arc<AtomicU64>,
 }
 
 impl Replica {
@@ -77,12 +79,14 @@ impl Replica {
         machine: Arc<dyn Machine>,
     ) -> Result<Replica, ConsensusError> {
         let (directory, file) = (medium.directory(), medium.file("raft.snapshot"));
-        let shelf = Arc::new(Shelf { medium: medium.clone(), file, newest: Mutex::default() });
+        let (newest, bytes) = Default::default();
+        let shelf = Arc::new(Shelf { medium: medium.clone(), file, newest, bytes });
         let met = |error| ConsensusError::met(directory, error);
         let Some(saved) = shelf.clone().load().await.map_err(met)? else {
             let membership = StoredMembership::default();
             return Ok(Replica { machine, shelf, applied: None, membership });
         };
+        shelf.bytes.store(saved.state.len() as u64, Ordering::Relaxed);
         let state = State { index: saved.index, bytes: saved.state };
         install(medium, machine.clone(), state).await.map_err(|error| {
             ConsensusError::Snapshot { directory: directory.to_owned(), reason: error.to_string() }
@@ -90,9 +94,12 @@ impl Replica {
         let SnapshotMeta { last_log_id: applied, last_membership: membership, .. } = saved.meta;
         Ok(Replica { machine, shelf, applied, membership })
     }
-}
 
-impl Replica {
+    /// The size of the stored snapshot.
+    pub(crate) fn snapshot_bytes(&self) -> Arc<AtomicU64> {
+        self.shelf.bytes.clone()
+    }
+
     /// Saves `state`, which contains `log_id`, and the membership `members`: the next start begins
     /// with them. The machine is not changed.
     pub(crate) async fn begin_at(
@@ -232,6 +239,7 @@ impl Shelf {
             }
             self.file.replace(&saved)?;
             *newest = saved.meta.last_log_id;
+            self.bytes.store(saved.state.len() as u64, Ordering::Relaxed);
             Ok(())
         };
         medium.blocking(keep).await

@@ -11,6 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 
+use crate::fault::Fault;
 use crate::snapshot_file::SnapshotFile;
 
 /// A disk in memory. Clones share it.
@@ -41,6 +42,20 @@ impl MemoryDisk {
         MemoryDisk { content: Arc::new(Mutex::new(content)) }
     }
 
+    /// Flips a bit in the stored entry or snapshot that `choice` selects, or loses everything if
+    /// there is none.
+    pub fn corrupt(&self, choice: usize) {
+        let Content { trees, files, .. } = &mut *self.lock();
+        let entries = trees.get_mut("log").into_iter().flat_map(BTreeMap::values_mut);
+        let mut values: Vec<&mut Bytes> = entries.chain(files.values_mut()).collect();
+        let Some(at) = choice.checked_rem(values.len()) else { return trees.clear() };
+        let mut bytes = values[at].to_vec();
+        if let Some(last) = bytes.last_mut() {
+            *last ^= 1;
+        }
+        *values[at] = bytes.into();
+    }
+
     fn lock(&self) -> MutexGuard<'_, Content> {
         self.content.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -51,6 +66,7 @@ impl MemoryDisk {
 pub(crate) struct Memory {
     disk: MemoryDisk,
     user: u64,
+    fault: Fault,
 }
 
 impl Memory {
@@ -68,7 +84,7 @@ impl Memory {
 #[derive(Clone, Debug)]
 pub(crate) enum Medium {
     /// Files and sled.
-    Directory(PathBuf),
+    Directory(PathBuf, Fault),
     /// Memory, with a name that stands for a directory in messages.
     Memory(PathBuf, Memory),
 }
@@ -78,20 +94,30 @@ impl Medium {
     pub(crate) fn memory(name: &Path, disk: &MemoryDisk) -> Medium {
         disk.detach();
         let user = disk.lock().user;
-        Medium::Memory(name.to_owned(), Memory { disk: disk.clone(), user })
+        Medium::Memory(
+            name.to_owned(),
+            Memory { disk: disk.clone(), user, fault: Fault::default() },
+        )
     }
 
     /// The directory, for messages.
     pub(crate) fn directory(&self) -> &Path {
         match self {
-            Medium::Directory(directory) | Medium::Memory(directory, _) => directory,
+            Medium::Directory(directory, _) | Medium::Memory(directory, _) => directory,
+        }
+    }
+
+    /// The first failure since it was opened.
+    pub(crate) fn fault(&self) -> Fault {
+        match self {
+            Medium::Directory(_, fault) | Medium::Memory(_, Memory { fault, .. }) => fault.clone(),
         }
     }
 
     /// A file that is always replaced as a whole.
     pub(crate) fn file(&self, name: &'static str) -> SnapshotFile {
         match self {
-            Medium::Directory(directory) => SnapshotFile::at(directory, name),
+            Medium::Directory(directory, _) => SnapshotFile::at(directory, name),
             Medium::Memory(_, memory) => SnapshotFile::in_memory(memory.clone(), name),
         }
     }
@@ -102,9 +128,10 @@ impl Medium {
         work: impl FnOnce() -> io::Result<T> + Send + 'static,
     ) -> io::Result<T> {
         match self {
-            Medium::Directory(_) => {
+            Medium::Directory(_, fault) => {
                 let done = tokio::task::spawn_blocking(work).await;
-                done.unwrap_or_else(|panic| Err(io::Error::other(panic)))
+                let done = done.unwrap_or_else(|panic| Err(io::Error::other(panic)));
+                done.inspect_err(|error| fault.note_if_full(error))
             }
             Medium::Memory(..) => work(),
         }
@@ -113,6 +140,6 @@ impl Medium {
 
 impl From<&Path> for Medium {
     fn from(directory: &Path) -> Medium {
-        Medium::Directory(directory.to_owned())
+        Medium::Directory(directory.to_owned(), Fault::default())
     }
 }

@@ -16,7 +16,7 @@ use tempfile::TempDir;
 use tokio::time::timeout;
 use wire::codec;
 
-use crate::{Group, Machine, Network, Options, Role, Timings, Unreachable};
+use crate::{Claim, Group, Machine, Network, Options, Role, Timings, Unreachable};
 
 /// The longest that a test waits for anything.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
@@ -100,7 +100,7 @@ impl Links {
     /// Opens a node on `home`.
     pub(crate) async fn open(&self, number: u64, home: Arc<TempDir>, timings: Timings) -> Node {
         let (me, tape) = (Instance(number), Arc::new(Tape::default()));
-        let options = Options { directory: data(&home), me, timings };
+        let options = options(&home, me, timings);
         let group = Group::open(options, tape.clone(), self.end(number)).await.unwrap();
         self.inner.groups.write().unwrap().push((me, group.clone()));
         self.inner.cut.write().unwrap().remove(&me);
@@ -193,6 +193,12 @@ pub(crate) fn quick() -> Timings {
         part: PATIENCE,
         snapshot_every_entries: 5_000,
     }
+}
+
+/// The options for a node on `home`, whose id is new if the directory is.
+pub(crate) fn options(home: &TempDir, me: Instance, timings: Timings) -> Options {
+    let claim = if data(home).exists() { Claim::UsedOrCopied } else { Claim::New };
+    Options { directory: data(home), me, claim, timings }
 }
 
 /// The data directory of a node.

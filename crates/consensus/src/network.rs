@@ -26,6 +26,7 @@ use openraft::{EmptyNode, EntryPayload, OptionalSend, RaftNetwork, RaftNetworkFa
 use tokio::task::JoinSet;
 
 use crate::raft::{LogId, Snapshot, TypeConfig, Vote};
+use crate::rollback::Confirmed;
 use crate::rpc::{Answer, Message, Refusal};
 use crate::timings::Timings;
 use crate::transfer;
@@ -70,6 +71,7 @@ pub(crate) struct Wires {
     network: Arc<dyn Network>,
     timings: Timings,
     transfers: Arc<AtomicU64>,
+    confirmed: Confirmed,
 }
 
 /// A client for one peer and one session.
@@ -78,6 +80,7 @@ pub(crate) struct Wire {
     timings: Timings,
     transfers: Arc<AtomicU64>,
     large: Option<LargeAppend>,
+    confirmed: Confirmed,
 }
 
 #[derive(Clone)]
@@ -100,7 +103,7 @@ type SnapshotError = StreamingError<TypeConfig, Fatal<u64>>;
 
 impl Wires {
     pub(crate) fn new(network: Arc<dyn Network>, timings: Timings) -> Wires {
-        Wires { network, timings, transfers: Arc::default() }
+        Wires { network, timings, transfers: Arc::default(), confirmed: Confirmed::default() }
     }
 }
 
@@ -113,6 +116,7 @@ impl RaftNetworkFactory<TypeConfig> for Wires {
             timings: self.timings,
             transfers: self.transfers.clone(),
             large: None,
+            confirmed: self.confirmed.clone(),
         }
     }
 }
@@ -123,11 +127,16 @@ impl RaftNetwork<TypeConfig> for Wire {
         append: Append,
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<u64>, RpcError> {
+        let sent = self.confirmed.send(self.link.to, &append);
         let answered = match command_bytes(&append) > LARGE_APPEND_BYTES {
             false => self.link.append(append, option.hard_ttl()).await,
             true => self.append_large(append, option.hard_ttl()).await,
         };
-        answered.map_err(unreachable_rpc)
+        let answer = answered.map_err(unreachable_rpc)?;
+        if self.confirmed.is_contradicted(sent, &answer) {
+            self.report_rollback(sent.vote, option.hard_ttl()).await.map_err(unreachable_rpc)?;
+        }
+        Ok(answer)
     }
 
     async fn vote(
@@ -167,6 +176,19 @@ impl RaftNetwork<TypeConfig> for Wire {
 }
 
 impl Wire {
+    /// Tells the follower to give up its id, and makes it count as unreachable. An older release
+    /// does not know the message, and is sent the entries again.
+    async fn report_rollback(&self, vote: Vote, timeout: Duration) -> Result<(), Unreachable> {
+        tracing::error!(peer = %self.link.to, "a follower has lost entries that it acknowledged");
+        match self.link.ask(&Message::RolledBack(vote), timeout).await? {
+            Answer::Refused(Refusal::Malformed) => {
+                self.confirmed.forget(self.link.to);
+                Ok(())
+            }
+            other => Err(self.link.unexpected(&other)),
+        }
+    }
+
     async fn append_large(
         &mut self,
         append: Append,

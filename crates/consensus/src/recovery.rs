@@ -18,6 +18,7 @@ use openraft::{CommittedLeaderId, LogIdOptionExt, Membership};
 
 use crate::disk::{self, Disk};
 use crate::error::ConsensusError;
+use crate::identity::{Claim, Distrust, Stamp};
 use crate::journal::Journal;
 use crate::log_store::LogStore;
 use crate::machine::{Machine, Replica};
@@ -131,7 +132,19 @@ impl Remains {
         let unwritten = |error: StorageError| io::Error::other(error);
         founded.await.map_err(|error| met(&self.directory, unwritten(error)))?;
         self.journal.replace(index, state).await?;
-        self.disk.durable().await.map_err(|error| met(&self.directory, error))?;
+        self.confirm(me).await
+    }
+
+    /// Why `me` could not start with this log, if it could not.
+    pub fn distrust(&self, me: Instance) -> Result<Option<Distrust>, ConsensusError> {
+        let found = Stamp::read(&self.disk).map_err(|error| met(&self.directory, error))?;
+        Ok(Stamp::of(me, &self.disk).check(Claim::Used, found, false).err())
+    }
+
+    /// Declares that this log has everything that `me` ever acknowledged, and closes the directory.
+    pub async fn confirm(self, me: Instance) -> Result<(), ConsensusError> {
+        let written = Stamp::of(me, &self.disk).write(&self.disk).await;
+        written.map_err(|error| met(&self.directory, error))?;
         self.close().await;
         Ok(())
     }
@@ -166,8 +179,8 @@ fn unread(error: StorageError) -> io::Error {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Role;
     use crate::mesh::{self, Links, Node, PATIENCE, Tape};
-    use crate::{Options, Role};
 
     /// The first index of the new epoch.
     const NEXT_EPOCH: u64 = 1 << 48;
@@ -292,8 +305,7 @@ mod tests {
         let refusal = Remains::open(&mesh::data(&home), Arc::new(Tape::default())).await;
         assert!(matches!(refusal.err(), Some(ConsensusError::InUse { .. })));
         assert!(held.voters().is_empty() && held.term() == 0);
-        let options =
-            Options { directory: mesh::data(&home), me: Instance(1), timings: mesh::quick() };
+        let options = mesh::options(&home, Instance(1), mesh::quick());
         let network = Links::default().end(1);
         let opened = crate::Group::open(options, Arc::new(Tape::default()), network).await;
         assert!(matches!(opened.err(), Some(ConsensusError::InUse { .. })));

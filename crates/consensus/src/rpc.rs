@@ -19,6 +19,8 @@ pub(crate) enum Message {
     Append(AppendEntriesRequest<TypeConfig>),
     Vote(VoteRequest<u64>),
     Snapshot(Part),
+    /// The leader with this vote has seen the receiver lose entries that it had acknowledged.
+    RolledBack(Vote),
 }
 
 /// What a peer answers.
@@ -77,6 +79,7 @@ impl Message {
             Message::Append(append) => (&append.vote, true),
             Message::Vote(request) => (&request.vote, false),
             Message::Snapshot(part) => (&part.vote, true),
+            Message::RolledBack(vote) => (vote, true),
         };
         if vote.leader_id().voted_for() != Some(from.0) {
             return Some(Refusal::NotTheSender);

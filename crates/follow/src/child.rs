@@ -192,7 +192,8 @@ fn spoken_of(down: &Down) -> Option<LogPosition> {
 fn shelve(node: &Follow, first: LogPosition, entries: &[Bytes]) {
     let last = node.shelf.last();
     let next = LogPosition::new(last.epoch(), last.index() + 1);
-    if next == first && node.shelf.entries() < SHELF_ENTRIES_MAX {
+    let has_room = node.shelf.entries() < SHELF_ENTRIES_MAX && !node.shelf.needs_snapshot();
+    if next == first && has_room {
         node.shelf.append(first, entries);
     } else if first.index() + entries.len() as u64 > next.index() || first.epoch() > next.epoch() {
         let (position, snapshot) = node.replica.snapshot();

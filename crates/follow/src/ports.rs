@@ -153,6 +153,10 @@ pub trait Shelf: Send + Sync {
     fn last(&self) -> LogPosition;
     /// The number of entries stored since the last snapshot.
     fn entries(&self) -> u64;
+    /// Whether a snapshot should be stored in place of further entries, however few there are.
+    fn needs_snapshot(&self) -> bool {
+        false
+    }
     /// Stores the entries that follow [`Shelf::last`].
     fn append(&self, first: LogPosition, entries: &[Bytes]);
     /// Stores a snapshot in place of everything before it.

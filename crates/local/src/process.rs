@@ -95,6 +95,21 @@ impl Process {
         self.program = program.to_owned();
     }
 
+    /// Sets or replaces the flag `--name` from the next start on.
+    pub fn set_flag(&mut self, name: &str, value: impl std::fmt::Display) {
+        let start = format!("--{name}=");
+        self.arguments.retain(|argument| !argument.starts_with(&start));
+        self.arguments.push(format!("{start}{value}"));
+    }
+
+    /// Gives it another address for peers from the next start on.
+    pub fn relocate(&mut self) -> anyhow::Result<()> {
+        self.mesh_address = SocketAddr::from((self.spec.address, ports::free()?));
+        self.set_flag("listen", self.mesh_address);
+        self.set_flag("advertise", self.mesh_address);
+        Ok(())
+    }
+
     /// Everything that it has logged.
     pub fn log(&self) -> anyhow::Result<String> {
         std::fs::read_to_string(&self.log).with_context(|| self.log.display().to_string())

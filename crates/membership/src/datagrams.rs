@@ -29,6 +29,11 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 pub trait Datagrams: Send + Sync {
     /// Sends `message` to the node that advertises `to`. Never waits: drops what it cannot take.
     fn cast(&self, to: SocketAddr, message: Bytes);
+
+    /// The address at which `member` is reached now.
+    fn address_of(&self, member: &model::Member) -> SocketAddr {
+        member.address
+    }
 }
 
 /// A message and the advertised address of its sender.
@@ -45,6 +50,11 @@ pub(crate) struct DatagramSocket {
 }
 
 impl DatagramSocket {
+    /// The address at which `member` is reached now.
+    pub(crate) fn address_of(&self, member: &model::Member) -> SocketAddr {
+        self.datagrams.address_of(member)
+    }
+
     /// A socket that sends through `datagrams` and receives from `inbox`.
     pub(crate) fn new(datagrams: Arc<dyn Datagrams>, inbox: mpsc::Receiver<Datagram>) -> Self {
         let (inbox, (beginnings, digest)) = (Arc::new(Mutex::new(inbox)), Default::default());

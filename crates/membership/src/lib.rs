@@ -7,6 +7,7 @@
 //! socket, and never decides who owns a key.
 
 pub mod liveness;
+mod addresses;
 pub mod datagrams;
 mod beginnings;
 mod digest;
@@ -15,6 +16,7 @@ mod life;
 pub mod members;
 pub mod mesh;
 
+pub use addresses::Addresses;
 pub use datagrams::Datagrams;
 pub use facts::{Heard, Hearsay};
 pub use liveness::{Liveness, Sign};

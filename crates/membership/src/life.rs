@@ -159,7 +159,7 @@ impl Life {
         let next = silent().find(|member| Some(&member.name) > last.as_ref());
         let next = next.or_else(|| silent().next());
         if let Some(member) = next {
-            handle.gossip(member.address)?;
+            handle.gossip(self.socket.address_of(member))?;
         }
         Ok(next.map(|member| member.name.clone()))
     }

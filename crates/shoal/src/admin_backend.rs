@@ -302,11 +302,14 @@ impl admin::Backend for AdminBackend {
         if state.member(&self.me.name).is_none_or(|listed| listed.instance != self.me.instance) {
             return waiting("this node has not joined the mesh yet");
         }
-        if !self.follow.is_caught_up() {
-            return waiting(match self.group.role().stopped {
-                true => "the disk under the log failed: free space on it, then restart this node",
-                false => "catching up with the log",
-            });
+        let fault =
+            self.group.fault().map(|fault| format!("this node does not vote, since {fault}"));
+        match (self.follow.is_caught_up(), fault) {
+            (false, fault) => {
+                return waiting(fault.as_deref().unwrap_or("catching up with the log"));
+            }
+            (true, Some(fault)) => return Readiness::Impaired(fault),
+            (true, None) => {}
         }
         let resting = self.store.disks().into_iter().find_map(|disk| match disk.condition {
             Condition::Resting(reason) => Some((disk.directory, reason)),
@@ -331,6 +334,7 @@ impl admin::Backend for AdminBackend {
             disk_reads: all(|disk| disk.reads),
             disk_written_bytes: all(|disk| disk.written_bytes),
             disk_dropped: all(|disk| disk.dropped),
+            log_failing: self.group.fault().is_some().into(),
             disks_failing: all(|disk| matches!(disk.condition, Condition::Resting(_)).into()),
             store_bytes: self.store.memory().bytes(),
             store_objects: self.store.memory().len() as u64,

@@ -27,6 +27,7 @@ use wire::protocol::Protocols;
 pub(crate) use self::tracing::TracingSettings;
 use self::tracing::TracingTable;
 use crate::command::run_node::Arguments;
+use crate::node::advertise::Advertise;
 use crate::telemetry::{Log, LogForm, LogLevel};
 use access_logs::LogsTable;
 use admin::{AdminSettings, AdminTable};
@@ -81,7 +82,7 @@ pub(crate) struct File {
 #[serde(deny_unknown_fields)]
 struct MeshTable {
     listen: Option<SocketAddr>,
-    advertise: Option<SocketAddr>,
+    advertise: Option<Advertise>,
     lease_seconds: Option<u64>,
     recheck_seconds: Option<u64>,
     purge_records: Option<usize>,
@@ -177,7 +178,7 @@ pub(crate) struct Config {
     /// UDP address for peers.
     pub(crate) listen: SocketAddr,
     /// The address that peers connect to, if not `listen`.
-    pub(crate) advertise: Option<SocketAddr>,
+    pub(crate) advertise: Option<Advertise>,
     /// TCP address for viewers.
     pub(crate) http: SocketAddr,
     /// TCP address for viewers who use TLS, if any.

@@ -3,6 +3,7 @@
 //! The order matters: no request is accepted before everything that is needed to answer it has
 //! started.
 
+pub(crate) mod advertise;
 mod allocator;
 mod background;
 mod belonging;
@@ -11,11 +12,15 @@ pub(crate) mod directory;
 pub(crate) mod foundation;
 mod join;
 mod leaving;
+pub(crate) mod lost_log;
+pub(crate) mod member_file;
 mod name_server;
 pub(crate) mod keyring;
 pub(crate) mod news;
 mod orders;
 pub(crate) mod renewal;
+pub(crate) mod restart;
+mod seeds;
 pub(crate) mod services;
 mod session_keys;
 pub(crate) mod vault;
@@ -28,6 +33,8 @@ use std::time::Duration;
 use anyhow::Context;
 use futures_util::FutureExt;
 use gateway::{CertificateFiles, Certificates, SessionKeys, Shutdown, WatchedCertificate};
+use rustix::process::Signal;
+use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -39,6 +46,7 @@ use crate::files;
 use certificates::{Sources, Supply};
 use foundation::Foundation;
 use local::signals;
+use restart::Restart;
 use services::Services;
 
 /// How long to wait at the end, so that the last messages to other nodes can leave.
@@ -53,6 +61,8 @@ const LAST_WRITES: Duration = Duration::from_secs(5);
 /// Runs a node until it is told to stop.
 pub(crate) async fn run(config: Config) -> anyhow::Result<()> {
     let stop = signals::stop()?;
+    // A file size limit must fail a write, like a full disk, and not kill the process.
+    let _too_large = signal(SignalKind::from_raw(Signal::XFSZ.as_raw()))?;
     let countries = Atlas::read(config.countries_file.as_deref())?;
     let limits = files::fit(config.limits);
     let doors = viewers::Doors::open(&config)?;
@@ -63,13 +73,12 @@ pub(crate) async fn run(config: Config) -> anyhow::Result<()> {
     let dns = name_server.as_ref().map(name_server::NameServer::address);
 
     let foundation = Foundation::lay(&config).await?;
-    join::check_bootstrap(&config, &foundation.links, &foundation.replica).await?;
+    let entrance = join::Entrance::of(&config, &foundation).await?;
     let services =
         Services::begin(&config, &foundation, countries.clone(), admin, doors.https_port()).await?;
 
     let mut tasks = JoinSet::new();
-    let entrance = join::Entrance::of(&config, &foundation);
-    tasks.spawn(join::enter(entrance, foundation.links.clone(), services.follow.clone()));
+    stay_in_mesh(&mut tasks, &config, &foundation, entrance, &services.follow);
     tasks.spawn(countries.clone().keep().map(Ok));
     background::start(&mut tasks, &config, &foundation, &services, [http, admin]);
     if let Some(certificates) = doors.certificates {
@@ -96,10 +105,16 @@ pub(crate) async fn run(config: Config) -> anyhow::Result<()> {
         "node started"
     );
 
+    let mut better_mesh = None;
     let ended = tokio::select! {
         biased;
         () = stop => Ok(()),
         failed = first_failure(&mut tasks) => Err(failed),
+        peer = foundation.directory.better_mesh() => {
+            tracing::warn!(%peer, "this node formed an empty mesh, but there is one: joining that");
+            better_mesh = Some(peer);
+            Err(Restart.into())
+        }
     };
     tracing::info!("stopping: finishing running responses");
     closing.cancel();
@@ -116,7 +131,26 @@ pub(crate) async fn run(config: Config) -> anyhow::Result<()> {
     finish_writing(&services).await;
     foundation.raft.group.clone().shutdown().await;
     foundation.links.close().await;
-    ended
+    better_mesh.map_or(Ok(()), |peer| lost_log::yield_to(&config.data_dir, peer)).and(ended)
+}
+
+/// Starts the tasks that make this node a member, and keep it one when its log or address changes.
+fn stay_in_mesh(
+    tasks: &mut JoinSet<anyhow::Result<()>>,
+    config: &Config,
+    foundation: &Foundation,
+    entrance: join::Entrance,
+    follow: &Arc<follow::Follow>,
+) {
+    let (me, group) = (foundation.me.clone(), foundation.raft.group.clone());
+    tasks.spawn(entrance.seeds.clone().reconnect(follow.clone()).map(Ok));
+    tasks.spawn(join::enter(entrance, follow.clone()));
+    if let Some(advertise) = config.advertise.clone() {
+        tasks.spawn(advertise.watch(config.listen, me.address));
+    }
+    let (data_dir, replica) = (config.data_dir.clone(), foundation.replica.clone());
+    tasks.spawn(member_file::keep(data_dir, me, group.clone(), replica).map(Ok));
+    tasks.spawn(async move { group.lost().map(|()| Err(Restart.into())).await });
 }
 
 /// How operators' connections are protected.

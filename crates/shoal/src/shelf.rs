@@ -6,11 +6,12 @@
 //! If the queue is full, entries are dropped. `follow` sees the gap in [`Shelf::last`], and then
 //! sends a snapshot.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use consensus::{ConsensusError, Journal};
+use consensus::{ConsensusError, Journal, compaction};
 use follow::Replica;
 use model::LogPosition;
 use model::position::Watermark;
@@ -32,6 +33,11 @@ enum Work {
 pub(crate) struct Shelf {
     last: Watermark,
     entries: AtomicU64,
+    /// The bytes of these entries, and of the snapshot before them.
+    bytes: AtomicU64,
+    snapshot_bytes: AtomicU64,
+    /// Whether the journal lacks entries that were queued, since its disk was full.
+    has_gap: Arc<AtomicBool>,
     queue: mpsc::Sender<Work>,
     _writer: AbortOnDropHandle<()>,
 }
@@ -40,6 +46,8 @@ impl Shelf {
     /// Applies what `journal` holds to `replica`, and continues from there.
     pub(crate) async fn open(journal: Journal, replica: &Replica) -> Result<Shelf, ConsensusError> {
         let kept = journal.load().await?;
+        let bytes = AtomicU64::new(kept.entries.iter().map(|(_, entry)| entry.len() as u64).sum());
+        let snapshot_bytes = kept.snapshot.as_ref().map_or(0, |(_, state)| state.len() as u64);
         let mut last = LogPosition::ZERO;
         let mut readable = true;
         if let Some((index, snapshot)) = kept.snapshot {
@@ -57,9 +65,18 @@ impl Shelf {
             tracing::warn!("the journal does not lead up to the present log: it will be replaced");
         }
         let (queue, work) = mpsc::channel(QUEUE);
-        let writer = AbortOnDropHandle::new(tokio::spawn(write(journal, work)));
+        let has_gap = Arc::<AtomicBool>::default();
+        let writer = AbortOnDropHandle::new(tokio::spawn(write(journal, work, has_gap.clone())));
         let entries = AtomicU64::new(entries);
-        Ok(Shelf { last: Watermark::at(last), entries, queue, _writer: writer })
+        Ok(Shelf {
+            last: Watermark::at(last),
+            entries,
+            bytes,
+            snapshot_bytes: snapshot_bytes.into(),
+            has_gap,
+            queue,
+            _writer: writer,
+        })
     }
 }
 
@@ -76,16 +93,27 @@ impl follow::Shelf for Shelf {
         self.entries.load(Ordering::Relaxed)
     }
 
+    fn needs_snapshot(&self) -> bool {
+        let threshold = compaction::threshold(self.snapshot_bytes.load(Ordering::Relaxed));
+        self.has_gap.load(Ordering::Relaxed) || self.bytes.load(Ordering::Relaxed) > threshold
+    }
+
     fn append(&self, first: LogPosition, entries: &[Bytes]) {
         let count = entries.len() as u64;
         if self.queue.try_send(Work::Append(first, entries.to_vec())).is_ok() {
             self.entries.fetch_add(count, Ordering::Relaxed);
+            let bytes = entries.iter().map(|entry| entry.len() as u64).sum();
+            self.bytes.fetch_add(bytes, Ordering::Relaxed);
             self.last.raise(LogPosition::new(first.epoch(), first.index() + count - 1));
         }
     }
 
     fn replace(&self, position: LogPosition, snapshot: Bytes) {
+        let bytes = snapshot.len() as u64;
         if self.queue.try_send(Work::Replace(position, snapshot)).is_ok() {
+            self.snapshot_bytes.store(bytes, Ordering::Relaxed);
+            self.bytes.store(0, Ordering::Relaxed);
+            self.has_gap.store(false, Ordering::Relaxed);
             self.entries.store(0, Ordering::Relaxed);
             self.last.raise(position);
         }
@@ -94,7 +122,7 @@ impl follow::Shelf for Shelf {
 
 /// Writes the journal, and syncs it only now and then: losing the last entries costs time only,
 /// since the voters have the log on their disks.
-async fn write(journal: Journal, mut work: mpsc::Receiver<Work>) {
+async fn write(journal: Journal, mut work: mpsc::Receiver<Work>, has_gap: Arc<AtomicBool>) {
     let mut flushes = tokio::time::interval(FLUSH);
     flushes.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut unsynced = false;
@@ -111,8 +139,11 @@ async fn write(journal: Journal, mut work: mpsc::Receiver<Work>) {
                 keep(&journal, work).await
             }
         };
-        if let Err(error) = written {
-            tracing::warn!(%error, "the journal was not written: a restart will catch up instead");
+        match written {
+            // The group has reported why its directory is closed.
+            Ok(()) | Err(ConsensusError::Stopped) => {}
+            Err(ConsensusError::Gap { .. }) => has_gap.store(true, Ordering::Relaxed),
+            Err(error) => tracing::warn!(%error, "the journal was not written"),
         }
     }
 }

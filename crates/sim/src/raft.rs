@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use adapters::Applied;
 use bytes::Bytes;
-use consensus::{Group, Machine, MemoryDisk, Options, Unreachable};
+use consensus::{Claim, Group, Machine, MemoryDisk, Options, Unreachable};
 use follow::Replica;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either, select};
@@ -39,7 +39,7 @@ pub(crate) struct Station {
 pub(crate) async fn open(station: &Station, disk: &MemoryDisk) -> Group {
     let scenario = &station.setting.scenario;
     let (me, timings) = (scenario.members[station.node].instance, scenario.timings);
-    let options = Options { directory: PathBuf::from("memory"), me, timings };
+    let options = Options { directory: PathBuf::from("memory"), me, claim: Claim::New, timings };
     let Station { setting, node, replica, .. } = station.clone();
     let witness = move |first: LogPosition, entries: &[Bytes]| {
         setting.history.write().agree(setting.now(), node, (first, entries));

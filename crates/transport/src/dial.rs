@@ -152,7 +152,7 @@ impl Dialler {
         slot.fall(LinkError::Lost(end.clone()), Instant::now(), past);
         if code::is_loss(&end) {
             debug!(peer = %name, %address, %lane, reason = %end, "connection lost");
-            self.presence.report(&name);
+            self.presence.report_at(&name, address);
         }
     }
 
@@ -167,7 +167,7 @@ impl Dialler {
         let (past, pause) = past.failed();
         slot.fall(error, Instant::now() + pause, past);
         if let Some(name) = name {
-            self.presence.report(&name);
+            self.presence.report_at(&name, address);
         }
     }
 

@@ -165,6 +165,9 @@ pub enum LinkError {
         /// The node that answered.
         found: NodeName,
     },
+    /// The node answers, but as another instance than the expected one.
+    #[error("{0} runs on another data directory now")]
+    Replaced(NodeName),
     /// The connection was lost.
     #[error("the connection was lost")]
     Lost(#[source] quinn::ConnectionError),

@@ -16,6 +16,7 @@ use quinn::{Connection, RecvStream, SendStream};
 use rustls::pki_types::CertificateDer;
 use tokio::time::timeout;
 use wire::hello::{Answer, Hello, Lane, PREFIX_BYTES, Prefix, Reason};
+use wire::introduction::Introduction;
 use wire::protocol::{Form, Protocols};
 
 use crate::code;
@@ -56,13 +57,15 @@ pub(crate) async fn introduce(
 ) -> Result<Acquaintance, LinkError> {
     let form = form(connection)?;
     let (mut send, mut receive) = connection.open_bi().await.map_err(LinkError::Lost)?;
-    send.write_all(&us.hello(lane).encode(form, us.protocols)).await?;
+    send.write_all(&us.hello(lane).encode(form, us.protocols, us.directory.introduction())).await?;
     let heard = read(&mut receive, form).await?;
     let agreed = us.agree(form, heard.protocols);
     let protocol = agreed.map_err(|refusal| end(connection, refusal))?;
     match Answer::decode(form, &heard.body).map_err(|_| malformed(connection))? {
         Answer::Welcome(hello) if hello.lane == lane => {
-            us.judge(connection, hello, protocol).map_err(|refusal| end(connection, refusal))
+            let introduction = Introduction::decode_after::<Answer>(&heard.body);
+            let judged = us.judge(connection, hello, protocol, introduction);
+            judged.map_err(|refusal| end(connection, refusal))
         }
         Answer::Welcome(_) => Err(malformed(connection)),
         Answer::Refused { reason, text } => {
@@ -87,18 +90,19 @@ pub(crate) async fn receive(
         Err(refusal) => Err(refusal),
         Ok(protocol) => {
             let hello = Hello::decode(form, &heard.body).map_err(|_| malformed(connection))?;
-            us.judge(connection, hello, protocol)
+            us.judge(connection, hello, protocol, Introduction::decode_after::<Hello>(&heard.body))
         }
     };
     match judged {
         Ok(acquaintance) => {
             let welcome = Answer::Welcome(us.hello(acquaintance.lane));
-            answer(&mut send, welcome.encode(form, us.protocols)).await?;
+            let welcome = welcome.encode(form, us.protocols, us.directory.introduction());
+            answer(&mut send, welcome).await?;
             Ok(acquaintance)
         }
         Err(Refusal { reason, text }) => {
             let refused = Answer::Refused { reason, text: text.clone() };
-            answer(&mut send, refused.encode(form, us.protocols)).await?;
+            answer(&mut send, refused.encode(form, us.protocols, None)).await?;
             // Closing at once could overtake the answer, so the peer closes the connection after
             // reading it.
             let _ = timeout(FAREWELL, connection.closed()).await;
@@ -143,6 +147,7 @@ impl Ourselves {
         connection: &Connection,
         hello: Hello,
         protocol: u16,
+        introduction: Option<Introduction>,
     ) -> Result<Acquaintance, Refusal> {
         let certified = certified(connection).ok_or_else(|| {
             let text = format!("the certificate of {} does not name a node", hello.name);
@@ -151,7 +156,7 @@ impl Ourselves {
         self.compare(&certified.identity, &hello)?;
         let clock = compare_clocks((self.wall)(), hello.wall_unix_ms);
         let address = canonical(connection.remote_address());
-        let peer = PeerIdentity::new(certified, hello.instance, address, protocol);
+        let peer = PeerIdentity::new(certified, hello.instance, address, protocol, introduction);
         let welcomed = self.directory.welcomes(&peer);
         welcomed.map_err(|Refused(text)| Refusal { reason: Reason::Revoked, text })?;
         Ok(Acquaintance { peer, lane: hello.lane, clock })

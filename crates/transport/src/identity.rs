@@ -13,6 +13,7 @@ use std::time::{Duration, SystemTime};
 use model::limits::{CLOCK_SKEW_MAX, IDENTITY_BYTES_MAX};
 use model::{Instance, Invalid, NodeName, Region, Tiers};
 use wire::hello::Mesh;
+use wire::introduction::Introduction;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{ASN1Time, FromDer, X509Certificate};
 
@@ -133,6 +134,8 @@ pub struct PeerIdentity {
     /// The protocol version of the connection: the highest one that both ends support. All messages
     /// for this peer are encoded by it.
     pub protocol: u16,
+    /// What it said of itself when the connection began; older programs say nothing.
+    pub introduction: Option<Introduction>,
 }
 
 impl PeerIdentity {
@@ -146,9 +149,20 @@ impl PeerIdentity {
         instance: Instance,
         address: SocketAddr,
         protocol: u16,
+        introduction: Option<Introduction>,
     ) -> Self {
         let Certified { identity: Identity { mesh, name, region, tiers }, validity } = certified;
-        PeerIdentity { mesh, name, region, tiers, validity, instance, address, protocol }
+        PeerIdentity {
+            mesh,
+            name,
+            region,
+            tiers,
+            validity,
+            instance,
+            address,
+            protocol,
+            introduction,
+        }
     }
 }
 

@@ -54,6 +54,9 @@ pub struct Local {
 pub enum Target {
     /// The node of this name, at its address in the directory.
     Node(NodeName),
+    /// The same, but only if it runs on this data directory. A node that has lost its log comes
+    /// back under its name, and must not answer for what it was.
+    Instance(NodeName, Instance),
     /// Any node of our mesh that answers at this address.
     Seed(SocketAddr),
 }
@@ -61,7 +64,7 @@ pub enum Target {
 impl fmt::Display for Target {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Target::Node(name) => fmt::Display::fmt(name, f),
+            Target::Node(name) | Target::Instance(name, _) => fmt::Display::fmt(name, f),
             Target::Seed(address) => fmt::Display::fmt(address, f),
         }
     }
@@ -190,20 +193,26 @@ impl Links {
     }
 
     async fn link(&self, to: &Target, lane: Lane) -> Result<Arc<Link>, LinkError> {
-        let dialler = &self.0.dialler;
         match to {
-            Target::Seed(address) => dialler.link(*address, lane, None).await,
-            Target::Node(name) => {
-                let address = dialler.presence.us.directory.address_of(name);
-                let address = address.ok_or_else(|| LinkError::Unknown(name.clone()))?;
-                let link = dialler.link(address, lane, Some(name)).await?;
-                if link.peer.name == *name {
-                    return Ok(link);
-                }
-                let (expected, found) = (name.clone(), link.peer.name.clone());
-                Err(LinkError::Elsewhere { address, expected, found })
-            }
+            Target::Seed(address) => self.0.dialler.link(*address, lane, None).await,
+            Target::Node(name) => self.link_to_node(name, lane).await,
+            Target::Instance(name, instance) => match self.link_to_node(name, lane).await? {
+                link if link.peer.instance == *instance => Ok(link),
+                _ => Err(LinkError::Replaced(name.clone())),
+            },
         }
+    }
+
+    async fn link_to_node(&self, name: &NodeName, lane: Lane) -> Result<Arc<Link>, LinkError> {
+        let dialler = &self.0.dialler;
+        let address = dialler.presence.us.directory.address_of(name);
+        let address = address.ok_or_else(|| LinkError::Unknown(name.clone()))?;
+        let link = dialler.link(address, lane, Some(name)).await?;
+        if link.peer.name == *name {
+            return Ok(link);
+        }
+        let (expected, found) = (name.clone(), link.peer.name.clone());
+        Err(LinkError::Elsewhere { address, expected, found })
     }
 }
 

@@ -5,6 +5,7 @@
 //! Neither causes a refusal here.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use model::limits::{FAILURES_QUEUED_MAX, MEMBERS_MAX};
@@ -13,7 +14,7 @@ use tokio::sync::{broadcast, watch};
 use tracing::{error, warn};
 
 use crate::greet::{Acquaintance, Clock, Ourselves};
-use crate::identity::PeerIdentity;
+use crate::identity::{PeerIdentity, canonical};
 use crate::service::Refused;
 
 /// The connected peers of this node.
@@ -80,6 +81,13 @@ impl Presence {
     pub(crate) fn report(&self, name: &NodeName) {
         // Fails only if there is no receiver.
         let _ = self.failures.send(name.clone());
+    }
+
+    /// Reports a failure to reach `name` at `address`, unless the peer has moved from there.
+    pub(crate) fn report_at(&self, name: &NodeName, address: SocketAddr) {
+        if self.us.directory.address_of(name).is_none_or(|now| canonical(now) == address) {
+            self.report(name);
+        }
     }
 
     /// Registers a new connection with a peer.
@@ -176,7 +184,7 @@ mod tests {
         let address = "127.0.0.1:1".parse().unwrap();
         let validity = Validity::of_node(SystemTime::UNIX_EPOCH);
         let certified = Certified { identity, validity };
-        let peer = PeerIdentity::new(certified, Instance(instance), address, 3);
+        let peer = PeerIdentity::new(certified, Instance(instance), address, 3, None);
         Acquaintance { peer, lane: Lane::Control, clock: Clock::Agrees }
     }
 

@@ -14,6 +14,7 @@ use futures_util::future::BoxFuture;
 use model::NodeName;
 use wire::enrol::{Enrolment, Issued};
 use wire::hello::Kind;
+use wire::introduction::Introduction;
 
 use crate::channel::Channel;
 use crate::identity::PeerIdentity;
@@ -30,6 +31,11 @@ pub struct Refused(pub String);
 pub trait Directory: Send + Sync + 'static {
     /// The address of a node, if any is known.
     fn address_of(&self, name: &NodeName) -> Option<SocketAddr>;
+
+    /// What this node says of itself after its hello.
+    fn introduction(&self) -> Option<Introduction> {
+        None
+    }
 
     /// Whether this node accepts a peer. It is called when a connection begins, and again whenever
     /// [`Links::review`](crate::Links::review) is called.

@@ -106,6 +106,37 @@ pub struct Strain {
     pub failing: u16,
 }
 
+/// Why a node does not write its log. It does not vote meanwhile.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum LogFault {
+    /// There is no space; the node continues by itself when there is.
+    #[error("the disk under its log is full: free some space, and it continues by itself")]
+    Full,
+    /// Reading or writing failed for another reason.
+    #[error("it cannot write its log: check the disk, then restart the node")]
+    Io,
+    /// The log lacks something that the node acknowledged.
+    #[error("its log on disk has lost entries: it restarts and joins as a new member")]
+    Lost,
+}
+
+impl LogFault {
+    /// Its name in gossip and in JSON.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            LogFault::Full => "disk_full",
+            LogFault::Io => "io_error",
+            LogFault::Lost => "lost",
+        }
+    }
+
+    /// The fault with this name. One that only a newer program knows counts as an I/O error.
+    pub fn named(name: &str) -> LogFault {
+        let mut known = [LogFault::Full, LogFault::Lost].into_iter();
+        known.find(|fault| fault.as_str() == name).unwrap_or(LogFault::Io)
+    }
+}
+
 /// A lease's age is rounded up to a multiple of this, since every change of a fact costs the whole
 /// mesh a little.
 const LEASE_GRAIN_MS: u128 = 500;
@@ -147,6 +178,8 @@ pub struct Facts {
     pub unreached: Vec<u32>,
     /// Where it answers DNS queries, if it does.
     pub name_server: Vec<IpAddr>,
+    /// Why it does not write its log, if it does not.
+    pub log_fault: Option<LogFault>,
 }
 
 impl Facts {
@@ -181,6 +214,7 @@ impl Facts {
             ("strain", format!("{} {}", self.strain.load, self.strain.failing)),
             ("unreached", write_marks(&self.unreached)),
             ("dns", write_addresses(&self.name_server)),
+            ("log", self.log_fault.map_or("", LogFault::as_str).to_owned()),
         ]
     }
 
@@ -207,6 +241,7 @@ impl Facts {
                 "strain" => facts.strain = read_strain(value),
                 "unreached" => facts.unreached = read_marks(value),
                 "dns" => facts.name_server = read_addresses(value),
+                "log" => facts.log_fault = (!value.is_empty()).then(|| LogFault::named(value)),
                 "certificate" => facts.certificate_expires = value.parse().ok(),
                 _ => {}
             }
@@ -290,6 +325,7 @@ mod tests {
             strain: Strain { load: 64, failing: 5 },
             unreached: vec![1, u32::MAX],
             name_server: vec![[192, 0, 2, 53].into()],
+            log_fault: Some(LogFault::Full),
         };
         let pairs = facts.pairs();
         assert_eq!(Facts::read(pairs.iter().map(|(key, value)| (*key, value.as_str()))), facts);

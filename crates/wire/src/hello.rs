@@ -16,6 +16,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::codec::{self, Malformed};
+use crate::introduction::Introduction;
 use crate::protocol::{Form, Protocols};
 
 /// Bytes of the prefix: the magic, the protocol, and the length of the body, little-endian.
@@ -254,8 +255,8 @@ pub struct Hello {
 
 impl Hello {
     /// Encodes prefix and body, for a node that supports `protocols`.
-    pub fn encode(&self, form: Form, protocols: Protocols) -> Bytes {
-        form.write(protocols, &codec::encode(self))
+    pub fn encode(&self, form: Form, protocols: Protocols, more: Option<Introduction>) -> Bytes {
+        form.write(protocols, &Introduction::after(self, form, more))
     }
 
     /// Decodes a body.
@@ -295,8 +296,8 @@ pub enum Answer {
 
 impl Answer {
     /// Encodes prefix and body, for a node that supports `protocols`.
-    pub fn encode(&self, form: Form, protocols: Protocols) -> Bytes {
-        form.write(protocols, &codec::encode(self))
+    pub fn encode(&self, form: Form, protocols: Protocols, more: Option<Introduction>) -> Bytes {
+        form.write(protocols, &Introduction::after(self, form, more))
     }
 
     /// Decodes a body.
@@ -337,7 +338,7 @@ mod tests {
     const RANGE: (Form, Protocols) = (Form::Range, Protocols::ALL);
 
     fn said(hello: &Hello, (form, protocols): (Form, Protocols)) -> Bytes {
-        hello.encode(form, protocols)
+        hello.encode(form, protocols, None)
     }
 
     #[test]
@@ -363,9 +364,9 @@ mod tests {
         let up_to_3 = Protocols::up_to(3).unwrap();
         assert_eq!(said(&hello(), (Form::Range, up_to_3)), golden.concat());
         let refused = Answer::Refused { reason: Reason::Name, text: "no".into() };
-        let bytes = refused.encode(Form::Range, up_to_3);
+        let bytes = refused.encode(Form::Range, up_to_3, None);
         assert_eq!(bytes[..11], *b"SHOAL\x03\x00\x15\x00\x02\x00");
-        assert_eq!(bytes[11..], refused.encode(Form::Single, Protocols::ALL)[PREFIX_BYTES..]);
+        assert_eq!(bytes[11..], refused.encode(Form::Single, Protocols::ALL, None)[PREFIX_BYTES..]);
     }
 
     #[test]
@@ -390,8 +391,8 @@ mod tests {
             &[2, 0, 19, 0],
             &[1, 1, 0, 0, 0, 2, 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, b'n', b'o'],
         ];
-        assert_eq!(refused.encode(Form::Single, Protocols::ALL), golden.concat());
-        let welcome = Answer::Welcome(hello()).encode(Form::Single, Protocols::ALL);
+        assert_eq!(refused.encode(Form::Single, Protocols::ALL, None), golden.concat());
+        let welcome = Answer::Welcome(hello()).encode(Form::Single, Protocols::ALL, None);
         assert_eq!(welcome[9..14], [1, 0, 0, 0, 0]);
         assert_eq!(welcome[14..], said(&hello(), SINGLE)[10..]);
     }
@@ -405,7 +406,7 @@ mod tests {
             let (_, body) = form.read(prefix, content).unwrap();
             assert_eq!(Hello::decode(form, body).unwrap(), hello());
             let answer = Answer::Welcome(hello());
-            let bytes = answer.encode(form, Protocols::ALL);
+            let bytes = answer.encode(form, Protocols::ALL, None);
             let (prefix, content) = split(&bytes);
             let (_, body) = form.read(prefix, content).unwrap();
             assert_eq!(Answer::decode(form, body).unwrap(), answer);

@@ -11,6 +11,7 @@ pub mod tickets;
 pub mod traffic;
 pub mod routing;
 pub mod hello;
+pub mod introduction;
 pub mod enrol;
 pub mod protocol;
 pub mod log;

@@ -31,6 +31,8 @@ pub struct Readings {
     pub disk_dropped: u64,
     /// The number of disks that the cache goes on without.
     pub disks_failing: u64,
+    /// 1 while the node cannot write its log.
+    pub log_failing: u64,
     /// The number of running fetches into the cache.
     pub fills_running: u64,
     /// The number of open WebSockets.
@@ -83,6 +85,7 @@ pub(super) struct Gauges {
     disk_written_bytes: Counter,
     disk_dropped: Counter,
     disks_failing: Gauge,
+    log_failing: Gauge,
     fills_running: Gauge,
     websockets: Gauge,
     log_epoch: Gauge,
@@ -117,6 +120,7 @@ impl Gauges {
             ("store_objects", "Objects in the cache", &gauges.store_objects),
             ("disk_objects", "Objects on the disks of the cache", &gauges.disk_entries),
             ("disks_failing", "Disks that the cache goes on without", &gauges.disks_failing),
+            ("raft_log_failing", "1 while the node cannot write its log", &gauges.log_failing),
             (
                 "fills_running",
                 "Fetches from which viewers or peers are reading",
@@ -199,6 +203,7 @@ impl Gauges {
             (&self.store_objects, readings.store_objects),
             (&self.disk_entries, readings.disk_entries),
             (&self.disks_failing, readings.disks_failing),
+            (&self.log_failing, readings.log_failing),
             (&self.fills_running, readings.fills_running),
             (&self.websockets, readings.websockets),
             (&self.log_epoch, readings.applied.epoch().into()),

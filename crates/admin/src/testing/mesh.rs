@@ -74,5 +74,6 @@ pub(super) fn node_status(member: &Member) -> NodeStatus {
         protocol: Some(3),
         certificate_expires: Some(1_800_000_000),
         draining: false,
+        log_fault: None,
     }
 }

@@ -23,6 +23,12 @@ pub fn next_step(now: Moment, view: &Seats) -> Option<Step> {
     {
         return Some(Step::Remove(stranger.instance));
     }
+    // Such a voter never answers again. With it, a quorum would need its successor too, and be lost
+    // for good if that one lost its log as well.
+    let has_left = |voter: &&Instance| **voter != view.me && view.candidate(**voter).is_none();
+    if let Some(gone) = view.voters.iter().find(has_left).filter(|gone| view.may_lose(**gone)) {
+        return Some(Step::Remove(*gone));
+    }
     let fit = view.fit_voters(now);
     let wanted = view.wanted(now);
     if fit.len() < wanted {
@@ -262,7 +268,8 @@ mod tests {
             ("then removed", &[1, 2, 3, 5], &[], "1a 2b 3c! 4b 5c", remove(3)),
             ("dead, but not for long", &[1, 2, 3], &[], "1a 2b 3c? 4b 5c", None),
             ("dead, and no spare", &[1, 2, 3], &[], "1a 2b 3c!", None),
-            ("gone from the roster at once", &[1, 2, 3], &[], "1a 2b 4c", add(4)),
+            ("gone from the roster at once", &[1, 2, 3], &[], "1a 2b 4c", remove(3)),
+            ("and replaced afterwards", &[1, 2], &[], "1a 2b 4c", add(4)),
             ("a voter that may not vote", &[1, 2, 3], &[], "1a 2b 3c- 4c", add(4)),
             ("is removed once replaced", &[1, 2, 3, 4], &[], "1a 2b 3c- 4c", remove(3)),
             ("the roster shrank", &[1, 2, 3], &[], "1a 2b", remove(3)),

@@ -4,9 +4,15 @@
 
 use openraft::raft::{AppendEntriesRequest, VoteRequest};
 
+use tokio::time::Instant;
+
 use super::*;
+use crate::log_store::LogStore;
+use crate::machine::Replica;
 use crate::mesh::{self, Links, PATIENCE, Tape};
+use crate::network::Wires;
 use crate::raft::Vote;
+use crate::rpc::{Answer, Message, Refusal};
 
 const SHORT: Duration = Duration::from_millis(700);
 
@@ -135,7 +141,7 @@ async fn a_killed_process_loses_nothing_that_was_agreed() {
     founder.say("and on").await;
 }
 
-fn copy(from: &std::path::Path, to: &std::path::Path) {
+pub(super) fn copy(from: &std::path::Path, to: &std::path::Path) {
     std::fs::create_dir_all(to).unwrap();
     for file in std::fs::read_dir(from).unwrap().map(Result::unwrap) {
         match file.file_type().unwrap().is_dir() {
@@ -159,14 +165,14 @@ async fn a_node_joins_by_snapshot_once_the_log_is_purged() {
     for at in 0..60 {
         founder.say(format!("command {at}")).await;
     }
-    let wait = founder.group.inner.raft.wait(Some(PATIENCE));
+    let wait = founder.group.raft().wait(Some(PATIENCE));
     wait.metrics(|now| now.purged.is_some(), "the log is purged").await.unwrap();
     let commands = founder.tape.commands();
 
     let newcomer = links.open(2, home(), timings).await;
     founder.group.add_learner(newcomer.me, PATIENCE).await.unwrap();
     assert_eq!(newcomer.hears(commands.len()).await.len(), commands.len());
-    assert!(newcomer.group.inner.raft.metrics().borrow().snapshot.is_some());
+    assert!(newcomer.group.raft().metrics().borrow().snapshot.is_some());
     founder.group.promote(newcomer.me, PATIENCE).await.unwrap();
     founder.say("and on").await;
     let all = newcomer.hears(commands.len() + 1).await;
@@ -266,7 +272,8 @@ async fn many_writers_are_served_together() {
 #[tokio::test(start_paused = true)]
 async fn a_disk_in_memory_outlives_its_process_and_belongs_to_the_next() {
     let (disk, links) = (MemoryDisk::default(), Links::default());
-    let options = Options { directory: "here".into(), me: Instance(1), timings: mesh::quick() };
+    let (me, claim, timings) = (Instance(1), Claim::New, mesh::quick());
+    let options = Options { directory: "here".into(), me, claim, timings };
     let tape = Arc::new(Tape::default());
     let open = |tape: Arc<Tape>| {
         let (disk, options, links) = (disk.clone(), options.clone(), links.clone());

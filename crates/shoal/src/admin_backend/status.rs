@@ -27,6 +27,7 @@ pub(super) fn status(backend: &AdminBackend) -> Status {
             if peer.name == backend.me.name {
                 let said = said.get_or_insert_default();
                 said.applied = applied;
+                said.log_fault = backend.group.fault();
                 said.votes = own_role.voter;
                 said.leads = own_role.leads.then_some(own_role.term);
                 said.lease = backend.follow.lease_age();
@@ -97,5 +98,6 @@ fn describe(member: &Member, alive: bool, said: &Facts, head: u64, lease: Durati
         protocol: said.protocol,
         certificate_expires: said.certificate_expires,
         draining: false,
+        log_fault: said.log_fault.map(|fault| fault.as_str().to_owned()),
     }
 }

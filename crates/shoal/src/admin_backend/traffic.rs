@@ -47,15 +47,28 @@ pub(super) fn figures(backend: &AdminBackend, query: TrafficQuery) -> BoxFuture<
     let TrafficQuery { minutes, by } = query;
     let told = ask(backend, Ask::Figures { minutes, by });
     let settings = backend.follow.replica.settings();
+    let log_faults = log_faults(backend);
     async move {
         let figures = told.await.into_iter().map(|(name, region, told)| {
             let Some(Told::Figures(figures)) = told else { return (name, region, None) };
             (name, region, Some(*figures))
         });
         let now = Machine.since_1970();
-        Traffic::of(figures.collect(), query, now).after(settings, now)
+        let mut traffic = Traffic::of(figures.collect(), query, now).after(settings, now);
+        traffic.troubles.splice(0..0, log_faults);
+        traffic
     }
     .boxed()
+}
+
+/// The live nodes that do not write their log.
+fn log_faults(backend: &AdminBackend) -> Vec<admin::view::Trouble> {
+    let live = backend.gossip.facts().into_iter().filter(|(_, (_, is_alive))| *is_alive);
+    let trouble = |(name, (facts, _)): (NodeName, (wire::gossip::Facts, bool))| {
+        let what = format!("node {name} does not vote, since {}", facts.log_fault?);
+        Some(admin::view::Trouble { what, since: None })
+    };
+    live.filter_map(trouble).collect()
 }
 
 pub(super) fn ended(

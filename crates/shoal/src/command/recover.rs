@@ -10,14 +10,15 @@ use std::sync::Arc;
 
 use adapters::{Applied, succession};
 use anyhow::{Context, bail, ensure};
-use consensus::Remains;
+use consensus::{Distrust, Remains};
 use control::State;
 use follow::Replica;
 use model::{Instance, LogPosition, Member};
 use serde_json::json;
 
 use crate::client::Globals;
-use crate::node::directory;
+use crate::node::member_file::MemberFile;
+use crate::node::{directory, lost_log};
 use crate::shelf::Shelf;
 use local::output;
 
@@ -40,13 +41,21 @@ pub(crate) struct Arguments {
     /// Recover the mesh.
     #[arg(long)]
     yes: bool,
+    /// Instead of recovering the mesh, declare that the directory was copied while its node was
+    /// stopped, and that the node has not run on the original since. Never use this for a backup.
+    #[arg(long, conflicts_with_all = ["plan", "yes"])]
+    moved: bool,
 }
 
 /// Runs the command.
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
-    let Arguments { data_dir, plan, yes } = arguments;
+    let Arguments { data_dir, plan, yes, moved } = arguments;
     let replica = Arc::new(Replica::default());
-    let (instance, remains) = open(&data_dir, &replica).await?;
+    let source = source(&data_dir)?;
+    let (instance, remains) = open(&source, &replica).await?;
+    if moved {
+        return confirm_move(instance, remains, (&source, &data_dir), globals).await;
+    }
     let recovery = Recovery::of(instance, &remains, State::clone(&replica.state()))
         .with_context(|| data_dir.display().to_string())?;
     if plan {
@@ -60,12 +69,48 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     ensure!(yes, "nothing was changed: add --yes to recover the mesh like this");
     let at = recovery.at;
     remains.found(instance, at.packed(), wire::codec::encode(&recovery.state)).await?;
+    adopt(&source, &data_dir)?;
     globals.show(&recovery.json(), || format!("recovered: the mesh continues at {at}\n"))?;
     output::note(format!(
         "next: start {} with its usual settings. On every other node that ever voted, first move \
          `raft` and `instance` out of the data directory",
         recovery.survivor.name
     ));
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Where the node's log is: in `lost/` if the node has given it up, and has not joined again.
+fn source(data_dir: &Path) -> anyhow::Result<PathBuf> {
+    let is_rejoining = MemberFile::read(data_dir)?.is_some_and(|member| member.is_rejoining);
+    let lost = data_dir.join(lost_log::LOST);
+    if !is_rejoining || !lost.exists() {
+        return Ok(data_dir.to_owned());
+    }
+    let lock = std::fs::File::open(data_dir.join("raft/lock"));
+    let is_running = lock.is_ok_and(|lock| lock.try_lock().is_err());
+    ensure!(!is_running, "another shoal process is using {}: stop it", data_dir.display());
+    Ok(lost)
+}
+
+/// Makes the log in `source` the one that the node starts with.
+fn adopt(source: &Path, data_dir: &Path) -> anyhow::Result<()> {
+    if source == data_dir { Ok(()) } else { lost_log::put_back(data_dir) }
+}
+
+/// Lets a node use a copy of its log under its old instance.
+async fn confirm_move(
+    instance: Instance,
+    remains: Remains,
+    (source, data_dir): (&Path, &Path),
+    globals: &Globals,
+) -> anyhow::Result<ExitCode> {
+    if let Some(why) = remains.distrust(instance)?.filter(|why| *why != Distrust::Copied) {
+        bail!("the log in {} {why}: --moved is only for an up-to-date copy", source.display());
+    }
+    remains.confirm(instance).await?;
+    adopt(source, data_dir)?;
+    let text = || format!("the node continues as instance {instance}: start it\n");
+    globals.show(&json!({ "instance": instance.to_string() }), text)?;
     Ok(ExitCode::SUCCESS)
 }
 
@@ -114,7 +159,9 @@ impl Recovery {
         let others = remains.voters().iter().filter(|voter| **voter != instance);
         let lost: Vec<_> = others.map(|voter| (*voter, listed(*voter))).collect();
         ensure!(
-            !lost.is_empty() || remains.voters().is_empty(),
+            !lost.is_empty()
+                || remains.voters().is_empty()
+                || remains.distrust(instance)?.is_some(),
             "{} is the only voter, so the mesh needs no recovery: start it",
             survivor.name
         );
@@ -182,7 +229,8 @@ mod tests {
     async fn a_directory_that_is_no_nodes_is_refused_and_left_as_it_is() {
         let home = tempfile::tempdir().unwrap();
         for place in [home.path().to_owned(), home.path().join("nowhere")] {
-            let arguments = Arguments { data_dir: place.clone(), plan: false, yes: true };
+            let arguments =
+                Arguments { data_dir: place.clone(), plan: false, yes: true, moved: false };
             let error = run(arguments, &Globals::default()).await.unwrap_err().to_string();
             assert!(error.contains("expected the data directory of a node"), "{error}");
             assert_eq!(place.exists(), place == home.path());
@@ -193,9 +241,10 @@ mod tests {
     #[tokio::test]
     async fn a_node_that_never_belonged_has_nothing_to_recover() {
         let home = tempfile::tempdir().unwrap();
-        directory::open(home.path()).unwrap();
+        directory::record(home.path(), Instance(1)).unwrap();
         std::fs::create_dir(home.path().join("raft")).unwrap();
-        let arguments = Arguments { data_dir: home.path().to_owned(), plan: true, yes: false };
+        let arguments =
+            Arguments { data_dir: home.path().to_owned(), plan: true, yes: false, moved: false };
         let error = format!("{:#}", run(arguments, &Globals::default()).await.unwrap_err());
         assert!(error.contains("never belonged to a mesh"), "{error}");
     }

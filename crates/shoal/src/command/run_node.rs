@@ -7,6 +7,7 @@ use std::process::ExitCode;
 use model::{NodeName, Region, Tiers};
 
 use crate::config::{Config, Distance};
+use crate::node::advertise::Advertise;
 use crate::telemetry::{self, LogForm, LogLevel};
 
 /// Run a node.
@@ -56,9 +57,9 @@ pub(crate) struct Arguments {
     /// UDP address for peers [default: 0.0.0.0:7400].
     #[arg(long, env = "SHOAL_LISTEN", value_name = "ADDR")]
     pub(crate) listen: Option<SocketAddr>,
-    /// Address under which peers reach the node, if it is not that of --listen.
-    #[arg(long, env = "SHOAL_ADVERTISE", value_name = "ADDR")]
-    pub(crate) advertise: Option<SocketAddr>,
+    /// Address or DNS name under which peers reach the node, if it is not that of --listen.
+    #[arg(long, env = "SHOAL_ADVERTISE", value_name = "HOST:PORT")]
+    pub(crate) advertise: Option<Advertise>,
     /// TCP address for viewers [default: 0.0.0.0:8080].
     #[arg(long, env = "SHOAL_HTTP", value_name = "ADDR")]
     pub(crate) http: Option<SocketAddr>,

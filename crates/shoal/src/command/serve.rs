@@ -17,6 +17,7 @@ use model::Region;
 use crate::client::Globals;
 use crate::command::run_node;
 use crate::config::Config;
+use crate::node::advertise::Advertise;
 use crate::telemetry::{self, LogLevel};
 
 /// Cache a site: one command on the first machine, and one on each further machine.
@@ -43,9 +44,9 @@ pub(crate) struct Arguments {
     /// UDP address for other nodes [default: 0.0.0.0:7400].
     #[arg(long, value_name = "ADDR")]
     listen: Option<SocketAddr>,
-    /// Address under which other nodes reach this one [default: found by itself].
-    #[arg(long, value_name = "ADDR")]
-    advertise: Option<SocketAddr>,
+    /// Address or DNS name under which other nodes reach this one [default: found by itself].
+    #[arg(long, value_name = "HOST:PORT")]
+    advertise: Option<Advertise>,
     /// Address for commands such as `shoal purge` [default: 127.0.0.1:7480].
     #[arg(long, value_name = "ADDR")]
     admin_listen: Option<SocketAddr>,
@@ -107,7 +108,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
 
 async fn prepare(arguments: &Arguments) -> anyhow::Result<setup::Setup> {
     let Arguments { origin, join, region, data_dir, .. } = arguments;
-    if let Some(token) = join {
+    if let Some(token) = join.as_ref().filter(|_| !crate::node::restart::has_happened()) {
         return setup::join(data_dir, &setup::read_token(token)?).await;
     }
     if setup::known(data_dir)?.is_some() {

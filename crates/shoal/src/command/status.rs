@@ -270,6 +270,7 @@ mod tests {
             protocol: Some(3),
             certificate_expires: None,
             draining: false,
+            log_fault: None,
         }
     }
 

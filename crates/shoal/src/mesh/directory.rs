@@ -1,21 +1,29 @@
-//! The addresses of peers: from the roster, or from their own connections before the roster is
-//! known.
+//! The addresses of peers, from the roster and from their own connections, and which peers are
+//! accepted.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock};
 
 use follow::Replica;
-use membership::Neighbours;
+use membership::{Addresses, Neighbours};
 use model::NodeName;
 use model::limits::MEMBERS_MAX;
+use tokio::sync::SetOnce;
 use transport::{PeerIdentity, Refused};
+use wire::introduction::{Introduction, LogSummary};
 
 /// Finds addresses by name, and knows the certificates that were seen.
 pub(crate) struct Directory {
     replica: Arc<Replica>,
     heard: Mutex<BTreeMap<NodeName, Heard>>,
+    addresses: RwLock<Addresses>,
     neighbours: OnceLock<Arc<Neighbours>>,
+    own_address: OnceLock<SocketAddr>,
+    /// A member of a mesh that connected while this node had no log.
+    mesh_found: SetOnce<SocketAddr>,
+    /// A member of a mesh that this node's empty one yields to.
+    better_mesh: SetOnce<SocketAddr>,
 }
 
 /// What the connections of one peer showed.
@@ -30,7 +38,70 @@ struct Heard {
 impl Directory {
     /// Reads the roster of `replica`.
     pub(crate) fn new(replica: Arc<Replica>) -> Directory {
-        Directory { replica, heard: Mutex::default(), neighbours: OnceLock::new() }
+        Directory {
+            replica,
+            heard: Mutex::default(),
+            addresses: RwLock::default(),
+            neighbours: OnceLock::new(),
+            own_address: OnceLock::new(),
+            mesh_found: SetOnce::new(),
+            better_mesh: SetOnce::new(),
+        }
+    }
+
+    /// From now on, peers are told that this node is reached at `address`.
+    pub(crate) fn advertise(&self, address: SocketAddr) {
+        self.own_address.get_or_init(|| address);
+    }
+
+    /// Waits until a member of a mesh connects while this node has no log; returns its address.
+    pub(crate) async fn mesh_found(&self) -> SocketAddr {
+        *self.mesh_found.wait().await
+    }
+
+    /// Waits until this node should leave its empty mesh for another; returns an address in that.
+    pub(crate) async fn better_mesh(&self) -> SocketAddr {
+        *self.better_mesh.wait().await
+    }
+
+    /// Records the address that `peer` has announced, and returns where answers to it go.
+    pub(crate) fn learn(&self, peer: &PeerIdentity) -> SocketAddr {
+        let state = self.replica.state();
+        let Some(Introduction { address, .. }) = peer.introduction else {
+            return state.member(&peer.name).map_or(peer.address, |member| member.address);
+        };
+        let mut addresses = self.addresses.write().unwrap_or_else(PoisonError::into_inner);
+        addresses.note(&state, &peer.name, peer.instance, address);
+        address
+    }
+
+    fn log(&self) -> Option<LogSummary> {
+        let state = self.replica.state();
+        state.mesh()?;
+        let is_empty = state.roster().nth(1).is_none() && state.distributions().next().is_none();
+        Some(LogSummary { id: state.secret().mark("the id of this log"), is_empty })
+    }
+
+    /// Refuses a peer of another mesh that was formed under the same name.
+    fn check_log(&self, peer: &PeerIdentity) -> Result<(), Refused> {
+        let Some(Introduction { address, log: Some(theirs) }) = peer.introduction else {
+            return Ok(());
+        };
+        let Some(ours) = self.log() else {
+            self.mesh_found.set(address).ok();
+            return Ok(());
+        };
+        if ours.yields_to(theirs) {
+            self.better_mesh.set(address).ok();
+        }
+        match ours.id == theirs.id {
+            true => Ok(()),
+            false => Err(Refused(format!(
+                "{} and its peer are in two meshes that were formed separately under one name: \
+                 stop the nodes of one, empty their data directories, and start them with --seed",
+                peer.name
+            ))),
+        }
     }
 
     /// The latest date of the certificates with which `name` has connected, in seconds since 1970.
@@ -51,15 +122,19 @@ impl Directory {
 
 impl transport::Directory for Directory {
     fn address_of(&self, name: &NodeName) -> Option<SocketAddr> {
-        let listed = self.replica.state().member(name).map(|member| member.address);
-        let heard = || self.heard().get(name).map(|heard| heard.address);
-        listed.or_else(heard)
+        let addresses = self.addresses.read().unwrap_or_else(PoisonError::into_inner);
+        let known = addresses.of(&self.replica.state(), name);
+        known.or_else(|| self.heard().get(name).map(|heard| heard.address))
+    }
+
+    fn introduction(&self) -> Option<Introduction> {
+        Some(Introduction { address: *self.own_address.get()?, log: self.log() })
     }
 
     fn welcomes(&self, peer: &PeerIdentity) -> Result<(), Refused> {
         let name = &peer.name;
         match self.replica.state().is_revoked(name, peer.issued()) {
-            false => Ok(()),
+            false => self.check_log(peer),
             true => Err(Refused(format!(
                 "the certificate of {name} was revoked: if {name} is to belong to the mesh, \
                  give it another one with `shoal invite --name {name}` or `shoal ca issue {name}`"
@@ -75,6 +150,7 @@ impl transport::Directory for Directory {
             *known = Heard { issued: known.issued.max(seen.issued), ..seen };
         }
         drop(heard);
+        self.learn(peer);
         if let Some(neighbours) = self.neighbours.get() {
             neighbours.trust(&peer.name, peer.instance);
         }

@@ -10,7 +10,7 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use gateway::SessionKeys;
 use membership::Gossip;
-use model::Tier;
+use model::{Instance, Tier};
 use serve::World;
 use tracing::Instrument;
 use transport::{Channel, PeerIdentity, Refused, Service};
@@ -20,6 +20,7 @@ use wire::hello::Kind;
 use crate::journal::Journal;
 use crate::mesh::caches::Caches;
 use crate::mesh::certify::Certifier;
+use crate::mesh::directory::Directory;
 use crate::mesh::origins::Observer;
 use crate::mesh::routing::Routing;
 use crate::mesh::{commands, exchange, traffic};
@@ -27,6 +28,8 @@ use crate::mesh::{commands, exchange, traffic};
 /// The parts that peers may talk to. Each is added as soon as it runs.
 pub(crate) struct Dispatcher {
     replica: Arc<Replica>,
+    directory: Arc<Directory>,
+    instance: Instance,
     group: OnceLock<Group>,
     follow: OnceLock<Arc<Follow>>,
     gossip: OnceLock<Arc<Gossip>>,
@@ -41,9 +44,15 @@ pub(crate) struct Dispatcher {
 
 impl Dispatcher {
     /// A dispatcher without any part.
-    pub(crate) fn new(replica: Arc<Replica>) -> Dispatcher {
+    pub(crate) fn new(
+        replica: Arc<Replica>,
+        directory: Arc<Directory>,
+        instance: Instance,
+    ) -> Dispatcher {
         Dispatcher {
             replica,
+            directory,
+            instance,
             group: OnceLock::new(),
             follow: OnceLock::new(),
             gossip: OnceLock::new(),
@@ -129,7 +138,12 @@ fn starting() -> Refused {
 
 impl Service for Dispatcher {
     fn admit(&self, from: &PeerIdentity, kind: Kind) -> Result<(), Refused> {
+        let has_joined = || self.replica.state().roster().any(|me| me.instance == self.instance);
         match kind {
+            // An older program sends by name, so it may mean the instance that this one replaces.
+            Kind::Raft if from.introduction.is_none() && !has_joined() => Err(starting()),
+            // Or a node that joins would wait here, and not try its other seeds.
+            Kind::Follow | Kind::Submit if self.replica.state().mesh().is_none() => Err(starting()),
             Kind::Raft
             | Kind::Ask
             | Kind::Exchange
@@ -232,8 +246,7 @@ impl Service for Dispatcher {
 
     fn cast(&self, from: PeerIdentity, message: Bytes) {
         if let Some(gossip) = self.gossip.get() {
-            let listed = self.replica.state().member(&from.name).map(|member| member.address);
-            gossip.deliver(listed.unwrap_or(from.address), message);
+            gossip.deliver(self.directory.learn(&from), message);
         }
     }
 }

@@ -111,6 +111,7 @@ fn failure(error: LinkError) -> PeerError {
         | LinkError::Unreachable(..)
         | LinkError::Unwelcome { .. }
         | LinkError::Elsewhere { .. }
+        | LinkError::Replaced(_)
         | LinkError::Silent(_)
         | LinkError::Lost(_) => PeerError::Unreachable(error.to_string()),
         LinkError::Broken

@@ -11,21 +11,18 @@ use model::Instance;
 
 const FILE: &str = "instance";
 
-/// Opens `directory` and reads its instance, or creates one if the directory is new.
-pub(crate) fn open(directory: &Path) -> anyhow::Result<Instance> {
-    let place = directory.display();
+/// Creates `directory` if it is missing, and checks that it can be written.
+pub(crate) fn create(directory: &Path) -> anyhow::Result<()> {
     let mut builder = DirBuilder::new();
     // Private, since it holds the log, which has the mesh's secret.
     builder.recursive(true).mode(0o700);
-    builder.create(directory).with_context(|| format!("data directory {place}"))?;
-    match read(directory)? {
-        Some(instance) => check_writable(directory).map(|()| instance),
-        None => {
-            let instance = Instance(rand::random_range(1..u64::MAX));
-            write(directory, FILE, &instance.to_string())?;
-            Ok(instance)
-        }
-    }
+    builder.create(directory).with_context(|| format!("data directory {}", directory.display()))?;
+    check_writable(directory)
+}
+
+/// Records the instance of `directory`, once there is a log for it.
+pub(crate) fn record(directory: &Path, instance: Instance) -> anyhow::Result<()> {
+    write(directory, FILE, &instance.to_string())
 }
 
 /// The instance of `directory`, unless it is new.
@@ -36,7 +33,8 @@ pub(crate) fn read(directory: &Path) -> anyhow::Result<Option<Instance>> {
             Ok(number) if number > 0 => Ok(Some(Instance(number))),
             _ => {
                 bail!(
-                    "{}: expected 16 hex digits. Move {place} away and start again",
+                    "{}: expected 16 hex digits. Move `raft` and `instance` out of {place}, and start \
+                     the node again",
                     file.display()
                 )
             }
@@ -80,9 +78,11 @@ mod tests {
     fn a_directory_keeps_its_instance() {
         let directory = tempfile::tempdir().unwrap();
         let new = directory.path().join("deep/new");
-        let instance = open(&new).unwrap();
-        assert_eq!(open(&new).unwrap(), instance);
+        create(&new).unwrap();
+        assert_eq!(read(&new).unwrap(), None);
+        record(&new, Instance(7)).unwrap();
+        assert_eq!(read(&new).unwrap(), Some(Instance(7)));
         fs::write(new.join(FILE), "nonsense").unwrap();
-        assert!(open(&new).unwrap_err().to_string().contains("Move"));
+        assert!(read(&new).unwrap_err().to_string().contains("Move"));
     }
 }

@@ -3,11 +3,11 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use adapters::{Applied, RaftGroup, succession};
 use anyhow::bail;
-use consensus::{Group, Options, Timings};
+use consensus::{Claim, Group, Options, Timings};
 use follow::Replica;
 use model::{Instance, LogPosition, Member};
 use transport::{Credentials, Identity, Links, Local};
@@ -18,8 +18,9 @@ use crate::host::Machine;
 use crate::mesh::directory::Directory;
 use crate::mesh::dispatcher::Dispatcher;
 use crate::mesh::raft::Messages;
-use crate::node::directory;
+use crate::node::member_file::MemberFile;
 use crate::node::renewal::Papers;
+use crate::node::{directory, lost_log};
 use crate::shelf::Shelf;
 
 /// The parts of a node that its services need.
@@ -42,6 +43,8 @@ pub(crate) struct Foundation {
     pub(crate) raft: Arc<RaftGroup>,
     /// The part of the log on this node's disk.
     pub(crate) shelf: Arc<Shelf>,
+    /// What the data directory said of its mesh at the start, if the node was ever in one.
+    pub(crate) member: Option<MemberFile>,
 }
 
 impl Foundation {
@@ -50,10 +53,21 @@ impl Foundation {
         let credentials = Arc::new(load_credentials(config)?);
         let identity = credentials.identity().clone();
         let papers = Arc::new(Papers::new(config.tls_dir.clone(), credentials.clone()));
-        let instance = directory::open(&config.data_dir)?;
+        directory::create(&config.data_dir)?;
+        let member = MemberFile::read(&config.data_dir)?;
         let replica = Arc::new(Replica::default());
-        let dispatcher = Arc::new(Dispatcher::new(replica.clone()));
+        let network = Arc::new(Messages { links: OnceLock::new(), replica: replica.clone() });
+        let claim = lost_log::claim(config, identity.tiers, member.as_ref());
+        let opened = open_log(config, claim, &network).await;
+        let (instance, group, shelf) = opened.map_err(|error| lost_log::handle(config, error))?;
+        check_epoch(&config.data_dir, &group, &replica)?;
+        let advertised = match &config.advertise {
+            Some(advertise) => Some(advertise.resolve(config.listen).await?),
+            None => None,
+        };
         let directory = Arc::new(Directory::new(replica.clone()));
+        let dispatcher = Arc::new(Dispatcher::new(replica.clone(), directory.clone(), instance));
+        dispatcher.connect_group(group.clone());
         let wall = Arc::new(|| Machine.wall());
         let links = Links::bind(
             Local {
@@ -66,14 +80,24 @@ impl Foundation {
             directory.clone(),
             dispatcher.clone(),
         )?;
-        let mesh = identity.mesh.clone();
-        let me = describe(config, identity, instance, links.local_addr())?;
-        let group = open_group(config, &me, &links, &replica).await?;
-        let shelf = Arc::new(Shelf::open(group.journal(), &replica).await?);
-        check_epoch(&config.data_dir, &group, &replica)?;
-        dispatcher.connect_group(group.clone());
-        let raft = Arc::new(RaftGroup::new(group));
-        Ok(Foundation { me, mesh, links, papers, directory, dispatcher, replica, raft, shelf })
+        let address = advertised.unwrap_or_else(|| reachable(links.local_addr()));
+        directory.advertise(address);
+        network.links.get_or_init(|| links.clone());
+        let Identity { name, region, tiers, mesh } = identity;
+        let me = Member { name, instance, region, tiers, capacity: config.capacity, address };
+        let (raft, shelf) = (Arc::new(RaftGroup::new(group)), Arc::new(shelf));
+        Ok(Foundation {
+            me,
+            mesh,
+            links,
+            papers,
+            directory,
+            dispatcher,
+            replica,
+            raft,
+            shelf,
+            member,
+        })
     }
 }
 
@@ -107,17 +131,6 @@ fn load_credentials(config: &Config) -> anyhow::Result<Credentials> {
     Ok(credentials)
 }
 
-fn describe(
-    config: &Config,
-    identity: Identity,
-    instance: Instance,
-    bound: SocketAddr,
-) -> anyhow::Result<Member> {
-    let address = config.advertise.unwrap_or_else(|| reachable(bound));
-    let Identity { name, region, tiers, mesh: _ } = identity;
-    Ok(Member { name, instance, region, tiers, capacity: config.capacity, address })
-}
-
 /// The address under which peers reach a node that listens on `bound`. If it listens everywhere, it
 /// is the address with which this machine reaches others.
 fn reachable(bound: SocketAddr) -> SocketAddr {
@@ -136,21 +149,29 @@ fn reachable(bound: SocketAddr) -> SocketAddr {
     SocketAddr::new(found.unwrap_or(Ipv4Addr::LOCALHOST.into()), bound.port())
 }
 
-async fn open_group(
+/// Opens the log under the instance of the data directory, with `claim`, or under a new one.
+async fn open_log(
     config: &Config,
-    me: &Member,
-    links: &Links,
-    replica: &Arc<Replica>,
-) -> anyhow::Result<Group> {
+    claim: Claim,
+    network: &Arc<Messages>,
+) -> anyhow::Result<(Instance, Group, Shelf)> {
+    let (me, claim) = match directory::read(&config.data_dir)? {
+        Some(instance) => (instance, claim),
+        None => (Instance(rand::random_range(1..u64::MAX)), Claim::New),
+    };
     let timings = match config.distance {
         Distance::Lan => Timings::lan(),
         Distance::Wan => Timings::wan(),
     };
     let timings = Timings { snapshot_every_entries: config.snapshot_every_entries, ..timings };
-    let options = Options { directory: config.data_dir.join("raft"), me: me.instance, timings };
-    let machine = Arc::new(Applied(replica.clone()));
-    let network = Arc::new(Messages { links: links.clone(), replica: replica.clone() });
-    Ok(Group::open(options, machine, network).await?)
+    let options = Options { directory: config.data_dir.join("raft"), me, claim, timings };
+    let machine = Arc::new(Applied(network.replica.clone()));
+    let group = Group::open(options, machine, network.clone()).await?;
+    if claim == Claim::New {
+        directory::record(&config.data_dir, me)?;
+    }
+    let shelf = Shelf::open(group.journal(), &network.replica).await?;
+    Ok((me, group, shelf))
 }
 
 /// Refuses to start a former voter whose epoch was ended by a forced recovery.

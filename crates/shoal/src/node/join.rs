@@ -1,58 +1,31 @@
 //! Joins a mesh through a seed, or forms a new one. In both cases a command in the log adds this
 //! node to the roster.
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use adapters::{RaftGroup, succession};
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use consensus::Group;
 use control::{Command, CommandId, Refusal, Times};
-use follow::{Follow, Replica, SubmitError};
+use follow::{Follow, SubmitError};
 use model::{Level, Member, Secret};
-use transport::{LinkError, Links, Target};
-use wire::hello::{Mesh, Reason};
+use wire::hello::Mesh;
 
 use crate::config::Config;
-use crate::node::belonging;
+use crate::host::Machine;
 use crate::node::foundation::Foundation;
+use crate::node::seeds::Seeds;
+use crate::node::{belonging, member_file};
 
 const PATIENCE: Duration = Duration::from_secs(5);
 const RETRY: Duration = Duration::from_millis(500);
-
-/// Checks how a new node is started: it needs a seed or `--bootstrap`, and `--bootstrap` is refused
-/// if a seed answers.
-pub(super) async fn check_bootstrap(
-    config: &Config,
-    links: &Links,
-    replica: &Replica,
-) -> anyhow::Result<()> {
-    if replica.state().mesh().is_some() {
-        return Ok(());
-    }
-    if !config.bootstrap && config.seeds.is_empty() {
-        bail!(
-            "this node is not in a mesh yet: \
-             join one with --seed HOST:PORT, or form a new one with --bootstrap"
-        );
-    }
-    if !config.bootstrap {
-        return Ok(());
-    }
-    for seed in resolve(&config.seeds).await {
-        let target = Target::Seed(seed);
-        let asking = links.identify(&target);
-        if let Ok(Ok(peer)) = tokio::time::timeout(Duration::from_secs(2), asking).await {
-            bail!(
-                "this mesh already runs, with {} at {seed}: \
-                 start without --bootstrap to join it",
-                peer.name
-            );
-        }
-    }
-    Ok(())
-}
+/// How long a node with `--bootstrap` waits for its seeds.
+const SEED_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long it waits for members of a mesh that it may have been in. They dial it every second.
+const LISTEN: Duration = Duration::from_secs(4);
+/// It does not wait if its certificate is younger than this: then it is most likely new.
+const NEW_CERTIFICATE: Duration = Duration::from_secs(600);
 
 /// How this node enters a mesh.
 pub(super) struct Entrance {
@@ -62,8 +35,8 @@ pub(super) struct Entrance {
     pub(super) mesh: Mesh,
     /// Its roster entry.
     pub(super) me: Member,
-    /// The addresses of nodes through which it joins.
-    pub(super) seeds: Vec<String>,
+    /// The nodes through which it joins.
+    pub(super) seeds: Seeds,
     /// Its Raft group.
     pub(super) raft: Arc<RaftGroup>,
     /// The lease and recheck times, if it forms the mesh.
@@ -71,38 +44,75 @@ pub(super) struct Entrance {
 }
 
 impl Entrance {
-    /// Reads this from the configuration.
-    pub(super) fn of(config: &Config, foundation: &Foundation) -> Entrance {
-        Entrance {
-            bootstrap: config.bootstrap,
-            mesh: foundation.mesh.clone(),
-            me: foundation.me.clone(),
-            seeds: config.seeds.clone(),
-            raft: foundation.raft.clone(),
-            times: config.times,
+    /// Decides whether this node forms a mesh or joins one, or says why it can do neither.
+    pub(super) async fn of(config: &Config, foundation: &Foundation) -> anyhow::Result<Entrance> {
+        let Foundation { me, mesh, raft, links, replica, member, .. } = foundation;
+        let remembered = member.iter().flat_map(|member| &member.peers).copied().collect();
+        let mut seeds =
+            Seeds { configured: config.seeds.clone(), remembered, links: links.clone() };
+        let has_log = replica.state().mesh().is_some();
+        let bootstrap = config.bootstrap
+            && !has_log
+            && member.is_none()
+            && is_first(&mut seeds, foundation).await?;
+        if config.bootstrap && !bootstrap {
+            tracing::info!("this node already belongs to a mesh: --bootstrap has no effect");
         }
+        if !has_log && !bootstrap && seeds.is_empty() {
+            ensure!(
+                member.is_none(),
+                "this node was in a mesh, but has lost its log and knows no other member: join \
+                 with --seed HOST:PORT. To form a new, empty mesh instead, delete {}",
+                config.data_dir.join(member_file::FILE).display()
+            );
+            bail!(
+                "this node is not in a mesh yet: \
+                 join one with --seed HOST:PORT, or form a new one with --bootstrap"
+            );
+        }
+        ensure!(
+            !bootstrap || me.tiers.may_vote(),
+            "{} is only an edge, and edges cannot vote: use --bootstrap on a node with the tier \
+             regional or shield, and start this one with --seed",
+            me.name
+        );
+        let (mesh, me, raft) = (mesh.clone(), me.clone(), raft.clone());
+        Ok(Entrance { bootstrap, mesh, me, seeds, raft, times: config.times })
     }
 }
 
+/// Whether a node with `--bootstrap` and an empty data directory finds no mesh. Members that
+/// connect to it have it in their roster: they become its seeds.
+async fn is_first(seeds: &mut Seeds, foundation: &Foundation) -> anyhow::Result<bool> {
+    let Foundation { directory, papers, me, .. } = foundation;
+    let age = Machine.wall().duration_since(papers.credentials().validity().from);
+    let listen = if age.is_ok_and(|age| age > NEW_CERTIFICATE) { LISTEN } else { Duration::ZERO };
+    if let Ok(member) = tokio::time::timeout(listen, directory.mesh_found()).await {
+        seeds.remembered.push(member);
+        return Ok(false);
+    }
+    for (seed, answer) in seeds.identify(SEED_TIMEOUT).await {
+        let Some(peer) = answer.ok().filter(|peer| peer.name != me.name) else { continue };
+        ensure!(
+            peer.introduction.is_some_and(|introduction| introduction.log.is_none()),
+            "this mesh already runs, with {} at {seed}: start without --bootstrap to join it",
+            peer.name
+        );
+    }
+    Ok(true)
+}
+
 /// Adds this node to the roster, or updates its entry. Returns when it is removed from the roster.
-pub(super) async fn enter(
-    entrance: Entrance,
-    links: Links,
-    follow: Arc<Follow>,
-) -> anyhow::Result<()> {
+pub(super) async fn enter(entrance: Entrance, follow: Arc<Follow>) -> anyhow::Result<()> {
     let Entrance { bootstrap, mesh, me, seeds, raft, times } = entrance;
-    let formed = follow.replica.state().mesh().is_some();
-    if bootstrap && !formed {
+    if bootstrap {
         raft.found().await?;
         form(&mesh, &me, &follow, times).await?;
         belonging::notice_removal(&follow.replica, &me).await;
         return Ok(());
     }
-    if bootstrap {
-        tracing::info!("the data directory already belongs to a mesh: --bootstrap has no effect");
-    }
     catch_up(&me, &raft.group, &follow).await;
-    let greeting = greet_seeds(&links, &follow, &seeds);
+    let greeting = seeds.greet(&follow);
     let joining = join(&me, &raft.group, &follow);
     tokio::select! {
         biased;
@@ -124,32 +134,6 @@ async fn form(mesh: &Mesh, me: &Member, follow: &Follow, times: Times) -> anyhow
             Ok(())
         }
         Err(error) => Err(error).context("the mesh could not be formed"),
-    }
-}
-
-/// Connects to the seeds regularly until this node is in the roster. Returns when a seed says that
-/// this node must not join as it is.
-async fn greet_seeds(links: &Links, follow: &Follow, seeds: &[String]) -> anyhow::Error {
-    loop {
-        for seed in resolve(seeds).await {
-            let target = Target::Seed(seed);
-            let asking = links.identify(&target);
-            match tokio::time::timeout(PATIENCE, asking).await {
-                Ok(Ok(peer)) => follow.add_seed(peer.name),
-                Ok(Err(
-                    error @ LinkError::Unwelcome {
-                        reason: Reason::Twin | Reason::Mesh | Reason::Name | Reason::Revoked,
-                        ..
-                    },
-                )) => return error.into(),
-                Ok(Err(error)) => {
-                    let error = anyhow::Error::new(error);
-                    tracing::warn!(%seed, "cannot join through this seed: {error:#}");
-                }
-                Err(_) => tracing::warn!(%seed, "this seed does not answer"),
-            }
-        }
-        tokio::time::sleep(RETRY * 4).await;
     }
 }
 
@@ -193,16 +177,4 @@ async fn join(me: &Member, group: &Group, follow: &Follow) -> anyhow::Result<()>
         }
         tokio::time::sleep(RETRY).await;
     }
-}
-
-/// The addresses for `HOST:PORT`. Names that do not resolve are skipped.
-pub(super) async fn resolve(seeds: &[String]) -> Vec<SocketAddr> {
-    let mut addresses = Vec::new();
-    for seed in seeds {
-        match tokio::net::lookup_host(seed).await {
-            Ok(found) => addresses.extend(found),
-            Err(error) => tracing::warn!(seed, %error, "cannot resolve this seed"),
-        }
-    }
-    addresses
 }

@@ -34,8 +34,8 @@ use crate::mesh::gossip::Datagrams;
 use crate::mesh::origins::Observer;
 use crate::mesh::routing::Routing;
 use crate::node::foundation::Foundation;
-use crate::node::join;
 use crate::node::keyring::Keyring;
+use crate::node::seeds;
 use crate::node::vault::Vault;
 use crate::routing::guide::{Guide, Learned};
 use crate::routing::measurements::Measurements;
@@ -311,10 +311,10 @@ async fn gossip(config: &Config, foundation: &Foundation) -> anyhow::Result<Goss
         instance: foundation.me.instance,
         generation: u64::try_from(generation)?,
         address: foundation.me.address,
-        seeds: join::resolve(&config.seeds).await,
+        seeds: seeds::resolve(&config.seeds).await,
         interval: Gossip::INTERVAL,
     };
-    let datagrams = Arc::new(Datagrams(foundation.links.clone()));
+    let datagrams = Arc::new(Datagrams(foundation.links.clone(), foundation.directory.clone()));
     Ok(Gossip::start(options, datagrams, foundation.replica.clone()))
 }
 

@@ -40,7 +40,7 @@ pub(super) fn settings(data_dir: &Path) -> PathBuf {
 
 /// Forms a new mesh of one node in `region`.
 pub(super) fn form(data_dir: &Path, region: &Region) -> anyhow::Result<()> {
-    directory::open(data_dir)?;
+    directory::create(data_dir)?;
     let (now, place) = (Machine.wall(), Keyring::place(data_dir));
     let authority = match place.exists() {
         true => Authority::load(&place)?,
@@ -61,7 +61,7 @@ pub(super) fn form(data_dir: &Path, region: &Region) -> anyhow::Result<()> {
 /// its old one has expired. A token that it has used before changes nothing: a service or container
 /// always starts with the same flags.
 pub(super) async fn join(data_dir: &Path, token: &JoinToken) -> anyhow::Result<Setup> {
-    directory::open(data_dir)?;
+    directory::create(data_dir)?;
     let (used, token_text) = (data_dir.join(USED), token.to_string());
     if fs::read_to_string(&used).is_ok_and(|text| text == token_text) {
         return Ok(Setup::Known);

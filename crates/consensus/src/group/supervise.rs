@@ -1,0 +1,121 @@
+//! Watches the log of a group: after a fault the node stops voting, and after a full disk it
+//! reopens the log as soon as there is space.
+//!
+//! Other I/O errors need an operator: the kernel may show data that it failed to write, so reading
+//! the log again proves nothing.
+
+use std::fs::{self, File};
+use std::io::{self, Read};
+use std::path::Path;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, PoisonError};
+use std::time::Duration;
+
+use openraft::error::Fatal;
+use wire::gossip::LogFault;
+
+use super::session::Session;
+use super::{Group, Options};
+use crate::disk::Disk;
+use crate::error::ConsensusError;
+use crate::identity::Claim;
+
+/// The pause between two attempts to reopen the log.
+const RETRY: Duration = Duration::from_secs(2);
+/// The free space needed to reopen it: enough to catch up, so that it does not fail again at once.
+const PROBE_BYTES: u64 = 16 * 1024 * 1024;
+
+impl Group {
+    /// Why this node does not write its log now, if it does not.
+    pub fn fault(&self) -> Option<LogFault> {
+        self.session().fault.get()
+    }
+
+    /// Waits until the log is lost: the node needs a new id, and a restart finds that out.
+    pub async fn lost(&self) {
+        // Cannot fail, since the group holds the sender.
+        drop(self.inner.is_lost.subscribe().wait_for(|is_lost| *is_lost).await);
+    }
+
+    /// Handles faults of the log. Returns after one that it cannot repair.
+    pub async fn supervise(&self) {
+        loop {
+            let session = self.session();
+            let mut fault = failure(&session).await;
+            let directory = self.inner.options.directory.display();
+            tracing::error!(%directory, "this node stops voting: {fault}");
+            session.stop().await;
+            self.inner.journal.close();
+            if fault == LogFault::Full {
+                let Err(error) = self.reopen_when_free().await else {
+                    tracing::warn!(%directory, "the disk has space again: the log is written");
+                    continue;
+                };
+                tracing::error!(%error, "the log does not open after the disk was full");
+                fault = LogFault::Lost;
+            }
+            self.inner.is_lost.send_replace(fault == LogFault::Lost);
+            return;
+        }
+    }
+
+    async fn reopen_when_free(&self) -> Result<(), ConsensusError> {
+        loop {
+            tokio::time::sleep(RETRY).await;
+            let directory = self.inner.options.directory.clone();
+            let probed = tokio::task::spawn_blocking(move || probe(&directory)).await;
+            if !matches!(probed, Ok(Ok(()))) {
+                continue;
+            }
+            match self.reopen().await {
+                Err(error) if !error.is_loss() => tracing::warn!(%error, "the log is not open yet"),
+                opened => return opened,
+            }
+        }
+    }
+
+    async fn reopen(&self) -> Result<(), ConsensusError> {
+        let inner = &self.inner;
+        let options = Options { claim: Claim::Used, ..inner.options.clone() };
+        let disk = Disk::open(&options.directory).await?;
+        let (session, journal) = Session::begin(disk, &options, &inner.ports, &inner.roles).await?;
+        let session = Arc::new(session);
+        *inner.session.write().unwrap_or_else(PoisonError::into_inner) = session.clone();
+        inner.journal.continue_with(&journal);
+        session.raft.runtime_config().elect(!inner.stands_aside.load(Ordering::Acquire));
+        if inner.retired.load(Ordering::Acquire) {
+            session.stop().await;
+        }
+        Ok(())
+    }
+}
+
+/// Waits until the log of `session` fails, or openraft ends although nobody stopped it.
+async fn failure(session: &Session) -> LogFault {
+    let crashed = async {
+        let mut metrics = session.raft.metrics();
+        drop(metrics.wait_for(|now| now.running_state.is_err()).await);
+        if metrics.borrow().running_state == Err(Fatal::Stopped) {
+            std::future::pending::<()>().await;
+        }
+        // openraft keeps only the text of an error; a sync finds its cause.
+        if let Some(disk) = session.disk.upgrade() {
+            drop(disk.durable().await);
+        }
+    };
+    tokio::select! {
+        biased;
+        () = session.fault.wait() => {}
+        () = crashed => {}
+    }
+    session.fault.set(LogFault::Io)
+}
+
+/// Checks that [`PROBE_BYTES`] can be written in `directory`.
+fn probe(directory: &Path) -> io::Result<()> {
+    let path = directory.join("probe");
+    let mut file = File::create(&path)?;
+    fs::remove_file(&path)?;
+    io::copy(&mut io::repeat(0xA5).take(PROBE_BYTES), &mut file)?;
+    file.sync_data()
+}

@@ -1,0 +1,129 @@
+//! Tests of the log store, among them openraft's own suite.
+
+use std::path::Path;
+
+use bytes::Bytes;
+use openraft::storage::RaftLogStorageExt;
+use openraft::testing::{StoreBuilder, Suite};
+use openraft::{CommittedLeaderId, EntryPayload};
+
+use super::*;
+use crate::machine::Replica;
+use crate::medium::MemoryDisk;
+use crate::mesh::Tape;
+
+struct Builder;
+
+impl StoreBuilder<TypeConfig, LogStore, Replica, tempfile::TempDir> for Builder {
+    async fn build(&self) -> Result<(tempfile::TempDir, LogStore, Replica), StorageError> {
+        let home = tempfile::tempdir().unwrap();
+        let disk = Disk::open(home.path()).await.unwrap();
+        let replica = Replica::open(disk.medium(), Arc::new(Tape::default())).await.unwrap();
+        Ok((home, LogStore::open(disk).unwrap(), replica))
+    }
+}
+
+struct InMemory;
+
+impl StoreBuilder<TypeConfig, LogStore, Replica, ()> for InMemory {
+    async fn build(&self) -> Result<((), LogStore, Replica), StorageError> {
+        let disk = Disk::in_memory(Path::new("here"), &MemoryDisk::default());
+        let replica = Replica::open(disk.medium(), Arc::new(Tape::default())).await.unwrap();
+        Ok(((), LogStore::open(disk).unwrap(), replica))
+    }
+}
+
+fn entry_at(index: u64, bytes: usize) -> Entry {
+    let payload = EntryPayload::Normal(Bytes::from(vec![7; bytes]));
+    Entry { log_id: LogId::new(CommittedLeaderId::new(1, 1), index), payload }
+}
+
+async fn reopened(home: &tempfile::TempDir, log: LogStore) -> LogStore {
+    let occupancy = log.disk.occupancy();
+    drop(log);
+    crate::disk::released(&occupancy).await;
+    LogStore::open(Disk::open(home.path()).await.unwrap()).unwrap()
+}
+
+/// The same promise as for snapshots: see `machine`.
+#[test]
+fn the_bytes_of_an_entry_on_disk_are_pinned() {
+    let word = |word: u64| word.to_le_bytes().to_vec();
+    let id = [vec![codec::VERSION], word(1), word(1), word(5)].concat();
+    let normal = [id, vec![1, 0, 0, 0], word(2), vec![7, 7]].concat();
+    assert_eq!(codec::encode(&entry_at(5, 2)), normal);
+    assert!(codec::decode::<Entry>(&normal, 1_024).unwrap() == entry_at(5, 2));
+}
+
+#[test]
+fn it_passes_openrafts_own_storage_tests() {
+    Suite::test_all(Builder).unwrap();
+    Suite::test_all(InMemory).unwrap();
+}
+
+#[tokio::test]
+async fn vote_log_and_marks_survive_reopening() {
+    let home = tempfile::tempdir().unwrap();
+    let mut log = LogStore::open(Disk::open(home.path()).await.unwrap()).unwrap();
+    let vote = Vote::new(3, 9);
+    log.save_vote(&vote).await.unwrap();
+    log.blocking_append((1..=9).map(|index| entry_at(index, 10))).await.unwrap();
+    log.save_committed(Some(entry_at(7, 0).log_id)).await.unwrap();
+    log.truncate(entry_at(9, 0).log_id).await.unwrap();
+    log.purge(entry_at(2, 0).log_id).await.unwrap();
+
+    let mut log = reopened(&home, log).await;
+    assert_eq!(log.read_vote().await.unwrap(), Some(vote));
+    assert_eq!(log.committed().load(Ordering::Acquire), 7);
+    let state = log.get_log_state().await.unwrap();
+    assert_eq!(state.last_purged_log_id, Some(entry_at(2, 0).log_id));
+    assert_eq!(state.last_log_id, Some(entry_at(8, 0).log_id));
+    assert_eq!(log.try_get_log_entries(..).await.unwrap().len(), 6);
+}
+
+#[tokio::test]
+async fn a_log_with_a_missing_entry_is_not_replicated() {
+    let home = tempfile::tempdir().unwrap();
+    let mut log = LogStore::open(Disk::open(home.path()).await.unwrap()).unwrap();
+    log.blocking_append((1..=9).map(|index| entry_at(index, 10))).await.unwrap();
+    log.purge(entry_at(2, 0).log_id).await.unwrap();
+    assert!(log.limited_get_log_entries(2, 6).await.unwrap().is_empty());
+    let (five, _) = log.disk.entries.range(5u64.to_be_bytes()..).next().unwrap().unwrap();
+    log.disk.entries.remove(&five).unwrap();
+    assert_eq!(log.limited_get_log_entries(3, 5).await.unwrap().len(), 2);
+    assert!(log.limited_get_log_entries(3, 9).await.is_err());
+    assert!(log.limited_get_log_entries(5, 9).await.is_err());
+}
+
+#[tokio::test]
+async fn a_log_that_silently_lost_its_end_is_damaged() {
+    let home = tempfile::tempdir().unwrap();
+    let mut log = LogStore::open(Disk::open(home.path()).await.unwrap()).unwrap();
+    log.blocking_append((1..=9).map(|index| entry_at(index, 10))).await.unwrap();
+    log.truncate(entry_at(8, 0).log_id).await.unwrap();
+    let mut log = reopened(&home, log).await;
+    log.blocking_append([entry_at(8, 10)]).await.unwrap();
+    records::remove_from(&log.disk.entries, 8).unwrap();
+    let disk = log.disk.clone();
+    drop(log);
+    let error = LogStore::open(disk).err().unwrap();
+    assert_eq!(error.kind(), io::ErrorKind::InvalidData);
+    assert!(error.to_string().contains("entries before 9"), "{error}");
+}
+
+#[tokio::test]
+async fn an_append_message_stays_small_but_always_holds_an_entry() {
+    let home = tempfile::tempdir().unwrap();
+    let mut log = LogStore::open(Disk::open(home.path()).await.unwrap()).unwrap();
+    let large = model::limits::COMMAND_BYTES_MAX;
+    let sizes = [10, large, 400_000, 400_000, 400_000, 10];
+    let entries: Vec<Entry> = (0..).zip(sizes).map(|(at, size)| entry_at(at, size)).collect();
+    log.blocking_append(entries.clone()).await.unwrap();
+    for (from, count) in [(0, 1), (1, 1), (2, 2), (4, 2)] {
+        let read = log.limited_get_log_entries(from, 6).await.unwrap();
+        assert_eq!(read.len(), count, "from {from}");
+    }
+    assert!(log.try_get_log_entries(0..6).await.unwrap() == entries);
+    let blobs = home.path().join("sled/blobs");
+    assert_eq!(std::fs::read_dir(blobs).unwrap().count(), 0, "sled never syncs its blobs");
+}
