@@ -12,6 +12,7 @@ mod readers;
 mod judge;
 
 mod collapsing;
+mod origin_load;
 mod keys;
 mod functions;
 mod large;

@@ -40,7 +40,7 @@ pub use freshness::{ensure_date, initial_age, said_age, states_lifetime};
 pub use hop::{is_hop_by_hop, set_length, stated_length, strip_hop_by_hop};
 pub use invalidate::{invalidated, is_safe};
 pub use multipart::Multipart;
-pub use plan::{Plan, Stored, Validity, Why, is_failure, may_serve_on_error, plan};
+pub use plan::{Plan, Stored, Validity, Why, is_failure, is_reload, may_serve_on_error, plan};
 pub use range::{
     ByteRange, Ranged, content_range, first_byte, resolve, unsatisfied_range, widened_range,
 };
@@ -54,7 +54,9 @@ pub use slice::{
     slice_of, slice_range, version,
 };
 pub use status::{CacheStatus, Handling};
-pub use storable::{Rules, Terms, Unstorable, is_public, reusable, storable, storable_post};
+pub use storable::{
+    Rules, Terms, Unstorable, is_public, is_shareable_error, reusable, storable, storable_post,
+};
 pub use tags::{TAG_FIELDS, tag_names, tags};
 pub use variant::{
     IMPLICIT_VARY, Vary, implicit_vary, selectors, set_implicit_vary, variant_key, vary,

@@ -137,6 +137,12 @@ pub fn plan(request: &RequestDirectives, stored: Option<Stored<'_>>) -> Plan {
     }
 }
 
+/// Whether the origin is asked only because of the viewer's directives.
+pub fn is_reload(request: &RequestDirectives, stored: Option<Stored<'_>>) -> bool {
+    matches!(plan(request, stored), Plan::Revalidate(_) | Plan::Fetch(_))
+        && matches!(plan(&RequestDirectives::default(), stored), Plan::Serve | Plan::ServeStale(_))
+}
+
 /// Whether a copy may be served because the origin failed (RFC 5861 §4, RFC 9111 §4.2.4). A fresh
 /// one may, even if the viewer asked for revalidation, since request directives are advisory
 /// (§5.2.1). If `must-revalidate` or `no-cache` forbids it, `stale_if_error` is empty.

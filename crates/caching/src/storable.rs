@@ -233,6 +233,14 @@ pub fn reusable(response: &HeaderMap, policy: &CachePolicy) -> Option<HeaderMap>
     })
 }
 
+/// Whether a 5xx that is not stored may still go to equal requests that waited for it: nothing but
+/// its status and its lifetime forbids storing it.
+pub fn is_shareable_error(response: &HeaderMap, policy: &CachePolicy) -> bool {
+    let control = directives(response, policy);
+    check_privacy(&control).and(check_sharing(&HeaderMap::new(), response, &control)).is_ok()
+        && (!response.contains_key(SET_COOKIE) || control.withheld.contains(&SET_COOKIE))
+}
+
 /// Whether the origin says in so many words that a response is the same for everybody.
 pub fn is_public(response: &HeaderMap, policy: &CachePolicy) -> bool {
     let control = directives(response, policy);

@@ -329,6 +329,13 @@ fn sharing_settings_are_read_and_written_as_they_were() {
     check("sharing-1", &Command::PutDistribution(distribution(site)));
 }
 
+#[test]
+fn viewer_cache_control_is_read_and_written_as_it_was() {
+    let mut site = plain();
+    site["default_cache_behavior"]["cache_policy"] = json!({ "viewer_cache_control": "ignore" });
+    check("viewer-cache-control-1", &Command::PutDistribution(distribution(site)));
+}
+
 /// Edges, a vault, and what is in it. `apply` accepts all of it after [`all_commands`].
 fn secrets() -> Vec<Envelope> {
     let known = "a name written in this file";

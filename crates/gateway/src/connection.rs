@@ -15,7 +15,7 @@ use serve::{Channel, Scheme};
 use tokio::io::AsyncReadExt;
 use tokio::time::{self, Instant};
 
-use crate::places::Place;
+use crate::places::{Place, Seat};
 use crate::socket::Socket;
 use crate::terms::Terms;
 use crate::tls::handshake::{self, Security};
@@ -44,6 +44,7 @@ pub(crate) struct Caller {
     pub(crate) secured_for: Option<Host>,
     /// The version of TLS and its cipher.
     pub(crate) tls: Option<(&'static str, &'static str)>,
+    pub(crate) seat: Arc<Seat>,
 }
 
 impl Caller {
@@ -51,9 +52,11 @@ impl Caller {
         address: SocketAddr,
         secured_for: Option<Host>,
         tls: Option<(&'static str, &'static str)>,
+        seat: Arc<Seat>,
     ) -> Caller {
         static NEXT_ID: AtomicU64 = AtomicU64::new(1);
-        Caller { id: NonZeroU64::new(NEXT_ID.fetch_add(1, Relaxed)), address, secured_for, tls }
+        let id = NonZeroU64::new(NEXT_ID.fetch_add(1, Relaxed));
+        Caller { id, address, secured_for, tls, seat }
     }
 
     pub(crate) fn viewer(&self) -> Viewer {
@@ -106,7 +109,7 @@ pub(crate) async fn serve<S: Socket>(terms: Arc<Terms>, mut guest: Guest<S>) {
     let greeting = greet(&mut stream, &mut input);
     let greeting = time::timeout_at(accepted + terms.limits.head, greeting);
     let Some(greeted) = terms.shutdown.all.run_until_cancelled(greeting).await else { return };
-    let caller = Caller::new(viewer, None, None);
+    let caller = Caller::new(viewer, None, None, place.seat());
     match greeted.unwrap_or(Speaks::Http1) {
         Speaks::Http1 => {
             http1::connection::serve(&terms, stream, caller, &place, input, accepted).await;
@@ -137,7 +140,7 @@ pub(crate) async fn serve_secured<S: Socket>(
     };
     let has_http2 = stream.get_ref().1.alpn_protocol() == Some(HTTP_2);
     let tls = settings::names(stream.get_ref().1);
-    let caller = Caller::new(viewer, Some(host), tls);
+    let caller = Caller::new(viewer, Some(host), tls, place.seat());
     let input = BytesMut::new();
     match has_http2 {
         true => Box::pin(http2::serve(&terms, stream, caller, &place, input, accepted)).await,

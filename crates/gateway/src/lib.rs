@@ -11,6 +11,7 @@
 
 mod listen;
 mod places;
+mod waiting;
 mod shutdown;
 mod terms;
 mod socket;

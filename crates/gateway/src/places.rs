@@ -3,12 +3,13 @@
 //!
 //! The connection that has been idle the longest is closed; if one viewer has too many, one of its
 //! own. A connection is idle while no request on it is being answered, even if a head arrives
-//! slowly. If all connections are busy, a new one has to wait, or is refused if its viewer has too
-//! many.
+//! slowly. If none is idle, one is closed that has [long waited](crate::waiting) for a response.
+//! Otherwise a new one has to wait, or is refused if its viewer has too many.
 //!
 //! Connections of trusted proxies count towards the total, but not towards any viewer's limit.
 
 use std::collections::BTreeMap;
+use std::ops::RangeBounds;
 use std::sync::atomic::{AtomicU64, Ordering::AcqRel, Ordering::Acquire};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
@@ -18,6 +19,7 @@ use tokio::task::AbortHandle;
 use tokio::time::{self, Instant};
 
 use crate::terms::Limits;
+use crate::waiting::{self, Stalled, Waiting};
 
 /// The smallest default limit of connections per viewer: a few browsers behind one address.
 const EACH_MIN: usize = 100;
@@ -67,7 +69,7 @@ impl Places {
                 if viewer.is_some() && !taken.has_room_for(viewer, self.each) {
                     return None;
                 }
-                if taken.seats.len() < self.in_all || taken.make_room() {
+                if taken.seats.len() < self.in_all || taken.make_room() || taken.end_stalled(..) {
                     let number = (viewer, taken.next);
                     taken.next += 1;
                     let seat = Arc::new(Seat::new(self.began));
@@ -99,7 +101,21 @@ impl Taken {
             let resting = seat.resting_since().map(|since| (since, *number));
             idlest = idlest.into_iter().chain(resting).min();
         }
-        count < each || idlest.is_some_and(|(since, number)| self.end(since, number))
+        count < each
+            || idlest.is_some_and(|(since, number)| self.end(since, number))
+            || self.end_stalled((viewer, 0)..=(viewer, u64::MAX))
+    }
+
+    /// Closes a connection `among` these that has long waited for a response. Returns whether there
+    /// was one.
+    fn end_stalled(&mut self, among: impl RangeBounds<Number>) -> bool {
+        let mut seats = self.seats.range(among).peekable();
+        let Some(now) = seats.peek().map(|(_, seat)| seat.now()) else { return false };
+        let stalled = seats.filter_map(|(number, seat)| {
+            let (stalled, doing) = seat.stalled(now)?;
+            Some((stalled, (doing, *number)))
+        });
+        waiting::to_close(stalled).is_some_and(|(doing, number)| self.end(doing, number))
     }
 
     /// Closes the connection that has been idle the longest. Returns whether there was an idle one.
@@ -123,9 +139,9 @@ impl Taken {
         }
     }
 
-    /// Closes a connection, unless it has been busy since `resting_since`.
-    fn end(&mut self, resting_since: u64, number: Number) -> bool {
-        let has_left = self.seats.get(&number).is_some_and(|seat| seat.leave(resting_since));
+    /// Closes a connection, unless its activity is no longer `doing`.
+    fn end(&mut self, doing: u64, number: Number) -> bool {
+        let has_left = self.seats.get(&number).is_some_and(|seat| seat.leave(doing));
         if has_left {
             self.seats.remove(&number);
         }
@@ -189,7 +205,9 @@ impl Drop for Busy {
 
 /// The activity of one connection in one number: how many requests it is answering, or since when
 /// it has been idle, in microseconds after `began`.
+#[derive(Debug)]
 pub(crate) struct Seat {
+    pub(crate) waiting: Waiting,
     doing: AtomicU64,
     began: Instant,
     task: OnceLock<AbortHandle>,
@@ -201,7 +219,8 @@ const RESTS: u64 = 1 << 63;
 
 impl Seat {
     fn new(began: Instant) -> Seat {
-        let seat = Seat { doing: AtomicU64::new(1), began, task: OnceLock::new() };
+        let waiting = Waiting::default();
+        let seat = Seat { waiting, doing: AtomicU64::new(1), began, task: OnceLock::new() };
         seat.rest();
         seat
     }
@@ -210,6 +229,17 @@ impl Seat {
     pub(crate) fn hold(&self, task: AbortHandle) {
         // Cannot fail: each place gets one task.
         let _ = self.task.set(task);
+    }
+
+    /// The microseconds since `began`.
+    pub(crate) fn now(&self) -> u64 {
+        u64::try_from(self.began.elapsed().as_micros()).unwrap_or(u64::MAX)
+    }
+
+    /// Whether it has long waited for all its responses, with its activity.
+    fn stalled(&self, now: u64) -> Option<(Stalled, u64)> {
+        let doing = self.doing.load(Acquire);
+        Some((self.waiting.stalled(doing, now)?, doing))
     }
 
     fn resting_since(&self) -> Option<u64> {
@@ -228,14 +258,18 @@ impl Seat {
 
     /// Records the end of a response.
     fn rest(&self) {
-        let now = u64::try_from(self.began.elapsed().as_micros()).unwrap_or(u64::MAX);
-        let end = |answers| Some(if answers == 1 { RESTS | now } else { answers - 1 });
+        let now = self.now();
+        let end = |answers| match answers {
+            GONE => None,
+            1 => Some(RESTS | now),
+            answers => Some(answers - 1),
+        };
         let _ = self.doing.fetch_update(AcqRel, Acquire, end);
     }
 
-    /// Closes the connection if it has been idle since `resting_since`.
-    fn leave(&self, resting_since: u64) -> bool {
-        let has_left = self.doing.compare_exchange(resting_since, GONE, AcqRel, Acquire).is_ok();
+    /// Closes the connection if its activity is still `doing`.
+    fn leave(&self, doing: u64) -> bool {
+        let has_left = self.doing.compare_exchange(doing, GONE, AcqRel, Acquire).is_ok();
         if has_left && let Some(task) = self.task.get() {
             task.abort();
         }
@@ -247,8 +281,10 @@ impl Seat {
 mod tests {
     use futures_util::FutureExt;
     use model::Viewer;
+    use model::limits::origins::VIEWER_WAIT_MIN;
 
     use super::*;
+    use crate::waiting::ResponseFuture;
 
     fn subscriber(last: u8) -> Option<Subscriber> {
         Some(Viewer::at([192, 0, 2, last].into()).subscriber())
@@ -316,6 +352,35 @@ mod tests {
         assert!(take(&places, subscriber(1)).is_none());
         drop(proxied.remove(0));
         assert!(take(&places, subscriber(1)).is_some());
+    }
+
+    /// A connection of `viewer` whose request waits for `host`.
+    fn stall(places: &Arc<Places>, viewer: u8, host: u32) -> (Place, Option<Busy>, ResponseFuture) {
+        let place = take(places, subscriber(viewer)).unwrap();
+        let never = Box::pin(std::future::pending());
+        let (busy, mut response) =
+            (place.busy(), ResponseFuture::new(never, place.seat(), Some(host)));
+        assert!((&mut response).now_or_never().is_none());
+        (place, busy, response)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn longest_waiter_for_the_host_with_most_waiters_is_closed() {
+        for (in_all, each, newcomer) in [(4, 9, 2), (9, 4, 1)] {
+            let places = places(in_all, each);
+            let mut all = Vec::new();
+            for host in [7, 8, 8, 8] {
+                all.push(stall(&places, 1, host));
+                time::advance(Duration::from_millis(1)).await;
+            }
+            let _download = all[1].0.busy();
+            time::advance(VIEWER_WAIT_MIN - Duration::from_millis(5)).await;
+            assert!(take(&places, subscriber(newcomer)).is_none());
+            time::advance(Duration::from_millis(5)).await;
+            assert!(take(&places, subscriber(newcomer)).is_some());
+            let gone: Vec<bool> = all.iter().map(|(place, ..)| is_gone(place)).collect();
+            assert_eq!(gone, [false, false, true, false]);
+        }
     }
 
     #[tokio::test(start_paused = true)]

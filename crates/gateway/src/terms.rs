@@ -18,9 +18,11 @@ use tokio::time;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use crate::connection::Caller;
 use crate::http1::target;
 use crate::refusal::Refusal;
 use crate::shutdown::Shutdown;
+use crate::waiting::{self, ResponseFuture};
 
 /// A listener's limits for viewers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -124,22 +126,25 @@ impl Terms {
     /// open another one, through another node.
     pub(crate) fn answer(
         &self,
+        caller: &Caller,
         mut request: serve::Request,
-    ) -> Result<BoxFuture<'static, Response>, Refusal> {
+    ) -> Result<ResponseFuture, Refusal> {
         self.name_viewer(&mut request)?;
         let is_for_websocket = request.websocket.is_some();
+        let (seat, host) = (Arc::clone(&caller.seat), waiting::host_of(&request));
         let visit = self.visit.visit(request);
         if !is_for_websocket {
-            return Ok(visit);
+            return Ok(ResponseFuture::new(visit, seat, host));
         }
         let stopping = self.shutdown.token();
-        Ok(Box::pin(async move {
+        let visit = Box::pin(async move {
             let response = visit.await;
             match response.status {
                 StatusCode::SWITCHING_PROTOCOLS => until(stopping, response),
                 _ => response,
             }
-        }))
+        });
+        Ok(ResponseFuture::new(visit, seat, host))
     }
 
     fn is_proxy(&self, address: IpAddr) -> bool {

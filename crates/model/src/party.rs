@@ -5,6 +5,7 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 
+use crate::name::DistributionName;
 use crate::viewer::Viewer;
 
 /// A hash of a viewer's address, or of its network for IPv6, where one viewer has a whole network.
@@ -28,6 +29,14 @@ impl Party {
         word = (word ^ (word >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         word = (word ^ (word >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
         Party(((word ^ (word >> 31)) >> 40) as u32)
+    }
+
+    /// The same viewer as a party of one site, for limits that each site has for itself.
+    #[must_use]
+    pub fn at_site(self, site: &DistributionName) -> Party {
+        // FNV-1a: a collision only makes two viewers share a limit.
+        let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
+        Party(site.as_str().bytes().fold(self.0, step))
     }
 }
 

@@ -79,6 +79,27 @@ pub struct CachePolicy {
     /// is not known to be cacheable. Then it sends its own request.
     #[serde(skip_serializing_if = "is_default_collapse_timeout")]
     pub collapse_timeout_ms: u32,
+    /// Whether `Cache-Control` in a viewer's request can make the cache ask the origin.
+    #[serde(skip_serializing_if = "ViewerCacheControl::is_default")]
+    pub viewer_cache_control: ViewerCacheControl,
+}
+
+/// What `Cache-Control` in a viewer's request does.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "lowercase")]
+pub enum ViewerCacheControl {
+    /// It is obeyed, but makes the cache ask for an object at most ten times a second.
+    #[default]
+    Obey,
+    /// Nothing, apart from `only-if-cached`.
+    Ignore,
+}
+
+impl ViewerCacheControl {
+    fn is_default(&self) -> bool {
+        *self == ViewerCacheControl::default()
+    }
 }
 
 /// What happens to a response with `Set-Cookie`.
@@ -249,6 +270,7 @@ impl Default for CachePolicy {
             dangerously_cache_private: false,
             set_cookie: SetCookie::default(),
             collapse_timeout_ms: COLLAPSE_TIMEOUT_MS,
+            viewer_cache_control: ViewerCacheControl::default(),
         }
     }
 }

@@ -16,9 +16,10 @@
 use http::header::{self, COOKIE, ORIGIN};
 use http::{HeaderMap, HeaderName};
 use model::policy::origin_request::ForwardedHeaders;
-use model::{CacheBehavior, Distribution, Path};
+use model::{CacheBehavior, CacheKey, Distribution, Path};
 
 use crate::context::{self, CONTEXT};
+use crate::forward::forwarded_target;
 
 /// On whose behalf an origin is asked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,6 +71,17 @@ static FOR_EVERYBODY: [HeaderName; 22] = [
     // Numbers that connect requests (W3C Trace Context).
     HeaderName::from_static("traceparent"),
     HeaderName::from_static("tracestate"),
+];
+
+/// Headers that differ between equal requests: they describe the way that a request has taken, or
+/// the asker's own copy, which the origin is not told about.
+static INCIDENTAL: [HeaderName; 6] = [
+    header::VIA,
+    HeaderName::from_static("x-forwarded-for"),
+    HeaderName::from_static("traceparent"),
+    HeaderName::from_static("tracestate"),
+    header::IF_MODIFIED_SINCE,
+    header::IF_NONE_MATCH,
 ];
 
 /// Fields about the content of a request.
@@ -173,6 +185,23 @@ impl SharedRequest<'_> {
     pub fn has_credentials(&self) -> bool {
         let is_own = |name: &HeaderName| name != ORIGIN && self.role(name) == Role::Selecting;
         context::has_credentials(self.headers) || self.headers.keys().any(is_own)
+    }
+
+    /// A hash that is the same for requests that are equal to an origin whose response varies by
+    /// `vary`; `None` if it has credentials, since such a request is equal to no other.
+    pub fn fingerprint(&self, vary: &[HeaderName]) -> Option<CacheKey> {
+        if self.has_credentials() {
+            return None;
+        }
+        let counts = |name: &HeaderName| {
+            vary.contains(name) || !INCIDENTAL.contains(name) && self.role(name) != Role::Withheld
+        };
+        let mut lines: Vec<_> = self.headers.iter().filter(|(name, _)| counts(name)).collect();
+        lines.sort_by_key(|(name, _)| name.as_str());
+        let target = forwarded_target(self.behavior, Behalf::Everybody, self.path);
+        let mut parts = vec![target.as_str().as_bytes()];
+        parts.extend(lines.iter().flat_map(|(name, value)| [name.as_ref(), value.as_bytes()]));
+        Some(CacheKey::of(&parts))
     }
 
     /// Whether it asks for an image, a script, a style sheet, a font or media.

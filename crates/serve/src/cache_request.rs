@@ -9,7 +9,9 @@ use http::header::{
 };
 use http::{HeaderMap, HeaderName, Method, StatusCode};
 use model::object::Head;
-use model::{Attributes, CacheBehavior, CacheKey, LogPosition, Moment, Party, Tags, Tier};
+use model::{
+    Attributes, CacheBehavior, CacheKey, DistributionName, LogPosition, Moment, Party, Tags, Tier,
+};
 
 use policy::SharedRequest;
 use wire::exchange::Mode;
@@ -142,6 +144,11 @@ impl CacheRequest {
             _ => self.bypass,
         };
         CacheRequest { settles_for: Some(self.since), bypass, ..self.clone() }
+    }
+
+    /// The name of its distribution.
+    pub(crate) fn site(&self) -> &DistributionName {
+        &self.resolved.distribution.name
     }
 
     /// The cache behavior that applies.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use futures_util::future::Either;
 use http::header::COOKIE;
-use http::{HeaderValue, Method};
+use http::{HeaderMap, HeaderName, HeaderValue, Method};
 use model::Moment;
 
 use crate::account::{Account, Clue, Verdict};
@@ -30,6 +30,8 @@ pub(crate) struct Cacheable {
     request: CacheRequest,
     /// The `Cookie` lines as they were sent, if some cookies are ignored.
     cookies: Vec<HeaderValue>,
+    /// The `Cache-Control` and `Pragma` lines, if the policy ignores them.
+    directives: Vec<(HeaderName, HeaderValue)>,
     clue: Option<Clue>,
 }
 
@@ -42,6 +44,7 @@ impl Cacheable {
         consistency: Consistency,
     ) -> Result<Box<Cacheable>, Refusal> {
         let cookies = rewrite::cookies(visit);
+        let directives = rewrite::cache_control(visit);
         let clue = Clue::begin(world, visit);
         let headers = mem::take(&mut visit.headers);
         let mut request = visit.cache_request(world, headers, arrived_at, consistency);
@@ -49,7 +52,7 @@ impl Cacheable {
         if gate::refuses(world, &request) && !request.behavior().cache_policy.is_disabled() {
             return Err(Refusal::Fenced);
         }
-        Ok(Box::new(Cacheable { method: visit.method.clone(), request, cookies, clue }))
+        Ok(Box::new(Cacheable { method: visit.method.clone(), request, cookies, directives, clue }))
     }
 
     /// The response, if it is at hand and may be served as it is; or else the request.
@@ -119,7 +122,7 @@ impl Cacheable {
         Ok(respond::passed::to_viewer(world, request, *answer, account))
     }
 
-    /// The request with the cookies that were ignored.
+    /// The request with the cookies and directives that were ignored.
     fn as_sent(&self) -> CacheRequest {
         let mut request = self.request.clone();
         if !self.cookies.is_empty() {
@@ -127,6 +130,11 @@ impl Cacheable {
             headers.remove(COOKIE);
             headers.extend(self.cookies.iter().map(|line| (COOKIE, line.clone())));
             policy::forwarded_headers(self.request.behavior(), headers);
+        }
+        if !self.directives.is_empty() {
+            // The first value of each name replaces what is there.
+            let sent: HeaderMap = self.directives.iter().cloned().collect();
+            Arc::make_mut(&mut request.headers).extend(sent);
         }
         request
     }

@@ -14,6 +14,8 @@ pub(crate) mod uncacheable;
 pub(crate) mod memory_budget;
 pub(crate) mod collapse;
 pub(crate) mod route;
+mod peer_limit;
+pub(crate) mod server_error;
 pub(crate) mod revalidate;
 mod task;
 mod crowd;
@@ -48,6 +50,7 @@ use crate::fetch::fill::{Brings, Opening, Sharing};
 use crate::fetch::memory_budget::MemoryBudget;
 use crate::fetch::revalidate::Confirmed;
 use crate::fetch::route::Route;
+use crate::fetch::server_error::ServerError;
 use crate::fetch::task::Fetch;
 use crate::origin::{Answered, Occasion};
 use crate::world::World;
@@ -125,12 +128,19 @@ impl Fetch<'_> {
             _ => self.terms(&answer.head, answer.privacy),
         };
         let sharing = self.sharing(&answer.head, &answer, terms);
+        if answer.head.status.is_server_error() {
+            let waiters = writer.readers().saturating_sub(1);
+            let error = ServerError::new(self.request, &answer.head, waiters);
+            self.fill.server_error.get_or_init(|| error);
+        }
         let tags = self.tags(&answer.head);
         let Answered { head, body_bytes, trail, source, bypass, body, .. } = *answer;
         let is_wanted = terms.is_ok() && body_bytes.unwrap_or(0) <= OBJECT_BYTES_MAX;
         let mut budget = match is_wanted {
-            true => MemoryBudget::wanted(&self.world.fills, &writer, body_bytes),
-            false => MemoryBudget::none(&self.world.fills, &writer),
+            true => {
+                MemoryBudget::wanted(&self.world.fills, self.request.site(), &writer, body_bytes)
+            }
+            false => MemoryBudget::none(&self.world.fills, self.request.site(), &writer),
         };
         let is_stored = budget.is_wanted() && self.will_store(sharing, &head, body_bytes);
         let opening = writer.open(Opening {

@@ -28,6 +28,7 @@ mod cache_request;
 mod cacheable;
 mod obtain;
 mod race;
+mod quota;
 mod cache;
 mod fetch;
 mod origin;

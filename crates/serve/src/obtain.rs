@@ -13,6 +13,7 @@ use crate::cache::lookup::{self, Found};
 use crate::cache_request::{Asker, CacheBypass, CacheRequest};
 use crate::fetch::collapse::{self, Coalescing, Turn};
 use crate::fetch::outcome::{self, FetchOutcome};
+use crate::fetch::route::Route;
 use crate::fetch::{compare, refresh, share, uncacheable};
 use crate::pass::pending;
 use crate::race::within;
@@ -132,9 +133,13 @@ pub(crate) async fn find_or_fetch(
                 progress.has_waited_in_vain = true;
             }
             FetchOutcome::Late if request.may_pass => return Err(Miss::Pass),
-            FetchOutcome::Unsuitable | FetchOutcome::Late | FetchOutcome::NotShared => {
+            FetchOutcome::Unsuitable | FetchOutcome::Late => {
                 progress.coalescing = Coalescing::Alone;
             }
+            FetchOutcome::NotShared(error) if !progress.has_seen_error() => {
+                progress.coalescing = Coalescing::AfterError(error);
+            }
+            FetchOutcome::NotShared(_) => return Err(Refusal::Failed(Failure::ServerError).into()),
             // The viewer address that started the fetch has used up its share of connections. This
             // request may have joined it from another address, so it tries again.
             FetchOutcome::Failed(Failure::Crowded) if request.asker == Asker::Viewer => {}
@@ -167,6 +172,11 @@ impl Progress {
             has_compared: false,
         }
     }
+
+    /// Whether it has waited for a fetch that ended in a 5xx.
+    fn has_seen_error(&self) -> bool {
+        matches!(self.coalescing, Coalescing::AfterError(_))
+    }
 }
 
 /// The response from memory or from a disk, or else what the cache has instead.
@@ -188,8 +198,13 @@ async fn from_cache(
         found = lookup::find(world, request);
     }
     let now = world.host.now();
-    let plan = caching::plan(&RequestDirectives::of(&request.headers), found.facts(now));
-    let verdict = match (plan, request.asker) {
+    let (mut directives, stored) = (RequestDirectives::of(&request.headers), found.facts(now));
+    let is_limited = caching::is_reload(&directives, stored)
+        && !world.fills.allows_reload(found.key, Route::plan(world, request).rank(), now);
+    if is_limited {
+        directives = RequestDirectives::default();
+    }
+    let verdict = match (caching::plan(&directives, stored), request.asker) {
         (Plan::Serve, _) => Verdict::Hit,
         (Plan::ServeStale(_), Asker::Viewer) => {
             refresh::later(world, request, &found);
@@ -204,7 +219,9 @@ async fn from_cache(
             return Ok(Either::Right(found));
         }
     };
-    Ok(Either::Left(found.serve(world, account, verdict)))
+    let representation = found.serve(world, account, verdict);
+    account.detail = account.detail.or(is_limited.then_some("reload-limit"));
+    Ok(Either::Left(representation))
 }
 
 /// Joins a fetch or starts one, and waits for its head.
@@ -229,13 +246,17 @@ async fn fetch(
         return Ok(FetchOutcome::LookAgain);
     }
     let share = share::of(world, request).await?;
-    Ok(match collapse::join(world, request, found, progress.coalescing, progress.hedge_id) {
+    Ok(match collapse::join(world, request, found, &progress.coalescing, progress.hedge_id) {
         Turn::LookAgain => FetchOutcome::LookAgain,
         Turn::Duplicate => FetchOutcome::Failed(Failure::Crowded),
+        Turn::Denied => FetchOutcome::Failed(Failure::ServerError),
         Turn::Await(reader) | Turn::Follow(reader)
             if !collapse::is_in_time(world, request, found, &reader).await =>
         {
-            FetchOutcome::Late
+            match progress.has_seen_error() {
+                true => FetchOutcome::Failed(Failure::ServerError),
+                false => FetchOutcome::Late,
+            }
         }
         Turn::Await(reader) => {
             drop(reader.opening().await);

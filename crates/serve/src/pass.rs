@@ -64,7 +64,7 @@ pub(crate) async fn through(
         Outgoing { method, headers, body, websocket, interim, party, connection, behalf, occasion };
     account.source = Source::Origin;
     account.verdict = Verdict::Forwarded(why);
-    let share = share::take(world, party, &outgoing.headers).await?;
+    let share = share::take(world, &distribution.name, party, &outgoing.headers).await?;
     let exchange = {
         let (world, resolved) = (world.clone(), resolved.clone());
         async move { origin::send(&world, &resolved, outgoing).await }.boxed()

@@ -123,6 +123,9 @@ fn sentence(failure: Failure) -> &'static str {
     match failure {
         Failure::Unreachable => "the origin cannot be reached, or did not answer in HTTP",
         Failure::LargeHead => "the headers of the origin's response are too many or too large",
+        Failure::ServerError => {
+            "the origin has just answered this URL with an error: try again later"
+        }
         Failure::TimedOut => "the origin did not answer in time",
         Failure::Misdirected => "the distribution names no origin",
         Failure::Overloaded => "too many requests to the origin at once",
@@ -169,6 +172,7 @@ impl Refusal {
                 Failure::Misdirected
                 | Failure::Overloaded
                 | Failure::Overtaken
+                | Failure::ServerError
                 | Failure::Crowded => StatusCode::SERVICE_UNAVAILABLE,
             },
         }
@@ -249,6 +253,7 @@ impl Refusal {
             Refusal::Failed(failure) => match failure {
                 Failure::Unreachable => "origin-unreachable",
                 Failure::LargeHead => "origin-headers-too-large",
+                Failure::ServerError => "origin-error",
                 Failure::TimedOut => "origin-timed-out",
                 Failure::Misdirected => "no-origin",
                 Failure::Overloaded => "origin-overloaded",

@@ -1,10 +1,13 @@
 //! Rewrite: adds request fields about the viewer, for the cache key and the origin, and removes
-//! cookies that mean nothing to them.
+//! cookies and directives that mean nothing to them.
 //!
 //! They contain the viewer's address and scheme, and what is derived from them, such as the
 //! country. A behavior selects which fields are part of the key and which the origin receives.
 
-use http::{HeaderMap, HeaderValue};
+use caching::RequestDirectives;
+use http::header::{CACHE_CONTROL, PRAGMA};
+use http::{HeaderMap, HeaderName, HeaderValue};
+use model::policy::ViewerCacheControl;
 use model::url::{RAW_QUERY, has_raw_query};
 
 use crate::visit::Visit;
@@ -33,4 +36,23 @@ pub(crate) fn describe(world: &World, visit: &Visit, headers: &mut HeaderMap) {
 pub(crate) fn cookies(visit: &mut Visit) -> Vec<HeaderValue> {
     let Visit { resolved, headers, .. } = visit;
     policy::ignore_cookies(&resolved.distribution, resolved.behavior(), headers)
+}
+
+/// Removes the viewer's cache directives if the policy ignores them, so that no tier and no cache
+/// before the origin obeys them, and returns their lines. `only-if-cached` stays: it costs no
+/// origin anything.
+pub(crate) fn cache_control(visit: &mut Visit) -> Vec<(HeaderName, HeaderValue)> {
+    if visit.resolved.behavior().cache_policy.viewer_cache_control == ViewerCacheControl::Obey {
+        return Vec::new();
+    }
+    let only_if_cached = RequestDirectives::of(&visit.headers).only_if_cached;
+    let mut lines = Vec::new();
+    for name in [CACHE_CONTROL, PRAGMA] {
+        lines.extend(visit.headers.get_all(&name).iter().map(|line| (name.clone(), line.clone())));
+        visit.headers.remove(name);
+    }
+    if only_if_cached {
+        visit.headers.insert(CACHE_CONTROL, HeaderValue::from_static("only-if-cached"));
+    }
+    lines
 }

@@ -61,10 +61,13 @@ pub enum Failure {
     Crowded,
     /// The head of the origin's response is beyond the limits. Since protocol 4.
     LargeHead,
+    /// The origin answered a fetch that the request had joined with a 5xx that is not for this
+    /// request. Since protocol 4.
+    ServerError,
 }
 
 impl Failure {
-    const ALL: [Failure; 7] = [
+    const ALL: [Failure; 8] = [
         Failure::Unreachable,
         Failure::TimedOut,
         Failure::Misdirected,
@@ -72,6 +75,7 @@ impl Failure {
         Failure::Overtaken,
         Failure::Crowded,
         Failure::LargeHead,
+        Failure::ServerError,
     ];
 }
 
@@ -206,6 +210,9 @@ impl Answer {
         match self {
             Answer::Failed(Failure::LargeHead) if protocol < 4 => {
                 Answer::Failed(Failure::Unreachable)
+            }
+            Answer::Failed(Failure::ServerError) if protocol < 4 => {
+                Answer::Failed(Failure::Overloaded)
             }
             answer => answer,
         }

@@ -124,7 +124,7 @@ impl<S: Socket> Link<S> {
             viewer: caller.viewer(),
             interim: Some(interim),
         };
-        let visit = match terms.answer(request) {
+        let visit = match terms.answer(caller, request) {
             Ok(visit) => visit,
             Err(refusal) => return self.refuse(caller, refusal).await,
         };

@@ -13,7 +13,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use bytes::{BufMut, Bytes};
-use futures_util::future::BoxFuture;
+use futures_util::FutureExt;
 use http::header::{SEC_WEBSOCKET_ACCEPT, UPGRADE};
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
 use model::limits::output::{OUTPUT_BYTES_MAX, UNSENT_BYTES_MAX, UNSENT_MIDWAY_BYTES_MAX};
@@ -31,6 +31,7 @@ use crate::http1::upload::Upload;
 use crate::outgoing::Measured;
 use crate::refusal::Refusal;
 use crate::socket::Socket;
+use crate::waiting::ResponseFuture;
 use crate::websocket::WEBSOCKET;
 
 const CONTINUE: &[u8] = b"HTTP/1.1 100 Continue\r\n\r\n";
@@ -82,7 +83,7 @@ enum Haste {
 }
 
 enum Answer {
-    Visiting(BoxFuture<'static, Response>),
+    Visiting(ResponseFuture),
     Sending(Measured, Delimiter),
     Sent,
     Broken(Delimiter),
@@ -112,7 +113,7 @@ impl<'a, S: Socket> Exchange<'a, S> {
         head: &Head,
         decoder: Decoder,
         upload: Option<Upload>,
-        visit: BoxFuture<'static, Response>,
+        visit: ResponseFuture,
     ) -> Exchange<'a, S> {
         Exchange {
             link,
@@ -189,7 +190,7 @@ impl<'a, S: Socket> Exchange<'a, S> {
             };
             match &mut self.answer {
                 Answer::Visiting(visit) => {
-                    let response = visit.as_mut().poll(cx);
+                    let response = visit.poll_unpin(cx);
                     self.hint(cx);
                     match response {
                         Poll::Ready(response) => self.begin(response),

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::task::Poll;
 
 use bytes::Bytes;
-use futures_util::future::BoxFuture;
+use futures_util::FutureExt;
 use h2::server::SendResponse;
 use h2::{Reason, RecvStream};
 use http::Request;
@@ -21,6 +21,7 @@ use crate::http2::inbound;
 use crate::http2::pulse::Pulse;
 use crate::interims::Interims;
 use crate::terms::Terms;
+use crate::waiting::ResponseFuture;
 
 /// Answers `request`.
 pub(crate) async fn run(
@@ -34,7 +35,7 @@ pub(crate) async fn run(
     let mut interims = Interims::default();
     let stall = terms.limits.stall;
     let request = inbound::request(request, caller, stall, interims.teller(), pulse);
-    let answer = match request.and_then(|request| terms.answer(request)) {
+    let answer = match request.and_then(|request| terms.answer(caller, request)) {
         Ok(visit) => {
             let Some(answer) = visited(visit, &interims, &mut respond).await else { return };
             answer
@@ -71,12 +72,12 @@ pub(crate) async fn run(
 
 /// Sends the interim responses and returns the final one; none if the viewer left.
 async fn visited(
-    mut visit: BoxFuture<'static, serve::Response>,
+    mut visit: ResponseFuture,
     interims: &Interims,
     respond: &mut SendResponse<Bytes>,
 ) -> Option<serve::Response> {
     poll_fn(|cx| {
-        let answer = visit.as_mut().poll(cx);
+        let answer = visit.poll_unpin(cx);
         for (status, headers) in interims.take(cx.waker()) {
             // Ignored, since these are only hints; an error of the stream is noticed below.
             let _ = respond.send_informational(inbound::interim(status, headers));

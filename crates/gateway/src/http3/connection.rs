@@ -28,11 +28,23 @@ const FAREWELL_ROUND_TRIPS: u32 = 3;
 
 /// Serves a connection after its handshake, until it ends or is closed.
 pub(crate) async fn serve(link: Arc<Link>, place: &Place) {
+    let _close = CloseOnDrop(&link);
     match run(&link, place).await {
         Ok(()) => {}
         Err(Ended::Broken(code)) => link.fail(code),
         Err(Ended::Gone(error)) => {
             tracing::debug!(viewer = %link.caller, %error, "connection ended");
+        }
+    }
+}
+
+/// Closes the connection when its task is aborted: the tasks of its requests would keep it open.
+struct CloseOnDrop<'a>(&'a Link);
+
+impl Drop for CloseOnDrop<'_> {
+    fn drop(&mut self) {
+        if self.0.quic.close_reason().is_none() {
+            self.0.quic.close(Code::NoError.into(), b"");
         }
     }
 }

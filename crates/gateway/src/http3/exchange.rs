@@ -9,7 +9,6 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
 use http::header::HeaderName;
 use http::{HeaderMap, Method, StatusCode, Version};
 use model::limits::streams::RESET_DELAY;
@@ -33,6 +32,7 @@ use crate::http3::{frame, qpack};
 use crate::interims::Interims;
 use crate::places::Busy;
 use crate::refusal::Refusal;
+use crate::waiting::ResponseFuture;
 
 const PRIORITY: HeaderName = HeaderName::from_static("priority");
 /// How long a request without `Content-Length` may take to show whether it has a body: enough for a
@@ -130,7 +130,7 @@ impl Exchange {
         };
         let request = message(head, body, &self.link.caller, self.interims.teller());
         let request = serve::Request { websocket, ..request };
-        match self.link.terms.answer(request) {
+        match self.link.terms.answer(&self.link.caller, request) {
             Ok(visit) => Ok((method, self.visited(visit, expects_continue).await?)),
             Err(refusal) => Ok((method, refusal.response())),
         }
@@ -139,11 +139,11 @@ impl Exchange {
     /// Sends interim responses until there is a final one.
     async fn visited(
         &mut self,
-        mut visit: BoxFuture<'static, serve::Response>,
+        mut visit: ResponseFuture,
         mut expects_continue: bool,
     ) -> Result<serve::Response, Stop> {
         poll_fn(|cx| {
-            let answer = visit.as_mut().poll(cx);
+            let answer = visit.poll_unpin(cx);
             if let Some(news) = &self.news {
                 if news.is_malformed(cx) {
                     return Poll::Ready(Err(Stop::Stream(Code::MessageError)));

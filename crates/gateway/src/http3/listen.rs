@@ -28,7 +28,7 @@ use crate::error::GatewayError;
 use crate::http3::code::Code;
 use crate::http3::connection;
 use crate::http3::link::Link;
-use crate::places::Places;
+use crate::places::{Place, Places};
 use crate::terms::Terms;
 
 /// How long a node that stops waits until its viewers have been told.
@@ -71,7 +71,7 @@ impl QuicListener {
             };
             let (seat, their_terms) = (place.seat(), Arc::clone(terms));
             seat.hold(terms.tasks.of_a_connection().execute(async move {
-                let Some(link) = shake_hands(their_terms, incoming).await else { return };
+                let Some(link) = shake_hands(their_terms, incoming, &place).await else { return };
                 drop(permit);
                 connection::serve(link, &place).await;
             }));
@@ -107,14 +107,14 @@ fn admitted(
     }
 }
 
-async fn shake_hands(terms: Arc<Terms>, incoming: Incoming) -> Option<Arc<Link>> {
+async fn shake_hands(terms: Arc<Terms>, incoming: Incoming, place: &Place) -> Option<Arc<Link>> {
     let viewer = incoming.remote_address();
     let viewer = SocketAddr::new(viewer.ip().to_canonical(), viewer.port());
     let handshake = async { incoming.accept()?.await };
     match time::timeout(terms.limits.head, handshake).await {
         Ok(Ok(quic)) => {
             let secured_for = name(&quic);
-            let caller = Caller::new(viewer, secured_for, Some(("TLSv1.3", "")));
+            let caller = Caller::new(viewer, secured_for, Some(("TLSv1.3", "")), place.seat());
             Some(Arc::new(Link::new(terms, caller, quic)))
         }
         Ok(Err(error)) => {

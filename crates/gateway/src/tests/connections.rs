@@ -46,6 +46,26 @@ async fn a_connection_without_a_whole_head_is_cut() {
 }
 
 #[tokio::test]
+async fn connection_that_waits_for_a_response_is_closed_for_a_new_one() {
+    let (entered, mut is_waiting) = tokio::sync::mpsc::channel(1);
+    let door = open(Limits { connections: 1, ..Limits::default() }, move |request: Request| {
+        let entered = entered.clone();
+        async move {
+            if request.host == "well" {
+                return text("served");
+            }
+            entered.send(()).await.unwrap();
+            hold(request).await
+        }
+    });
+    let mut hung = dial(door.address, "GET / HTTP/1.1\r\nHost: hung\r\n\r\n").await;
+    is_waiting.recv().await.unwrap();
+    let mut viewer = dial(door.address, "GET / HTTP/1.1\r\nHost: well\r\n\r\n").await;
+    assert!(read_until(&mut viewer, "served").await.starts_with("HTTP/1.1 200"));
+    assert_eq!(rest(&mut hung).await.0, "");
+}
+
+#[tokio::test]
 async fn an_idle_connection_is_closed_and_a_waiting_one_is_not() {
     let limits = Limits { head: SHORT, idle: SHORT, stall: SHORT, ..Limits::default() };
     let door = open(limits, |request: Request| async move {

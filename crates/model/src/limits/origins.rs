@@ -57,3 +57,16 @@ pub const ORIGIN_STREAM_WINDOW: u32 = 256 * 1024;
 pub const ORIGIN_CONNECTION_WINDOW: u32 = ORIGIN_STREAM_WINDOW * ORIGIN_STREAMS_MAX as u32;
 /// Settings for TLS with origins that one node keeps, with their sessions: a few kilobytes each.
 pub const ORIGIN_TLS_SETTINGS_MAX: usize = 1_000;
+/// Requests that wait for the head of one peer's response before only sites with few of them may
+/// send more. With that reserve and the bodies from one origin, they fit [`super::STREAMS_MAX`].
+pub const PEER_WAITERS_MAX: u64 = 2_560;
+/// How long a viewer's connection must have waited for a response before it may be closed for a new
+/// one, when none is idle: most origins that work have answered by then.
+pub const VIEWER_WAIT_MIN: Duration = Duration::from_secs(2);
+/// Waiters of a fetch that ended in a 5xx for each further fetch that they may start.
+pub const WAITERS_PER_RETRY: usize = 10;
+/// How often viewers' `Cache-Control` is obeyed for one object within [`RELOAD_WINDOW`]: more than
+/// a person can reload, and little for any origin.
+pub const RELOADS_MAX: usize = 10;
+/// The time in which reloads are counted.
+pub const RELOAD_WINDOW: Duration = Duration::from_secs(1);

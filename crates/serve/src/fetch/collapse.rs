@@ -5,6 +5,8 @@
 //! for its edge. A node that owns the key acts as the owner's tier from the start, so its own
 //! requests and those of other nodes share one fetch.
 
+use std::sync::Arc;
+
 use futures_util::FutureExt;
 use futures_util::future::Either;
 use model::Tier;
@@ -20,6 +22,7 @@ use crate::fetch::fill::writer::Writer;
 use crate::fetch::fill::{Absent, Fill};
 use crate::fetch::fills::{Place, Shard};
 use crate::fetch::route::Route;
+use crate::fetch::server_error::ServerError;
 use crate::race::within;
 use crate::world::World;
 
@@ -35,15 +38,19 @@ pub(crate) enum Turn {
     Await(Reader),
     /// Give up: the origin was asked for another question with the same `hedge_id`.
     Duplicate,
+    /// Give up: the origin has just failed, and gets no further fetch for those who waited.
+    Denied,
 }
 
 /// Whether a request may wait for a fetch that another one began.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Debug)]
 pub(crate) enum Coalescing {
     /// It may.
     Allowed,
     /// It may not: the fetch that it joined had a response for one request only.
     Alone,
+    /// It may, and has waited for this error: it only starts a fetch if that has a retry left.
+    AfterError(Arc<ServerError>),
 }
 
 /// The task to fetch a response.
@@ -90,12 +97,12 @@ pub(crate) fn join(
     world: &World,
     request: &CacheRequest,
     found: &Found,
-    coalescing: Coalescing,
+    coalescing: &Coalescing,
     hedge_id: Option<u64>,
 ) -> Turn {
     let place = (found.key, Route::plan(world, request).rank(), request.audience());
     let judge = Judge::new(world, request);
-    if coalescing == Coalescing::Alone {
+    if let Coalescing::Alone = coalescing {
         let mut shard = world.fills.shard(&place.0);
         return lead(world, request, found, &mut shard, (None, place), hedge_id);
     }
@@ -118,6 +125,9 @@ pub(crate) fn join(
     // A fetch may have ended since the look-up; it stores its response before it leaves its place.
     if !lookup::find(world, request).is_same(found) {
         return Turn::LookAgain;
+    }
+    if matches!(coalescing, Coalescing::AfterError(error) if !error.take_retry()) {
+        return Turn::Denied;
     }
     lead(world, request, found, &mut shard, (Some(place), place), hedge_id)
 }

@@ -13,7 +13,7 @@ pub(crate) mod reader;
 pub(crate) mod writer;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::task::Waker;
 
 use http::HeaderMap;
@@ -27,6 +27,7 @@ use crate::cache::manifest::Manifest;
 use crate::cache::proof::Proof;
 use crate::cache_request::CacheBypass;
 use crate::fetch::fill::content::{Content, Place};
+use crate::fetch::server_error::ServerError;
 use crate::slice::download::Download;
 
 /// What is known of a response once its head has arrived.
@@ -158,6 +159,8 @@ pub(crate) struct Fill {
     pub(crate) bypass: CacheBypass,
     /// The header fields of the request that started it.
     pub(crate) asked: Arc<HeaderMap>,
+    /// Set before the head is published, if that has a 5xx.
+    pub(crate) server_error: OnceLock<Arc<ServerError>>,
     inner: Mutex<Inner>,
 }
 

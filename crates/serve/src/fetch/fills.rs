@@ -4,8 +4,10 @@ use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use flow::Reloads;
+use model::limits::origins::RELOAD_WINDOW;
 use model::limits::{HIT_FOR_MISS, OBJECT_BYTES_MAX, VIEWER_FETCHES_MAX, VIEWER_STREAMS_OPEN_MAX};
-use model::{CacheKey, Moment, Origin, Tier};
+use model::{CacheKey, DistributionName, Moment, Origin, Tier};
 
 use crate::cache::load::Loads;
 use crate::cache_request::Audience;
@@ -14,8 +16,10 @@ use crate::fetch::fill::Fill;
 use crate::fetch::fill::reader::Reader;
 use crate::fetch::leftovers::Leftovers;
 use crate::fetch::marks::Marks;
+use crate::fetch::peer_limit::PeerLimits;
 use crate::fetch::share::Shares;
 use crate::fetch::uncacheable::Credentials;
+use crate::quota::Quota;
 use crate::slice::download::Downloads;
 
 const SHARDS: usize = 16;
@@ -34,6 +38,8 @@ pub(super) struct Shard {
     pub(super) comparisons: Marks<CacheKey, Comparison>,
     /// The `hedge_id`s of the requests that the origin was asked for.
     pub(super) hedged: Marks<u64>,
+    /// By tier, since one reload may pass this node twice.
+    reloads: Marks<(CacheKey, Tier), Reloads>,
     unsliceable: Marks<CacheKey>,
     too_large: Marks<CacheKey>,
     /// The origins that this node cannot connect to, and shields can.
@@ -43,10 +49,12 @@ pub(super) struct Shard {
 /// The fetches in progress on one node.
 pub struct Fills {
     shards: [Mutex<Shard>; SHARDS],
-    retained_bytes: AtomicU64,
+    retained_bytes: Quota,
     retained_bytes_max: u64,
     /// Limits the fetches in progress for each viewer address.
     pub(crate) by_viewer: Arc<Shares>,
+    /// Limits the requests that wait for each peer.
+    pub(super) by_peer: PeerLimits,
     /// Limits what is fetched for the cache alone, after all requests have been cancelled.
     pub(crate) leftovers: Leftovers,
     /// The reads from the node's own disk in progress.
@@ -63,9 +71,10 @@ impl Fills {
         let shards = std::array::from_fn(|_| Mutex::default());
         Fills {
             shards,
-            retained_bytes: AtomicU64::new(0),
+            retained_bytes: Quota::new(retained_bytes_max),
             retained_bytes_max,
             by_viewer: Shares::with_streams(VIEWER_FETCHES_MAX, VIEWER_STREAMS_OPEN_MAX),
+            by_peer: PeerLimits::default(),
             leftovers: Leftovers::default(),
             loads: Loads::default(),
             downloads: Downloads::default(),
@@ -96,19 +105,21 @@ impl Fills {
         self.shards.iter().map(locked).sum()
     }
 
-    /// Reserves memory for `bytes` of an arriving body, if there is enough.
-    pub(crate) fn reserve(&self, bytes: u64) -> bool {
-        let before = self.retained_bytes.fetch_add(bytes, Ordering::AcqRel);
-        let fits = before + bytes <= self.retained_bytes_max;
-        if !fits {
-            self.release(bytes);
-        }
-        fits
+    /// Reserves memory for `bytes` of a body that arrives for `site`, if there is enough.
+    pub(crate) fn reserve(&self, site: &DistributionName, bytes: u64) -> bool {
+        self.retained_bytes.reserve(site, bytes)
     }
 
-    /// Releases reserved memory.
-    pub(crate) fn release(&self, bytes: u64) {
-        self.retained_bytes.fetch_sub(bytes, Ordering::AcqRel);
+    /// Releases memory that is reserved for `site`.
+    pub(crate) fn release(&self, site: &DistributionName, bytes: u64) {
+        self.retained_bytes.release(site, bytes);
+    }
+
+    /// Counts a reload of the object under `key` in `tier`, and returns whether it is allowed.
+    pub(crate) fn allows_reload(&self, key: CacheKey, tier: Tier, now: Moment) -> bool {
+        let marks = &mut self.shard(&key).reloads;
+        let reloads = marks.get(&(key, tier), now).copied().unwrap_or_default().and_one(now);
+        reloads.map(|reloads| marks.set((key, tier), reloads, now.plus(RELOAD_WINDOW))).is_some()
     }
 
     /// A reader of the fetch in progress at `place`, if it `suits` and can be joined, or else of

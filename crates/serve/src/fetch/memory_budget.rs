@@ -5,6 +5,7 @@
 //! collecting it does not fail half-way. The memory is released when the fetch ends, and not
 //! before, since slow readers may still hold the bytes.
 
+use model::DistributionName;
 use model::limits::OBJECT_BYTES_MAX;
 
 use crate::fetch::fill::writer::Writer;
@@ -13,6 +14,7 @@ use crate::fetch::fills::Fills;
 /// The memory that one fetch has reserved.
 pub(crate) struct MemoryBudget<'a> {
     fills: &'a Fills,
+    site: &'a DistributionName,
     bytes: u64,
     /// The part of it that is reserved for bytes that have not arrived yet.
     ahead: u64,
@@ -24,19 +26,24 @@ impl<'a> MemoryBudget<'a> {
     /// if there is not enough memory.
     pub(crate) fn wanted(
         fills: &'a Fills,
+        site: &'a DistributionName,
         writer: &Writer,
         expected: Option<u64>,
     ) -> MemoryBudget<'a> {
-        let mut budget = MemoryBudget { fills, bytes: 0, ahead: 0, is_wanted: true };
+        let mut budget = MemoryBudget { fills, site, bytes: 0, ahead: 0, is_wanted: true };
         budget.take(writer, expected.unwrap_or_default());
         budget.ahead = budget.bytes;
         budget
     }
 
     /// For a body that is not stored: reserves nothing, and `writer` only streams it.
-    pub(crate) fn none(fills: &'a Fills, writer: &Writer) -> MemoryBudget<'a> {
+    pub(crate) fn none(
+        fills: &'a Fills,
+        site: &'a DistributionName,
+        writer: &Writer,
+    ) -> MemoryBudget<'a> {
         writer.stop_retaining();
-        MemoryBudget { fills, bytes: 0, ahead: 0, is_wanted: false }
+        MemoryBudget { fills, site, bytes: 0, ahead: 0, is_wanted: false }
     }
 
     /// Whether the body is still collected.
@@ -53,7 +60,7 @@ impl<'a> MemoryBudget<'a> {
         }
         let more = bytes - self.ahead;
         self.ahead = 0;
-        if self.bytes + more <= OBJECT_BYTES_MAX && self.fills.reserve(more) {
+        if self.bytes + more <= OBJECT_BYTES_MAX && self.fills.reserve(self.site, more) {
             self.bytes += more;
         } else {
             self.is_wanted = false;
@@ -64,6 +71,6 @@ impl<'a> MemoryBudget<'a> {
 
 impl Drop for MemoryBudget<'_> {
     fn drop(&mut self) {
-        self.fills.release(self.bytes);
+        self.fills.release(self.site, self.bytes);
     }
 }

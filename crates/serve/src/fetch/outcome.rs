@@ -1,9 +1,12 @@
 //! The outcome of a fetch for one of the waiting requests. The gate judges the response on arrival.
 //!
 //! The request that started the fetch takes any response. A request that joined it only takes a
-//! shareable response of its own variant. An error may be replaced by a stale copy, but only at the
-//! viewer's own edge.
+//! shareable response of its own variant, or the 5xx for an equal request. An error may be replaced
+//! by a stale copy, but only at the viewer's own edge.
 
+use std::sync::Arc;
+
+use http::StatusCode;
 use wire::exchange::Failure;
 
 use crate::account::{Account, Verdict};
@@ -13,6 +16,7 @@ use crate::cache::lookup::Found;
 use crate::cache_request::{Asker, CacheRequest};
 use crate::fetch::fill::reader::Reader;
 use crate::fetch::fill::{Absent, Brings, Opening, Sharing};
+use crate::fetch::server_error::ServerError;
 use crate::refusal::Refusal;
 use crate::representation::{Representation, Sliced};
 use crate::world::World;
@@ -30,8 +34,8 @@ pub(crate) enum FetchOutcome {
     Overtaken,
     /// The response was cached before the fetch began: start over, and bypass all caches.
     BypassCaches,
-    /// The response is an error for another request only.
-    NotShared,
+    /// The response is a 5xx for another request only.
+    NotShared(Arc<ServerError>),
     /// The response is for another request only, or is another variant.
     Unsuitable,
     /// The head of another request's fetch has not arrived in time.
@@ -47,7 +51,10 @@ pub(crate) async fn lead(
     reader: Reader,
     account: &mut Account,
 ) -> FetchOutcome {
-    read(world, request, reader, account, |_| None).await
+    match reader.opening().await {
+        Ok(opening) => read(world, request, (reader, opening), account, None).await,
+        Err(absent) => absent.into(),
+    }
 }
 
 /// Reads a fill that another request started. It only takes a shareable response of this request's
@@ -59,40 +66,52 @@ pub(crate) async fn follow(
     account: &mut Account,
 ) -> FetchOutcome {
     account.collapsed = true;
-    let judge = |opening: &Opening| match opening.sharing {
-        Sharing::Variant(key) if request.selects(&opening.head, key) => None,
-        Sharing::Nobody(_) | Sharing::Private(_) if opening.head.status.is_server_error() => {
-            Some(FetchOutcome::NotShared)
-        }
-        Sharing::Variant(_) | Sharing::Nobody(_) | Sharing::Private(_) => {
-            Some(FetchOutcome::Unsuitable)
+    let mut opening = match reader.opening().await {
+        Ok(opening) => opening,
+        Err(absent) => return absent.into(),
+    };
+    let error = reader.fill().server_error.get().cloned();
+    let suits = match opening.sharing {
+        Sharing::Variant(key) => request.selects(&opening.head, key),
+        Sharing::Nobody(_) | Sharing::Private(_) => {
+            error.as_ref().is_some_and(|error| error.is_shared_with(request))
         }
     };
-    match read(world, request, reader, account, judge).await {
-        FetchOutcome::Response(representation) => {
+    // Rule R28 only exempts the request that started the fetch from purges.
+    if let (true, Sharing::Private(reason)) = (suits, opening.sharing) {
+        Arc::make_mut(&mut opening).sharing = Sharing::Nobody(reason);
+    }
+    let objection = (!suits).then_some(FetchOutcome::Unsuitable);
+    match (read(world, request, (reader, opening), account, objection).await, error) {
+        (FetchOutcome::Response(representation), _) => {
             FetchOutcome::Response(representation.for_others(request))
         }
-        other => other,
+        (FetchOutcome::Unsuitable, Some(error)) => FetchOutcome::NotShared(error),
+        (other, _) => other,
+    }
+}
+
+impl From<Absent> for FetchOutcome {
+    fn from(absent: Absent) -> FetchOutcome {
+        match absent {
+            Absent::Failed(failure) => FetchOutcome::Failed(failure),
+            Absent::Overtaken => FetchOutcome::Overtaken,
+        }
     }
 }
 
 async fn read(
     world: &World,
     request: &CacheRequest,
-    reader: Reader,
+    (reader, opening): (Reader, Arc<Opening>),
     account: &mut Account,
-    objection: impl Fn(&Opening) -> Option<FetchOutcome>,
+    objection: Option<FetchOutcome>,
 ) -> FetchOutcome {
-    let opening = match reader.opening().await {
-        Ok(opening) => opening,
-        Err(Absent::Failed(failure)) => return FetchOutcome::Failed(failure),
-        Err(Absent::Overtaken) => return FetchOutcome::Overtaken,
-    };
     let judge = Judge::of_arrival(world, request, &opening).await;
     let head = &opening.head;
     let is_kept = judge.lets_keep(head.as_of, &opening.tags, entry::born_at(head));
     let judged = match judge.arrival(reader.fill(), &opening) {
-        Arrival::Admitted(permit) => objection(&opening).map_or(Ok(permit), Err),
+        Arrival::Admitted(permit) => objection.map_or(Ok(permit), Err),
         Arrival::Overtaken => Err(FetchOutcome::Overtaken),
         Arrival::FromBefore => Err(FetchOutcome::BypassCaches),
     };
@@ -133,10 +152,10 @@ impl FetchOutcome {
         let status = match &self {
             FetchOutcome::Failed(failure) => Refusal::Failed(*failure).status(),
             FetchOutcome::Response(representation) => representation.head().status,
+            FetchOutcome::NotShared(_) => StatusCode::SERVICE_UNAVAILABLE,
             FetchOutcome::LookAgain
             | FetchOutcome::Overtaken
             | FetchOutcome::BypassCaches
-            | FetchOutcome::NotShared
             | FetchOutcome::Unsuitable
             | FetchOutcome::Late
             | FetchOutcome::ServeStale => return self,

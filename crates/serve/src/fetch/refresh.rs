@@ -33,8 +33,8 @@ pub(crate) fn later(world: &Arc<World>, request: &CacheRequest, found: &Found) {
     let Ok(share) = share::spare(world, request) else { return };
     let Some(copy) = found.copy() else { return };
     let request = &request.for_copy(&copy.object.head.headers.unpack());
-    match collapse::join(world, request, found, Coalescing::Allowed, None) {
-        Turn::Follow(_) | Turn::Await(_) | Turn::LookAgain | Turn::Duplicate => {}
+    match collapse::join(world, request, found, &Coalescing::Allowed, None) {
+        Turn::Follow(_) | Turn::Await(_) | Turn::LookAgain | Turn::Duplicate | Turn::Denied => {}
         Turn::Lead(lead) => {
             let request = CacheRequest { interim: None, is_unasked: true, ..request.clone() };
             drop(begin(world, &request, lead, found, share));

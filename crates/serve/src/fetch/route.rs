@@ -242,6 +242,10 @@ pub(crate) async fn ask_peer(
     question: Question,
 ) -> Verdict {
     let tier = question.tier;
+    let Some(_permit) = world.fills.by_peer.permit(&*world.host, &name, request.site()).await
+    else {
+        return Some(Err(Failure::Overloaded));
+    };
     let requested_at = world.host.now();
     let timeout = origin::peer_timeout(&request.resolved, &request.headers);
     match world.peers.ask(&name, question, timeout, request.interim.clone()).await {
@@ -284,6 +288,7 @@ fn verdict(
             | Failure::Overloaded
             | Failure::Overtaken
             | Failure::LargeHead
+            | Failure::ServerError
             | Failure::Crowded),
         ) => Some(Err(failure)),
         Answer::Response(said) => {

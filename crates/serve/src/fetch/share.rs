@@ -1,5 +1,5 @@
-//! Shares: limits how much one viewer address may have in progress at once, so that a greedy client
-//! leaves room for others.
+//! Shares: limits how much one viewer address may have in progress at once at one site, so that a
+//! greedy client leaves room for others, and a hanging origin does not block other sites.
 //!
 //! Beyond the limit, a request waits until an earlier one of the same address has ended. It waits
 //! before it starts a fetch, so no other request ever has to wait for it.
@@ -17,7 +17,7 @@ use futures_util::{StreamExt, stream};
 use http::HeaderMap;
 use http::header::ACCEPT;
 use model::limits::FETCH_TO_STREAM;
-use model::{Moment, Party};
+use model::{DistributionName, Moment, Party};
 
 use crate::body::BodyStream;
 use crate::cache_request::{Asker, CacheRequest};
@@ -73,19 +73,20 @@ pub(crate) struct Share {
 /// peers were already counted at the viewer's edge.
 pub(crate) async fn of(world: &World, request: &CacheRequest) -> Result<Option<Share>, Refusal> {
     match counts(request) {
-        true => take(world, request.party, &request.headers).await.map(Some),
+        true => take(world, request.site(), request.party, &request.headers).await.map(Some),
         false => Ok(None),
     }
 }
 
-/// Takes a share for a request of `party` with `headers`. An event stream does not wait for one,
-/// since the others may never end.
+/// Takes a share for a request of `party` with `headers` at `site`. An event stream does not wait
+/// for one, since the others may never end.
 pub(crate) async fn take(
     world: &World,
+    site: &DistributionName,
     party: Party,
     headers: &HeaderMap,
 ) -> Result<Share, Refusal> {
-    let shares = &world.fills.by_viewer;
+    let (shares, party) = (&world.fills.by_viewer, party.at_site(site));
     match headers.get(ACCEPT).is_some_and(|it| it.as_bytes().starts_with(b"text/event-stream")) {
         true => shares.try_take_stream(party, world.host.now()).ok_or(Refusal::Streams),
         false => Ok(shares.take(&*world.host, party).await),
@@ -94,7 +95,8 @@ pub(crate) async fn take(
 
 /// Takes a share for a fetch in the background, which does not wait for one.
 pub(crate) fn spare(world: &World, request: &CacheRequest) -> Result<Option<Share>, Exhausted> {
-    let take = || world.fills.by_viewer.try_take(request.party, world.host.now());
+    let party = request.party.at_site(request.site());
+    let take = || world.fills.by_viewer.try_take(party, world.host.now());
     match counts(request) {
         true => take().map(Some).ok_or(Exhausted),
         false => Ok(None),

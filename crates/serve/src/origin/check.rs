@@ -24,6 +24,7 @@ use crate::body::Body;
 use crate::origin::exchange::{self, Purpose};
 use crate::origin::outgoing::{Occasion, Outgoing};
 use crate::origin::shields::{Chosen, living};
+use crate::quota::Quota;
 use crate::resolve::Resolved;
 use crate::world::World;
 
@@ -36,14 +37,16 @@ const CHECKERS: usize = 2;
 /// take up to date, until the future is dropped.
 pub async fn tend(world: Arc<World>) {
     let mut running = FuturesUnordered::new();
+    let quota = Arc::new(Quota::new(CHECKS_MAX as u64));
     let mut looked_at = world.host.now();
     loop {
         world.standings.limits.review(&world);
         let now = world.host.now();
-        let room = CHECKS_MAX.saturating_sub(running.len());
-        for (distribution, at) in due(&world, looked_at, now).into_iter().take(room) {
+        for (distribution, at) in due(&world, looked_at, now) {
+            let Some(permit) = quota.permit(&distribution.name) else { continue };
             let world = world.clone();
-            running.push(async move { check(&world, &distribution, at).await }.boxed());
+            let check = async move { check(&world, &distribution, at).await };
+            running.push(check.map(|()| drop(permit)).boxed());
         }
         looked_at = now;
         let work = async {

@@ -38,7 +38,8 @@ pub(crate) async fn make(
     change: Change,
     exchange: BoxFuture<'static, Result<OriginAnswer, OriginError>>,
 ) -> Result<Changed, OriginError> {
-    let underway = world.changes.begin().ok_or(OriginError::Overloaded)?;
+    let site = &change.resolved.distribution.name;
+    let underway = world.changes.begin(site).ok_or(OriginError::Overloaded)?;
     let task = settle(world.clone(), change, exchange);
     let task = async move {
         let outcome = task.await;

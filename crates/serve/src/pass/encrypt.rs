@@ -11,6 +11,7 @@ use bytes::Bytes;
 use futures_util::StreamExt;
 use http::HeaderMap;
 use http::header::{CONTENT_LENGTH, HeaderValue};
+use model::DistributionName;
 use model::limits::access::ENCRYPTED_BODY_BYTES_MAX;
 use policy::Unencryptable;
 use policy::encryption::{self, Sealer};
@@ -38,7 +39,7 @@ pub(super) async fn fields(
     let known = world.ledger.state().encryption(name).map(|(one, key)| (one.clone(), key.clone()));
     let (encryption, key) = known.ok_or(Refusal::Unencryptable(Unencryptable::Failed))?;
     let form = encryption::form_type(&encryption, headers).map_err(Refusal::Unencryptable)?;
-    let mut held = read(world, body).await?;
+    let mut held = read(world, resolved.distribution.name.clone(), body).await?;
     let seal = |text: &[u8]| world.site_keys.encrypt(&encryption, &key, text);
     let now = world.host.wall().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
     let mut sealer = Sealer { encryption: &encryption, seal: &seal, now, sealed: 0 };
@@ -48,8 +49,8 @@ pub(super) async fn fields(
     Ok(Body::from_bytes(Bytes::from_owner(held)))
 }
 
-async fn read(world: &Arc<World>, body: Body) -> Result<Held, Refusal> {
-    let mut held = Held { world: world.clone(), reserved: 0, content: Vec::new() };
+async fn read(world: &Arc<World>, site: DistributionName, body: Body) -> Result<Held, Refusal> {
+    let mut held = Held { world: world.clone(), site, reserved: 0, content: Vec::new() };
     let mut pieces = body.into_stream();
     while let Some(piece) = pieces.next().await {
         match piece {
@@ -64,6 +65,7 @@ async fn read(world: &Arc<World>, body: Body) -> Result<Held, Refusal> {
 /// A body, with the memory that is reserved for it.
 struct Held {
     world: Arc<World>,
+    site: DistributionName,
     reserved: u64,
     content: Vec<u8>,
 }
@@ -73,7 +75,7 @@ impl Held {
         if self.content.len() + data.len() > ENCRYPTED_BODY_BYTES_MAX {
             return Err(Refusal::Unencryptable(Unencryptable::Long));
         }
-        if !self.world.fills.reserve(data.len() as u64) {
+        if !self.world.fills.reserve(&self.site, data.len() as u64) {
             return Err(Refusal::Failed(Failure::Overloaded));
         }
         self.reserved += data.len() as u64;
@@ -90,6 +92,6 @@ impl AsRef<[u8]> for Held {
 
 impl Drop for Held {
     fn drop(&mut self) {
-        self.world.fills.release(self.reserved);
+        self.world.fills.release(&self.site, self.reserved);
     }
 }

@@ -136,8 +136,8 @@ impl Keepsake {
     /// Adds a chunk; `None` once the body is complete, or if it is too large.
     fn and(mut self, chunk: &[u8], expected: Option<u64>) -> Option<Keepsake> {
         let length = chunk.len() as u64;
-        let fits =
-            self.blocks.bytes() + length <= OBJECT_BYTES_MAX && self.world.fills.reserve(length);
+        let fits = self.blocks.bytes() + length <= OBJECT_BYTES_MAX
+            && self.world.fills.reserve(self.request.site(), length);
         if !fits {
             return None;
         }
@@ -163,6 +163,6 @@ impl Keepsake {
 
 impl Drop for Keepsake {
     fn drop(&mut self) {
-        self.world.fills.release(self.blocks.bytes());
+        self.world.fills.release(self.request.site(), self.blocks.bytes());
     }
 }

@@ -29,7 +29,7 @@ pub(crate) async fn for_viewer(
 ) -> Result<Box<Answered>, Refusal> {
     let origin = request.resolved.distribution.origin_of(request.behavior());
     let origin = origin.ok_or(Refusal::Failed(Failure::Misdirected))?;
-    let share = share::take(world, request.party, &request.headers).await?;
+    let share = share::take(world, request.site(), request.party, &request.headers).await?;
     let mut answer = ask(world, request, origin, connection).await.map_err(Refusal::Failed)?;
     answer.body = share.during(answer.body);
     Ok(answer)

@@ -1,36 +1,31 @@
 //! The requests in progress on one node that may change something at an origin.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
+use model::DistributionName;
 use model::limits::CHANGES_MAX;
 
+use crate::quota::{Quota, QuotaPermit};
+
 /// The changes in progress on one node.
-#[derive(Clone, Default)]
-pub struct Changes {
-    running: Arc<AtomicUsize>,
+#[derive(Clone)]
+pub struct Changes(Arc<Quota>);
+
+impl Default for Changes {
+    fn default() -> Changes {
+        Changes(Arc::new(Quota::new(CHANGES_MAX as u64)))
+    }
 }
 
-/// A change in progress.
-pub(super) struct UnderWay(Changes);
-
 impl Changes {
-    /// Starts a change, unless there are too many.
-    pub(super) fn begin(&self) -> Option<UnderWay> {
-        let before = self.running.fetch_add(1, Ordering::AcqRel);
-        let underway = UnderWay(self.clone());
-        (before < CHANGES_MAX).then_some(underway)
+    /// Starts a change at `site`, unless there are too many.
+    pub(super) fn begin(&self, site: &DistributionName) -> Option<QuotaPermit> {
+        self.0.permit(site)
     }
 
     /// The number of changes in progress.
     pub fn running(&self) -> usize {
-        self.running.load(Ordering::Acquire)
-    }
-}
-
-impl Drop for UnderWay {
-    fn drop(&mut self) {
-        self.0.running.fetch_sub(1, Ordering::AcqRel);
+        self.0.total() as usize
     }
 }
 
@@ -39,13 +34,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn so_many_changes_are_under_way_at_once_and_no_more() {
-        let changes = Changes::default();
-        let mut all: Vec<UnderWay> = (0..CHANGES_MAX).filter_map(|_| changes.begin()).collect();
+    fn site_at_the_limit_of_changes_does_not_block_others() {
+        let (changes, [shop, blog]) =
+            (Changes::default(), ["shop", "blog"].map(|name| name.parse().unwrap()));
+        let mut all: Vec<_> = (0..CHANGES_MAX).filter_map(|_| changes.begin(&shop)).collect();
         assert_eq!(all.len(), CHANGES_MAX);
-        assert!(changes.begin().is_none());
+        assert!(changes.begin(&shop).is_none());
+        assert!(changes.begin(&blog).is_some());
         assert_eq!(changes.running(), CHANGES_MAX);
         all.pop();
-        assert!(changes.begin().is_some());
+        assert!(changes.begin(&shop).is_some());
     }
 }

@@ -12,7 +12,7 @@ use std::task::Poll;
 use futures_util::{StreamExt, stream};
 use http::StatusCode;
 use model::limits::websockets;
-use model::{Moment, Party};
+use model::{DistributionName, Moment, Party};
 use policy::{Behalf, Unencryptable};
 use wire::exchange::Failure;
 
@@ -36,7 +36,9 @@ pub(crate) async fn open(
     account: &mut Account,
 ) -> Result<Response, Refusal> {
     let party = visit.party();
-    let traffic = world.websockets.begin(party).ok_or(Refusal::WebSockets)?;
+    let handshake = world.websockets.begin(&visit.resolved.distribution.name, party);
+    let _handshake = handshake.ok_or(Refusal::WebSockets)?;
+    let traffic = Arc::new(Traffic::default());
     let Visit { method, resolved, mut headers, interim, .. } = visit;
     let (distribution, behavior) = (&resolved.distribution, resolved.behavior());
     distribution.origin_of(behavior).ok_or(Refusal::Failed(Failure::Misdirected))?;
@@ -54,6 +56,10 @@ pub(crate) async fn open(
     let answer = origin::send(world, &resolved, outgoing).await;
     let answer = answer.map_err(|error| Refusal::Failed(origin::failure_of(error)))?;
     let OriginAnswer { status, headers, body_bytes, body } = answer;
+    if status == StatusCode::SWITCHING_PROTOCOLS {
+        let shares = world.websockets.take(party).ok_or(Refusal::WebSockets)?;
+        traffic.shares.get_or_init(|| shares);
+    }
     let mut headers = origin::received(behavior, headers);
     respond::hide_tags(distribution, &mut headers);
     cache_status::add(world, &mut headers, account, status);
@@ -70,13 +76,19 @@ pub(crate) async fn open(
 pub struct WebSockets {
     in_all: Arc<Shares>,
     by_viewer: Arc<Shares>,
+    /// Those that wait for their origin, by site and address: a hanging one must not block others.
+    handshakes: Arc<Shares>,
 }
 
 impl WebSockets {
     /// Allows `max` at once, and a tenth of them for each viewer address.
     pub fn at_most(max: usize) -> WebSockets {
         let each = websockets::PER_VIEWER_MIN.max(max / 10);
-        WebSockets { in_all: Shares::new(max), by_viewer: Shares::new(each) }
+        WebSockets {
+            in_all: Shares::new(max),
+            by_viewer: Shares::new(each),
+            handshakes: Shares::new(each),
+        }
     }
 
     /// The number of open ones.
@@ -84,25 +96,26 @@ impl WebSockets {
         self.in_all.taken_by(Party::NOBODY)
     }
 
-    /// Counts one more for `party`, unless there are too many.
-    fn begin(&self, party: Party) -> Option<Arc<Traffic>> {
+    /// Counts a handshake of `party` at `site`, unless there is no room for its WebSocket.
+    fn begin(&self, site: &DistributionName, party: Party) -> Option<Share> {
+        drop(self.take(party)?);
+        self.handshakes.try_take(party.at_site(site), Moment::START)
+    }
+
+    /// Counts one more open one for `party`, unless there are too many.
+    fn take(&self, party: Party) -> Option<[Share; 2]> {
         let take = |shares: &Arc<Shares>, party| shares.try_take(party, Moment::START);
-        let shares = [take(&self.by_viewer, party)?, take(&self.in_all, Party::NOBODY)?];
-        Some(Arc::new(Traffic {
-            received_bytes: AtomicU64::new(0),
-            ended_by: OnceLock::new(),
-            _shares: shares,
-        }))
+        Some([take(&self.by_viewer, party)?, take(&self.in_all, Party::NOBODY)?])
     }
 }
 
 /// What is known of one WebSocket. It counts until both directions have ended.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Traffic {
     received_bytes: AtomicU64,
     /// Who was the first to end its direction in good order.
     ended_by: OnceLock<BrokenBy>,
-    _shares: [Share; 2],
+    shares: OnceLock<[Share; 2]>,
 }
 
 impl Traffic {

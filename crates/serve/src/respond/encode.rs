@@ -122,7 +122,7 @@ async fn keep(
     (key, head, tags, terms): (CacheKey, Head, Tags, Terms),
 ) {
     let fill = writer.fill().clone();
-    let mut budget = MemoryBudget::wanted(&world.fills, &writer, None);
+    let mut budget = MemoryBudget::wanted(&world.fills, request.site(), &writer, None);
     let is_whole = loop {
         match body.next().await {
             Some(Ok(Chunk::Data(chunk))) => {

@@ -151,7 +151,7 @@ pub(super) async fn fill_slice(
     body: &mut Cutter,
 ) {
     let expected = manifest.slice_bytes(number);
-    let mut budget = MemoryBudget::wanted(&world.fills, &writer, Some(expected));
+    let mut budget = MemoryBudget::wanted(&world.fills, request.site(), &writer, Some(expected));
     let mut written = 0;
     while written < expected {
         let Some(chunk) = body.next(expected - written).await else { return };

@@ -157,6 +157,7 @@ fn elaborate() -> Value {
     written["ignore_headers"] = json!(["x-trace-*"]);
     written["default_cache_behavior"]["cache_policy"]["set_cookie"] = json!("strip");
     written["default_cache_behavior"]["cache_policy"]["collapse_timeout_ms"] = json!(250);
+    written["default_cache_behavior"]["cache_policy"]["viewer_cache_control"] = json!("ignore");
     written["price_class"] = json!("PriceClass_100");
     written["default_cache_behavior"]["trusted_key_groups"] = json!(["players"]);
     written["default_cache_behavior"]["field_level_encryption"] = json!("payment");

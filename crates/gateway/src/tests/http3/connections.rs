@@ -40,6 +40,29 @@ async fn a_cancelled_request_ends_its_visit() {
     assert_eq!(caller.ask(&get("/")).await.unwrap().text(), "served");
 }
 
+#[tokio::test]
+async fn http3_connection_that_waits_for_a_response_is_closed_for_a_new_one() {
+    let (entered, mut is_waiting) = tokio::sync::mpsc::channel(1);
+    let limits = Limits { connections: 1, ..Limits::default() };
+    let front = open_front(limits, move |request: Request| {
+        let entered = entered.clone();
+        async move {
+            if request.target == "/" {
+                return text("served");
+            }
+            entered.send(()).await.unwrap();
+            std::future::pending().await
+        }
+    });
+    let hung = Caller::connect(&front).await;
+    let (mut stream, _answer) = hung.begin(&get("/hung")).await;
+    stream.finish().unwrap();
+    is_waiting.recv().await.unwrap();
+    let other = Caller::connect(&front).await;
+    assert_eq!(other.ask(&get("/")).await.unwrap().text(), "served");
+    assert_eq!(hung.farewell().await, code(Code::NoError));
+}
+
 /// CVE-2023-44487.
 #[tokio::test]
 async fn rapid_resets_end_the_connection() {

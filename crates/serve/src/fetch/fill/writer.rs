@@ -1,7 +1,7 @@
 //! The writer of a fill: each fill has one, owned by the task that fetches.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::task::Poll;
 
 use bytes::Bytes;
@@ -40,7 +40,8 @@ impl Fill {
             writer: None,
         };
         let inner = Mutex::new(inner);
-        let fill = Arc::new(Fill { started, began_at, bypass, asked, inner });
+        let server_error = OnceLock::new();
+        let fill = Arc::new(Fill { started, began_at, bypass, asked, server_error, inner });
         (fill.clone(), Writer { fill })
     }
 }
