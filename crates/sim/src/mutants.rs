@@ -201,7 +201,7 @@ impl Mutant {
             Mutant::NoStop => about("no-stop", "R21", Promise::Stops, (L0, Ordinary)),
             Mutant::Mute => about("mute", "R24", Promise::Waiting, (L0, Calm)),
             Mutant::SweepAll => about("sweep-all", "R16", Promise::Isolation, (L1, Calm)),
-            Mutant::FlushLargest => about("flush-largest", "R30", Promise::Isolation, (L0, Sites)),
+            Mutant::FlushLargest => about("flush-largest", "R30", Promise::Isolation, (L1, Sites)),
             Mutant::ShuffledRings => about("shuffled-rings", "", Promise::OneFetch, (L1, Calm)),
             Mutant::ForgetfulStore => about("forgetful-store", "", Promise::OneFetch, (L1, Calm)),
             Mutant::CleanCut => about("clean-cut", "", Promise::Whole, (L1, Heavy)),

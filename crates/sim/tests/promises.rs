@@ -70,7 +70,7 @@ fn a_mesh_whose_keys_are_deleted_keeps_every_promise() {
 
 #[test]
 fn a_site_that_purges_in_bulk_costs_the_others_no_copy() {
-    good("1 --level l0 --profile sites");
+    good("1 --profile sites");
 }
 
 #[test]
