@@ -30,7 +30,7 @@ pub use lease::{Holder, Holders, Known, Lease, Office, Token};
 pub use processes::Processes;
 pub use quota::{Flush, FlushReason, PurgeQuota};
 pub use receipt::{Progress, Timeline};
-pub use state::{Admission, Held, State, check_together};
+pub use state::{Admission, CacheShares, Held, State, check_together};
 pub use tentative::Tentative;
 pub use times::Times;
 pub use vault::{Drawn, Duty, NewVault, Trust, Vault};

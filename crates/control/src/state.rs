@@ -40,6 +40,7 @@ use crate::vault::Vault;
 
 pub use admission::Admission;
 use definitions::Defined;
+pub use distributions::CacheShares;
 use distributions::Distributions;
 use outcomes::Outcomes;
 pub use viewer_certificates::Held;

@@ -336,6 +336,13 @@ fn viewer_cache_control_is_read_and_written_as_it_was() {
     check("viewer-cache-control-1", &Command::PutDistribution(distribution(site)));
 }
 
+#[test]
+fn cache_shares_are_read_and_written_as_they_were() {
+    let mut site = plain();
+    site["cache_share"] = json!({ "memory_min_percent": 10, "disk_max_percent": 40 });
+    check("cache-share-1", &Command::PutDistribution(distribution(site)));
+}
+
 /// Edges, a vault, and what is in it. `apply` accepts all of it after [`all_commands`].
 fn secrets() -> Vec<Envelope> {
     let known = "a name written in this file";

@@ -5,6 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::behavior::CacheBehavior;
+use crate::cache_share::CacheShare;
 use crate::country::GeoRestriction;
 use crate::error_page::CustomErrorResponse;
 use crate::limits::{HEADER_BYTES_MAX, HEADER_FIELDS_MAX};
@@ -94,6 +95,9 @@ pub struct Distribution {
     /// The edges to which viewers are sent. Others serve them too, if they are asked.
     #[serde(default, skip_serializing_if = "PriceClass::is_all")]
     pub price_class: PriceClass,
+    /// How much of each node's memory and disks is reserved for it, and how much it may take.
+    #[serde(default, skip_serializing_if = "CacheShare::is_default")]
+    pub cache_share: CacheShare,
 }
 
 /// How large the header of a request may be before it is refused with 431. The defaults are the
@@ -187,6 +191,7 @@ impl Distribution {
             geo_restriction: None,
             logging: None,
             price_class: PriceClass::All,
+            cache_share: CacheShare::default(),
         })
     }
 

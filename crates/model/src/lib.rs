@@ -30,6 +30,7 @@ pub mod function;
 pub mod traffic;
 pub mod evidence;
 pub mod purging;
+pub mod cache_share;
 pub mod distribution;
 pub mod zone;
 pub mod position;
@@ -46,6 +47,7 @@ pub mod fields;
 pub mod object;
 
 pub use behavior::CacheBehavior;
+pub use cache_share::CacheShare;
 pub use certificate::{Certificate, CertificateName, CertificateOrigin, certificate_names};
 pub use certificate_authority::CertificateAuthority;
 pub use country::{Country, GeoRestriction, RestrictionType};

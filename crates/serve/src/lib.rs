@@ -49,7 +49,7 @@ use model::Tier;
 pub use account::{Account, Said};
 pub use body::{Body, BodyError, BodyStream, Chunk};
 pub use cache::describe::{describe, find, stored_as};
-pub use cache::entry::{CachedResponse, Entry, HITS_MAX};
+pub use cache::entry::{CachedResponse, Entry, HITS_MAX, Selectors};
 pub use cache::inventory::{Search, Swept, is_purged, judge, sweep};
 pub use challenge::tls_challenge;
 pub use enforce::signed::Signatures;

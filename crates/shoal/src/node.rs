@@ -7,6 +7,7 @@ pub(crate) mod advertise;
 mod allocator;
 mod background;
 mod belonging;
+mod cache_shares;
 mod certificates;
 pub(crate) mod directory;
 pub(crate) mod foundation;

@@ -16,6 +16,7 @@ mod log;
 mod places;
 mod reader;
 mod record;
+mod shares;
 mod status;
 mod volume;
 mod writer;
@@ -23,14 +24,15 @@ mod writer;
 mod tests;
 
 use std::io;
+use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::mpsc::{self, Sender};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
 
-use arc_swap::ArcSwapOption;
-use model::{CacheKey, Moment, Secret};
+use arc_swap::{ArcSwap, ArcSwapOption};
+use model::{CacheKey, DistributionName, Moment, Secret};
 use serve::{Entry, Host};
 use tokio::sync::oneshot;
 
@@ -39,6 +41,7 @@ pub(crate) use content::url_mark;
 use device::CacheFile;
 use format::{Row, print};
 use reader::Room;
+pub(crate) use shares::Shares;
 pub use status::{Condition, DiskOptions, DiskStatus, Verified};
 use volume::{InMemory, Volume};
 pub(crate) use writer::Occasion;
@@ -71,6 +74,7 @@ struct Shared {
     context: Context,
     began_at: Moment,
     volume: ArcSwapOption<Volume<CacheFile>>,
+    shares: ArcSwap<Shares>,
     condition: Mutex<Condition>,
     /// Until then it is not read, in nanoseconds.
     rests_until: AtomicU64,
@@ -95,6 +99,7 @@ impl Disk {
             began_at: host.now(),
             context: Context { host, secret, boot: boot() },
             volume: ArcSwapOption::empty(),
+            shares: ArcSwap::default(),
             condition: Mutex::new(Condition::Loading),
             rests_until: AtomicU64::new(0),
             queued_bytes: AtomicU64::new(0),
@@ -118,9 +123,30 @@ impl Disk {
         self.bytes_of(key).is_some()
     }
 
-    /// Whether it still has room, so that even what may never be requested again can be written.
-    pub(crate) fn has_room(&self) -> bool {
-        self.shared.volume.load().as_ref().is_some_and(|volume| volume.has_room())
+    /// Whether it still has room for `site`, so that even what may never be requested again can be
+    /// written.
+    pub(crate) fn has_room(&self, site: Option<&DistributionName>) -> bool {
+        let volume = self.shared.volume.load();
+        let Some(volume) = volume.as_ref() else { return false };
+        match site.and_then(|name| volume.sites.load().get(name).cloned()) {
+            Some(site) if site.is_below_minimum() => true,
+            Some(site) if site.is_at_maximum() => false,
+            Some(_) | None => volume.has_room(),
+        }
+    }
+
+    /// Gives these sites their shares, and all others none.
+    pub(crate) fn set_shares(&self, shares: Arc<Shares>) {
+        if self.shared.shares.swap(shares.clone()) != shares {
+            let queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
+            queue.iter().for_each(|queue| drop(queue.send(Work::SetShares)));
+        }
+    }
+
+    /// Bytes of the records of each site that has a share, as far as they are counted.
+    pub(crate) fn usage(&self) -> Vec<(DistributionName, u64)> {
+        let Some(volume) = self.shared.volume.load_full() else { return Vec::new() };
+        volume.sites.load().iter().map(|(name, site)| (name.clone(), site.bytes())).collect()
     }
 
     /// Bytes that it reserves.
@@ -131,6 +157,10 @@ impl Disk {
     /// Writes `entry` soon, unless too much is waiting.
     pub(crate) fn offer(&self, key: CacheKey, entry: Arc<Entry>, occasion: Occasion) {
         let (shared, bytes) = (&self.shared, entry.weight());
+        let share = entry.distribution().and_then(|name| shared.shares.load().get(name).copied());
+        if share.is_some_and(|share| share.max == 0) {
+            return;
+        }
         let queued = shared.queued_bytes.fetch_add(bytes, Relaxed) + bytes;
         let queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
         let offer = Offer { key, entry, bytes, occasion };
@@ -180,6 +210,26 @@ impl Disk {
             })?;
         }
         Ok(found)
+    }
+
+    /// Calls `see` with all entries, without their bodies, until it breaks. Returns whether it has
+    /// seen all. This blocks.
+    pub(crate) fn visit(
+        &self,
+        mut see: impl FnMut(&CacheKey, &Entry) -> ControlFlow<()>,
+    ) -> io::Result<bool> {
+        let Some(volume) = self.shared.volume.load_full() else { return Ok(false) };
+        let is_ready = *self.shared.condition() == Condition::Ready;
+        for segment in 0..volume.segments() {
+            let seen = volume.visit_starts(segment, |record| {
+                let (key, entry) = (record.key, self.shared.context.read(record));
+                entry.map_or(ControlFlow::Continue(()), |entry| see(&key, &entry))
+            })?;
+            if seen.is_break() {
+                return Ok(false);
+            }
+        }
+        Ok(is_ready)
     }
 
     /// Forgets the entries in one segment that `is_gone` selects; their bodies may be missing.

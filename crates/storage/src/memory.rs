@@ -7,13 +7,15 @@
 //! fresh.
 
 mod queues;
+mod shares;
 mod mirrors;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use model::CacheKey;
+use model::cache_share::Percentages;
 use model::limits::{OBJECT_BYTES_MAX, OBJECTS_PER_SHARD_MIN};
+use model::{CacheKey, DistributionName};
 use serve::{HITS_MAX, Mirrored};
 
 use crate::evicted::{Evicted, Eviction};
@@ -21,6 +23,7 @@ use crate::lingering::{self, Lingering};
 use crate::table::Table;
 use mirrors::{Mirror, Mirrors};
 use queues::{Kept, Queues};
+use shares::Site;
 
 /// The additional memory for evicted values that are still being read is the budget divided by
 /// this.
@@ -52,6 +55,11 @@ pub trait Weigh {
 
     /// Host and path of its URL, if people know it by one.
     fn url(&self) -> Option<(&str, &str)> {
+        None
+    }
+
+    /// The distribution towards whose share it counts.
+    fn distribution(&self) -> Option<&DistributionName> {
         None
     }
 
@@ -97,16 +105,43 @@ impl<V: Weigh> Memory<V> {
     }
 
     /// Stores `value` under `key` in place of an older value, and evicts others if necessary. A
-    /// value that is larger than a shard is not stored, but the older value is removed too.
+    /// value that is larger than the unreserved part of a shard, or than the maximum share of its
+    /// site, is not stored, but the older value is removed too.
     pub fn keep(&self, key: CacheKey, value: Arc<V>) {
+        let (bytes, mut shard) = (weigh(&*value), self.shard(&key));
+        let site = shard.usage.find(value.distribution()).map(|(_, site)| site);
+        let max = site.and_then(|site| site.max).unwrap_or(u64::MAX);
+        let is_over = |site: &&Arc<Site>| bytes <= max && site.bytes() > max - bytes;
+        if let Some((name, site)) = value.distribution().zip(site.filter(is_over).cloned()) {
+            drop(shard);
+            self.trim(name, &site, max - bytes);
+            shard = self.shard(&key);
+        }
         let room = self.room();
-        if weigh(&*value) > room {
+        if bytes > max.min(room.saturating_sub(shard.usage.reserved())) {
+            drop(shard);
             self.remove(&key, |_| true);
             return self.lend(value);
         }
-        let (old, evicted) = self.shard(&key).insert(&self.table, (key, value), room);
+        let (old, evicted) = shard.insert(&self.table, (key, value), room);
+        drop(shard);
         old.into_iter().for_each(|value| self.let_go(value));
         evicted.into_iter().for_each(|value| self.evict(value));
+    }
+
+    /// Gives these sites their shares, and all others none. It goes through all values.
+    pub fn set_shares(&self, shares: impl IntoIterator<Item = (DistributionName, Percentages)>) {
+        let sites = Arc::new(shares::sites(shares, self.shards.len() as u64, self.shard_bytes));
+        self.shards.iter().for_each(|shard| lock(shard).set_sites(&self.table, sites.clone()));
+        for (name, (_, site)) in &*sites {
+            self.trim(name, site, site.max.unwrap_or(u64::MAX));
+        }
+    }
+
+    /// Bytes of the values of each site that has a share.
+    pub fn usage(&self) -> Vec<(DistributionName, u64)> {
+        let sites = lock(&self.shards[0]).usage.sites().clone();
+        sites.iter().map(|(name, (_, site))| (name.clone(), site.bytes())).collect()
     }
 
     /// Stores `value` from a disk, unless a newer one was fetched meanwhile.
@@ -189,6 +224,20 @@ impl<V: Weigh> Memory<V> {
             let value = queues.release(kept);
             drop(queues);
             self.let_go(value);
+        }
+    }
+
+    /// Evicts values of one site until the rest fit into `bytes`.
+    fn trim(&self, name: &DistributionName, site: &Arc<Site>, bytes: u64) {
+        let mut empty_shards = 0;
+        while site.bytes() > bytes && empty_shards < self.shards.len() {
+            let mut shard = lock(&self.shards[site.next_shard(self.shards.len())]);
+            // The shares may have changed meanwhile.
+            let known = shard.usage.find(Some(name)).filter(|(_, now)| Arc::ptr_eq(now, site));
+            let evicted = known.map(|(id, _)| *id).and_then(|id| shard.evict_of(&self.table, id));
+            drop(shard);
+            empty_shards = if evicted.is_some() { 0 } else { empty_shards + 1 };
+            evicted.into_iter().for_each(|value| self.evict(value));
         }
     }
 

@@ -3,7 +3,9 @@
 //! While a disk has room, everything is written to it at once. Once it is full, an object is only
 //! written when a viewer requests it again: most objects are requested once.
 
+use std::collections::BTreeMap;
 use std::io;
+use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -11,14 +13,16 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use model::CacheKey;
 use model::limits::SLICE_BYTES;
+use model::{CacheKey, CacheShare, DistributionName};
 use serve::{Entry, Mirrored, Outline};
 use tokio::task::spawn_blocking;
 use wire::caches::Urls;
 
 use crate::admission::Admission;
-use crate::disk::{Disk, DiskOptions, DiskStatus, Occasion, Surroundings, Verified, url_mark};
+use crate::disk::{
+    Disk, DiskOptions, DiskStatus, Occasion, Shares, Surroundings, Verified, url_mark,
+};
 use crate::{Memory, Weigh};
 
 impl Weigh for Entry {
@@ -41,6 +45,10 @@ impl Weigh for Entry {
     fn url(&self) -> Option<(&str, &str)> {
         let attributes = self.attributes().filter(|_| self.is_object())?;
         Some((attributes.host.as_str(), attributes.path.as_str()))
+    }
+
+    fn distribution(&self) -> Option<&DistributionName> {
+        Entry::distribution(self)
     }
 
     fn hits(&self) -> u8 {
@@ -84,6 +92,49 @@ impl Store {
     /// The part in memory.
     pub fn memory(&self) -> &Memory<Entry> {
         &self.memory
+    }
+
+    /// Gives these sites their shares of memory and of each disk, and all others none. This blocks.
+    pub fn set_shares(&self, shares: &[(DistributionName, CacheShare)]) {
+        let of = |part: fn(&CacheShare) -> Option<_>| {
+            shares.iter().filter_map(move |(name, share)| Some((name.clone(), part(share)?)))
+        };
+        let of_disks = Arc::new(of(CacheShare::disk).collect::<Shares>());
+        self.disks.iter().for_each(|disk| disk.set_shares(of_disks.clone()));
+        self.memory.set_shares(of(CacheShare::memory));
+    }
+
+    /// Bytes that each site with a share of disks has on all of them.
+    pub fn disk_usage(&self) -> BTreeMap<DistributionName, u64> {
+        let mut all = BTreeMap::new();
+        for (name, bytes) in self.disks.iter().flat_map(|disk| disk.usage()) {
+            *all.entry(name).or_default() += bytes;
+        }
+        all
+    }
+
+    /// Calls `see` with the entries that are only on a disk, without their bodies, and forgets
+    /// those for which it returns true. Returns whether it has seen all of them before `is_over`.
+    /// This blocks.
+    pub fn visit_disks(
+        &self,
+        is_over: impl Fn() -> bool,
+        mut see: impl FnMut(&Entry) -> bool,
+    ) -> bool {
+        let mut is_complete = true;
+        for disk in &self.disks {
+            let visited = disk.visit(|key, entry| {
+                if !self.memory.has_start(key.ring_point()) && see(entry) {
+                    disk.forget(key);
+                }
+                if is_over() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            });
+            is_complete &= visited.unwrap_or_else(|error| {
+                tracing::warn!(%error, "a disk of the cache cannot be searched");
+                false
+            });
+        }
+        is_complete
     }
 
     /// The number of hits whose object had to be read from a disk.
@@ -204,7 +255,8 @@ impl serve::Store for Store {
         if let Some(disk) = self.disk_for(&key) {
             let is_known = disk.has(&key);
             disk.forget(&key);
-            if is_known || disk.has_room() || matches!(*entry, Entry::Varies(_)) {
+            if is_known || disk.has_room(entry.distribution()) || matches!(*entry, Entry::Varies(_))
+            {
                 disk.offer(key, entry.clone(), Occasion::Fetch);
             }
         }

@@ -6,11 +6,12 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 use model::limits::DISTRIBUTIONS_MAX;
-use model::{Distribution, DistributionName, Host};
+use model::{CacheShare, Distribution, DistributionName, Host};
 use serde::{Deserialize, Serialize};
 
 use crate::command::Refusal;
 use crate::document;
+use crate::state::State;
 
 /// All distributions by name. Serialized as a list of documents.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -18,6 +19,25 @@ use crate::document;
 pub(super) struct Distributions {
     named: OrdMap<DistributionName, Arc<Distribution>>,
     aliases: OrdMap<Host, DistributionName>,
+    shares: CacheShares,
+}
+
+/// The distributions with a `cache_share`. Cloning and comparing are cheap while nothing changes.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct CacheShares(OrdMap<DistributionName, CacheShare>);
+
+impl State {
+    /// The shares of the distributions that have any.
+    pub fn cache_shares(&self) -> &CacheShares {
+        &self.distributions.shares
+    }
+}
+
+impl CacheShares {
+    /// All of them, by name.
+    pub fn iter(&self) -> impl Iterator<Item = (&DistributionName, &CacheShare)> {
+        self.0.iter()
+    }
 }
 
 #[derive(Serialize, Deserialize)]
@@ -114,6 +134,9 @@ impl Distributions {
                 return Err(Refusal::AliasTaken { host: host.clone(), holder: holder.clone() });
             }
         }
+        let others = self.shares.iter().filter(|(other, _)| *other != name);
+        let fits = distribution.cache_share.check_beside(others.map(|(_, share)| share));
+        fits.map_err(|misfit| Refusal::Misfit { key: misfit.key, problem: misfit.problem })?;
         let known = self.named.contains_key(name);
         if !known && self.named.len() >= DISTRIBUTIONS_MAX {
             return Err(Refusal::DistributionsFull(DISTRIBUTIONS_MAX as u64));
@@ -127,6 +150,9 @@ impl Distributions {
         for host in &distribution.aliases {
             self.aliases.insert(host.clone(), distribution.name.clone());
         }
+        if !distribution.cache_share.is_default() {
+            self.shares.0.insert(distribution.name.clone(), distribution.cache_share);
+        }
         self.named.insert(distribution.name.clone(), distribution);
     }
 
@@ -135,6 +161,9 @@ impl Distributions {
         let Some(old) = self.named.remove(name) else { return false };
         for host in &old.aliases {
             self.aliases.remove(host);
+        }
+        if !old.cache_share.is_default() {
+            self.shares.0.remove(name);
         }
         true
     }

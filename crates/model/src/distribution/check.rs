@@ -85,6 +85,7 @@ pub(super) fn distribution(given: &Distribution) -> Result<(), Misfit> {
     let (bytes, fields) = (HEADER_BYTES_MAX as u32, HEADER_FIELDS_MAX as u32);
     within("limits.header_bytes_max", given.limits.header_bytes_max, 1_024, bytes)?;
     within("limits.header_fields_max", given.limits.header_fields_max, 8, fields)?;
+    given.cache_share.check_beside([])?;
     count("ignore_headers", given.ignore_headers.len(), POLICY_NAMES_MAX)?;
     count("ignore_cookies", given.ignore_cookies.len(), POLICY_NAMES_MAX)
 }

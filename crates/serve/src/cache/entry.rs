@@ -10,7 +10,7 @@ use http::header::SET_COOKIE;
 use model::limits::CHUNK_BYTES_MAX;
 use model::object::Head;
 use model::position::Watermark;
-use model::{Attributes, Moment, Object, Tags};
+use model::{Attributes, DistributionName, Moment, Object, Tags};
 
 /// What the store holds under one key.
 #[derive(Debug)]
@@ -24,7 +24,16 @@ pub enum Entry {
     /// The compressed body of an object. It may be served as long as the object itself.
     Encoded(CachedResponse),
     /// The fields that select a variant of a resource. The variants are stored under derived keys.
-    Varies(Box<[HeaderName]>),
+    Varies(Selectors),
+}
+
+/// The fields that select a variant of a resource.
+#[derive(Debug)]
+pub struct Selectors {
+    /// Their names.
+    pub fields: Box<[HeaderName]>,
+    /// Whose share of the cache they count towards; unknown if an earlier version stored them.
+    pub distribution: Option<DistributionName>,
 }
 
 /// A cached object, with values that are computed once when it is stored.
@@ -168,6 +177,16 @@ impl Entry {
     /// The distribution and URL that it belongs to.
     pub fn attributes(&self) -> Option<&Attributes> {
         self.copy().map(|copy| &*copy.object.attributes)
+    }
+
+    /// The distribution that it belongs to.
+    pub fn distribution(&self) -> Option<&DistributionName> {
+        match self {
+            Entry::Varies(selectors) => selectors.distribution.as_ref(),
+            Entry::Object(_) | Entry::Manifest(_) | Entry::Slice(_) | Entry::Encoded(_) => {
+                self.attributes().map(|attributes| &attributes.distribution)
+            }
+        }
     }
 
     /// Notes that it answers a request, and returns whether this is the first one.

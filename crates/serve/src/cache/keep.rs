@@ -9,7 +9,7 @@ use std::sync::Arc;
 use http::{HeaderName, StatusCode};
 use model::CacheKey;
 
-use crate::cache::entry::Entry;
+use crate::cache::entry::{Entry, Selectors};
 use crate::cache::gate::Judge;
 use crate::cache::lookup;
 use crate::cache_request::CacheRequest;
@@ -30,10 +30,12 @@ pub(crate) fn or_drop(world: &World, request: &CacheRequest, key: CacheKey, entr
     }
 }
 
-/// Stores under `key` which fields select the variants of a resource.
-pub(crate) fn signpost(world: &World, key: CacheKey, fields: Vec<HeaderName>) {
-    if lookup::selectors(world, &key) != fields {
-        world.store.keep(key, Arc::new(Entry::Varies(fields.into_boxed_slice())));
+/// Stores under the key of `request` which fields select the variants of a resource.
+pub(crate) fn signpost(world: &World, request: &CacheRequest, fields: Vec<HeaderName>) {
+    if lookup::selectors(world, &request.key) != fields {
+        let distribution = Some(request.resolved.distribution.name.clone());
+        let selectors = Selectors { fields: fields.into(), distribution };
+        world.store.keep(request.key, Arc::new(Entry::Varies(selectors)));
     }
 }
 

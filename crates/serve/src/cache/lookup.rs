@@ -14,7 +14,7 @@ use model::policy::SetCookie;
 use model::{CacheKey, Moment};
 
 use crate::account::{Account, Verdict};
-use crate::cache::entry::{CachedResponse, Entry};
+use crate::cache::entry::{CachedResponse, Entry, Selectors};
 use crate::cache::gate::{Gate, Judge, ServePermit};
 use crate::cache::load::Load;
 use crate::cache::manifest::Manifest;
@@ -216,7 +216,7 @@ fn select(
     let entry = stored(&request.key);
     let mut signpost = None;
     let (key, varies, entry) = match entry.as_deref() {
-        Some(Entry::Varies(fields)) => {
+        Some(Entry::Varies(Selectors { fields, .. })) => {
             let key = request.variant_by(fields, &request.headers);
             signpost = entry.clone();
             (key, true, stored(&key))
@@ -254,7 +254,7 @@ pub(crate) fn selectors(world: &World, key: &CacheKey) -> Vec<HeaderName> {
 
 fn fields_of(entry: Option<&Entry>) -> &[HeaderName] {
     match entry {
-        Some(Entry::Varies(fields)) => fields,
+        Some(Entry::Varies(Selectors { fields, .. })) => fields,
         Some(Entry::Object(_) | Entry::Manifest(_) | Entry::Slice(_) | Entry::Encoded(_))
         | None => &[],
     }

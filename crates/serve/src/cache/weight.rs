@@ -10,7 +10,7 @@ use bytes::Bytes;
 use http::HeaderName;
 use model::Attributes;
 
-use crate::cache::entry::{CachedResponse, Entry};
+use crate::cache::entry::{CachedResponse, Entry, Selectors};
 
 /// The reference counters of an `Arc`.
 const ARC_BYTES: usize = 16;
@@ -28,7 +28,7 @@ impl Entry {
     pub fn weight(&self) -> u64 {
         let own = taken(ARC_BYTES + size_of::<Entry>());
         own + match self {
-            Entry::Varies(names) => {
+            Entry::Varies(Selectors { fields: names, .. }) => {
                 let spelled = |name: &HeaderName| taken(name.as_str().len()) + SHARED_BYTES;
                 taken(size_of::<HeaderName>() * names.len())
                     + names.iter().map(spelled).sum::<u64>()

@@ -13,7 +13,7 @@ use model::Tier;
 use model::limits::HIT_FOR_MISS;
 use wire::exchange::Failure;
 
-use crate::cache::entry::Entry;
+use crate::cache::entry::{Entry, Selectors};
 use crate::cache::gate::Judge;
 use crate::cache::lookup::{self, Found};
 use crate::cache_request::CacheRequest;
@@ -189,7 +189,9 @@ fn begun_before_the_signpost(
     found: &Found,
     (_, rank, audience): Place,
 ) -> Option<Reader> {
-    let Some(Entry::Varies(fields)) = found.signpost.as_deref() else { return None };
+    let Some(Entry::Varies(Selectors { fields, .. })) = found.signpost.as_deref() else {
+        return None;
+    };
     let shard = world.fills.shard(&request.key);
     let fill = shard.running.get(&(request.key, rank, audience))?;
     let same = request.variant_by(fields, &fill.asked) == found.key;

@@ -18,7 +18,7 @@ use wire::exchange::Mode;
 
 use crate::account::Account;
 use crate::body::{BodyStream, Chunk};
-use crate::cache::entry::{CachedResponse, Entry};
+use crate::cache::entry::{CachedResponse, Entry, Selectors};
 use crate::cache::keep;
 use crate::cache::lookup::Found;
 use crate::cache_request::{Asker, CacheRequest};
@@ -98,7 +98,9 @@ pub(crate) fn begin(
     request: &CacheRequest,
     found: &Found,
 ) -> Option<BoxFuture<'static, ()>> {
-    let Some(Entry::Varies(fields)) = found.signpost.as_deref() else { return None };
+    let Some(Entry::Varies(Selectors { fields, .. })) = found.signpost.as_deref() else {
+        return None;
+    };
     if found.copy.is_some() || RequestDirectives::of(&request.headers).no_cache {
         return None;
     }
@@ -187,7 +189,7 @@ async fn share_if_same(
     keep::or_drop(world, bare, bare.variant(&head), shared);
     let fields = caching::selectors(&head.headers).into_fields();
     if !fields.is_empty() {
-        keep::signpost(world, bare.key, fields);
+        keep::signpost(world, bare, fields);
     }
     Some(())
 }

@@ -86,7 +86,7 @@ impl Fetch<'_> {
         if answer.source == Source::Origin {
             compare::offer(world, request, (key, head, terms), &self.fill);
         }
-        keep::signpost(world, request.key, fields);
+        keep::signpost(world, request, fields);
         let (_, rank, audience) = self.places.looked_at;
         let place = (key, rank, audience);
         if self.places.own.is_some_and(|own| own != place) {

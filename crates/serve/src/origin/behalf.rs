@@ -105,7 +105,7 @@ pub(super) fn add_implicit_vary(world: &World, request: &CacheRequest, response:
 fn remember(world: &World, request: &CacheRequest, fields: Vec<HeaderName>) {
     let has_copy = world.store.find(&request.key).is_some_and(|entry| entry.copy().is_some());
     if !has_copy && !fields.is_empty() {
-        keep::signpost(world, request.key, fields);
+        keep::signpost(world, request, fields);
     }
 }
 

@@ -22,7 +22,9 @@ use wire::gossip::Facts;
 use crate::config::Config;
 use crate::node::foundation::Foundation;
 use crate::node::services::Services;
-use crate::node::{allocator, belonging, keyring, news, orders, renewal, vault, ways};
+use crate::node::{
+    allocator, belonging, cache_shares, keyring, news, orders, renewal, vault, ways,
+};
 use crate::routing::measurements::{self, Bounds};
 use crate::routing::{paths, watch};
 
@@ -67,6 +69,7 @@ pub(super) fn start(
         endless(canary.clone().watch(picked, follow.clone()).boxed());
     }
     endless(allocator::watch(config.cache.memory_bytes).boxed());
+    endless(cache_shares::keep(services.store.clone(), replica.clone()).boxed());
     endless(sweep(world.clone()).boxed());
     endless(sweep_disks(world.clone(), services.store.clone()).boxed());
     endless(keyring::keep(certifier.clone()).boxed());

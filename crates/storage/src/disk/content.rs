@@ -16,7 +16,7 @@ use model::{
     Attributes, CacheKey, DistributionName, Host, LogPosition, Moment, Object, Path, Secret, Tags,
 };
 use serde::{Deserialize, Serialize};
-use serve::{CachedResponse, Entry};
+use serve::{CachedResponse, Entry, Selectors};
 
 use crate::disk::record::Record;
 
@@ -58,6 +58,7 @@ enum Content {
     Object(Copied),
     Manifest(Copied),
     Slice(Copied),
+    VariesIn(DistributionName, Vec<String>),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -100,9 +101,13 @@ impl Context {
             Entry::Manifest(copy) => {
                 (Content::Manifest(Copied::of(copy)), self.url(copy), Vec::new())
             }
-            Entry::Varies(names) => {
-                let names = names.iter().map(|name| name.as_str().to_owned()).collect();
-                (Content::Varies(names), 0, Vec::new())
+            Entry::Varies(Selectors { fields, distribution }) => {
+                let names = fields.iter().map(|name| name.as_str().to_owned()).collect();
+                let content = match distribution {
+                    Some(distribution) => Content::VariesIn(distribution.clone(), names),
+                    None => Content::Varies(names),
+                };
+                (content, 0, Vec::new())
             }
             // It is quicker to compress a body again than to read it.
             Entry::Encoded(_) => return None,
@@ -124,14 +129,29 @@ impl Context {
         }
         let copy = |copied: Copied| copied.restore(about.written, self.stamp(), record.body);
         Some(match about.content {
-            Content::Varies(names) => {
-                let names = names.iter().map(|name| HeaderName::from_lowercase(name.as_bytes()));
-                Entry::Varies(names.collect::<Result<_, _>>().ok()?)
-            }
+            Content::Varies(names) => varies(&names, None)?,
+            Content::VariesIn(distribution, names) => varies(&names, Some(distribution))?,
             Content::Object(copied) => Entry::Object(copy(copied)?),
             Content::Manifest(copied) => Entry::Manifest(copy(copied)?),
             Content::Slice(copied) => Entry::Slice(copy(copied)?),
         })
+    }
+}
+
+fn varies(names: &[String], distribution: Option<DistributionName>) -> Option<Entry> {
+    let names = names.iter().map(|name| HeaderName::from_lowercase(name.as_bytes()).ok());
+    Some(Entry::Varies(Selectors { fields: names.collect::<Option<_>>()?, distribution }))
+}
+
+/// The distribution of the entry in `record`, which needs no body.
+pub(crate) fn distribution_of(record: &Record) -> Option<DistributionName> {
+    let about: About = wire::codec::decode(&record.about, ABOUT_BYTES_MAX).ok()?;
+    match about.content {
+        Content::Varies(_) => None,
+        Content::VariesIn(distribution, _) => Some(distribution),
+        Content::Object(copied) | Content::Manifest(copied) | Content::Slice(copied) => {
+            Some(copied.distribution)
+        }
     }
 }
 

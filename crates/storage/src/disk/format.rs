@@ -94,9 +94,15 @@ impl Layout {
         self.segment_bytes - 2 * BLOCK - Row::BYTES
     }
 
-    /// The first block of segment `number`.
-    pub(crate) fn segment_head(&self, number: u64) -> [u8; BLOCK as usize] {
-        block([SEGMENT, self.id, number, 0, 0, 0, 0])
+    /// The first block of segment `number`, after which `skipped` segments are left as they are.
+    pub(crate) fn segment_head(&self, number: u64, skipped: u64) -> [u8; BLOCK as usize] {
+        block([SEGMENT, self.id, number, skipped, 0, 0, 0])
+    }
+
+    /// How many segments are left as they are after the one with this first block.
+    pub(crate) fn skipped_after(&self, head: &[u8]) -> u64 {
+        // The disk may have shrunk since.
+        words(head).map_or(0, |[_, _, _, skipped, ..]| skipped).min(self.segments - 2)
     }
 
     /// The number of the segment with this first block.

@@ -4,8 +4,11 @@
 //! Before a segment is overwritten, its records that were read lately, or that are also in memory,
 //! are copied to the present one, each with one use less. So popular objects stay for as long as
 //! they are popular, and an object that nobody requests again is written once. There is always one
-//! segment ahead that may be overwritten at once.
+//! segment ahead that may be overwritten at once. `eviction` has the rules for sites with a share.
 
+mod eviction;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -16,11 +19,14 @@ use crate::disk::device::Device;
 use crate::disk::format::{BLOCK, Row, print};
 use crate::disk::places::Place;
 use crate::disk::record::Record;
+use crate::disk::shares::Site;
 use crate::disk::volume::{InMemory, Segment, Volume};
+use eviction::{Plan, SiteOf};
 
 /// Bytes that are collected before they are written.
 const BUFFER_BYTES: usize = 1024 * 1024;
-/// The part of a segment that may be filled with records of an older one: half.
+/// The part of a segment that may be filled with popular records of an older one: half of what
+/// protected ones leave.
 const COPIED_SHARE: u64 = 2;
 
 /// The only writer of a volume.
@@ -34,7 +40,14 @@ pub(crate) struct Log<D> {
     /// The bytes that follow them.
     buffer: Vec<u8>,
     /// The places of the records in `buffer`, which readers must not know yet.
-    unwritten: Vec<(u64, Place)>,
+    unwritten: Vec<(u64, Place, Option<Arc<Site>>)>,
+    /// How many segments after the present one are left as they are.
+    skipped: u64,
+    /// The places of the complete segments, by number.
+    complete: BTreeMap<u64, u64>,
+    /// The places of the segments whose records may not count towards their sites yet.
+    unassigned: BTreeSet<u64>,
+    site_of: SiteOf,
 }
 
 impl<D: Device> Log<D> {
@@ -53,13 +66,22 @@ impl<D: Device> Log<D> {
             written: 0,
             buffer: Vec::new(),
             unwritten: Vec::new(),
+            skipped: 0,
+            complete: BTreeMap::new(),
+            unassigned: BTreeSet::new(),
+            site_of: Box::new(|_| None),
         };
+        if let Some(last) = last {
+            let head = volume.device.read(volume.layout.start_of(last.place), BLOCK as usize)?;
+            log.skipped = volume.layout.skipped_after(&head);
+        }
         match last {
-            None => log.begin(segment),
+            None => log.begin(segment, 0),
             Some(last) => match volume.rows_of(last)? {
                 Some(_) => {
                     segments.push(last);
-                    log.begin(log.next());
+                    // Shares are not known yet, so the segment after the next is given up.
+                    log.begin(log.next(), 0);
                 }
                 None => log.resume(last)?,
             },
@@ -67,6 +89,7 @@ impl<D: Device> Log<D> {
         // The next segment was emptied before the last process ended.
         segments.retain(|segment| segment.place != log.next().place);
         segments.retain(|segment| segment.place != log.segment.place);
+        log.complete = segments.iter().map(|segment| (segment.number, segment.place)).collect();
         Ok((log, Recall { left: segments }))
     }
 
@@ -107,21 +130,28 @@ impl<D: Device> Log<D> {
     pub(crate) fn has(&self, key: &CacheKey) -> bool {
         let wanted = print(key);
         self.volume.places.get(wanted).is_some()
-            || self.unwritten.iter().any(|(print, _)| *print == wanted)
+            || self.unwritten.iter().any(|(print, ..)| *print == wanted)
     }
 
-    /// Appends `record`. Returns whether it was small enough.
-    pub(crate) fn append(&mut self, record: &Record) -> io::Result<bool> {
-        if record.bytes() > self.volume.layout.record_bytes_max() {
+    /// Appends `record`, which counts towards the share of `site`. Returns whether it was small
+    /// enough.
+    pub(crate) fn append(&mut self, record: &Record, site: Option<Arc<Site>>) -> io::Result<bool> {
+        let (bytes, max) = (record.bytes(), site.as_ref().map_or(u64::MAX, |site| site.max()));
+        if bytes > self.volume.layout.record_bytes_max().min(max) {
             return Ok(false);
         }
-        if self.has_room(record.bytes()) {
-            return self.push(record, 0).map(|()| true);
+        if let Some(site) = &site {
+            self.make_room_for(site, bytes)?;
+        }
+        if self.has_room(bytes) {
+            return self.push(record, 0, site).map(|()| true);
         }
         self.complete()?;
-        self.begin(self.next());
-        self.push(record, 0)?;
-        self.empty(self.next())?;
+        let next = self.next();
+        let plan = self.plan_after(next, bytes, site.as_ref())?;
+        self.begin(next, plan.skipped);
+        self.push(record, 0, site)?;
+        self.empty(self.next(), &plan)?;
         Ok(true)
     }
 
@@ -134,7 +164,7 @@ impl<D: Device> Log<D> {
         after <= self.volume.layout.segment_bytes
     }
 
-    fn push(&mut self, record: &Record, uses: u64) -> io::Result<()> {
+    fn push(&mut self, record: &Record, uses: u64, site: Option<Arc<Site>>) -> io::Result<()> {
         let blocks = (record.bytes() / BLOCK) as u32;
         let at = (self.end() / BLOCK) as u32;
         let row = Row { print: print(&record.key), url: record.url, at, blocks };
@@ -146,7 +176,7 @@ impl<D: Device> Log<D> {
             self.buffer.extend_from_slice(&piece);
         }
         self.rows.push(row);
-        self.unwritten.push((row.print, place));
+        self.unwritten.push((row.print, place, site));
         Ok(())
     }
 
@@ -159,8 +189,9 @@ impl<D: Device> Log<D> {
         self.volume.device.write(start + self.written, &self.buffer)?;
         self.written = self.end();
         self.buffer.clear();
-        for (print, place) in self.unwritten.drain(..) {
+        for (print, place, site) in self.unwritten.drain(..) {
             self.volume.places.put(print, place);
+            site.inspect(|site| self.volume.places.assign(print, site));
         }
         Ok(())
     }
@@ -186,40 +217,50 @@ impl<D: Device> Log<D> {
     fn complete(&mut self) -> io::Result<()> {
         self.flush()?;
         let layout = self.volume.layout;
+        self.complete.insert(self.segment.number, self.segment.place);
         let end = layout.segment_end(self.segment.number, &self.rows);
         self.volume.device.write(layout.start_of(self.segment.place + 1) - end.len() as u64, &end)
     }
 
     fn next(&self) -> Segment {
         let Segment { number, place } = self.segment;
-        Segment { number: number + 1, place: (place + 1) % self.volume.layout.segments }
+        Segment {
+            number: number + 1,
+            place: (place + 1 + self.skipped) % self.volume.layout.segments,
+        }
     }
 
-    fn begin(&mut self, segment: Segment) {
-        (self.segment, self.written) = (segment, 0);
+    fn begin(&mut self, segment: Segment, skipped: u64) {
+        (self.segment, self.written, self.skipped) = (segment, 0, skipped);
         self.rows.clear();
-        self.buffer.extend_from_slice(&self.volume.layout.segment_head(segment.number));
+        self.buffer.extend_from_slice(&self.volume.layout.segment_head(segment.number, skipped));
     }
 
-    /// Forgets the records of the segment that is overwritten next, except those that are worth
-    /// another round.
-    fn empty(&mut self, next: Segment) -> io::Result<()> {
+    /// Forgets the records of the segment that is overwritten next, except those that the `plan`
+    /// protects, and those that are worth another round.
+    fn empty(&mut self, next: Segment, plan: &Plan) -> io::Result<()> {
         let layout = self.volume.layout;
         let head = self.volume.device.read(layout.start_of(next.place), BLOCK as usize)?;
         let Some(number) = layout.segment_number(&head) else { return Ok(()) };
         self.volume.is_full.store(true, Relaxed);
         let old = Segment { number, place: next.place };
-        let mut room = layout.segment_bytes / COPIED_SHARE;
-        for row in self.rows_in(old)? {
-            let at = self.volume.place_of(old.place, &row).at();
+        self.complete.remove(&number);
+        let mut room = (layout.segment_bytes - plan.bytes) / COPIED_SHARE;
+        let mut rows = self.rows_in(old)?;
+        rows.sort_by_key(|row| !plan.protected.contains(&row.at));
+        for row in rows {
+            let (at, site) =
+                (self.volume.place_of(old.place, &row).at(), self.volume.places.site(row.print));
             let Some(place) = self.volume.places.remove_at(row.print, at) else { continue };
             let is_popular = place.uses() > 0 || (self.in_memory)(row.print);
-            if !is_popular || place.bytes() > room || !self.has_room(place.bytes()) {
+            let is_protected = plan.protected.contains(&row.at);
+            let stays = is_protected || (is_popular && place.bytes() <= room);
+            if !stays || !self.has_room(place.bytes()) {
                 continue;
             }
             if let Some(record) = self.volume.record_at(place)? {
-                room -= place.bytes();
-                self.push(&record, place.uses().saturating_sub(1))?;
+                room -= if is_protected { 0 } else { place.bytes() };
+                self.push(&record, place.uses().saturating_sub(1), site)?;
             }
         }
         Ok(())

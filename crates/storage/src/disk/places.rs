@@ -4,9 +4,11 @@
 //! that word, which nobody can bring about, the later one replaces the other.
 
 use std::num::NonZeroU64;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
 use crate::disk::format::BLOCK;
+use crate::disk::shares::Site;
 use crate::table::Table;
 
 const USES_BITS: u32 = 2;
@@ -53,6 +55,10 @@ pub(crate) struct Places {
     table: Table<Place>,
     /// Bytes of all these records.
     bytes: AtomicU64,
+    /// The sites of those records that count towards a share. Reads never look here. It is only
+    /// changed under the lock of the record in `table`.
+    sites: Table<Arc<Site>>,
+    has_sites: AtomicBool,
 }
 
 impl Places {
@@ -80,6 +86,28 @@ impl Places {
         self.change(print, |known| *known = known.or(Some(place)));
     }
 
+    /// The site towards whose share a record counts.
+    pub(crate) fn site(&self, print: u64) -> Option<Arc<Site>> {
+        self.sites.get(print, |site| Some(site.clone()))
+    }
+
+    /// Counts a record, and later ones under its key, towards the share of `site`.
+    pub(crate) fn assign(&self, print: u64, site: &Arc<Site>) {
+        self.has_sites.store(true, Relaxed);
+        self.table.update(print, |known| {
+            let Some(bytes) = known.map(Place::bytes) else { return };
+            site.bytes.fetch_add(bytes, Relaxed);
+            if let Some(before) = self.sites.update(print, |slot| slot.replace(site.clone())) {
+                before.bytes.fetch_sub(bytes, Relaxed);
+            }
+        });
+    }
+
+    /// Forgets that a record was read.
+    pub(crate) fn clear_uses(&self, print: u64) {
+        self.table.update(print, |known| *known = known.map(|place| place.used(0)));
+    }
+
     /// Forgets a record.
     pub(crate) fn remove(&self, print: u64) {
         self.change(print, Option::take);
@@ -104,7 +132,14 @@ impl Places {
     fn change<T>(&self, print: u64, how: impl FnOnce(&mut Option<Place>) -> T) -> T {
         self.table.update(print, |known| {
             let (before, result) = (known.map_or(0, Place::bytes), how(known));
-            self.bytes.fetch_add(known.map_or(0, Place::bytes).wrapping_sub(before), Relaxed);
+            let growth = known.map_or(0, Place::bytes).wrapping_sub(before);
+            self.bytes.fetch_add(growth, Relaxed);
+            if growth != 0 && self.has_sites.load(Relaxed) {
+                self.sites.update(print, |site| {
+                    site.iter().for_each(|site| _ = site.bytes.fetch_add(growth, Relaxed));
+                    site.take_if(|_| known.is_none());
+                });
+            }
             result
         })
     }

@@ -1,5 +1,7 @@
 //! The log on a device that fails in every way a disk does when the power goes.
 
+mod shares;
+
 use std::collections::BTreeMap;
 use std::io::{self, IoSliceMut, Read};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -127,7 +129,7 @@ fn live_through(seed: u64, crashes: u64) {
             let number = dice.random_range(0..50);
             version += 1;
             let record = record(number, version, dice.random_range(0..1_500));
-            let fits = log.append(&record).unwrap();
+            let fits = log.append(&record, None).unwrap();
             assert_eq!(fits, record.bytes() <= volume.layout.record_bytes_max());
             written.entry(number).or_default().push(record);
             if dice.random_ratio(1, 4) {
@@ -170,7 +172,7 @@ fn a_killed_process_loses_nothing_that_it_wrote() {
     let (mut log, _) = open(&platter, 1);
     for round in 0..10 {
         for number in 0..10 {
-            assert!(log.append(&record(number, round, 300)).unwrap());
+            assert!(log.append(&record(number, round, 300), None).unwrap());
         }
         log.flush().unwrap();
         let volume;
@@ -187,7 +189,7 @@ fn what_is_read_or_in_memory_stays_when_the_disk_is_full() {
     let (mut log, volume) = open(&platter, 1);
     let has = |number: u64| volume.read(&key(number)).unwrap().is_some();
     for number in 0..2_000 {
-        log.append(&record(number, 0, 0)).unwrap();
+        log.append(&record(number, 0, 0), None).unwrap();
         log.flush().unwrap();
         assert!(number < 10 || (2..5).all(has), "{number}");
     }
@@ -199,7 +201,7 @@ fn what_is_read_or_in_memory_stays_when_the_disk_is_full() {
 #[test]
 fn the_writer_knows_of_a_record_before_readers_do() {
     let (mut log, volume) = open(&Platter::new(), 1);
-    log.append(&record(5, 1, 100)).unwrap();
+    log.append(&record(5, 1, 100), None).unwrap();
     assert!(log.has(&key(5)) && volume.read(&key(5)).unwrap().is_none());
     log.flush().unwrap();
     assert!(log.has(&key(5)) && !log.has(&key(6)));
@@ -210,7 +212,7 @@ fn what_is_swept_makes_room_again() {
     let platter = Platter::new();
     let (mut log, volume) = open(&platter, 1);
     for number in 0..1_000 {
-        log.append(&record(number, 0, 0)).unwrap();
+        log.append(&record(number, 0, 0), None).unwrap();
     }
     log.flush().unwrap();
     assert!(!volume.has_room());
@@ -227,7 +229,7 @@ fn erased_bytes_are_gone_and_later_records_are_not() {
     let platter = Platter::new();
     let (mut log, volume) = open(&platter, 1);
     for number in [1, 2, 1, 3] {
-        log.append(&record(number, 8, 200)).unwrap();
+        log.append(&record(number, 8, 200), None).unwrap();
     }
     let mark = (31 + 8_u8).to_le_bytes().repeat(50);
     let is_there = || platter.lock().seen.windows(mark.len()).any(|bytes| bytes == mark);
@@ -245,7 +247,7 @@ fn erased_bytes_are_gone_and_later_records_are_not() {
 fn a_cache_of_another_version_is_not_read() {
     let platter = Platter::new();
     let (mut log, _) = open(&platter, 1);
-    log.append(&record(1, 0, 300)).unwrap();
+    log.append(&record(1, 0, 300), None).unwrap();
     log.flush().unwrap();
     platter.write(8, &99_u64.to_le_bytes()).unwrap();
     let (_, volume) = open(&platter, 3);
@@ -279,7 +281,7 @@ fn a_slice_is_read_alone_wherever_its_record_is_and_never_from_another_version()
     let (mut log, _) = Log::open(file, 1, Arc::new(|_| false)).unwrap();
     let volume = log.volume().clone();
     let mut write = |version| {
-        assert!(log.append(&record(0, version, SLICE_BYTES as usize + 3)).unwrap());
+        assert!(log.append(&record(0, version, SLICE_BYTES as usize + 3), None).unwrap());
         log.flush().unwrap();
         volume.read_start(&key(0)).unwrap().unwrap()
     };
@@ -298,7 +300,7 @@ fn a_slice_is_read_alone_wherever_its_record_is_and_never_from_another_version()
 fn threads_with_other_work_only_copy_while_no_read_needs_the_disk() {
     let platter = Platter::new();
     let (mut log, volume) = open(&platter, 1);
-    log.append(&record(1, 0, 300)).unwrap();
+    log.append(&record(1, 0, 300), None).unwrap();
     log.flush().unwrap();
     for _ in 0..2 {
         platter.lock().is_cold = false;

@@ -1,9 +1,11 @@
 //! A volume: one cache on disk, as its readers share it.
 
 use std::io;
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 
+use arc_swap::ArcSwap;
 use bytes::Bytes;
 use model::CacheKey;
 
@@ -11,6 +13,7 @@ use crate::disk::device::{Device, Wait};
 use crate::disk::format::{BLOCK, Layout, Row, print};
 use crate::disk::places::{Place, Places};
 use crate::disk::record::{Head, Record, Start};
+use crate::disk::shares::Sites;
 
 /// Bytes at the start of a record in which usually everything is but a large body.
 const START_BYTES: u64 = 2 * 1024;
@@ -24,6 +27,8 @@ pub(crate) struct Volume<D> {
     pub(super) device: D,
     pub(super) layout: Layout,
     pub(super) places: Places,
+    /// The sites with a share.
+    pub(super) sites: ArcSwap<Sites>,
     /// Whether every segment has been written, so that a new one replaces the oldest.
     pub(super) is_full: AtomicBool,
     /// How many small records in a row were in the machine's memory.
@@ -58,8 +63,8 @@ impl<D: Device> Volume<D> {
         }
         segments.sort_unstable();
         let is_full = AtomicBool::new(segments.len() as u64 == layout.segments);
-        let (places, streak) = Default::default();
-        Ok((Volume { device, layout, places, is_full, streak }, segments))
+        let (places, sites, streak) = Default::default();
+        Ok((Volume { device, layout, places, sites, is_full, streak }, segments))
     }
 
     /// Reads the record under `key`.
@@ -230,8 +235,31 @@ impl<D: Device> Volume<D> {
         Ok(swept)
     }
 
+    /// Calls `see` with the records of the segment at `place`, without their bodies, until it
+    /// breaks.
+    pub(crate) fn visit_starts(
+        &self,
+        place: u64,
+        mut see: impl FnMut(Record) -> ControlFlow<()>,
+    ) -> io::Result<ControlFlow<()>> {
+        for row in self.rows_at(place)? {
+            if let Some(there) = self.live_place(place, &row)
+                && let Some(start) = self.start_of(there)?
+                && see(start.record).is_break()
+            {
+                return Ok(ControlFlow::Break(()));
+            }
+        }
+        Ok(ControlFlow::Continue(()))
+    }
+
+    /// The place of the record in `row` of the segment at `segment`, if it is still found there.
+    pub(super) fn live_place(&self, segment: u64, row: &Row) -> Option<Place> {
+        self.places.get(row.print).filter(|now| now.at() == self.place_of(segment, row).at())
+    }
+
     /// The start of the record at `place`, if it is intact.
-    fn start_of(&self, place: Place) -> io::Result<Option<Start>> {
+    pub(super) fn start_of(&self, place: Place) -> io::Result<Option<Start>> {
         let read = |bytes: u64| self.device.read(place.at(), place.bytes().min(bytes) as usize);
         let mut content = read(START_BYTES)?;
         if let Some(head) = Head::read(&content).filter(|head| head.lengths.start() > START_BYTES) {

@@ -11,9 +11,11 @@ use model::CacheKey;
 use serve::Entry;
 use tokio::sync::oneshot;
 
+use crate::disk::content::distribution_of;
 use crate::disk::device::CacheFile;
 use crate::disk::log::Log;
 use crate::disk::record::Record;
+use crate::disk::shares::Site;
 use crate::disk::volume::InMemory;
 use crate::disk::{Condition, DiskOptions, REST, Shared};
 
@@ -25,6 +27,8 @@ pub(super) enum Work {
     Write(Offer),
     /// Overwrites all that it has of the URL with this mark.
     Erase(u64, oneshot::Sender<io::Result<u64>>),
+    /// The shares have changed.
+    SetShares,
 }
 
 /// An entry to write.
@@ -75,12 +79,16 @@ impl Shared {
         self.volume.store(Some(log.volume().clone()));
         self.change_to(Condition::Loading);
         while log.recall(&mut recall)? {}
+        log.set_shares(&self.shares.load(), Box::new(distribution_of))?;
         self.change_to(Condition::Ready);
         loop {
             let work = match work.try_recv() {
                 Ok(work) => work,
                 Err(TryRecvError::Empty) => {
                     log.flush()?;
+                    if log.assign_next()? {
+                        continue;
+                    }
                     park_timeout(PAUSE);
                     match work.recv_timeout(REST) {
                         Ok(work) => work,
@@ -98,9 +106,13 @@ impl Shared {
                 Work::Write(Offer { key, entry, bytes, occasion }) => {
                     let is_there = occasion == Occasion::Hit && log.has(&key);
                     let record = if is_there { None } else { self.context.write(key, &entry) };
+                    let site = entry.distribution().and_then(|name| log.site(name));
                     drop(entry);
                     self.queued_bytes.fetch_sub(bytes, Relaxed);
-                    self.write(&mut log, record)?;
+                    self.write(&mut log, record, site)?;
+                }
+                Work::SetShares => {
+                    log.set_shares(&self.shares.load(), Box::new(distribution_of))?
                 }
                 // Nobody may be waiting any more.
                 Work::Erase(url, answer) => drop(answer.send(log.erase(url))),
@@ -108,9 +120,14 @@ impl Shared {
         }
     }
 
-    fn write(&self, log: &mut Log<CacheFile>, record: Option<Record>) -> io::Result<()> {
+    fn write(
+        &self,
+        log: &mut Log<CacheFile>,
+        record: Option<Record>,
+        site: Option<Arc<Site>>,
+    ) -> io::Result<()> {
         let Some(record) = record else { return Ok(()) };
-        let counter = match log.append(&record)? {
+        let counter = match log.append(&record, site)? {
             true => (&self.written_bytes, record.bytes()),
             false => (&self.dropped, 1),
         };
@@ -131,6 +148,8 @@ impl Shared {
                 self.queued_bytes.fetch_sub(offer.bytes, Relaxed);
                 self.dropped.fetch_add(1, Relaxed);
             }
+            // They are read when the disk is opened again.
+            Work::SetShares => {}
             Work::Erase(_, answer) => {
                 drop(answer.send(Err(io::Error::other("the disk does not work"))));
             }

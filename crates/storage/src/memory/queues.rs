@@ -4,6 +4,8 @@
 //! A new value waits in a small queue. If it is not requested there, it is evicted and leaves a
 //! ghost. Values that were requested, or whose ghost is still there, go to the main queue, and stay
 //! for as long as they are requested in each round. A hit changes no queue.
+//!
+//! The values of a site that has no more than its minimum share always get another round.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -11,6 +13,7 @@ use std::sync::atomic::{AtomicU8, Ordering::Relaxed};
 
 use model::CacheKey;
 
+use crate::memory::shares::{SiteId, Sites, Usage};
 use crate::memory::{Weigh, weigh};
 use crate::table::Table;
 
@@ -25,6 +28,7 @@ pub(super) struct Kept<V> {
     pub(super) value: Arc<V>,
     uses: AtomicU8,
     queue: Queue,
+    site: Option<SiteId>,
     serial: u32,
 }
 
@@ -35,7 +39,8 @@ enum Queue {
 }
 
 /// A place in a queue. It is void once its value was replaced or removed.
-struct Ticket {
+#[derive(Clone, Copy)]
+pub(super) struct Ticket {
     print: u64,
     serial: u32,
 }
@@ -49,6 +54,7 @@ pub(super) struct Queues {
     serial: u32,
     /// Half of the print of evicted values; each overwrites an earlier one.
     ghosts: Vec<u32>,
+    pub(super) usage: Usage,
 }
 
 impl<V> Kept<V> {
@@ -67,8 +73,8 @@ impl Queues {
         self.bytes.iter().sum()
     }
 
-    /// Stores `value`, which must fit into `budget`. Returns the value that it replaces, and whose
-    /// popularity it takes over, and those that were evicted for it.
+    /// Stores `value`, which must fit into `budget` beside what is reserved. Returns the value that
+    /// it replaces, and whose popularity it takes over, and those that were evicted for it.
     pub(super) fn insert<V: Weigh>(
         &mut self,
         table: &Table<Kept<V>>,
@@ -77,16 +83,22 @@ impl Queues {
     ) -> (Option<Arc<V>>, Vec<Arc<V>>) {
         self.serial = self.serial.wrapping_add(1);
         let (print, serial, bytes) = (key.ring_point(), self.serial, weigh(&*value));
+        let site = self.usage.find(value.distribution()).map(|(id, _)| *id);
         let has_ghost = *self.ghost(print) == print as u32;
         let first = if has_ghost { Queue::Main } else { Queue::Small };
         let (queue, old) = table.update(print, |slot| {
             let earned = slot.as_ref().map(|old| (old.queue, old.uses.load(Relaxed)));
             let (queue, uses) = earned.unwrap_or((first, 0));
-            (queue, slot.replace(Kept { key, value, uses: uses.into(), queue, serial }))
+            (queue, slot.replace(Kept { key, value, uses: uses.into(), queue, site, serial }))
         });
         let replaced = old.map(|old| self.release(old));
         let evicted = self.shrink(table, budget - bytes);
-        self.drop_void(table);
+        self.tickets.iter_mut().for_each(|tickets| drop_void(tickets, self.len, table));
+        if let Some(id) = site {
+            let part = self.usage.part(id);
+            drop_void(&mut part.tickets, part.len, table);
+            self.usage.add(id, Ticket { print, serial }, bytes);
+        }
         self.tickets[queue as usize].push_back(Ticket { print, serial });
         self.bytes[queue as usize] += bytes;
         self.len += 1;
@@ -96,7 +108,7 @@ impl Queues {
     /// Evicts values until the rest fit into `budget`.
     pub(super) fn shrink<V: Weigh>(&mut self, table: &Table<Kept<V>>, budget: u64) -> Vec<Arc<V>> {
         let mut evicted = Vec::new();
-        while self.bytes() > budget {
+        while self.bytes() > budget.max(self.usage.reserved()) {
             evicted.extend(self.turn(table, budget));
         }
         evicted
@@ -104,48 +116,82 @@ impl Queues {
 
     /// Stops counting a value that was taken out of the table.
     pub(super) fn release<V: Weigh>(&mut self, kept: Kept<V>) -> Arc<V> {
-        self.bytes[kept.queue as usize] -= weigh(&*kept.value);
+        let bytes = weigh(&*kept.value);
+        self.bytes[kept.queue as usize] -= bytes;
         self.len -= 1;
+        kept.site.into_iter().for_each(|id| self.usage.subtract(id, bytes));
         kept.value
+    }
+
+    /// Counts all values towards the shares of `sites` from now on.
+    pub(super) fn set_sites<V: Weigh>(&mut self, table: &Table<Kept<V>>, sites: Arc<Sites>) {
+        self.usage = Usage::of(sites);
+        for ticket in self.tickets.iter().rev().flatten() {
+            table.update(ticket.print, |slot| {
+                let kept = slot.as_mut().filter(|kept| kept.serial == ticket.serial)?;
+                kept.site = self.usage.find(kept.value.distribution()).map(|(id, _)| *id);
+                self.usage.add(kept.site?, *ticket, weigh(&*kept.value));
+                Some(())
+            });
+        }
+    }
+
+    /// Evicts the oldest value of one site that was not requested lately.
+    pub(super) fn evict_of<V: Weigh>(
+        &mut self,
+        table: &Table<Kept<V>>,
+        site: SiteId,
+    ) -> Option<Arc<V>> {
+        let tickets = &mut self.usage.part(site).tickets;
+        loop {
+            let ticket = tickets.pop_front()?;
+            let evicted = table.update(ticket.print, |slot| {
+                let kept = slot.as_mut().filter(|kept| kept.serial == ticket.serial)?;
+                match kept.uses.get_mut() {
+                    0 => return slot.take(),
+                    uses => *uses -= 1,
+                }
+                tickets.push_back(ticket);
+                None
+            });
+            if let Some(evicted) = evicted {
+                return Some(self.release(evicted));
+            }
+        }
     }
 
     /// Evicts the value whose turn it is, or gives it another round.
     fn turn<V: Weigh>(&mut self, table: &Table<Kept<V>>, budget: u64) -> Option<Arc<V>> {
         let [small, main] = self.bytes;
-        let from =
-            if small > budget / SMALL_SHARE || main == 0 { Queue::Small } else { Queue::Main };
+        // So the main queue only has its turn while it has values that no minimum covers.
+        let small_max = budget.saturating_sub(self.usage.reserved()) / SMALL_SHARE;
+        let from = if small > small_max || main == 0 { Queue::Small } else { Queue::Main };
         let ticket = self.tickets[from as usize].pop_front().expect("each value has a ticket");
-        let print = ticket.print;
+        let (print, mut pays) = (ticket.print, None);
         let evicted = table.update(print, |slot| {
             let kept = slot.as_mut().filter(|kept| kept.serial == ticket.serial)?;
+            let with_minimum = kept.site.filter(|id| self.usage.part(*id).has_minimum());
+            let is_protected = with_minimum.is_some_and(|id| self.usage.part(id).is_protected());
             match (kept.uses.get_mut(), from) {
-                (0, _) => return slot.take(),
-                (uses, Queue::Main) => *uses -= 1,
-                (_, Queue::Small) => {
+                (0, Queue::Main) if !is_protected => return slot.take(),
+                (0, Queue::Small) if with_minimum.is_none() => return slot.take(),
+                (uses, Queue::Main) => *uses = uses.saturating_sub(1),
+                (uses, Queue::Small) => {
+                    // Its site evicts an older value instead. Otherwise a neighbour's scan would
+                    // push out all its new values, and its minimum would keep those of last week.
+                    pays = with_minimum.filter(|_| *uses == 0 && !is_protected);
                     let bytes = weigh(&*kept.value);
                     (kept.queue, self.bytes) = (Queue::Main, [small - bytes, main + bytes]);
                 }
             }
             self.tickets[Queue::Main as usize].push_back(ticket);
             None
-        })?;
+        });
+        let Some(evicted) = evicted else { return self.evict_of(table, pays?) };
         if let Queue::Small = from {
             *self.ghost(print) = print as u32;
         }
         Some(self.release(evicted))
-    }
-
-    /// Looks for void tickets while most are: in a cache that is not full, their turn never comes.
-    fn drop_void<V>(&mut self, table: &Table<Kept<V>>) {
-        for tickets in &mut self.tickets {
-            for _ in 0..tickets.len().saturating_sub(2 * self.len).min(4) {
-                let is_valid = |ticket: &Ticket| {
-                    table.get(ticket.print, |kept| Some(kept.serial)) == Some(ticket.serial)
-                };
-                let valid = tickets.pop_front().filter(is_valid);
-                tickets.extend(valid);
-            }
-        }
     }
 
     /// The place for the ghost of `print`. There are about as many as values.
@@ -156,6 +202,18 @@ impl Queues {
         }
         let at = (print >> 32) as usize % self.ghosts.len();
         &mut self.ghosts[at]
+    }
+}
+
+/// Looks for void tickets while most are, among those for `len` values: in a cache that is not
+/// full, their turn never comes.
+fn drop_void<V>(tickets: &mut VecDeque<Ticket>, len: usize, table: &Table<Kept<V>>) {
+    for _ in 0..tickets.len().saturating_sub(2 * len).min(4) {
+        let is_valid = |ticket: &Ticket| {
+            table.get(ticket.print, |kept| Some(kept.serial)) == Some(ticket.serial)
+        };
+        let valid = tickets.pop_front().filter(is_valid);
+        tickets.extend(valid);
     }
 }
 
@@ -171,6 +229,11 @@ mod tests {
 
     fn entry(id: u64) -> (CacheKey, Arc<()>) {
         (CacheKey::of(&[&id.to_le_bytes()]), Arc::new(()))
+    }
+
+    #[test]
+    fn a_table_entry_has_48_bytes() {
+        assert_eq!(size_of::<Option<Kept<()>>>(), 48);
     }
 
     #[test]

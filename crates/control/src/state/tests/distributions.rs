@@ -90,3 +90,22 @@ fn a_distribution_that_is_created_again_never_serves_its_old_copies() {
     log.say(put).unwrap();
     assert!(!log.is_old("/a", fetched), "replacing a distribution keeps its copies");
 }
+
+#[test]
+fn minimum_shares_of_all_distributions_must_fit_together() {
+    let mut log = Log::formed();
+    let put = |name: &str, percent| {
+        let mut site = distribution(name, &[name]);
+        site.cache_share.memory_min_percent = percent;
+        Command::PutDistribution(site)
+    };
+    log.say(put("one", 50)).unwrap();
+    log.say(put("one", 60)).unwrap();
+    let Err(Refusal::Misfit { key, .. }) = log.say(put("two", 21)) else { panic!("accepted") };
+    assert_eq!(key, "cache_share.memory_min_percent");
+    log.say(put("two", 20)).unwrap();
+    log.say(Command::DeleteDistribution("one".parse().unwrap())).unwrap();
+    log.say(put("two", 80)).unwrap();
+    log.say(put("two", 0)).unwrap();
+    assert_eq!(log.state.cache_shares().iter().count(), 0);
+}
