@@ -26,6 +26,8 @@ mod log_space;
 mod addresses;
 mod restarts;
 mod disks;
+mod shares;
+mod counts;
 mod succession;
 mod purges;
 mod posts;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use http::Method;
-use local::client;
+use local::{Spec, client};
 use model::Tier;
 use rustix::process::Pid;
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
@@ -104,6 +104,33 @@ async fn an_overloaded_node_is_named() -> Result<()> {
     is_named(through, &format!("{} is overloaded since ", capital(busy.spec.name.as_str())))
         .await?;
     drop(viewers);
+    stage.end().await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn refusals_a_missing_countries_file_and_a_failing_order_are_named() -> Result<()> {
+    let stage = Stage::set(&[Spec::new("all-eu-1", "eu", "edge,regional,shield")], 1).await?;
+    let (door, through) = (stage.anyone()?.http, stage.anyone()?.admin);
+    let first = shoal_at(through, &["top"]).await?.well()?;
+    ensure!(!first.contains("does not answer"), "{first}");
+    let publish = async |key: &str, value| {
+        let mut site = stage.origin.distribution("demo");
+        (site["aliases"], site[key]) = (json!(["shop.example"]), value);
+        let put =
+            command(through, Method::PUT, "/v1/distributions/demo?wait=applied", &site).await?;
+        ensure!(put.status.is_success(), "{}", client::problem(&put));
+        Ok(())
+    };
+
+    publish("geo_restriction", json!({ "type": "blacklist", "locations": ["CH"] })).await?;
+    is_named(through, "The geo restriction of demo refuses all viewers on all-eu-1").await?;
+    publish("viewer_certificate", json!({ "certificate": "auto" })).await?;
+    is_named(through, "The certificate order for shop.example fails: ").await?;
+    publish("merge_slashes", json!(false)).await?;
+    for _ in 0..30 {
+        get(door, "/").await?;
+    }
+    is_named(through, "Shoal refused 30 of the last 30 requests: 421 unknown-host").await?;
     stage.end().await
 }
 

@@ -218,7 +218,7 @@ impl Backend for FakeBackend {
     }
 
     fn origins(&self) -> BoxFuture<'static, Origins> {
-        async { Origins { origins: Vec::new(), silent: vec!["beta".into()] } }.boxed()
+        async { Origins { origins: Vec::new(), unlisted: 0, silent: vec!["beta".into()] } }.boxed()
     }
 
     fn warm(&self, request: WarmRequest) -> BoxFuture<'static, Result<Warmed, String>> {
@@ -244,7 +244,10 @@ impl Backend for FakeBackend {
 
     fn traffic(&self, query: TrafficQuery) -> BoxFuture<'static, Traffic> {
         let silent = vec![(name("beta"), "eu".parse().unwrap(), None)];
-        async move { Traffic::of(silent, query, Duration::ZERO) }.boxed()
+        async move {
+            Traffic::of(silent, (&Default::default(), &Default::default()), query, Duration::ZERO)
+        }
+        .boxed()
     }
 
     fn ended(&self, _: u64, _: Wanted) -> BoxFuture<'static, Requests> {
@@ -280,7 +283,7 @@ impl Backend for FakeBackend {
     }
 
     fn functions(&self) -> BoxFuture<'static, Functions> {
-        ready(Functions { functions: Vec::new() }).boxed()
+        ready(Functions { functions: Vec::new(), silent: Vec::new() }).boxed()
     }
 
     fn try_function(&self, trial: FunctionTrial) -> BoxFuture<'static, FunctionTried> {

@@ -22,8 +22,8 @@ mod advice;
 pub use advice::{AdviceReport, Advised, Handling, NodeSettings, RepeatedPurges};
 pub use authority::{Authority, AuthorityRequest};
 pub use cache::{
-    Cache, CacheDisk, CacheHits, CachedEntries, CachedEntry, Caches, Erased, ErasedOnNode,
-    EvictedEntry, Verified,
+    Cache, CacheDisk, CacheHits, CacheUsage, CachedEntries, CachedEntry, Caches, Erased,
+    ErasedOnNode, EvictedEntry, Verified,
 };
 pub use certificate::{CertificateReceipt, CertificateRequest, CertificateStatus, Certificates};
 pub use command::{Applied, InvalidationRequest, Receipt};

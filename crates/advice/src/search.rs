@@ -37,6 +37,8 @@ pub struct Report {
     pub hit_ratio: f64,
     /// What brings most comes first. Each gain is what comes on top of those before.
     pub advice: Vec<Advice>,
+    /// Whether there is more advice than is listed.
+    pub is_truncated: bool,
 }
 
 /// One piece of advice.
@@ -80,7 +82,7 @@ pub(crate) enum Reason {
 pub fn advise(nodes: Vec<Evidence>) -> Report {
     let trace = Trace::of(nodes);
     let hit_ratio = trace.points(trace.hits);
-    let mut report = Report { requests: trace.requests.len(), hit_ratio, advice: Vec::new() };
+    let mut report = Report { requests: trace.requests.len(), hit_ratio, ..Report::default() };
     if trace.requests.len() < REQUESTS_MIN {
         return report;
     }
@@ -89,13 +91,17 @@ pub fn advise(nodes: Vec<Evidence>) -> Report {
     let mut changes = Vec::new();
     let mut mesh = Mesh::default();
     let mut before = mesh.replay(&trace, &changes);
-    while report.advice.len() < ADVICE_MAX {
+    loop {
         let mut found = useless.clone();
         found.extend(steady(&trace, &scopes, &changes));
         found.extend(larger(&trace, &before, &changes));
         let Some((advice, tally)) = best(&trace, &mut mesh, found, (&changes, &before)) else {
             break;
         };
+        report.is_truncated = report.advice.len() == ADVICE_MAX;
+        if report.is_truncated {
+            break;
+        }
         changes.push(advice.change.clone());
         report.advice.push(advice);
         before = tally;

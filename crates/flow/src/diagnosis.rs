@@ -3,11 +3,17 @@
 //! A cause is named, and not what follows from it: while an origin fails, errors and slow responses
 //! are no news, and an overloaded node is not counted when its region is judged.
 
+mod refusals;
+mod setup;
+
 use std::fmt;
 use std::time::Duration;
 
 use model::Region;
-use model::traffic::{Counts, Period, Times};
+use model::traffic::{Counts, Period, Refusals, Times};
+
+pub use refusals::Refused;
+pub use setup::{CertificateError, Setup};
 
 /// Requests of a minute from which shares are computed.
 const REQUESTS_MIN: u64 = 20;
@@ -17,6 +23,8 @@ const ONE_IN: u64 = 20;
 const NOTICED: Duration = Duration::from_millis(300);
 /// The load of an overloaded node, in percent.
 const LOAD_MAX: u16 = 90;
+/// Troubles of one kind that are named, where there can be one for each site.
+const NAMED_MAX: usize = 5;
 
 /// What one node says.
 #[derive(Clone, Debug)]
@@ -25,8 +33,11 @@ pub struct Figures<'a> {
     pub node: &'a str,
     /// Its region.
     pub region: &'a Region,
-    /// The last hour, oldest first; nothing if it does not answer.
-    pub periods: &'a [Period],
+    /// The last hour, oldest first; `None` if it does not answer. A node that has just started has
+    /// no period yet.
+    pub periods: Option<&'a [Period]>,
+    /// What it has refused lately, if it says so.
+    pub refusals: Option<&'a Refusals>,
     /// The origins that fail, as it sees them.
     pub outages: &'a [Outage],
     /// The functions that fail again and again, and since when, in seconds since 1970.
@@ -72,6 +83,19 @@ pub enum Trouble {
     },
     /// A node does not answer, or none of a region.
     Silence(String),
+    /// A certificate cannot be ordered or served.
+    Certificate(CertificateError),
+    /// Edges without a countries file refuse all viewers of sites with a geo restriction.
+    NoCountries {
+        /// The edges.
+        edges: Vec<String>,
+        /// The distributions.
+        distributions: Vec<String>,
+    },
+    /// Shoal itself refuses many requests.
+    Refused(Refused),
+    /// So many more troubles of one kind are not named.
+    More(usize, &'static str),
     /// Viewers get errors, and no origin is known to fail.
     Errors {
         /// Since when, in seconds since 1970.
@@ -88,7 +112,11 @@ impl Trouble {
             | Trouble::Overload { since, .. }
             | Trouble::Slow { since, .. }
             | Trouble::Errors { since } => Some(*since),
-            Trouble::Silence(_) => None,
+            Trouble::Silence(_)
+            | Trouble::Certificate(_)
+            | Trouble::NoCountries { .. }
+            | Trouble::Refused(_)
+            | Trouble::More(..) => None,
         }
     }
 }
@@ -106,13 +134,23 @@ impl fmt::Display for Trouble {
             }
             Trouble::Slow { region: None, .. } => f.write_str("responses are slow"),
             Trouble::Silence(who) => write!(f, "{who} does not answer"),
+            Trouble::Certificate(error) => error.fmt(f),
+            Trouble::NoCountries { edges, distributions } => write!(
+                f,
+                "the geo restriction of {} refuses all viewers on {}: set http.countries_file \
+                 there",
+                few(distributions),
+                few(edges)
+            ),
+            Trouble::Refused(refused) => refused.fmt(f),
+            Trouble::More(count, what) => write!(f, "and {count} more {what}"),
             Trouble::Errors { .. } => f.write_str("viewers get errors"),
         }
     }
 }
 
 /// What is wrong now, the causes that explain most first.
-pub fn diagnose(nodes: &[Figures<'_>]) -> Vec<Trouble> {
+pub fn diagnose(nodes: &[Figures<'_>], setup: &Setup) -> Vec<Trouble> {
     let mut troubles = outages(nodes);
     troubles.extend(functions(nodes));
     let has_outage = !troubles.is_empty();
@@ -126,13 +164,32 @@ pub fn diagnose(nodes: &[Figures<'_>]) -> Vec<Trouble> {
     }
     let has_overload = !busy.is_empty();
     troubles.extend(busy);
+    troubles.extend(setup.troubles());
+    let refused = refusals::many(nodes, &troubles);
+    let refuses_with_errors = refused.iter().any(|one| one.cause.status >= 500);
+    troubles.extend(first(refused.into_iter().map(Trouble::Refused), "causes of refusals"));
     if !has_outage {
         troubles.extend(slow(&others));
         let fails = |period: &Period| is_many(period.counts.errors, &period.counts);
-        let errors = since(&others, fails).filter(|_| !has_overload);
+        let errors = since(&others, fails).filter(|_| !has_overload && !refuses_with_errors);
         troubles.extend(errors.map(|since| Trouble::Errors { since }));
     }
     troubles
+}
+
+/// The first of `all`, and how many more of this kind there are.
+fn first(mut all: impl Iterator<Item = Trouble>, kind: &'static str) -> Vec<Trouble> {
+    let mut named: Vec<_> = all.by_ref().take(NAMED_MAX).collect();
+    named.extend(Some(all.count()).filter(|more| *more > 0).map(|more| Trouble::More(more, kind)));
+    named
+}
+
+/// The first of `names`, and how many more there are.
+fn few(names: &[String]) -> String {
+    match names.split_at_checked(NAMED_MAX) {
+        Some((named, more @ [_, ..])) => format!("{} and {} more", named.join(", "), more.len()),
+        Some((_, [])) | None => names.join(", "),
+    }
 }
 
 /// The failing origins; each once, since the first node has seen it.
@@ -157,7 +214,7 @@ fn functions(nodes: &[Figures<'_>]) -> Vec<Trouble> {
 
 /// The regions of which no node answers, and other nodes that do not.
 fn silent(nodes: &[Figures<'_>]) -> Vec<Trouble> {
-    let is_silent = |node: &&Figures<'_>| node.periods.is_empty();
+    let is_silent = |node: &&Figures<'_>| node.periods.is_none();
     let is_region_silent = |region: &Region| {
         let mut there = nodes.iter().filter(|node| node.region == region);
         there.all(|node| is_silent(&node))
@@ -218,7 +275,8 @@ fn is_many(some: u64, counts: &Counts) -> bool {
 /// Since when the nodes together have been in this state without a break, if they are now. While
 /// the last period is too young to tell, the one before it does.
 fn since(nodes: &[&Figures<'_>], mut is_so: impl FnMut(&Period) -> bool) -> Option<u64> {
-    let mut all: Vec<Period> = nodes.iter().flat_map(|node| node.periods).copied().collect();
+    let mut all: Vec<Period> =
+        nodes.iter().filter_map(|node| node.periods).flatten().copied().collect();
     all.sort_by_key(|period| period.began);
     let last = all.last()?.began;
     let mut since = None;
@@ -238,131 +296,4 @@ fn since(nodes: &[&Figures<'_>], mut is_so: impl FnMut(&Period) -> bool) -> Opti
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    const MINUTES: u64 = 10;
-
-    /// Ten minutes with a hundred requests each, of which the last few are bad in some way.
-    fn periods(bad: u64, make: impl Fn(&mut Period)) -> Vec<Period> {
-        let period = |minute| {
-            let mut counts = Counts { requests: 100, hits: 90, ..Counts::default() };
-            (0..100).for_each(|_| counts.times.add(Duration::from_millis(5)));
-            (0..30).for_each(|_| counts.miss_times.add(Duration::from_millis(90)));
-            let mut period = Period { began: minute * 60, counts, load: 40 };
-            if minute >= MINUTES - bad {
-                make(&mut period);
-            }
-            period
-        };
-        (0..MINUTES).map(period).collect()
-    }
-
-    fn slow(period: &mut Period) {
-        (0..30).for_each(|_| period.counts.times.add(Duration::from_secs(2)));
-    }
-
-    /// What is wrong with three regions, of which one has these periods.
-    fn found(eu: &[Period], us: &[Period], outages: &[Outage]) -> Vec<String> {
-        let good = periods(0, |_| ());
-        let regions = ["ap", "eu", "us"].map(|region| region.parse::<Region>().unwrap());
-        let figures = |at: usize, node, periods, outages| Figures {
-            node,
-            region: &regions[at],
-            periods,
-            outages,
-            functions: &[],
-        };
-        let nodes = [
-            figures(0, "edge-ap-1", &good[..], &[]),
-            figures(1, "edge-eu-1", eu, outages),
-            figures(1, "edge-eu-2", &good, outages),
-            figures(2, "edge-us-1", us, &[]),
-        ];
-        let troubles = diagnose(&nodes);
-        let since = |one: &Trouble| one.since().map_or(0, |since| since / 60);
-        troubles.iter().map(|one| format!("{one} since {}", since(one))).collect()
-    }
-
-    #[test]
-    fn a_function_that_fails_is_named_once() {
-        let region = "eu".parse::<Region>().unwrap();
-        let good = periods(0, |_| ());
-        let functions = [("rewrite".to_owned(), 120), ("rewrite".to_owned(), 60)];
-        let nodes = functions.each_ref().map(|one| Figures {
-            node: "edge",
-            region: &region,
-            periods: &good,
-            outages: &[],
-            functions: std::slice::from_ref(one),
-        });
-        let expected = Trouble::Function { name: "rewrite".into(), since: 60 };
-        assert_eq!(diagnose(&nodes), std::slice::from_ref(&expected));
-        assert_eq!(
-            (expected.to_string().as_str(), expected.since()),
-            ("the function rewrite fails", Some(60))
-        );
-    }
-
-    #[test]
-    fn each_fault_is_named_with_its_place_and_time_and_nothing_else() {
-        let good = periods(0, |_| ());
-        assert!(found(&good, &good, &[]).is_empty());
-        assert_eq!(found(&good, &periods(3, slow), &[]), ["responses are slow in us since 7"]);
-        let busy = periods(2, |period| {
-            slow(period);
-            period.load = 130;
-            period.counts.errors = 50;
-        });
-        assert_eq!(found(&busy, &good, &[]), ["edge-eu-1 is overloaded since 8"]);
-        let outage = Outage { distribution: "shop".into(), origin: "web".into(), since: 240 };
-        let failing = periods(6, |period| {
-            slow(period);
-            period.counts.errors = 50;
-        });
-        let said = found(&failing, &failing, &[outage]);
-        assert_eq!(said, ["the origin web of shop fails since 4"]);
-    }
-
-    #[test]
-    fn a_region_is_slow_that_takes_much_longer_than_it_did() {
-        let good = periods(0, |_| ());
-        let distant = periods(4, |period| {
-            (0..30).for_each(|_| period.counts.miss_times.add(Duration::from_millis(400)));
-        });
-        assert_eq!(found(&good, &distant, &[]), ["responses are slow in us since 6"]);
-        let a_little = periods(4, |period| {
-            (0..30).for_each(|_| period.counts.miss_times.add(Duration::from_millis(150)));
-        });
-        assert!(found(&good, &a_little, &[]).is_empty());
-    }
-
-    #[test]
-    fn what_all_regions_have_in_common_is_said_once() {
-        let slow = periods(4, slow);
-        assert_eq!(found(&slow, &slow, &[]), ["responses are slow since 6"]);
-        let fails = periods(4, |period| period.counts.errors = 50);
-        assert_eq!(found(&fails, &fails, &[]), ["viewers get errors since 6"]);
-    }
-
-    #[test]
-    fn a_region_without_answers_is_named_instead_of_its_nodes() {
-        let good = periods(0, |_| ());
-        assert_eq!(
-            found(&[], &[], &[]),
-            ["edge-eu-1 does not answer since 0", "the region us does not answer since 0",]
-        );
-        assert_eq!(found(&good, &[], &[]), ["the region us does not answer since 0"]);
-    }
-
-    #[test]
-    fn a_minute_that_has_just_begun_says_nothing_yet() {
-        let mut young = periods(3, slow);
-        young.push(Period { began: MINUTES * 60, ..Period::default() });
-        let good = periods(0, |_| ());
-        assert_eq!(found(&good, &young, &[]).len(), 1);
-        let mut over = young;
-        over.push(Period { began: MINUTES * 60 + 60, ..Period::default() });
-        assert!(found(&good, &over, &[]).is_empty());
-    }
-}
+mod tests;

@@ -246,6 +246,12 @@ impl Replica {
         &self.flushes
     }
 
+    /// Whether it may have forgotten changes of settings that are later than `since`.
+    pub fn lacks_settings_after(&self, since: Duration) -> bool {
+        let settings = self.settings.lock().unwrap_or_else(PoisonError::into_inner);
+        settings.len() >= SETTINGS_MAX && settings.front().is_some_and(|first| first.at > since)
+    }
+
     fn note_settings(&self, commands: &[(Envelope, Fingerprint)], outcomes: &[Outcome]) {
         for ((Envelope { id, command }, _), outcome) in commands.iter().zip(outcomes) {
             let changed = id.drawn_at().zip(command.settings());

@@ -35,10 +35,10 @@ pub async fn answer(node: &Follow, ask: Ask) -> Told {
             reach_once(node, position, level, deadline, hops).await
         }
         Ask::Plan(command) => match read_purge(&command) {
-            Some(purge) => {
-                let Found { copies, bytes, .. } = search_here(node, &purge, Purpose::Plan).await;
-                Told::Planned { copies, bytes }
-            }
+            Some(purge) => match search_here(node, &purge, Purpose::Plan).await {
+                Found { copies, bytes, whole: true } => Told::Planned { copies, bytes },
+                Found { copies, bytes, whole } => Told::Counted { copies, bytes, whole },
+            },
             None => Told::Heard,
         },
         Ask::Count { purge, position } => match read_purge(&purge) {

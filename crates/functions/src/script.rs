@@ -232,7 +232,10 @@ impl Host {
     fn say(&self, line: String) {
         let mut lines = self.lines.borrow_mut();
         if lines.len() < LINES_MAX {
-            lines.push(line.chars().take(LINE_BYTES_MAX).collect());
+            let kept: String = line.chars().take(LINE_BYTES_MAX).collect();
+            lines.push(if kept.len() < line.len() { kept + "…" } else { kept });
+        } else if lines.len() == LINES_MAX {
+            lines.push(format!("… more than {LINES_MAX} lines: the rest is not shown"));
         }
     }
 }

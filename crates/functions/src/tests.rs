@@ -25,6 +25,24 @@ fn call(code: &str, event: &Value) -> FunctionCall {
     }
 }
 
+#[test]
+fn logs_that_are_cut_short_say_so() {
+    use model::limits::functions::{LINE_BYTES_MAX, LINES_MAX};
+    let logged = |lines: usize, bytes: usize| {
+        let code = format!(
+            "function handler() {{
+                for (let i = 0; i < {lines}; i++) console.log('x'.repeat({bytes}));
+                return {{}};
+            }}"
+        );
+        script::Script::new(&code).unwrap().run(&call(&code, &json!({}))).lines
+    };
+    assert_eq!(logged(LINES_MAX, 1), vec!["x"; LINES_MAX]);
+    assert!(logged(LINES_MAX + 2, 1).pop().unwrap().ends_with("the rest is not shown"));
+    assert!(logged(1, LINE_BYTES_MAX)[0].ends_with('x'));
+    assert!(logged(1, LINE_BYTES_MAX + 1)[0].ends_with('…'));
+}
+
 /// What `code` returns for an event with this URI.
 fn run(code: &str) -> Result<Value, Failure> {
     let event = json!({ "request": { "method": "GET", "uri": "/a", "headers": {} } });

@@ -116,7 +116,7 @@ impl Keeper {
 impl Shared {
     fn write(&self, mut writer: Writer, now: fn() -> (Moment, Duration)) {
         let (mut rounds, mut load, mut before) = (0, Load::default(), now().0);
-        let mut accounts = Vec::new();
+        let (mut accounts, mut lost) = (Vec::new(), 0);
         loop {
             let is_over = self.is_over.load(Relaxed);
             let (moment, wall) = now();
@@ -134,6 +134,8 @@ impl Shared {
                 let had = moment.since(before) * processors();
                 self.traffic.load(wall, load.needed(), had);
                 before = moment;
+                let lost_before = std::mem::replace(&mut lost, self.rings.lost());
+                self.traffic.add_uncounted(wall, lost - lost_before);
             }
             if is_over {
                 return;

@@ -4,13 +4,14 @@
 //! the frequent ones are counted exactly.
 
 mod span;
+mod refusals;
 mod watches;
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use model::traffic::{Counts, Rank};
+use model::traffic::{Counts, Rank, Refusals};
 use serve::account::Source;
 use serve::{Account, Trace};
 use wire::traffic::{Ended, Figures, Hop, Wanted};
@@ -47,12 +48,25 @@ impl Traffic {
     /// The figures of the last minutes. `outages` are for the caller to add.
     pub fn figures(&self, minutes: u32, by: Rank) -> Figures {
         let inside = self.lock();
-        let wanted = inside.spans.last().map_or(0, |last| last.minute);
-        let wanted = (wanted + 1).saturating_sub(u64::from(minutes));
-        let recent = inside.spans.iter().filter(|span| span.last_minute() >= wanted);
-        let (distributions, urls) = span::together(recent, by);
+        let (distributions, urls) = span::together(inside.recent(minutes), by);
         let periods = inside.spans.iter().map(Span::period).collect();
         Figures { total: inside.total, periods, distributions, urls, ..Figures::default() }
+    }
+
+    /// What was refused in this minute and the one before.
+    pub fn refusals(&self) -> Refusals {
+        let inside = self.lock();
+        let distributions = span::distributions(inside.recent(2)).into_iter();
+        Refusals {
+            requests: inside.recent(2).map(|span| span.period().counts.requests).sum(),
+            distributions: distributions.map(|(name, counts)| (name, counts.requests)).collect(),
+            causes: inside.recent(2).flat_map(|span| span.refusals.counts()).collect(),
+        }
+    }
+
+    /// Requests of the last minutes that came too fast to be counted.
+    pub fn uncounted(&self, minutes: u32) -> u64 {
+        self.lock().recent(minutes).map(|span| span.uncounted).sum()
     }
 
     /// All requests since the node was started.
@@ -61,8 +75,8 @@ impl Traffic {
     }
 
     /// The requests that were found for a watch since the last call, and how many there were
-    /// besides.
-    pub fn ended(&self, watch: u64, wanted: Wanted, now: Duration) -> (Vec<Ended>, u64) {
+    /// besides. `None` if there is no room for another watch.
+    pub fn ended(&self, watch: u64, wanted: Wanted, now: Duration) -> Option<(Vec<Ended>, u64)> {
         self.lock().watches.take(watch, wanted, now)
     }
 
@@ -83,6 +97,11 @@ impl Traffic {
         }
     }
 
+    /// Notes that so many `requests` came too fast to be counted.
+    pub(crate) fn add_uncounted(&self, now: Duration, requests: u64) {
+        self.lock().span(now).uncounted += requests;
+    }
+
     /// Notes what the process needed of the machine in the time since the last call.
     pub(crate) fn load(&self, now: Duration, needed: Duration, had: Duration) {
         let mut inside = self.lock();
@@ -96,6 +115,13 @@ impl Traffic {
 }
 
 impl Inside {
+    /// The spans of the last minutes.
+    fn recent(&self, minutes: u32) -> impl Iterator<Item = &Span> {
+        let next = self.spans.last().map_or(0, |last| last.minute) + 1;
+        let first = next.saturating_sub(u64::from(minutes));
+        self.spans.iter().filter(move |span| span.last_minute() >= first)
+    }
+
     /// Counts a request, and its URL with this weight.
     fn add(&mut self, account: &Account, ended: Duration, weight: u64) {
         let fetches = u64::from(account.source == Source::Origin && !account.collapsed);

@@ -95,6 +95,28 @@ pub struct Period {
     pub load: u16,
 }
 
+/// The requests that a node itself has refused in this minute and the one before.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Refusals {
+    /// All requests of that time, refused or not.
+    pub requests: u64,
+    /// The same by distribution.
+    pub distributions: Vec<(String, u64)>,
+    /// The number of refused ones, by cause.
+    pub causes: Vec<(RefusalCause, u64)>,
+}
+
+/// Why requests were refused.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct RefusalCause {
+    /// Their distribution, if they have one.
+    pub distribution: Option<String>,
+    /// The status of the responses.
+    pub status: u16,
+    /// The `detail` of their `Cache-Status`.
+    pub detail: String,
+}
+
 /// By what URLs are ranked.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]

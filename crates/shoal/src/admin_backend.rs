@@ -140,8 +140,7 @@ impl admin::Backend for AdminBackend {
         purge: Invalidation,
         purpose: Purpose,
     ) -> BoxFuture<'static, Vec<(NodeName, Option<Found>)>> {
-        let follow = self.follow.clone();
-        async move { follow::search(&follow, purge, purpose).await }.boxed()
+        caches::search(self, purge, purpose)
     }
 
     fn applied_at(&self, position: LogPosition) -> Option<Duration> {
@@ -216,6 +215,7 @@ impl admin::Backend for AdminBackend {
                 let shield = serve::shields_before(&observer.world, origin);
                 Configured::of(distribution, &seen.origin, shield)
             })
+            .among(state.distributions().map(|one| one.origins.len()).sum())
         }
         .boxed()
     }

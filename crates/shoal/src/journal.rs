@@ -34,6 +34,8 @@ pub(crate) struct Journal {
     pub(crate) origins: Arc<Origins>,
     /// Runs functions, and counts their calls.
     pub(crate) functions: Arc<functions::Engine>,
+    /// Whether this node is an edge without a countries file.
+    pub(crate) lacks_countries: bool,
 }
 
 impl Journal {
@@ -43,6 +45,7 @@ impl Journal {
         canary: Arc<Canary>,
         (access_logs, lost_by_streams): (logs::Keeper, Arc<AtomicU64>),
         traced: f64,
+        lacks_countries: bool,
     ) -> Journal {
         let (requests, hits) = Default::default();
         let (origins, functions) = (Arc::default(), Arc::default());
@@ -56,6 +59,7 @@ impl Journal {
             traced,
             origins,
             functions,
+            lacks_countries,
         }
     }
 

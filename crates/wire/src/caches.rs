@@ -1,7 +1,7 @@
 //! Questions about the caches of nodes, for operators.
 
-use model::limits::URL_BYTES_MAX;
-use model::{Attributes, Host, LogPosition};
+use model::limits::COMMAND_BYTES_MAX;
+use model::{Attributes, Host, Invalidation, LogPosition};
 use serde::{Deserialize, Serialize};
 
 use crate::codec::message;
@@ -24,6 +24,15 @@ pub enum Ask {
     Hits,
     /// Like `Find`, with the names of tags.
     Explain(Urls, u32),
+    /// How much the sites with a share use.
+    Usage,
+    /// How many of the copies that are only on its disks a purge covers.
+    CountOnDisks {
+        /// The purge.
+        purge: Invalidation,
+        /// Its position in the log; none if it is only planned.
+        position: Option<LogPosition>,
+    },
 }
 
 /// URLs that are asked for.
@@ -64,6 +73,28 @@ pub enum Told {
     Hits(Hits),
     /// The entries, with the names of their tags.
     Explained(Vec<Tagged>),
+    /// The sites, by name.
+    Usage(Vec<SiteUsage>),
+    /// The copies.
+    Counted {
+        /// Their number.
+        copies: u64,
+        /// Bytes of their bodies.
+        bytes: u64,
+        /// Whether all disks were read to their end.
+        whole: bool,
+    },
+}
+
+/// What a site with a share has in one node's cache.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SiteUsage {
+    /// Its distribution.
+    pub distribution: String,
+    /// Bytes in memory, if it has a share of that.
+    pub memory_bytes: Option<u64>,
+    /// Bytes on all disks, if it has a share of these.
+    pub disk_bytes: Option<u64>,
 }
 
 /// An entry, and those names of its tags that are known.
@@ -156,7 +187,7 @@ pub struct Held {
     pub purged: Option<LogPosition>,
 }
 
-message!(Ask, 2 * URL_BYTES_MAX);
+message!(Ask, COMMAND_BYTES_MAX);
 message!(Told, ANSWER_BYTES_MAX);
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use model::behavior::PathPattern;
 use model::evidence::{Evidence, Obstacle};
-use model::traffic::{Counts, Period, Rank};
+use model::traffic::{Counts, Period, Rank, Refusals};
 use serde::{Deserialize, Serialize};
 
 use crate::codec::message;
@@ -45,6 +45,11 @@ pub enum Ask {
         /// If there are more in all, only those for some URLs are told.
         all_max: u32,
     },
+    /// What [`Ask::Figures`] leaves out.
+    Health {
+        /// Of how many minutes uncounted requests are told.
+        minutes: u32,
+    },
 }
 
 /// Which requests are watched: those that fit all of this.
@@ -71,6 +76,21 @@ pub enum Told {
     Functions(Vec<(String, Calls)>),
     /// Some of the requests, up to [`SAMPLES_MAX`].
     Evidence(Box<Evidence>),
+    /// What the figures leave out.
+    Health(Health),
+    /// The node has no room for another watch.
+    TooManyWatches,
+}
+
+/// What a node knows besides its [`Figures`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Health {
+    /// What it has refused lately.
+    pub refusals: Refusals,
+    /// Whether it is an edge without a countries file.
+    pub lacks_countries: bool,
+    /// Requests of the wanted minutes that came too fast to be counted.
+    pub uncounted: u64,
 }
 
 /// What became of the calls of a function since the node was started.

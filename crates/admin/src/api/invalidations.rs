@@ -134,7 +134,9 @@ pub(crate) async fn list(
         let known = state.distribution(&record.distribution).map(AsRef::as_ref);
         Listed { level: listed.level.min(Some(furthest(known))), ..listed }
     });
-    Ok(Json(Invalidations { invalidations: invalidations.collect() }))
+    let kept = state.invalidations().count();
+    let truncated = kept > limit || kept == INVALIDATIONS_LISTED_MAX;
+    Ok(Json(Invalidations { invalidations: invalidations.collect(), truncated }))
 }
 
 /// Asks the leader how far purges have come, from the newest on. Once one is fenced, all earlier

@@ -130,16 +130,16 @@ function tables(traffic, { origins, failed, advice }, by) {
       node.name, [percent(node.load ?? null), node.load >= 90], ...volume(node),
     ])),
     volumes("Distributions", traffic.distributions),
-    table("Origins", ["Origins", "Half within", "95 % within", "In progress", "Avoided by"],
+    table("Origins", [origins.length < 1000 ? "Origins" : "Origins, up to 1,000", "Half within", "95 % within", "In progress", "Avoided by"],
       origins.map((origin) => [
         `${origin.distribution} ${origin.origin}`, time(origin.latency_ms && Math.ceil(origin.latency_ms)),
         time(origin.latency_p95_ms && Math.ceil(origin.latency_p95_ms)),
         number.format(origin.under_way), [avoided(origin), true],
       ])),
-    table("Advice", ["Advice", "Gain", "Why"],
+    table("Advice", [advice.length < 10 ? "Advice" : "Advice, what brings most", "Gain", "Why"],
       advice.map((one) => [`${one.paths}  ${one.change}`, one.gain, one.reason])),
-    table("URLs", ["URLs", by], traffic.urls.slice(0, 20).map(({ url, count }) => [url, write(count)])),
-    table("Requests that fail", ["Requests that fail", "Status", "Took", "Why", "Node"],
+    table("URLs", [traffic.urls.length > 20 ? "URLs, the first 20" : "URLs", by], traffic.urls.slice(0, 20).map(({ url, count }) => [url, write(count)])),
+    table("Requests that fail", [failed.length < 10 ? "Requests that fail" : "Requests that fail, the last 10", "Status", "Took", "Why", "Node"],
       failed.map((one) => [one.url, one.status, time(Math.round(one.took_ms)), one.detail ?? "", one.node])),
   ];
 }
@@ -178,7 +178,10 @@ async function update() {
   if (place("verdict").textContent !== verdict) place("verdict").textContent = verdict;
   place("verdict").className = traffic.troubles.length ? "bad" : "";
   place("troubles").replaceChildren(...traffic.troubles.slice(1).map(({ what }) => element("li", what)));
-  place("silent").textContent = traffic.silent.length ? `No answer from ${traffic.silent.join(", ")}` : "";
+  place("silent").textContent = [
+    traffic.silent.length && `No answer from ${traffic.silent.join(", ")}`,
+    traffic.uncounted_requests && `${number.format(traffic.uncounted_requests)} requests came too fast to be counted`,
+  ].filter(Boolean).join(". ");
   const changes = (traffic.changes ?? []).map((change) => ({ ...change, kind: "change" }));
   const last = changes.at(-1);
   place("changed").textContent = last ? `Last change, at ${clock(last.at)}: ${last.what}` : "";

@@ -13,6 +13,9 @@ pub struct AdviceReport {
     pub hit_ratio: f64,
     /// What brings most comes first.
     pub advice: Vec<Advised>,
+    /// Whether there is more advice than is listed.
+    #[serde(default)]
+    pub truncated: bool,
     /// Purges that could be fewer.
     pub purges: Vec<RepeatedPurges>,
     /// Nodes that did not answer.

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use wire::caches::{DiskStat, Eviction, Hits, Stat, Tagged, Told};
+use wire::caches::{DiskStat, Eviction, Hits, SiteUsage, Stat, Tagged, Told};
 
 /// The caches of all nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -29,6 +29,22 @@ pub struct Cache {
     /// How it has answered; missing if the node's version does not tell.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hits: Option<CacheHits>,
+    /// The distributions with a `cache_share`, by name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub shares: Vec<CacheUsage>,
+}
+
+/// What a distribution with a `cache_share` has in the cache of one node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct CacheUsage {
+    /// Its name.
+    pub distribution: String,
+    /// Bytes in memory; missing unless it has a share of that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub memory_bytes: Option<u64>,
+    /// Bytes on all disks; missing unless it has a share of these.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk_bytes: Option<u64>,
 }
 
 /// The requests of viewers and peers since a node was started.
@@ -67,13 +83,19 @@ pub struct CacheDisk {
 }
 
 /// What the caches of all nodes have of some URLs.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CachedEntries {
     /// Responses and parts of them, by node.
     pub entries: Vec<CachedEntry>,
     /// Nodes that had the URL in memory not long ago, and have nothing of it now.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub evicted: Vec<EvictedEntry>,
+    /// Nodes that have more entries than are listed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub truncated: Vec<String>,
+    /// Nodes with a disk that fails or is still loading: its entries may be missing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub disks_not_searched: Vec<String>,
     /// The nodes that did not answer.
     pub silent: Vec<String>,
 }
@@ -105,6 +127,7 @@ pub struct CachedEntry {
     /// The number of its tags.
     pub tags: u32,
     /// Their names, if one URL was asked for. Parts have the tags of their object, and no names.
+    /// If there are fewer names than `tags`, the answer had no room for the rest.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tag_names: Vec<String>,
     /// The log position that it reflects.
@@ -167,23 +190,24 @@ impl Cache {
         Cache { hits: Some(CacheHits { requests, memory, disk }), ..self }
     }
 
+    /// Adds what the node has told of the distributions with a share.
+    pub fn with_usage(self, told: Option<&Told>) -> Cache {
+        let Some(Told::Usage(sites)) = told else { return self };
+        let usage = |SiteUsage { distribution, memory_bytes, disk_bytes }| CacheUsage {
+            distribution,
+            memory_bytes,
+            disk_bytes,
+        };
+        Cache { shares: sites.iter().cloned().map(usage).collect(), ..self }
+    }
+
     /// What `node` said, if it did.
     pub fn of(node: String, told: Option<Told>) -> Cache {
-        let stat = match told {
-            Some(Told::Stat(stat)) => Some(stat),
-            Some(
-                Told::Found(_)
-                | Told::Explained(_)
-                | Told::Erased(_)
-                | Told::Evicted(_)
-                | Told::Hits(_),
-            )
-            | None => None,
-        };
+        let stat = if let Some(Told::Stat(stat)) = told { Some(stat) } else { None };
         let answered = stat.is_some();
         let Stat { entries, bytes, bytes_max, disks } = stat.unwrap_or_default();
         let disks = disks.into_iter().map(CacheDisk::from).collect();
-        Cache { node, answered, entries, bytes, bytes_max, disks, hits: None }
+        Cache { node, answered, entries, bytes, bytes_max, disks, hits: None, shares: Vec::new() }
     }
 }
 
@@ -204,25 +228,33 @@ impl From<DiskStat> for CacheDisk {
 }
 
 impl CachedEntries {
-    /// What the nodes said.
-    pub fn of(told: Vec<(String, Option<Told>)>) -> CachedEntries {
-        let (mut entries, mut silent) = (Vec::new(), Vec::new());
+    /// What the nodes said when they were asked for one entry more than `max`.
+    pub fn of(told: Vec<(String, Option<Told>)>, max: usize) -> CachedEntries {
+        let mut all = CachedEntries::default();
         for (node, told) in told {
-            match told {
-                Some(Told::Found(found)) => {
-                    entries.extend(
-                        found.into_iter().map(|held| CachedEntry::of(&node, (held, vec![]))),
-                    );
-                }
-                Some(Told::Explained(found)) => {
-                    entries.extend(found.into_iter().map(|tagged| CachedEntry::of(&node, tagged)));
-                }
-                Some(Told::Stat(_) | Told::Erased(_) | Told::Evicted(_) | Told::Hits(_)) | None => {
-                    silent.push(node);
-                }
+            let found: Vec<Tagged> = if let Some(Told::Found(found)) = told {
+                found.into_iter().map(|held| (held, Vec::new())).collect()
+            } else if let Some(Told::Explained(found)) = told {
+                found
+            } else {
+                all.silent.push(node);
+                continue;
+            };
+            all.truncated.extend((found.len() > max).then(|| node.clone()));
+            all.entries.extend(found.into_iter().take(max).map(|one| CachedEntry::of(&node, one)));
+        }
+        all
+    }
+
+    /// The same with what nodes said about their disks.
+    pub fn with_disks(mut self, told: Vec<(String, Option<Told>)>) -> CachedEntries {
+        let is_unready = |disk: &DiskStat| disk.is_loading || disk.problem.is_some();
+        for (node, told) in told {
+            if matches!(told, Some(Told::Stat(stat)) if stat.disks.iter().any(is_unready)) {
+                self.disks_not_searched.push(node);
             }
         }
-        CachedEntries { entries, evicted: Vec::new(), silent }
+        self
     }
 
     /// The same with what nodes said about evictions, if they have nothing of the URL now.
@@ -271,7 +303,9 @@ impl ErasedOnNode {
                 | Told::Found(_)
                 | Told::Explained(_)
                 | Told::Evicted(_)
-                | Told::Hits(_),
+                | Told::Hits(_)
+                | Told::Usage(_)
+                | Told::Counted { .. },
             )
             | None => (0, Some("it did not answer".into())),
         };

@@ -23,6 +23,9 @@ pub struct FunctionRequest {
 pub struct Functions {
     /// Sorted by name.
     pub functions: Vec<FunctionStatus>,
+    /// Nodes that did not answer: their calls are not counted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub silent: Vec<String>,
 }
 
 /// A function, and what became of its calls on all nodes that answer.

@@ -60,6 +60,9 @@ impl Summary {
 pub struct Invalidations {
     /// Newest first.
     pub invalidations: Vec<Listed>,
+    /// Whether earlier ones are left out, or may be: the log keeps the last thousand.
+    #[serde(default)]
+    pub truncated: bool,
 }
 
 /// A purge in the list.
@@ -109,8 +112,11 @@ pub struct Plan {
     pub bytes: u64,
     /// The nodes that answered.
     pub nodes: Vec<CopiesOfNode>,
-    /// Live nodes that did not answer: their copies are not counted.
+    /// Nodes that did not answer: their copies are not counted.
     pub unreachable: Vec<String>,
+    /// Nodes that did not search their memory and disks to the end: they may have more copies.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unfinished: Vec<String>,
 }
 
 /// What a purge has removed from the caches, or marked stale if it was soft.
@@ -122,8 +128,8 @@ pub struct Removed {
     pub bytes: u64,
     /// The nodes that answered.
     pub nodes: Vec<CopiesOfNode>,
-    /// Live nodes that did not answer, or did not finish in time: they had more copies, or may have
-    /// had.
+    /// Nodes that did not answer, or did not search their memory and disks to the end: they
+    /// may have had more copies.
     pub unfinished: Vec<String>,
 }
 
@@ -157,7 +163,9 @@ impl Removed {
 impl Plan {
     pub(crate) fn of(invalidation: Summary, searched: Vec<(NodeName, Option<Found>)>) -> Plan {
         let Removed { copies, bytes, nodes, unfinished } = Removed::of(searched);
-        Plan { invalidation, copies, bytes, nodes, unreachable: unfinished }
+        let has_answered = |name: &String| nodes.iter().any(|one| one.node == *name);
+        let (unfinished, unreachable) = unfinished.into_iter().partition(has_answered);
+        Plan { invalidation, copies, bytes, nodes, unreachable, unfinished }
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use model::limits::origins::ORIGINS_WATCHED_MAX;
 use model::{Distribution, NodeName};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -13,6 +14,9 @@ use wire::origins::Seen;
 pub struct Origins {
     /// Sorted by distribution.
     pub origins: Vec<OriginStatus>,
+    /// How many more there are: nodes keep figures of 1,000 origins.
+    #[serde(default)]
+    pub unlisted: u64,
     /// Nodes that did not answer: what they have seen is missing.
     pub silent: Vec<String>,
 }
@@ -106,7 +110,15 @@ impl Origins {
         silent.sort();
         let mut origins: Vec<OriginStatus> = origins.into_values().collect();
         origins.iter_mut().for_each(OriginStatus::finish);
-        Origins { origins, silent }
+        Origins { origins, unlisted: 0, silent }
+    }
+
+    /// The same for a mesh with `all` origins.
+    pub fn among(self, all: usize) -> Origins {
+        // Below the limit, only an origin that was added a moment ago can be missing.
+        let unlisted =
+            if all > ORIGINS_WATCHED_MAX { all.saturating_sub(self.origins.len()) } else { 0 };
+        Origins { unlisted: unlisted as u64, ..self }
     }
 }
 

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use flow::diagnosis::{self, Figures as Node, Outage, diagnose};
-use follow::Setting;
+use flow::diagnosis::{self, Figures as Node, Outage, Setup, diagnose};
+use follow::{Replica, Setting};
 use model::traffic::{Counts, Rank};
 use model::{NodeName, Region};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
-use wire::traffic::{Ended, Figures};
+use wire::traffic::{Ended, Figures, Health, Told};
 
 /// URLs that are listed.
 const URLS_MAX: usize = 50;
@@ -35,13 +35,16 @@ fn five() -> u32 {
 }
 
 /// The requests of all viewers. An answer that lacks nodes names them.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Traffic {
     /// What is wrong, the likeliest cause first.
     pub troubles: Vec<Trouble>,
     /// Settings that were changed in the last hour, oldest first, as far as this node knows.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<SettingChange>,
+    /// Whether earlier changes of that hour may be missing.
+    #[serde(default)]
+    pub changes_truncated: bool,
     /// The last hour, oldest first: each of the last minutes, and before that five at a time.
     pub periods: Vec<Volume>,
     /// The wanted minutes in sum.
@@ -50,12 +53,18 @@ pub struct Traffic {
     pub regions: Vec<Volume>,
     /// The same by node.
     pub nodes: Vec<Volume>,
-    /// The same by distribution.
+    /// The same by distribution. What a node has beyond 1,000 of them is listed as `(others)`.
     pub distributions: Vec<Volume>,
     /// Each node since it was started, for who asks again and again.
     pub totals: Vec<Volume>,
     /// The heaviest URLs of these minutes.
     pub urls: Vec<HeavyUrl>,
+    /// Whether there were more URLs than these.
+    #[serde(default)]
+    pub urls_truncated: bool,
+    /// Requests of these minutes that came too fast to be counted: all figures lack them.
+    #[serde(default)]
+    pub uncounted_requests: u64,
     /// Nodes that did not answer.
     pub silent: Vec<String>,
 }
@@ -130,6 +139,9 @@ pub struct Requests {
     pub requests: Vec<EndedRequest>,
     /// How many there were besides.
     pub missed: u64,
+    /// Nodes that have too many watches for this one: their requests are missing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub busy: Vec<String>,
     /// Nodes that did not answer.
     pub silent: Vec<String>,
 }
@@ -162,16 +174,18 @@ pub struct EndedRequest {
 }
 
 impl Traffic {
-    /// The same with the changes among `settings` of the hour before `now`.
-    pub fn after(self, settings: Vec<Setting>, now: Duration) -> Traffic {
-        let recent = settings.into_iter().filter(|setting| setting.at + HOUR > now);
+    /// The same with the changes that `replica` has seen of the hour before `now`.
+    pub fn after(self, replica: &Replica, now: Duration) -> Traffic {
+        let changes_truncated = replica.lacks_settings_after(now.saturating_sub(HOUR));
+        let recent = replica.settings().into_iter().filter(|setting| setting.at + HOUR > now);
         let changes = recent.map(|Setting { at, what }| SettingChange { at: at.as_secs(), what });
-        Traffic { changes: changes.collect(), ..self }
+        Traffic { changes: changes.collect(), changes_truncated, ..self }
     }
 
     /// What the nodes said: `None` for those that did not answer.
     pub fn of(
         told: Vec<(NodeName, Region, Option<Figures>)>,
+        (health, setup): (&BTreeMap<NodeName, Health>, &Setup),
         TrafficQuery { minutes, .. }: TrafficQuery,
         now: Duration,
     ) -> Traffic {
@@ -205,15 +219,18 @@ impl Traffic {
         }
         let period = |(began, counts)| Volume { began: Some(began), ..Volume::of("", &counts) };
         Traffic {
-            troubles: troubles(&told),
+            troubles: troubles(&told, health, setup),
             changes: Vec::new(),
+            changes_truncated: false,
             periods: periods.into_iter().map(period).collect(),
             mesh: volumes(all).pop().unwrap_or_default(),
             regions: volumes(regions),
             nodes,
             distributions: volumes(distributions),
             totals,
+            urls_truncated: urls.len() > URLS_MAX,
             urls: heaviest(urls),
+            uncounted_requests: health.values().map(|node| node.uncounted).sum(),
             silent,
         }
     }
@@ -233,16 +250,21 @@ fn heaviest(urls: BTreeMap<String, u64>) -> Vec<HeavyUrl> {
     urls
 }
 
-fn troubles(told: &[(NodeName, Region, Option<Figures>)]) -> Vec<Trouble> {
+fn troubles(
+    told: &[(NodeName, Region, Option<Figures>)],
+    health: &BTreeMap<NodeName, Health>,
+    setup: &Setup,
+) -> Vec<Trouble> {
     let outages: Vec<Vec<Outage>> = told.iter().map(|(.., figures)| outages(figures)).collect();
     let nodes = told.iter().zip(&outages).map(|((name, region, figures), outages)| {
-        let periods = figures.as_ref().map_or(&[][..], |figures| &figures.periods);
+        let periods = figures.as_ref().map(|figures| &figures.periods[..]);
+        let refusals = health.get(name).map(|health| &health.refusals);
         let functions = figures.as_ref().map_or(&[][..], |figures| &figures.functions);
-        Node { node: name.as_str(), region, periods, outages, functions }
+        Node { node: name.as_str(), region, periods, refusals, outages, functions }
     });
     let say =
         |trouble: diagnosis::Trouble| Trouble { what: trouble.to_string(), since: trouble.since() };
-    diagnose(&nodes.collect::<Vec<_>>()).into_iter().map(say).collect()
+    diagnose(&nodes.collect::<Vec<_>>(), setup).into_iter().map(say).collect()
 }
 
 fn outages(figures: &Option<Figures>) -> Vec<Outage> {
@@ -269,24 +291,23 @@ impl Volume {
     }
 }
 
-/// Requests of one node, and how many there were besides.
-type Watched = (Vec<Ended>, u64);
-
 impl Requests {
     /// What the nodes said: `None` for those that did not answer.
-    pub fn of(told: Vec<(NodeName, Option<Watched>)>) -> Requests {
+    pub fn of(told: Vec<(NodeName, Option<Told>)>) -> Requests {
         let (mut requests, mut missed, mut silent) = (Vec::new(), 0, Vec::new());
+        let mut busy = Vec::new();
         for (node, told) in told {
-            match told {
-                Some((ended, more)) => {
-                    requests.extend(ended.into_iter().map(|one| EndedRequest::of(&node, one)));
-                    missed += more;
-                }
-                None => silent.push(node.to_string()),
+            if let Some(Told::Ended(ended, more)) = told {
+                requests.extend(ended.into_iter().map(|one| EndedRequest::of(&node, one)));
+                missed += more;
+            } else if told == Some(Told::TooManyWatches) {
+                busy.push(node.to_string());
+            } else {
+                silent.push(node.to_string());
             }
         }
         requests.sort_by_key(|request| request.at_ms);
-        Requests { requests, missed, silent }
+        Requests { requests, missed, busy, silent }
     }
 }
 

@@ -8,17 +8,28 @@ use model::DistributionName;
 use model::traffic::{Counts, Period, Rank};
 use serve::Account;
 
+use super::refusals::Causes;
+
 /// Places for URLs in a sketch: three quarters of them are used.
 const PLACES: usize = 1_024;
 /// Bytes of a URL that are kept.
 const URL_BYTES: usize = 120;
 /// URLs in an answer.
 const URLS_MAX: usize = 200;
-/// Distributions that are counted; what others get is only in the sum.
-const DISTRIBUTIONS_MAX: usize = 1_000;
+/// Distributions that are counted one by one, and causes of refusals that are counted for each.
+pub(super) const DISTRIBUTIONS_MAX: usize = 1_000;
+/// Stands for all further distributions. None can have this name.
+const OTHERS: &str = "(others)";
 
 /// The weight of URLs. Those that stand out are exact enough, all others are forgotten.
 type Urls = FrequentItemsSketch<String>;
+
+/// The counts of distributions.
+#[derive(Default)]
+struct Distributions {
+    named: BTreeMap<DistributionName, Counts>,
+    others: Counts,
+}
 
 /// The figures of a minute, or of some minutes in a row.
 pub(super) struct Span {
@@ -26,7 +37,11 @@ pub(super) struct Span {
     pub(super) minute: u64,
     minutes: u64,
     counts: Counts,
-    distributions: BTreeMap<DistributionName, Counts>,
+    distributions: Distributions,
+    /// Of its first minute only.
+    pub(super) refusals: Causes,
+    /// Requests that came too fast to be counted.
+    pub(super) uncounted: u64,
     /// One for each [`Rank`].
     urls: [Urls; Rank::ALL.len()],
     /// What the process needed of the processors, and what there was.
@@ -36,10 +51,20 @@ pub(super) struct Span {
 
 impl Span {
     pub(super) fn new(minute: u64) -> Span {
-        let (counts, distributions) = Default::default();
+        let (counts, distributions, refusals) = Default::default();
         let (needed, had) = Default::default();
         let urls = Rank::ALL.map(|_| urls());
-        Span { minute, minutes: 1, counts, distributions, urls, needed, had }
+        Span {
+            minute,
+            minutes: 1,
+            counts,
+            distributions,
+            refusals,
+            uncounted: 0,
+            urls,
+            needed,
+            had,
+        }
     }
 
     pub(super) fn last_minute(&self) -> u64 {
@@ -53,8 +78,9 @@ impl Span {
             return;
         }
         if let Some(name) = &account.distribution {
-            add_to(&mut self.distributions, name, counts);
+            self.distributions.add(name, counts);
         }
+        self.refusals.add(account);
         let is_rare = counts.errors + counts.times.slow() > 0;
         if weight == 0 && !is_rare {
             return;
@@ -83,9 +109,8 @@ impl Span {
         self.minutes = later.last_minute() + 1 - self.minute;
         self.counts.add(&later.counts);
         self.load(later.needed, later.had);
-        for (name, counts) in &later.distributions {
-            add_to(&mut self.distributions, name, counts);
-        }
+        self.distributions.join(&later.distributions);
+        self.uncounted += later.uncounted;
         self.urls.iter_mut().zip(&later.urls).for_each(|(urls, more)| urls.merge(more));
     }
 
@@ -105,29 +130,39 @@ pub(super) fn together<'a>(
     spans: impl Iterator<Item = &'a Span>,
     by: Rank,
 ) -> (Named<Counts>, Named<u64>) {
-    let (mut distributions, mut all) = (BTreeMap::new(), urls());
-    for span in spans {
-        all.merge(&span.urls[by as usize]);
-        for (name, counts) in &span.distributions {
-            add_to(&mut distributions, name, counts);
-        }
-    }
-    let distributions =
-        distributions.into_iter().map(|(name, counts)| (name.to_string(), counts)).collect();
+    let mut all = urls();
+    let distributions = distributions(spans.inspect(|span| all.merge(&span.urls[by as usize])));
     let rows = all.frequent_items_with_threshold(ErrorType::NoFalseNegatives, 0);
     let urls = rows.iter().take(URLS_MAX).map(|row| (row.item().clone(), row.estimate()));
     (distributions, urls.collect())
+}
+
+/// The distributions of several spans, by name.
+pub(super) fn distributions<'a>(spans: impl Iterator<Item = &'a Span>) -> Named<Counts> {
+    let mut all = Distributions::default();
+    spans.for_each(|span| all.join(&span.distributions));
+    let others = (all.others.requests > 0).then(|| (OTHERS.to_owned(), all.others));
+    all.named.into_iter().map(|(name, counts)| (name.to_string(), counts)).chain(others).collect()
 }
 
 fn urls() -> Urls {
     Urls::new(PLACES).expect("the number of places is a power of two")
 }
 
-fn add_to(all: &mut BTreeMap<DistributionName, Counts>, name: &DistributionName, counts: &Counts) {
-    if let Some(sum) = all.get_mut(name) {
-        sum.add(counts);
-    } else if all.len() < DISTRIBUTIONS_MAX {
-        all.insert(name.clone(), *counts);
+impl Distributions {
+    fn add(&mut self, name: &DistributionName, counts: &Counts) {
+        if let Some(sum) = self.named.get_mut(name) {
+            sum.add(counts);
+        } else if self.named.len() < DISTRIBUTIONS_MAX {
+            self.named.insert(name.clone(), *counts);
+        } else {
+            self.others.add(counts);
+        }
+    }
+
+    fn join(&mut self, more: &Distributions) {
+        more.named.iter().for_each(|(name, counts)| self.add(name, counts));
+        self.others.add(&more.others);
     }
 }
 

@@ -3,6 +3,7 @@
 use http::{Method, StatusCode};
 use model::behavior::PathPattern;
 use model::{Host, Moment, Path, Tier, Viewer};
+use serve::account::Fault;
 
 use super::*;
 
@@ -84,7 +85,7 @@ fn watchers_get_what_they_want_once_and_know_what_they_miss() {
     let traffic = Traffic::default();
     let path = Some(PathPattern::try_from("/img/*".to_owned()).unwrap());
     let wanted = Wanted { status: Some((500, 599)), path, ..Wanted::default() };
-    let ask = |second| traffic.ended(1, wanted.clone(), Duration::from_secs(second));
+    let ask = |second| traffic.ended(1, wanted.clone(), Duration::from_secs(second)).unwrap();
     assert_eq!(ask(0), (Vec::new(), 0));
     let fails = |path| Account { status: StatusCode::BAD_GATEWAY, ..request(path) };
     for account in [fails("/img/a?b"), fails("/a"), request("/img/b")] {
@@ -98,4 +99,50 @@ fn watchers_get_what_they_want_once_and_know_what_they_miss() {
     traffic.load(Duration::from_secs(20), Duration::ZERO, Duration::ZERO);
     traffic.add(&[(fails("/img/a"), Duration::from_secs(20))]);
     assert_eq!(ask(21), (Vec::new(), 0), "the watch had ended");
+}
+
+#[test]
+fn a_watch_beyond_the_limit_is_refused() {
+    let traffic = Traffic::default();
+    let begins = |id| traffic.ended(id, Wanted::default(), Duration::ZERO).is_some();
+    assert!((0..watches::WATCHES_MAX as u64).all(begins));
+    assert!(!begins(99) && begins(0));
+}
+
+fn refused(site: &str, fault: Fault, detail: &'static str) -> Account {
+    let (distribution, status) = (Some(site.parse().unwrap()), StatusCode::FORBIDDEN);
+    Account { distribution, status, fault: Some(fault), detail: Some(detail), ..request("/") }
+}
+
+#[test]
+fn refusals_of_two_minutes_are_counted_without_redirects_and_failures_of_origins() {
+    let traffic = Traffic::default();
+    traffic.add(&[(refused("shop", Fault::Request, "method"), minutes(0))]);
+    traffic.add_uncounted(minutes(0), 7);
+    traffic.add(&[(refused("shop", Fault::Ours, "fenced"), minutes(1))]);
+    for (fault, detail) in [
+        (Fault::Request, "https-only"),
+        (Fault::Request, "to-https"),
+        (Fault::Ours, "origin-unreachable"),
+    ] {
+        traffic.add(&[(refused("shop", fault, detail), minutes(2))]);
+    }
+    let Refusals { requests, distributions, causes } = traffic.refusals();
+    let details: Vec<_> = causes.iter().map(|(cause, _)| cause.detail.as_str()).collect();
+    assert_eq!((requests, distributions[0].1, details), (4, 4, vec!["fenced", "https-only"]));
+    assert_eq!((traffic.uncounted(2), traffic.uncounted(3)), (0, 7));
+}
+
+#[test]
+fn distributions_beyond_the_limit_are_counted_together() {
+    let traffic = Traffic::default();
+    let add =
+        |at| traffic.add(&[(refused(&format!("s{at}"), Fault::Request, "method"), minutes(0))]);
+    let last = || traffic.figures(5, Rank::Requests).distributions.pop().unwrap();
+    (0..span::DISTRIBUTIONS_MAX).for_each(add);
+    assert_eq!(last().0, "s999");
+    (5_000..5_003).for_each(add);
+    assert_eq!((last().0.as_str(), last().1.requests), ("(others)", 3));
+    let (cause, count) = traffic.refusals().causes.remove(0);
+    assert_eq!((cause.distribution, count), (None, 3));
 }

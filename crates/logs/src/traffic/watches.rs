@@ -7,7 +7,7 @@ use serve::account::Url;
 use wire::traffic::{Ended, Wanted};
 
 /// Watches at the same time.
-const WATCHES_MAX: usize = 16;
+pub(super) const WATCHES_MAX: usize = 16;
 /// Requests that wait for one watcher, who asks twice a second.
 const WAITING_MAX: usize = 500;
 /// A watcher who has not asked for so long is gone.
@@ -25,16 +25,21 @@ struct Watch {
 }
 
 impl Watches {
-    /// What was found for a watch, which begins if it is new.
-    pub(super) fn take(&mut self, id: u64, wanted: Wanted, now: Duration) -> (Vec<Ended>, u64) {
+    /// What was found for a watch, which begins if it is new; `None` if there is no room for it.
+    pub(super) fn take(
+        &mut self,
+        id: u64,
+        wanted: Wanted,
+        now: Duration,
+    ) -> Option<(Vec<Ended>, u64)> {
         if let Some(watch) = self.0.iter_mut().find(|watch| watch.id == id) {
             (watch.wanted, watch.asked) = (wanted, now);
-            return (std::mem::take(&mut watch.found), std::mem::take(&mut watch.missed));
+            return Some((std::mem::take(&mut watch.found), std::mem::take(&mut watch.missed)));
         }
-        if self.0.len() < WATCHES_MAX {
+        (self.0.len() < WATCHES_MAX).then(|| {
             self.0.push(Watch { id, wanted, asked: now, found: Vec::new(), missed: 0 });
-        }
-        (Vec::new(), 0)
+            (Vec::new(), 0)
+        })
     }
 
     /// Ends the watches of those who are gone.

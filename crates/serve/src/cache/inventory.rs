@@ -63,6 +63,15 @@ impl Search {
         Search { world, distribution, purged, is_done, after: None }
     }
 
+    /// The copies and bytes that `entry` counts for, and whether it can be deleted; `None` unless
+    /// the purge covers it.
+    pub fn count_entry(&self, state: &State, entry: &Entry) -> Option<(u64, u64, bool)> {
+        let copy = entry.copy().filter(|copy| self.covers(state, copy))?;
+        let Object { attributes, tags, head, .. } = &copy.object;
+        let is_gone = self.is_done && state.standing(attributes, tags, head.as_of) == Standing::Old;
+        Some((entry.is_object().into(), entry.content_bytes(), is_gone))
+    }
+
     /// Whether the purge covers `copy`, and no earlier one that this node knows.
     fn covers(&self, state: &State, copy: &CachedResponse) -> bool {
         let Object { attributes, tags, head, .. } = &copy.object;
@@ -81,15 +90,12 @@ impl Iterator for Search {
         let state = self.world.ledger.state();
         let (mut copies, mut bytes) = (0, 0);
         for (key, entry) in &page {
-            let Some(copy) = entry.copy().filter(|copy| self.covers(&state, copy)) else {
-                continue;
-            };
-            let Object { attributes, tags, head, .. } = &copy.object;
-            if self.is_done && state.standing(attributes, tags, head.as_of) == Standing::Old {
+            let Some((count, size, is_gone)) = self.count_entry(&state, entry) else { continue };
+            if is_gone {
                 self.world.store.drop_if(key, entry);
             }
-            copies += u64::from(entry.is_object());
-            bytes += entry.content_bytes();
+            copies += count;
+            bytes += size;
         }
         Some((copies, bytes))
     }

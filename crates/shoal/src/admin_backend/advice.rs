@@ -23,9 +23,10 @@ pub(super) fn all(backend: &AdminBackend) -> BoxFuture<'static, AdviceReport> {
     let state = backend.follow.replica.state().clone();
     let collected = collect(backend);
     async move {
-        let (Report { requests, hit_ratio, advice }, room, silent) = collected.await;
+        let (Report { requests, hit_ratio, advice, is_truncated: truncated }, room, silent) =
+            collected.await;
         let advice = advice.iter().filter_map(|advice| advised(&state, room, advice)).collect();
-        AdviceReport { requests, hit_ratio, advice, purges: purges(&state), silent }
+        AdviceReport { requests, hit_ratio, advice, truncated, purges: purges(&state), silent }
     }
     .boxed()
 }

@@ -1,34 +1,69 @@
 //! Answers questions about the caches of all nodes.
 
 use admin::view::{Cache, CachedEntries, Caches, Erased, ErasedOnNode, Verified};
+use follow::{Found, Purpose};
 use futures_util::future::{BoxFuture, OptionFuture, ready};
 use futures_util::{FutureExt, join};
-use model::NodeName;
+use model::{Invalidation, NodeName};
 use tokio::task::spawn_blocking;
 use wire::caches::{Ask, Told};
 
 use crate::admin_backend::{AdminBackend, Answer};
 use crate::mesh::caches::{self, urls};
 
-/// How many entries one node lists.
-const ENTRIES_MAX: u32 = 1_000;
+/// How many entries one node lists. It is asked for one more, which shows that the list is cut.
+const LISTED_MAX: usize = caches::ENTRIES_MAX - 1;
 
-/// Asks all live nodes.
+/// Asks all live nodes. Those that seem dead do not answer.
 fn ask(backend: &AdminBackend, ask: Ask) -> BoxFuture<'static, Vec<(NodeName, Option<Told>)>> {
     let (links, caches) = (backend.links.clone(), backend.caches.clone());
-    let peers = backend.follow.members.peers().into_iter();
-    let others = peers.filter(|peer| peer.alive && peer.name != backend.me.name);
-    let others = others.map(|peer| peer.name).collect();
-    async move { caches.ask_all(&links, others, ask).await }.boxed()
+    let (alive, dead) = others(backend);
+    async move {
+        let mut told = caches.ask_all(&links, alive, ask).await;
+        told.extend(dead.into_iter().map(|name| (name, None)));
+        told.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
+        told
+    }
+    .boxed()
+}
+
+/// The other nodes that seem alive, and those that seem dead.
+fn others(backend: &AdminBackend) -> (Vec<NodeName>, Vec<NodeName>) {
+    let peers = backend.follow.members.peers();
+    let names = |alive: bool| {
+        let some = peers.iter().filter(|peer| peer.alive == alive && peer.name != backend.me.name);
+        some.map(|peer| peer.name.clone()).collect()
+    };
+    (names(true), names(false))
+}
+
+/// Counts what `purge` covers in the memory and on the disks of all nodes.
+pub(super) fn search(
+    backend: &AdminBackend,
+    purge: Invalidation,
+    purpose: Purpose,
+) -> BoxFuture<'static, Vec<(NodeName, Option<Found>)>> {
+    let (follow, links) = (backend.follow.clone(), backend.links.clone());
+    let (caches, (_, mut dead)) = (backend.caches.clone(), others(backend));
+    async move {
+        let mut found = follow::search(&follow, purge.clone(), purpose).await;
+        caches.add_disk_counts(&links, (purge, purpose), &mut found).await;
+        dead.retain(|name| found.iter().all(|(asked, _)| asked != name));
+        found.extend(dead.into_iter().map(|name| (name, None)));
+        found
+    }
+    .boxed()
 }
 
 pub(super) fn stat(backend: &AdminBackend) -> BoxFuture<'static, Caches> {
-    let (stats, hits) = (ask(backend, Ask::Stat), ask(backend, Ask::Hits));
+    let [stats, hits, usage] = [Ask::Stat, Ask::Hits, Ask::Usage].map(|one| ask(backend, one));
     async move {
-        let (stats, hits) = join!(stats, hits);
+        let (stats, hits, usage) = join!(stats, hits, usage);
         let cache = |(name, stat): (NodeName, _)| {
-            let told = hits.iter().find(|(of, _)| *of == name).and_then(|(_, told)| told.as_ref());
-            Cache::of(name.to_string(), stat).with_hits(told)
+            let [hits, usage] = [&hits, &usage].map(|all| {
+                all.iter().find(|(of, _)| *of == name).and_then(|(_, told)| told.as_ref())
+            });
+            Cache::of(name.to_string(), stat).with_hits(hits).with_usage(usage)
         };
         Caches { nodes: stats.into_iter().map(cache).collect() }
     }
@@ -46,13 +81,15 @@ pub(super) fn entries(
     };
     let evicted = (!is_prefix).then(|| ask(backend, Ask::Evicted(urls.clone())));
     let question = if is_prefix { Ask::Find } else { Ask::Explain };
-    let told = ask(backend, question(urls, ENTRIES_MAX));
+    let told = ask(backend, question(urls, LISTED_MAX as u32 + 1));
+    let stats = ask(backend, Ask::Stat);
     let named = |told: Vec<(NodeName, _)>| {
         told.into_iter().map(|(name, told)| (name.to_string(), told)).collect()
     };
     async move {
-        let (told, evicted) = join!(told, OptionFuture::from(evicted));
-        Ok(CachedEntries::of(named(told)).with_evictions(named(evicted.unwrap_or_default())))
+        let (told, stats, evicted) = join!(told, stats, OptionFuture::from(evicted));
+        let entries = CachedEntries::of(named(told), LISTED_MAX).with_disks(named(stats));
+        Ok(entries.with_evictions(named(evicted.unwrap_or_default())))
     }
     .boxed()
 }

@@ -17,8 +17,12 @@ pub(super) fn all(backend: &AdminBackend) -> BoxFuture<'static, Functions> {
     let told = traffic::ask(backend, Ask::Functions);
     async move {
         let mut sums = BTreeMap::<String, Calls>::new();
-        for (_, _, told) in told.await {
-            let Some(Told::Functions(functions)) = told else { continue };
+        let mut silent = Vec::new();
+        for (node, _, told) in told.await {
+            let Some(Told::Functions(functions)) = told else {
+                silent.push(node.to_string());
+                continue;
+            };
             for (name, Calls { calls, failures, micros }) in functions {
                 let sum = sums.entry(name).or_default();
                 sum.calls += calls;
@@ -30,7 +34,7 @@ pub(super) fn all(backend: &AdminBackend) -> BoxFuture<'static, Functions> {
             let calls = sums.get(stages.development.name.as_str()).copied().unwrap_or_default();
             status(&state, stages, calls)
         };
-        Functions { functions: state.functions().map(status).collect() }
+        Functions { functions: state.functions().map(status).collect(), silent }
     }
     .boxed()
 }

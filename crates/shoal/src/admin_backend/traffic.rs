@@ -1,15 +1,16 @@
 //! Answers questions about the requests of all viewers.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
 use admin::view::{Requests, Traced, Traffic, TrafficQuery};
-use futures_util::FutureExt;
+use flow::diagnosis::{CertificateError, Setup};
 use futures_util::future::{BoxFuture, ready};
-use model::{NodeName, Region, Tier};
+use futures_util::{FutureExt, join};
+use model::{CertificateOrigin, NodeName, Region, Tier};
 use wire::traffic::{Ask, Told, Wanted};
 
-use crate::admin_backend::{AdminBackend, Answer};
+use crate::admin_backend::{AdminBackend, Answer, certificates};
 use crate::host::Machine;
 use crate::mesh::origins::parts;
 use crate::mesh::traffic;
@@ -46,15 +47,26 @@ pub(super) fn ask(
 pub(super) fn figures(backend: &AdminBackend, query: TrafficQuery) -> BoxFuture<'static, Traffic> {
     let TrafficQuery { minutes, by } = query;
     let told = ask(backend, Ask::Figures { minutes, by });
-    let settings = backend.follow.replica.settings();
+    let health = ask(backend, Ask::Health { minutes });
+    let (replica, mut setup) = (backend.follow.replica.clone(), setup(backend));
     let log_faults = log_faults(backend);
     async move {
-        let figures = told.await.into_iter().map(|(name, region, told)| {
+        let (told, health) = join!(told, health);
+        let figures = told.into_iter().map(|(name, region, told)| {
             let Some(Told::Figures(figures)) = told else { return (name, region, None) };
             (name, region, Some(*figures))
         });
+        // Earlier versions do not know this question.
+        let health = health.into_iter().filter_map(|(name, _, told)| {
+            let Some(Told::Health(health)) = told else { return None };
+            Some((name, health))
+        });
+        let health: BTreeMap<_, _> = health.collect();
+        let lacking = health.iter().filter(|(_, node)| node.lacks_countries);
+        setup.edges_without_countries = lacking.map(|(name, _)| name.to_string()).collect();
         let now = Machine.since_1970();
-        let mut traffic = Traffic::of(figures.collect(), query, now).after(settings, now);
+        let traffic = Traffic::of(figures.collect(), (&health, &setup), query, now);
+        let mut traffic = traffic.after(&replica, now);
         traffic.troubles.splice(0..0, log_faults);
         traffic
     }
@@ -71,20 +83,30 @@ fn log_faults(backend: &AdminBackend) -> Vec<admin::view::Trouble> {
     live.filter_map(trouble).collect()
 }
 
+/// What the log says about certificates and geo restrictions.
+fn setup(backend: &AdminBackend) -> Setup {
+    let state = backend.follow.replica.state();
+    let certificates = certificates::statuses(&state, &BTreeMap::new()).into_iter();
+    let certificates = certificates.filter_map(|status| {
+        let is_ordered = status.origin == CertificateOrigin::Ordered.as_str();
+        Some(CertificateError { name: status.name, is_ordered, error: status.last_error? })
+    });
+    let restricted = state.distributions().filter(|one| one.geo_restriction.is_some());
+    Setup {
+        certificates: certificates.collect(),
+        geo_restricted: restricted.map(|one| one.name.to_string()).collect(),
+        edges_without_countries: Vec::new(),
+    }
+}
+
 pub(super) fn ended(
     backend: &AdminBackend,
     watch: u64,
     wanted: Wanted,
 ) -> BoxFuture<'static, Requests> {
     let told = ask(backend, Ask::Ended { watch, wanted });
-    async move {
-        let ended = told.await.into_iter().map(|(name, _, told)| {
-            let Some(Told::Ended(ended, missed)) = told else { return (name, None) };
-            (name, Some((ended, missed)))
-        });
-        Requests::of(ended.collect())
-    }
-    .boxed()
+    let of_nodes = |told: Vec<_>| told.into_iter().map(|(name, _, told)| (name, told)).collect();
+    told.map(move |told| Requests::of(of_nodes(told))).boxed()
 }
 
 /// Requests a URL at this edge, and asks all nodes what they did for it.

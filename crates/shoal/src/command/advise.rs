@@ -102,7 +102,7 @@ struct Shown<'a> {
 
 impl Display for Shown<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let AdviceReport { requests, hit_ratio, advice, purges, silent } = self.report;
+        let AdviceReport { requests, hit_ratio, advice, truncated, purges, silent } = self.report;
         let of = format!("of the last requests; {} were replayed", grouped(*requests as u64));
         writeln!(f, "hit ratio {} %  {}", hit_ratio.round(), paint(DIM, of))?;
         if advice.is_empty() && purges.is_empty() {
@@ -117,6 +117,9 @@ impl Display for Shown<'_> {
             let gain = paint(BOLD, format!("{gain:>gains$}"));
             writeln!(f, "\n{}. {gain}  {path:<paths$}  {change}  ({reason})", at + 1)?;
             write!(f, "{}", paint(DIM, lines(one, self.present)))?;
+        }
+        if *truncated {
+            writeln!(f, "\nMore advice is not shown: follow this, then ask again.")?;
         }
         for purge in purges {
             writeln!(f, "\n{}  {}", paint(BOLD, format!("-{} purges", purge.saved)), purge.advice)?;

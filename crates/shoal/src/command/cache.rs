@@ -5,7 +5,9 @@ use std::fmt::{self, Display};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::{Cache, CacheDisk, CacheHits, CachedEntries, Caches, Erased, Verified};
+use admin::view::{
+    Cache, CacheDisk, CacheHits, CacheUsage, CachedEntries, Caches, Erased, Verified,
+};
 use bytes::Bytes;
 use clap::Subcommand;
 use http::Method;
@@ -128,7 +130,7 @@ impl Display for Stat<'_> {
                 writeln!(f, "{}  {}", paint(BOLD, &node.node), paint(BAD, "did not answer"))?;
                 continue;
             }
-            let Cache { node, entries, bytes, bytes_max, disks, hits, .. } = node;
+            let Cache { node, entries, bytes, bytes_max, disks, hits, shares, .. } = node;
             let entries = count(*entries, "entry", "entries");
             let (bytes, most) = (size(*bytes), size(*bytes_max));
             writeln!(f, "{}  memory: {entries}, {bytes} of {most}", paint(BOLD, node))?;
@@ -138,6 +140,7 @@ impl Display for Stat<'_> {
                 writeln!(f, "  {all}: {memory:.1} % from memory, {disk:.1} % from disk")?;
             }
             disks.iter().try_for_each(|disk| write_disk(f, disk))?;
+            shares.iter().try_for_each(|usage| write_usage(f, usage))?;
         }
         Ok(())
     }
@@ -161,6 +164,13 @@ fn write_disk(f: &mut fmt::Formatter<'_>, disk: &CacheDisk) -> fmt::Result {
     writeln!(f)
 }
 
+fn write_usage(f: &mut fmt::Formatter<'_>, usage: &CacheUsage) -> fmt::Result {
+    let parts = [(usage.memory_bytes, "in memory"), (usage.disk_bytes, "on disk")];
+    let parts =
+        parts.iter().filter_map(|(bytes, place)| Some(format!("{} {place}", size((*bytes)?))));
+    writeln!(f, "  share of {}: {}", usage.distribution, parts.collect::<Vec<_>>().join(", "))
+}
+
 struct Listed<'a>(&'a CachedEntries);
 
 impl Display for Listed<'_> {
@@ -170,7 +180,7 @@ impl Display for Listed<'_> {
         urls.sort_unstable();
         urls.dedup();
         urls.iter().try_for_each(|(url, bytes)| writeln!(f, "{:>10}  {url}", size(*bytes)))?;
-        explain::write_silent(f, &self.0.silent)
+        explain::write_gaps(f, self.0)
     }
 }
 

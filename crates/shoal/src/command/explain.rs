@@ -63,7 +63,7 @@ struct Explained<'a> {
 impl Display for Explained<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Handling { distribution, behavior, key, advice } = self.handling;
-        let CachedEntries { entries, evicted, silent } = self.found;
+        let CachedEntries { entries, evicted, .. } = self.found;
         let [site, covered, hashed] = ["site", "behavior", "key"].map(|word| paint(DIM, word));
         writeln!(f, "{site} {distribution}  {covered} {behavior}  {hashed} {}", key.join(", "))?;
         advice.iter().try_for_each(|advice| writeln!(f, "{}  {advice}", paint(DIM, "advice")))?;
@@ -83,7 +83,7 @@ impl Display for Explained<'_> {
             let hits = count(u64::from(*hits), "hit", "hits") + or_more;
             writeln!(f, "{}  evicted {seconds} s ago, after {hits}", paint(BOLD, node))?;
         }
-        write_silent(f, silent)
+        write_gaps(f, self.found)
     }
 }
 
@@ -103,8 +103,25 @@ fn write_entry(f: &mut fmt::Formatter<'_>, entry: &CachedEntry) -> fmt::Result {
     writeln!(f, "    status {status}, {bytes}, {age} s old, {etag}, {tags}, as of {as_of}")?;
     match &entry.tag_names[..] {
         [] => Ok(()),
-        names => writeln!(f, "    {} {}", paint(DIM, "tags"), names.join(", ")),
+        names => {
+            let more = (entry.tags as usize).saturating_sub(names.len());
+            let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+            writeln!(f, "    {} {}{more}", paint(DIM, "tags"), names.join(", "))
+        }
     }
+}
+
+/// Names the nodes whose entries are not all listed.
+pub(super) fn write_gaps(f: &mut fmt::Formatter<'_>, found: &CachedEntries) -> fmt::Result {
+    for (nodes, gap) in [
+        (&found.truncated, "more entries are not shown"),
+        (&found.disks_not_searched, "a disk fails or is loading, and was not searched"),
+    ] {
+        if !nodes.is_empty() {
+            writeln!(f, "{}", paint(BAD, format!("{gap}: {}", nodes.join(", "))))?;
+        }
+    }
+    write_silent(f, &found.silent)
 }
 
 /// Names the nodes that did not answer.

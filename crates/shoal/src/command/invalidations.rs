@@ -73,7 +73,8 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
 async fn list(arguments: &Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
     let Arguments { limit, timeout, .. } = arguments;
     let listed = last(globals, *limit, *timeout).await?;
-    globals.show(&listed, || table(&listed.invalidations, Machine.since_1970()))?;
+    globals
+        .show(&listed, || table(&listed.invalidations, Machine.since_1970()) + &rest(&listed))?;
     Ok(ExitCode::SUCCESS)
 }
 
@@ -149,6 +150,17 @@ fn table(listed: &[Listed], now: Duration) -> String {
     let mut text = format!("{}\n", paint(DIM, header));
     listed.iter().for_each(|one| text.push_str(&row(one, now)));
     text
+}
+
+/// Says that the list is cut short, if it is.
+fn rest(listed: &Invalidations) -> String {
+    match (listed.truncated, listed.invalidations.len() < LISTED_MAX.into()) {
+        (false, _) => String::new(),
+        (true, true) => {
+            format!("earlier purges are not shown: raise --limit, up to {LISTED_MAX}\n")
+        }
+        (true, false) => format!("the log keeps only the last {LISTED_MAX} purges\n"),
+    }
 }
 
 fn row(listed: &Listed, now: Duration) -> String {

@@ -132,9 +132,10 @@ fn nodes(receipt: &Receipt) -> String {
 
 /// Formats a plan, with a newline after each line.
 pub(crate) fn plan(plan: &Plan) -> String {
-    let Plan { invalidation, copies, bytes, nodes, unreachable } = plan;
+    let Plan { invalidation, copies, bytes, nodes, unreachable, unfinished } = plan;
+    let least = if unreachable.is_empty() && unfinished.is_empty() { "" } else { "at least " };
     let mut text = format!(
-        "{} {}, {} on {} would be purged  ({})\n",
+        "{} {least}{}, {} on {} would be purged  ({})\n",
         paint(BOLD, "plan:"),
         count(*copies, "copy", "copies"),
         size(*bytes),
@@ -143,7 +144,11 @@ pub(crate) fn plan(plan: &Plan) -> String {
     );
     for node in nodes {
         let copies = count(node.copies, "copy", "copies");
-        text.push_str(&format!("  {} {copies}, {}\n", node.node, size(node.bytes)));
+        let rest = match unfinished.contains(&node.node) {
+            true => paint(BAD, "; its memory and disks were not counted to the end"),
+            false => String::new(),
+        };
+        text.push_str(&format!("  {} {copies}, {}{rest}\n", node.node, size(node.bytes)));
     }
     for node in unreachable {
         text.push_str(&format!("  {node} {}\n", paint(BAD, "did not answer")));
@@ -310,10 +315,13 @@ pub(crate) mod tests {
             bytes: 3 * 1024 * 1024 + 1,
             nodes: vec![node("a", 12_345, 3 * 1024 * 1024), node("b", 1, 1)],
             unreachable: vec!["c".into()],
+            unfinished: vec!["b".into()],
         };
-        let expected = "plan: 12,346 copies, 3.0 MiB on 2 nodes would be purged  \
+        let expected = "plan: at least 12,346 copies, 3.0 MiB on 2 nodes would be purged  \
             (/a.css and 1 more in shop)\n  \
-            a 12,345 copies, 3.0 MiB\n  b 1 copy, 1 byte\n  c did not answer\n\
+            a 12,345 copies, 3.0 MiB\n  \
+            b 1 copy, 1 byte; its memory and disks were not counted to the end\n  \
+            c did not answer\n\
             nothing was purged\n";
         assert_eq!(plain(&super::plan(&plan)), expected);
     }

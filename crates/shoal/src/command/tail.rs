@@ -42,7 +42,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
             target.push_str(&format!("&{key}={}", percent_encoded(&value)));
         }
     }
-    let mut silent = Vec::new();
+    let (mut silent, mut busy) = (Vec::new(), Vec::new());
     loop {
         let answer = globals.admin.expect(Method::GET, &target, Bytes::new(), DEADLINE).await?;
         let found: Requests = globals.admin.read(&answer)?;
@@ -55,7 +55,12 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         if found.silent != silent && !found.silent.is_empty() {
             output::note(paint(BAD, format!("no answer from {}", found.silent.join(", "))));
         }
-        silent = found.silent;
+        if found.busy != busy && !found.busy.is_empty() {
+            let nodes = found.busy.join(", ");
+            let note = format!("nothing is shown of {nodes}: too many watch; end another tail");
+            output::note(paint(BAD, note));
+        }
+        (silent, busy) = (found.silent, found.busy);
         tokio::time::sleep(PAUSE).await;
     }
 }

@@ -129,8 +129,7 @@ impl Display for Screen<'_> {
         troubles.iter().try_for_each(|trouble| f.write_str(&sentence(trouble, self.now)))?;
         if let Some(SettingChange { at, what }) = changes.last() {
             let ago = when::ago(Duration::from_secs(*at), self.now);
-            let line: String =
-                format!("Last change, {ago}: {what}").chars().take(columns).collect();
+            let line = shortened(&format!("Last change, {ago}: {what}"), columns);
             writeln!(f, "{}", paint(DIM, line))?;
         }
         let heading = format!(
@@ -141,18 +140,44 @@ impl Display for Screen<'_> {
         writeln!(f, "{}", paint(BOLD, row("mesh", mesh, Some(mesh.origin_requests))))?;
         let shown = &regions[..regions.len().min(REGIONS_MAX)];
         shown.iter().try_for_each(|region| writeln!(f, "{}", row(&region.name, region, None)))?;
+        let gaps = self.gaps();
+        gaps.iter().try_for_each(|gap| writeln!(f, "{}", paint(DIM, gap)))?;
         writeln!(f, "\n{}", paint(DIM, format!("{:>11}  URL", self.by.heading())))?;
-        // The lines above, the one about silent nodes, and the one where the cursor is.
-        let used = troubles.len().max(1) + changes.len().min(1) + shown.len() + 7;
-        for url in urls.iter().take(lines.saturating_sub(used).max(3)) {
+        // The lines above, those about more URLs and silent nodes, and the one where the cursor is.
+        let used = troubles.len().max(1) + changes.len().min(1) + shown.len() + gaps.len() + 8;
+        let room = lines.saturating_sub(used).max(3);
+        for url in urls.iter().take(room) {
             let count = match self.by {
                 By::Bytes => size(url.count),
                 By::Requests | By::Misses | By::Errors | By::Slow => grouped(url.count),
             };
-            let name: String = url.url.chars().take(columns.saturating_sub(13)).collect();
-            writeln!(f, "{count:>11}  {name}")?;
+            writeln!(f, "{count:>11}  {}", shortened(&url.url, columns.saturating_sub(13)))?;
+        }
+        if urls.len() > room || self.traffic.urls_truncated {
+            writeln!(f, "{}", paint(DIM, format!("{:>11}  more URLs are not shown", "")))?;
         }
         explain::write_silent(f, silent)
+    }
+}
+
+impl Screen<'_> {
+    /// What the table of regions leaves out, a line each.
+    fn gaps(&self) -> Vec<String> {
+        let regions = self.traffic.regions.len().saturating_sub(REGIONS_MAX) as u64;
+        let gaps = [
+            (regions, "more regions are not shown: --json has all"),
+            (self.traffic.uncounted_requests, "more requests came too fast to be counted"),
+        ];
+        let gaps = gaps.into_iter().filter(|(count, _)| *count > 0);
+        gaps.map(|(count, gap)| format!("{} {gap}", grouped(count))).collect()
+    }
+}
+
+/// `text` in at most `width` characters, with an ellipsis if it is longer.
+fn shortened(text: &str, width: usize) -> String {
+    match text.chars().count() > width {
+        true => text.chars().take(width.saturating_sub(1)).chain(['…']).collect(),
+        false => text.to_owned(),
     }
 }
 
@@ -168,7 +193,7 @@ pub(super) fn sentence(trouble: &Trouble, now: Duration) -> String {
 /// The shields of one region send requests for viewers of all, so only the mesh has their share.
 fn row(name: &str, volume: &Volume, origin_requests: Option<u64>) -> String {
     let Volume { requests, errors, slow, hits, .. } = volume;
-    let name: String = name.chars().take(NAME).collect();
+    let name = shortened(name, NAME);
     let share = |some: &u64, digits: usize| match requests {
         0 => "-".to_owned(),
         all => format!("{:.digits$} %", 100.0 * *some as f64 / *all as f64),
@@ -221,14 +246,12 @@ mod tests {
                 since: Some(60),
             }],
             changes: vec![SettingChange { at: 120, what: "distribution shop".into() }],
-            periods: Vec::new(),
             mesh: volume(""),
-            regions: ["eu", "us"].map(volume).into(),
-            nodes: Vec::new(),
-            distributions: Vec::new(),
-            totals: Vec::new(),
+            regions: vec![volume("eu"); REGIONS_MAX + 2],
+            uncounted_requests: 3,
             urls: (0..50).map(url).collect(),
             silent: vec!["edge-2".into()],
+            ..Traffic::default()
         };
         let now = Duration::from_secs(300);
         let text =
@@ -241,6 +264,10 @@ Last change, 3 min ago: distribution shop
 mesh               1,234,567    5.0 %    0.0 %   97 %     1 %     1 ms      3 s
 ";
         assert!(text.starts_with(expect), "{text}");
+        for gap in ["\n2 more regions are not", "\n3 more requests came", "x…\n", "more URLs are"]
+        {
+            assert!(text.contains(gap), "{gap}: {text}");
+        }
         assert!(text.lines().count() < 24 && text.ends_with("no answer from edge-2\n"), "{text}");
         assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
     }

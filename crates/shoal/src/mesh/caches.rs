@@ -1,5 +1,8 @@
 //! Questions about caches between nodes: how full each is, what it has of a URL, and what to erase.
 
+mod count;
+
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,9 +12,12 @@ use model::limits::URL_BYTES_MAX;
 use model::{Host, NodeName, Path};
 use serve::World;
 use storage::{Condition, DiskStatus, Store};
+use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
 use transport::{Links, Refused};
-use wire::caches::{ANSWER_BYTES_MAX, Ask, DiskStat, Eviction, Hits, Stat, Tagged, Told, Urls};
+use wire::caches::{
+    ANSWER_BYTES_MAX, Ask, DiskStat, Eviction, Hits, SiteUsage, Stat, Tagged, Told, Urls,
+};
 use wire::hello::Kind;
 
 use crate::journal::Journal;
@@ -24,7 +30,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const SHORT_PATIENCE: Duration = Duration::from_secs(2);
 /// Bytes for the names of tags and entries in one answer, so that it stays within its size.
 const NAMES_BYTES_MAX: usize = ANSWER_BYTES_MAX / 16;
-const ENTRIES_MAX: usize = (ANSWER_BYTES_MAX - NAMES_BYTES_MAX) / (URL_BYTES_MAX + 1024);
+pub(crate) const ENTRIES_MAX: usize = (ANSWER_BYTES_MAX - NAMES_BYTES_MAX) / (URL_BYTES_MAX + 1024);
 const DAY: f64 = 86_400.0;
 
 /// Knows what this node has cached.
@@ -35,6 +41,8 @@ pub(crate) struct Caches {
     pub(crate) store: Arc<Store>,
     /// Counts the requests.
     pub(crate) journal: Arc<Journal>,
+    /// Held while the disks are read for a purge, so that only one count reads them.
+    counting: Arc<Mutex<()>>,
 }
 
 impl Caches {
@@ -43,7 +51,8 @@ impl Caches {
         store: &Arc<Store>,
         journal: &Arc<Journal>,
     ) -> Arc<Caches> {
-        Arc::new(Caches { world: world.clone(), store: store.clone(), journal: journal.clone() })
+        let (world, store, journal) = (world.clone(), store.clone(), journal.clone());
+        Arc::new(Caches { world, store, journal, counting: Arc::default() })
     }
 
     /// Answers a peer.
@@ -56,6 +65,8 @@ impl Caches {
         match ask {
             Ask::Stat => Told::Stat(self.stat()),
             Ask::Hits => Told::Hits(self.hits()),
+            Ask::Usage => Told::Usage(self.usage()),
+            Ask::CountOnDisks { purge, position } => self.count_on_disks(purge, position).await,
             Ask::Find(urls, max) => {
                 let found = self.find(urls, max as usize).await;
                 Told::Found(found.into_iter().map(|(held, _)| held).collect())
@@ -90,6 +101,22 @@ impl Caches {
             bytes_max: memory.bytes_max(),
             disks: self.store.disks().into_iter().map(disk).collect(),
         }
+    }
+
+    fn usage(&self) -> Vec<SiteUsage> {
+        let mut all = BTreeMap::<_, [Option<u64>; 2]>::new();
+        for (name, bytes) in self.store.memory().usage() {
+            all.entry(name).or_default()[0] = Some(bytes);
+        }
+        for (name, bytes) in self.store.disk_usage() {
+            all.entry(name).or_default()[1] = Some(bytes);
+        }
+        let all = all.into_iter().map(|(name, [memory_bytes, disk_bytes])| SiteUsage {
+            distribution: name.to_string(),
+            memory_bytes,
+            disk_bytes,
+        });
+        all.collect()
     }
 
     fn hits(&self) -> Hits {
@@ -140,7 +167,8 @@ async fn ask_others(
     ask: &Ask,
 ) -> Vec<(NodeName, Option<Told>)> {
     let patience = match ask {
-        Ask::Stat | Ask::Hits | Ask::Evicted(_) => SHORT_PATIENCE,
+        Ask::Stat | Ask::Hits | Ask::Usage | Ask::Evicted(_) => SHORT_PATIENCE,
+        Ask::CountOnDisks { position, .. } => count::timeout(*position) + count::GRACE,
         Ask::Find(..) | Ask::Erase(_) => PATIENCE,
         Ask::Explain(..) => PATIENCE / 3,
     };

@@ -8,7 +8,7 @@ use model::NodeName;
 use model::evidence::Evidence;
 use transport::{Links, Refused};
 use wire::hello::Kind;
-use wire::traffic::{Ask, SAMPLES_MAX, Told};
+use wire::traffic::{Ask, Health, SAMPLES_MAX, Told};
 
 use crate::host::Machine;
 use crate::journal::Journal;
@@ -33,9 +33,14 @@ fn tell(journal: &Journal, ask: Ask) -> Told {
             Told::Figures(Box::new(figures))
         }
         Ask::Ended { watch, wanted } => {
-            let (ended, missed) = traffic.ended(watch, wanted, Machine.since_1970());
-            Told::Ended(ended, missed)
+            let ended = traffic.ended(watch, wanted, Machine.since_1970());
+            ended.map_or(Told::TooManyWatches, |(ended, missed)| Told::Ended(ended, missed))
         }
+        Ask::Health { minutes } => Told::Health(Health {
+            refusals: traffic.refusals(),
+            lacks_countries: journal.lacks_countries,
+            uncounted: traffic.uncounted(minutes),
+        }),
         Ask::Hops(trace) => Told::Hops(traffic.hops(trace)),
         Ask::Functions => Told::Functions(journal.function_calls()),
         Ask::Evidence { after, all_max } => {

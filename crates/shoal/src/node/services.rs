@@ -13,8 +13,8 @@ use flow::Bounds;
 use follow::{Follow, Ports, Replica};
 use gateway::{Outbound, Reach, WatchedCertificate};
 use membership::{Gossip, Neighbours};
-use model::RealTimeLogConfig;
 use model::evidence::Room;
+use model::{Member, RealTimeLogConfig, Tier};
 use placement::routing::Last;
 use serve::{Account, Changes, Fills, Flights, Signatures, WebSockets, World};
 use storage::{Memory, Store, Surroundings};
@@ -109,7 +109,8 @@ impl Services {
         let (canary, picked) = Canary::new();
         let canary = Arc::new(canary);
         let origins: Arc<dyn serve::Origins> = Arc::new(origins(config, admin)?);
-        let journal = Arc::new(journal(config, &metrics, &canary, origins.clone())?);
+        let journal =
+            Arc::new(journal(config, &foundation.me, &metrics, &canary, origins.clone())?);
         let store = Arc::new(store(&config.cache, &foundation.replica)?);
         let world = Arc::new(World {
             name: foundation.me.name.clone(),
@@ -210,6 +211,7 @@ fn routing(
 /// Counts requests, and writes them down or has them sent through `origins`.
 fn journal(
     config: &Config,
+    me: &Member,
     metrics: &Arc<admin::Metrics>,
     canary: &Arc<Canary>,
     origins: Arc<dyn serve::Origins>,
@@ -230,7 +232,8 @@ fn journal(
         now: || (Machine.now(), Machine.since_1970()),
     })?;
     let traced = config.tracing.as_ref().map_or(0.0, |tracing| tracing.share);
-    Ok(Journal::new(metrics.clone(), canary.clone(), (access_logs, lost), traced))
+    let lacks_countries = me.tiers.contains(Tier::Edge) && config.countries_file.is_none();
+    Ok(Journal::new(metrics.clone(), canary.clone(), (access_logs, lost), traced, lacks_countries))
 }
 
 /// Where records of requests are sent.

@@ -308,7 +308,7 @@ async fn a_list_says_how_far_each_purge_has_come_as_far_as_the_leader_can_be_ask
 async fn the_last_purges_are_listed_newest_first() {
     let backend = FakeBackend::new();
     let caller = Caller::of(&backend);
-    assert_eq!(caller.get(URI).await.json(), json!({ "invalidations": [] }));
+    assert_eq!(caller.get(URI).await.json(), json!({ "invalidations": [], "truncated": false }));
     for path in ["/a", "/b", "/c"] {
         purge(&backend, json!({ "distribution": "shop", "paths": [path], "effect": "soft" })).await;
     }
@@ -328,6 +328,8 @@ async fn the_last_purges_are_listed_newest_first() {
     assert_eq!(two["invalidations"][0], newest);
     assert_eq!(two["invalidations"][1]["first_scope"], "/b");
     assert_eq!(two["invalidations"].as_array().unwrap().len(), 2);
+    assert_eq!(two["truncated"], true);
+    assert_eq!(caller.get("/v1/invalidations?limit=3").await.json()["truncated"], false);
     for limit in ["0", "1001"] {
         let refused = caller.get(&format!("/v1/invalidations?limit={limit}")).await;
         refused.is_problem(400, "malformed", "expected 1 to 1000");

@@ -28,7 +28,7 @@ async fn the_status_reads_back_into_the_type_that_wrote_it() {
 async fn the_state_of_origins_names_nodes_that_did_not_answer() {
     let caller = Caller::of(&FakeBackend::new());
     let answer = caller.get("/v1/origins").await;
-    assert_eq!(answer.json(), json!({ "origins": [], "silent": ["beta"] }));
+    assert_eq!(answer.json(), json!({ "origins": [], "unlisted": 0, "silent": ["beta"] }));
     let request = json!({ "url": "https://nobody.example/", "region": "eu" });
     let refused = caller.send("POST", "/v1/warm", request).await;
     refused.is_problem(400, "malformed", "no distribution answers");

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use admin::view::{FunctionStatus, Functions};
 use bytes::Bytes;
 use http::Method;
-use local::output::{self, DIM, paint};
+use local::output::{self, BAD, DIM, paint};
 
 use crate::client::Globals;
 use crate::command::get::DEADLINE;
@@ -18,7 +18,11 @@ pub(super) async fn run(globals: &Globals) -> anyhow::Result<ExitCode> {
         output::note("no functions: docs/functions.md says what they are for");
         return Ok(ExitCode::SUCCESS);
     }
-    globals.show(&all, || table(&all.functions))?;
+    globals.show(&all, || {
+        let silent = all.silent.join(", ");
+        let missing = paint(BAD, format!("no answer from {silent}: its calls are missing\n"));
+        table(&all.functions) + if silent.is_empty() { "" } else { &missing }
+    })?;
     Ok(ExitCode::SUCCESS)
 }
 

@@ -16,7 +16,7 @@ RUNNING: requests in progress, of how many   LATENCY: of half the responses, of 
 
 /// The whole text.
 pub(super) fn table(status: &Origins) -> String {
-    let Origins { origins, silent } = status;
+    let Origins { origins, unlisted, silent } = status;
     let names: Vec<String> =
         origins.iter().map(|one| format!("{}/{}", one.distribution, one.origin)).collect();
     let width = names.iter().map(|name| name.chars().count()).max().unwrap_or_default();
@@ -31,6 +31,12 @@ pub(super) fn table(status: &Origins) -> String {
     }
     if origins.is_empty() {
         text = "no distributions: create one with shoal apply -f FILE\n".to_owned();
+    }
+    if *unlisted > 0 {
+        text.push_str(&format!(
+            "and {} more, of which nodes keep no figures\n",
+            grouped(*unlisted)
+        ));
     }
     if !silent.is_empty() {
         let missing = format!("no answer from {}: its part is missing", few(silent));
@@ -152,7 +158,7 @@ mod tests {
         let avoided_by = vec![by("s1"), by("s2")];
         let one = OriginStatus { avoided_by, waiting: 7, ..shop() };
         let silent = vec!["edge-9".into()];
-        let text = plain(&table(&Origins { origins: vec![one], silent }));
+        let text = plain(&table(&Origins { origins: vec![one], unlisted: 0, silent }));
         let expect = "\
 ORIGIN      VIEWERS  REGIONALS   SHIELDS    ORIGIN   SPARED    RUNNING  LATENCY
 shop/web    120,000      8,000       900       210   99.8 %       3/50  40, 118 ms

@@ -1,0 +1,48 @@
+//! Troubles that show in the configuration, before any viewer meets them.
+
+use std::fmt;
+
+use super::{Trouble, first};
+
+/// What is known of a mesh besides its figures.
+#[derive(Clone, Debug, Default)]
+pub struct Setup {
+    /// The certificates that have an error.
+    pub certificates: Vec<CertificateError>,
+    /// The distributions with a geo restriction.
+    pub geo_restricted: Vec<String>,
+    /// The edges that have no countries file.
+    pub edges_without_countries: Vec<String>,
+}
+
+/// A certificate that cannot be ordered or served.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CertificateError {
+    /// Its name; the host, if it is ordered.
+    pub name: String,
+    /// Whether the mesh orders it.
+    pub is_ordered: bool,
+    /// The last error.
+    pub error: String,
+}
+
+impl Setup {
+    pub(super) fn troubles(&self) -> Vec<Trouble> {
+        let (edges, distributions) = (&self.edges_without_countries, &self.geo_restricted);
+        let countries = (!edges.is_empty() && !distributions.is_empty()).then(|| {
+            Trouble::NoCountries { edges: edges.clone(), distributions: distributions.clone() }
+        });
+        let certificates = self.certificates.iter().cloned().map(Trouble::Certificate);
+        countries.into_iter().chain(first(certificates, "in `shoal get certificates`")).collect()
+    }
+}
+
+impl fmt::Display for CertificateError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let CertificateError { name, is_ordered, error } = self;
+        match is_ordered {
+            true => write!(f, "the certificate order for {name} fails: {error}"),
+            false => write!(f, "the certificate {name} cannot be served: {error}"),
+        }
+    }
+}

@@ -1,0 +1,195 @@
+//! Which troubles are named, and which are not.
+
+use model::traffic::RefusalCause;
+
+use super::*;
+
+const MINUTES: u64 = 10;
+
+/// Ten minutes with a hundred requests each, of which the last few are bad in some way.
+fn periods(bad: u64, make: impl Fn(&mut Period)) -> Vec<Period> {
+    let period = |minute| {
+        let mut counts = Counts { requests: 100, hits: 90, ..Counts::default() };
+        (0..100).for_each(|_| counts.times.add(Duration::from_millis(5)));
+        (0..30).for_each(|_| counts.miss_times.add(Duration::from_millis(90)));
+        let mut period = Period { began: minute * 60, counts, load: 40 };
+        if minute >= MINUTES - bad {
+            make(&mut period);
+        }
+        period
+    };
+    (0..MINUTES).map(period).collect()
+}
+
+fn slow(period: &mut Period) {
+    (0..30).for_each(|_| period.counts.times.add(Duration::from_secs(2)));
+}
+
+/// What is wrong with three regions, of which one has these periods.
+fn found(eu: &[Period], us: &[Period], outages: &[Outage]) -> Vec<String> {
+    let good = periods(0, |_| ());
+    let regions = ["ap", "eu", "us"].map(|region| region.parse::<Region>().unwrap());
+    let figures = |at: usize, node, periods, outages| Figures {
+        node,
+        region: &regions[at],
+        periods: Some(periods).filter(|periods: &&[Period]| !periods.is_empty()),
+        refusals: None,
+        outages,
+        functions: &[],
+    };
+    let nodes = [
+        figures(0, "edge-ap-1", &good[..], &[]),
+        figures(1, "edge-eu-1", eu, outages),
+        figures(1, "edge-eu-2", &good, outages),
+        figures(2, "edge-us-1", us, &[]),
+    ];
+    let troubles = diagnose(&nodes, &Setup::default());
+    let since = |one: &Trouble| one.since().map_or(0, |since| since / 60);
+    troubles.iter().map(|one| format!("{one} since {}", since(one))).collect()
+}
+
+#[test]
+fn a_function_that_fails_is_named_once() {
+    let region = "eu".parse::<Region>().unwrap();
+    let good = periods(0, |_| ());
+    let functions = [("rewrite".to_owned(), 120), ("rewrite".to_owned(), 60)];
+    let nodes = functions.each_ref().map(|one| Figures {
+        node: "edge",
+        region: &region,
+        periods: Some(&good),
+        refusals: None,
+        outages: &[],
+        functions: std::slice::from_ref(one),
+    });
+    let expected = Trouble::Function { name: "rewrite".into(), since: 60 };
+    assert_eq!(diagnose(&nodes, &Setup::default()), std::slice::from_ref(&expected));
+    assert_eq!(
+        (expected.to_string().as_str(), expected.since()),
+        ("the function rewrite fails", Some(60))
+    );
+}
+
+#[test]
+fn each_fault_is_named_with_its_place_and_time_and_nothing_else() {
+    let good = periods(0, |_| ());
+    assert!(found(&good, &good, &[]).is_empty());
+    assert_eq!(found(&good, &periods(3, slow), &[]), ["responses are slow in us since 7"]);
+    let busy = periods(2, |period| {
+        slow(period);
+        period.load = 130;
+        period.counts.errors = 50;
+    });
+    assert_eq!(found(&busy, &good, &[]), ["edge-eu-1 is overloaded since 8"]);
+    let outage = Outage { distribution: "shop".into(), origin: "web".into(), since: 240 };
+    let failing = periods(6, |period| {
+        slow(period);
+        period.counts.errors = 50;
+    });
+    let said = found(&failing, &failing, &[outage]);
+    assert_eq!(said, ["the origin web of shop fails since 4"]);
+}
+
+#[test]
+fn a_region_is_slow_that_takes_much_longer_than_it_did() {
+    let good = periods(0, |_| ());
+    let distant = periods(4, |period| {
+        (0..30).for_each(|_| period.counts.miss_times.add(Duration::from_millis(400)));
+    });
+    assert_eq!(found(&good, &distant, &[]), ["responses are slow in us since 6"]);
+    let a_little = periods(4, |period| {
+        (0..30).for_each(|_| period.counts.miss_times.add(Duration::from_millis(150)));
+    });
+    assert!(found(&good, &a_little, &[]).is_empty());
+}
+
+#[test]
+fn what_all_regions_have_in_common_is_said_once() {
+    let slow = periods(4, slow);
+    assert_eq!(found(&slow, &slow, &[]), ["responses are slow since 6"]);
+    let fails = periods(4, |period| period.counts.errors = 50);
+    assert_eq!(found(&fails, &fails, &[]), ["viewers get errors since 6"]);
+}
+
+#[test]
+fn a_region_without_answers_is_named_instead_of_its_nodes() {
+    let good = periods(0, |_| ());
+    assert_eq!(
+        found(&[], &[], &[]),
+        ["edge-eu-1 does not answer since 0", "the region us does not answer since 0",]
+    );
+    assert_eq!(found(&good, &[], &[]), ["the region us does not answer since 0"]);
+}
+
+#[test]
+fn a_minute_that_has_just_begun_says_nothing_yet() {
+    let mut young = periods(3, slow);
+    young.push(Period { began: MINUTES * 60, ..Period::default() });
+    let good = periods(0, |_| ());
+    assert_eq!(found(&good, &young, &[]).len(), 1);
+    let mut over = young;
+    over.push(Period { began: MINUTES * 60 + 60, ..Period::default() });
+    assert!(found(&good, &over, &[]).is_empty());
+}
+
+/// What is wrong with a single node that has just started.
+fn of_lone_node(refusals: &Refusals, outages: &[Outage], setup: &Setup) -> Vec<String> {
+    let (region, refusals) = (&"eu".parse().unwrap(), Some(refusals));
+    let node = Figures { node: "n", region, periods: Some(&[]), refusals, outages, functions: &[] };
+    diagnose(&[node], setup).iter().map(ToString::to_string).collect()
+}
+
+/// So many of the `requests` for `shop` were refused, while others had a million.
+fn refusals(status: u16, detail: &str, refused: u64, requests: u64) -> Refusals {
+    let cause = RefusalCause { distribution: Some("shop".into()), status, detail: detail.into() };
+    let distributions = vec![("shop".into(), requests)];
+    Refusals { requests: 1_000_000, distributions, causes: vec![(cause, refused)] }
+}
+
+#[test]
+fn a_node_without_figures_yet_is_not_silent() {
+    assert!(of_lone_node(&Refusals::default(), &[], &Setup::default()).is_empty());
+}
+
+#[test]
+fn refusals_are_named_if_they_are_many_for_their_site() {
+    let said = |refused, requests| {
+        of_lone_node(&refusals(431, "large-head", refused, requests), &[], &Setup::default())
+    };
+    assert!(said(19, 19).is_empty() && said(20, 400).is_empty());
+    assert_eq!(
+        said(20, 399),
+        ["Shoal refused 20 of the last 399 requests for shop: 431 large-head"]
+    );
+}
+
+#[test]
+fn refusals_that_follow_from_another_trouble_are_not_named() {
+    let outage = Outage { distribution: "shop".into(), origin: "web".into(), since: 0 };
+    let said = of_lone_node(&refusals(503, "viewer-share", 99, 99), &[outage], &Setup::default());
+    assert_eq!(said, ["the origin web of shop fails"]);
+    let mut setup = Setup { edges_without_countries: vec!["n".into()], ..Setup::default() };
+    assert!(of_lone_node(&Refusals::default(), &[], &setup).is_empty());
+    setup.geo_restricted = vec!["shop".into()];
+    assert_eq!(
+        of_lone_node(&refusals(403, "ClientGeoBlocked", 99, 99), &[], &setup),
+        ["the geo restriction of shop refuses all viewers on n: set http.countries_file there"]
+    );
+}
+
+#[test]
+fn long_lists_of_troubles_say_how_many_are_left_out() {
+    let said = |count: usize| {
+        let names = || (0..count).map(|at| format!("s{at}"));
+        let error = |name| CertificateError { name, is_ordered: true, error: "no proof".into() };
+        let setup = Setup {
+            certificates: names().map(error).collect(),
+            geo_restricted: names().collect(),
+            edges_without_countries: vec!["n".into()],
+        };
+        of_lone_node(&Refusals::default(), &[], &setup)
+    };
+    let (all, cut) = (said(NAMED_MAX), said(NAMED_MAX + 1));
+    assert!(all[0].contains("s3, s4 refuses") && cut[0].contains("s4 and 1 more refuses"));
+    assert_eq!(all[NAMED_MAX..], ["the certificate order for s4 fails: no proof"]);
+    assert_eq!(cut[NAMED_MAX + 1..], ["and 1 more in `shoal get certificates`"]);
+}
