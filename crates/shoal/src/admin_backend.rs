@@ -11,6 +11,7 @@ mod traffic;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use adapters::{outdated, succession};
@@ -67,6 +68,8 @@ pub(crate) struct AdminBackend {
     directory: Arc<Directory>,
     vault: Arc<Vault>,
     delivery: Arc<ArcSwapOption<Delivery>>,
+    /// Whether this node has once had the certificates of the mesh.
+    had_certificates: AtomicBool,
     links: Links,
     observer: Arc<Observer>,
     caches: Arc<Caches>,
@@ -91,6 +94,7 @@ impl AdminBackend {
             directory: foundation.directory.clone(),
             vault: services.vault.clone(),
             delivery: services.delivery.clone(),
+            had_certificates: AtomicBool::new(false),
             links: foundation.links.clone(),
             observer: services.observer.clone(),
             caches: services.caches.clone(),
@@ -304,12 +308,15 @@ impl admin::Backend for AdminBackend {
         }
         let fault =
             self.group.fault().map(|fault| format!("this node does not vote, since {fault}"));
-        match (self.follow.is_caught_up(), fault) {
-            (false, fault) => {
-                return waiting(fault.as_deref().unwrap_or("catching up with the log"));
+        if !self.follow.is_caught_up() {
+            return waiting(fault.as_deref().unwrap_or("catching up with the log"));
+        }
+        match (certificates::readiness(self, &state), fault) {
+            (Readiness::Ready, None) => {}
+            (Readiness::Ready | Readiness::Impaired(_), Some(fault)) => {
+                return Readiness::Impaired(fault);
             }
-            (true, Some(fault)) => return Readiness::Impaired(fault),
-            (true, None) => {}
+            (certificates, _) => return certificates,
         }
         let resting = self.store.disks().into_iter().find_map(|disk| match disk.condition {
             Condition::Resting(reason) => Some((disk.directory, reason)),

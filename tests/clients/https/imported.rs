@@ -55,6 +55,45 @@ fn every_edge_serves_an_imported_certificate_and_no_disk_has_its_key() {
     });
 }
 
+#[test]
+fn a_new_edge_is_ready_only_once_it_has_the_certificates() {
+    with("curl", async || {
+        let mut stage =
+            Stage::set_with(&cast(&["mid-eu-1", "edge-eu-1", "edge-eu-2"]), 1, HTTPS).await?;
+        let [voter, holder, new] = ["mid-eu-1", "edge-eu-1", "edge-eu-2"].map(name);
+        let files = tempfile::Builder::new().prefix("shoal-import-").tempdir()?;
+        certify(files.path(), "shop", &[SHOP])?;
+        stage.kill(&new).await?;
+        stage.settled(1).await?;
+        fs::remove_dir_all(stage.mesh.directory().join(new.as_str()))?;
+        let admin = stage.mesh.node(&voter).admin;
+        shoal_at(admin, &["delete", "node", new.as_str()]).await?.well()?;
+        import(admin, files.path(), "shop", "shop").await?.well()?;
+        ensure!(publish(&stage).await?.is_none());
+
+        // Only the other edge can pass the key on.
+        stage.mesh.node(&holder).pause().await?;
+        stage.mesh.node_mut(&new).start()?;
+        let probed = stage.mesh.node(&new).admin;
+        let readyz = async || command(probed, Method::GET, "/readyz", &json!({})).await;
+        eventually("it waits for the key", async || {
+            let answer = readyz().await?;
+            let waits = answer.body.starts_with(b"waiting for the key to the certificates");
+            ensure!(answer.status == 503 && waits, "{:?}", answer.body);
+            Ok(())
+        })
+        .await?;
+        stage.mesh.node(&holder).resume()?;
+        stage.mesh.ready(&new).await?;
+        ensure!(stage.mesh.node(&new).log()?.contains("certificate served"), "ready too early");
+
+        stage.kill(&voter).await?;
+        ensure!(readyz().await?.status == 200, "not ready without a quorum");
+        is_served(&stage, &new, &files.path().join("shop.pem")).await?;
+        stage.end().await
+    });
+}
+
 async fn import(
     admin: SocketAddr,
     files: &Path,

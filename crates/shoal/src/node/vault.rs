@@ -113,6 +113,11 @@ impl Vault {
         self.open_in(&self.follow.replica.state(), name)
     }
 
+    /// Whether the secrets in `state` need a key that this node has not got yet.
+    pub(crate) fn awaits_key(&self, state: &State) -> bool {
+        state.vault().secrets().next().is_some() && self.key(state).is_none()
+    }
+
     /// Opens a secret as `state` has it.
     fn open_in(&self, state: &State, name: &SecretName) -> Result<Vec<u8>, VaultError> {
         let sealed = state.vault().secret(name).ok_or(VaultError::NoSecret)?;
