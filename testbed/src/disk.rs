@@ -7,7 +7,7 @@
 //! filled but not slowed down. Without root it is a directory.
 
 use std::fs::File;
-use std::io::Write;
+use std::io::{self, Write};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -21,6 +21,8 @@ use crate::tool;
 
 /// The size of a disk.
 const BYTES: u64 = 128 * 1024 * 1024;
+/// What is left of a damaged file at most: half of a preallocated one may have all its content.
+const DAMAGED_BYTES_MAX: u64 = 4_096;
 /// The directory of control groups.
 const GROUPS: &str = "/sys/fs/cgroup";
 
@@ -99,6 +101,35 @@ pub(crate) fn fill(home: &Path) -> anyhow::Result<()> {
 
 pub(crate) fn free(home: &Path) {
     drop(std::fs::remove_file(place(home).join("ballast")));
+}
+
+/// Whether a disk has been filled.
+pub(crate) fn is_full(home: &Path) -> bool {
+    place(home).join("ballast").exists()
+}
+
+/// Cuts all files of a stopped node's Raft log short, or deletes the log.
+pub(crate) fn damage_log(home: &Path, delete: bool) -> anyhow::Result<()> {
+    let log = place(home).join("raft");
+    let damaged = if delete { std::fs::remove_dir_all(&log) } else { truncate_all(&log) };
+    match damaged {
+        // The log of a node that was killed while it replaced it is as lost as can be.
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        damaged => damaged.with_context(|| log.display().to_string()),
+    }
+}
+
+fn truncate_all(directory: &Path) -> io::Result<()> {
+    for entry in std::fs::read_dir(directory)? {
+        let entry = entry?;
+        if entry.file_type()?.is_dir() {
+            truncate_all(&entry.path())?;
+        } else {
+            let bytes = (entry.metadata()?.len() / 2).min(DAMAGED_BYTES_MAX);
+            File::options().write(true).open(entry.path())?.set_len(bytes)?;
+        }
+    }
+    Ok(())
 }
 
 fn lacks_loop() -> Option<&'static str> {
@@ -224,6 +255,21 @@ pub(crate) async fn sweep(scene: &Scene) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn damage_touches_the_whole_log_and_nothing_else() {
+        let home = tempfile::tempdir().unwrap();
+        let files = ["raft/a/large", "raft/small", "instance"].map(|f| place(home.path()).join(f));
+        std::fs::create_dir_all(files[0].parent().unwrap()).unwrap();
+        for (file, bytes) in files.iter().zip([100_000, 10, 10]) {
+            std::fs::write(file, vec![1; bytes]).unwrap();
+        }
+        let sizes = || files.each_ref().map(|file| file.metadata().ok().map(|it| it.len()));
+        damage_log(home.path(), false).unwrap();
+        assert_eq!(sizes(), [Some(DAMAGED_BYTES_MAX), Some(5), Some(10)]);
+        damage_log(home.path(), true).unwrap();
+        assert_eq!(sizes(), [None, None, Some(10)]);
+    }
 
     #[test]
     fn limits_are_written_as_the_kernel_reads_them() {

@@ -47,6 +47,10 @@ pub(crate) enum Fault {
     Rolling,
     /// The same, but starts another build of the program.
     Upgrade { program: std::path::PathBuf },
+    /// SIGKILL for all targets, and new processes at new addresses for peers.
+    Move,
+    /// SIGKILL, and a new process whose Raft log was cut short or deleted.
+    DamageLog { delete: bool },
     /// Fills the disk.
     DiskFull,
     /// Slows down the disk.
@@ -93,6 +97,8 @@ impl Fault {
             Fault::Restart => "restart",
             Fault::Rolling => "rolling",
             Fault::Upgrade { .. } => "upgrade",
+            Fault::Move => "move",
+            Fault::DamageLog { .. } => "damage-log",
             Fault::DiskFull => "disk-full",
             Fault::SlowDisk { .. } => "slow-disk",
             Fault::Clock { .. } => "clock",
@@ -118,7 +124,10 @@ impl Fault {
             }
             Fault::Clock { rate } => format!("--rate {rate:.3}"),
             Fault::Upgrade { program } => format!("--program {}", program.display()),
+            Fault::DamageLog { delete: true } => "--delete".into(),
             Fault::Isolate { direction: Direction::Both }
+            | Fault::DamageLog { delete: false }
+            | Fault::Move
             | Fault::Kill
             | Fault::Pause
             | Fault::Partition
@@ -142,6 +151,8 @@ impl Fault {
             | Fault::Restart
             | Fault::Rolling
             | Fault::Upgrade { .. }
+            | Fault::Move
+            | Fault::DamageLog { .. }
             | Fault::DiskFull
             | Fault::SlowDisk { .. }
             | Fault::Clock { .. } => (true, false),
@@ -159,7 +170,11 @@ impl Fault {
     /// Whether it lasts until it is healed.
     pub(crate) fn lasts(&self) -> bool {
         match self {
-            Fault::Restart | Fault::Rolling | Fault::Upgrade { .. } => false,
+            Fault::Restart
+            | Fault::Rolling
+            | Fault::Upgrade { .. }
+            | Fault::Move
+            | Fault::DamageLog { .. } => false,
             Fault::Kill
             | Fault::Pause
             | Fault::Partition
@@ -206,6 +221,8 @@ impl Fault {
             | Fault::Restart
             | Fault::Rolling
             | Fault::Upgrade { .. }
+            | Fault::Move
+            | Fault::DamageLog { .. }
             | Fault::DiskFull
             | Fault::SlowDisk { .. }
             | Fault::Clock { .. }
@@ -235,6 +252,8 @@ mod tests {
             (Fault::Kill, ""),
             (Fault::Restart, ""),
             (Fault::DiskFull, ""),
+            (Fault::Move, ""),
+            (Fault::DamageLog { delete: true }, "--delete"),
             (Fault::Isolate { direction: Direction::In }, "--direction in"),
             (Fault::OriginSlow { delay_ms: 7 }, "--delay 7ms"),
             (Fault::Loss { percent: 2.5 }, "--percent 2.5"),

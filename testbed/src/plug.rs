@@ -50,22 +50,48 @@ impl Plug {
 
     /// Connects one node: by its process id if it is a container, else by its namespace.
     pub(crate) async fn connect(&self, place: &Place, id: Option<u32>) -> anyhow::Result<()> {
-        let index = self.scene.nodes.iter().position(|other| other.name == place.name);
-        let device = format!("{}n{}", self.scene.tag, index.context("a node of another scene")?);
+        let (device, namespace) = (self.device(place)?, self.namespace(place, id));
         let address = v4(place.http.ip())?;
         self.tunnels.attach(&device, &[(address, Some(place.name.clone()))])?;
-        let cell = self.scene.cell(&place.name);
-        let (target, namespace) = match id {
-            Some(id) => (id.to_string(), format!("--net=/proc/{id}/ns/net")),
-            None => (cell.clone(), format!("--net=/run/netns/{cell}")),
-        };
+        let target = id.map_or_else(|| self.scene.cell(&place.name), |id| id.to_string());
         tool::run("ip", &["link", "set", &device, "netns", &target]).await?;
-        let address = format!("{address}/16");
-        let enter = [&namespace, "ip", "address", "add", &address, "dev", &device];
-        tool::run("nsenter", &enter).await?;
+        add_address(&namespace, &device, address).await?;
+        if place.listen.ip() != place.http.ip() {
+            self.add_peer_address(place, id).await?;
+        }
         tool::run("nsenter", &[&namespace, "ip", "link", "set", "lo", "up"]).await?;
         up(Some(&namespace), &device).await
     }
+
+    /// Gives a connected node the address for peers to which it has moved.
+    pub(crate) async fn add_peer_address(
+        &self,
+        place: &Place,
+        id: Option<u32>,
+    ) -> anyhow::Result<()> {
+        let address = v4(place.listen.ip())?;
+        self.tunnels.alias(v4(place.http.ip())?, address)?;
+        add_address(&self.namespace(place, id), &self.device(place)?, address).await
+    }
+
+    fn device(&self, place: &Place) -> anyhow::Result<String> {
+        let index = self.scene.nodes.iter().position(|other| other.name == place.name);
+        Ok(format!("{}n{}", self.scene.tag, index.context("a node of another scene")?))
+    }
+
+    /// The option with which `nsenter` enters a node's network.
+    fn namespace(&self, place: &Place, id: Option<u32>) -> String {
+        match id {
+            Some(id) => format!("--net=/proc/{id}/ns/net"),
+            None => format!("--net=/run/netns/{}", self.scene.cell(&place.name)),
+        }
+    }
+}
+
+async fn add_address(namespace: &str, device: &str, address: Ipv4Addr) -> anyhow::Result<()> {
+    let address = format!("{address}/16");
+    tool::run("nsenter", &[namespace, "ip", "address", "replace", &address, "dev", device]).await?;
+    Ok(())
 }
 
 async fn up(namespace: Option<&str>, device: &str) -> anyhow::Result<()> {

@@ -48,6 +48,7 @@ struct Member {
     disk: Option<Pace>,
     run: Option<Run>,
     frozen: bool,
+    started_on_full_disk: bool,
 }
 
 struct Run {
@@ -88,6 +89,7 @@ impl Processes {
             disk: None,
             run: None,
             frozen: false,
+            started_on_full_disk: false,
         };
         let members = scene.nodes.iter().map(|place| (place.name.clone(), member(place)));
         let (scene, mesh, members) = (scene.clone(), mesh.clone(), members.collect());
@@ -171,6 +173,7 @@ impl Processes {
         let (id, scene) = (run.id, self.scene.clone());
         let member = self.member(name)?;
         member.run = Some(run);
+        member.started_on_full_disk = disk::is_full(&scene.home(name));
         match member.disk {
             Some(pace) => disk::set_pace(&scene, name, id, Some(pace)),
             None => Ok(()),
@@ -240,6 +243,28 @@ impl Processes {
         }
         member.frozen = false;
         Ok(())
+    }
+
+    /// Gives a stopped node new addresses for peers. Nodes that start later have them as seeds.
+    pub(crate) async fn relocate(&mut self, name: &NodeName) -> anyhow::Result<Place> {
+        let member = self.member(name)?;
+        member.place = member.place.moved();
+        let place = member.place.clone();
+        self.scene
+            .nodes
+            .iter_mut()
+            .filter(|it| it.name == *name)
+            .for_each(|it| *it = place.clone());
+        self.scene.save()?;
+        // A container gets its addresses when it starts.
+        if let (Some(plug), Backend::Netns) = (&self.plug, self.scene.backend) {
+            plug.add_peer_address(&place, None).await?;
+        }
+        Ok(place)
+    }
+
+    pub(crate) fn failed_to_start_on_full_disk(&mut self, name: &NodeName) -> bool {
+        self.condition(name) == Condition::Died && self.members[name].started_on_full_disk
     }
 
     /// Sets the rate of its clocks from its next start on; `None` is the normal one.

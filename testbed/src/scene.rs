@@ -86,6 +86,22 @@ pub(crate) struct Scene {
 }
 
 impl Place {
+    /// The same node with addresses for peers that it has not had before. Those for viewers and
+    /// operators stay.
+    pub(crate) fn moved(&self) -> Place {
+        let next = |address: SocketAddr| {
+            let IpAddr::V4(ip) = address.ip() else { return address };
+            // Odd parts are those of nodes, even ones those of their relays, and 0 is for origins.
+            let [network, number, part, host] = ip.octets();
+            let (part, port) = match part {
+                ..253 => (part + 2, address.port()),
+                _ => (part - 250, address.port() + 1),
+            };
+            (Ipv4Addr::new(network, number, part, host), port).into()
+        };
+        Place { listen: next(self.listen), mesh: next(self.mesh), ..self.clone() }
+    }
+
     /// Whether it serves viewers.
     pub(crate) fn is_edge(&self) -> bool {
         self.tiers.split(',').any(|tier| tier == "edge")
@@ -170,9 +186,10 @@ impl Scene {
     }
 
     pub(crate) fn save(&self) -> anyhow::Result<()> {
-        let file = self.state.join("scene.json");
-        std::fs::write(&file, serde_json::to_vec_pretty(self)?)?;
-        Ok(())
+        // Commands may read it meanwhile.
+        let draft = self.state.join("scene.json.new");
+        std::fs::write(&draft, serde_json::to_vec_pretty(self)?)?;
+        Ok(std::fs::rename(draft, self.state.join("scene.json"))?)
     }
 
     /// Whether packets go through the link emulator, which needs its own network.
@@ -259,4 +276,21 @@ fn hash(state: &Path) -> u8 {
         (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3)
     });
     (hash >> 24 & 63) as u8
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn moved_node_never_has_an_earlier_address() {
+        let topology = Topology::load(Path::new("one-node")).unwrap();
+        let first = Scene::plan(&topology, Backend::Process, Path::new("state")).nodes.remove(0);
+        let places = std::iter::successors(Some(first), |place| Some(place.moved())).take(300);
+        let addresses: BTreeSet<_> = places.flat_map(|place| [place.listen, place.mesh]).collect();
+        assert_eq!(addresses.len(), 600);
+        assert!(addresses.iter().all(|address| address.ip().is_loopback()));
+    }
 }

@@ -91,6 +91,14 @@ impl Tunnels {
         Ok(())
     }
 
+    /// Delivers packets for `alias` to the host at `address` too.
+    pub(crate) fn alias(&self, address: Ipv4Addr, alias: Ipv4Addr) -> anyhow::Result<()> {
+        let mut hosts = lock(&self.inner.hosts);
+        let host = hosts.get(&address).with_context(|| format!("no host has {address}"))?.clone();
+        hosts.insert(alias, host);
+        Ok(())
+    }
+
     /// The bytes of IP packets delivered between each pair of known hosts.
     pub(crate) fn carried_bytes(&self) -> Vec<(NodeName, NodeName, u64)> {
         let lanes = lock(&self.inner.lanes);

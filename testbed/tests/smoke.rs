@@ -44,6 +44,9 @@ name = "origin"
 region = "eu"
 "#;
 
+/// How often a status is read until it shows a change: each time starts two processes.
+const LOOKS_MAX: usize = 500;
+
 /// One mesh at a time: machines that run tests are small.
 static TURN: Mutex<()> = Mutex::new(());
 
@@ -87,6 +90,13 @@ impl Testbed {
         assert_eq!(scene["nodes"].as_array().expect("a test has what it needs").len(), 3);
     }
 
+    /// The address at which peers reach the first node.
+    fn peer_address(&self) -> String {
+        let scene = std::fs::read(self.state().join("scene.json")).expect("it is up");
+        let scene: Value = serde_json::from_slice(&scene).expect("it is JSON");
+        scene["nodes"][0]["mesh"].as_str().expect("it has an address").to_owned()
+    }
+
     fn down(&self) {
         self.well(&["down"]);
         assert!(!self.state().exists(), "the state directory is left");
@@ -110,7 +120,7 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-/// Up, load, a death that viewers do not notice, chaos, down.
+/// Up, load, a death that viewers do not notice, a return at a new address, a slow disk, down.
 fn story(backend: &'static str) {
     let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
     let testbed = Testbed::new(backend);
@@ -125,10 +135,18 @@ fn story(backend: &'static str) {
     let status = testbed.well(&["status"]);
     assert_eq!(status["faults"][0]["fault"]["kind"], "kill", "{status}");
     assert_eq!(testbed.well(&load)["failed"], 0, "a death above the edges was noticed");
+    let refused = testbed.run(&["fault", "damage-log", "edge-us-1"]);
+    assert!(text(&refused.stderr).contains("has no Raft log"), "{}", text(&refused.stderr));
+    let old = testbed.peer_address();
+    testbed.well(&["fault", "move", "mid-eu-1"]);
+    assert_ne!(testbed.peer_address(), old);
     testbed.well(&["fault", "heal"]);
     let inside = testbed.run(&["exec", "edge-us-1", "shoal", "status", "--json"]);
     assert!(inside.status.success(), "{}", text(&inside.stderr));
     a_slow_disk_is_waited_for(&testbed);
+    let status = || testbed.well(&["exec", "edge-us-1", "shoal", "status", "--json"]).to_string();
+    let has_found = (0..LOOKS_MAX).any(|_| status().contains(&testbed.peer_address()));
+    assert!(has_found, "the edge does not know the new address: {}", status());
     testbed.down();
 }
 

@@ -37,6 +37,8 @@ pub(super) fn is_deadly(fault: &Fault) -> bool {
         | Fault::Restart
         | Fault::Rolling
         | Fault::Upgrade { .. }
+        | Fault::Move
+        | Fault::DamageLog { .. }
         | Fault::DiskFull
         | Fault::SlowDisk { .. }
         | Fault::Clock { .. } => false,

@@ -286,6 +286,8 @@ fn touched(stage: &Stage, step: &Step) -> Option<Vec<NodeName>> {
             | Fault::Restart
             | Fault::Rolling
             | Fault::Upgrade { .. }
+            | Fault::Move
+            | Fault::DamageLog { .. }
             | Fault::DiskFull
             | Fault::SlowDisk { .. }
             | Fault::Clock { .. } => false,

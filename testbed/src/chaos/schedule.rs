@@ -24,6 +24,9 @@ const APART_MS: std::ops::Range<u64> = 4_000..12_000;
 const LASTS_MS: std::ops::Range<u64> = 2_000..16_000;
 /// The time without faults at the end, to check that the mesh recovers by itself.
 const CALM_MS: u64 = 5_000;
+/// The time between two damaged logs. A voter needs a quorum to rejoin, which other faults delay,
+/// and a mesh that loses most of its logs at once promises nothing.
+const DAMAGES_APART_MS: u64 = 120_000;
 
 /// One fault.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -49,10 +52,17 @@ impl Schedule {
         let for_ms = u64::try_from(last.as_millis()).unwrap_or(u64::MAX);
         let kinds = kinds(scene);
         let (mut steps, mut at_ms) = (Vec::new(), 2_000);
+        let mut damage_from_ms = 0;
         while at_ms + CALM_MS < for_ms {
             let last_ms = dice.random_range(LASTS_MS).min(for_ms - CALM_MS - at_ms);
             let Some(kind) = kinds.choose(&mut dice) else { break };
             let (fault, whom) = aim(kind, scene, &mut dice);
+            if let Fault::DamageLog { .. } = fault {
+                if at_ms < damage_from_ms {
+                    continue;
+                }
+                damage_from_ms = at_ms + DAMAGES_APART_MS;
+            }
             steps.push(Step { at_ms, last_ms, fault, whom });
             at_ms += dice.random_range(APART_MS);
         }
@@ -91,6 +101,8 @@ fn kinds(scene: &Scene) -> Vec<&'static str> {
         "slow",
         "loss",
         "restart",
+        "move",
+        "move-voters",
         "origin-kill",
         "origin-error",
         "origin-slow",
@@ -101,7 +113,7 @@ fn kinds(scene: &Scene) -> Vec<&'static str> {
 }
 
 /// Faults that do not work on every machine and backend, with what is missing here.
-fn demanding(scene: &Scene) -> [(&'static str, Option<&'static str>); 3] {
+fn demanding(scene: &Scene) -> [(&'static str, Option<&'static str>); 4] {
     let clock = match (processes::clock_library(), scene.backend) {
         (None, _) => Some("libfaketime is not installed"),
         // This machine's library may not be compatible with the C library of the image.
@@ -109,7 +121,19 @@ fn demanding(scene: &Scene) -> [(&'static str, Option<&'static str>); 3] {
         (Some(_), Backend::Process | Backend::Netns) => None,
     };
     let full = if tool::is_root() { None } else { Some("not root") };
-    [("disk-full", full), ("slow-disk", disk::lacks_pace()), ("clock", clock)]
+    let damage = (voters(scene).len() < 3).then_some("fewer than three nodes can vote");
+    [
+        ("disk-full", full),
+        ("slow-disk", disk::lacks_pace()),
+        ("clock", clock),
+        ("damage-log", damage),
+    ]
+}
+
+/// The nodes that can vote.
+fn voters(scene: &Scene) -> Vec<NodeName> {
+    let places = scene.nodes.iter().filter(|place| place.tiers != "edge");
+    places.map(|place| place.name.clone()).collect()
 }
 
 /// The faults that are left out of schedules for this scene, with the reasons.
@@ -145,7 +169,13 @@ fn aim(kind: &str, scene: &Scene, dice: &mut StdRng) -> (Fault, Vec<NodeName>) {
         }
         "slow" => (Fault::Slow { delay_ms: dice.random_range(50..400) }, any(dice, false)),
         "loss" => (Fault::Loss { percent: dice.random_range(1.0..15.0) }, any(dice, false)),
-        "disk-full" => (Fault::DiskFull, any(dice, false)),
+        "move" => (Fault::Move, any(dice, false)),
+        "move-voters" => (Fault::Move, voters(scene)),
+        "damage-log" => (Fault::DamageLog { delete: dice.random_bool(0.5) }, any(dice, true)),
+        "disk-full" => {
+            let voter = dice.random_bool(0.5);
+            (Fault::DiskFull, any(dice, voter))
+        }
         "slow-disk" => {
             let pace = Pace { operations: Some(dice.random_range(5..100)), bytes: None };
             (Fault::SlowDisk { pace }, any(dice, true))
@@ -155,5 +185,26 @@ fn aim(kind: &str, scene: &Scene, dice: &mut StdRng) -> (Fault, Vec<NodeName>) {
         "origin-error" => (Fault::OriginError, origin()),
         "origin-slow" => (Fault::OriginSlow { delay_ms: dice.random_range(100..2_000) }, origin()),
         _restart => (Fault::Restart, any(dice, false)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::topology::Topology;
+
+    fn hour_of(topology: &str) -> Vec<Step> {
+        let topology = Topology::load(Path::new(topology)).unwrap();
+        let scene = Scene::plan(&topology, Backend::Process, Path::new("state"));
+        Schedule::draw(&scene, 1, Duration::from_secs(3_600)).steps
+    }
+
+    #[test]
+    fn logs_are_damaged_one_at_a_time_and_only_beside_a_quorum() {
+        let is_damage = |step: &Step| step.fault.word() == "damage-log";
+        let damages: Vec<Step> = hour_of("three-regions").into_iter().filter(is_damage).collect();
+        assert!(damages.len() > 1 && damages.iter().all(|step| step.whom.len() == 1));
+        assert!(damages.windows(2).all(|two| two[1].at_ms - two[0].at_ms >= DAMAGES_APART_MS));
+        assert!(!hour_of("one-node").iter().any(is_damage));
     }
 }

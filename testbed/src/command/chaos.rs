@@ -116,7 +116,7 @@ fn tell(outcome: &Outcome, out: &std::path::Path) {
         memory_kib / 1_024
     ));
     if !outcome.left_out.is_empty() {
-        output::line(format!("not supported on this machine: {}", outcome.left_out.join("; ")));
+        output::line(format!("not possible here: {}", outcome.left_out.join("; ")));
     }
     for violation in violations.iter().take(SHOWN) {
         let at = violation.at_ms as f64 / 1_000.0;

@@ -37,6 +37,10 @@ enum Kind {
     Rolling,
     /// Like rolling, but start another build: --program.
     Upgrade,
+    /// SIGKILL, and start again at new addresses for peers, as restarted pods do.
+    Move,
+    /// SIGKILL, cut the files of the Raft log short, and start again; see --delete.
+    DamageLog,
     /// Fill the disks.
     DiskFull,
     /// Slow the disks down: --delay for each read and write, or --rate in bytes per second.
@@ -76,6 +80,9 @@ pub(crate) struct Arguments {
     /// For upgrade.
     #[arg(long, value_name = "FILE")]
     program: Option<PathBuf>,
+    /// For damage-log: delete the log instead.
+    #[arg(long)]
+    delete: bool,
 }
 
 /// The default delay.
@@ -101,6 +108,7 @@ fn rate(text: &str) -> Result<f64, String> {
 impl Arguments {
     /// The requested fault, or `None` to heal faults.
     fn fault(&self) -> anyhow::Result<Option<Fault>> {
+        ensure!(!self.delete || self.kind == Kind::DamageLog, "--delete is for damage-log");
         let fault = match self.kind {
             Kind::Heal => return Ok(None),
             Kind::Kill => Fault::Kill,
@@ -119,6 +127,8 @@ impl Arguments {
                 let program = self.program.clone().context("upgrade needs --program FILE")?;
                 Fault::Upgrade { program: std::path::absolute(program)? }
             }
+            Kind::Move => Fault::Move,
+            Kind::DamageLog => Fault::DamageLog { delete: self.delete },
             Kind::DiskFull => Fault::DiskFull,
             Kind::SlowDisk => Fault::SlowDisk { pace: self.pace()? },
             Kind::Clock => {

@@ -9,7 +9,7 @@ use http::StatusCode;
 use local::Origin;
 use model::NodeName;
 
-use super::Daemon;
+use super::{Daemon, Emulator};
 use crate::control::Active;
 use crate::disk;
 use crate::fault::Fault;
@@ -35,6 +35,10 @@ impl Daemon {
             return Err(error.context(format!("{} {name}", fault.word())));
         }
         if !fault.lasts() {
+            // Only now do targets start again, so that none meets another one as it was before.
+            for name in &whom {
+                self.mend(&fault, name).await?;
+            }
             return Ok(id);
         }
         self.active().insert(id, Active { id, fault, whom });
@@ -58,6 +62,12 @@ impl Daemon {
             match self.origins.contains_key(name) {
                 true => ensure!(origins, "{name} is an origin: {word} is for nodes"),
                 false => ensure!(nodes, "{name} is a node: {word} is for origins"),
+            }
+        }
+        if let Fault::DamageLog { .. } = fault {
+            for name in whom {
+                let is_edge = self.scene.node(name.as_str())?.tiers == "edge";
+                ensure!(!is_edge, "{name} is only an edge, and has no Raft log: name another tier");
             }
         }
         let only_origins = whom.iter().all(|name| self.origins.contains_key(name));
@@ -130,6 +140,18 @@ impl Daemon {
                 drop(processes);
                 self.roll_over(name).await
             }
+            Fault::Move => {
+                processes.kill(name).await?;
+                let place = processes.relocate(name).await?;
+                match &self.emulator {
+                    Emulator::Wires(wires) => Ok(wires.front(name, place.listen, place.mesh)?),
+                    Emulator::Tunnels(_) => Ok(()),
+                }
+            }
+            Fault::DamageLog { delete } => {
+                processes.kill(name).await?;
+                disk::damage_log(&self.scene.home(name), *delete)
+            }
             Fault::DiskFull => disk::fill(&self.scene.home(name)),
             Fault::SlowDisk { pace } => {
                 if let Some(why) = disk::lacks_pace() {
@@ -159,18 +181,20 @@ impl Daemon {
     async fn mend(&self, fault: &Fault, name: &NodeName) -> anyhow::Result<()> {
         let mut processes = self.processes.lock().await;
         match fault {
-            Fault::Kill if self.is_held("kill", name) => Ok(()),
+            Fault::Kill | Fault::Move | Fault::DamageLog { .. } if self.is_held("kill", name) => {
+                Ok(())
+            }
             Fault::Kill if self.origins.contains_key(name) => self.origin(name)?.open(),
-            Fault::Kill => processes.start(name).await,
+            Fault::Kill | Fault::Move | Fault::DamageLog { .. } => processes.start(name).await,
             Fault::Pause if !self.is_held("pause", name) => processes.thaw(name).await,
             Fault::DiskFull if !self.is_held("disk-full", name) => {
                 disk::free(&self.scene.home(name));
-                // The node may have given up since it could not write its log, so it is restarted.
-                processes.kill(name).await?;
-                match self.is_held("kill", name) {
-                    true => Ok(()),
-                    false => processes.start(name).await,
+                // A running node has to recover by itself; one may refuse to start on a full disk.
+                if !processes.failed_to_start_on_full_disk(name) {
+                    return Ok(());
                 }
+                processes.kill(name).await?;
+                processes.start(name).await
             }
             Fault::Clock { .. } => {
                 processes.set_clock(name, None)?;
