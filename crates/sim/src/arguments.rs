@@ -28,7 +28,7 @@ network and disks are simulated, and everything follows from one seed.
                             l0: many nodes, a quarter of an hour, simple models of both
   --profile P               how many faults: calm, ordinary, heavy, correlated or all; or one of the
                             special cases comeback, recovery, restarts, orders, outages, keys,
-                            moves, writes, sites
+                            moves, writes, sites, damage, addresses
                             (default: ordinary for one seed, all for many)
   --from A                  the first seed of many (default: 0)
   --mutant M                breaks this rule; --mutants lists the names
@@ -52,6 +52,8 @@ Guarantees:
   claims     never do two edges work on the order for one certificate at the same time
   extra      an origin that fails gets at most a fifth more requests than viewers send
   limit      an origin never has more requests in progress than it takes
+  identity   nobody answers Raft messages as an instance whose log is lost
+  roster     after the last fault, every roster has each node's present instance and address
 
 Faults stop when the viewers stop, and each run continues until the mesh has recovered. The special
 cases are for situations that are rare with random faults:
@@ -65,6 +67,9 @@ cases are for situations that are rare with random faults:
   orders     edges order certificates, and are cut off or paused for longer than their claims
              on the orders last (only l0)
   sites      forty sites without faults, of which one purges more than the mesh can record
+  damage     logs are deleted or corrupted, also while only one other voter has the last purges
+             (only l1)
+  addresses  some nodes, or all voters, come back at new addresses (only l1)
   moves      nodes leave and others join, while an origin takes only so many requests (only l0)
   writes     viewers change pages with POST, and read them again through the same edge
 
@@ -203,6 +208,9 @@ impl Said {
             if level == Level::L1 && profiles.contains(&profile) {
                 return Err(Misread::Value(flag, "--level l0".into()));
             }
+        }
+        if level == Level::L0 && profiles.iter().any(|profile| profile.changes_members()) {
+            return Err(Misread::Value("--profile damage or addresses", "--level l1".into()));
         }
         Ok(Arguments { wish, profiles, mutant: self.mutant, level })
     }

@@ -7,6 +7,7 @@
 mod moves;
 mod recovery;
 mod restarts;
+mod returns;
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -32,6 +33,9 @@ pub(crate) async fn reign(stage: Arc<Stage>, mut dice: Dice, until: Duration) {
         Profile::Calm | Profile::Sites => return,
         Profile::Comeback => return come_back(&stage, &mut dice, until).await,
         Profile::Recovery => return recovery::reign(&stage, &mut dice, until).await,
+        Profile::Damage | Profile::Addresses => {
+            return returns::reign(&stage, &mut dice, until).await;
+        }
         Profile::Restarts => return restarts::reign(&stage, &mut dice, until).await,
         Profile::Ordinary | Profile::Outages | Profile::Moves | Profile::Writes => {
             (800, 3_000, strike)

@@ -19,6 +19,8 @@ pub(crate) mod limit;
 pub(crate) mod revoked;
 pub(crate) mod recorded;
 pub(crate) mod own_writes;
+pub(crate) mod identity;
+pub(crate) mod roster;
 mod places;
 
 use std::fmt;
@@ -70,11 +72,15 @@ pub enum Promise {
     Recorded,
     /// I9: after a process has answered a `POST`, it serves nothing from before the change.
     OwnWrites,
+    /// Nobody answers Raft messages as an instance whose log is lost.
+    Identity,
+    /// Once faults stop, every roster has the present instance and address of every node.
+    Roster,
 }
 
 impl Promise {
     /// All promises.
-    pub const ALL: [Promise; 18] = [
+    pub const ALL: [Promise; 20] = [
         Promise::Fenced,
         Promise::Stops,
         Promise::Monotonic,
@@ -93,6 +99,8 @@ impl Promise {
         Promise::Revoked,
         Promise::Recorded,
         Promise::OwnWrites,
+        Promise::Identity,
+        Promise::Roster,
     ];
 
     /// The checker's name.
@@ -116,6 +124,8 @@ impl Promise {
             Promise::Revoked => "revoked",
             Promise::Recorded => "recorded",
             Promise::OwnWrites => "own_writes",
+            Promise::Identity => "identity",
+            Promise::Roster => "roster",
         }
     }
 
@@ -139,6 +149,8 @@ impl Promise {
             Promise::Revoked => revoked::check(case),
             Promise::Recorded => recorded::check(case),
             Promise::OwnWrites => own_writes::check(case),
+            Promise::Identity => identity::check(case),
+            Promise::Roster => roster::check(case),
         }
     }
 }

@@ -305,6 +305,12 @@ pub(crate) struct Records {
     pub(crate) uses: Vec<Use>,
     /// The requests in progress at the preferred origin.
     pub(crate) crowd: Crowd,
+    /// The instances whose log was damaged.
+    pub(crate) lost_logs: Vec<model::Instance>,
+    /// Answers to Raft messages for those.
+    pub(crate) impostors: Vec<Impostor>,
+    /// The instance and address of every node at the end.
+    pub(crate) members: Vec<model::Member>,
     /// The number of killed nodes.
     pub(crate) kills: usize,
     /// The number of cut links.
@@ -355,6 +361,17 @@ impl Records {
             }
         }
     }
+}
+
+/// An answer to a Raft message for an instance whose log is lost.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Impostor {
+    /// When it arrived.
+    pub(crate) at: Duration,
+    /// The node that answered.
+    pub(crate) node: usize,
+    /// The instance that the message was for.
+    pub(crate) instance: model::Instance,
 }
 
 /// The records during the run.

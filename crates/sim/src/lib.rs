@@ -203,8 +203,9 @@ async fn play(stage: Arc<Stage>, mut dice: Dice) {
     operators::work(stage.clone(), work, until).await;
     stage.setting.clock.sleep(stage.setting.scenario.rest).await;
     let last = samples(&stage);
+    let members = (0..nodes).map(|node| stage.network.member(node)).collect();
     let mut records = stage.setting.history.write();
-    records.last = last;
+    (records.last, records.members) = (last, members);
 }
 
 /// The pause between two checks for nodes without a lease.

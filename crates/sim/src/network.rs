@@ -11,16 +11,15 @@ mod pipe;
 mod answer;
 mod peers;
 mod datagrams;
+mod machines;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use adapters::RaftGroup;
-use bytes::Bytes;
-use futures_util::StreamExt;
 use membership::{Gossip, Neighbours};
-use model::{Instance, Member, NodeName};
+use model::{Instance, NodeName};
 use serve::Members;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -32,8 +31,9 @@ use crate::setting::Setting;
 pub use meter::{Flow, Traffic, Volume};
 pub(crate) use peers::Caller;
 
+use machines::Machine;
 use meter::{Meter, Side, Speech};
-use pipe::{Broken, Pipe, Reader, Writer};
+use pipe::{Pipe, Reader, Writer};
 
 /// How long a connection may be silent, as in the real transport.
 const SILENCE: Duration = model::limits::SILENCE;
@@ -141,6 +141,7 @@ struct State {
     cuts: BTreeMap<Way, Spell>,
     slow: BTreeMap<Way, Spell>,
     listeners: BTreeMap<usize, Listener>,
+    machines: Vec<Machine>,
     pipes: Vec<Weak<Pipe>>,
     /// Broken connections that were not opened again.
     broken: BTreeSet<Way>,
@@ -155,6 +156,7 @@ impl Network {
             cuts: BTreeMap::new(),
             slow: BTreeMap::new(),
             listeners: BTreeMap::new(),
+            machines: setting.scenario.members.iter().map(Machine::new).collect(),
             pipes: Vec::new(),
             broken: BTreeSet::new(),
         };
@@ -194,6 +196,7 @@ impl Network {
         let now = self.setting.now();
         let mut state = self.lock();
         let gone = state.listeners.remove(&node);
+        state.machines[node].addresses = Default::default();
         let broken = state.pipes_where(|way| way.touches(node));
         let found_out = |_: &_| now + state.dice.millis(5..=1_500);
         let found_out: Vec<Duration> = broken.iter().map(found_out).collect();
@@ -231,8 +234,7 @@ impl Network {
             let real = state.listeners.get(&way.from).and_then(|one| one.real.clone());
             drop(state);
             if let Some(Real { neighbours, .. }) = real {
-                let Member { name, instance, .. } = &self.setting.scenario.members[way.to];
-                neighbours.trust(name, *instance);
+                neighbours.trust(self.setting.name(way.to), self.instance(way.to));
             }
         }
     }
@@ -321,6 +323,10 @@ impl Network {
     /// A dead process refuses; on a cut link there is no answer.
     async fn dial(self: &Arc<Self>, way: Way, call: Call) -> Result<Line, Unreached> {
         let now = self.setting.now();
+        if self.is_misdirected(way) {
+            self.setting.clock.sleep(SILENCE).await;
+            return Err(Unreached::Silent);
+        }
         let cut = self.lock().cut(way, now);
         if let Some(cut) = cut {
             let given_up = now + SILENCE;
@@ -340,21 +346,8 @@ impl Network {
         let line = Line { out: said, back: heard };
         self.setting.clock.spawn(owner, answer::take(listener, caller, call, line));
         self.find(way);
+        self.introduce(way);
         Ok(Line { out, back })
-    }
-
-    /// Sends a Raft message and returns the answer.
-    pub(crate) async fn raft(
-        self: Arc<Self>,
-        way: Way,
-        message: Bytes,
-    ) -> Result<Bytes, Unreached> {
-        let broken = |_: Broken| Unreached::Broken;
-        let me = self.setting.scenario.members[way.from].instance;
-        let Line { out, mut back } = self.dial(way, Call::Raft(me)).await?;
-        out.send(message).await.map_err(broken)?;
-        out.finish();
-        back.next().await.unwrap_or(Err(Broken::Off)).map_err(broken)
     }
 
     /// Records a frame in the trace.
@@ -394,6 +387,9 @@ impl State {
 
 #[cfg(test)]
 mod tests {
+    use bytes::Bytes;
+    use futures_util::StreamExt;
+
     use super::*;
     use crate::executor::{Budget, Clock, Order};
     use crate::history::History;

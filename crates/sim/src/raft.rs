@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use adapters::Applied;
 use bytes::Bytes;
-use consensus::{Claim, Group, Machine, MemoryDisk, Options, Unreachable};
+use consensus::{Claim, ConsensusError, Group, Machine, MemoryDisk, Options, Unreachable};
 use follow::Replica;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either, select};
-use model::{Instance, LogPosition};
+use model::{Instance, LogPosition, Member};
 
 use crate::executor::Owner;
 use crate::network::{Network, Unreached, Way};
@@ -36,17 +36,19 @@ pub(crate) struct Station {
 }
 
 /// Opens the Raft group of a new process, with the content of `disk`.
-pub(crate) async fn open(station: &Station, disk: &MemoryDisk) -> Group {
-    let scenario = &station.setting.scenario;
-    let (me, timings) = (scenario.members[station.node].instance, scenario.timings);
-    let options = Options { directory: PathBuf::from("memory"), me, claim: Claim::New, timings };
+pub(crate) async fn open(
+    station: &Station,
+    disk: &MemoryDisk,
+    claim: Claim,
+) -> Result<Group, ConsensusError> {
+    let (me, timings) = (station.network.instance(station.node), station.setting.scenario.timings);
+    let options = Options { directory: PathBuf::from("memory"), me, claim, timings };
     let Station { setting, node, replica, .. } = station.clone();
     let witness = move |first: LogPosition, entries: &[Bytes]| {
         setting.history.write().agree(setting.now(), node, (first, entries));
     };
     let machine = Arc::new(Witnessed { applied: Applied(replica), witness });
-    let group = Group::open_in_memory(disk, options, machine, Arc::new(Wires(station.clone())));
-    group.await.expect("a disk in memory holds what this build wrote")
+    Group::open_in_memory(disk, options, machine, Arc::new(Wires(station.clone()))).await
 }
 
 /// The replica for the Raft group, with a witness that records what is applied.
@@ -92,16 +94,15 @@ impl consensus::Network for Wires {
         let Station { setting, network, node, owner, replica } = self.0.clone();
         async move {
             setting.clock.going(owner).await;
-            let listed = replica.state().roster().any(|member| member.instance == to);
-            let members = &setting.scenario.members;
-            let place = members.iter().position(|member| member.instance == to);
-            let Some(place) = place.filter(|_| listed) else {
+            let listed = |member: &Member| (member.instance == to).then(|| member.name.clone());
+            let name = replica.state().roster().find_map(listed);
+            let Some(place) = name.and_then(|name| network.place_of(&name)) else {
                 return Err(Unreachable::new(to, "not in the roster"));
             };
             if !network.is_run_by(node, owner) {
                 return Err(Unreachable::new(to, Unreached::Refused));
             }
-            let call = network.raft(Way { from: node, to: place }, message).boxed();
+            let call = network.raft((Way { from: node, to: place }, to), message).boxed();
             let answer = match select(call, setting.clock.sleep(deadline)).await {
                 Either::Left((answer, _)) => answer.map_err(|why| Unreachable::new(to, why)),
                 Either::Right(_) => Err(Unreachable::new(to, "no answer in time")),

@@ -139,6 +139,8 @@ impl Scenario {
             | Profile::Restarts
             | Profile::Orders
             | Profile::Writes
+            | Profile::Damage
+            | Profile::Addresses
             | Profile::Keys => Stumbles { refused: 1, cut: 3 },
             Profile::Heavy => Stumbles { refused: 3, cut: 8 },
         };
@@ -154,12 +156,13 @@ impl Scenario {
         let (open_for, rest) = match (level, profile) {
             (Level::L0, _) => (860, 40),
             (Level::L1, Profile::Recovery) => (90, 20),
+            (Level::L1, Profile::Damage | Profile::Addresses) => (135, 20),
             (Level::L1, _) => (12, 20),
         };
         Scenario {
             level,
             profile,
-            pace: Pace::of(level, lease_ms),
+            pace: Pace::of(level, profile, lease_ms),
             rates: members.iter().map(|_| rate(profile, dice)).collect(),
             places: members.iter().map(place).collect(),
             members,
@@ -283,6 +286,8 @@ fn rate(profile: Profile, dice: &mut Dice) -> f64 {
         | Profile::Outages
         | Profile::Moves
         | Profile::Writes
+        | Profile::Damage
+        | Profile::Addresses
         | Profile::Keys => dice.within(900..=1_100) as f64 / 1_000.0,
     }
 }

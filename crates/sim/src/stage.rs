@@ -7,6 +7,7 @@
 mod disks;
 mod farewells;
 mod losses;
+mod rejoining;
 mod sweep;
 mod under;
 mod voters;
@@ -34,7 +35,7 @@ use crate::mutants::{Dress, Mutant, without_map};
 use crate::network::{Caller, Listener, Network, Real};
 use crate::orders;
 use crate::origin::{Origin, Road};
-use crate::raft::{self, Station};
+use crate::raft::Station;
 use crate::scenario::{Caches, Level, Profile, Shelves};
 use crate::setting::Setting;
 use crate::store::{self, Watched};
@@ -171,10 +172,10 @@ impl Stage {
     pub(crate) async fn start(&self, node: usize) {
         let owner = Owner(self.owners.fetch_add(1, Ordering::Relaxed));
         let (setting, network) = (self.setting.clone(), self.network.clone());
-        let station = Station { setting, network, node, owner, replica: Arc::default() };
+        let mut station = Station { setting, network, node, owner, replica: Arc::default() };
         let under = match &self.fakes {
             Some(fakes) => fakes.open(&station),
-            None => self.open(&station).await,
+            None => self.open(&mut station).await,
         };
         let recovered = self.disks[node].shelf.recover(&station.replica);
         debug_assert!(recovered.is_ok(), "a disk holds what this build wrote: {recovered:?}");
@@ -183,13 +184,12 @@ impl Stage {
     }
 
     /// Opens the real Raft group and gossip.
-    async fn open(&self, station: &Station) -> Under {
+    async fn open(&self, station: &mut Station) -> Under {
         let disks = &self.disks[station.node];
-        let disk = disks.raft().clone();
+        let raft = Arc::new(RaftGroup::new(self.open_log(station).await));
         if self.mutant == Some(Mutant::Amnesia) {
-            *disks.relapse() = Some(disk.copy());
+            *disks.relapse() = Some(disks.raft().copy());
         }
-        let raft = Arc::new(RaftGroup::new(raft::open(station, &disk).await));
         let gossip = gossip::start(station);
         let neighbours = Arc::new(Neighbours::new(gossip.clone(), station.replica.clone()));
         Under {
@@ -245,6 +245,9 @@ impl Stage {
             let ordering = async move { follow::order_certificates(&follow, &client).await };
             clock.spawn(owner, ordering);
         }
+        if scenario.profile.changes_members() {
+            clock.spawn(owner, rejoining::stay_listed(station, process.follow.clone()));
+        }
         if scenario.has_limit() {
             clock.spawn(owner, serve::tend(world.clone()));
         }
@@ -256,7 +259,7 @@ impl Stage {
     fn process_of(&self, station: &Station, host: &Arc<Host>, under: &Under) -> Process {
         let Station { setting, network, node, owner, replica } = station.clone();
         let Setting { scenario, .. } = &*setting;
-        let Member { name, instance, region, tiers, .. } = scenario.members[node].clone();
+        let Member { name, instance, region, tiers, .. } = network.member(node);
         let left = *self.disks[node].last_lease();
         let last_lease = left.map(|left| serve::Host::now(&**host).plus(left));
         let dress = Dress { mutant: self.mutant, node, replica: replica.clone(), last_lease };

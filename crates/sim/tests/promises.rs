@@ -54,6 +54,16 @@ fn a_process_that_a_recovery_has_forgotten_holds_a_lease_again() {
 }
 
 #[test]
+fn a_mesh_whose_logs_are_damaged_keeps_every_promise() {
+    good("--seeds 2 --profile damage");
+}
+
+#[test]
+fn a_mesh_whose_nodes_come_back_at_new_addresses_keeps_every_promise() {
+    good("--seeds 2 --profile addresses");
+}
+
+#[test]
 fn a_node_that_is_back_behind_its_own_word_keeps_every_promise() {
     good("1 --level l0 --profile restarts");
 }

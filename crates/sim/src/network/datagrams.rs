@@ -18,20 +18,22 @@ impl Network {
         to: SocketAddr,
         datagram: Bytes,
     ) {
-        let members = &self.setting.scenario.members;
-        let place = members.iter().position(|member| member.address == to);
+        let place = self.node_at(to);
         let able = self.is_run_by(from, owner) && !self.setting.clock.is_stopped(owner);
         let Some(to) = place.filter(|_| able) else { return };
         let way = Way { from, to };
         self.trace(way, &datagram);
         self.meter.count(way, Traffic::Gossip, datagram.len());
         let Some(arrival) = self.arrival(way) else { return };
-        let (network, sender) = (self.clone(), members[from].address);
+        let (network, sender) = (self.clone(), self.address(from));
         self.setting.clock.spawn(Owner::WORLD, async move {
             network.setting.clock.sleep_until(arrival).await;
             let listener = network.lock().listeners.get(&to).cloned();
             let Some(Listener { owner, real: Some(real), .. }) = listener else { return };
             network.setting.clock.going(owner).await;
+            if network.address(from) == sender {
+                network.introduce(way);
+            }
             real.gossip.deliver(sender, datagram);
         });
     }

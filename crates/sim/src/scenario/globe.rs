@@ -84,7 +84,7 @@ impl Scenario {
             places: kinds.iter().map(|(region, ..)| *region).collect(),
             members,
             delays: (0..globe.regions).map(row).collect(),
-            pace: Pace::of(globe.level, TIMES.lease_ms),
+            pace: Pace::of(globe.level, Profile::Calm, TIMES.lease_ms),
             times: TIMES,
             timings: Timings::wan(),
             early_purges: EarlyPurges::Heard,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use control::lease::wait_for;
 
-use super::Level;
+use super::{Level, Profile};
 
 /// The pace of a run.
 #[derive(Clone, Copy, Debug)]
@@ -26,9 +26,9 @@ pub(crate) struct Pace {
 
 impl Pace {
     /// The pace of runs at `level` in a mesh with leases of so many milliseconds.
-    pub(crate) fn of(level: Level, lease_ms: u32) -> Pace {
+    pub(crate) fn of(level: Level, profile: Profile, lease_ms: u32) -> Pace {
         let lease = Duration::from_millis(u64::from(lease_ms));
-        match level {
+        let pace = match level {
             Level::L0 => Pace {
                 viewers_ms: 700,
                 changes_ms: 5_000,
@@ -45,6 +45,11 @@ impl Pace {
                 looks: Duration::from_millis(500),
                 patience: wait_for(lease) + Duration::from_secs(3),
             },
+        };
+        match profile.changes_members() {
+            // These runs are ten times as long as other short ones.
+            true => Pace { viewers_ms: 700, looks: Duration::from_secs(5), ..pace },
+            false => pace,
         }
     }
 }

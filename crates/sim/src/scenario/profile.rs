@@ -35,6 +35,10 @@ pub enum Profile {
     Writes,
     /// Directed: many sites without faults, of which one purges in bulk.
     Sites,
+    /// Directed: logs are deleted or corrupted, also when only one other voter has the last purges.
+    Damage,
+    /// Directed: some nodes or all voters come back at new addresses.
+    Addresses,
 }
 
 impl Profile {
@@ -42,7 +46,7 @@ impl Profile {
     pub const ALL: [Profile; 4] =
         [Profile::Calm, Profile::Ordinary, Profile::Heavy, Profile::Correlated];
     /// The profiles with one fixed course of events, which random faults would cause too rarely.
-    pub const DIRECTED: [Profile; 9] = [
+    pub const DIRECTED: [Profile; 11] = [
         Profile::Comeback,
         Profile::Recovery,
         Profile::Restarts,
@@ -52,7 +56,15 @@ impl Profile {
         Profile::Sites,
         Profile::Moves,
         Profile::Writes,
+        Profile::Damage,
+        Profile::Addresses,
     ];
+
+    /// Whether nodes come back as other instances or at other addresses. That needs the real Raft
+    /// group and gossip.
+    pub const fn changes_members(self) -> bool {
+        matches!(self, Profile::Damage | Profile::Addresses)
+    }
 
     /// Whether its runs have no faults.
     pub(crate) const fn is_calm(self) -> bool {
@@ -75,6 +87,8 @@ impl Profile {
             Profile::Sites => "sites",
             Profile::Moves => "moves",
             Profile::Writes => "writes",
+            Profile::Damage => "damage",
+            Profile::Addresses => "addresses",
         }
     }
 }

@@ -25,6 +25,8 @@ pub(super) struct Disks {
     pub(super) cache: Arc<store::Memory>,
     /// Whether they came in place of lost ones, after the mesh was formed.
     pub(super) are_new: AtomicBool,
+    /// Whether the node's instance has been used with a log.
+    pub(super) is_instance_used: AtomicBool,
 }
 
 impl Disks {
@@ -37,17 +39,24 @@ impl Disks {
             last_lease: Mutex::default(),
             cache: Arc::new(store::Memory::new(entries_max)),
             are_new: AtomicBool::new(false),
+            is_instance_used: AtomicBool::new(false),
         }
     }
 
     /// Deletes everything.
     pub(super) fn wipe(&self) {
-        *self.raft() = MemoryDisk::default();
-        *self.relapse() = None;
-        self.shelf.wipe();
+        self.give_up_log();
         *self.last_lease() = None;
         self.cache.wipe();
         self.are_new.store(true, Ordering::Relaxed);
+    }
+
+    /// Deletes the log, and forgets that it had an instance.
+    pub(super) fn give_up_log(&self) {
+        *self.raft() = MemoryDisk::default();
+        *self.relapse() = None;
+        self.shelf.wipe();
+        self.is_instance_used.store(false, Ordering::Relaxed);
     }
 
     pub(super) fn last_lease(&self) -> MutexGuard<'_, Option<Duration>> {

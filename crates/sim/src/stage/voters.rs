@@ -24,7 +24,7 @@ impl Stage {
             (None, None) => Vec::new(),
             (None, Some(Real { raft, .. })) => {
                 let voters = raft.group.role().voters;
-                let votes = |node: &usize| voters.contains(&members[*node].instance);
+                let votes = |node: &usize| voters.contains(&self.network.instance(*node));
                 (0..members.len()).filter(votes).collect()
             }
         }
