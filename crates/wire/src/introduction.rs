@@ -38,7 +38,7 @@ impl LogSummary {
 }
 
 impl Introduction {
-    /// Encodes `greeting`, a hello or its answer, and `introduction` after it if `form` allows that.
+    /// Encodes `greeting`, a hello or its answer, and then `introduction` if `form` allows that.
     pub(crate) fn after(
         greeting: &impl Serialize,
         form: Form,

@@ -33,8 +33,8 @@ pub(crate) fn read(directory: &Path) -> anyhow::Result<Option<Instance>> {
             Ok(number) if number > 0 => Ok(Some(Instance(number))),
             _ => {
                 bail!(
-                    "{}: expected 16 hex digits. Move `raft` and `instance` out of {place}, and start \
-                     the node again",
+                    "{}: expected 16 hex digits. Move `raft` and `instance` out of {place}, \
+                     and start the node again",
                     file.display()
                 )
             }

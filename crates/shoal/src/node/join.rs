@@ -26,6 +26,8 @@ const SEED_TIMEOUT: Duration = Duration::from_secs(2);
 const LISTEN: Duration = Duration::from_secs(4);
 /// It does not wait if its certificate is younger than this: then it is most likely new.
 const NEW_CERTIFICATE: Duration = Duration::from_secs(600);
+/// How long a former member waits for the mesh to notice that its last process is gone.
+const PREDECESSOR: Duration = Duration::from_secs(30);
 
 /// How this node enters a mesh.
 pub(super) struct Entrance {
@@ -37,6 +39,8 @@ pub(super) struct Entrance {
     pub(super) me: Member,
     /// The nodes through which it joins.
     pub(super) seeds: Seeds,
+    /// Whether it was a member before, so that whoever has its name is most likely itself.
+    pub(super) was_member: bool,
     /// Its Raft group.
     pub(super) raft: Arc<RaftGroup>,
     /// The lease and recheck times, if it forms the mesh.
@@ -77,7 +81,8 @@ impl Entrance {
             me.name
         );
         let (mesh, me, raft) = (mesh.clone(), me.clone(), raft.clone());
-        Ok(Entrance { bootstrap, mesh, me, seeds, raft, times: config.times })
+        let was_member = member.is_some() || !seeds.remembered.is_empty();
+        Ok(Entrance { bootstrap, mesh, me, seeds, was_member, raft, times: config.times })
     }
 }
 
@@ -104,7 +109,7 @@ async fn is_first(seeds: &mut Seeds, foundation: &Foundation) -> anyhow::Result<
 
 /// Adds this node to the roster, or updates its entry. Returns when it is removed from the roster.
 pub(super) async fn enter(entrance: Entrance, follow: Arc<Follow>) -> anyhow::Result<()> {
-    let Entrance { bootstrap, mesh, me, seeds, raft, times } = entrance;
+    let Entrance { bootstrap, mesh, me, seeds, was_member, raft, times } = entrance;
     if bootstrap {
         raft.found().await?;
         form(&mesh, &me, &follow, times).await?;
@@ -113,7 +118,7 @@ pub(super) async fn enter(entrance: Entrance, follow: Arc<Follow>) -> anyhow::Re
     }
     catch_up(&me, &raft.group, &follow).await;
     let greeting = seeds.greet(&follow);
-    let joining = join(&me, &raft.group, &follow);
+    let joining = join(&me, was_member, &raft.group, &follow);
     tokio::select! {
         biased;
         joined = joining => joined?,
@@ -152,7 +157,8 @@ async fn catch_up(me: &Member, group: &Group, follow: &Follow) {
     }
 }
 
-async fn join(me: &Member, group: &Group, follow: &Follow) -> anyhow::Result<()> {
+async fn join(me: &Member, was_member: bool, group: &Group, follow: &Follow) -> anyhow::Result<()> {
+    let mut taken_since = None;
     loop {
         let is_listed = follow.replica.state().member(&me.name) == Some(me);
         // A former voter from an ended epoch must not vote again, so it does not join; `succession`
@@ -166,6 +172,13 @@ async fn join(me: &Member, group: &Group, follow: &Follow) -> anyhow::Result<()>
             Ok(receipt) => {
                 tracing::info!(position = %receipt.progressed.position, "joined the mesh");
                 return Ok(());
+            }
+            Err(SubmitError::Refused(Refusal::NameTaken { .. }))
+                if was_member
+                    && Machine.now().since(*taken_since.get_or_insert(Machine.now()))
+                        < PREDECESSOR =>
+            {
+                tracing::info!("the mesh still counts this node's last process as alive");
             }
             Err(SubmitError::Refused(refusal)) => return Err(refusal.into()),
             Err(SubmitError::Unacceptable(reason)) => {
