@@ -11,7 +11,6 @@ mod traffic;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use adapters::{outdated, succession};
@@ -44,6 +43,7 @@ use crate::mesh::certify::Certifier;
 use crate::mesh::directory::Directory;
 use crate::mesh::origins::{self, Observer};
 use crate::mesh::routing::Routing;
+use crate::node::certificate_wait::CertificateWait;
 use crate::node::foundation::Foundation;
 use crate::node::renewal::Papers;
 use crate::node::services::Services;
@@ -68,8 +68,7 @@ pub(crate) struct AdminBackend {
     directory: Arc<Directory>,
     vault: Arc<Vault>,
     delivery: Arc<ArcSwapOption<Delivery>>,
-    /// Whether this node has once had the certificates of the mesh.
-    had_certificates: AtomicBool,
+    certificate_wait: Arc<CertificateWait>,
     links: Links,
     observer: Arc<Observer>,
     caches: Arc<Caches>,
@@ -94,7 +93,7 @@ impl AdminBackend {
             directory: foundation.directory.clone(),
             vault: services.vault.clone(),
             delivery: services.delivery.clone(),
-            had_certificates: AtomicBool::new(false),
+            certificate_wait: services.certificate_wait.clone(),
             links: foundation.links.clone(),
             observer: services.observer.clone(),
             caches: services.caches.clone(),
@@ -311,7 +310,7 @@ impl admin::Backend for AdminBackend {
         if !self.follow.is_caught_up() {
             return waiting(fault.as_deref().unwrap_or("catching up with the log"));
         }
-        match (certificates::readiness(self, &state), fault) {
+        match (certificates::readiness(self), fault) {
             (Readiness::Ready, None) => {}
             (Readiness::Ready | Readiness::Impaired(_), Some(fault)) => {
                 return Readiness::Impaired(fault);

@@ -8,6 +8,7 @@ mod allocator;
 mod background;
 mod belonging;
 mod cache_shares;
+pub(crate) mod certificate_wait;
 mod certificates;
 pub(crate) mod directory;
 pub(crate) mod foundation;

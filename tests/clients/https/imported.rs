@@ -83,9 +83,20 @@ fn a_new_edge_is_ready_only_once_it_has_the_certificates() {
             Ok(())
         })
         .await?;
+        let is_routed = async |expected: bool| {
+            let words = ["route", "127.0.0.1", "--distribution=shop"];
+            let said = shoal_at(probed, &words).await?.out;
+            let is_named =
+                said.lines().any(|line| line.contains(" edge-eu-2 ") && line.contains(" ms"));
+            ensure!(said.contains("viewers in") && is_named == expected, "{said}");
+            Ok(())
+        };
+        eventually("the DNS does not name it", async || is_routed(false).await).await?;
         stage.mesh.node(&holder).resume()?;
         stage.mesh.ready(&new).await?;
         ensure!(stage.mesh.node(&new).log()?.contains("certificate served"), "ready too early");
+        stage.kill(&holder).await?;
+        eventually("the DNS names it", async || is_routed(true).await).await?;
 
         stage.kill(&voter).await?;
         ensure!(readyz().await?.status == 200, "not ready without a quorum");

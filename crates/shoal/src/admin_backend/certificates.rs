@@ -1,7 +1,6 @@
 //! Certificates that operators import, and the state of all that the mesh distributes.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use admin::Readiness;
@@ -20,9 +19,6 @@ use crate::node::vault::{Vault, VaultError};
 /// How often and with which pause an import is tried while edges draw a new vault.
 const ATTEMPTS: usize = 20;
 const PAUSE: Duration = Duration::from_millis(250);
-
-const NO_KEY: &str = "waiting for the key to the certificates, which takes a quorum and another \
-    edge with HTTPS. If none will return, remove them with `shoal delete node`";
 
 /// Checks a certificate and its private key, seals the key, and puts both into the log.
 pub(super) async fn import(
@@ -71,26 +67,14 @@ pub(super) async fn order_from(
     follow::submit(follow, Machine.new_id(), command, level, patience).await
 }
 
-/// Whether this node can serve the certificates in `state`.
-///
-/// It waits for them only once: otherwise each import would take all edges out of their load
-/// balancers at the same moment. Nor does it wait for certificates that are still to be ordered,
-/// have expired or have lost their key, since the CA must reach it to issue new ones.
-pub(super) fn readiness(backend: &AdminBackend, state: &State) -> Readiness {
-    if !backend.vault.is_for_edge() {
-        return Readiness::Ready;
+/// Whether this node can serve the certificates of the mesh.
+pub(super) fn readiness(backend: &AdminBackend) -> Readiness {
+    let AdminBackend { certificate_wait, follow, vault, .. } = backend;
+    let delivery = backend.delivery.load_full();
+    if let Some(reason) = certificate_wait.reason(follow, vault, delivery.as_deref()) {
+        return Readiness::Waiting(reason.to_owned());
     }
-    let delivery = backend.delivery.load_full().unwrap_or_default();
-    if !backend.had_certificates.load(Relaxed) && state.certificates().next().is_some() {
-        if backend.vault.awaits_key(state) {
-            return Readiness::Waiting(NO_KEY.to_owned());
-        }
-        if delivery.as_of < state.vault().version() {
-            return Readiness::Waiting("loading the certificates".to_owned());
-        }
-    }
-    backend.had_certificates.store(true, Relaxed);
-    match &delivery.lacking[..] {
+    match &delivery.unwrap_or_default().lacking[..] {
         [] => Readiness::Ready,
         [first, more @ ..] => Readiness::Impaired(format!(
             "it cannot serve the certificate {first}{}: see `shoal get certificates`",

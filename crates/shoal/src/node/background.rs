@@ -122,6 +122,8 @@ fn counted(
     let measurements = routing.measurements.clone();
     let delivery = delivery.clone();
     let (world, journal, canary) = (world.clone(), journal.clone(), canary.clone());
+    let (follow, vault) = (services.follow.clone(), services.vault.clone());
+    let certificate_wait = services.certificate_wait.clone();
     move |facts| {
         (facts.http, facts.admin, facts.protocol) = (Some(http), Some(admin), Some(protocol));
         facts.certificate_expires = Some(papers.expires());
@@ -135,6 +137,10 @@ fn counted(
         let (samples, violations) = canary.counts();
         facts.canary = wire::gossip::Canary { samples, violations };
         measurements.publish(facts);
+        // Without addresses, no DNS answer names this edge.
+        if certificate_wait.reason(&follow, &vault, facts.certificates.as_ref()).is_some() {
+            facts.front.iter_mut().for_each(|front| front.addresses.clear());
+        }
     }
 }
 

@@ -33,6 +33,7 @@ use crate::mesh::exchange::Exchange;
 use crate::mesh::gossip::Datagrams;
 use crate::mesh::origins::Observer;
 use crate::mesh::routing::Routing;
+use crate::node::certificate_wait::CertificateWait;
 use crate::node::foundation::Foundation;
 use crate::node::keyring::Keyring;
 use crate::node::seeds;
@@ -88,6 +89,8 @@ pub(crate) struct Services {
     pub(crate) vault: Arc<Vault>,
     /// Which of the mesh's certificates this node serves, if it has a port for HTTPS.
     pub(crate) delivery: Arc<ArcSwapOption<Delivery>>,
+    /// Whether it still waits for them.
+    pub(crate) certificate_wait: Arc<CertificateWait>,
 }
 
 impl Services {
@@ -149,7 +152,6 @@ impl Services {
         foundation.dispatcher.connect_routing(routing.clone());
         let certifier = Arc::new(certifier(config, foundation, &follow, &neighbours)?);
         foundation.dispatcher.connect_certifier(certifier.clone());
-        let picked = Mutex::new(Some(picked));
         let vault = Arc::new(vault(config, foundation, &follow, &neighbours)?);
         Ok(Services {
             gossip,
@@ -163,10 +165,11 @@ impl Services {
             observer,
             caches,
             routing,
-            picked,
+            picked: Mutex::new(Some(picked)),
             certifier,
             vault,
             delivery: Arc::default(),
+            certificate_wait: Arc::default(),
         })
     }
 }

@@ -159,7 +159,7 @@ fn elaborate() -> Value {
     written["default_cache_behavior"]["cache_policy"]["collapse_timeout_ms"] = json!(250);
     written["default_cache_behavior"]["cache_policy"]["viewer_cache_control"] = json!("ignore");
     written["price_class"] = json!("PriceClass_100");
-    written["cache_share"] = json!({ "disk_max_percent": 40 });
+    written["cache_share"] = json!({ "disk_min_percent": 5, "disk_max_percent": 40 });
     written["default_cache_behavior"]["trusted_key_groups"] = json!(["players"]);
     written["default_cache_behavior"]["field_level_encryption"] = json!("payment");
     written["default_cache_behavior"]["real_time_log_config"] = json!("live");
