@@ -9,6 +9,8 @@
 //! dirty pages, so a later success proves nothing. A database that does not open is never deleted
 //! or repaired.
 
+mod rewrite;
+
 use std::fs::{self, File, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -24,6 +26,8 @@ use crate::mark::Mark;
 use crate::medium::{Medium, MemoryDisk};
 use crate::tree::Tree;
 
+/// The directory of the database.
+const HOME: &str = "sled";
 /// sled's page cache; its own default is 1 GB.
 const CACHE_BYTES: u64 = 32 * 1024 * 1024;
 /// Callers that may wait for one sync: every proposal in flight, the vote, the journal, and a
@@ -64,6 +68,7 @@ pub(crate) struct Files {
 struct Open {
     db: sled::Db,
     log: File,
+    is_new: bool,
     _lock: File,
 }
 
@@ -145,13 +150,18 @@ impl Disk {
 
     /// When the database file was created, since 1970, if the file system records that.
     pub(crate) fn created(&self) -> Option<Duration> {
-        let created = self.files.open.as_ref()?.log.metadata().ok()?.created().ok()?;
-        created.duration_since(UNIX_EPOCH).ok()
+        created(&self.files.open.as_ref()?.log)
     }
 
     /// Whether the database was created just now, whatever files lie beside it.
     pub(crate) fn is_new(&self) -> bool {
-        self.files.open.as_ref().is_some_and(|open| !open.db.was_recovered())
+        self.files.open.as_ref().is_some_and(|open| open.is_new)
+    }
+
+    /// Whether opening the directory again would give much space back.
+    pub(crate) async fn has_unused_space(&self) -> bool {
+        let Some(db) = self.files.open.as_ref().map(|open| open.db.clone()) else { return false };
+        self.medium.blocking(move || rewrite::is_due(&db)).await.unwrap_or(false)
     }
 
     /// Lets a caller observe when the directory is closed.
@@ -210,21 +220,29 @@ fn open(directory: PathBuf) -> Result<Arc<Disk>, ConsensusError> {
         Err(TryLockError::WouldBlock) => return Err(ConsensusError::InUse { directory }),
         Err(TryLockError::Error(source)) => return Err(unusable(source)),
     }
-    let home = directory.join("sled");
-    let db = sled::Config::new()
-        .path(&home)
-        .cache_capacity(CACHE_BYTES)
-        .flush_every_ms(None)
-        .mode(sled::Mode::LowSpace)
-        .open()
-        .map_err(|error| refused(&directory, error))?;
-    let met = |source| ConsensusError::met(&directory, source);
+    let (home, met) = (directory.join(HOME), |source| ConsensusError::met(&directory, source));
+    rewrite::recover(&directory).map_err(unusable)?;
+    let mut db = config(&home).open().map_err(|error| refused(&directory, error))?;
+    let is_new = !db.was_recovered();
+    if rewrite::is_due(&db).unwrap_or(false) {
+        db = rewrite::run(&directory, db).map_err(met)?;
+    }
     let mark = Mark::open(&directory).map_err(met)?;
     let log = settle(&directory, &home, &db).map_err(met)?;
     let tree = |name| db.open_tree(name).map_err(|error| refused(&directory, error));
     let trees = [(*db).clone(), tree("log")?, tree("journal")?].map(Tree::Sled);
-    let open = Open { db, log, _lock: lock };
+    let open = Open { db, log, is_new, _lock: lock };
     Ok(Disk::serve(directory.as_path().into(), trees, Some(open), mark))
+}
+
+fn config(home: &Path) -> sled::Config {
+    let config = sled::Config::new().path(home).cache_capacity(CACHE_BYTES);
+    config.flush_every_ms(None).mode(sled::Mode::LowSpace)
+}
+
+/// When `file` was created, since 1970, if the file system records that.
+fn created(file: &File) -> Option<Duration> {
+    file.metadata().ok()?.created().ok()?.duration_since(UNIX_EPOCH).ok()
 }
 
 /// Syncs the files and directories of a new database, so that they survive a crash, and opens our

@@ -108,6 +108,20 @@ impl Stamp {
     }
 }
 
+/// Moves the stamp in `db`, which was rewritten from a file created at `before`, to its own file.
+/// The stamp of a copy stays as it is, and so still shows that.
+pub(crate) fn carry_over(
+    db: &sled::Db,
+    before: Option<Duration>,
+    created: Option<Duration>,
+) -> io::Result<()> {
+    let stamp = db.get(KEY)?.and_then(|bytes| codec::decode::<Stamp>(&bytes, STAMP_BYTES_MAX).ok());
+    if let Some(stamp) = stamp.filter(|stamp| stamp.created == before) {
+        db.insert(KEY, &*codec::encode(&Stamp { created, ..stamp }))?;
+    }
+    Ok(())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

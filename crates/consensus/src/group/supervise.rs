@@ -1,5 +1,6 @@
 //! Watches the log of a group: after a fault the node stops voting, and after a full disk it
-//! reopens the log as soon as there is space.
+//! reopens the log as soon as there is space. It also reopens one whose file is mostly unused,
+//! which shrinks it.
 //!
 //! Other I/O errors need an operator: the kernel may show data that it failed to write, so reading
 //! the log again proves nothing.
@@ -16,7 +17,7 @@ use wire::gossip::LogFault;
 
 use super::session::Session;
 use super::{Group, Options};
-use crate::disk::Disk;
+use crate::disk::{self, Disk};
 use crate::error::ConsensusError;
 use crate::identity::Claim;
 
@@ -24,6 +25,9 @@ use crate::identity::Claim;
 const RETRY: Duration = Duration::from_secs(2);
 /// The free space needed to reopen it: enough to catch up, so that it does not fail again at once.
 const PROBE_BYTES: u64 = 16 * 1024 * 1024;
+/// The first pause before the log is checked for unused space, and the longest. That is mostly
+/// found soon after an upgrade.
+const CHECK_SPACE: [Duration; 2] = [Duration::from_secs(10), Duration::from_secs(3_600)];
 
 impl Group {
     /// Why this node does not write its log now, if it does not.
@@ -39,13 +43,24 @@ impl Group {
 
     /// Handles faults of the log. Returns after one that it cannot repair.
     pub async fn supervise(&self) {
+        let mut pause = CHECK_SPACE[0];
         loop {
             let session = self.session();
-            let mut fault = failure(&session).await;
+            let mut fault = tokio::select! {
+                biased;
+                fault = failure(&session) => fault,
+                () = unused_space(&session, &mut pause) => {
+                    self.close(&session).await;
+                    match self.reopen().await {
+                        Ok(()) => continue,
+                        Err(error) => tracing::warn!(%error, "the log is not open yet"),
+                    }
+                    session.fault.set(LogFault::Full)
+                }
+            };
             let directory = self.inner.options.directory.display();
             tracing::error!(%directory, "this node stops voting: {fault}");
-            session.stop().await;
-            self.inner.journal.close();
+            self.close(&session).await;
             if fault == LogFault::Full {
                 let Err(error) = self.reopen_when_free().await else {
                     tracing::warn!(%directory, "the disk has space again: the log is written");
@@ -57,6 +72,12 @@ impl Group {
             self.inner.is_lost.send_replace(fault == LogFault::Lost);
             return;
         }
+    }
+
+    async fn close(&self, session: &Session) {
+        session.stop().await;
+        self.inner.journal.close();
+        disk::released(&session.directory_in_use).await;
     }
 
     async fn reopen_when_free(&self) -> Result<(), ConsensusError> {
@@ -109,6 +130,19 @@ async fn failure(session: &Session) -> LogFault {
         () = crashed => {}
     }
     session.fault.set(LogFault::Io)
+}
+
+/// Waits until the log of `session` has much unused space. `pause` grows with every check.
+async fn unused_space(session: &Session, pause: &mut Duration) {
+    loop {
+        tokio::time::sleep(*pause).await;
+        *pause = CHECK_SPACE[1].min(*pause * 2);
+        if let Some(disk) = session.disk.upgrade()
+            && disk.has_unused_space().await
+        {
+            return;
+        }
+    }
 }
 
 /// Checks that [`PROBE_BYTES`] can be written in `directory`.
