@@ -10,7 +10,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
-use http::Method;
+use http::{Method, StatusCode};
 use local::client::{Call, NotConnected, send};
 use local::signals;
 use netlink::{Device, NetlinkError};
@@ -54,11 +54,12 @@ pub(crate) async fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
     let stop = signals::stop()?;
     let [ordinary, last] = DEVICES;
     let (ordinary, last) = (create(ordinary).await?, create(last).await?);
+    let admin = config.https.map(|_| door(config.admin.listen));
     let devices = Devices { ordinary, last, addresses: config.announced };
     tokio::select! {
         biased;
         () = stop => Ok(ExitCode::SUCCESS),
-        error = keep(devices, door(config.http)) => bail!(error),
+        error = keep(devices, door(config.http), admin) => bail!(error),
     }
 }
 
@@ -84,14 +85,18 @@ fn door(listen: SocketAddr) -> SocketAddr {
 }
 
 /// Announces until the kernel refuses.
-async fn keep(devices: Devices, door: SocketAddr) -> NetlinkError {
+async fn keep(devices: Devices, door: SocketAddr, admin: Option<SocketAddr>) -> NetlinkError {
     let (mut announcer, mut stand, began) = (Announcer::default(), Stand::Nowhere, Instant::now());
     let mut renewed = began;
     let mut ticks = interval(EVERY);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         ticks.tick().await;
-        let next = announcer.hear(began.elapsed(), ask(door).await);
+        let state = match tokio::join!(ask(door), is_unready(admin)) {
+            (Door::Serving, true) => Door::Fenced,
+            (state, _) => state,
+        };
+        let next = announcer.hear(began.elapsed(), state);
         let is_change = next != stand;
         if is_change {
             tracing::info!("{}", describe(next));
@@ -123,6 +128,14 @@ async fn ask(door: SocketAddr) -> Door {
     }
 }
 
+/// Whether the edge with this `admin` port says that it is not ready. An edge with HTTPS may serve
+/// HTTP while it still waits for its certificates.
+async fn is_unready(admin: Option<SocketAddr>) -> bool {
+    let Some(admin) = admin else { return false };
+    let answer = timeout(PATIENCE, send(admin, Call::get("localhost", "/readyz"), PATIENCE)).await;
+    matches!(answer, Ok(Ok(answer)) if answer.status == StatusCode::SERVICE_UNAVAILABLE)
+}
+
 /// The devices with what is announced.
 struct Devices {
     ordinary: Device,
@@ -149,5 +162,18 @@ impl Devices {
             }
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn an_edge_is_unready_only_if_it_says_so() {
+        let edge = local::Origin::start().await.unwrap();
+        assert!(!is_unready(None).await && !is_unready(Some(edge.address)).await);
+        edge.ail(Some(StatusCode::SERVICE_UNAVAILABLE));
+        assert!(is_unready(Some(edge.address)).await);
     }
 }
