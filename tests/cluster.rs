@@ -24,6 +24,7 @@ mod lost_logs;
 mod copied_logs;
 mod log_space;
 mod addresses;
+mod procedures;
 mod restarts;
 mod disks;
 mod shares;

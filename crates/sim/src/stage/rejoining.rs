@@ -64,8 +64,8 @@ impl Stage {
     }
 }
 
-/// Keeps the roster entry of a process up to date. Its seed is a DNS name of the first node; without
-/// a log it also remembers the others.
+/// Keeps the roster entry of a process up to date. Its seed is a DNS name of the first node;
+/// without a log it also remembers the others.
 pub(super) async fn stay_listed(station: Station, follow: Arc<Follow>) {
     let Station { setting, network, node, replica, .. } = station;
     let me = network.member(node);
