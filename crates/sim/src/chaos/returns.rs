@@ -33,6 +33,8 @@ pub(super) async fn reign(stage: &Arc<Stage>, dice: &mut Dice, until: Duration) 
                 }
             };
             relocate(stage, dice, moving).await;
+        } else if !stage.voters_agree() {
+            // The last lost log still counts, and a second one would be a lost majority.
         } else if voters.len() == VOTERS && dice.chance(60) {
             damage_behind(stage, dice, voters).await;
         } else {

@@ -30,6 +30,16 @@ impl Stage {
         }
     }
 
+    /// Whether every voter knows that the last change of voters is complete.
+    pub(crate) fn voters_agree(&self) -> bool {
+        let voters = self.voters();
+        voters.iter().all(|voter| {
+            let real = self.process(*voter).and_then(|process| process.real);
+            let role = real.map(|real| real.raft.group.role());
+            role.is_some_and(|role| !role.joint && role.voters.len() == voters.len())
+        })
+    }
+
     /// Whether the group has the number of voters that a mesh of this size should have.
     pub(crate) fn has_voters(&self) -> bool {
         let process = self.leader().and_then(|leader| self.process(leader));
