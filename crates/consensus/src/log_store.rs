@@ -71,7 +71,7 @@ impl LogStore {
 
     /// Makes `me` win an election before it leads again. openraft would let a former leader go on
     /// in its term: with an older copy of its log, it would give other entries the same ids.
-    pub(crate) fn as_follower(self, me: Instance) -> LogStore {
+    pub(crate) fn with_reelection_of(self, me: Instance) -> LogStore {
         LogStore { follower: Some(me), ..self }
     }
 

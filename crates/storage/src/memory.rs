@@ -133,6 +133,7 @@ impl<V: Weigh> Memory<V> {
     pub fn set_shares(&self, shares: impl IntoIterator<Item = (DistributionName, Percentages)>) {
         let sites = Arc::new(shares::sites(shares, self.shards.len() as u64, self.shard_bytes));
         self.shards.iter().for_each(|shard| lock(shard).set_sites(&self.table, sites.clone()));
+        #[expect(clippy::iter_over_hash_type, reason = "a site only evicts its own values")]
         for (name, (_, site)) in &*sites {
             self.trim(name, site, site.max.unwrap_or(u64::MAX));
         }

@@ -134,10 +134,8 @@ fn a_purge_is_counted_by_what_was_wanted_and_what_came_of_it() {
     assert_eq!(value(&page, "shoal_purge_time_to_fenced_seconds_sum"), 0.009);
 }
 
-#[test]
-fn readings_replace_what_was_read_before() {
-    let metrics = Metrics::new();
-    let readings = Readings {
+fn readings() -> Readings {
+    Readings {
         store_bytes: 4096,
         store_objects: 2,
         disk_entries: 11,
@@ -166,7 +164,12 @@ fn readings_replace_what_was_read_before() {
         term: 3,
         certificate_expires: 1_800_000_000,
         certificates_late: 2,
-    };
+    }
+}
+
+#[test]
+fn readings_replace_what_was_read_before() {
+    let (metrics, readings) = (Metrics::new(), readings());
     metrics.observe(&Readings { leads: false, lease_age: None, fenced: true, ..readings });
     let page = metrics.encode();
     assert!(value(&page, "shoal_lease_age_seconds").is_nan());

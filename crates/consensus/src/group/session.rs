@@ -44,7 +44,7 @@ impl Session {
         let Options { directory, me, timings, .. } = options;
         let config = timings.config()?;
         let met = |error| ConsensusError::met(directory, error);
-        let log = LogStore::open(disk.clone()).map_err(met)?.as_follower(*me);
+        let log = LogStore::open(disk.clone()).map_err(met)?.with_reelection_of(*me);
         let journal = Journal::open(disk.clone()).await?;
         let is_empty = log.is_empty().map_err(met)? && journal.is_empty();
         claim(&disk, options, is_empty || disk.is_new()).await?;

@@ -62,7 +62,8 @@ fn equal_requests_share_the_error_page_through_all_tiers() {
 
 #[test]
 fn others_never_get_the_page_and_at_most_a_tenth_ask_again() {
-    let cases: [(&str, fn(usize) -> String); 10] = [
+    type RequestHeader = fn(usize) -> String;
+    let cases: [(&str, RequestHeader); 10] = [
         ("", |_| "cookie:id=1".into()),
         ("", |_| "authorization:Basic eDp5".into()),
         ("", |_| "x-api-key:1".into()),

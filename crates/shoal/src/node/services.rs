@@ -152,8 +152,8 @@ impl Services {
         foundation.dispatcher.connect_routing(routing.clone());
         let certifier = Arc::new(certifier(config, foundation, &follow, &neighbours)?);
         foundation.dispatcher.connect_certifier(certifier.clone());
-        let vault = Arc::new(vault(config, foundation, &follow, &neighbours)?);
         Ok(Services {
+            vault: Arc::new(vault(config, foundation, &follow, &neighbours)?),
             gossip,
             neighbours,
             follow,
@@ -167,7 +167,6 @@ impl Services {
             routing,
             picked: Mutex::new(Some(picked)),
             certifier,
-            vault,
             delivery: Arc::default(),
             certificate_wait: Arc::default(),
         })
