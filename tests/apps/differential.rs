@@ -72,7 +72,8 @@ fn run(situation: Situation) {
         Err(_) => DEFAULT_SEED,
     };
     eprintln!("{situation:?}: SHOAL_DIFFERENTIAL_SEED={seed}");
-    let failures = RUNTIME.block_on(failures(situation, seed)).unwrap();
+    let failures =
+        RUNTIME.block_on(failures(situation, seed)).expect("the mesh and the origin run");
     let (whole, others) = failures.split_at(failures.len().min(REPORTED_MAX));
     let others = others.iter().filter_map(|failure| failure.lines().next());
     let others: String = others.map(|line| format!("\n{line:.200}")).collect();

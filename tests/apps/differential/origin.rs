@@ -166,17 +166,25 @@ impl Origin {
 
     /// From now on `host` has `resource`.
     pub(super) fn serve(&self, host: &str, resource: &Resource) {
-        self.hosts.lock().unwrap().insert(host.to_owned(), (resource.clone(), Vec::new()));
+        self.hosts
+            .lock()
+            .expect("not poisoned")
+            .insert(host.to_owned(), (resource.clone(), Vec::new()));
     }
 
     /// Removes the resource of `host`, and returns the requests for it.
     pub(super) fn take_requests(&self, host: &str) -> Vec<Request> {
-        self.hosts.lock().unwrap().remove(host).map(|(_, requests)| requests).unwrap_or_default()
+        self.hosts
+            .lock()
+            .expect("not poisoned")
+            .remove(host)
+            .map(|(_, requests)| requests)
+            .unwrap_or_default()
     }
 
     /// The requests that no viewer waited for.
     pub(super) fn stray_requests(&self) -> Vec<Request> {
-        self.stray.lock().unwrap().clone()
+        self.stray.lock().expect("not poisoned").clone()
     }
 }
 
@@ -190,12 +198,14 @@ async fn answer(stream: TcpStream, hosts: Hosts, stray: Arc<Mutex<Vec<Request>>>
         let mut headers = Headers(head.fields);
         headers.remove("host");
         let request = Request { method, host, target, headers, body: body.bytes.into() };
-        let response = hosts.lock().unwrap().get_mut(&request.host).map(|(resource, requests)| {
-            requests.push(request.clone());
-            resource.respond(&request)
-        });
+        let response = hosts.lock().expect("not poisoned").get_mut(&request.host).map(
+            |(resource, requests)| {
+                requests.push(request.clone());
+                resource.respond(&request)
+            },
+        );
         if response.is_none() {
-            stray.lock().unwrap().push(request.clone());
+            stray.lock().expect("not poisoned").push(request.clone());
         }
         let Response { status, headers, body } = response.context("no resource")?;
         let mut bytes = format!("HTTP/1.1 {status} Status\r\n").into_bytes();
