@@ -100,7 +100,11 @@ impl Presence {
         }
         let peer = peers.entry(name.clone()).or_default();
         if peer.live.iter().any(|live| live != instance) && peer.twins.first() {
-            error!(peer = %name, %address, "two nodes call themselves {name}: stop one of them");
+            error!(
+                peer = %name, %address,
+                "two nodes call themselves {name}: stop one of them, unless {name} has just \
+                 restarted without its log"
+            );
         }
         if let Clock::Differs(by) = acquaintance.clock
             && peer.skew.first()
