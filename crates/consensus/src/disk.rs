@@ -21,7 +21,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 use wire::gossip::LogFault;
 
-use crate::error::ConsensusError;
+use crate::error::{ConsensusError, is_damage};
 use crate::mark::Mark;
 use crate::medium::{Medium, MemoryDisk};
 use crate::tree::Tree;
@@ -273,10 +273,6 @@ fn refused(directory: &Path, error: sled::Error) -> ConsensusError {
             ConsensusError::Damaged { directory, source }
         }
     }
-}
-
-fn is_damage(error: &io::Error) -> bool {
-    matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof)
 }
 
 /// Runs one sync at a time for all requests that arrived before it. Ends with the last [`Disk`].

@@ -94,13 +94,16 @@ impl ConsensusError {
     /// The error to show an operator for an I/O error in `directory`.
     pub(crate) fn met(directory: &Path, source: io::Error) -> ConsensusError {
         let directory = directory.to_owned();
-        match source.kind() {
-            io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof => {
-                ConsensusError::Damaged { directory, source }
-            }
-            _ => ConsensusError::Disk { directory, source },
+        match is_damage(&source) {
+            true => ConsensusError::Damaged { directory, source },
+            false => ConsensusError::Disk { directory, source },
         }
     }
+}
+
+/// Whether `error` is about what is stored, and not about the disk.
+pub(crate) fn is_damage(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof)
 }
 
 /// Why a command is not in the log, or may not be.
