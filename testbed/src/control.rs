@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use local::Counters;
 use model::NodeName;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -39,6 +40,8 @@ pub(crate) enum Ask {
     Resources,
     /// The bytes sent between members since the start.
     Traffic,
+    /// The [`LinkState`] of each direction between regions.
+    Links,
     /// Stop everything.
     Down,
 }
@@ -56,6 +59,16 @@ pub(crate) struct Active {
     pub(crate) id: u64,
     pub(crate) fault: Fault,
     pub(crate) whom: Vec<NodeName>,
+}
+
+/// One direction between two regions, and its packets since the start.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct LinkState {
+    pub(crate) from: String,
+    pub(crate) to: String,
+    pub(crate) delay: Duration,
+    pub(crate) tcp: Counters,
+    pub(crate) udp: Counters,
 }
 
 /// The resources that a node's process uses.

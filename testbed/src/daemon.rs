@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
-use local::{Manner, Matrix, Origin, Wires};
+use local::{Manner, Matrix, Origin, Protocol, Wires};
 use model::NodeName;
 use serde::Serialize;
 use serde_json::Value;
@@ -23,7 +23,7 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::Notify;
 
-use crate::control::{Active, Answer, Ask, LINE_BYTES_MAX, Roll};
+use crate::control::{Active, Answer, Ask, LINE_BYTES_MAX, LinkState, Roll};
 use crate::operator::Operator;
 use crate::plug;
 use crate::processes::Processes;
@@ -141,6 +141,7 @@ impl Daemon {
                 Emulator::Wires(wires) => wires.carried_bytes(),
                 Emulator::Tunnels(tunnels) => tunnels.carried_bytes(),
             }),
+            Ask::Links => value(self.links()),
             Ask::Down => {
                 self.done.notify_one();
                 Ok(Value::Null)
@@ -153,6 +154,20 @@ impl Daemon {
         let names = self.scene.nodes.iter().map(|place| place.name.clone());
         let conditions = names.map(|name| (name.clone(), processes.condition(&name))).collect();
         Roll { conditions, faults: self.active().values().cloned().collect() }
+    }
+
+    fn links(&self) -> Vec<LinkState> {
+        let links = self.usual.links.iter().map(|((from, to), link)| {
+            let queue = link.queue();
+            LinkState {
+                from: from.to_string(),
+                to: to.to_string(),
+                delay: link.shape.delay,
+                tcp: queue.counters(Protocol::Tcp),
+                udp: queue.counters(Protocol::Udp),
+            }
+        });
+        links.collect()
     }
 
     fn active(&self) -> std::sync::MutexGuard<'_, BTreeMap<u64, Active>> {
@@ -189,8 +204,9 @@ impl Daemon {
                     let nodes = nodes.filter(|place| place.region == region);
                     let nodes = nodes.map(|place| place.name.clone());
                     let origins = self.scene.origins.iter();
-                    let origins = origins
-                        .filter(|origin| origin.region == region && fault.word() == "partition");
+                    let origins = origins.filter(|origin| {
+                        origin.region == region && matches!(fault.word(), "partition" | "link")
+                    });
                     nodes.chain(origins.map(|origin| origin.name.clone())).collect()
                 }
                 Some(("tier", tier)) => nodes

@@ -5,11 +5,12 @@
 
 use std::time::Duration;
 
-use local::{Matrix, Shape};
+use local::{Bottleneck, Matrix, Shape};
 use model::NodeName;
 use serde::{Deserialize, Serialize};
 
 use crate::disk::Pace;
+use crate::link_change::LinkChange;
 
 /// Which direction of a node is cut.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
@@ -40,6 +41,11 @@ pub(crate) enum Fault {
     Slow { delay_ms: u64 },
     /// Loses some of the packets to and from the targets.
     Loss { percent: f64 },
+    /// Changes the links between the regions of the targets, or all links of one region.
+    Link {
+        #[serde(flatten)]
+        change: LinkChange,
+    },
     /// SIGKILL, and immediately a new process.
     Restart,
     /// Stops each target normally and starts it again, one after the other, each ready before the
@@ -67,13 +73,14 @@ pub(crate) enum Fault {
 }
 
 /// The names of faults that last until they are healed.
-pub(crate) const LASTING: [&str; 11] = [
+pub(crate) const LASTING: [&str; 12] = [
     "kill",
     "pause",
     "partition",
     "isolate",
     "slow",
     "loss",
+    "link",
     "disk-full",
     "slow-disk",
     "clock",
@@ -82,7 +89,7 @@ pub(crate) const LASTING: [&str; 11] = [
 ];
 
 /// The bandwidth of a slow node.
-const SLOW_BYTES_PER_SECOND: u64 = 1_000_000;
+const SLOW: Bottleneck = Bottleneck { bytes_per_second: 1_000_000, buffer: Duration::from_secs(1) };
 
 impl Fault {
     /// Its name on the command line.
@@ -94,6 +101,7 @@ impl Fault {
             Fault::Isolate { .. } => "isolate",
             Fault::Slow { .. } => "slow",
             Fault::Loss { .. } => "loss",
+            Fault::Link { .. } => "link",
             Fault::Restart => "restart",
             Fault::Rolling => "rolling",
             Fault::Upgrade { .. } => "upgrade",
@@ -116,6 +124,7 @@ impl Fault {
                 format!("--delay {delay_ms}ms")
             }
             Fault::Loss { percent } => format!("--percent {percent:.1}"),
+            Fault::Link { change } => change.options(),
             Fault::SlowDisk { pace: Pace { operations: Some(operations), .. } } => {
                 format!("--delay {}ms", 1_000 / operations.max(&1))
             }
@@ -145,7 +154,8 @@ impl Fault {
             | Fault::Partition
             | Fault::Isolate { .. }
             | Fault::Slow { .. }
-            | Fault::Loss { .. } => (true, true),
+            | Fault::Loss { .. }
+            | Fault::Link { .. } => (true, true),
             Fault::OriginError | Fault::OriginSlow { .. } => (false, true),
             Fault::Pause
             | Fault::Restart
@@ -163,7 +173,11 @@ impl Fault {
     pub(crate) fn is_network(&self) -> bool {
         matches!(
             self,
-            Fault::Partition | Fault::Isolate { .. } | Fault::Slow { .. } | Fault::Loss { .. }
+            Fault::Partition
+                | Fault::Isolate { .. }
+                | Fault::Slow { .. }
+                | Fault::Loss { .. }
+                | Fault::Link { .. }
         )
     }
 
@@ -181,6 +195,7 @@ impl Fault {
             | Fault::Isolate { .. }
             | Fault::Slow { .. }
             | Fault::Loss { .. }
+            | Fault::Link { .. }
             | Fault::DiskFull
             | Fault::SlowDisk { .. }
             | Fault::Clock { .. }
@@ -210,12 +225,12 @@ impl Fault {
             }
             Fault::Slow { delay_ms } => {
                 let delay = Duration::from_millis(*delay_ms);
-                let width = Some(SLOW_BYTES_PER_SECOND);
-                burden(matrix, whom, Shape { bytes_per_second: width, ..Shape::delay(delay) });
+                burden(matrix, whom, Shape { bottleneck: Some(SLOW), ..Shape::delay(delay) });
             }
             Fault::Loss { percent } => {
                 burden(matrix, whom, Shape { loss: percent / 100.0, ..Shape::default() });
             }
+            Fault::Link { change } => change.apply(matrix, whom),
             Fault::Kill
             | Fault::Pause
             | Fault::Restart

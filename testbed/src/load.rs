@@ -16,7 +16,6 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, Empty};
 use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper_util::rt::TokioIo;
-use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
@@ -24,6 +23,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep, timeout};
 pub(crate) use profile::Profile;
 pub(crate) use tally::{Source, Tally};
 
+use crate::dialer::Dialer;
 use crate::scene::Scene;
 
 /// The number of requests that may wait for a free viewer; further ones count as unsent.
@@ -32,6 +32,15 @@ const WAITING_MAX: usize = 256;
 const PATIENCE: Duration = Duration::from_secs(20);
 /// How often due requests are passed to viewers.
 const TICK: Duration = Duration::from_millis(5);
+
+/// The link between viewers and edges.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum ViewerLink {
+    /// No delay, loss or limit.
+    Direct,
+    /// For each connection 20 Mbit/s, an RTT of 60 to 80 ms, 0.5 % loss and a deep buffer.
+    Mobile,
+}
 
 /// The settings of a load.
 #[derive(Clone, Copy, Debug)]
@@ -47,6 +56,7 @@ pub(crate) struct Load {
     /// The size of each in bytes.
     pub(crate) bytes: usize,
     pub(crate) seed: u64,
+    pub(crate) link: ViewerLink,
 }
 
 impl Load {
@@ -59,8 +69,12 @@ impl Load {
         for edge in scene.edges() {
             let (queue, asked) = mpsc::channel(WAITING_MAX);
             let asked = Arc::new(tokio::sync::Mutex::new(asked));
-            for _ in 0..self.viewers {
-                let viewer = Viewer { door: edge.http, host, tally: Arc::clone(&tally) };
+            for number in 0..self.viewers {
+                let dialer = match self.link {
+                    ViewerLink::Direct => Dialer::local(),
+                    ViewerLink::Mobile => Dialer::mobile(scene, number)?,
+                };
+                let viewer = Viewer { dialer, door: edge.http, host, tally: Arc::clone(&tally) };
                 viewers.spawn(viewer.serve(Arc::clone(&asked)));
             }
             doors.push(queue);
@@ -101,6 +115,7 @@ fn lock(tally: &Mutex<Tally>) -> std::sync::MutexGuard<'_, Tally> {
 }
 
 struct Viewer {
+    dialer: Dialer,
     door: SocketAddr,
     host: &'static str,
     tally: Arc<Mutex<Tally>>,
@@ -131,7 +146,7 @@ impl Viewer {
         target: &str,
     ) -> anyhow::Result<(Source, u64)> {
         if connection.as_ref().is_none_or(SendRequest::is_closed) {
-            let stream = TcpStream::connect(self.door).await?;
+            let stream = self.dialer.connect(self.door).await?;
             stream.set_nodelay(true)?;
             let (sender, driver) = handshake(TokioIo::new(stream)).await?;
             tokio::spawn(driver);

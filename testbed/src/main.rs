@@ -8,9 +8,11 @@ mod cli;
 mod command;
 mod control;
 mod daemon;
+mod dialer;
 mod disk;
 mod engine;
 mod fault;
+mod link_change;
 mod load;
 mod measure;
 mod operator;
@@ -21,6 +23,7 @@ mod scene;
 mod tool;
 mod topology;
 mod tunnel;
+mod viewer_host;
 
 use std::process::ExitCode;
 

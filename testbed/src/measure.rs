@@ -1,6 +1,7 @@
 //! Measurements of a running mesh, made from outside by viewers and operators.
 
 mod failover;
+pub(crate) mod links;
 mod propagation;
 mod traffic;
 
@@ -13,13 +14,30 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::control::Control;
 use crate::daemon::HOSTS;
-use crate::load::{Load, Profile};
+use crate::load::{Load, Profile, ViewerLink};
 use crate::operator::Operator;
 use crate::scene::Scene;
 
 pub(crate) use failover::Failover;
 pub(crate) use propagation::Propagation;
 pub(crate) use traffic::Traffic;
+
+/// A part of the report that can be measured alone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum Section {
+    /// Idle traffic, purges, hit ratios and failover.
+    Mesh,
+    /// Cold content to the farthest region, beside TCP.
+    Throughput,
+    /// Small misses and purges while a link is full.
+    Saturation,
+    /// Shoal beside a TCP flow on a narrow link.
+    Fairness,
+    /// A second of outage, and 5 % loss.
+    Outage,
+    /// A cached download over a mobile link.
+    Mobile,
+}
 
 /// How much to measure.
 #[derive(Clone, Copy, Debug)]
@@ -54,6 +72,16 @@ pub(crate) struct Bench {
     pub(crate) operator: Operator,
 }
 
+impl Bench {
+    pub(crate) async fn open(scene: &Scene) -> anyhow::Result<Bench> {
+        let control = Control::open(scene).await?;
+        Ok(Bench { scene: scene.clone(), control, operator: Operator::of(scene)? })
+    }
+}
+
+/// The profile of this program.
+pub(crate) const BUILD: &str = if cfg!(debug_assertions) { "debug" } else { "release" };
+
 /// About how long all measurements of this mesh take.
 pub(crate) fn expected(scene: &Scene, effort: Effort) -> Duration {
     effort.load.max(scene.lease() * 2)
@@ -65,8 +93,7 @@ pub(crate) fn expected(scene: &Scene, effort: Effort) -> Duration {
 /// Runs all measurements.
 pub(crate) async fn take(scene: &Scene, effort: Effort) -> anyhow::Result<Measurements> {
     let settled = Instant::now() + scene.lease() * 2;
-    let control = Control::open(scene).await?;
-    let bench = Bench { scene: scene.clone(), control, operator: Operator::of(scene)? };
+    let bench = Bench::open(scene).await?;
     crate::chaos::catalogue::arrange(&bench.control).await?;
     output::note("measuring the traffic of idle nodes");
     let traffic = traffic::watch(&bench, effort.load).await?;
@@ -83,6 +110,7 @@ pub(crate) async fn take(scene: &Scene, effort: Effort) -> anyhow::Result<Measur
         objects: 2_000,
         bytes: 4_096,
         seed: 7,
+        link: ViewerLink::Direct,
     };
     let tally = load.run(scene, HOSTS[0]).await?;
     let after: u64 = bench.control.ask(&crate::control::Ask::OriginRequests).await?;
@@ -92,7 +120,7 @@ pub(crate) async fn take(scene: &Scene, effort: Effort) -> anyhow::Result<Measur
         backend: scene.backend.to_string(),
         nodes: scene.nodes.len(),
         processors: std::thread::available_parallelism().map_or(1, usize::from),
-        build: if cfg!(debug_assertions) { "debug".into() } else { "release".into() },
+        build: BUILD.into(),
         propagation,
         failover,
         load: tally.to_json(),

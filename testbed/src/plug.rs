@@ -6,10 +6,20 @@ use std::net::{IpAddr, Ipv4Addr};
 use anyhow::{Context, bail};
 use model::NodeName;
 
+use crate::dialer::Dialer;
 use crate::disk;
 use crate::scene::{Backend, Place, Scene};
 use crate::tool;
-use crate::tunnel::{MTU, Tunnels};
+use crate::tunnel::{MTU, Tunnels, UNDER_WAY_MAX};
+use crate::viewer_host::ViewerHost;
+
+/// TCP's settings on hosts for viewers: buffers that never limit a connection, and nothing that one
+/// connection learns from an earlier one.
+const VIEWER_SYSCTLS: [(&str, &str); 3] = [
+    ("/proc/sys/net/ipv4/tcp_rmem", "4096 131072 67108864"),
+    ("/proc/sys/net/ipv4/tcp_wmem", "4096 16384 67108864"),
+    ("/proc/sys/net/ipv4/tcp_no_metrics_save", "1"),
+];
 
 /// The emulator and the scene it connects.
 #[derive(Clone)]
@@ -37,6 +47,33 @@ impl Plug {
             tool::run("ip", &["address", "add", &address, "dev", &device]).await?;
         }
         up(None, &device).await
+    }
+
+    /// Creates the namespace of a host for viewers, and connects it.
+    pub(crate) async fn connect_viewers(
+        &self,
+        host: &ViewerHost,
+        number: usize,
+    ) -> anyhow::Result<()> {
+        let (device, cell) = (format!("{}v{number}", self.scene.tag), self.scene.cell(&host.name));
+        let namespace = format!("--net=/run/netns/{cell}");
+        let named = host.addresses.iter().map(|address| (*address, Some(host.name.clone())));
+        let first = *host.addresses.first().context("a host without an address")?;
+        tool::run("ip", &["netns", "add", &cell]).await?;
+        self.tunnels.attach(&device, &named.collect::<Vec<_>>())?;
+        tool::run("ip", &["link", "set", &device, "netns", &cell]).await?;
+        add_address(&namespace, &device, first).await?;
+        tool::run("nsenter", &[&namespace, "ip", "link", "set", "lo", "up"]).await?;
+        if host.addresses.len() > 1 {
+            // On loopback, an address makes its whole subnet local.
+            let subnet = format!("{first}/24");
+            tool::run("nsenter", &[&namespace, "ip", "address", "add", &subnet, "dev", "lo"])
+                .await?;
+        }
+        let set = || VIEWER_SYSCTLS.iter().try_for_each(|(key, value)| std::fs::write(key, value));
+        let dialer = Dialer::on_host(&self.scene, host, 0)?;
+        dialer.enter(set).with_context(|| format!("setting /proc/sys/net/ipv4 in {cell}"))?;
+        up(Some(&namespace), &device).await
     }
 
     /// Creates the network namespaces of nodes, and connects them.
@@ -95,8 +132,8 @@ async fn add_address(namespace: &str, device: &str, address: Ipv4Addr) -> anyhow
 }
 
 async fn up(namespace: Option<&str>, device: &str) -> anyhow::Result<()> {
-    let mtu = MTU.to_string();
-    let set = ["ip", "link", "set", device, "mtu", &mtu, "up"];
+    let (mtu, queue) = (MTU.to_string(), UNDER_WAY_MAX.to_string());
+    let set = ["ip", "link", "set", device, "mtu", &mtu, "txqueuelen", &queue, "up"];
     match namespace {
         None => tool::run(set[0], &set[1..]).await?,
         Some(namespace) => {
@@ -120,6 +157,11 @@ pub(crate) async fn sweep(scene: &Scene) -> anyhow::Result<()> {
             if let Ok(engine) = crate::engine::Engine::find().await {
                 engine.sweep(&scene.label()).await?;
             }
+        }
+    }
+    if scene.is_tunnelled() {
+        for host in ViewerHost::all(scene)? {
+            tool::attempt("ip", &["netns", "delete", &scene.cell(&host.name)]).await;
         }
     }
     disk::sweep(scene).await;

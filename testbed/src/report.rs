@@ -3,6 +3,7 @@
 //! Both are generated from measurements and chaos results that are stored as JSON next to them, so
 //! they can be generated again without new measurements.
 
+mod links;
 mod markdown;
 mod page;
 mod plot;
@@ -14,11 +15,13 @@ use anyhow::Context;
 
 use crate::chaos::Outcome;
 use crate::measure::Measurements;
+use crate::measure::links::LinkResults;
 
 /// The data of a report.
 pub(crate) struct Findings {
     /// The measurements of each mesh.
     pub(crate) meshes: Vec<Measurements>,
+    pub(crate) links: Vec<LinkResults>,
     pub(crate) chaos: Vec<Outcome>,
 }
 
@@ -33,6 +36,7 @@ pub(crate) fn write(out: &Path) -> anyhow::Result<()> {
 impl Findings {
     fn read(out: &Path) -> anyhow::Result<Findings> {
         let (mut meshes, mut chaos): (Vec<Measurements>, Vec<Outcome>) = (vec![], vec![]);
+        let mut links = Vec::new();
         let listed = std::fs::read_dir(out).with_context(|| out.display().to_string())?;
         let mut files: Vec<_> = listed.flatten().map(|entry| entry.path()).collect();
         files.sort();
@@ -42,11 +46,13 @@ impl Findings {
             let place = || file.display().to_string();
             if name.starts_with("measured-") && name.ends_with(".json") {
                 meshes.push(serde_json::from_str(&text()?).with_context(place)?);
+            } else if name.starts_with("links-") && name.ends_with(".json") {
+                links.push(serde_json::from_str(&text()?).with_context(place)?);
             } else if name.starts_with("chaos-") && name.ends_with(".json") {
                 chaos.push(serde_json::from_str(&text()?).with_context(place)?);
             }
         }
         meshes.sort_by_key(|mesh| mesh.nodes);
-        Ok(Findings { meshes, chaos })
+        Ok(Findings { meshes, links, chaos })
     }
 }

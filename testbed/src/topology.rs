@@ -9,20 +9,26 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
-use local::{Shape, Spec};
+use local::{Bottleneck, Link, Matrix, Shape, Spec};
 use model::{NodeName, Region, Tiers};
 use serde::Deserialize;
+
+use crate::viewer_host::{MOBILE_DOWNLINK, MOBILE_UPLINK, ViewerHost};
 
 /// The maximum number of nodes and origins: their addresses differ in one byte.
 const MEMBERS_MAX: usize = 200;
 /// The highest plausible one-way delay on earth.
 const DELAY_MS_MAX: f64 = 2_000.0;
+/// The buffer of a link that has a bandwidth and no `buffer_ms`.
+pub(crate) const BUFFER: Duration = Duration::from_millis(100);
+pub(crate) const BYTES_PER_MEGABIT: u64 = 125_000;
 
 /// The topologies that are part of the program.
-const SHIPPED: [(&str, &str); 3] = [
+const SHIPPED: [(&str, &str); 4] = [
     ("one-node", include_str!("../../cluster/one-node.toml")),
     ("three-regions", include_str!("../../cluster/three-regions.toml")),
     ("twenty-nodes", include_str!("../../cluster/twenty-nodes.toml")),
+    ("two-regions", include_str!("../../cluster/two-regions.toml")),
 ];
 
 /// The nodes, origins and links.
@@ -98,6 +104,7 @@ struct ShapeTable {
     #[serde(default)]
     reorder_percent: f64,
     megabits_per_second: Option<u64>,
+    buffer_ms: Option<f64>,
 }
 
 #[derive(Deserialize)]
@@ -172,24 +179,24 @@ impl Topology {
         })
     }
 
-    /// The link between two regions, or within one.
-    pub(crate) fn shape(&self, from: &Region, to: &Region) -> Shape {
-        let pair = (from.clone(), to.clone());
-        self.between.get(&pair).copied().unwrap_or(self.within)
-    }
-
-    /// The links between all members, including origins.
-    pub(crate) fn ways(&self) -> BTreeMap<(NodeName, NodeName), Shape> {
-        let nodes = self.nodes.iter().map(|node| (&node.name, &node.region));
-        let origins = self.origins.iter().map(|origin| (&origin.name, &origin.region));
-        let members: Vec<_> = nodes.chain(origins).collect();
+    /// The network between all nodes, origins and `viewers`, without faults.
+    pub(crate) fn matrix(&self, viewers: &[ViewerHost]) -> Matrix {
+        let nodes = self.nodes.iter().map(|node| (node.name.clone(), node.region.clone()));
+        let origins = self.origins.iter().map(|it| (it.name.clone(), it.region.clone()));
+        let placed = viewers.iter().filter_map(|it| Some((it.name.clone(), it.region.clone()?)));
+        let links = self.between.iter().map(|(pair, shape)| (pair.clone(), Link::new(*shape)));
+        let regions: BTreeMap<NodeName, Region> = nodes.chain(origins).chain(placed).collect();
         let mut ways = BTreeMap::new();
-        for (from, here) in &members {
-            for (to, there) in members.iter().filter(|(to, _)| to != from) {
-                ways.insert(((*from).clone(), (*to).clone()), self.shape(here, there));
+        for (from, here) in &regions {
+            for (to, _) in regions.iter().filter(|(to, there)| *to != from && *there == here) {
+                ways.insert((from.clone(), to.clone()), self.within);
+            }
+            for mobile in viewers.iter().filter(|host| host.region.is_none()) {
+                ways.insert((from.clone(), mobile.name.clone()), MOBILE_DOWNLINK);
+                ways.insert((mobile.name.clone(), from.clone()), MOBILE_UPLINK);
             }
         }
-        ways
+        Matrix { ways, regions, links: links.collect(), ..Matrix::default() }
     }
 }
 
@@ -203,12 +210,20 @@ impl ShapeTable {
             true => Ok(percent / 100.0),
             false => bail!("{percent} percent: expected 0 to 100"),
         };
+        ensure!(
+            self.buffer_ms.is_none() || self.megabits_per_second.is_some(),
+            "buffer_ms has no effect without a bandwidth: add megabits_per_second"
+        );
+        let buffer = self.buffer_ms.map_or(Ok(BUFFER), time)?;
         Ok(Shape {
             delay: time(self.delay_ms)?,
             jitter: time(self.jitter_ms)?,
             loss: share(self.loss_percent)?,
             reorder: share(self.reorder_percent)?,
-            bytes_per_second: self.megabits_per_second.map(|megabits| megabits * 125_000),
+            bottleneck: self.megabits_per_second.map(|megabits| Bottleneck {
+                bytes_per_second: megabits * BYTES_PER_MEGABIT,
+                buffer,
+            }),
         })
     }
 }
@@ -219,15 +234,19 @@ mod tests {
 
     #[test]
     fn the_topologies_that_we_ship_are_read() {
-        for (name, nodes, regions) in
-            [("one-node", 1, 1), ("three-regions", 9, 3), ("twenty-nodes", 20, 5)]
-        {
+        for (name, nodes, regions) in [
+            ("one-node", 1, 1),
+            ("three-regions", 9, 3),
+            ("twenty-nodes", 20, 5),
+            ("two-regions", 2, 2),
+        ] {
             let topology = Topology::load(Path::new(name)).unwrap();
             assert_eq!(topology.nodes.len(), nodes);
             let links = regions * (regions - 1);
             assert_eq!(topology.between.len(), links, "{}", topology.name);
-            let members = nodes + topology.origins.len();
-            assert_eq!(topology.ways().len(), members * (members - 1));
+            let matrix = topology.matrix(&[]);
+            assert_eq!(matrix.regions.len(), nodes + topology.origins.len());
+            assert_eq!(matrix.links.len(), links);
             let far = topology.between.values().map(|shape| shape.delay).max();
             assert!(far.is_none_or(|far| far <= Duration::from_millis(250)));
         }
@@ -250,6 +269,7 @@ mod tests {
             (format!("{two}{node}{origin}"), "no link between eu and us"),
             (format!("[regions.eu]\n[within]\ndelay_ms = 9999\n{node}{origin}"), "9999 ms"),
             (format!("[regions.eu]\n[within]\nspeed = 1\n{node}{origin}"), "unknown field"),
+            (format!("[regions.eu]\n[within]\nbuffer_ms = 1\n{node}{origin}"), "add megabits"),
         ] {
             let error = Topology::read(&format!("name = \"x\"\n{body}")).unwrap_err();
             assert!(format!("{error:#}").contains(names), "{body}: {error:#}");

@@ -3,18 +3,21 @@
 //! Each host has one network device, whose other end is here. When a host sends an IP packet, the
 //! emulator reads it, asks the matrix what should happen to it, and writes it unchanged to the
 //! receiver's device when its delay is over. So delay, jitter, loss, reordering, bandwidth and cuts
-//! apply to QUIC and TCP, without `sch_netem` in the kernel, and hosts notice nothing. Viewers have
-//! no name, and are near all nodes.
+//! apply to QUIC and TCP, without `sch_netem` in the kernel, and hosts notice nothing. Viewers on
+//! this machine have no name, and are near all nodes.
+//!
+//! It has a thread of its own with a raised priority, so that busy nodes do not add to the delays.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::net::Ipv4Addr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
 use anyhow::Context;
-use bytes::Bytes;
-use local::{Fate, Matrix, Overtakes, Pace, Way};
+use local::{Matrix, Pace, Protocol, Route, Way};
 use model::NodeName;
+use tokio::runtime::{Builder, Handle};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
@@ -22,8 +25,16 @@ use tokio_tun::Tun;
 
 /// The size of the largest packet in bytes.
 pub(crate) const MTU: i32 = 1_500;
-/// The number of packets on their way in one direction: 60 MB/s at a delay of 100 ms.
-const UNDER_WAY_MAX: usize = 4_096;
+/// The number of packets on their way in one direction, and of those that a device keeps for the
+/// emulator: 48 MB/s for a second.
+pub(crate) const UNDER_WAY_MAX: usize = 32_000;
+/// The number of packets that are taken from a queue at once.
+const BATCH_MAX: usize = 64;
+/// The nice value of the emulator's thread.
+const PRIORITY: i32 = -10;
+/// The number of TCP in an IP header, and its offset there (RFC 791).
+const TCP: u8 = 6;
+const PROTOCOL_AT: usize = 9;
 
 /// A network of hosts.
 #[derive(Clone)]
@@ -33,9 +44,12 @@ pub(crate) struct Tunnels {
 
 struct Inner {
     matrix: Arc<RwLock<Matrix>>,
-    /// The hosts by address; viewers have no name.
+    /// The number of changes of the matrix.
+    generation: AtomicU64,
+    /// The hosts by address; viewers on this machine have no name.
     hosts: Mutex<BTreeMap<Ipv4Addr, Host>>,
-    lanes: Mutex<BTreeMap<(Ipv4Addr, Ipv4Addr), Lane>>,
+    carried_bytes: Mutex<BTreeMap<Way, Arc<AtomicU64>>>,
+    runtime: Handle,
     tasks: Mutex<JoinSet<()>>,
 }
 
@@ -46,20 +60,19 @@ struct Host {
 }
 
 /// One direction between two addresses.
-#[derive(Clone)]
 struct Lane {
     way: Way,
-    pace: Arc<Mutex<Pace>>,
+    /// The route in one generation of the matrix.
+    route: Option<(u64, Option<Route>)>,
+    pace: Pace,
     queue: mpsc::Sender<Packet>,
     /// For packets that overtake the queue.
     express: mpsc::Sender<Packet>,
-    carried_bytes: Arc<AtomicU64>,
 }
 
 struct Packet {
     due: Instant,
-    to: Ipv4Addr,
-    bytes: Bytes,
+    bytes: Vec<u8>,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -67,10 +80,28 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Tunnels {
-    /// A network without hosts.
-    pub(crate) fn over(matrix: Arc<RwLock<Matrix>>) -> Tunnels {
-        let (hosts, lanes, tasks) = (Mutex::default(), Mutex::default(), Mutex::default());
-        Tunnels { inner: Arc::new(Inner { matrix, hosts, lanes, tasks }) }
+    /// A network without hosts. Its thread runs until the process ends.
+    pub(crate) fn over(matrix: Arc<RwLock<Matrix>>) -> anyhow::Result<Tunnels> {
+        let runtime = Builder::new_current_thread().enable_all().build()?;
+        let inner = Inner {
+            matrix,
+            generation: AtomicU64::new(0),
+            hosts: Mutex::default(),
+            carried_bytes: Mutex::default(),
+            runtime: runtime.handle().clone(),
+            tasks: Mutex::default(),
+        };
+        std::thread::Builder::new().name("emulator".into()).spawn(move || {
+            // Without the capability for it, delays are only less exact under load.
+            let _ = rustix::process::setpriority_process(Some(rustix::thread::gettid()), PRIORITY);
+            runtime.block_on(std::future::pending::<()>());
+        })?;
+        Ok(Tunnels { inner: Arc::new(inner) })
+    }
+
+    /// Makes packets follow the matrix as it is now.
+    pub(crate) fn reload_matrix(&self) {
+        self.inner.generation.fetch_add(1, Ordering::Release);
     }
 
     /// Creates a device whose other end is here, in our own namespace; the caller moves it to the
@@ -80,6 +111,7 @@ impl Tunnels {
         device: &str,
         addresses: &[(Ipv4Addr, Option<NodeName>)],
     ) -> anyhow::Result<()> {
+        let _emulator = self.inner.runtime.enter();
         let tun = Tun::builder().name(device).mtu(MTU).build();
         let tun = tun.with_context(|| format!("a TUN device {device} (are you root?)"))?;
         let tun = Arc::new(tun.into_iter().next().context("no TUN device was made")?);
@@ -101,10 +133,9 @@ impl Tunnels {
 
     /// The bytes of IP packets delivered between each pair of known hosts.
     pub(crate) fn carried_bytes(&self) -> Vec<(NodeName, NodeName, u64)> {
-        let lanes = lock(&self.inner.lanes);
-        let known = lanes.values().filter_map(|lane| {
-            let bytes = lane.carried_bytes.load(Ordering::Relaxed);
-            Some((lane.way.from.clone()?, lane.way.to.clone()?, bytes))
+        let carried = lock(&self.inner.carried_bytes);
+        let known = carried.iter().filter_map(|(way, bytes)| {
+            Some((way.from.clone()?, way.to.clone()?, bytes.load(Ordering::Relaxed)))
         });
         known.collect()
     }
@@ -113,13 +144,20 @@ impl Tunnels {
 /// Reads what one host sends, until its device is gone.
 async fn read(inner: Arc<Inner>, device: Arc<Tun>) {
     let mut buffer = vec![0; 65_536];
+    let mut lanes = BTreeMap::new();
     while let Ok(length) = device.recv(&mut buffer).await {
         let packet = &buffer[..length];
-        if let Some((from, to)) = ends(packet)
-            && let Some(lane) = inner.lane(from, to)
-        {
-            lane.put(&inner, to, packet);
-        }
+        let Some((from, to)) = ends(packet) else { continue };
+        let lane = match lanes.entry((from.to_bits(), to.to_bits())) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(new) => match inner.lane(from, to) {
+                Some(lane) => new.insert(lane),
+                None => continue,
+            },
+        };
+        lane.put(&inner, packet);
+        // Due packets must leave even while a host sends without pause.
+        tokio::task::coop::consume_budget().await;
     }
 }
 
@@ -137,63 +175,63 @@ fn ends(packet: &[u8]) -> Option<(Ipv4Addr, Ipv4Addr)> {
 
 impl Inner {
     fn lane(self: &Arc<Self>, from: Ipv4Addr, to: Ipv4Addr) -> Option<Lane> {
-        if let Some(lane) = lock(&self.lanes).get(&(from, to)) {
-            return Some(lane.clone());
-        }
         let way = {
             let hosts = lock(&self.hosts);
             Way { from: hosts.get(&from)?.name.clone(), to: hosts.get(&to)?.name.clone() }
         };
-        let carried_bytes = Arc::<AtomicU64>::default();
+        let carried = Arc::clone(lock(&self.carried_bytes).entry(way.clone()).or_default());
         let [queue, express] = [(), ()].map(|()| {
             let (queue, queued) = mpsc::channel(UNDER_WAY_MAX);
-            let carried = Arc::clone(&carried_bytes);
-            lock(&self.tasks).spawn(deliver(Arc::clone(self), queued, carried));
+            lock(&self.tasks).spawn(deliver(Arc::clone(self), to, queued, Arc::clone(&carried)));
             queue
         });
-        let lane = Lane { way, pace: Arc::default(), queue, express, carried_bytes };
-        lock(&self.lanes).insert((from, to), lane.clone());
-        Some(lane)
+        Some(Lane { way, route: None, pace: Pace::default(), queue, express })
     }
 
-    fn fate(&self, way: &Way) -> Fate {
-        if way.from.is_none() || way.to.is_none() {
-            return Fate::Arrives {
-                after: std::time::Duration::ZERO,
-                overtakes: Overtakes::Nobody,
-                bytes_per_second: None,
-            };
+    fn route(&self, way: &Way) -> Option<Route> {
+        match way.from.is_none() || way.to.is_none() {
+            true => Matrix::default().route(way),
+            false => self.matrix.read().unwrap_or_else(PoisonError::into_inner).route(way),
         }
-        self.matrix.read().unwrap_or_else(PoisonError::into_inner).fate(way)
     }
 }
 
 impl Lane {
-    fn put(&self, inner: &Inner, to: Ipv4Addr, bytes: &[u8]) {
-        let fate = inner.fate(&self.way);
-        let due = lock(&self.pace).due(Instant::now(), fate, bytes.len());
-        if let Some(due) = due {
-            let queue = match fate {
-                Fate::Arrives { overtakes: Overtakes::Others, .. } => &self.express,
-                Fate::Arrives { overtakes: Overtakes::Nobody, .. } | Fate::Lost => &self.queue,
-            };
+    fn put(&mut self, inner: &Inner, bytes: &[u8]) {
+        let generation = inner.generation.load(Ordering::Acquire);
+        if self.route.as_ref().is_none_or(|(known, _)| *known != generation) {
+            self.route = Some((generation, inner.route(&self.way)));
+        }
+        let Some((_, Some(route))) = &self.route else { return };
+        let protocol = if bytes[PROTOCOL_AT] == TCP { Protocol::Tcp } else { Protocol::Udp };
+        if let Some(arrival) = self.pace.arrival(Instant::now(), route, protocol, bytes.len()) {
+            let queue = if arrival.overtakes { &self.express } else { &self.queue };
             // A full queue drops packets, like a real network.
-            drop(queue.try_send(Packet { due, to, bytes: Bytes::copy_from_slice(bytes) }));
+            drop(queue.try_send(Packet { due: arrival.at, bytes: bytes.to_vec() }));
         }
     }
 }
 
-/// Writes packets when they are due.
-async fn deliver(inner: Arc<Inner>, mut queued: mpsc::Receiver<Packet>, carried: Arc<AtomicU64>) {
-    while let Some(packet) = queued.recv().await {
-        if packet.due > Instant::now() {
-            sleep_until(packet.due).await;
-        }
-        let device = lock(&inner.hosts).get(&packet.to).map(|host| Arc::clone(&host.device));
-        let Some(device) = device else { continue };
-        // Packets to a host that is down are lost.
-        if device.send(&packet.bytes).await.is_ok() {
-            carried.fetch_add(packet.bytes.len() as u64, Ordering::Relaxed);
+/// Writes packets for the host at `to` when they are due.
+async fn deliver(
+    inner: Arc<Inner>,
+    to: Ipv4Addr,
+    mut queued: mpsc::Receiver<Packet>,
+    carried: Arc<AtomicU64>,
+) {
+    let mut batch = Vec::new();
+    while queued.recv_many(&mut batch, BATCH_MAX).await > 0 {
+        let device = lock(&inner.hosts).get(&to).map(|host| Arc::clone(&host.device));
+        let mut now = Instant::now();
+        for packet in batch.drain(..) {
+            if packet.due > now {
+                sleep_until(packet.due).await;
+                now = Instant::now();
+            }
+            // A write to a TUN device never blocks. Packets to a host that is down are lost.
+            if let Some(Ok(bytes)) = device.as_ref().map(|device| device.try_send(&packet.bytes)) {
+                carried.fetch_add(bytes as u64, Ordering::Relaxed);
+            }
         }
     }
 }

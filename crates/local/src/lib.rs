@@ -11,6 +11,7 @@ mod mesh;
 mod process;
 mod ports;
 pub mod cost;
+mod bottleneck;
 mod matrix;
 mod relay;
 mod origin;
@@ -18,7 +19,8 @@ mod sight;
 mod names;
 pub mod demo;
 
-pub use matrix::{Fate, Matrix, Overtakes, Pace, Shape, Way};
+pub use bottleneck::{Bottleneck, Counters, Protocol, Queue};
+pub use matrix::{Arrival, Link, Matrix, Pace, Route, Shape, Way};
 pub use mesh::{LocalMesh, Spec};
 pub use names::resolve;
 pub use origin::{Asked, Etag, Hold, Manner, Origin, Ranges};

@@ -6,10 +6,13 @@
 //! delay of its own; the caller keeps packets in order ([`Pace`]).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use model::NodeName;
+use model::{NodeName, Region};
 use tokio::time::Instant;
+
+use crate::bottleneck::{Bottleneck, Protocol, Queue};
 
 /// The properties of one direction.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -22,8 +25,8 @@ pub struct Shape {
     pub loss: f64,
     /// The share of packets that overtake earlier ones, 0 to 1.
     pub reorder: f64,
-    /// The bandwidth in bytes per second; unlimited if `None`.
-    pub bytes_per_second: Option<u64>,
+    /// The bandwidth and its buffer; unlimited if `None`.
+    pub bottleneck: Option<Bottleneck>,
 }
 
 impl Shape {
@@ -35,13 +38,12 @@ impl Shape {
     /// Combines two shapes, as if packets passed one after the other.
     #[must_use]
     pub fn and(self, more: Shape) -> Shape {
-        let narrower = self.bytes_per_second.into_iter().chain(more.bytes_per_second).min();
         Shape {
             delay: self.delay + more.delay,
             jitter: self.jitter + more.jitter,
             loss: 1.0 - (1.0 - self.loss) * (1.0 - more.loss),
             reorder: self.reorder.max(more.reorder),
-            bytes_per_second: narrower,
+            bottleneck: self.bottleneck.into_iter().chain(more.bottleneck).min(),
         }
     }
 }
@@ -55,29 +57,41 @@ pub struct Way {
     pub to: Option<NodeName>,
 }
 
-/// What happens to a packet.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Fate {
-    /// It arrives.
-    Arrives {
-        /// Its delay.
-        after: Duration,
-        /// Whether it overtakes earlier packets.
-        overtakes: Overtakes,
-        /// The bandwidth of this direction.
-        bytes_per_second: Option<u64>,
-    },
-    /// It does not arrive.
-    Lost,
+/// One direction between two regions. All their hosts share its bottleneck, as do its clones.
+#[derive(Clone, Debug)]
+pub struct Link {
+    /// Its properties.
+    pub shape: Shape,
+    queue: Arc<Mutex<Queue>>,
 }
 
-/// Whether a packet keeps its place in the order.
+impl Link {
+    /// A link with an empty queue.
+    pub fn new(shape: Shape) -> Link {
+        Link { shape, queue: Arc::default() }
+    }
+
+    /// The queue at its bottleneck.
+    pub fn queue(&self) -> MutexGuard<'_, Queue> {
+        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// What the packets of one direction pass. It is valid until the matrix changes.
+#[derive(Clone, Debug)]
+pub struct Route {
+    /// All delay and loss, and the bottleneck that only this pair has.
+    shape: Shape,
+    link: Option<Link>,
+}
+
+/// When a packet arrives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Overtakes {
-    /// It arrives after all earlier packets.
-    Nobody,
-    /// It arrives after its own delay, even if this is before others.
-    Others,
+pub struct Arrival {
+    /// The time.
+    pub at: Instant,
+    /// Whether that may be before earlier packets.
+    pub overtakes: bool,
 }
 
 /// The cut connections, and the properties of all others.
@@ -91,6 +105,10 @@ pub struct Matrix {
     pub cut: BTreeSet<(NodeName, NodeName)>,
     /// The properties of some directed pairs.
     pub ways: BTreeMap<(NodeName, NodeName), Shape>,
+    /// The region of each host.
+    pub regions: BTreeMap<NodeName, Region>,
+    /// The links between regions, for pairs that are not in `ways`.
+    pub links: BTreeMap<(Region, Region), Link>,
     /// The properties of all other directed pairs.
     pub usual: Shape,
     /// Additional faults for all packets that a node sends or receives.
@@ -100,6 +118,11 @@ pub struct Matrix {
 impl Matrix {
     /// The properties of a direction, or `None` if it is cut.
     pub fn shape(&self, way: &Way) -> Option<Shape> {
+        self.route(way).map(|route| route.shape)
+    }
+
+    /// The route of a direction, or `None` if it is cut.
+    pub fn route(&self, way: &Way) -> Option<Route> {
         let Way { from, to } = way;
         let mute = from.as_ref().is_some_and(|from| self.mute.contains(from));
         let deaf = to.as_ref().is_some_and(|to| self.deaf.contains(to));
@@ -108,23 +131,16 @@ impl Matrix {
         if mute || deaf || cut {
             return None;
         }
-        let shape = pair.and_then(|pair| self.ways.get(&pair).copied()).unwrap_or(self.usual);
-        let ends = [from, to].into_iter().flatten();
-        Some(ends.filter_map(|end| self.burdens.get(end)).fold(shape, |sum, more| sum.and(*more)))
+        let own = pair.as_ref().and_then(|pair| self.ways.get(pair).copied());
+        let link = pair.filter(|_| own.is_none()).and_then(|(from, to)| self.link(&from, &to));
+        let shared = link.map(|link| Shape { bottleneck: None, ..link.shape });
+        let burdens = [from, to].into_iter().flatten().filter_map(|end| self.burdens.get(end));
+        let shape = burdens.fold(own.or(shared).unwrap_or(self.usual), |sum, more| sum.and(*more));
+        Some(Route { shape, link: link.cloned() })
     }
 
-    /// Decides what happens to a packet that is sent now.
-    pub fn fate(&self, way: &Way) -> Fate {
-        let Some(shape) = self.shape(way) else { return Fate::Lost };
-        if shape.loss > 0.0 && rand::random_bool(shape.loss.min(1.0)) {
-            return Fate::Lost;
-        }
-        let overtakes = match shape.reorder > 0.0 && rand::random_bool(shape.reorder.min(1.0)) {
-            true => Overtakes::Others,
-            false => Overtakes::Nobody,
-        };
-        let after = shape.delay + shape.jitter.mul_f64(rand::random_range(0.0..=1.0));
-        Fate::Arrives { after, overtakes, bytes_per_second: shape.bytes_per_second }
+    fn link(&self, from: &NodeName, to: &NodeName) -> Option<&Link> {
+        self.links.get(&(self.regions.get(from)?.clone(), self.regions.get(to)?.clone()))
     }
 
     /// Removes all cuts and additional faults. The properties of the pairs stay.
@@ -140,29 +156,34 @@ impl Matrix {
 #[derive(Debug, Default)]
 pub struct Pace {
     last: Option<Instant>,
-    free: Option<Instant>,
+    queue: Queue,
 }
 
 impl Pace {
-    /// When a packet of `bytes` that came at `now` should leave, or `None` if it is lost.
-    pub fn due(&mut self, now: Instant, fate: Fate, bytes: usize) -> Option<Instant> {
-        let Fate::Arrives { after, overtakes, bytes_per_second } = fate else { return None };
-        let mut begins = now;
-        if let Some(width) = bytes_per_second {
-            begins = self.free.map_or(now, |free| free.max(now));
-            let takes = Duration::from_secs_f64(bytes as f64 / width.max(1) as f64);
-            self.free = Some(begins + takes);
-            begins += takes;
+    /// When a packet of `bytes` that was sent at `now` arrives, or `None` if it is lost.
+    pub fn arrival(
+        &mut self,
+        now: Instant,
+        route: &Route,
+        protocol: Protocol,
+        bytes: usize,
+    ) -> Option<Arrival> {
+        let shape = &route.shape;
+        if shape.loss > 0.0 && rand::random_bool(shape.loss.min(1.0)) {
+            return None;
         }
-        let due = begins + after;
-        match overtakes {
-            Overtakes::Others => Some(due),
-            Overtakes::Nobody => {
-                let due = self.last.map_or(due, |last| last.max(due));
-                self.last = Some(due);
-                Some(due)
-            }
+        let mut at = self.queue.pass(now, shape.bottleneck, protocol, bytes)?;
+        if let Some(link) = &route.link {
+            // The shared queue is entered now, so that a slow host does not hold up the others.
+            at += link.queue().pass(now, link.shape.bottleneck, protocol, bytes)? - now;
         }
+        at += shape.delay + shape.jitter.mul_f64(rand::random());
+        let overtakes = shape.reorder > 0.0 && rand::random_bool(shape.reorder.min(1.0));
+        if !overtakes {
+            at = self.last.map_or(at, |last| last.max(at));
+            self.last = Some(at);
+        }
+        Some(Arrival { at, overtakes })
     }
 }
 
@@ -171,18 +192,20 @@ mod tests {
     use super::*;
 
     const MS: Duration = Duration::from_millis(1);
+    const NARROW: Option<Bottleneck> =
+        Some(Bottleneck { bytes_per_second: 1_000, buffer: Duration::from_secs(1) });
 
     #[test]
     fn ways_and_burdens_add_up() {
         let [a, b] = ["a", "b"].map(|name| name.parse::<NodeName>().unwrap());
         let mut matrix = Matrix { usual: Shape::delay(MS), ..Matrix::default() };
         matrix.ways.insert((a.clone(), b.clone()), Shape::delay(10 * MS));
-        let burden = Shape { loss: 0.5, bytes_per_second: Some(9), ..Shape::delay(5 * MS) };
+        let burden = Shape { loss: 0.5, bottleneck: NARROW, ..Shape::delay(5 * MS) };
         matrix.burdens.insert(b.clone(), burden);
         let there = matrix.shape(&Way { from: Some(a.clone()), to: Some(b.clone()) }).unwrap();
         let back = matrix.shape(&Way { from: Some(b), to: Some(a) }).unwrap();
         assert_eq!((there.delay, back.delay), (15 * MS, 6 * MS));
-        assert_eq!((there.loss, back.bytes_per_second), (0.5, Some(9)));
+        assert_eq!((there.loss, back.bottleneck), (0.5, NARROW));
         matrix.heal();
         assert!(matrix.burdens.is_empty() && matrix.ways.len() == 1);
     }
@@ -190,20 +213,34 @@ mod tests {
     #[test]
     fn packets_keep_their_order_and_a_narrow_way_holds_them_up() {
         let now = Instant::now();
-        let fate = |after, overtakes, bytes_per_second| Fate::Arrives {
-            after,
-            overtakes,
-            bytes_per_second,
+        let send = |pace: &mut Pace, shape| {
+            let arrival = pace.arrival(now, &Route { shape, link: None }, Protocol::Udp, 100);
+            arrival.map(|arrival| arrival.at - now)
         };
-        let mut pace = Pace::default();
-        let slow = pace.due(now, fate(9 * MS, Overtakes::Nobody, None), 1);
-        let quick = pace.due(now, fate(MS, Overtakes::Nobody, None), 1);
-        let rude = pace.due(now, fate(MS, Overtakes::Others, None), 1);
-        assert_eq!([slow, quick, rude], [Some(now + 9 * MS), Some(now + 9 * MS), Some(now + MS)]);
-        let mut pace = Pace::default();
-        let narrow = |pace: &mut Pace| pace.due(now, fate(MS, Overtakes::Nobody, Some(1000)), 100);
-        assert_eq!(narrow(&mut pace), Some(now + 101 * MS));
-        assert_eq!(narrow(&mut pace), Some(now + 201 * MS));
-        assert_eq!(pace.due(now, Fate::Lost, 1), None);
+        let (quick, mut pace) = (Shape::delay(MS), Pace::default());
+        let shapes = [Shape::delay(9 * MS), quick, Shape { reorder: 1.0, ..quick }];
+        assert_eq!(shapes.map(|shape| send(&mut pace, shape)), [9 * MS, 9 * MS, MS].map(Some));
+        let (narrow, mut pace) = (Shape { bottleneck: NARROW, ..quick }, Pace::default());
+        assert_eq!(send(&mut pace, narrow), Some(101 * MS));
+        assert_eq!(send(&mut pace, narrow), Some(201 * MS));
+        assert_eq!(send(&mut pace, Shape { loss: 1.0, ..quick }), None);
+    }
+
+    #[test]
+    fn hosts_of_two_regions_share_one_bottleneck_for_each_direction() {
+        let mut matrix = Matrix::default();
+        for (host, region) in [("a", "eu"), ("b", "eu"), ("c", "ap")] {
+            matrix.regions.insert(host.parse().unwrap(), region.parse().unwrap());
+        }
+        for (from, to) in [("eu", "ap"), ("ap", "eu")] {
+            let link = Link::new(Shape { bottleneck: NARROW, ..Shape::delay(MS) });
+            matrix.links.insert((from.parse().unwrap(), to.parse().unwrap()), link);
+        }
+        let now = Instant::now();
+        let takes = [("a", "c"), ("b", "c"), ("c", "a"), ("a", "b")].map(|(from, to)| {
+            let route = matrix.route(&Way { from: from.parse().ok(), to: to.parse().ok() });
+            Pace::default().arrival(now, &route.unwrap(), Protocol::Tcp, 100).unwrap().at - now
+        });
+        assert_eq!(takes, [101 * MS, 201 * MS, 101 * MS, Duration::ZERO]);
     }
 }

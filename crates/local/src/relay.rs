@@ -21,12 +21,13 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use crate::matrix::{Fate, Matrix, Pace, Shape, Way};
+use crate::bottleneck::Protocol;
+use crate::matrix::{Matrix, Pace, Route, Shape, Way};
 
 /// The largest possible datagram, in bytes.
 const DATAGRAM_BYTES_MAX: usize = 65_535;
-/// The number of datagrams on their way from one node to another: 14 MB/s at a delay of 100 ms.
-const UNDER_WAY_MAX: usize = 1_024;
+/// The number of datagrams on their way from one node to another: 22 MB/s for a second.
+const UNDER_WAY_MAX: usize = 16_384;
 /// The number of remotes of one relay; datagrams from others are dropped.
 const REMOTES_MAX: usize = 256;
 /// The pause after a socket error, which avoids a busy loop.
@@ -48,8 +49,8 @@ struct Switch {
 }
 
 impl Switch {
-    fn fate(&self, way: &Way) -> Fate {
-        self.matrix.read().unwrap_or_else(PoisonError::into_inner).fate(way)
+    fn route(&self, way: &Way) -> Option<Route> {
+        self.matrix.read().unwrap_or_else(PoisonError::into_inner).route(way)
     }
 
     fn shape(&self, way: &Way) -> Option<Shape> {
@@ -263,12 +264,13 @@ struct Lane {
 
 impl Lane {
     fn put(&self, bytes: &[u8]) {
-        let fate = self.switch.fate(&self.way);
+        let route = self.switch.route(&self.way);
         let mut pace = self.pace.lock().unwrap_or_else(PoisonError::into_inner);
-        let due = pace.due(Instant::now(), fate, bytes.len());
-        let queued = due.is_some_and(|due| {
+        let arrival = route
+            .and_then(|route| pace.arrival(Instant::now(), &route, Protocol::Udp, bytes.len()));
+        let queued = arrival.is_some_and(|arrival| {
             let bytes = Bytes::copy_from_slice(bytes);
-            self.queue.try_send(Datagram { due, bytes }).is_ok()
+            self.queue.try_send(Datagram { due: arrival.at, bytes }).is_ok()
         });
         if !queued {
             self.tally.lost.fetch_add(1, Ordering::Relaxed);

@@ -32,6 +32,7 @@ pub(super) fn is_deadly(fault: &Fault) -> bool {
         | Fault::Partition
         | Fault::Slow { .. }
         | Fault::Loss { .. }
+        | Fault::Link { .. }
         | Fault::OriginError
         | Fault::OriginSlow { .. }
         | Fault::Restart

@@ -279,6 +279,7 @@ fn touched(stage: &Stage, step: &Step) -> Option<Vec<NodeName>> {
             | Fault::Isolate { .. }
             | Fault::Slow { .. }
             | Fault::Loss { .. }
+            | Fault::Link { .. }
             | Fault::OriginError => true,
             // These are shorter than every timeout.
             Fault::OriginSlow { .. }

@@ -14,6 +14,7 @@ use crate::cli::{Context, duration};
 use crate::control::Control;
 use crate::disk::Pace;
 use crate::fault::{Direction, Fault};
+use crate::link_change::LinkChange;
 use crate::scene::Scene;
 
 /// What can be asked for.
@@ -31,6 +32,8 @@ enum Kind {
     Slow,
     /// Lose packets to and from the targets; see --percent.
     Loss,
+    /// Change the link between two regions, or all links of one: --megabits, --buffer, --percent.
+    Link,
     /// SIGKILL, and start again at once.
     Restart,
     /// Stop and start one after the other, each ready before the next.
@@ -68,9 +71,15 @@ pub(crate) struct Arguments {
     /// For slow, origin-slow and slow-disk [default: 200ms].
     #[arg(long, value_parser = duration, value_name = "200ms")]
     delay: Option<Duration>,
-    /// For loss.
-    #[arg(long, default_value_t = 10.0, value_name = "PERCENT")]
-    percent: f64,
+    /// For loss [default: 10] and link: the share of packets that is lost.
+    #[arg(long, value_name = "PERCENT")]
+    percent: Option<f64>,
+    /// For link: the bandwidth of each direction in Mbit/s.
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..=100_000), value_name = "100")]
+    megabits: Option<u64>,
+    /// For link: packets that would wait longer for the bandwidth are dropped [default: 100ms].
+    #[arg(long, value_parser = duration, value_name = "100ms")]
+    buffer: Option<Duration>,
     /// For clock: 1.05 is five percent fast [default: 1.05]. For slow-disk: bytes per second.
     #[arg(long, value_parser = rate, value_name = "1.05|200K")]
     rate: Option<f64>,
@@ -85,6 +94,8 @@ pub(crate) struct Arguments {
     delete: bool,
 }
 
+/// The default loss.
+const LOSS_PERCENT: f64 = 10.0;
 /// The default delay.
 const DELAY_MS: u64 = 200;
 /// The slowest and the fastest clock.
@@ -109,6 +120,8 @@ impl Arguments {
     /// The requested fault, or `None` to heal faults.
     fn fault(&self) -> anyhow::Result<Option<Fault>> {
         ensure!(!self.delete || self.kind == Kind::DamageLog, "--delete is for damage-log");
+        let limits = self.megabits.is_some() || self.buffer.is_some();
+        ensure!(!limits || self.kind == Kind::Link, "--megabits and --buffer are for link");
         let fault = match self.kind {
             Kind::Heal => return Ok(None),
             Kind::Kill => Fault::Kill,
@@ -116,11 +129,8 @@ impl Arguments {
             Kind::Partition => Fault::Partition,
             Kind::Isolate => Fault::Isolate { direction: self.direction },
             Kind::Slow => Fault::Slow { delay_ms: self.delay_ms() },
-            Kind::Loss => {
-                let percent = self.percent;
-                ensure!((0.0..=100.0).contains(&percent), "--percent {percent}: expected 0 to 100");
-                Fault::Loss { percent }
-            }
+            Kind::Loss => Fault::Loss { percent: self.percent()?.unwrap_or(LOSS_PERCENT) },
+            Kind::Link => Fault::Link { change: self.link_change()? },
             Kind::Restart => Fault::Restart,
             Kind::Rolling => Fault::Rolling,
             Kind::Upgrade => {
@@ -143,6 +153,26 @@ impl Arguments {
             Kind::OriginSlow => Fault::OriginSlow { delay_ms: self.delay_ms() },
         };
         Ok(Some(fault))
+    }
+
+    fn percent(&self) -> anyhow::Result<Option<f64>> {
+        if let Some(percent) = self.percent {
+            ensure!((0.0..=100.0).contains(&percent), "--percent {percent}: expected 0 to 100");
+        }
+        Ok(self.percent)
+    }
+
+    fn link_change(&self) -> anyhow::Result<LinkChange> {
+        let are_regions = self.whom.iter().all(|word| word.starts_with("region:"));
+        ensure!(are_regions, "links are between regions: name them as region:NAME");
+        ensure!(self.delay.is_none(), "--delay is not for link: use `fault slow region:NAME`");
+        let change = LinkChange {
+            megabits_per_second: self.megabits,
+            buffer_ms: self.buffer.map(|buffer| u64::try_from(buffer.as_millis())).transpose()?,
+            loss_percent: self.percent()?,
+        };
+        ensure!(change != LinkChange::default(), "link needs --megabits, --buffer or --percent");
+        Ok(change)
     }
 
     fn delay_ms(&self) -> u64 {

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::cli::{Context, duration};
 use crate::control::{Ask, Control};
 use crate::daemon::HOSTS;
-use crate::load::{Load, Profile};
+use crate::load::{Load, Profile, ViewerLink};
 use crate::scene::Scene;
 
 /// Send requests to the edges, and show which tiers answered and how fast.
@@ -36,6 +36,9 @@ pub(crate) struct Arguments {
     /// Seed for the choice of objects.
     #[arg(long, default_value_t = 7)]
     seed: u64,
+    /// The link between viewers and edges; mobile needs the backend netns or docker.
+    #[arg(long, value_enum, default_value = "direct")]
+    link: ViewerLink,
 }
 
 /// Runs the command. It fails if a viewer got an error.
@@ -51,6 +54,7 @@ pub(crate) async fn run(context: &Context, arguments: &Arguments) -> anyhow::Res
         objects: arguments.objects,
         bytes: arguments.bytes,
         seed: arguments.seed,
+        link: arguments.link,
     };
     let tally = load.run(&scene, HOSTS[0]).await?;
     let asked: u64 = control.ask::<u64>(&Ask::OriginRequests).await? - before;

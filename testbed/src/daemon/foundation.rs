@@ -24,6 +24,7 @@ use crate::scene::{Backend, Scene};
 use crate::tool;
 use crate::topology::Topology;
 use crate::tunnel::Tunnels;
+use crate::viewer_host::ViewerHost;
 
 /// The distribution for all measurements.
 pub(crate) const DISTRIBUTION: &str = "testbed";
@@ -46,7 +47,7 @@ pub(super) async fn lay(orders: &Orders<'_>, say: &dyn Fn(&str)) -> anyhow::Resu
     scene.save()?;
     say("making certificates");
     credentials(&scene, orders.program).await?;
-    let usual = Matrix { ways: topology.ways(), ..Matrix::default() };
+    let usual = topology.matrix(&ViewerHost::all(&scene)?);
     let matrix = Arc::new(RwLock::new(usual.clone()));
     let engine = match scene.backend {
         Backend::Docker => {
@@ -197,9 +198,12 @@ async fn links(
         }
         return Ok((Emulator::Wires(wires), None));
     }
-    let tunnels = Tunnels::over(Arc::clone(matrix));
+    let tunnels = Tunnels::over(Arc::clone(matrix))?;
     let plug = Plug::new(scene, tunnels.clone());
     plug.connect_outside().await?;
+    for (number, host) in ViewerHost::all(scene)?.iter().enumerate() {
+        plug.connect_viewers(host, number).await?;
+    }
     match scene.backend {
         Backend::Netns => plug.connect_namespaces().await?,
         Backend::Docker | Backend::Process => {}

@@ -70,6 +70,9 @@ impl Daemon {
                 ensure!(!is_edge, "{name} is only an edge, and has no Raft log: name another tier");
             }
         }
+        if let Fault::Link { change } = fault {
+            change.check(&self.matrix.read().unwrap_or_else(PoisonError::into_inner), whom)?;
+        }
         let only_origins = whom.iter().all(|name| self.origins.contains_key(name));
         ensure!(
             !(fault.is_network() && only_origins) || self.scene.is_tunnelled(),
@@ -110,6 +113,9 @@ impl Daemon {
             fault.draw(&mut matrix, whom, &members);
         }
         *self.matrix.write().unwrap_or_else(PoisonError::into_inner) = matrix;
+        if let Emulator::Tunnels(tunnels) = &self.emulator {
+            tunnels.reload_matrix();
+        }
     }
 
     /// Whether an active fault of this kind applies to `name`.
@@ -172,9 +178,11 @@ impl Daemon {
                 self.origin(name)?.delay(Duration::from_millis(*delay_ms));
                 Ok(())
             }
-            Fault::Partition | Fault::Isolate { .. } | Fault::Slow { .. } | Fault::Loss { .. } => {
-                Ok(())
-            }
+            Fault::Partition
+            | Fault::Isolate { .. }
+            | Fault::Slow { .. }
+            | Fault::Loss { .. }
+            | Fault::Link { .. } => Ok(()),
         }
     }
 
@@ -223,7 +231,8 @@ impl Daemon {
             | Fault::Partition
             | Fault::Isolate { .. }
             | Fault::Slow { .. }
-            | Fault::Loss { .. } => Ok(()),
+            | Fault::Loss { .. }
+            | Fault::Link { .. } => Ok(()),
         }
     }
 

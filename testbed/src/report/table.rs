@@ -44,6 +44,7 @@ pub(super) fn tables(findings: &Findings) -> Vec<Table> {
         tables.push(tiers(mesh, &of));
         tables.push(traffic(mesh, &of));
     }
+    tables.extend(findings.links.iter().flat_map(super::links::tables));
     if !findings.chaos.is_empty() {
         tables.push(chaos(findings));
     }
