@@ -7,7 +7,7 @@ use clap::{Parser, Subcommand};
 use local::output;
 use serde_json::json;
 
-use crate::command::{chaos, compose, down, exec, fault, load, logs, report, status, up};
+use crate::command::{chaos, compose, down, exec, fault, launch, load, logs, report, status, up};
 
 /// A whole mesh on one machine, with real-world delays between its regions, and with faults.
 #[derive(Parser)]
@@ -35,6 +35,7 @@ Examples (the backend process needs nothing; netns and docker need root, and emu
   testbed fault slow-disk tier:shield --delay 200ms
   testbed fault rolling all                      every node restarts, one after the other
   testbed fault heal
+  testbed launch                                 a launch day of a streaming service
   testbed chaos --seed 7 --for 10m               random faults, and a check of every answer
   testbed report out                             measures the mesh, writes out/index.html
   testbed down                                   stops and removes everything
@@ -53,6 +54,8 @@ enum Command {
     Exec(exec::Arguments),
     /// Send requests to the edges, and show which tiers answered and how fast.
     Load(load::Arguments),
+    /// Stream video from cold caches, with a premiere, node failures and a purge.
+    Launch(launch::Arguments),
     /// Start or end a fault.
     Fault(fault::Arguments),
     /// Inject random faults while viewers and purges run, and check every answer.
@@ -109,6 +112,7 @@ async fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         Command::Logs(arguments) => logs::run(&context, &arguments).await,
         Command::Exec(arguments) => exec::run(&context, &arguments).await,
         Command::Load(arguments) => load::run(&context, &arguments).await,
+        Command::Launch(arguments) => launch::run(&context, &arguments).await,
         Command::Fault(arguments) => fault::run(&context, &arguments).await,
         Command::Chaos(arguments) => chaos::run(&context, &arguments).await,
         Command::Report(arguments) => report::run(&context, &arguments).await,

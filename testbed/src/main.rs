@@ -13,6 +13,7 @@ mod disk;
 mod engine;
 mod fault;
 mod link_change;
+mod launch;
 mod load;
 mod measure;
 mod operator;

@@ -37,6 +37,8 @@ pub(crate) enum Section {
     Outage,
     /// A cached download over a mobile link.
     Mobile,
+    /// Video players from cold caches, with a premiere, node failures and a purge.
+    Launch,
 }
 
 /// How much to measure.

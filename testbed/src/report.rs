@@ -4,6 +4,7 @@
 //! they can be generated again without new measurements.
 
 mod links;
+mod launch;
 mod markdown;
 mod page;
 mod plot;
@@ -17,11 +18,14 @@ use crate::chaos::Outcome;
 use crate::measure::Measurements;
 use crate::measure::links::LinkResults;
 
+pub(crate) use launch::text as launch_text;
+
 /// The data of a report.
 pub(crate) struct Findings {
     /// The measurements of each mesh.
     pub(crate) meshes: Vec<Measurements>,
     pub(crate) links: Vec<LinkResults>,
+    pub(crate) launches: Vec<crate::launch::Outcome>,
     pub(crate) chaos: Vec<Outcome>,
 }
 
@@ -36,7 +40,7 @@ pub(crate) fn write(out: &Path) -> anyhow::Result<()> {
 impl Findings {
     fn read(out: &Path) -> anyhow::Result<Findings> {
         let (mut meshes, mut chaos): (Vec<Measurements>, Vec<Outcome>) = (vec![], vec![]);
-        let mut links = Vec::new();
+        let (mut links, mut launches) = (Vec::new(), Vec::new());
         let listed = std::fs::read_dir(out).with_context(|| out.display().to_string())?;
         let mut files: Vec<_> = listed.flatten().map(|entry| entry.path()).collect();
         files.sort();
@@ -48,11 +52,13 @@ impl Findings {
                 meshes.push(serde_json::from_str(&text()?).with_context(place)?);
             } else if name.starts_with("links-") && name.ends_with(".json") {
                 links.push(serde_json::from_str(&text()?).with_context(place)?);
+            } else if name.starts_with("launch-") && name.ends_with(".json") {
+                launches.push(serde_json::from_str(&text()?).with_context(place)?);
             } else if name.starts_with("chaos-") && name.ends_with(".json") {
                 chaos.push(serde_json::from_str(&text()?).with_context(place)?);
             }
         }
         meshes.sort_by_key(|mesh| mesh.nodes);
-        Ok(Findings { meshes, links, chaos })
+        Ok(Findings { meshes, links, launches, chaos })
     }
 }

@@ -338,11 +338,36 @@ fn a_failing_run_leaves_the_one_fault_that_matters() {
 }
 
 #[test]
+fn a_launch_day_accounts_for_every_player_and_the_purge() {
+    let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+    let testbed = Testbed::new("process");
+    testbed.up();
+    // Its limits are for a full run on an idle machine, so the exit code does not count here.
+    let output = testbed.run(&["--json", "launch", "--for=6s", "--players=12", "--titles=2"]);
+    let said = text(&output.stdout) + &text(&output.stderr);
+    let day: Value = serde_json::from_slice(&output.stdout).expect(&said);
+    let total = |key: &str| day["mesh"]["total"][key].as_u64().expect(&said);
+    assert!(total("starts") >= 8 && total("requests") >= 2 * total("starts"), "{said}");
+    assert_eq!((total("corrupt"), total("stale")), (0, 0), "{said}");
+    assert!(total("edge") > 0 && total("origin_requests") > 0, "{said}");
+    assert!(day["purge_fenced_ms"].is_u64() && day["killed_shield"] == "mid-eu-1", "{said}");
+    let out = testbed.directory.path().join("report");
+    std::fs::create_dir(&out).expect("the directory is new");
+    std::fs::write(out.join("launch-short.json"), &output.stdout).expect("it is writable");
+    testbed.well(&["report", "report", "--only-write"]);
+    let page = std::fs::read_to_string(out.join("report.md")).expect("it was written");
+    assert!(page.contains("| corrupt responses | 0 | 0 | yes |"), "{page}");
+    assert!(page.contains("| origin alone | not possible"), "{page}");
+    testbed.down();
+}
+
+#[test]
 fn mistakes_are_said_in_words() {
     let testbed = Testbed::new("process");
     for (arguments, words) in [
         (&["status"][..], "no mesh is running"),
         (&["up", "--topology", "nowhere"][..], "one of one-node, three-regions"),
+        (&["launch", "--for", "1s"][..], "from 6s to 1h"),
         (&["fault", "kill", "a", "--for", "soon"][..], "expected 20s"),
     ] {
         let output = testbed.run(arguments);

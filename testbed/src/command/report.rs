@@ -10,6 +10,7 @@ use local::output;
 use serde_json::json;
 
 use crate::cli::{Context, duration};
+use crate::launch::{self, Settings};
 use crate::measure::links::{self, Downloads, LinkEffort, LinkResults};
 use crate::measure::{self, BUILD, Bench, Effort, Section};
 use crate::report;
@@ -80,6 +81,7 @@ async fn measure(scene: &Scene, arguments: &Arguments) -> anyhow::Result<()> {
     let (sections, skipped) = sections(scene, &arguments.only)?;
     let expected = sections.iter().map(|section| match section {
         Section::Mesh => measure::expected(scene, effort),
+        Section::Launch => launch::expected(scene, Settings::DEFAULT),
         link => links::expected(scene, *link, &link_effort),
     });
     output::note(format!(
@@ -104,6 +106,10 @@ async fn measure(scene: &Scene, arguments: &Arguments) -> anyhow::Result<()> {
             Section::Mesh => {
                 let measured = measure::take(scene, effort).await?;
                 std::fs::write(file("measured"), serde_json::to_vec_pretty(&measured)?)?;
+            }
+            Section::Launch => {
+                let outcome = launch::run(scene, Settings::DEFAULT).await?;
+                std::fs::write(file("launch"), serde_json::to_vec_pretty(&outcome)?)?;
             }
             link => {
                 results.measure(&Bench::open(scene).await?, link, &link_effort).await?;

@@ -45,6 +45,7 @@ pub(super) fn tables(findings: &Findings) -> Vec<Table> {
         tables.push(traffic(mesh, &of));
     }
     tables.extend(findings.links.iter().flat_map(super::links::tables));
+    tables.extend(findings.launches.iter().flat_map(super::launch::tables));
     if !findings.chaos.is_empty() {
         tables.push(chaos(findings));
     }
