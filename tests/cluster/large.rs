@@ -8,13 +8,15 @@ use futures_util::future::try_join_all;
 use local::client::{self, Call};
 use local::{Origin, Spec};
 
-use crate::cluster::stage::{DEADLINE, HOST, Stage, eventually, field, get, seven};
+use crate::cluster::stage::{DEADLINE, HOST, Stage, eventually, field, get, name, seven};
 
 const MEBIBYTE: usize = 1024 * 1024;
 const FILM: usize = 96 * MEBIBYTE + 77;
 /// No multiple of a slice, so that every piece shares slices with its neighbours.
 const PIECE: usize = 5 * MEBIBYTE + 13;
 const AT_ONCE: usize = 4;
+/// The slices of a run.
+const RUN: u64 = 4;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_large_file_fetched_in_pieces_at_every_door_is_the_same_file() -> Result<()> {
@@ -56,6 +58,32 @@ async fn a_large_file_fetched_in_pieces_at_every_door_is_the_same_file() -> Resu
     let whole = get(doors[0], &target).await?;
     ensure!(whole.status == 200 && whole.body == expected, "another file");
     ensure!(field(&whole, "content-length") == FILM.to_string());
+    stage.end().await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_title_is_spread_over_regionals_and_shields_and_leaves_the_origin_once() -> Result<()> {
+    const TITLE: usize = 28 * MEBIBYTE + 77;
+    let stage = Stage::serving(&seven(), 3).await?;
+    let target = format!("/movie?bytes={TITLE}&ranges=served");
+    let expected = Origin::body("/movie", 0, TITLE);
+    for edge in ["edge-eu-1", "edge-eu-2", "edge-us-1"] {
+        let call = Call { headers: &[("range", "bytes=0-")], ..Call::get(HOST, &target) };
+        let answer = client::send(stage.mesh.node(&name(edge)).http, call, DEADLINE).await?;
+        ensure!(answer.status == 206 && answer.body == expected, "another file at {edge}");
+    }
+    let ranges: Vec<_> = stage.origin.asked("/movie").into_iter().map(|it| it.range).collect();
+    ensure!(ranges == [Some("bytes=0-".into())], "the origin sent bytes twice: {ranges:?}");
+    eventually("several nodes of each tier have served a run", async || {
+        let nodes = stage.status(stage.anyone()?).await?.nodes;
+        let regionals: Vec<_> = nodes.iter().map(|it| it.served.regional.requests).collect();
+        let shields: Vec<_> = nodes.iter().map(|it| it.served.shield.requests).collect();
+        let busy = |requests: &[u64]| requests.iter().filter(|it| **it >= RUN).count();
+        // Without runs, these would be one regional in each region, and one shield.
+        ensure!(busy(&regionals) > 2 && busy(&shields) > 1, "{regionals:?}, {shields:?}");
+        Ok(())
+    })
+    .await?;
     stage.end().await
 }
 

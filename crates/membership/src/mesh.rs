@@ -117,6 +117,12 @@ impl serve::Members for Neighbours {
         self.mesh.load()
     }
 
+    fn oldest_protocol(&self) -> Option<u16> {
+        let heard = self.gossip.heard();
+        let others = heard.values().filter(|heard| heard.sign.live);
+        others.filter_map(|heard| heard.facts.protocol).chain(self.gossip.said().protocol).min()
+    }
+
     fn doubt(&self, node: &NodeName) {
         let mut liveness = self.lock();
         let mesh = self.mesh.load();

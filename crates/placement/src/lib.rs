@@ -10,8 +10,10 @@ mod owner;
 mod ring;
 pub mod view;
 pub mod walk;
+mod run;
 pub mod routing;
 
 pub use owner::Shields;
+pub use run::{RUN_SLICES, is_spread, run_key};
 pub use view::{Seat, View};
 pub use walk::{Hop, Walk, walk};

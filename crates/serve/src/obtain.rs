@@ -164,7 +164,7 @@ impl Progress {
     fn of(request: &CacheRequest) -> Progress {
         Progress {
             coalescing: match request.mode {
-                Mode::Legacy | Mode::Collapse => Coalescing::Allowed,
+                Mode::Legacy | Mode::Collapse | Mode::Run | Mode::Cached => Coalescing::Allowed,
                 Mode::Alone | Mode::PassGet | Mode::PassHead => Coalescing::Alone,
             },
             hedge_id: request.hedge_id,
@@ -232,6 +232,10 @@ async fn fetch(
     progress: &mut Progress,
     account: &mut Account,
 ) -> Result<FetchOutcome, Miss> {
+    // A stale manifest is revalidated if that saves fetching the slice again.
+    if request.mode == Mode::Cached && !slice::is_available(world, request, found) {
+        return Err(Refusal::OnlyIfCached.into());
+    }
     if uncacheable::is_known(world, request, found.key) {
         if request.may_pass {
             return Err(Miss::Pass);

@@ -49,12 +49,18 @@ pub async fn answer(
         Mode::PassGet | Mode::PassHead => Box::pin(pass::read::for_peer(world, &request))
             .await
             .map(|answer| respond::passed::to_peer(world, *answer, &mut account)),
-        Mode::Legacy | Mode::Collapse | Mode::Alone => obtain(world, &request, &mut account)
-            .await
-            .map(|representation| respond::to_peer(world, &request, representation, &mut account)),
+        Mode::Legacy | Mode::Collapse | Mode::Alone | Mode::Run | Mode::Cached => {
+            obtain(world, &request, &mut account).await.map(|representation| {
+                respond::to_peer(world, &request, representation, &mut account)
+            })
+        }
     };
     let (answer, body) = match answered {
         Ok(answered) => answered,
+        // That a slice is not cached is no error, and the node that asked accounts for the miss.
+        Err(refusal) if request.mode == Mode::Cached => {
+            return (Answer::Failed(failure_of(&refusal)), Body::Empty);
+        }
         Err(refusal) => {
             account.refused(&refusal);
             account.status = refusal.status();

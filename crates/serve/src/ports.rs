@@ -255,6 +255,10 @@ impl Mesh {
 pub trait Members: Send + Sync {
     /// The current view.
     fn mesh(&self) -> Guard<Arc<Mesh>>;
+    /// The protocol of the oldest live node, if any is known.
+    fn oldest_protocol(&self) -> Option<u16> {
+        None
+    }
     /// Notes that a connection to `node` failed: it counts as dead until it is heard of again.
     fn doubt(&self, node: &NodeName);
 }

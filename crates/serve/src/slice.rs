@@ -19,17 +19,19 @@ use caching::{ByteRange, Condition, Part, Ranged};
 use control::Standing;
 use futures_util::FutureExt;
 use http::Method;
-use model::CacheKey;
 use model::limits::{RESUMED_SLICES_MIN, SLICE_ATTEMPTS_MAX};
+use model::{CacheKey, Tier};
 use wire::exchange::{Failure, Mode};
 
 use crate::account::{Account, Verdict};
 use crate::cache::entry::{CachedResponse, Entry};
 use crate::cache::gate::{Arrival, Gate, Judge};
+use crate::cache::lookup::Found;
 use crate::cache::manifest::Manifest;
 use crate::cache_request::{Asker, CacheBypass, CacheRequest};
 use crate::fetch::fill::reader::Reader;
 use crate::fetch::fill::{Absent, Fill};
+use crate::fetch::memory_budget::Reservation;
 use crate::fetch::route::Route;
 use crate::fetch::share::{self, Share};
 use crate::representation::{Opened, Representation, Sliced};
@@ -134,10 +136,20 @@ fn ranges(manifest: &Manifest, request: &CacheRequest) -> Vec<ByteRange> {
 
 /// The bytes that a peer gets in one response, if that is more than one slice: those of a download,
 /// which the origin may be unable to send again. An older node cannot join slices by a date.
-pub(crate) fn streamed_to_peer(request: &CacheRequest, sliced: &Sliced) -> Option<ByteRange> {
+/// A peer that joins the download of a range gets one slice, and the rest from the owners of runs.
+pub(crate) fn streamed_to_peer(
+    request: &CacheRequest,
+    sliced: &Sliced,
+    account: &Account,
+) -> Option<ByteRange> {
     let wanted = *ranges(&sliced.manifest, request).first()?;
     let (first, last) = (caching::slice_of(wanted.first), caching::slice_of(wanted.last));
-    let is_arriving = sliced.download.as_ref().is_some_and(|download| download.reaches(last));
+    let has_joined =
+        request.mode != Mode::Legacy && (account.collapsed || sliced.opening.is_none());
+    let is_arriving = sliced
+        .download
+        .as_ref()
+        .is_some_and(|download| download.reaches(last) && !(has_joined && download.is_of_range()));
     let cannot_join = request.mode == Mode::Legacy && sliced.manifest.is_dated();
     (first < last && (is_arriving || cannot_join)).then_some(wanted)
 }
@@ -156,14 +168,25 @@ pub(crate) fn is_barely_begun(
         return false;
     }
     let Some(manifest) = Manifest::of(key, entry) else { return false };
-    let is_missing = |number| {
-        let key = manifest.slice_key(number);
-        world.store.find(&key).is_none() && world.store.load(&key).is_none()
-    };
-    let last = caching::slice_of(manifest.length().saturating_sub(1));
+    let is_missing = |number| !is_stored(world, &manifest, number);
+    let last = manifest.last_slice();
     is_missing(last)
         && is_missing(last.min(RESUMED_SLICES_MIN))
         && Download::registered(world, request, &manifest).is_none()
+}
+
+/// Whether what was `found` is a manifest, and the requested slice is stored or may be arriving.
+pub(crate) fn is_available(world: &World, request: &CacheRequest, found: &Found) -> bool {
+    let manifest = found.copy.as_ref().and_then(|entry| Manifest::of(found.key, entry));
+    manifest.zip(request.slice).is_some_and(|(manifest, number)| {
+        is_stored(world, &manifest, number)
+            || Download::registered(world, request, &manifest).is_some()
+    })
+}
+
+fn is_stored(world: &World, manifest: &Manifest, number: u64) -> bool {
+    let key = manifest.slice_key(number);
+    world.store.find(&key).is_some() || world.store.load(&key).is_some()
 }
 
 /// Opens a slice: from a download, from the store, from a fetch in progress, or by fetching it. If
@@ -188,6 +211,21 @@ pub(crate) async fn open(
     {
         load.await;
     }
+    // This is not noted as a hit: from now on the owner of the run serves the slice.
+    if request.mode == Mode::Cached {
+        let judge = Judge::new(world, &request);
+        let is_good =
+            |entry: &Arc<Entry>| entry.copy().is_some_and(|it| is_usable(&judge, manifest, it));
+        let entry = world.store.find(&key).filter(is_good);
+        return entry.map(Opened::Kept).ok_or(Closed::Failed(Failure::Unreachable));
+    }
+    let earlier = manifest_fetch(world, &request, manifest, number);
+    if let Some(earlier) = &earlier {
+        drop(earlier.opening().await);
+    }
+    if let Some(opened) = from_any_download(world, &request, manifest, number) {
+        return Ok(opened);
+    }
     for _ in 0..SLICE_ATTEMPTS_MAX {
         let share = match world.store.find(&key) {
             Some(_) => None,
@@ -195,7 +233,7 @@ pub(crate) async fn open(
                 share::of(world, &request).await.map_err(|_| Closed::Failed(Failure::Crowded))?
             }
         };
-        let reader = match turn(world, &request, manifest, number, share) {
+        let reader = match turn(world, &request, manifest, number, (share, None)) {
             Turn::Kept(entry) => {
                 world.store.note_hit(&key, &entry);
                 return Ok(Opened::Kept(entry));
@@ -220,21 +258,55 @@ pub(crate) async fn open(
     Err(Closed::Another)
 }
 
-/// Starts to fetch slice `number`, unless it is stored or being fetched.
+/// Starts to fetch slice `number`, unless it is stored or arriving, or there is no memory for it.
 pub(crate) fn fetch_ahead(
     world: &Arc<World>,
     request: &CacheRequest,
     manifest: &Manifest,
     number: u64,
 ) {
-    let key = manifest.slice_key(number);
-    if world.store.find(&key).is_none()
-        && manifest.load(world, number).is_none()
-        && let Ok(share) = share::spare(world, request)
+    if world.store.find(&manifest.slice_key(number)).is_some()
+        || manifest.load(world, number).is_some()
     {
-        let request = CacheRequest { slice: Some(number), ..request.clone() };
-        drop(turn(world, &request, manifest, number, share));
+        return;
     }
+    let request = CacheRequest { slice: Some(number), ..request.clone() };
+    if let Ok(share) = share::spare(world, &request)
+        && let Some(memory) = Reservation::take(world, request.site(), manifest.slice_bytes(number))
+        && manifest_fetch(world, &request, manifest, number).is_none()
+        && from_any_download(world, &request, manifest, number).is_none()
+    {
+        drop(turn(world, &request, manifest, number, (share, Some(memory))));
+    }
+}
+
+/// A fetch of the manifest that may bring the missing slice `number` from the origin, since this
+/// node is the slice's shield. It began before the node got the manifest in another role.
+fn manifest_fetch(
+    world: &World,
+    request: &CacheRequest,
+    manifest: &Manifest,
+    number: u64,
+) -> Option<Reader> {
+    let reader = world.fills.join_awaited((manifest.key, Tier::Shield, request.audience()))?;
+    let is_shield = Route::of_slice(world, request, manifest, number).rank() == Tier::Shield;
+    (is_shield && !is_stored(world, manifest, number)).then_some(reader)
+}
+
+/// Opens slice `number` in a download that this node has in its role for the slice, or in a higher
+/// one. The owner of a run asks another node for that, and this is the same for itself.
+fn from_any_download(
+    world: &World,
+    request: &CacheRequest,
+    manifest: &Manifest,
+    number: u64,
+) -> Option<Opened> {
+    if world.store.find(&manifest.slice_key(number)).is_some() {
+        return None;
+    }
+    let rank = Route::of_slice(world, request, manifest, number).rank().max(request.tier);
+    let mut tiers = Tier::ALL.into_iter().filter(|tier| *tier >= rank);
+    tiers.find_map(|tier| Download::find_in(world, request, manifest, tier)?.open(number))
 }
 
 /// Where a slice comes from.
@@ -248,7 +320,7 @@ fn turn(
     request: &CacheRequest,
     manifest: &Manifest,
     number: u64,
-    share: Option<Share>,
+    (share, memory): (Option<Share>, Option<Reservation>),
 ) -> Turn {
     let key = manifest.slice_key(number);
     let judge = Judge::new(world, request);
@@ -264,7 +336,13 @@ fn turn(
     if is_old {
         bypass = bypass.max(CacheBypass::OriginSide);
     }
-    let place = (key, Route::plan(world, request).rank(), request.audience());
+    let route = Route::of_slice(world, request, manifest, number);
+    // A fetch from the run's owner in the request's own tier joins none of a lower tier, since
+    // those may be waiting for this request.
+    let place = match route.rank() < request.tier {
+        true => (CacheKey::of(&[b"same tier", key.as_bytes()]), request.tier, request.audience()),
+        false => (key, route.rank(), request.audience()),
+    };
     let mut begun = None;
     let reader = world.fills.join_or_start(
         place,
@@ -285,7 +363,8 @@ fn turn(
         return Turn::Kept(entry);
     }
     let request = CacheRequest { bypass, ..request.clone() };
-    let task = fetch::fetch(world.clone(), request, manifest.clone(), number, writer, place);
+    let (slice, route) = ((manifest.clone(), number), (route, place));
+    let task = fetch::fetch(world.clone(), request, slice, writer, route, memory);
     world.host.spawn(task.map(move |()| drop(share)).boxed());
     Turn::Read(reader)
 }

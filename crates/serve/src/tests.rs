@@ -33,6 +33,7 @@ mod vary;
 mod large;
 mod large_origin;
 mod slices;
+mod runs;
 mod lending;
 mod disks;
 mod shares;

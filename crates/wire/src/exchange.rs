@@ -406,6 +406,7 @@ mod tests {
         assert_eq!(Question::decode(&frame).unwrap(), legacy);
         let pass = Question { mode: Mode::PassHead, ..question() };
         assert_eq!(pass.encode_for(3), None);
+        assert_eq!(Question { mode: Mode::Cached, ..question() }.encode_for(3), None);
         assert_eq!(Question::decode(&pass.encode_for(4).unwrap()).unwrap(), pass);
     }
 

@@ -67,6 +67,11 @@ impl Manifest {
         self.copy().object.body_bytes
     }
 
+    /// The number of its last slice.
+    pub(crate) fn last_slice(&self) -> u64 {
+        caching::slice_of(self.length().saturating_sub(1))
+    }
+
     /// What identifies its content.
     pub(crate) fn version(&self) -> CacheKey {
         self.version

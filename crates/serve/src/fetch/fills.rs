@@ -110,6 +110,16 @@ impl Fills {
         self.retained_bytes.reserve(site, bytes)
     }
 
+    /// The same for read-ahead, which leaves a quarter of the memory to what readers wait for.
+    pub(super) fn reserve_ahead(&self, site: &DistributionName, bytes: u64) -> bool {
+        let headroom = self.retained_bytes_max / 4;
+        let is_reserved = self.reserve(site, bytes + headroom);
+        if is_reserved {
+            self.release(site, headroom);
+        }
+        is_reserved
+    }
+
     /// Releases memory that is reserved for `site`.
     pub(crate) fn release(&self, site: &DistributionName, bytes: u64) {
         self.retained_bytes.release(site, bytes);
@@ -140,6 +150,11 @@ impl Fills {
         let fill = start();
         shard.running.insert(place, fill.clone());
         fill.join().expect("a fill that has just started has room for its reader")
+    }
+
+    /// A reader of the fetch in progress at `place`, if its head has not arrived.
+    pub(crate) fn join_awaited(&self, place: Place) -> Option<Reader> {
+        self.shard(&place.0).running.get(&place).filter(|fill| fill.is_awaited())?.join()
     }
 
     /// Lets requests find `fill` at `place` too, unless a newer fill is there.

@@ -5,11 +5,14 @@
 //! collecting it does not fail half-way. The memory is released when the fetch ends, and not
 //! before, since slow readers may still hold the bytes.
 
+use std::sync::Arc;
+
 use model::DistributionName;
 use model::limits::OBJECT_BYTES_MAX;
 
 use crate::fetch::fill::writer::Writer;
 use crate::fetch::fills::Fills;
+use crate::world::World;
 
 /// The memory that one fetch has reserved.
 pub(crate) struct MemoryBudget<'a> {
@@ -72,5 +75,26 @@ impl<'a> MemoryBudget<'a> {
 impl Drop for MemoryBudget<'_> {
     fn drop(&mut self) {
         self.fills.release(self.site, self.bytes);
+    }
+}
+
+/// Memory for a slice that is fetched ahead and has not begun to arrive, until this is dropped.
+pub(crate) struct Reservation {
+    world: Arc<World>,
+    site: DistributionName,
+    bytes: u64,
+}
+
+impl Reservation {
+    /// Reserves `bytes` for `site`, if there is enough.
+    pub(crate) fn take(world: &Arc<World>, site: &DistributionName, bytes: u64) -> Option<Self> {
+        let is_reserved = world.fills.reserve_ahead(site, bytes);
+        is_reserved.then(|| Reservation { world: world.clone(), site: site.clone(), bytes })
+    }
+}
+
+impl Drop for Reservation {
+    fn drop(&mut self) {
+        self.world.fills.release(&self.site, self.bytes);
     }
 }

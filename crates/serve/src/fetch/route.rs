@@ -6,6 +6,8 @@
 //! it asks itself, so that all of them share one request. If a tier above reports that the origin
 //! failed, the origin is not asked again.
 
+mod run;
+
 use std::sync::Arc;
 
 use caching::Validators;
@@ -13,7 +15,7 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either};
 use http::HeaderMap;
 use model::object::Head;
-use model::{Member, Moment, NodeName, Tier};
+use model::{CacheKey, Member, Moment, NodeName, Tier};
 use placement::{Hop, Walk};
 use wire::exchange::{Answer, AnswerHead, Failure, Mode, Privacy, Question};
 
@@ -36,11 +38,21 @@ pub(crate) struct Route {
     lost_shield: bool,
     mode: Mode,
     hedge_id: Option<u64>,
+    /// The owner of the object, if this node owns a run of it. Its cache is asked first.
+    object_owner: Option<NodeName>,
 }
 
 impl Route {
     /// The hops above `request`'s tier: its owners on the ring, without dead nodes, and the origin.
     pub(crate) fn plan(world: &World, request: &CacheRequest) -> Route {
+        match (request.mode, request.slice) {
+            (Mode::Run, Some(number)) => Route::of_run(world, request, number, request.tier),
+            _ => Route::of_key(world, request, &request.key, request.tier),
+        }
+    }
+
+    /// The owners of `key` in the tiers above `tier`, and the origin.
+    fn of_key(world: &World, request: &CacheRequest, key: &CacheKey, tier: Tier) -> Route {
         let mesh = world.members.mesh();
         let me = mesh.view.seat_of(&world.name);
         let origin = request.resolved.distribution.origin_of(request.behavior());
@@ -53,14 +65,20 @@ impl Route {
             (Some(seat) == me || mesh.is_alive(seat)) && (tier != Tier::Shield || may_ask(seat))
         };
         let (region, shields) = (&world.region, shields.as_shields());
-        let hops =
-            placement::walk(&mesh.view, me, region, request.tier, &request.key, shields, able);
-        Route { hops, mesh: mesh.clone(), lost_shield: false, mode: Mode::Collapse, hedge_id: None }
+        let hops = placement::walk(&mesh.view, me, region, tier, key, shields, able);
+        Route {
+            hops,
+            mesh: mesh.clone(),
+            lost_shield: false,
+            mode: Mode::Collapse,
+            hedge_id: None,
+            object_owner: None,
+        }
     }
 
     /// The same hops, none of which lets the request wait for another one's fetch.
     pub(crate) fn alone(self) -> Route {
-        Route { mode: Mode::Alone, ..self }
+        Route { mode: if self.mode == Mode::Run { Mode::Run } else { Mode::Alone }, ..self }
     }
 
     /// The same hops for one of two questions that have this `hedge_id`.
@@ -79,7 +97,7 @@ impl Route {
         let mut route = Route::plan(world, request);
         let peers = route.hops.clone().take_while(|hop| *hop != Hop::Origin).count();
         route.hops.by_ref().take(peers).for_each(drop);
-        route
+        Route { object_owner: None, ..route }
     }
 
     /// Notes that a response broke off, which came from `source`.
@@ -147,6 +165,12 @@ pub(crate) async fn first_answer(
     validators: Option<&Validators>,
     route: &mut Route,
 ) -> Result<Box<Answered>, Failure> {
+    if let Some(owner) = route.object_owner.take() {
+        let question = route.question(world, request, validators, route.rank());
+        if let Some(answer) = Box::pin(run::ask_cache(world, request, owner, question)).await {
+            return Ok(answer);
+        }
+    }
     while let Some(next) = route.next() {
         match next {
             Next::Origin if route.lost_shield && world.tiers.contains(Tier::Shield) => {
@@ -247,7 +271,10 @@ pub(crate) async fn ask_peer(
         return Some(Err(Failure::Overloaded));
     };
     let requested_at = world.host.now();
-    let timeout = origin::peer_timeout(&request.resolved, &request.headers);
+    let timeout = match question.mode == Mode::Cached {
+        true => run::CACHE_TIMEOUT,
+        false => origin::peer_timeout(&request.resolved, &request.headers),
+    };
     match world.peers.ask(&name, question, timeout, request.interim.clone()).await {
         Ok(answer) => verdict(world, request, answer, (name, tier), requested_at),
         Err(PeerError::Unreachable(_)) => {

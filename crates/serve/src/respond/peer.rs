@@ -38,7 +38,7 @@ pub(crate) fn to_peer(
         account.status = said.status;
         return (Answer::Response(said), representation.into_body(world));
     };
-    let streamed = slice::streamed_to_peer(request, sliced);
+    let streamed = slice::streamed_to_peer(request, sliced, account);
     let Some(range) = streamed.or(sliced.range_at_hand()) else {
         return (Answer::Failed(Failure::Unreachable), Body::Empty);
     };

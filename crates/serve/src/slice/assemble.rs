@@ -1,9 +1,10 @@
 //! Assemble: the body of a response. That of a large object is put together from its slices, as the
 //! reader reaches them.
 //!
-//! The next slices are fetched in advance, more of them the longer a reader continues. They wait in
-//! the cache, so a slow reader only holds one slice in memory. A slice that breaks off is opened
-//! again. If the object has changed by then, the body breaks off too, and never looks complete.
+//! The next slices are fetched in advance: a run of them at once, and more from the second slice
+//! on. They wait in the cache, so a slow reader only holds one slice in memory. A slice that breaks
+//! off is opened again. If the object has changed by then, the body breaks off too, and never looks
+//! complete.
 
 use std::sync::Arc;
 
@@ -128,8 +129,7 @@ impl Assembly {
             before.is_some_and(|key| world.store.find(&key).is_some())
         };
         let beyond = if came_before(first) { SLICES_BEYOND } else { 0 };
-        let end = caching::slice_of(manifest.length().saturating_sub(1));
-        let horizon = (caching::slice_of(range.last) + beyond).min(end);
+        let horizon = (caching::slice_of(range.last) + beyond).min(manifest.last_slice());
         Assembly {
             world: world.clone(),
             request: request.clone(),
@@ -139,7 +139,7 @@ impl Assembly {
             slice: None,
             left: Some(range),
             horizon,
-            ahead: 1,
+            ahead: placement::RUN_SLICES,
             attempts: SLICE_ATTEMPTS_MAX,
         }
     }

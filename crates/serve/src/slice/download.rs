@@ -110,7 +110,18 @@ impl Download {
         request: &CacheRequest,
         manifest: &Manifest,
     ) -> Option<Arc<Download>> {
-        let download = Download::registered(world, request, manifest)?.upgrade()?;
+        Download::find_in(world, request, manifest, Route::plan(world, request).rank())
+    }
+
+    /// The same for this node's role in `tier`.
+    pub(super) fn find_in(
+        world: &World,
+        request: &CacheRequest,
+        manifest: &Manifest,
+        tier: Tier,
+    ) -> Option<Arc<Download>> {
+        let download = world.fills.downloads.lock().get(&(manifest.version(), tier)).cloned();
+        let download = download?.upgrade()?;
         let (head, tags) = (&download.head, download.manifest.copy().object.tags.clone());
         let provenance = Provenance { as_of: head.as_of, tags, proof: Proof::of(head) };
         let judge = Judge::new(world, request);
@@ -137,6 +148,11 @@ impl Download {
     /// Whether a reader who begins with slice `number` gains anything from it.
     pub(super) fn is_near(&self, number: u64) -> bool {
         number < self.end && number <= self.lock().next + SLICES_AHEAD_MAX
+    }
+
+    /// Whether it answers a request for a range, which shows that the origin serves ranges.
+    pub(super) fn is_of_range(&self) -> bool {
+        self.request.slice.is_some()
     }
 
     /// Whether it goes on up to slice `number`.

@@ -24,26 +24,27 @@ use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::fetch::fill::writer::Writer;
 use crate::fetch::fill::{Brings, Fill, Opening, Sharing};
 use crate::fetch::fills::Place;
-use crate::fetch::memory_budget::MemoryBudget;
+use crate::fetch::memory_budget::{MemoryBudget, Reservation};
 use crate::fetch::route::{self, Route};
 use crate::origin::Answered;
 use crate::slice::cutter::Cutter;
 use crate::world::World;
 
-/// Fetches slice `number` of `manifest` into `writer`'s fill, which others find at `place`.
+/// Fetches slice `number` of `manifest` into `writer`'s fill, which others find at `place`. The
+/// `memory` of a fetch in advance is held until the body begins, which has a budget of its own.
 pub(super) async fn fetch(
     world: Arc<World>,
     request: CacheRequest,
-    manifest: Manifest,
-    number: u64,
+    (manifest, number): (Manifest, u64),
     writer: Writer,
-    place: Place,
+    (route, place): (Route, Place),
+    memory: Option<Reservation>,
 ) {
     let request = request.for_copy(&manifest.head.headers);
     let _stay = Stay { world: &world, place, fill: writer.fill().clone() };
     let mut route = match request.bypass {
         CacheBypass::All => Route::straight(&world, &request),
-        CacheBypass::None | CacheBypass::OriginSide => Route::plan(&world, &request),
+        CacheBypass::None | CacheBypass::OriginSide => route,
     };
     let answer = match route::first_answer(&world, &request, None, &mut route).await {
         Ok(answer) => answer,
@@ -69,6 +70,7 @@ pub(super) async fn fetch(
         }
     }
     writer.open(Opening { trail, source, ..opening(&manifest, number, head.clone(), bypass) });
+    drop(memory);
     let mut body = Cutter::new(body, range);
     fill_slice(&world, &request, writer, (&manifest, number), &head, &mut body).await;
 }

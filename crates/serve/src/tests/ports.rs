@@ -340,6 +340,7 @@ impl crate::Ledger for Facts {
 pub(super) struct Roster {
     pub(super) mesh: ArcSwap<Mesh>,
     pub(super) doubted: Mutex<Vec<NodeName>>,
+    pub(super) oldest_protocol: Mutex<Option<u16>>,
 }
 
 impl Roster {
@@ -356,6 +357,10 @@ impl Roster {
 impl crate::Members for Roster {
     fn mesh(&self) -> Guard<Arc<Mesh>> {
         self.mesh.load()
+    }
+
+    fn oldest_protocol(&self) -> Option<u16> {
+        *self.oldest_protocol.lock().unwrap()
     }
 
     fn doubt(&self, node: &NodeName) {

@@ -172,10 +172,10 @@ fn a_reader_who_goes_from_part_to_part_finds_the_next_ones_fetched() {
         let first = number * SLICE_BYTES;
         ask(&lab, "e1", &format!("range:bytes={first}-{}", first + SLICE_BYTES - 1)).body();
     }
-    assert_eq!(asked(&lab), [7, 8, 9].map(slice), "one further, as it has read on once");
+    assert_eq!(asked(&lab), [7, 8, 9, 10].map(slice), "two further, as it has read on once");
     let first = 30 * SLICE_BYTES;
     ask(&lab, "e1", &format!("range:bytes={first}-{}", first + 9)).body();
-    assert_eq!(lab.origin.count(), 4, "a reader who jumps has nothing fetched ahead");
+    assert_eq!(lab.origin.count(), 5, "a reader who jumps has nothing fetched ahead");
 }
 
 #[test]

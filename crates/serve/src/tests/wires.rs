@@ -24,6 +24,8 @@ pub(super) struct Wires {
     asked: Mutex<Vec<Asked>>,
     /// How long each asker would wait for the head.
     pub(super) timeouts: Mutex<Vec<Duration>>,
+    /// What an exchange between two regions takes.
+    pub(super) rtt: Mutex<Duration>,
 }
 
 /// A question that was sent.
@@ -104,7 +106,11 @@ impl crate::Peers for End {
         let fault = wires.note(&self.from, to, question.tier);
         let world = wires.worlds.lock().unwrap()[to].clone();
         let question = Question::decode(&question.encode()).unwrap();
+        let is_far = wires.worlds.lock().unwrap()[&self.from.parse::<NodeName>().unwrap()].region
+            != world.region;
+        let delay = world.host.sleep(*wires.rtt.lock().unwrap() * u32::from(is_far));
         async move {
+            delay.await;
             let cut = match fault {
                 None => usize::MAX,
                 Some(Fault::Late(gate)) => {

@@ -107,8 +107,8 @@ impl Lab {
         let facts = Arc::new(Facts::new(&self.desk));
         let alive = self.view.members().iter().map(|_| true).collect();
         let mesh = Mesh { view: self.view.clone(), alive };
-        let roster =
-            Arc::new(Roster { mesh: ArcSwap::from_pointee(mesh), doubted: Mutex::default() });
+        let (mesh, (doubted, oldest_protocol)) = (ArcSwap::from_pointee(mesh), Default::default());
+        let roster = Arc::new(Roster { mesh, doubted, oldest_protocol });
         let notes = Arc::new(Notes::default());
         let shelf = Arc::new(Shelf::default());
         let world = World {
@@ -162,6 +162,13 @@ impl Lab {
     pub(super) fn bury(&self, name: &str) {
         let name = name.parse().unwrap();
         self.nodes.values().for_each(|node| node.roster.leave_out(&name));
+    }
+
+    /// Makes gossip report everywhere that the oldest node speaks `protocol`.
+    pub(super) fn set_oldest_protocol(&self, protocol: u16) {
+        for node in self.nodes.values() {
+            *node.roster.oldest_protocol.lock().unwrap() = Some(protocol);
+        }
     }
 
     /// The owner of `target` at `tier` for the region `eu`, or its `nth` successor.

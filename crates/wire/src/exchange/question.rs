@@ -56,6 +56,16 @@ pub enum Mode {
     PassGet,
     /// The same for a `HEAD`.
     PassHead,
+    /// As [`Mode::Collapse`], as an owner of the run that contains the slice.
+    Run,
+    /// Not at all: the owner of a run asks the object's owner in its own tier for a slice that it
+    /// stores or is downloading.
+    Cached,
+}
+
+impl Mode {
+    /// The protocol since which nodes know [`Mode::Run`] and [`Mode::Cached`].
+    pub const RUNS_SINCE: u16 = MODES_SINCE;
 }
 
 #[derive(Serialize, Deserialize)]
@@ -86,8 +96,10 @@ impl Question {
     pub fn encode_for(&self, protocol: u16) -> Option<Bytes> {
         match self.mode {
             _ if protocol >= MODES_SINCE => Some(self.encode()),
-            Mode::Legacy | Mode::Collapse | Mode::Alone => Some(self.encode_as(Mode::Legacy)),
-            Mode::PassGet | Mode::PassHead => None,
+            Mode::Legacy | Mode::Collapse | Mode::Alone | Mode::Run => {
+                Some(self.encode_as(Mode::Legacy))
+            }
+            Mode::PassGet | Mode::PassHead | Mode::Cached => None,
         }
     }
 

@@ -1,0 +1,76 @@
+//! The route of a slice: to the owners of its run, in each tier.
+//!
+//! The owner of a run first asks the cache of the object's owner in the same tier. That node has
+//! what a download brought, and what it stored before runs were spread. So neither leaves the
+//! origin again. In turn, the object's owner gets a missing slice from the owner of its run.
+//!
+//! There are no loops, whatever the views are. Within a tier, a question for an object may lead to
+//! one in `Mode::Run`, and that to one in `Mode::Cached`, which leads to no other in that tier.
+
+use std::time::Duration;
+
+use http::StatusCode;
+use model::{NodeName, Tier};
+use wire::exchange::{Mode, Question};
+
+use super::{Next, Route, ask_peer};
+use crate::cache::manifest::Manifest;
+use crate::cache_request::CacheRequest;
+use crate::origin::Answered;
+use crate::world::World;
+
+/// How long the owner of a run waits for the object's owner: several RTTs between regions.
+pub(super) const CACHE_TIMEOUT: Duration = Duration::from_secs(2);
+
+impl Route {
+    /// The hops for slice `number` of `manifest`. Older nodes look for all slices at the object's
+    /// owners, so none are spread while one of them is alive.
+    pub(crate) fn of_slice(
+        world: &World,
+        request: &CacheRequest,
+        manifest: &Manifest,
+        number: u64,
+    ) -> Route {
+        let is_spread = request.mode != Mode::Run
+            && placement::is_spread(number, manifest.last_slice())
+            && world.members.oldest_protocol().is_none_or(|oldest| oldest >= Mode::RUNS_SINCE);
+        match is_spread {
+            true => Route::of_run(world, request, number, below(request.tier)),
+            false => Route::plan(world, request),
+        }
+    }
+
+    /// The owners of the run with slice `number` in the tiers above `tier`, and the origin.
+    pub(super) fn of_run(world: &World, request: &CacheRequest, number: u64, tier: Tier) -> Route {
+        let route = Route::of_key(world, request, &placement::run_key(&request.key, number), tier);
+        let rank = route.rank();
+        let owns_run = rank >= request.tier.max(Tier::Regional);
+        let first = owns_run.then(|| Route::of_key(world, request, &request.key, below(rank)));
+        let object_owner = match first.and_then(|mut route| route.next()) {
+            Some(Next::Peer(name, tier)) if tier == rank => Some(name),
+            Some(Next::Peer(..) | Next::Origin) | None => None,
+        };
+        Route { mode: Mode::Run, object_owner, ..route }
+    }
+}
+
+/// Asks the cache of the object's `owner`; `None` unless it has the slice, or confirms a manifest.
+pub(super) async fn ask_cache(
+    world: &World,
+    request: &CacheRequest,
+    owner: NodeName,
+    question: Question,
+) -> Option<Box<Answered>> {
+    let question = Question { mode: Mode::Cached, hedge_id: None, ..question };
+    let answer = ask_peer(world, request, owner, question).await?.ok()?;
+    matches!(answer.head.status, StatusCode::PARTIAL_CONTENT | StatusCode::NOT_MODIFIED)
+        .then_some(answer)
+}
+
+/// The tier from which a walk includes the owners in `tier`.
+fn below(tier: Tier) -> Tier {
+    match tier {
+        Tier::Edge | Tier::Regional => Tier::Edge,
+        Tier::Shield => Tier::Regional,
+    }
+}
