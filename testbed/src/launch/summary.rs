@@ -12,7 +12,7 @@ use super::player::{Failure, Request};
 use crate::load::Source;
 
 /// The number of errors, and of stalls for cached titles, that are described.
-const DESCRIBED_MAX: usize = 20;
+const DESCRIBED_MAX: usize = 8;
 
 /// The figures of one run.
 #[derive(Debug, Serialize, Deserialize)]

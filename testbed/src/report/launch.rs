@@ -105,7 +105,7 @@ fn playback(outcome: &Outcome) -> Table {
         rows.push([first, cells(figures)].concat());
     }
     if let Some(origin_only) = &outcome.origin_only {
-        head.extend(["origin alone: start-up ms", "stalls", "errors"]);
+        head.extend(["origin: start-up", "stalls", "errors"]);
         for (row, figures) in rows.iter_mut().zip(parts(origin_only)) {
             row.extend(cells(figures));
         }
@@ -114,7 +114,8 @@ fn playback(outcome: &Outcome) -> Table {
         title: "Launch day, playback".into(),
         note: "Start-up: p50 / p95 from choosing a title until its first segment has arrived, over \
             a new connection without TLS. Stalls: how often a buffer ran empty, and for how long \
-            in all. The origin has no limit on its bandwidth or request rate.",
+            in all. Columns from `origin` on are for the same players without the mesh; the origin \
+            has no limit on its bandwidth or request rate.",
         head,
         rows,
     }
