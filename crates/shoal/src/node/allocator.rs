@@ -44,14 +44,24 @@ fn give_back() -> Result<(), Error> {
 #[cfg(test)]
 mod tests {
     use std::hint::black_box;
+    use std::process::Command;
 
     use super::*;
+
+    const ALONE: &str = "TEST_RUNS_ALONE";
 
     #[global_allocator]
     static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
     #[test]
     fn freed_memory_goes_back_at_once_and_later_as_slowly_as_before() {
+        // RSS counts the memory of all tests that run at the same time, so this one runs alone.
+        if std::env::var_os(ALONE).is_none() {
+            let mut alone = Command::new(std::env::current_exe().unwrap());
+            let output = alone.arg("freed_memory_goes_back").env(ALONE, "1").output().unwrap();
+            let text = String::from_utf8_lossy(&output.stdout);
+            return assert!(text.contains(" 1 passed"), "{text}");
+        }
         let blocks = black_box(vec![vec![1_u8; 64 * 1024]; 8 * 1024]);
         let full = resident_mib().unwrap();
         // 256 MiB are freed, in gaps: the allocator may give large areas back by itself.
