@@ -204,7 +204,14 @@ pub(crate) fn instance(stage: &Stage, name: &str) -> Result<Instance> {
 pub(crate) fn links(credentials: Credentials, instance: Instance) -> Result<Links> {
     let listen = SocketAddr::from(([127, 0, 0, 1], 0));
     let (protocols, wall) = (Protocols::ALL, Arc::new(wall));
-    let local = Local { credentials: credentials.into(), instance, protocols, listen, wall };
+    let local = Local {
+        credentials: credentials.into(),
+        instance,
+        protocols,
+        listen,
+        wall,
+        window_bytes: 0,
+    };
     Ok(Links::bind(local, Arc::new(NoDirectory), Arc::new(NoService))?)
 }
 

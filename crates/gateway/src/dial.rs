@@ -37,6 +37,7 @@ pub(crate) async fn open(
     let _ = tcp.set_nodelay(true);
     // Otherwise the kernel buffers megabytes of an upload that the origin does not read.
     let _ = SockRef::from(&tcp).set_tcp_notsent_lowat(UNSENT_BYTES_MAX);
+    lane.ways.congestion.apply(&tcp, address);
     if !lane.to.tls {
         return Ok(Stream::Plain(tcp));
     }

@@ -15,6 +15,7 @@ mod waiting;
 mod shutdown;
 mod terms;
 mod socket;
+mod congestion;
 mod proxy_header;
 mod tls;
 mod connection;
@@ -37,6 +38,7 @@ mod strict;
 mod pool;
 mod error;
 
+pub use congestion::TcpCongestion;
 pub use error::GatewayError;
 pub use http3::viewer as http3_viewer;
 pub use interims::Interims;

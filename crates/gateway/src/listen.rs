@@ -13,14 +13,16 @@ use std::time::Duration;
 use futures_util::future::{join, join_all};
 use model::limits::output::UNSENT_BYTES_MAX;
 use model::{Prefix, Viewer};
+use quinn::congestion::ControllerFactory;
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::net::TcpListener;
 use tokio::time::{self, Instant};
 use tokio_util::sync::CancellationToken;
 
+use crate::congestion::TcpCongestion;
 use crate::connection::{self, Guest};
 use crate::error::GatewayError;
-use crate::http3::listen::QuicListener;
+use crate::http3::listen::{QuicListener, transport};
 use crate::places::Places;
 use crate::shutdown::Shutdown;
 use crate::socket::Tcp;
@@ -116,8 +118,12 @@ impl Listener {
     }
 
     /// Accepts HTTP/3 too, at the UDP port with the same number. The listener must be secured.
-    pub fn with_http3(mut self) -> Result<Listener, GatewayError> {
-        let mut quic = QuicListener::bind(self.address);
+    pub fn with_http3(
+        mut self,
+        congestion: impl ControllerFactory + Send + Sync + 'static,
+    ) -> Result<Listener, GatewayError> {
+        let transport = Arc::new(transport(Arc::new(congestion)));
+        let mut quic = QuicListener::bind(self.address, &transport);
         for _ in 0..PORTS_TRIED {
             if quic.is_ok() || !self.has_chosen_port {
                 break;
@@ -125,9 +131,16 @@ impl Listener {
             // The system chose a port that is free for TCP, and this one is not free for UDP.
             let other = Listener::bind(SocketAddr::new(self.address.ip(), 0))?;
             (self.socket, self.address) = (other.socket, other.address);
-            quic = QuicListener::bind(self.address);
+            quic = QuicListener::bind(self.address, &transport);
         }
         Ok(Listener { quic: Some(quic?), ..self })
+    }
+
+    /// Uses `congestion` for TCP. Call it after [`Listener::with_http3`], which may bind anew.
+    #[must_use]
+    pub fn with_tcp_congestion(self, congestion: &TcpCongestion) -> Listener {
+        congestion.apply(&self.socket, self.address.ip());
+        self
     }
 
     /// The bound address, with the port that the system chose where port 0 was asked for.

@@ -348,12 +348,13 @@ pub const GUESTS_MAX: usize = 4096;
 pub const LINKS_MAX: usize = 4096;
 /// Connection failures that may wait for their reader.
 pub const FAILURES_QUEUED_MAX: usize = 1024;
-/// Bytes in flight on one stream: 4 Gbit/s at 8 ms, 160 Mbit/s at 200 ms.
-pub const STREAM_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
+/// Bytes in flight on one stream, memory permitting: 330 Mbit/s at 200 ms. quinn closes a
+/// connection if a stream has over 1,024 gaps, which heavy loss could cause in a larger window.
+pub const STREAM_WINDOW_BYTES: u32 = 8 * 1024 * 1024;
 /// Bytes in flight on one connection, in each direction.
 pub const LINK_WINDOW_BYTES: u32 = 64 * 1024 * 1024;
-/// Bytes that have arrived on one connection and are not read yet. A download that waits for a slow
-/// viewer leaves a stream's window unread, and 256 of them must not stop all other streams.
+/// Bytes that have arrived on one connection and are not read yet. With a peer before protocol 4, a
+/// download for a slow viewer leaves a whole window unread, and 256 must not stop other streams.
 pub const LINK_UNREAD_BYTES_MAX: u32 = 257 * STREAM_WINDOW_BYTES;
 /// How long a peer may take to shake hands and say hello.
 pub const HANDSHAKE: Duration = Duration::from_secs(5);

@@ -7,6 +7,7 @@ mod cache;
 mod origins;
 mod purges;
 mod routing;
+mod tcp;
 mod tracing;
 
 use std::net::{IpAddr, SocketAddr};
@@ -37,6 +38,7 @@ pub(crate) use origins::OriginSettings;
 use origins::OriginsTable;
 use routing::{AnycastTable, DnsTable, RoutingTable};
 pub(crate) use routing::{DnsSettings, RoutingSettings};
+use tcp::TcpTable;
 
 /// The file, every key optional.
 #[derive(Debug, Default, Deserialize)]
@@ -59,6 +61,8 @@ pub(crate) struct File {
     https: HttpsTable,
     #[serde(default)]
     origins: OriginsTable,
+    #[serde(default)]
+    tcp: TcpTable,
     #[serde(default)]
     admin: AdminTable,
     #[serde(default)]
@@ -203,6 +207,8 @@ pub(crate) struct Config {
     pub(crate) streams_per_viewer_max: usize,
     /// How it reaches origins.
     pub(crate) origins: OriginSettings,
+    /// The congestion control of its connections to viewers and origins.
+    pub(crate) tcp_congestion: gateway::TcpCongestion,
     /// How operators reach it.
     pub(crate) admin: AdminSettings,
     /// Its cache.
@@ -283,6 +289,7 @@ impl Config {
             streams_per_viewer_max: by_viewer("streams", file.http.streams_per_viewer_max)?
                 .unwrap_or(VIEWER_STREAMS_OPEN_MAX),
             origins: file.origins.settings()?,
+            tcp_congestion: file.tcp.congestion()?,
             admin,
             cache,
             distance: flags.raft_distance.or(file.raft.distance).unwrap_or_default(),

@@ -9,6 +9,8 @@
 
 mod receiver;
 
+use std::pin::pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -17,6 +19,7 @@ use quinn::{RecvStream, SendStream};
 use wire::hello::Kind;
 
 use crate::code;
+use crate::credit::{Credit, Inbox};
 use crate::error::LinkError;
 use crate::pulse::Listener;
 pub use receiver::Receiver;
@@ -27,6 +30,8 @@ const END: [u8; HEADER_BYTES] = [0; HEADER_BYTES];
 const GIVEN_UP: [u8; HEADER_BYTES] = [255; HEADER_BYTES];
 /// Bytes that may wait to be written with the next frame.
 const QUEUED_BYTES_MAX: usize = 2 * 1024;
+/// A stream that has more bytes yields to shorter ones, whose time is mostly latency.
+const URGENT_BYTES_MAX: usize = 256 * 1024;
 
 /// Both directions of a stream.
 #[derive(Debug)]
@@ -70,6 +75,11 @@ pub struct Sender {
     queued: Vec<u8>,
     progress: Progress,
     protocol: u16,
+    /// Bytes that may still be written before the stream loses its priority.
+    urgent_bytes: Option<usize>,
+    /// The reports of the connection, if it has any.
+    pub(crate) inbox: Option<Arc<Inbox>>,
+    credit: Option<Box<Credit>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,12 +107,21 @@ impl Sender {
             return Ok(());
         }
         let header = header(&frame)?;
+        if self.credit.as_mut().is_some_and(|credit| !credit.try_spend(frame.len())) {
+            Box::pin(self.wait_for_credit(frame.len())).await?;
+        }
         if self.queued.len() + frame.len() > QUEUED_BYTES_MAX {
             self.queue(&header, &[]);
             return self.write(frame).await;
         }
         self.queue(&header, &frame);
         Ok(())
+    }
+
+    /// From here on, sends only as far ahead of the peer's reader as the memory of both nodes
+    /// allows. The peer must call [`Receiver::begin_large_body`] after the same frame.
+    pub fn begin_large_body(&mut self) {
+        self.credit = self.inbox.take().map(|inbox| Credit::new(inbox, self.stream.id()).into());
     }
 
     /// Sends what waits. On a stream that the peer has opened, that is at first its admission.
@@ -142,7 +161,16 @@ impl Sender {
     }
 
     pub(crate) fn new(stream: SendStream, protocol: u16) -> Sender {
-        Sender { stream, first: None, queued: Vec::new(), progress: Progress::Whole, protocol }
+        Sender {
+            stream,
+            first: None,
+            queued: Vec::new(),
+            progress: Progress::Whole,
+            protocol,
+            urgent_bytes: Some(URGENT_BYTES_MAX),
+            inbox: None,
+            credit: None,
+        }
     }
 
     /// Opens a stream of `kind`.
@@ -163,6 +191,19 @@ impl Sender {
         self.message(reason).await
     }
 
+    async fn wait_for_credit(&mut self, bytes: usize) -> Result<(), LinkError> {
+        self.flush().await?;
+        let mut stopped = pin!(self.stream.stopped());
+        let Some(credit) = &mut self.credit else { return Ok(()) };
+        while !credit.try_spend(bytes) {
+            tokio::select! {
+                () = credit.next_report() => {}
+                _ = &mut stopped => return Err(LinkError::Stopped),
+            }
+        }
+        Ok(())
+    }
+
     /// Queues a frame, with room for the END frame and no more: QUIC holds the buffer until the
     /// peer has acknowledged it.
     fn queue(&mut self, header: &[u8; HEADER_BYTES], frame: &[u8]) {
@@ -181,8 +222,17 @@ impl Sender {
         self.progress = Progress::Torn;
         let count = 1 + usize::from(!rest.is_empty());
         let mut chunks = [std::mem::take(&mut self.queued).into(), rest];
+        let bytes = chunks.iter().map(Bytes::len).sum();
         let written = self.stream.write_all_chunks(&mut chunks[..count]).await;
         self.progress = Progress::Whole;
+        // After the write, so that the first packet, which has the head, keeps its priority.
+        if let Some(left) = self.urgent_bytes {
+            self.urgent_bytes = left.checked_sub(bytes);
+            if self.urgent_bytes.is_none() {
+                // Fails only if the stream has ended anyway.
+                let _ = self.stream.set_priority(-1);
+            }
+        }
         Ok(written?)
     }
 

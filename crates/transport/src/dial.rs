@@ -20,6 +20,7 @@ use tracing::{debug, warn};
 use wire::hello::{Kind, Lane};
 
 use crate::code;
+use crate::credit::{self, Outbox};
 use crate::error::LinkError;
 use crate::greet::{self, Acquaintance};
 use crate::identity::{COMMON_NAME, canonical};
@@ -27,12 +28,14 @@ use crate::presence::Presence;
 use crate::pulse::Pulse;
 use crate::service::Refused;
 use crate::slot::{Link, Past, Slot};
+use crate::window::Budget;
 
 /// The connections that this node has opened.
 pub(crate) struct Dialler {
     pub(crate) endpoint: Endpoint,
     pub(crate) presence: Arc<Presence>,
     config: RwLock<ClientConfig>,
+    receive_windows: Arc<Budget>,
     slots: RwLock<BTreeMap<(SocketAddr, Lane), Arc<Slot>>>,
     tasks: Mutex<JoinSet<()>>,
 }
@@ -42,9 +45,10 @@ impl Dialler {
         endpoint: Endpoint,
         config: ClientConfig,
         presence: Arc<Presence>,
+        receive_windows: Arc<Budget>,
     ) -> Dialler {
         let (config, slots, tasks) = (RwLock::new(config), RwLock::default(), Mutex::default());
-        Dialler { endpoint, presence, config, slots, tasks }
+        Dialler { endpoint, presence, config, receive_windows, slots, tasks }
     }
 
     /// Uses other credentials from now on.
@@ -137,7 +141,9 @@ impl Dialler {
         // silent.
         let takes_signs = connection.max_datagram_size().is_some();
         let pulse = (lane == Lane::Bulk && takes_signs).then(Pulse::new);
-        let link = Arc::new(Link { connection, peer: acquaintance.peer, pulse });
+        let outbox =
+            credit::is_used(lane, protocol).then(|| Outbox::new(Arc::clone(&self.receive_windows)));
+        let link = Arc::new(Link { connection, peer: acquaintance.peer, pulse, outbox });
         slot.rise(Arc::clone(&link));
         let end = select! {
             end = link.tend() => end,

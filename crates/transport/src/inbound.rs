@@ -19,12 +19,14 @@ use wire::hello::{Kind, Shape};
 use crate::batch::Batch;
 use crate::channel::{Channel, Receiver, Verdict};
 use crate::code;
+use crate::credit::{self, Inbox};
 use crate::enrol::{self, Porch};
 use crate::error::LinkError;
 use crate::greet::{self, Acquaintance};
 use crate::presence::{Left, Presence};
 use crate::service::{Refused, Service};
 use crate::tls;
+use crate::window::Budget;
 
 /// Streams that share a task, and so one thread: about a millisecond of work.
 const BATCH_STREAMS_MAX: usize = 16;
@@ -35,6 +37,7 @@ pub(crate) struct Host {
     pub(crate) service: Arc<dyn Service>,
     /// For machines without a certificate.
     pub(crate) porch: Porch,
+    pub(crate) send_windows: Arc<Budget>,
 }
 
 impl Host {
@@ -118,19 +121,27 @@ impl Host {
         connection: &Connection,
         guest: &Arc<Acquaintance>,
     ) -> ConnectionError {
+        let inbox = credit::is_used(guest.lane, guest.peer.protocol)
+            .then(|| Inbox::new(Arc::clone(&self.send_windows)));
         let two_way = accept_all(
             STREAMS_MAX,
             || connection.accept_bi(),
             |(send, receive)| {
-                let channel = Channel::accepted(send, receive, guest.peer.protocol);
+                let mut channel = Channel::accepted(send, receive, guest.peer.protocol);
+                channel.sender.inbox = inbox.clone();
                 Arc::clone(self).two_way(Arc::clone(guest), channel)
             },
         );
-        let one_way = accept_all(
-            CASTS_MAX,
-            || connection.accept_uni(),
-            |receive| Arc::clone(self).one_way(Arc::clone(guest), receive),
-        );
+        let one_way = async {
+            if let Some(inbox) = &inbox {
+                if inbox.receive(connection).await.is_err() && connection.close_reason().is_none() {
+                    connection.close(code::MALFORMED, b"flow control has ended");
+                }
+                return connection.closed().await;
+            }
+            let serve = |receive| Arc::clone(self).one_way(Arc::clone(guest), receive);
+            accept_all(CASTS_MAX, || connection.accept_uni(), serve).await
+        };
         select! {
             biased;
             end = two_way => end,

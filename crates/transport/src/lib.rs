@@ -30,6 +30,10 @@ mod enrol;
 mod pulse;
 mod slot;
 
+mod congestion;
+mod window;
+mod credit;
+
 mod runtime;
 mod dial;
 mod inbound;
@@ -41,6 +45,7 @@ mod code;
 pub use authority::{Authority, Validity};
 pub use batch::spawn;
 pub use channel::{Channel, Receiver, Sender};
+pub use congestion::BbrFactory;
 pub use credentials::{Credentials, NewKey};
 pub use enrol::enrol;
 pub use error::{LinkError, TransportError};

@@ -34,6 +34,7 @@ use crate::runtime::Batching;
 use crate::service::{Directory, Service, WallClock};
 use crate::slot::Link;
 use crate::tls;
+use crate::window::Budget;
 
 /// The settings of this node.
 pub struct Local {
@@ -47,6 +48,8 @@ pub struct Local {
     pub listen: SocketAddr,
     /// Its wall clock.
     pub wall: WallClock,
+    /// Memory for the windows of large bodies, in each direction.
+    pub window_bytes: u64,
 }
 
 /// The peer to connect to.
@@ -86,7 +89,7 @@ impl Links {
         directory: Arc<dyn Directory>,
         service: Arc<dyn Service>,
     ) -> Result<Links, TransportError> {
-        let Local { credentials, instance, protocols, listen, wall } = local;
+        let Local { credentials, instance, protocols, listen, wall, window_bytes } = local;
         let cannot_listen = |source| TransportError::Listen { address: listen, source };
         let accepting = tls::accepting(&credentials, protocols)?;
         let dialling = tls::dialling(&credentials, protocols)?;
@@ -101,8 +104,10 @@ impl Links {
         let us = Ourselves { identity, instance, protocols, wall, directory };
         let presence = Arc::new(Presence::new(us));
         let porch = Porch::default();
-        let host = Arc::new(Host { presence: Arc::clone(&presence), service, porch });
-        let dialler = Arc::new(Dialler::new(endpoint.clone(), dialling, presence));
+        let (send_windows, receive_windows) =
+            (Budget::new(window_bytes), Budget::new(window_bytes));
+        let host = Arc::new(Host { presence: Arc::clone(&presence), service, porch, send_windows });
+        let dialler = Arc::new(Dialler::new(endpoint.clone(), dialling, presence, receive_windows));
         dialler.spawn(host.listen(endpoint));
         Ok(Links(Arc::new(Owner { dialler, address })))
     }

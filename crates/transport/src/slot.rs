@@ -17,6 +17,8 @@ use tokio::time::Instant;
 use wire::hello::Kind;
 
 use crate::channel::{Channel, Sender};
+use crate::code;
+use crate::credit::Outbox;
 use crate::error::LinkError;
 use crate::identity::PeerIdentity;
 use crate::pulse::Pulse;
@@ -28,6 +30,8 @@ pub(crate) struct Link {
     pub(crate) peer: PeerIdentity,
     /// Detects a silent peer, on lanes where answers may take long.
     pub(crate) pulse: Option<Pulse>,
+    /// Flow control for large bodies, if the connection has it.
+    pub(crate) outbox: Option<Arc<Outbox>>,
 }
 
 impl Link {
@@ -38,6 +42,7 @@ impl Link {
         let mut channel =
             Channel::opened(send, receive, self.peer.protocol, self.connection.rtt(), listener);
         channel.sender.begin(kind);
+        channel.receiver.outbox = self.outbox.clone();
         Ok(channel)
     }
 
@@ -49,8 +54,20 @@ impl Link {
                 None => std::future::pending().await,
             }
         };
+        let reporting = async {
+            if let Some(outbox) = &self.outbox
+                && outbox.send(&self.connection).await.is_err()
+                && self.connection.close_reason().is_none()
+            {
+                // Large bodies would wait for ever.
+                self.connection.close(code::MALFORMED, b"flow control has ended");
+            }
+            self.connection.closed().await
+        };
         tokio::select! {
+            biased;
             end = self.connection.closed() => end,
+            end = reporting => end,
             never = listening => match never {},
         }
     }

@@ -7,5 +7,6 @@
 mod calls;
 pub(crate) mod fixture;
 mod enrol;
+mod large;
 mod loss;
 mod welcome;

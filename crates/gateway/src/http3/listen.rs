@@ -15,6 +15,7 @@ use model::limits::streams::{
     VIEWER_QUIC_CONNECTION_WINDOW, VIEWER_QUIC_WINDOW, VIEWER_SEND_WINDOW_MIN, VIEWER_SILENCE,
     VIEWER_STREAMS_MAX, VIEWER_UDP_BUFFER_BYTES,
 };
+use quinn::congestion::ControllerFactory;
 use quinn::crypto::rustls::{HandshakeData, QuicServerConfig};
 use quinn::{
     Endpoint, EndpointConfig, IdleTimeout, Incoming, ServerConfig, TokioRuntime, TransportConfig,
@@ -38,16 +39,20 @@ const FAREWELL: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub(crate) struct QuicListener {
     endpoint: Endpoint,
+    transport: Arc<TransportConfig>,
 }
 
 impl QuicListener {
     /// Binds `address`; must be called inside a tokio runtime.
-    pub(crate) fn bind(address: SocketAddr) -> Result<QuicListener, GatewayError> {
+    pub(crate) fn bind(
+        address: SocketAddr,
+        transport: &Arc<TransportConfig>,
+    ) -> Result<QuicListener, GatewayError> {
         let runtime = Arc::new(TokioRuntime);
         let endpoint = bound_socket(address)
             .and_then(|socket| Endpoint::new(EndpointConfig::default(), None, socket, runtime));
         let endpoint = endpoint.map_err(|source| GatewayError::bind(address, source))?;
-        Ok(QuicListener { endpoint })
+        Ok(QuicListener { endpoint, transport: Arc::clone(transport) })
     }
 
     /// Accepts connections until shutdown.
@@ -57,7 +62,7 @@ impl QuicListener {
         places: &Arc<Places>,
         terms: &Arc<Terms>,
     ) {
-        self.endpoint.set_server_config(Some(config(tls)));
+        self.endpoint.set_server_config(Some(config(tls, Arc::clone(&self.transport))));
         let handshakes = Arc::new(Semaphore::new(VIEWER_HANDSHAKES_MAX));
         while let Some(Some(incoming)) =
             terms.shutdown.all.run_until_cancelled(self.endpoint.accept()).await
@@ -134,14 +139,15 @@ fn name(quic: &quinn::Connection) -> Option<Host> {
     Host::parse(known.server_name.as_deref()?).ok()
 }
 
-fn config(tls: rustls::ServerConfig) -> ServerConfig {
+fn config(tls: rustls::ServerConfig, transport: Arc<TransportConfig>) -> ServerConfig {
     let tls = QuicServerConfig::try_from(tls).expect("TLS 1.3 with AES-128-GCM is offered");
     let mut config = ServerConfig::with_crypto(Arc::new(tls));
-    config.transport_config(Arc::new(transport())).max_incoming(VIEWER_HANDSHAKES_MAX);
+    config.transport_config(transport).max_incoming(VIEWER_HANDSHAKES_MAX);
     config
 }
 
-fn transport() -> TransportConfig {
+/// The QUIC settings of viewers' connections.
+pub(crate) fn transport(congestion: Arc<dyn ControllerFactory + Send + Sync>) -> TransportConfig {
     let silence = IdleTimeout::try_from(VIEWER_SILENCE).expect("half a minute fits");
     let mut transport = TransportConfig::default();
     transport
@@ -150,6 +156,7 @@ fn transport() -> TransportConfig {
         .stream_receive_window(VIEWER_QUIC_WINDOW.into())
         .receive_window(VIEWER_QUIC_CONNECTION_WINDOW.into())
         .send_window(VIEWER_SEND_WINDOW_MIN)
+        .congestion_controller_factory(congestion)
         .max_idle_timeout(Some(silence))
         .keep_alive_interval(Some(VIEWER_PING))
         .datagram_receive_buffer_size(None);

@@ -3,6 +3,7 @@
 
 use flow::Bounds;
 
+use crate::congestion::TcpCongestion;
 use crate::outbound::names::Names;
 use crate::outbound::signature::AccessKey;
 use crate::outbound::tls::Tls;
@@ -17,6 +18,8 @@ pub struct Reach {
     pub client_certificate: Option<WatchedCertificate>,
     /// The key for origins that want signed requests.
     pub access_key: Option<AccessKey>,
+    /// The congestion control of what it sends to origins.
+    pub congestion: TcpCongestion,
 }
 
 /// The ways to all origins.
@@ -25,12 +28,13 @@ pub(crate) struct Ways {
     pub(crate) tls: Tls,
     pub(crate) bounds: Bounds,
     pub(crate) access_key: Option<AccessKey>,
+    pub(crate) congestion: TcpCongestion,
 }
 
 impl Ways {
     pub(crate) fn new(reach: Reach) -> Ways {
-        let Reach { bounds, client_certificate, access_key } = reach;
+        let Reach { bounds, client_certificate, access_key, congestion } = reach;
         let (names, tls) = (Names::new(), Tls::showing(client_certificate));
-        Ways { names, tls, bounds, access_key }
+        Ways { names, tls, bounds, access_key, congestion }
     }
 }

@@ -53,7 +53,10 @@ where
     let certificates = Arc::new(Certificates::default());
     certificates.replace(vec![Certificate::read(chain.as_bytes(), key.as_bytes(), now).unwrap()]);
     let listener = Listener::bind("127.0.0.1:0".parse().unwrap()).unwrap();
-    let listener = listener.secured_by(certificates, &Arc::default()).with_http3().unwrap();
+    let listener = listener
+        .secured_by(certificates, &Arc::default())
+        .with_http3(quinn::congestion::CubicConfig::default())
+        .unwrap();
     let (address, shutdown) = (listener.local_addr(), CancellationToken::new());
     let certificate = pair.cert.der().clone();
     let serving =

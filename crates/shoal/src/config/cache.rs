@@ -38,6 +38,13 @@ pub(crate) struct CacheSettings {
     pub(crate) canary: bool,
 }
 
+impl CacheSettings {
+    /// Memory for the windows of large bodies between nodes, in each direction.
+    pub(crate) fn window_bytes(&self) -> u64 {
+        self.memory_bytes / 16
+    }
+}
+
 impl CacheTable {
     /// Checks the table. Flags may state the memory, and the size of a single disk, instead. A disk
     /// without a path is a directory in `data_dir`.

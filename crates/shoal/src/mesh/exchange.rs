@@ -7,11 +7,10 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt, poll};
 use gateway::Interims;
-use model::limits::{ADMISSION_DELAY, CONNECT_PATIENCE, HINTS_MAX};
+use model::limits::{ADMISSION_DELAY, CONNECT_PATIENCE, HINTS_MAX, SLICE_BYTES};
 use model::{DistributionName, NodeName};
 use serve::{Body, BodyError, BodyStream, Chunk, Interim, PeerAnswer, PeerError, World};
 use tokio::time::{Instant, sleep_until, timeout_at};
@@ -75,6 +74,9 @@ async fn ask(
         let frame = frame.ok_or_else(|| PeerError::Broken("an empty answer".into()))?;
         match Opening::decode(&frame).map_err(|error| PeerError::Broken(error.to_string()))? {
             Opening::Answer(answer) => {
+                if is_large(&answer) {
+                    receiver.begin_large_body();
+                }
                 return Ok(PeerAnswer { answer, body: body_of(receiver) });
             }
             Opening::Hint(Hint { status, headers }) => {
@@ -83,6 +85,11 @@ async fn ask(
         }
     }
     Err(PeerError::Broken("hints without an answer".into()))
+}
+
+/// Whether the body may be larger than a slice. Both nodes must decide alike.
+fn is_large(answer: &Answer) -> bool {
+    matches!(answer, Answer::Response(head) if head.body_bytes.is_none_or(|it| it > SLICE_BYTES))
 }
 
 /// The result of `step`, unless it comes after `due`. Most steps do not wait, and need no timer.
@@ -127,11 +134,8 @@ fn failure(error: LinkError) -> PeerError {
 
 /// Answers one question, unless the peer cancels it first.
 pub(crate) async fn answer(world: Arc<World>, mut channel: Channel) {
-    let protocol = channel.sender.protocol();
-    let answered = prepare(&world, &mut channel).await;
-    let answered = answered.map(|(answer, body)| (answer.for_protocol(protocol).encode(), body));
-    if let Some((head, body)) = answered
-        && let Err(error) = send(channel.sender, head, body).await
+    if let Some((answer, body)) = prepare(&world, &mut channel).await
+        && let Err(error) = send(channel.sender, answer, body).await
     {
         tracing::debug!(%error, "the asker left before the end of the body");
     }
@@ -174,8 +178,12 @@ async fn prepare(world: &Arc<World>, channel: &mut Channel) -> Option<(Answer, B
 
 /// Sends an answer; what is ready leaves together. If the body is incomplete, the sender is dropped
 /// without an END frame. This resets the stream, so the peer notices.
-async fn send(mut sender: Sender, head: Bytes, body: Body) -> Result<(), LinkError> {
-    sender.feed(head).await?;
+async fn send(mut sender: Sender, answer: Answer, body: Body) -> Result<(), LinkError> {
+    let is_large = is_large(&answer);
+    sender.feed(answer.for_protocol(sender.protocol()).encode()).await?;
+    if is_large {
+        sender.begin_large_body();
+    }
     let mut body = body.into_stream();
     loop {
         let piece = match poll!(body.next()) {

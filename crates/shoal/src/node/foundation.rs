@@ -76,6 +76,7 @@ impl Foundation {
                 protocols: config.protocols,
                 listen: config.listen,
                 wall,
+                window_bytes: config.cache.window_bytes(),
             },
             directory.clone(),
             dispatcher.clone(),

@@ -277,6 +277,7 @@ fn origins(config: &Config, admin: SocketAddr) -> anyhow::Result<Outbound> {
         bounds: Bounds { public_only: *public_only, own_ports: vec![admin] },
         client_certificate: client_certificate.context("[origins] client_certificate")?,
         access_key: access_key.clone(),
+        congestion: config.tcp_congestion.clone(),
     };
     let by_viewer_max = config.fetches_per_viewer_max.saturating_add(config.streams_per_viewer_max);
     Ok(Outbound::within(reach, by_viewer_max))

@@ -10,6 +10,7 @@ use gateway::{CertificateFiles, Certificates, Listener, SessionKeys};
 use model::{DistributionName, Host};
 use serve::World;
 use tokio::time::timeout;
+use transport::BbrFactory;
 
 use crate::config::Config;
 use crate::host::Machine;
@@ -40,7 +41,7 @@ impl Doors {
                 false => listener,
             })
         };
-        let http = bind(config.http)?;
+        let http = bind(config.http)?.with_tcp_congestion(&config.tcp_congestion);
         let mut doors = Doors {
             addresses: (http.local_addr(), None),
             listeners: vec![http],
@@ -52,7 +53,7 @@ impl Doors {
         let files = CertificateFiles::read(config.certificates.clone(), Machine.wall())?;
         let certificates = Arc::<Certificates>::default();
         let https = bind(address)?.secured_by(certificates.clone(), &doors.session_keys);
-        let https = https.with_http3()?;
+        let https = https.with_http3(BbrFactory)?.with_tcp_congestion(&config.tcp_congestion);
         doors.addresses.1 = Some(https.local_addr());
         doors.listeners.push(https);
         doors.certificates = Some((certificates, files));

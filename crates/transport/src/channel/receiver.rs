@@ -1,5 +1,6 @@
 //! The receiving half of a channel.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Buf, Bytes, BytesMut};
@@ -14,6 +15,7 @@ use wire::hello::Kind;
 
 use crate::channel::{GIVEN_UP, Verdict};
 use crate::code;
+use crate::credit::{Grant, Outbox};
 use crate::error::LinkError;
 use crate::pulse::Listener;
 
@@ -32,6 +34,9 @@ pub struct Receiver {
     /// What QUIC has delivered beyond that.
     arrived: Bytes,
     ended: bool,
+    /// The reports of the connection, if it has any.
+    pub(crate) outbox: Option<Arc<Outbox>>,
+    grant: Option<Box<Grant>>,
 }
 
 impl Receiver {
@@ -62,6 +67,12 @@ impl Receiver {
         }
     }
 
+    /// The counterpart of [`Sender::begin_large_body`](super::Sender::begin_large_body).
+    pub fn begin_large_body(&mut self) {
+        let (id, rtt) = (self.stream.id(), self.rtt);
+        self.grant = self.outbox.take().map(|outbox| Grant::new(outbox, id, rtt).into());
+    }
+
     /// One message: a frame or none, and the END frame.
     pub async fn message(&mut self) -> Result<Bytes, LinkError> {
         let Some(message) = self.next().await? else {
@@ -89,6 +100,8 @@ impl Receiver {
             partial: BytesMut::new(),
             arrived: Bytes::new(),
             ended: false,
+            outbox: None,
+            grant: None,
         }
     }
 
@@ -111,7 +124,7 @@ impl Receiver {
             }
         };
         if length == 0 {
-            self.ended = true;
+            (self.ended, self.grant) = (true, None);
             // Usually QUIC's end of the stream has arrived too; if it is read, no STOP_SENDING is
             // sent.
             let _ = self.stream.read_chunk(1, true).now_or_never();
@@ -119,6 +132,9 @@ impl Receiver {
         }
         let frame = self.take(length).await?;
         self.length = None;
+        if let Some(grant) = &mut self.grant {
+            grant.consume(length);
+        }
         Ok(Some(frame))
     }
 

@@ -64,7 +64,14 @@ fn issue(authority: &Authority, key: &[u8]) -> Issued {
 fn node(credentials: Credentials, authority: &Arc<Authority>) -> Links {
     let (instance, protocols) = (Instance(1), Protocols::ALL);
     let credentials = Arc::new(credentials);
-    let local = Local { credentials, instance, protocols, listen: anywhere(), wall: wall() };
+    let local = Local {
+        credentials,
+        instance,
+        protocols,
+        listen: anywhere(),
+        wall: wall(),
+        window_bytes: 0,
+    };
     Links::bind(local, Arc::new(Nobody), Arc::new(Issuer(Arc::clone(authority)))).unwrap()
 }
 

@@ -21,6 +21,9 @@ use crate::{
     Service, Target, TransportError, Validity, WallClock, tls,
 };
 
+/// The budget for windows of each node.
+pub(crate) const WINDOW_BYTES: u64 = 4 * 1024 * 1024;
+
 #[expect(clippy::disallowed_methods, reason = "certificates are checked against the real clock")]
 pub(crate) fn now() -> SystemTime {
     SystemTime::now()
@@ -203,7 +206,14 @@ impl Mesh {
         let (tell, events) = mpsc::unbounded_channel();
         let (instance, protocols) = (Instance(instance), Protocols::ALL);
         let credentials = Arc::new(credentials);
-        let local = Local { credentials, instance, protocols, listen, wall: wall() };
+        let local = Local {
+            credentials,
+            instance,
+            protocols,
+            listen,
+            wall: wall(),
+            window_bytes: WINDOW_BYTES,
+        };
         let links = Links::bind(local, Arc::<Book>::clone(&self.book), Arc::new(Echo { tell }))?;
         Ok(Node { links, events })
     }

@@ -1,0 +1,75 @@
+//! Congestion control for QUIC, between nodes and to viewers: connects [`bbr`] to quinn.
+//!
+//! Cubic takes every lost packet for congestion, and gets 1 MB/s at 160 ms and 0.1 % loss. quinn's
+//! own BBR is experimental: it measures the bandwidth between single acknowledgements, and quinn
+//! ignores its pacing rate, so it keeps the window that it has reached in startup in the queue.
+
+mod bbr;
+mod path;
+mod round;
+
+use std::any::Any;
+use std::sync::Arc;
+use std::time::Instant;
+
+use quinn::congestion::{Controller, ControllerFactory};
+use quinn_proto::RttEstimator;
+
+use bbr::Bbr;
+
+/// Gives each connection a BBR controller.
+#[derive(Clone, Copy, Debug)]
+pub struct BbrFactory;
+
+impl ControllerFactory for BbrFactory {
+    fn build(self: Arc<Self>, now: Instant, current_mtu: u16) -> Box<dyn Controller> {
+        Box::new(BbrController { bbr: Bbr::new(now, current_mtu), acked: None })
+    }
+}
+
+#[derive(Clone)]
+struct BbrController {
+    bbr: Bbr,
+    /// Of the acknowledgement that is being processed: when its last packet left, and its bytes.
+    acked: Option<(Instant, u64)>,
+}
+
+impl Controller for BbrController {
+    fn on_ack(&mut self, _: Instant, sent: Instant, bytes: u64, _: bool, _: &RttEstimator) {
+        self.acked = Some((sent, bytes + self.acked.map_or(0, |(_, before)| before)));
+    }
+
+    fn on_end_acks(&mut self, now: Instant, in_flight: u64, _: bool, _: Option<u64>) {
+        if let Some((sent, bytes)) = self.acked.take() {
+            self.bbr.on_ack(now, sent, bytes, in_flight);
+        }
+    }
+
+    fn on_congestion_event(&mut self, now: Instant, sent: Instant, is_persistent: bool, lost: u64) {
+        if is_persistent {
+            self.bbr.on_outage(now);
+        } else {
+            self.bbr.on_loss(now, sent, lost);
+        }
+    }
+
+    fn on_mtu_update(&mut self, new_mtu: u16) {
+        self.bbr.set_packet_bytes(new_mtu);
+    }
+
+    fn window(&self) -> u64 {
+        self.bbr.window()
+    }
+
+    fn initial_window(&self) -> u64 {
+        self.bbr.initial_window()
+    }
+
+    fn clone_box(&self) -> Box<dyn Controller> {
+        Box::new(self.clone())
+    }
+
+    fn into_any(self: Box<Self>) -> Box<dyn Any> {
+        self
+    }
+}

@@ -1,0 +1,101 @@
+use super::bottleneck::{Bottleneck, Link, Outcome};
+
+const OCEAN: Link = Link { mbit: 100.0, rtt_ms: 160, buffer_ms: 100, jitter_ms: 12, loss: 0.001 };
+const SHALLOW: Link = Link { mbit: 20.0, rtt_ms: 30, buffer_ms: 5, jitter_ms: 0, loss: 0.0 };
+const DEEP: Link = Link { buffer_ms: 200, ..SHALLOW };
+const MOBILE: Link = Link { mbit: 10.0, rtt_ms: 60, buffer_ms: 600, jitter_ms: 40, loss: 0.01 };
+
+fn running(link: Link) -> Bottleneck {
+    let mut bottleneck = Bottleneck::new(link);
+    bottleneck.add_bbr();
+    bottleneck.run(5);
+    bottleneck
+}
+
+fn alone(link: Link) -> Outcome {
+    running(link).run(15).remove(0)
+}
+
+#[test]
+fn random_loss_costs_little_throughput() {
+    for loss in [0.0, 0.001, 0.05] {
+        let outcome = alone(Link { loss, ..OCEAN });
+        assert!(outcome.mbit > 80.0, "{loss}: {outcome:?}");
+    }
+}
+
+#[test]
+fn cubic_cannot_fill_a_long_link_with_loss() {
+    let mut bottleneck = Bottleneck::new(OCEAN);
+    bottleneck.add_cubic();
+    bottleneck.run(20);
+    assert!(bottleneck.run(10)[0].mbit < 10.0);
+}
+
+#[test]
+fn deep_buffer_stays_nearly_empty() {
+    for link in [DEEP, Link { buffer_ms: 1_000, mbit: 20.0, ..OCEAN }] {
+        let outcome = alone(link);
+        assert!(outcome.mbit > link.mbit * 0.95, "{outcome:?}");
+        assert!(outcome.median_rtt_ms < u128::from(link.rtt_ms + 25), "{outcome:?}");
+    }
+}
+
+#[test]
+fn shallow_buffer_is_not_flooded() {
+    for link in [SHALLOW, Link { rtt_ms: 160, buffer_ms: 20, ..SHALLOW }] {
+        let outcome = alone(link);
+        assert!(outcome.mbit > link.mbit * 0.75 && outcome.loss < 0.02, "{outcome:?}");
+    }
+}
+
+#[test]
+fn mobile_link_is_filled_without_filling_its_buffer() {
+    let outcome = alone(MOBILE);
+    assert!(outcome.mbit > 9.0 && outcome.median_rtt_ms < 150, "{outcome:?}");
+}
+
+#[test]
+fn neither_bbr_nor_cubic_starves() {
+    for link in [SHALLOW, DEEP] {
+        let mut bottleneck = running(link);
+        bottleneck.add_cubic();
+        bottleneck.run(15);
+        let both = bottleneck.run(30);
+        assert!(both.iter().all(|flow| flow.mbit > link.mbit / 6.0), "{both:?}");
+        bottleneck.remove_last();
+        bottleneck.run(10);
+        let after = bottleneck.run(5).remove(0);
+        assert!(after.mbit > link.mbit * 0.8 && after.median_rtt_ms < 55, "{after:?}");
+    }
+}
+
+#[test]
+fn three_flows_share_a_link_without_filling_its_buffer() {
+    let mut bottleneck = running(DEEP);
+    bottleneck.add_bbr();
+    bottleneck.add_bbr();
+    bottleneck.run(20);
+    let all = bottleneck.run(20);
+    assert!(all.iter().all(|flow| flow.mbit > 4.0 && flow.median_rtt_ms < 90), "{all:?}");
+}
+
+#[test]
+fn rate_follows_the_bandwidth_down_and_up() {
+    let mut bottleneck = running(OCEAN);
+    for mbit in [10.0, 100.0] {
+        bottleneck.link.mbit = mbit;
+        bottleneck.run(10);
+        let outcome = bottleneck.run(5).remove(0);
+        assert!(outcome.mbit > mbit * 0.75 && outcome.loss < 0.02, "{mbit}: {outcome:?}");
+    }
+}
+
+#[test]
+fn longer_route_is_learnt() {
+    let mut bottleneck = running(DEEP);
+    bottleneck.link.rtt_ms = 220;
+    bottleneck.run(25);
+    let outcome = bottleneck.run(10).remove(0);
+    assert!(outcome.mbit > 15.0, "{outcome:?}");
+}

@@ -1,0 +1,60 @@
+//! Measures a connection once per round trip: delivery rate, RTT and loss.
+//!
+//! A round ends when a packet is acknowledged that was sent after the round began. So the packets
+//! that one round acknowledges are those that the round before it sent.
+
+use std::time::{Duration, Instant};
+
+/// What one round measured.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Sample {
+    /// Bytes acknowledged per second.
+    pub(super) rate: f64,
+    /// The RTT of the first packet that the round sent.
+    pub(super) rtt: Duration,
+    /// The share of bytes that were lost, 0 to 1.
+    pub(super) loss: f64,
+    /// Whether the sender used its window. If not, the path may be faster than `rate`.
+    pub(super) is_window_limited: bool,
+}
+
+/// The current round.
+#[derive(Clone, Debug)]
+pub(super) struct Round {
+    pub(super) began: Instant,
+    pub(super) acked_bytes: u64,
+    pub(super) lost_bytes: u64,
+    /// The window when the packets that are now acknowledged began to leave.
+    pub(super) sent_window: u64,
+    /// The window at the beginning of this round.
+    window: u64,
+}
+
+impl Round {
+    pub(super) fn new(now: Instant, window: u64) -> Round {
+        Round { began: now, acked_bytes: 0, lost_bytes: 0, sent_window: window, window }
+    }
+
+    /// The sample of this round, if the acknowledgement of a packet that left at `sent` ends it.
+    pub(super) fn sample(&self, now: Instant, sent: Instant) -> Option<Sample> {
+        let elapsed = now.saturating_duration_since(self.began);
+        if sent < self.began || elapsed.is_zero() {
+            return None;
+        }
+        let (rtt, bytes) =
+            (now.saturating_duration_since(sent), self.acked_bytes + self.lost_bytes);
+        // After a pause, the round lasts much longer than its RTT.
+        let is_window_limited = bytes >= self.sent_window / 4 * 3 && elapsed < rtt * 2;
+        Some(Sample {
+            rate: self.acked_bytes as f64 / elapsed.as_secs_f64(),
+            rtt,
+            loss: self.lost_bytes as f64 / bytes.max(1) as f64,
+            is_window_limited,
+        })
+    }
+
+    /// Begins the next round, which sends with `window`.
+    pub(super) fn restart(&mut self, now: Instant, window: u64) {
+        *self = Round { sent_window: self.window, ..Round::new(now, window) };
+    }
+}
