@@ -19,8 +19,9 @@ use crate::cache_request::CacheRequest;
 use crate::origin::Answered;
 use crate::world::World;
 
-/// How long the owner of a run waits for the object's owner: several RTTs between regions.
-pub(super) const CACHE_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long the owner of a run waits for the object's owner. It is long, since giving up on a
+/// busy node costs a second origin fetch.
+pub(super) const CACHE_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Route {
     /// The hops for slice `number` of `manifest`. Older nodes look for all slices at the object's
