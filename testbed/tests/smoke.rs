@@ -5,6 +5,9 @@
 //! are offered, each in its turn. `TESTBED_CHAOS=5m TESTBED_BACKENDS=process,netns,docker` asks for
 //! more: several backends run side by side.
 
+#[path = "smoke/far_link.rs"]
+mod far_link;
+
 use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
