@@ -112,7 +112,7 @@ impl Bbr {
             let used = self.round.acked_bytes + in_flight;
             self.window = (self.window + bytes).min(used * 2).max(self.window);
         }
-        if let Some(sample) = self.round.sample(now, sent) {
+        if let Some(sample) = self.round.sample(now, sent, self.queue_rtt()) {
             self.end_round(now, &sample);
         }
     }
@@ -120,6 +120,7 @@ impl Bbr {
     /// `bytes` were lost, the last of which left at `sent`. Zero bytes mean an ECN mark.
     pub(super) fn on_loss(&mut self, now: Instant, sent: Instant, bytes: u64) {
         if self.phase == Phase::ProbeRtt || self.reduced_at.is_some_and(|at| sent <= at) {
+            self.round.answered_bytes += bytes;
             return;
         }
         self.round.lost_bytes += bytes;
@@ -157,10 +158,15 @@ impl Bbr {
     fn end_round(&mut self, now: Instant, sample: &Sample) {
         // What left before a reduction says nothing about the path since.
         if self.reduced_at.is_none_or(|at| self.round.began > at + sample.rtt / 2) {
-            if self.phase != Phase::ProbeBandwidth && sample.is_window_limited {
+            if self.phase != Phase::ProbeBandwidth && sample.is_limited {
                 self.path.add_loss(sample, self.phase == Phase::Startup);
             }
             self.path.add_rate(sample);
+        }
+        // Under heavy loss, what arrives is all that the path can carry.
+        if self.round.answered_bytes > self.round.acked_bytes && self.phase == Phase::Cruise {
+            let bandwidth = self.path.bandwidth();
+            self.path.set_bandwidth(sample.rate.clamp(bandwidth / 4.0, bandwidth));
         }
         self.rounds = self.rounds.saturating_add(1);
         if self.phase == Phase::ProbeRtt {
@@ -186,15 +192,15 @@ impl Bbr {
 
     fn next_phase(&mut self, now: Instant, sample: &Sample) -> Option<Phase> {
         if self.path.is_min_rtt_expired(now) {
-            if sample.is_window_limited {
+            if sample.is_limited {
                 return Some(Phase::ProbeRtt);
             } else if self.round.acked_bytes < self.window / 4 {
                 self.path.set_min_rtt(now, sample.rtt);
             }
         }
-        let has_queue = sample.rtt > self.path.min_rtt * 5 / 4 + SCHEDULING_DELAY;
+        let has_queue = sample.rtt > self.queue_rtt();
         match self.phase {
-            Phase::Startup if sample.is_window_limited => {
+            Phase::Startup if sample.is_limited => {
                 let rounds = if has_queue { 1 } else { 3 };
                 (self.rounds_without_growth(1.25) >= rounds || sample.rtt > self.rtt_max() * 3 / 2)
                     .then_some(Phase::Drain)
@@ -207,7 +213,7 @@ impl Bbr {
             Phase::ProbeRtt => Some(Phase::Cruise),
             Phase::Cruise => {
                 self.probe_in = self.probe_in.saturating_sub(1);
-                (self.probe_in == 0 && sample.is_window_limited).then_some(Phase::ProbeBandwidth)
+                (self.probe_in == 0 && sample.is_limited).then_some(Phase::ProbeBandwidth)
             }
             Phase::ProbeBandwidth => {
                 // The second round is the first to measure what the probe has sent.
@@ -239,6 +245,11 @@ impl Bbr {
 
     fn enter(&mut self, phase: Phase) {
         (self.phase, self.rounds, self.plateau) = (phase, 0, (self.path.bandwidth(), 0));
+    }
+
+    /// Above this RTT, there is a queue.
+    fn queue_rtt(&self) -> Duration {
+        self.path.min_rtt * 5 / 4 + SCHEDULING_DELAY
     }
 
     /// The longest RTT that the window may fill.

@@ -39,7 +39,7 @@ impl Path {
 
     /// A sender that had little to send can only raise the estimate.
     pub(super) fn add_rate(&mut self, sample: &Sample) {
-        if sample.is_window_limited || sample.rate > self.bandwidth() {
+        if sample.is_limited || sample.rate > self.bandwidth() {
             self.rates.rotate_right(1);
             self.rates[0] = sample.rate;
         }

@@ -14,8 +14,8 @@ pub(super) struct Sample {
     pub(super) rtt: Duration,
     /// The share of bytes that were lost, 0 to 1.
     pub(super) loss: f64,
-    /// Whether the sender used its window. If not, the path may be faster than `rate`.
-    pub(super) is_window_limited: bool,
+    /// Whether the window or the path set the rate. If not, the sender had little to send.
+    pub(super) is_limited: bool,
 }
 
 /// The current round.
@@ -24,6 +24,8 @@ pub(super) struct Round {
     pub(super) began: Instant,
     pub(super) acked_bytes: u64,
     pub(super) lost_bytes: u64,
+    /// Further lost bytes, for which the window was already cut.
+    pub(super) answered_bytes: u64,
     /// The window when the packets that are now acknowledged began to leave.
     pub(super) sent_window: u64,
     /// The window at the beginning of this round.
@@ -32,24 +34,29 @@ pub(super) struct Round {
 
 impl Round {
     pub(super) fn new(now: Instant, window: u64) -> Round {
-        Round { began: now, acked_bytes: 0, lost_bytes: 0, sent_window: window, window }
+        let (acked_bytes, lost_bytes, answered_bytes) = (0, 0, 0);
+        Round { began: now, acked_bytes, lost_bytes, answered_bytes, sent_window: window, window }
     }
 
     /// The sample of this round, if the acknowledgement of a packet that left at `sent` ends it.
-    pub(super) fn sample(&self, now: Instant, sent: Instant) -> Option<Sample> {
+    /// An RTT above `queue_rtt` shows a queue.
+    pub(super) fn sample(&self, now: Instant, sent: Instant, queue_rtt: Duration) -> Option<Sample> {
         let elapsed = now.saturating_duration_since(self.began);
         if sent < self.began || elapsed.is_zero() {
             return None;
         }
         let (rtt, bytes) =
             (now.saturating_duration_since(sent), self.acked_bytes + self.lost_bytes);
+        // A window from better times is never filled, and still overloads the path.
+        let is_overloaded = rtt > queue_rtt || self.lost_bytes > bytes / 4;
+        let enough = if is_overloaded { self.sent_window / 32 } else { self.sent_window / 4 * 3 };
         // After a pause, the round lasts much longer than its RTT.
-        let is_window_limited = bytes >= self.sent_window / 4 * 3 && elapsed < rtt * 2;
+        let is_limited = bytes >= enough && elapsed < rtt * 2;
         Some(Sample {
             rate: self.acked_bytes as f64 / elapsed.as_secs_f64(),
             rtt,
             loss: self.lost_bytes as f64 / bytes.max(1) as f64,
-            is_window_limited,
+            is_limited,
         })
     }
 

@@ -42,6 +42,8 @@ pub(super) struct Outcome {
 
 pub(super) struct Bottleneck {
     pub(super) link: Link,
+    /// The packets that flow control lets a flow have in flight.
+    pub(super) flow_window: usize,
     now: Instant,
     /// When the queue is empty.
     free: Instant,
@@ -53,7 +55,7 @@ impl Bottleneck {
     #[expect(clippy::disallowed_methods, reason = "any instant can begin virtual time")]
     pub(super) fn new(link: Link) -> Bottleneck {
         let now = Instant::now();
-        Bottleneck { link, now, free: now, flows: Vec::new(), rng: 7 }
+        Bottleneck { link, flow_window: usize::MAX, now, free: now, flows: Vec::new(), rng: 7 }
     }
 
     pub(super) fn add_bbr(&mut self) {
@@ -105,7 +107,7 @@ impl Bottleneck {
         };
         let refill = 1.25 * window * TICK.div_duration_f64(flow.rtt);
         flow.tokens = (flow.tokens + refill).min(refill.max(10.0));
-        let room = (window as usize).saturating_sub(flow.in_flight.len());
+        let room = (window as usize).min(self.flow_window).saturating_sub(flow.in_flight.len());
         for _ in 0..room.min(flow.tokens as usize) {
             let (known, is_lost) = self.transmit();
             let flow = &mut self.flows[index];

@@ -99,3 +99,16 @@ fn longer_route_is_learnt() {
     let outcome = bottleneck.run(10).remove(0);
     assert!(outcome.mbit > 15.0, "{outcome:?}");
 }
+
+#[test]
+fn window_from_a_faster_link_shrinks_although_it_is_never_filled() {
+    for buffer_ms in [20, 1_000] {
+        let mut bottleneck = running(Link { mbit: 300.0, loss: 0.0, ..OCEAN });
+        bottleneck.link = Link { mbit: 20.0, buffer_ms, ..bottleneck.link };
+        bottleneck.flow_window = 1_500;
+        bottleneck.run(20);
+        let outcome = bottleneck.run(10).remove(0);
+        assert!(outcome.mbit > 14.0 && outcome.loss < 0.02, "{outcome:?}");
+        assert!(outcome.median_rtt_ms < 220, "{outcome:?}");
+    }
+}
