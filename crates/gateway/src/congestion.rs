@@ -27,6 +27,11 @@ impl TcpCongestion {
         Ok(TcpCongestion { includes_loopback: false, ..TcpCongestion::named("bbr")? })
     }
 
+    /// The algorithm, unless it is the system's default.
+    pub fn name(&self) -> Option<&str> {
+        self.name.as_deref()
+    }
+
     /// Sets it for a socket that listens on `address`, or is connected to it.
     pub(crate) fn apply(&self, socket: &impl AsFd, address: IpAddr) {
         if let Some(name) = &self.name

@@ -104,7 +104,7 @@ pub(crate) async fn run(config: Config) -> anyhow::Result<()> {
     tracing::info!(
         name = %me.name, region = %me.region, tiers = %me.tiers, peers = %me.address, %http,
         https = https.map(tracing::field::display), dns = dns.map(tracing::field::display), %admin,
-        "node started"
+        tcp = %config.tcp_congestion.name().unwrap_or("system"), "node started"
     );
 
     let mut better_mesh = None;

@@ -40,7 +40,12 @@ impl Round {
 
     /// The sample of this round, if the acknowledgement of a packet that left at `sent` ends it.
     /// An RTT above `queue_rtt` shows a queue.
-    pub(super) fn sample(&self, now: Instant, sent: Instant, queue_rtt: Duration) -> Option<Sample> {
+    pub(super) fn sample(
+        &self,
+        now: Instant,
+        sent: Instant,
+        queue_rtt: Duration,
+    ) -> Option<Sample> {
         let elapsed = now.saturating_duration_since(self.began);
         if sent < self.began || elapsed.is_zero() {
             return None;
