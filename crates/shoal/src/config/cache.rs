@@ -41,7 +41,7 @@ pub(crate) struct CacheSettings {
 impl CacheSettings {
     /// Memory for the windows of large bodies between nodes, in each direction.
     pub(crate) fn window_bytes(&self) -> u64 {
-        self.memory_bytes / 16
+        self.memory_bytes / 8
     }
 }
 

@@ -5,6 +5,9 @@
 
 use std::time::{Duration, Instant};
 
+/// Fewer bytes overload no path: their acknowledgement is late for another reason.
+const OVERLOAD_BYTES_MIN: u64 = 128 * 1024;
+
 /// What one round measured.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Sample {
@@ -53,10 +56,11 @@ impl Round {
         let (rtt, bytes) =
             (now.saturating_duration_since(sent), self.acked_bytes + self.lost_bytes);
         // A window from better times is never filled, and still overloads the path.
-        let is_overloaded = rtt > queue_rtt || self.lost_bytes > bytes / 4;
-        let enough = if is_overloaded { self.sent_window / 32 } else { self.sent_window / 4 * 3 };
+        let is_overloaded =
+            bytes >= OVERLOAD_BYTES_MIN && (rtt > queue_rtt || self.lost_bytes > bytes / 4);
+        let is_full = bytes >= self.sent_window / 4 * 3;
         // After a pause, the round lasts much longer than its RTT.
-        let is_limited = bytes >= enough && elapsed < rtt * 2;
+        let is_limited = (is_full || is_overloaded) && elapsed < rtt * 2;
         Some(Sample {
             rate: self.acked_bytes as f64 / elapsed.as_secs_f64(),
             rtt,

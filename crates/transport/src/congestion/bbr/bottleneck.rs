@@ -44,7 +44,7 @@ pub(super) struct Bottleneck {
     pub(super) link: Link,
     /// The packets that flow control lets a flow have in flight.
     pub(super) flow_window: usize,
-    now: Instant,
+    pub(super) now: Instant,
     /// When the queue is empty.
     free: Instant,
     flows: Vec<Flow>,

@@ -1,3 +1,6 @@
+use std::time::Duration;
+
+use super::Bbr;
 use super::bottleneck::{Bottleneck, Link, Outcome};
 
 const OCEAN: Link = Link { mbit: 100.0, rtt_ms: 160, buffer_ms: 100, jitter_ms: 12, loss: 0.001 };
@@ -111,4 +114,14 @@ fn window_from_a_faster_link_shrinks_although_it_is_never_filled() {
         assert!(outcome.mbit > 14.0 && outcome.loss < 0.02, "{outcome:?}");
         assert!(outcome.median_rtt_ms < 220, "{outcome:?}");
     }
+}
+
+#[test]
+fn late_acknowledgement_of_a_handshake_does_not_end_the_startup() {
+    let start = Bottleneck::new(OCEAN).now;
+    let at = |ms| start + Duration::from_millis(ms);
+    let mut bbr = Bbr::new(start, 1_200);
+    bbr.on_ack(at(220), at(0), 2_400, 0);
+    bbr.on_ack(at(990), at(220), 2_400, 0);
+    assert_eq!(bbr.window(), bbr.initial_window());
 }
