@@ -127,7 +127,10 @@ impl Bbr {
         let [sent, lost] = [self.round.sent_window, self.round.lost_bytes]
             .map(|bytes| bytes as f64 / self.packet_bytes as f64);
         let overrun = if self.phase == Phase::Startup { sent * STARTUP_LOSS } else { 0.0 };
-        if bytes == 0 || lost > self.path.tolerated_loss(sent) + overrun {
+        self.round.is_lossy = lost > self.path.tolerated_loss(sent) + overrun;
+        // While cruising, one round of loss is most likely the probe of another flow.
+        let is_ours = self.phase != Phase::Cruise || self.round.follows_loss;
+        if bytes == 0 || (self.round.is_lossy && is_ours) {
             self.reduce(now);
         }
     }
@@ -159,7 +162,7 @@ impl Bbr {
         // What left before a reduction says nothing about the path since.
         if self.reduced_at.is_none_or(|at| self.round.began > at + sample.rtt / 2) {
             if self.phase != Phase::ProbeBandwidth && sample.is_limited {
-                self.path.add_loss(sample, self.phase == Phase::Startup);
+                self.path.add_loss(sample, self.phase == Phase::Startup || self.ceiling.is_some());
             }
             self.path.add_rate(sample);
         }

@@ -70,9 +70,10 @@ impl Path {
         (self.min_rtt, self.min_rtt_confirmed) = (rtt, now);
     }
 
-    /// Loss counts as random only if the path was not full. Call before [`Path::add_rate`].
-    pub(super) fn add_loss(&mut self, sample: &Sample, is_starting: bool) {
-        let is_below_bandwidth = is_starting || sample.rate < self.bandwidth() * 0.97;
+    /// Loss counts as random only if the path was not full: the sender `has_headroom`, or less
+    /// than the bandwidth arrived. Call before [`Path::add_rate`].
+    pub(super) fn add_loss(&mut self, sample: &Sample, has_headroom: bool) {
+        let is_below_bandwidth = has_headroom || sample.rate < self.bandwidth() * 0.97;
         if is_below_bandwidth || sample.loss < self.random_loss {
             let loss = sample.loss.min(RANDOM_LOSS_MAX * 2.0);
             self.random_loss += (loss - self.random_loss) / 4.0;

@@ -29,6 +29,9 @@ pub(super) struct Round {
     pub(super) lost_bytes: u64,
     /// Further lost bytes, for which the window was already cut.
     pub(super) answered_bytes: u64,
+    /// Whether more was lost than random loss explains, in this round and in the one before.
+    pub(super) is_lossy: bool,
+    pub(super) follows_loss: bool,
     /// The window when the packets that are now acknowledged began to leave.
     pub(super) sent_window: u64,
     /// The window at the beginning of this round.
@@ -37,8 +40,16 @@ pub(super) struct Round {
 
 impl Round {
     pub(super) fn new(now: Instant, window: u64) -> Round {
-        let (acked_bytes, lost_bytes, answered_bytes) = (0, 0, 0);
-        Round { began: now, acked_bytes, lost_bytes, answered_bytes, sent_window: window, window }
+        Round {
+            began: now,
+            acked_bytes: 0,
+            lost_bytes: 0,
+            answered_bytes: 0,
+            is_lossy: false,
+            follows_loss: false,
+            sent_window: window,
+            window,
+        }
     }
 
     /// The sample of this round, if the acknowledgement of a packet that left at `sent` ends it.
@@ -71,6 +82,10 @@ impl Round {
 
     /// Begins the next round, which sends with `window`.
     pub(super) fn restart(&mut self, now: Instant, window: u64) {
-        *self = Round { sent_window: self.window, ..Round::new(now, window) };
+        *self = Round {
+            sent_window: self.window,
+            follows_loss: self.is_lossy,
+            ..Round::new(now, window)
+        };
     }
 }

@@ -125,3 +125,11 @@ fn late_acknowledgement_of_a_handshake_does_not_end_the_startup() {
     bbr.on_ack(at(990), at(220), 2_400, 0);
     assert_eq!(bbr.window(), bbr.initial_window());
 }
+
+#[test]
+fn loss_that_begins_later_is_learnt_as_random() {
+    let mut bottleneck = running(Link { mbit: 40.0, ..OCEAN });
+    bottleneck.link.loss = 0.05;
+    let outcome = bottleneck.run(12).remove(0);
+    assert!(outcome.mbit > 25.0, "{outcome:?}");
+}
