@@ -158,18 +158,24 @@ impl Bbr {
         self.window = self.window.min(self.target_window());
     }
 
+    /// A short outage looks the same, so one round lowers the bandwidth to a quarter at most.
+    fn stop_flooding(&mut self, rate: f64) {
+        self.path.set_bandwidth(rate.max(self.path.bandwidth() / 4.0));
+        self.ceiling = Some((self.path.bandwidth() * self.path.min_rtt.as_secs_f64()) as u64);
+        self.probe_in = self.rounds_until_probe(CRUISE_ROUNDS);
+        self.enter(Phase::Cruise);
+    }
+
     fn end_round(&mut self, now: Instant, sample: &Sample) {
         // What left before a reduction says nothing about the path since.
-        if self.reduced_at.is_none_or(|at| self.round.began > at + sample.rtt / 2) {
+        let is_current = self.reduced_at.is_none_or(|at| self.round.began > at + sample.rtt / 2);
+        if sample.is_flooded {
+            self.stop_flooding(sample.rate);
+        } else if is_current {
             if self.phase != Phase::ProbeBandwidth && sample.is_limited {
                 self.path.add_loss(sample, self.phase == Phase::Startup || self.ceiling.is_some());
             }
             self.path.add_rate(sample);
-        }
-        // Under heavy loss, what arrives is all that the path can carry.
-        if self.round.answered_bytes > self.round.acked_bytes && self.phase == Phase::Cruise {
-            let bandwidth = self.path.bandwidth();
-            self.path.set_bandwidth(sample.rate.clamp(bandwidth / 4.0, bandwidth));
         }
         self.rounds = self.rounds.saturating_add(1);
         if self.phase == Phase::ProbeRtt {

@@ -19,6 +19,8 @@ pub(super) struct Sample {
     pub(super) loss: f64,
     /// Whether the window or the path set the rate. If not, the sender had little to send.
     pub(super) is_limited: bool,
+    /// Whether over a third was lost. Then `rate` is about all that the path can carry.
+    pub(super) is_flooded: bool,
 }
 
 /// The current round.
@@ -67,16 +69,18 @@ impl Round {
         let (rtt, bytes) =
             (now.saturating_duration_since(sent), self.acked_bytes + self.lost_bytes);
         // A window from better times is never filled, and still overloads the path.
-        let is_overloaded =
-            bytes >= OVERLOAD_BYTES_MIN && (rtt > queue_rtt || self.lost_bytes > bytes / 4);
+        let is_flooded = bytes + self.answered_bytes >= OVERLOAD_BYTES_MIN
+            && (self.lost_bytes + self.answered_bytes) * 2 > self.acked_bytes;
+        let is_queued = bytes >= OVERLOAD_BYTES_MIN && rtt > queue_rtt;
         let is_full = bytes >= self.sent_window / 4 * 3;
         // After a pause, the round lasts much longer than its RTT.
-        let is_limited = (is_full || is_overloaded) && elapsed < rtt * 2;
+        let is_limited = (is_full || is_queued) && elapsed < rtt * 2;
         Some(Sample {
             rate: self.acked_bytes as f64 / elapsed.as_secs_f64(),
             rtt,
             loss: self.lost_bytes as f64 / bytes.max(1) as f64,
             is_limited,
+            is_flooded,
         })
     }
 

@@ -133,3 +133,13 @@ fn loss_that_begins_later_is_learnt_as_random() {
     let outcome = bottleneck.run(12).remove(0);
     assert!(outcome.mbit > 25.0, "{outcome:?}");
 }
+
+#[test]
+fn flooding_of_a_link_that_became_slower_ends_within_two_seconds() {
+    let mut bottleneck = running(Link { mbit: 600.0, ..OCEAN });
+    bottleneck.link.mbit = 40.0;
+    bottleneck.flow_window = 1_500;
+    bottleneck.run(2);
+    let outcome = bottleneck.run(5).remove(0);
+    assert!(outcome.mbit > 25.0 && outcome.loss < 0.03, "{outcome:?}");
+}
