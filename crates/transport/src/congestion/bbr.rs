@@ -169,9 +169,10 @@ impl Bbr {
     fn end_round(&mut self, now: Instant, sample: &Sample) {
         // What left before a reduction says nothing about the path since.
         let is_current = self.reduced_at.is_none_or(|at| self.round.began > at + sample.rtt / 2);
-        if sample.is_flooded {
+        // The flood is over if the window is already far smaller than the one that caused it.
+        if sample.is_flooded && self.round.sent_window < self.window() * 3 / 2 {
             self.stop_flooding(sample.rate);
-        } else if is_current {
+        } else if is_current && !sample.is_flooded {
             if self.phase != Phase::ProbeBandwidth && sample.is_limited {
                 self.path.add_loss(sample, self.phase == Phase::Startup || self.ceiling.is_some());
             }
@@ -245,7 +246,11 @@ impl Bbr {
     /// By a step that doubles in each round, so that a full buffer is found with little loss.
     fn raise_ceiling(&mut self) {
         let raise = |ceiling: u64| ceiling + ((ceiling / 32).max(self.packet_bytes) << self.rounds);
-        self.ceiling = self.ceiling.map(raise).filter(|_| self.rounds < CEILING_ROUNDS);
+        self.ceiling = self.ceiling.map(raise);
+        if self.rounds >= CEILING_ROUNDS && self.ceiling.take().is_some() {
+            // Growth up to here was a recovery, and is no reason for a startup.
+            self.rounds = 1;
+        }
     }
 
     fn rounds_until_probe(&self, rounds: u32) -> u32 {
