@@ -14,7 +14,7 @@ use super::fixture::{Nobody, WINDOW_BYTES, anywhere, authority, certify, wall};
 use crate::window::BASE_BYTES;
 use crate::{Channel, Links, Local, PeerIdentity, Receiver, Refused, Service, Target};
 
-const FRAME: [u8; 64 * 1024] = [7; 64 * 1024];
+static FRAME: [u8; 64 * 1024] = [7; 64 * 1024];
 const BODY_BYTES: u64 = 12 * 1024 * 1024;
 
 /// Answers every stream with a large body, and counts what it could write.
