@@ -4,7 +4,7 @@
 //! each slow viewer hold megabytes. So since protocol 4 the receiver of a large body reports how
 //! much it has consumed and how much may be sent, and the sender stays within that and within a
 //! window of its own. All reports of a connection travel on its only unidirectional stream, each as
-//! three little-endian `u64`: stream id, consumed offset, limit. Offsets count the content of frames.
+//! three little-endian `u64`: stream id, consumed offset, limit. Offsets count frames' content.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
