@@ -32,7 +32,6 @@ impl Files {
             files.clone().map(WatchedCertificate::read).transpose().context(key)?;
         }
         config.origins.credentials()?;
-        config.origins.credentials()?;
         let certificates = config.https.map(|_| config.certificates.clone()).unwrap_or_default();
         Ok(Files {
             countries: Atlas::read(config.countries_file.as_deref())?,
