@@ -1,0 +1,5 @@
+//! Turns on the features of libraries that only tests and the testbed need.
+//!
+//! Cargo compiles a library again for each set of features. This crate is a default member of the
+//! workspace, so `cargo run` has the same sets as `cargo test --workspace`. No crate depends on it:
+//! `cargo build --package shoal` and `cargo install` leave these features out.
