@@ -8,12 +8,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::{Method, Version};
-use logs::{Directory, Keeper, Options};
 use model::evidence::{self, KeyPart, Room};
 use model::{Distribution, Host, Logging, Moment, Path, Tier, Viewer};
 use rustix::time::{ClockId, clock_gettime};
 use serve::account::{Clue, TOLD, Target, Verdict};
 use serve::{Account, Channel, Said, Scheme};
+use telemetry::{Directory, Keeper, Options};
 
 /// Requests of one round, which fit into the ring, and rounds.
 const REQUESTS: usize = 2_000;
@@ -57,7 +57,7 @@ fn main() {
 
 struct Nowhere;
 
-impl logs::Sink for Nowhere {
+impl telemetry::Sink for Nowhere {
     fn stream(&mut self, _: &model::RealTimeLogConfig, _: Vec<u8>) {}
 }
 

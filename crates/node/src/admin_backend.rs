@@ -36,21 +36,21 @@ use transport::Links;
 use wire::gossip::Delivery;
 use wire::traffic::{Calls, Wanted};
 
+use crate::certificate_wait::CertificateWait;
+use crate::control::Control;
+use crate::foundation::Foundation;
 use crate::host::Machine;
 use crate::invites;
 use crate::journal::Journal;
+use crate::logging;
 use crate::mesh::caches::Caches;
 use crate::mesh::certify::Certifier;
 use crate::mesh::directory::Directory;
 use crate::mesh::origins::{self, Observer};
 use crate::mesh::routing::Routing;
-use crate::node::certificate_wait::CertificateWait;
-use crate::node::control::Control;
-use crate::node::foundation::Foundation;
-use crate::node::renewal::Papers;
-use crate::node::services::Services;
-use crate::node::vault::Vault;
-use crate::telemetry;
+use crate::renewal::Papers;
+use crate::services::Services;
+use crate::vault::Vault;
 
 /// An answer, or the mistake in the question.
 type Answer<T> = Result<T, String>;
@@ -361,7 +361,7 @@ impl admin::Backend for AdminBackend {
             term: role.term,
             certificate_expires: self.papers.expires(),
             certificates_late: late as u64,
-            log_lines_dropped: telemetry::dropped_lines(),
+            log_lines_dropped: logging::dropped_lines(),
             access_log_lost: self.journal.lost(),
             dns_queries: self.routing.queries.read(),
         };

@@ -20,13 +20,11 @@ use transport::Links;
 use wire::gossip::Facts;
 
 use crate::config::Config;
-use crate::node::foundation::Foundation;
-use crate::node::services::Services;
-use crate::node::{
-    allocator, belonging, cache_shares, keyring, news, orders, renewal, vault, ways,
-};
+use crate::foundation::Foundation;
 use crate::routing::measurements::{self, Bounds};
 use crate::routing::{paths, watch};
+use crate::services::Services;
+use crate::{allocator, belonging, cache_shares, keyring, news, orders, renewal, vault, ways};
 
 /// The pause between two sweeps of the cache.
 const SWEEP: Duration = Duration::from_secs(5);

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use follow::Follow;
 use wire::gossip::Delivery;
 
-use crate::node::vault::Vault;
+use crate::vault::Vault;
 
 const NO_KEY: &str = "waiting for the key to the certificates, which takes a quorum and another \
     edge with HTTPS. If none will return, remove them with `shoal delete node`";

@@ -17,7 +17,7 @@ use model::{CertificateName, LogPosition, SecretName};
 use wire::gossip::Delivery;
 
 use crate::host::Machine;
-use crate::node::vault::Vault;
+use crate::vault::Vault;
 
 /// Where the certificates of this node come from.
 pub(super) struct Sources {

@@ -11,7 +11,7 @@ use transport::JoinSecret;
 use crate::config::Config;
 use crate::countries::Atlas;
 use crate::host::Machine;
-use crate::node::{enrol, foundation};
+use crate::{enrol, foundation};
 
 /// The content of the files that a reload can replace.
 pub(super) struct Files {

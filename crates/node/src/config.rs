@@ -4,6 +4,7 @@
 mod access_logs;
 mod admin;
 mod cache;
+mod flags;
 mod memory_limit;
 mod origins;
 mod purges;
@@ -30,13 +31,13 @@ use wire::protocol::Protocols;
 
 pub(crate) use self::tracing::TracingSettings;
 use self::tracing::TracingTable;
-use crate::command::run_node::Arguments;
-use crate::node::advertise::Advertise;
-use crate::telemetry::{Log, LogForm, LogLevel};
+use crate::advertise::Advertise;
+use crate::logging::{Log, LogForm, LogLevel};
 use access_logs::LogsTable;
 use admin::{AdminSettings, AdminTable};
 pub(crate) use cache::CacheSettings;
 use cache::CacheTable;
+pub use flags::Flags;
 pub(crate) use origins::OriginSettings;
 use origins::OriginsTable;
 pub(crate) use raft::Distance;
@@ -215,7 +216,7 @@ pub(crate) struct Config {
     /// What is logged, and how.
     pub(crate) log: Log,
     /// The directory for access logs. Without it, they go to the standard output.
-    pub(crate) access_logs: Option<logs::Directory>,
+    pub(crate) access_logs: Option<telemetry::Directory>,
     /// How requests are traced, if they are.
     pub(crate) tracing: Option<TracingSettings>,
     /// How viewers find it.
@@ -238,7 +239,7 @@ impl Config {
         }
     }
 
-    fn combine(file: File, flags: Arguments) -> anyhow::Result<Config> {
+    fn combine(file: File, flags: Flags) -> anyhow::Result<Config> {
         let admin = file.admin.settings(&flags)?;
         let name = flags.name.or(file.name).context(
             "the node has no name: give --name, SHOAL_NAME, or name = \"...\" in the file",
@@ -390,7 +391,7 @@ mod tests {
     #[derive(Parser)]
     struct Line {
         #[command(flatten)]
-        arguments: Arguments,
+        arguments: Flags,
     }
 
     fn load(file: &str, flags: &[&str]) -> Result<Config, String> {

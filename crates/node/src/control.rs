@@ -9,9 +9,9 @@ use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 
 use crate::host::Machine;
-use crate::node::reload::Reloader;
-use crate::node::sockets::{self, Binding, Sockets};
-use crate::node::{restart, systemd};
+use crate::reload::Reloader;
+use crate::sockets::{self, Binding, Sockets};
+use crate::{restart, systemd};
 
 /// Why a process stops serving.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

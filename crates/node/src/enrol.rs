@@ -20,11 +20,11 @@ use transport::{
 };
 
 use crate::config::Config;
+use crate::directory;
 use crate::host::Machine;
+use crate::keyring::Keyring;
+use crate::member_file::MemberFile;
 use crate::mesh::enrolment::response_without_log;
-use crate::node::directory;
-use crate::node::keyring::Keyring;
-use crate::node::member_file::MemberFile;
 
 /// The name of a mesh that created its own CA.
 const MESH: &str = "shoal";

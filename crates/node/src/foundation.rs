@@ -15,13 +15,13 @@ use wire::hello::Mesh;
 
 use crate::config::{Config, Distance};
 use crate::host::Machine;
+use crate::member_file::MemberFile;
 use crate::mesh::directory::Directory;
 use crate::mesh::dispatcher::Dispatcher;
 use crate::mesh::raft::Messages;
-use crate::node::member_file::MemberFile;
-use crate::node::renewal::Papers;
-use crate::node::{directory, lost_log, migration};
+use crate::renewal::Papers;
 use crate::shelf::Shelf;
+use crate::{directory, lost_log, migration};
 
 /// The parts of a node that its services need.
 pub(crate) struct Foundation {

@@ -13,10 +13,10 @@ use model::{Level, Member, Secret};
 use wire::hello::Mesh;
 
 use crate::config::Config;
+use crate::foundation::Foundation;
 use crate::host::Machine;
-use crate::node::foundation::Foundation;
-use crate::node::seeds::Seeds;
-use crate::node::{belonging, member_file};
+use crate::seeds::Seeds;
+use crate::{belonging, member_file};
 
 const PATIENCE: Duration = Duration::from_secs(5);
 const RETRY: Duration = Duration::from_millis(500);

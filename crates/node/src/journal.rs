@@ -14,7 +14,7 @@ use wire::traffic::Calls;
 
 use crate::canary::Canary;
 use crate::host::{microseconds, precedence};
-use crate::telemetry::request_line;
+use crate::logging::request_line;
 use origins::Origins;
 
 mod origins;
@@ -26,7 +26,7 @@ pub(crate) struct Journal {
     requests: [AtomicU64; 3],
     hits: [AtomicU64; 3],
     /// Write down requests of viewers.
-    pub(crate) access_logs: logs::Keeper,
+    pub(crate) access_logs: telemetry::Keeper,
     lost_by_streams: Arc<AtomicU64>,
     /// The share of viewers' requests that are traced, as the bits of an `f64`.
     traced: AtomicU64,
@@ -43,7 +43,7 @@ impl Journal {
     pub(crate) fn new(
         metrics: Arc<admin::Metrics>,
         canary: Arc<Canary>,
-        (access_logs, lost_by_streams): (logs::Keeper, Arc<AtomicU64>),
+        (access_logs, lost_by_streams): (telemetry::Keeper, Arc<AtomicU64>),
         traced: f64,
         lacks_countries: bool,
     ) -> Journal {

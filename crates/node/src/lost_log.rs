@@ -14,8 +14,8 @@ use consensus::{Claim, ConsensusError, Distrust};
 use model::Tiers;
 
 use crate::config::Config;
-use crate::node::member_file::MemberFile;
-use crate::node::restart::Restart;
+use crate::member_file::MemberFile;
+use crate::restart::Restart;
 
 /// The directory in the data directory that has the last log which was given up.
 pub(crate) const LOST: &str = "lost";

@@ -15,7 +15,7 @@ use follow::Replica;
 use model::{Instance, Member};
 use serde::{Deserialize, Serialize};
 
-use crate::node::directory;
+use crate::directory;
 
 /// The name of the file.
 pub(crate) const FILE: &str = "member.toml";

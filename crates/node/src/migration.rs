@@ -16,7 +16,7 @@ use consensus::Export;
 use model::Secret;
 use transport::Credentials;
 
-use crate::node::member_file;
+use crate::member_file;
 
 const LOG: &str = "raft";
 /// The new log, until it is complete and the old one has moved.

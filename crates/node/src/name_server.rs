@@ -10,12 +10,12 @@ use dns::Server;
 use follow::Follow;
 
 use crate::config::{Config, DnsSettings};
+use crate::foundation::Foundation;
 use crate::mesh::commands::commit;
-use crate::node::foundation::Foundation;
-use crate::node::services::Services;
-use crate::node::sockets::{Role, Sockets};
 use crate::routing::names::Names;
 use crate::routing::{guide, learn};
+use crate::services::Services;
+use crate::sockets::{Role, Sockets};
 
 /// The pause before the zone is put into the log again.
 const AGAIN: Duration = Duration::from_secs(2);

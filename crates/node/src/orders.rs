@@ -10,7 +10,7 @@ use gateway::Pair;
 use model::{Certificate, CertificateOrigin, Sealed, SecretName};
 
 use crate::host::Machine;
-use crate::node::vault::Vault;
+use crate::vault::Vault;
 
 /// What this node offers to the client of the certificate authority.
 struct Desk(Arc<Vault>);

@@ -5,9 +5,9 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 use crate::config::Config;
-use crate::node::name_server::NameServer;
-use crate::node::sockets::{Binding, Role, Sockets};
-use crate::node::{systemd, viewers};
+use crate::name_server::NameServer;
+use crate::sockets::{Binding, Role, Sockets};
+use crate::{systemd, viewers};
 
 /// How long systemd may take to close a stored socket whose port is needed for another address.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(2);

@@ -8,12 +8,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 use admin::view::Reloaded;
 use tokio::sync::watch;
 
+use crate::certificates::Supply;
+use crate::check::Files;
 use crate::config::{Config, Effect};
 use crate::countries::Atlas;
 use crate::journal::Journal;
-use crate::node::certificates::Supply;
-use crate::node::check::Files;
-use crate::telemetry;
+use crate::logging;
 
 /// The keys that [`Reloader::apply`] puts into effect. All others need a restart.
 const RELOADABLE: [&str; 9] = [
@@ -57,7 +57,7 @@ impl Reloader {
     }
 
     fn apply(&self, config: &Config, files: Files, access: admin::Access) {
-        telemetry::set_level(config.log.level);
+        logging::set_level(config.log.level);
         self.admin_access.send_replace(access);
         self.viewers
             .send_modify(|viewers| *viewers = config.viewer_settings(viewers.limits.connections));

@@ -16,7 +16,7 @@ use rustix::io::{FdFlags, fcntl_dupfd_cloexec, fcntl_setfd};
 use tokio::time::timeout;
 
 use crate::config::Source;
-use crate::node::sockets::{Socket, Sockets};
+use crate::sockets::{Socket, Sockets};
 
 /// Set in the environment of a process that replaced itself.
 const RESTARTED: &str = "SHOAL_RESTARTED";

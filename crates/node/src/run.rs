@@ -3,41 +3,6 @@
 //! The order matters: no request is accepted before everything that is needed to answer it has
 //! started.
 
-pub(crate) mod advertise;
-mod allocator;
-mod background;
-mod belonging;
-mod cache_shares;
-pub(crate) mod certificate_wait;
-mod certificates;
-pub(crate) mod check;
-pub(crate) mod control;
-pub(crate) mod directory;
-pub(crate) mod enrol;
-pub(crate) mod foundation;
-mod join;
-mod leaving;
-pub(crate) mod lost_log;
-pub(crate) mod member_file;
-pub(crate) mod migration;
-mod name_server;
-pub(crate) mod keyring;
-pub(crate) mod news;
-mod orders;
-mod ports;
-mod reload;
-pub(crate) mod renewal;
-pub(crate) mod restart;
-mod seeds;
-pub(crate) mod services;
-mod session_keys;
-mod sockets;
-mod stopping;
-mod systemd;
-pub(crate) mod vault;
-mod viewers;
-mod ways;
-
 use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::Context;
@@ -48,19 +13,21 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio_util::sync::CancellationToken;
 
 use crate::admin_backend::AdminBackend;
+use crate::certificates::{Sources, Supply};
+use crate::check::Files;
 use crate::config::Config;
-use certificates::{Sources, Supply};
-use check::Files;
-use control::{Control, Signals};
-use foundation::Foundation;
-use ports::Ports;
-use reload::Reloader;
-use services::Services;
-use sockets::Sockets;
-use stopping::Running;
+use crate::control::{Control, Signals};
+use crate::foundation::Foundation;
+use crate::ports::Ports;
+use crate::reload::Reloader;
+use crate::services::Services;
+use crate::sockets::Sockets;
+use crate::stopping::Running;
+use crate::{background, enrol, join, leaving, member_file, name_server, restart, session_keys};
+use crate::{stopping, systemd, viewers};
 
 /// Runs a node until it is told to stop.
-pub(crate) async fn run(config: Config) -> anyhow::Result<()> {
+pub async fn run(config: Config) -> anyhow::Result<()> {
     let mut signals = Signals::install()?;
     tokio::select! {
         biased;

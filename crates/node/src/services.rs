@@ -22,11 +22,14 @@ use tokio::sync::watch;
 use wire::gossip::Delivery;
 
 use crate::canary::{Canary, Samples};
+use crate::certificate_wait::CertificateWait;
 use crate::config::{CacheSettings, Config, OriginSettings};
 use crate::countries::Atlas;
 use crate::files;
+use crate::foundation::Foundation;
 use crate::host::Machine;
 use crate::journal::Journal;
+use crate::keyring::Keyring;
 use crate::mesh::caches::Caches;
 use crate::mesh::certify::Certifier;
 use crate::mesh::commands::Commands;
@@ -35,15 +38,12 @@ use crate::mesh::exchange::Exchange;
 use crate::mesh::gossip::Datagrams;
 use crate::mesh::origins::Observer;
 use crate::mesh::routing::Routing;
-use crate::node::certificate_wait::CertificateWait;
-use crate::node::foundation::Foundation;
-use crate::node::keyring::Keyring;
-use crate::node::seeds;
-use crate::node::vault::Vault;
 use crate::routing::guide::{Guide, Learned};
 use crate::routing::measurements::Measurements;
-use crate::streams::Streams;
-use crate::traces::Traces;
+use crate::seeds;
+use crate::vault::Vault;
+use telemetry::Streams;
+use telemetry::Traces;
 
 /// The part of the cache's memory for bodies that are still being fetched: one eighth.
 const FILLS_SHARE: u64 = 8;
@@ -227,7 +227,7 @@ fn journal(
     let traces = config.tracing.clone();
     let traces = traces.map(|to| Traces::new(to, node.clone(), origins.clone()));
     let streams = Streams::new(origins, config.origins.credentials()?, lost.clone());
-    let access_logs = logs::Keeper::start(logs::Options {
+    let access_logs = telemetry::Keeper::start(telemetry::Options {
         edge: node,
         directory: config.access_logs.clone(),
         sink: Box::new(Elsewhere { streams, traces }),
@@ -249,7 +249,7 @@ struct Elsewhere {
     traces: Option<Traces>,
 }
 
-impl logs::Sink for Elsewhere {
+impl telemetry::Sink for Elsewhere {
     fn stream(&mut self, log: &RealTimeLogConfig, record: Vec<u8>) {
         self.streams.send(log, record);
     }

@@ -11,11 +11,11 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use crate::config::Config;
-use crate::node::control::{Control, Signals, Stop};
-use crate::node::foundation::Foundation;
-use crate::node::lost_log;
-use crate::node::restart::{Restart, Upgrade};
-use crate::node::services::Services;
+use crate::control::{Control, Signals, Stop};
+use crate::foundation::Foundation;
+use crate::lost_log;
+use crate::restart::{Restart, Upgrade};
+use crate::services::Services;
 
 /// How long to wait at the end, so that the last messages to other nodes can leave.
 const FAREWELL: Duration = Duration::from_millis(100);

@@ -18,7 +18,7 @@ use transport::{Credentials, Refused, SealingKey, TransportError, has_signed, se
 
 use crate::host::Machine;
 use crate::mesh::commands::commit;
-use crate::node::renewal::Papers;
+use crate::renewal::Papers;
 
 /// The file of this edge's key in its data directory.
 const FILE: &str = "edge.key";

@@ -13,9 +13,9 @@ use tokio::sync::Mutex;
 use tokio::time::timeout;
 use transport::BbrFactory;
 
+use crate::certificates::Supply;
 use crate::config::Config;
-use crate::node::certificates::Supply;
-use crate::node::sockets::{Role, Sockets};
+use crate::sockets::{Role, Sockets};
 
 /// The pause between two looks at the files of the certificates.
 const LOOK: Duration = Duration::from_secs(2);

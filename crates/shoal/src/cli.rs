@@ -84,7 +84,7 @@ pub fn main() -> ExitCode {
             let outcome = runtime.block_on(run(command, &globals));
             // Blocking work (a disk sync, a name look-up) must not hold up the exit.
             runtime.shutdown_background();
-            outcome.map_err(crate::node::restart::if_asked)
+            outcome.map_err(node::restart::if_asked)
         }
         Err(error) => Err(error.into()),
     };

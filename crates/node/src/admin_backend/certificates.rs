@@ -14,7 +14,7 @@ use wire::gossip::Delivery;
 
 use crate::admin_backend::AdminBackend;
 use crate::host::Machine;
-use crate::node::vault::{Vault, VaultError};
+use crate::vault::{Vault, VaultError};
 
 /// How often and with which pause an import is tried while edges draw a new vault.
 const ATTEMPTS: usize = 20;

@@ -9,7 +9,7 @@ use model::Member;
 use wire::gossip::Facts;
 
 use crate::admin_backend::AdminBackend;
-use crate::node::news;
+use crate::news;
 
 pub(super) fn status(backend: &AdminBackend) -> Status {
     let state = Arc::clone(&backend.follow.replica.state());

@@ -18,13 +18,13 @@ pub(super) struct LogsTable {
 
 impl LogsTable {
     /// Checks the table. `-` is the standard output; the default is a directory in `data_dir`.
-    pub(super) fn directory(self, data_dir: &Path) -> anyhow::Result<Option<logs::Directory>> {
+    pub(super) fn directory(self, data_dir: &Path) -> anyhow::Result<Option<telemetry::Directory>> {
         let mebibytes = self.size_mib.unwrap_or(1024);
         if !(MIB_MIN..=MIB_MAX).contains(&mebibytes) {
             bail!("logs.size_mib: {mebibytes} given, expected {MIB_MIN} to {MIB_MAX}");
         }
         let path = self.directory.unwrap_or_else(|| data_dir.join("logs"));
         let bytes_max = mebibytes * 1024 * 1024;
-        Ok((path != Path::new("-")).then_some(logs::Directory { path, bytes_max }))
+        Ok((path != Path::new("-")).then_some(telemetry::Directory { path, bytes_max }))
     }
 }

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use gateway::CertificateFile;
 use serde::Deserialize;
 
-use crate::command::run_node::Arguments;
+use crate::config::Flags;
 use crate::config::pair;
 
 #[derive(Debug, Default, Deserialize)]
@@ -34,7 +34,7 @@ pub(crate) struct AdminSettings {
 }
 
 impl AdminTable {
-    pub(super) fn settings(self, flags: &Arguments) -> anyhow::Result<AdminSettings> {
+    pub(super) fn settings(self, flags: &Flags) -> anyhow::Result<AdminSettings> {
         let listen = flags.admin_listen.or(self.listen);
         Ok(AdminSettings {
             listen: listen.unwrap_or(([127, 0, 0, 1], 7480).into()),

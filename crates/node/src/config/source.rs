@@ -9,14 +9,14 @@ use anyhow::{Context, anyhow};
 use http::HeaderMap;
 use toml::{Table, Value};
 
-use crate::command::run_node::Arguments;
+use crate::config::Flags;
 use crate::config::{Config, FILE_BYTES_MAX, File};
-use crate::written::words::syntax_cause;
+use text::syntax_cause;
 
 /// The flags and variables of a node, and its file as it was read.
 #[derive(Default)]
 pub(crate) struct Source {
-    flags: Arguments,
+    flags: Flags,
     table: Table,
 }
 
@@ -31,7 +31,7 @@ pub(crate) enum Effect {
 
 impl Config {
     /// Combines the file, variables and flags.
-    pub(crate) fn load(flags: Arguments) -> anyhow::Result<Config> {
+    pub(crate) fn load(flags: Flags) -> anyhow::Result<Config> {
         let (file, table) = flags.config.as_deref().map(read).transpose()?.unwrap_or_default();
         let config = Config::combine(file, flags.clone())?;
         Ok(Config { source: Source { flags, table }, ..config })
@@ -45,7 +45,7 @@ impl Config {
         let (now, before) = (&self.source.table, &earlier.source.table);
         let flags = &self.source.flags;
         let name = (!now.contains_key("name")).then(|| self.name.clone());
-        let no_flags = Arguments { name, ..Arguments::default() };
+        let no_flags = Flags { name, ..Flags::default() };
         let paths: BTreeSet<Vec<&str>> = paths(now).chain(paths(before)).collect();
         let changed =
             paths.into_iter().filter(|path| value_at(now, path) != value_at(before, path));
@@ -76,7 +76,7 @@ impl Source {
         if self.flags.is_command_line {
             return std::env::args_os().skip(1).chain(["--check".into()]).collect();
         }
-        let Arguments { config, data_dir, admin_token_file, .. } = &self.flags;
+        let Flags { config, data_dir, admin_token_file, .. } = &self.flags;
         let files = [
             ("--config", config),
             ("--data-dir", data_dir),
@@ -114,7 +114,7 @@ fn syntax_error(content: &str, error: toml::de::Error) -> anyhow::Error {
 }
 
 /// For comparing: the configuration as text, and the secrets that this hides. None if invalid.
-fn outcome(table: &Table, flags: &Arguments) -> Option<(String, Option<HeaderMap>)> {
+fn outcome(table: &Table, flags: &Flags) -> Option<(String, Option<HeaderMap>)> {
     let config = Config::combine(table.clone().try_into().ok()?, flags.clone()).ok()?;
     Some((format!("{config:?}"), config.tracing.map(|tracing| tracing.headers)))
 }
@@ -152,17 +152,17 @@ fn with_value(table: &Table, path: &[&str], value: Option<&Value>) -> Table {
 mod tests {
     use super::*;
 
-    fn changes(before: &str, now: &str, flags: Arguments) -> Vec<(String, Effect)> {
+    fn changes(before: &str, now: &str, flags: Flags) -> Vec<(String, Effect)> {
         let directory = tempfile::tempdir().unwrap();
         let file = directory.path().join("node.toml");
         std::fs::write(&file, format!("name = 'a'\n{before}")).unwrap();
-        let earlier = Config::load(Arguments { config: Some(file.clone()), ..flags }).unwrap();
+        let earlier = Config::load(Flags { config: Some(file.clone()), ..flags }).unwrap();
         std::fs::write(&file, format!("name = 'a'\n{now}")).unwrap();
         earlier.source.load_again().unwrap().changes_since(&earlier)
     }
 
     fn changed(before: &str, now: &str) -> Vec<String> {
-        let changes = changes(before, now, Arguments::default());
+        let changes = changes(before, now, Flags::default());
         assert!(changes.iter().all(|(_, effect)| *effect == Effect::Changed), "{changes:?}");
         changes.into_iter().map(|(key, _)| key).collect()
     }
@@ -194,7 +194,7 @@ mod tests {
 
     #[test]
     fn a_key_that_a_flag_sets_is_overridden() {
-        let flags = Arguments { capacity: Some(7), ..Arguments::default() };
+        let flags = Flags { capacity: Some(7), ..Flags::default() };
         assert_eq!(changes("", "capacity = 9", flags), [("capacity".into(), Effect::Overridden)]);
     }
 }

@@ -6,7 +6,7 @@ use anyhow::{Context, bail, ensure};
 use http::{HeaderMap, HeaderName, HeaderValue};
 use serde::Deserialize;
 
-use crate::endpoint::Endpoint;
+use telemetry::Endpoint;
 
 /// The path of traces below the URL of a collector.
 const TRACES: &str = "/v1/traces";

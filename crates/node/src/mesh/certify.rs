@@ -21,9 +21,9 @@ use wire::enrol::{Certified, Certify, Enrolment, Issued};
 use wire::hello::{Kind, Mesh};
 
 use crate::host::Machine;
+use crate::keyring::Keyring;
 use crate::mesh::commands::commit;
 use crate::mesh::enrolment::SecretEnrolment;
-use crate::node::keyring::Keyring;
 
 /// Issues certificates, or has them issued.
 pub(crate) struct Certifier {

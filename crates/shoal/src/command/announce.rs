@@ -19,8 +19,8 @@ use serve::HEALTH_HOST;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 
 use crate::command::run_node;
-use crate::config::Config;
-use crate::telemetry;
+use node::config::Config;
+use node::logging;
 
 /// The devices for ordinary announcements, and for those of the last resort.
 const DEVICES: [&str; 2] = ["shoal0", "shoal1"];
@@ -50,7 +50,7 @@ pub(crate) async fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
         run_node::Arguments { config: Some(arguments.config), ..run_node::Arguments::default() };
     let config = Config::load(flags)?;
     ensure!(!config.announced.is_empty(), "anycast.announce: no addresses, expected some");
-    let _log = telemetry::start(config.log);
+    let _log = logging::start(config.log);
     let stop = signals::stop()?;
     let [ordinary, last] = DEVICES;
     let (ordinary, last) = (create(ordinary).await?, create(last).await?);

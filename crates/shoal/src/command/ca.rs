@@ -13,9 +13,9 @@ use transport::{Authority, JoinRequest, JoinResponse, JoinSecret, Validity};
 use wire::hello::Mesh;
 
 use crate::client::Globals;
-use crate::host::Machine;
-use crate::node::enrol;
 use local::output;
+use node::enrol;
+use node::host::Machine;
 
 /// Create the mesh's certificate authority, and certificates for its nodes.
 #[derive(clap::Args)]

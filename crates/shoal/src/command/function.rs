@@ -14,7 +14,7 @@ use model::DefinitionName;
 use serde_json::{Value, json};
 
 use crate::client::{Change, Globals, Retry};
-use crate::trial;
+use node::trial;
 
 const DEADLINE: Duration = Duration::from_secs(30);
 /// Bytes of a file with code or an event. `test` also runs code that is too long for `put`.

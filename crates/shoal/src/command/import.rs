@@ -15,7 +15,7 @@ use model::CertificateName;
 
 use crate::client::{Change, Globals, Identity, Refused, Retry, Writer, Written};
 use crate::command::when;
-use crate::host::Machine;
+use node::host::Machine;
 
 const DEADLINE: Duration = Duration::from_secs(30);
 /// How long to wait until all edges serve it.

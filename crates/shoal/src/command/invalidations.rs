@@ -14,9 +14,9 @@ use crate::client::{Admin, Globals};
 use crate::command::patience::{Wait, patience};
 use crate::command::progress::{self, percent_encoded};
 use crate::command::{receipt, when};
-use crate::host::Machine;
 use local::client::Answer;
 use local::output::{self, BAD, DIM, GOOD, paint};
+use node::host::Machine;
 
 /// The additional time for the answer to arrive, after the longest time that the node may wait.
 const GRACE: Duration = Duration::from_secs(5);

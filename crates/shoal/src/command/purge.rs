@@ -18,8 +18,8 @@ use serde_json::json;
 use crate::client::{Globals, Stage, Unfinished, fact};
 use crate::command::patience::{Wait, patience};
 use crate::command::{progress, receipt};
-use crate::host::Machine;
 use local::output::{self, BAD, paint};
+use node::host::Machine;
 
 use delivery::Delivered;
 use items::Item;

@@ -6,8 +6,8 @@ use admin::view::{Plan, Receipt, Removed, Summary};
 use model::{Effect, Level};
 
 use crate::command::when;
-use crate::host::Machine;
 use local::output::{BAD, BOLD, DIM, GOOD, paint};
+use node::host::Machine;
 
 /// The maximum width of a line of nodes.
 const WIDTH: usize = 100;

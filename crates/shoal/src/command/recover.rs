@@ -17,10 +17,10 @@ use model::{Instance, LogPosition, Member};
 use serde_json::json;
 
 use crate::client::Globals;
-use crate::node::member_file::MemberFile;
-use crate::node::{directory, lost_log, migration};
-use crate::shelf::Shelf;
 use local::output;
+use node::member_file::MemberFile;
+use node::shelf::Shelf;
+use node::{directory, lost_log, migration};
 
 /// Recover a mesh that has lost most of its voters for good.
 ///

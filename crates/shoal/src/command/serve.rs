@@ -22,10 +22,10 @@ use model::Region;
 
 use crate::client::Globals;
 use crate::command::run_node;
-use crate::config::Config;
-use crate::node::advertise::Advertise;
-use crate::node::restart;
-use crate::telemetry::{self, LogLevel};
+use node::advertise::Advertise;
+use node::config::Config;
+use node::logging::{self, LogLevel};
+use node::restart;
 
 /// Cache a site: one command on the first machine, and one on each further machine.
 ///
@@ -114,7 +114,7 @@ async fn run_guided(
     is_ready: &mut bool,
 ) -> anyhow::Result<()> {
     let config = Config::load(arguments)?;
-    let _log = telemetry::start(config.log);
+    let _log = logging::start(config.log);
     let guide = guide(&config);
     let guided = async {
         guide.wait_until_ready().await;
@@ -125,7 +125,7 @@ async fn run_guided(
     // The node comes first: if another one has its admin port, it fails before that one is asked.
     tokio::select! {
         biased;
-        ended = crate::node::run(config) => ended,
+        ended = node::run(config) => ended,
         never = guided => never,
     }
 }

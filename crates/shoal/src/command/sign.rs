@@ -12,7 +12,7 @@ use policy::access::{encode, written};
 use serde_json::json;
 
 use crate::client::Globals;
-use crate::host::Machine;
+use node::host::Machine;
 
 const EXAMPLES: &str = "\
 Examples:

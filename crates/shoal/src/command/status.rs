@@ -12,8 +12,8 @@ use http::Method;
 use crate::client::Globals;
 use crate::command::receipt::count;
 use crate::command::{cache, top, when};
-use crate::host::Machine;
 use local::output::{self, BAD, BOLD, DIM, GOOD, paint};
+use node::host::Machine;
 
 const DEADLINE: Duration = Duration::from_secs(10);
 /// The maximum width of a line.

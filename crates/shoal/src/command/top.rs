@@ -15,7 +15,7 @@ use terminal_size::{Height, Width, terminal_size};
 use crate::client::Globals;
 use crate::command::receipt::{grouped, size};
 use crate::command::{explain, when};
-use crate::host::Machine;
+use node::host::Machine;
 
 const DEADLINE: Duration = Duration::from_secs(10);
 const CLEAR: &str = "\x1b[H\x1b[2J";

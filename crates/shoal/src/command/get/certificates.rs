@@ -10,8 +10,8 @@ use http::Method;
 use crate::client::Globals;
 use crate::command::get::DEADLINE;
 use crate::command::when;
-use crate::host::Machine;
 use local::output::{BAD, DIM, paint};
+use node::host::Machine;
 
 /// Below it, a renewal is shown in minutes.
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);

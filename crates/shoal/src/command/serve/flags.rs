@@ -14,7 +14,7 @@ use toml_edit::{DocumentMut, Value};
 use super::node_file::{self, Key};
 use super::record::Record;
 use crate::command::run_node::Arguments;
-use crate::config::Config;
+use node::config::Config;
 
 /// The values of flags, by their names.
 pub(super) type Flags = BTreeMap<String, String>;

@@ -12,8 +12,8 @@ use transport::Localhost;
 
 use super::record::Record;
 use crate::client::Admin;
-use crate::host::Machine;
-use crate::node::directory;
+use node::directory;
+use node::host::Machine;
 
 const NAME: &str = "localhost";
 /// The file with the authority's certificate, in the data directory.

@@ -10,8 +10,8 @@ use anyhow::Context;
 use model::NodeName;
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, TableLike, Value};
 
-use crate::config::FILE_BYTES_MAX;
-use crate::node::directory;
+use node::config::FILE_BYTES_MAX;
+use node::directory;
 
 /// The settings file in a data directory.
 pub(super) fn path(data_dir: &Path) -> PathBuf {

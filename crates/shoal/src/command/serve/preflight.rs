@@ -5,9 +5,9 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use anyhow::Context;
 
 use crate::command::run_node;
-use crate::config::Config;
-use crate::countries::Atlas;
-use crate::node::directory;
+use node::config::Config;
+use node::countries::Atlas;
+use node::directory;
 
 /// The configuration that the node will have. A new one has no name and no `node.toml` yet.
 pub(super) fn config(mut flags: run_node::Arguments) -> anyhow::Result<Config> {

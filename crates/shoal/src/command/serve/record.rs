@@ -9,7 +9,7 @@ use anyhow::Context;
 use serde::{Deserialize, Serialize};
 
 use super::flags::Flags;
-use crate::node::directory;
+use node::directory;
 
 const FILE: &str = "serve.json";
 

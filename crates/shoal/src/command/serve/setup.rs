@@ -14,11 +14,11 @@ use transport::{Credentials, LinkError, NewKey};
 use wire::enrol::{Issued, JoinToken};
 
 use super::{node_file, preflight};
-use crate::config::Config;
-use crate::host::Machine;
-use crate::mesh::certify::other_name;
-use crate::node::{directory, enrol};
 use local::output;
+use node::config::Config;
+use node::host::Machine;
+use node::mesh::certify::other_name;
+use node::{directory, enrol};
 
 /// How long a machine retries while nodes answer, but cannot issue its certificate.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(120);

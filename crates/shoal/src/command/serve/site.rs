@@ -19,7 +19,7 @@ use super::https::Https;
 use super::record::Record;
 use super::setup::Setup;
 use crate::client::Admin;
-use crate::config::Config;
+use node::config::Config;
 
 const NAME: &str = "site";
 const TARGET: &str = "/v1/distributions/site";
