@@ -17,7 +17,6 @@ mod problem;
 mod api;
 mod extract;
 mod demand;
-mod metrics;
 mod error;
 
 #[cfg(test)]
@@ -28,6 +27,5 @@ pub use auth::Access;
 pub use backend::{Backend, Readiness};
 pub use door::{Door, Protection};
 pub use error::AdminError;
-pub use metrics::{Answers, Metrics, OriginReading, Readings};
 pub use problem::Problem;
 pub use token::Token;

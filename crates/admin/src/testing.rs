@@ -360,6 +360,6 @@ impl Backend for FakeBackend {
     }
 
     fn metrics(&self) -> String {
-        crate::Metrics::new().encode()
+        "# TYPE shoal_requests counter\n# EOF\n".to_owned()
     }
 }

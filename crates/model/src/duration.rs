@@ -28,6 +28,15 @@ pub fn parse(given: &str) -> Result<Duration, Invalid> {
     millis.map(Duration::from_millis).ok_or_else(|| refuse(expected))
 }
 
+/// Parses a duration of whole seconds.
+pub fn seconds(given: &str) -> Result<u64, Invalid> {
+    let parsed = parse(given)?;
+    match parsed.subsec_millis() {
+        0 => Ok(parsed.as_secs()),
+        _ => Err(Invalid::new("duration", given, "whole seconds")),
+    }
+}
+
 /// The milliseconds of a sequence of numbers with units.
 fn sum(mut rest: &str) -> Option<u64> {
     let (mut total, mut previous_unit) = (0_u64, u64::MAX);
@@ -59,6 +68,12 @@ fn is_numeric(letter: char) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn seconds_are_whole() {
+        assert_eq!(["10", "10s", "1m"].map(seconds), [Ok(10), Ok(10), Ok(60)]);
+        assert_eq!(seconds("1500ms").unwrap_err().expected, "whole seconds");
+    }
 
     #[test]
     fn duration_is_the_sum_of_its_parts() {

@@ -14,13 +14,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use admin::Readiness;
 use admin::view::{
     AdviceReport, AuthorityRequest, CachedEntries, CertificateRequest, CertificateStatus,
     Configured, Erased, FunctionTrial, FunctionTried, Functions, Handling, Invite, InviteRequest,
     Origins, Process, Reloaded, Requests, Route, RouteQuery, Status, TrafficQuery, Verified,
     WarmRequest, Warmed,
 };
-use admin::{Metrics, Readiness};
 use arc_swap::ArcSwapOption;
 use consensus::Group;
 use control::{Command, CommandId, State};
@@ -32,6 +32,7 @@ use membership::Gossip;
 use model::{CertificateName, Invalidation, Level, LogPosition, Member, NodeName};
 use serve::World;
 use storage::{Condition, DiskStatus, Store};
+use telemetry::Metrics;
 use transport::Links;
 use wire::gossip::Delivery;
 use wire::traffic::{Calls, Wanted};
@@ -335,7 +336,7 @@ impl admin::Backend for AdminBackend {
         let late = control::acme::next::late(&self.follow.replica.state(), date);
         let disks = self.store.disks();
         let all = |count: fn(&DiskStatus) -> u64| disks.iter().map(count).sum();
-        let readings = admin::Readings {
+        let readings = telemetry::Readings {
             disk_entries: all(|disk| disk.entries),
             disk_reads: all(|disk| disk.reads),
             disk_written_bytes: all(|disk| disk.written_bytes),

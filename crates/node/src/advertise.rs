@@ -21,12 +21,12 @@ const REFRESH: Duration = Duration::from_secs(10);
 /// `HOST:PORT`, where the host is an IP address or a DNS name.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-pub(crate) struct Advertise(String);
+pub struct Advertise(String);
 
 /// Text that is not `HOST:PORT`.
 #[derive(Debug, thiserror::Error)]
 #[error("expected HOST:PORT, such as 10.0.0.7:7400, [2001:db8::7]:7400 or node-1.example.org:7400")]
-pub(crate) struct NotHostAndPort;
+pub struct NotHostAndPort;
 
 impl FromStr for Advertise {
     type Err = NotHostAndPort;
@@ -56,7 +56,7 @@ impl fmt::Display for Advertise {
 
 impl Advertise {
     /// The address for a node that listens on `listen`.
-    pub(crate) async fn resolve(&self, listen: SocketAddr) -> anyhow::Result<SocketAddr> {
+    pub async fn resolve(&self, listen: SocketAddr) -> anyhow::Result<SocketAddr> {
         if let Ok(address) = self.0.parse() {
             return Ok(address);
         }

@@ -26,7 +26,9 @@ pub(super) async fn watch(budget_bytes: u64) {
 }
 
 fn resident_mib() -> Option<f64> {
-    local::cost::resident(std::process::id()).ok()
+    let status = std::fs::read_to_string("/proc/self/status").ok()?;
+    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
+    Some(line.split_whitespace().next()?.parse::<f64>().ok()? / 1024.0)
 }
 
 /// Gives all freed pages back to the system.

@@ -53,6 +53,6 @@ impl Files {
 }
 
 /// Fails if a node could not start with `config`, apart from its ports and its log.
-pub(crate) fn check(config: &Config) -> anyhow::Result<()> {
+pub fn check(config: &Config) -> anyhow::Result<()> {
     Files::read_all(config).map(drop)
 }

@@ -29,26 +29,27 @@ use model::{NodeName, Prefix, Region, Tiers};
 use serde::Deserialize;
 use wire::protocol::Protocols;
 
-pub(crate) use self::tracing::TracingSettings;
 use self::tracing::TracingTable;
 use crate::advertise::Advertise;
 use crate::logging::{Log, LogForm, LogLevel};
 use access_logs::LogsTable;
-use admin::{AdminSettings, AdminTable};
-pub(crate) use cache::CacheSettings;
+pub use admin::AdminSettings;
+use admin::AdminTable;
+pub use cache::CacheSettings;
 use cache::CacheTable;
 pub use flags::Flags;
 pub(crate) use origins::OriginSettings;
 use origins::OriginsTable;
-pub(crate) use raft::Distance;
+pub use raft::Distance;
 use raft::{RaftTable, entries_between_snapshots};
 use routing::{AnycastTable, DnsTable, RoutingTable};
 pub(crate) use routing::{DnsSettings, RoutingSettings};
-pub(crate) use source::{Effect, Source};
+pub(crate) use source::Effect;
+pub use source::Source;
 use tcp::TcpTable;
 
 /// Bytes of a node's file: enough for thousands of certificates.
-pub(crate) const FILE_BYTES_MAX: usize = 4 << 20;
+pub const FILE_BYTES_MAX: usize = 4 << 20;
 
 /// The file, every key optional.
 #[derive(Debug, Default, Deserialize)]
@@ -148,9 +149,9 @@ struct LogTable {
 
 /// A node's configuration.
 #[derive(Debug)]
-pub(crate) struct Config {
+pub struct Config {
     /// Its name.
-    pub(crate) name: NodeName,
+    pub name: NodeName,
     /// Its region, if configured; the certificate has it, too.
     pub(crate) region: Option<Region>,
     /// Its tiers, if configured; the certificate has them, too.
@@ -158,9 +159,9 @@ pub(crate) struct Config {
     /// Nodes to join through, `HOST:PORT`.
     pub(crate) seeds: Vec<String>,
     /// The data directory, for the log and the node's identity.
-    pub(crate) data_dir: PathBuf,
+    pub data_dir: PathBuf,
     /// The directory of `NAME.pem`, `NAME.key` and `ca.pem`.
-    pub(crate) tls_dir: PathBuf,
+    pub tls_dir: PathBuf,
     /// Whether it forms a new mesh.
     pub(crate) bootstrap: bool,
     /// The file with the secret by which nodes get their first certificate.
@@ -174,13 +175,13 @@ pub(crate) struct Config {
     /// The protocol versions that it may use with peers.
     pub(crate) protocols: Protocols,
     /// UDP address for peers.
-    pub(crate) listen: SocketAddr,
+    pub listen: SocketAddr,
     /// The address that peers connect to, if not `listen`.
-    pub(crate) advertise: Option<Advertise>,
+    pub advertise: Option<Advertise>,
     /// TCP address for viewers.
-    pub(crate) http: SocketAddr,
+    pub http: SocketAddr,
     /// TCP address for viewers who use TLS, if any.
-    pub(crate) https: Option<SocketAddr>,
+    pub https: Option<SocketAddr>,
     /// The port at which they reach it, if not that one.
     pub(crate) https_public_port: Option<u16>,
     /// The program that changes the DNS, for certificates that need it.
@@ -188,7 +189,7 @@ pub(crate) struct Config {
     /// The files of the certificates for these viewers.
     pub(crate) certificates: Vec<CertificateFile>,
     /// File with the countries of viewers' addresses.
-    pub(crate) countries_file: Option<PathBuf>,
+    pub countries_file: Option<PathBuf>,
     /// Proxies that are trusted to name the viewer's address.
     pub(crate) trusted_proxies: Vec<Prefix>,
     /// Whether these proxies begin each connection with a header of the PROXY protocol.
@@ -204,9 +205,9 @@ pub(crate) struct Config {
     /// The congestion control of its connections to viewers and origins.
     pub(crate) tcp_congestion: gateway::TcpCongestion,
     /// How operators reach it.
-    pub(crate) admin: AdminSettings,
+    pub admin: AdminSettings,
     /// Its cache.
-    pub(crate) cache: CacheSettings,
+    pub cache: CacheSettings,
     /// Raft timings.
     pub(crate) distance: Distance,
     /// How long a voter must be gone before it is replaced.
@@ -214,19 +215,19 @@ pub(crate) struct Config {
     /// The number of log entries between two snapshots.
     pub(crate) snapshot_every_entries: u64,
     /// What is logged, and how.
-    pub(crate) log: Log,
+    pub log: Log,
     /// The directory for access logs. Without it, they go to the standard output.
     pub(crate) access_logs: Option<telemetry::Directory>,
     /// How requests are traced, if they are.
-    pub(crate) tracing: Option<TracingSettings>,
+    pub(crate) tracing: Option<telemetry::TracingSettings>,
     /// How viewers find it.
     pub(crate) routing: RoutingSettings,
     /// How it answers DNS queries, if it does.
     pub(crate) dns: Option<DnsSettings>,
     /// The addresses that `shoal announce` keeps for it.
-    pub(crate) announced: Vec<(IpAddr, u8)>,
+    pub announced: Vec<(IpAddr, u8)>,
     /// Where all this comes from.
-    pub(crate) source: Source,
+    pub source: Source,
 }
 
 impl Config {

@@ -28,7 +28,7 @@ use database::Database;
 const LOOK_EVERY: Duration = Duration::from_secs(5);
 
 /// The countries in a file, if there is one.
-pub(crate) struct Atlas {
+pub struct Atlas {
     edition: ArcSwap<Edition>,
 }
 
@@ -65,7 +65,7 @@ impl Atlas {
     }
 
     /// Reads `file`.
-    pub(crate) fn read(file: Option<&Path>) -> anyhow::Result<Arc<Atlas>> {
+    pub fn read(file: Option<&Path>) -> anyhow::Result<Arc<Atlas>> {
         let named = |file: &Path| format!("http.countries_file {}", file.display());
         let edition = file.map(|file| Edition::read(file).with_context(|| named(file)));
         let edition = ArcSwap::from_pointee(edition.transpose()?.unwrap_or_default());

@@ -12,7 +12,7 @@ use model::Instance;
 const FILE: &str = "instance";
 
 /// Creates `directory` if it is missing, and checks that it can be written.
-pub(crate) fn create(directory: &Path) -> anyhow::Result<()> {
+pub fn create(directory: &Path) -> anyhow::Result<()> {
     let mut builder = DirBuilder::new();
     // Private, since it holds the log, which has the mesh's secret.
     builder.recursive(true).mode(0o700);
@@ -21,12 +21,12 @@ pub(crate) fn create(directory: &Path) -> anyhow::Result<()> {
 }
 
 /// Records the instance of `directory`, once there is a log for it.
-pub(crate) fn record(directory: &Path, instance: Instance) -> anyhow::Result<()> {
+pub fn record(directory: &Path, instance: Instance) -> anyhow::Result<()> {
     write(directory, FILE, &instance.to_string())
 }
 
 /// The instance of `directory`, unless it is new.
-pub(crate) fn read(directory: &Path) -> anyhow::Result<Option<Instance>> {
+pub fn read(directory: &Path) -> anyhow::Result<Option<Instance>> {
     let (place, file) = (directory.display(), directory.join(FILE));
     match fs::read_to_string(&file) {
         Ok(text) => match u64::from_str_radix(text.trim(), 16) {
@@ -52,7 +52,7 @@ fn check_writable(directory: &Path) -> anyhow::Result<()> {
 
 /// Writes a file and syncs it before its content is used: a node must never run under an identity
 /// that it could forget.
-pub(crate) fn write(directory: &Path, name: &str, text: &str) -> anyhow::Result<()> {
+pub fn write(directory: &Path, name: &str, text: &str) -> anyhow::Result<()> {
     let place = directory.display();
     let (draft, path) = (directory.join(format!("{name}.new")), directory.join(name));
     let written = || -> std::io::Result<()> {

@@ -29,9 +29,9 @@ use crate::mesh::enrolment::response_without_log;
 /// The name of a mesh that created its own CA.
 const MESH: &str = "shoal";
 /// The region of a node that is given none.
-pub(crate) const DEFAULT_REGION: &str = "home";
+pub const DEFAULT_REGION: &str = "home";
 /// The private key until it has a certificate, in the data directory.
-pub(crate) const KEY_FILE: &str = "new.key";
+pub const KEY_FILE: &str = "new.key";
 /// Addresses that a joining node probes in one round: a seed's name may have hundreds.
 const PROBES_MAX: usize = 8;
 /// How often the same reason for waiting is logged.
@@ -78,7 +78,7 @@ pub(crate) async fn run(config: &Config) -> anyhow::Result<()> {
 }
 
 /// Creates the CA of a new mesh in `data_dir`, and the certificate of its first node.
-pub(crate) fn create_mesh(
+pub fn create_mesh(
     [data_dir, tls_dir]: [&Path; 2],
     name: &NodeName,
     region: &Region,
@@ -100,7 +100,7 @@ pub(crate) fn create_mesh(
 }
 
 /// The pause before a new machine asks again; random, so that those who collided do not again.
-pub(crate) fn retry_delay() -> Duration {
+pub fn retry_delay() -> Duration {
     Duration::from_millis(rand::random_range(250..1_250))
 }
 
@@ -232,7 +232,7 @@ impl Enrolment<'_> {
 }
 
 /// Why `response` is not the one that was wanted.
-pub(crate) fn failure(response: Result<JoinResponse, transport::LinkError>) -> String {
+pub fn failure(response: Result<JoinResponse, transport::LinkError>) -> String {
     match response {
         Ok(JoinResponse::Refused(reason)) => reason,
         Ok(JoinResponse::NoMesh { .. }) => "it is in no mesh yet".into(),

@@ -12,11 +12,11 @@ use rustix::time::{ClockId, clock_gettime};
 
 /// The machine that the process runs on.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Machine;
+pub struct Machine;
 
 impl Machine {
     /// Time since boot, including time asleep: a lease must not outlive a suspended laptop.
-    pub(crate) fn now(self) -> Moment {
+    pub fn now(self) -> Moment {
         let time = clock_gettime(ClockId::Boottime);
         let seconds = Duration::from_secs(u64::try_from(time.tv_sec).unwrap_or_default());
         let rest = Duration::from_nanos(u64::try_from(time.tv_nsec).unwrap_or_default());
@@ -25,17 +25,17 @@ impl Machine {
 
     /// The wall clock.
     #[expect(clippy::disallowed_methods, reason = "this is the port that the others ask")]
-    pub(crate) fn wall(self) -> SystemTime {
+    pub fn wall(self) -> SystemTime {
         SystemTime::now()
     }
 
     /// Time since 1970, by the wall clock.
-    pub(crate) fn since_1970(self) -> Duration {
+    pub fn since_1970(self) -> Duration {
         self.wall().duration_since(UNIX_EPOCH).unwrap_or_default()
     }
 
     /// A new id for a command.
-    pub(crate) fn new_id(self) -> CommandId {
+    pub fn new_id(self) -> CommandId {
         CommandId::drawn(rand::random(), self.since_1970())
     }
 }

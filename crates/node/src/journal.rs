@@ -21,7 +21,7 @@ mod origins;
 
 /// Counts and logs answered requests.
 pub(crate) struct Journal {
-    metrics: Arc<admin::Metrics>,
+    metrics: Arc<telemetry::Metrics>,
     canary: Arc<Canary>,
     requests: [AtomicU64; 3],
     hits: [AtomicU64; 3],
@@ -41,7 +41,7 @@ pub(crate) struct Journal {
 impl Journal {
     /// Also counts in `metrics`, and lets `canary` pick hits.
     pub(crate) fn new(
-        metrics: Arc<admin::Metrics>,
+        metrics: Arc<telemetry::Metrics>,
         canary: Arc<Canary>,
         (access_logs, lost_by_streams): (telemetry::Keeper, Arc<AtomicU64>),
         traced: f64,

@@ -20,7 +20,7 @@ pub(crate) mod request_line;
 /// How log lines look.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, ValueEnum)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum LogForm {
+pub enum LogForm {
     /// Lines of text.
     #[default]
     Text,
@@ -40,7 +40,7 @@ impl LogForm {
 /// What is logged. Each level includes those before it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, ValueEnum)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum LogLevel {
+pub enum LogLevel {
     /// Somebody has to act.
     Error,
     /// Something works worse than it should, such as an origin that fails.
@@ -56,11 +56,11 @@ pub(crate) enum LogLevel {
 
 /// What is logged, and how.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Log {
+pub struct Log {
     /// How the lines look.
-    pub(crate) form: LogForm,
+    pub form: LogForm,
     /// Which lines there are.
-    pub(crate) level: LogLevel,
+    pub level: LogLevel,
 }
 
 /// Libraries only log warnings; quinn only logs errors, since it warns of tokens that a node kept
@@ -77,7 +77,7 @@ static FILTERS: OnceLock<[reload::Handle<Targets, Registry>; 2]> = OnceLock::new
 
 /// Starts logging. Lines that still wait are written when the returned guard is dropped. `RUST_LOG`
 /// replaces the level, with the syntax of [`Targets`], except for lines about requests.
-pub(crate) fn start(log: Log) -> WorkerGuard {
+pub fn start(log: Log) -> WorkerGuard {
     let lines = NonBlockingBuilder::default().buffered_lines_limit(LOG_LINES_MAX);
     let (lines, guard) = lines.thread_name("log").finish(BufWriter::new(stderr()));
     let is_first = DROPPED.set(lines.error_counter()).is_ok();

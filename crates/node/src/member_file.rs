@@ -27,18 +27,18 @@ const RETRY: Duration = Duration::from_secs(5);
 /// The content of the file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct MemberFile {
+pub struct MemberFile {
     /// Addresses of other members, voters first.
     pub(crate) peers: Vec<SocketAddr>,
     /// Whether this node is the only voter, so that no other can admit it again.
     pub(crate) is_only_voter: bool,
     /// Whether it has given up its log, and is not in the roster with a new one yet.
-    pub(crate) is_rejoining: bool,
+    pub is_rejoining: bool,
 }
 
 impl MemberFile {
     /// Reads the file, if there is one. A damaged one still says that the node was a member.
-    pub(crate) fn read(data_dir: &Path) -> anyhow::Result<Option<MemberFile>> {
+    pub fn read(data_dir: &Path) -> anyhow::Result<Option<MemberFile>> {
         let file = data_dir.join(FILE);
         match std::fs::read(&file) {
             Ok(bytes) => Ok(Some(toml::from_slice(&bytes).unwrap_or_default())),

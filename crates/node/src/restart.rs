@@ -44,7 +44,7 @@ struct Exec {
 }
 
 /// Whether this process has replaced itself, and so has read its standard input before.
-pub(crate) fn has_happened() -> bool {
+pub fn has_happened() -> bool {
     std::env::var_os(RESTARTED).is_some()
 }
 
@@ -63,12 +63,12 @@ pub(super) fn with_sockets(error: anyhow::Error, sockets: Sockets) -> anyhow::Er
 }
 
 /// Whether a node that ended with `error` starts again.
-pub(crate) fn is_asked(error: &anyhow::Error) -> bool {
+pub fn is_asked(error: &anyhow::Error) -> bool {
     error.is::<Exec>()
 }
 
 /// Replaces this process if `error` asks for it. Returns the error to report otherwise.
-pub(crate) fn if_asked(error: anyhow::Error) -> anyhow::Error {
+pub fn if_asked(error: anyhow::Error) -> anyhow::Error {
     let Exec { program, sockets: Sockets(sockets) } = match error.downcast() {
         Ok(exec) => exec,
         Err(error) => return error,

@@ -72,7 +72,7 @@ pub(crate) struct Services {
     /// The cached objects.
     pub(crate) store: Arc<Store>,
     /// Counters.
-    pub(crate) metrics: Arc<admin::Metrics>,
+    pub(crate) metrics: Arc<telemetry::Metrics>,
     /// Counts and logs the answered requests.
     pub(crate) journal: Arc<Journal>,
     /// Has other nodes check some cache hits.
@@ -113,7 +113,7 @@ impl Services {
         let cache_port = Arc::new(CachePort::default());
         let follow = follow(foundation, &neighbours, cache_port.clone());
         follow.set_purge_quota(config.purge_quota);
-        let metrics = Arc::new(admin::Metrics::new());
+        let metrics = Arc::new(telemetry::Metrics::new());
         let (canary, picked) = Canary::new();
         let (canary, picked) = (Arc::new(canary), Mutex::new(Some(picked)));
         let origins: Arc<dyn serve::Origins> = Arc::new(origins(config, admin)?);
@@ -218,7 +218,7 @@ fn routing(
 fn journal(
     config: &Config,
     me: &Member,
-    metrics: &Arc<admin::Metrics>,
+    metrics: &Arc<telemetry::Metrics>,
     canary: &Arc<Canary>,
     origins: Arc<dyn serve::Origins>,
 ) -> anyhow::Result<Arc<Journal>> {

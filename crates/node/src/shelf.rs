@@ -30,7 +30,7 @@ enum Work {
 }
 
 /// The journal of this node, written through a queue.
-pub(crate) struct Shelf {
+pub struct Shelf {
     last: Watermark,
     entries: AtomicU64,
     /// The bytes of these entries, and of the snapshot before them.
@@ -44,7 +44,7 @@ pub(crate) struct Shelf {
 
 impl Shelf {
     /// Applies what `journal` holds to `replica`, and continues from there.
-    pub(crate) async fn open(journal: Journal, replica: &Replica) -> Result<Shelf, ConsensusError> {
+    pub async fn open(journal: Journal, replica: &Replica) -> Result<Shelf, ConsensusError> {
         let kept = journal.load().await?;
         let bytes = AtomicU64::new(kept.entries.iter().map(|(_, entry)| entry.len() as u64).sum());
         let snapshot_bytes = kept.snapshot.as_ref().map_or(0, |(_, state)| state.len() as u64);

@@ -12,12 +12,12 @@ use serve::FunctionCall;
 use crate::host::{Machine, microseconds};
 
 /// Checks that `code` compiles and has a handler.
-pub(crate) fn validate(code: &str, has_store: bool) -> Result<(), functions::Failure> {
+pub fn validate(code: &str, has_store: bool) -> Result<(), functions::Failure> {
     functions::validate(code, has_store, Machine.since_1970())
 }
 
 /// Calls the function of `trial` once, in a runtime of its own.
-pub(crate) fn run(trial: FunctionTrial, values: Option<Arc<Values>>) -> FunctionTried {
+pub fn run(trial: FunctionTrial, values: Option<Arc<Values>>) -> FunctionTried {
     let FunctionTrial { code, store, event } = trial;
     let name = "trial".parse().expect("it is a name");
     let function = Arc::new(Function { name, code, store, version: LogPosition::ZERO });

@@ -1,7 +1,7 @@
 //! An outside service that a node posts batches to: a stream, or a collector of traces.
 
 use std::fmt;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use anyhow::ensure;
 use bytes::Bytes;
@@ -17,10 +17,11 @@ const RESPONSE_BYTES_MAX: usize = 1024 * 1024;
 
 /// The URL of a service.
 #[derive(Clone, Debug)]
-pub(crate) struct Endpoint {
+pub struct Endpoint {
     origin: Origin,
     pub(crate) host: Host,
-    pub(crate) path: String,
+    /// Its path, at least `/`.
+    pub path: String,
 }
 
 /// What a service answered.
@@ -31,7 +32,8 @@ pub(crate) struct Response {
 }
 
 impl Endpoint {
-    pub(crate) fn parse(url: &str) -> anyhow::Result<Endpoint> {
+    /// Parses an HTTP or HTTPS URL without a query.
+    pub fn parse(url: &str) -> anyhow::Result<Endpoint> {
         let authority = url.find("://").map_or(0, |at| at + 3);
         let end = url[authority..].find(['/', '?', '#']).map_or(url.len(), |at| authority + at);
         let (server, path) = url.split_at(end);
@@ -79,6 +81,11 @@ impl fmt::Display for Endpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}{}", self.origin.server(), self.path)
     }
+}
+
+#[expect(clippy::disallowed_methods, reason = "outside services compare with their own clocks")]
+pub(crate) fn wall_clock() -> SystemTime {
+    SystemTime::now()
 }
 
 /// The items of `queue` in batches. One is complete with `items_max` items, or when its first has

@@ -23,8 +23,7 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::time::sleep;
 
-use crate::endpoint::{Endpoint, Response, batches};
-use crate::host::Machine;
+use crate::endpoint::{Endpoint, Response, batches, wall_clock};
 
 /// Records in one call: what Kinesis takes. It also takes 5 MiB, more than ever waits.
 const RECORDS_MAX: usize = 500;
@@ -42,7 +41,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(10);
 const ENDPOINT: &str = "AWS_ENDPOINT_URL_KINESIS";
 
 /// The streams that have got records.
-pub(crate) struct Streams {
+pub struct Streams {
     way: Arc<Way>,
     runtime: Handle,
     open: HashMap<StreamArn, Queue>,
@@ -71,7 +70,7 @@ struct Batch<'a> {
 impl Streams {
     /// Sends records through `origins`, signed with `credentials`, and counts those that are
     /// `lost`. Must be called inside a runtime.
-    pub(crate) fn new(
+    pub fn new(
         origins: Arc<dyn Origins>,
         credentials: AwsCredentials,
         lost: Arc<AtomicU64>,
@@ -81,7 +80,7 @@ impl Streams {
     }
 
     /// Has a record sent to the stream of `log`. Never waits.
-    pub(crate) fn send(&mut self, log: &RealTimeLogConfig, record: Vec<u8>) {
+    pub fn send(&mut self, log: &RealTimeLogConfig, record: Vec<u8>) {
         let Some(end_point) = log.end_points.first() else { return };
         let stream = &end_point.kinesis_stream_config.stream_arn;
         let queue = self.open.entry(stream.clone()).or_insert_with(|| {
@@ -210,7 +209,7 @@ async fn ask(way: &Way, stream: &StreamArn, call: Bytes) -> Result<Response, Fai
     let target = HeaderValue::from_static("Kinesis_20131202.PutRecords");
     headers.insert(HeaderName::from_static("x-amz-target"), target);
     let service = ("kinesis", stream.region());
-    gateway::sign_call(&key, service, server.host.as_str(), &mut headers, &call, Machine.wall())
+    gateway::sign_call(&key, service, server.host.as_str(), &mut headers, &call, wall_clock())
         .map_err(|_| Failure::Final("the node's AWS key cannot stand in a header field".into()))?;
     let response = server.post(&*way.origins, headers, call).await;
     response.map_err(|error| Failure::Passing(error.to_string()))

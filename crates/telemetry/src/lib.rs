@@ -1,4 +1,5 @@
-//! What happened to the requests of viewers: access logs, and the last hour in figures.
+//! What a node reports: access logs, statistics of the last hour, metrics, and exporters for
+//! real-time logs (Kinesis) and traces (OTLP).
 //!
 //! A thread that answers requests only pushes the account of each into a ring of its own. One
 //! thread reads all rings, and does everything else. If it falls behind, accounts are lost and
@@ -16,12 +17,20 @@ mod load;
 mod traffic;
 mod samples;
 mod keeper;
+mod metrics;
+mod endpoint;
+mod kinesis;
+mod otlp;
 
 #[cfg(test)]
 mod tests;
 
 pub use directory::Directory;
+pub use endpoint::Endpoint;
 pub use keeper::{Keeper, Options};
+pub use kinesis::Streams;
+pub use metrics::{Answers, Metrics, OriginReading, Readings};
+pub use otlp::{Traces, TracingSettings};
 pub use samples::Samples;
 pub use traffic::Traffic;
 pub use writer::Sink;

@@ -31,9 +31,6 @@ use timings::Timings;
 pub use origins::{Answers, OriginReading};
 pub use readings::Readings;
 
-/// The media type of the output of [`Metrics::encode`].
-pub(crate) const METRICS_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
-
 /// The levels that a purge may wait for, in order.
 const LEVELS: [Level; 3] = [Level::Committed, Level::Applied, Level::Fenced];
 

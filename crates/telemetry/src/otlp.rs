@@ -10,16 +10,14 @@ use std::time::Duration;
 use anyhow::bail;
 use bytes::Bytes;
 use futures_util::StreamExt;
-use http::{HeaderValue, header};
+use http::{HeaderMap, HeaderValue, header};
 use serde_json::{Value, json};
 use serve::account::{Source, Url, Verdict};
 use serve::{Account, Origins, Trace};
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::time::sleep;
 
-use crate::config::TracingSettings;
-use crate::endpoint::{Response, batches};
-use crate::host::Machine;
+use crate::endpoint::{Endpoint, Response, batches, wall_clock};
 
 /// Spans that wait, and how many are sent at once.
 const WAITING_MAX: usize = 4_000;
@@ -38,25 +36,32 @@ const CLIENT: u8 = 3;
 /// The status of a span that failed (OTLP).
 const ERROR: u8 = 2;
 
+/// How requests are traced.
+#[derive(Clone, Debug)]
+pub struct TracingSettings {
+    /// The collector.
+    pub endpoint: Endpoint,
+    /// What it gets with each request, such as a token.
+    pub headers: HeaderMap,
+    /// The share of viewers' requests that begin a trace.
+    pub share: f64,
+}
+
 /// Where traces go.
 #[derive(Clone)]
-pub(crate) struct Traces(Sender<Value>);
+pub struct Traces(Sender<Value>);
 
 impl Traces {
     /// Sends them to the `collector` through `origins`, as those of `node`. Must be called inside a
     /// runtime.
-    pub(crate) fn new(
-        collector: TracingSettings,
-        node: String,
-        origins: Arc<dyn Origins>,
-    ) -> Traces {
+    pub fn new(collector: TracingSettings, node: String, origins: Arc<dyn Origins>) -> Traces {
         let (spans, received) = channel(WAITING_MAX);
         tokio::spawn(drain(collector, node, origins, received));
         Traces(spans)
     }
 
     /// Has a request sent that ended then, if it is traced. Without room, it is left out.
-    pub(crate) fn send(&self, account: &Account, ended: Duration) {
+    pub fn send(&self, account: &Account, ended: Duration) {
         let Some(trace) = account.trace else { return };
         drop(self.0.try_send(request(account, trace, ended)));
         if let Some(caused) = caused(account, trace, ended) {
@@ -173,17 +178,14 @@ async fn export(
 fn retry_in(response: Option<&Response>, attempt: u32) -> Option<Duration> {
     let is_retryable = response.is_none_or(|it| matches!(it.status.as_u16(), 429 | 502..=504));
     let value = response.and_then(|response| response.headers.get(header::RETRY_AFTER));
-    let asked = value.and_then(|value| flow::retry_after(value.as_bytes(), Machine.wall()));
+    let asked = value.and_then(|value| flow::retry_after(value.as_bytes(), wall_clock()));
     let backoff = || (BACKOFF * (1 << (attempt - 1))).mul_f64(rand::random_range(0.8..1.2));
     (is_retryable && attempt < ATTEMPTS).then(|| asked.unwrap_or_else(backoff).min(RETRY_AFTER_MAX))
 }
 
 #[cfg(test)]
 mod tests {
-    use http::HeaderMap;
-
     use super::*;
-    use crate::endpoint::Endpoint;
     use crate::endpoint::testing::service;
 
     fn one(name: header::HeaderName, value: &'static str) -> HeaderMap {

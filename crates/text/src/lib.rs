@@ -7,6 +7,7 @@
 mod decode;
 mod error;
 pub mod pem;
+mod syntax;
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -14,6 +15,7 @@ use std::path::Path;
 
 pub use decode::{DecodeError, decode};
 pub use error::{Cause, Error};
+pub use syntax::syntax_cause;
 
 /// Bytes of a file with a token or a secret, and perhaps some words around it.
 pub const SECRET_BYTES_MAX: usize = 64 << 10;

@@ -11,7 +11,6 @@ use http::header::CONTENT_TYPE;
 use crate::api::problems::ReadProblems;
 use crate::api::{self, Shared};
 use crate::backend::Readiness;
-use crate::metrics::METRICS_TYPE;
 
 /// Whether the process runs
 ///
@@ -67,7 +66,10 @@ pub(crate) async fn readiness(State(backend): State<Shared>) -> (StatusCode, Str
     )
 )]
 pub(crate) async fn metrics(State(backend): State<Shared>) -> impl IntoResponse {
-    ([(CONTENT_TYPE, METRICS_TYPE)], backend.metrics())
+    (
+        [(CONTENT_TYPE, "application/openmetrics-text; version=1.0.0; charset=utf-8")],
+        backend.metrics(),
+    )
 }
 
 /// This document

@@ -22,11 +22,11 @@ pub(super) struct AdminTable {
 
 /// How operators reach a node.
 #[derive(Debug)]
-pub(crate) struct AdminSettings {
+pub struct AdminSettings {
     /// TCP address.
-    pub(crate) listen: SocketAddr,
+    pub listen: SocketAddr,
     /// The file with the token that they must show.
-    pub(crate) token_file: Option<PathBuf>,
+    pub token_file: Option<PathBuf>,
     /// The files of the certificate for HTTPS, if it is not the node's own.
     pub(crate) certificate: Option<CertificateFile>,
     /// Whether other machines may do without HTTPS.

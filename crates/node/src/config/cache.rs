@@ -32,11 +32,11 @@ struct DiskTable {
 
 /// The cache of a node.
 #[derive(Clone, Debug)]
-pub(crate) struct CacheSettings {
+pub struct CacheSettings {
     /// Bytes of memory for cached objects.
     pub(crate) memory_bytes: u64,
     /// The disks under it.
-    pub(crate) disks: Vec<DiskOptions>,
+    pub disks: Vec<DiskOptions>,
     /// Whether other nodes check some of its hits.
     pub(crate) canary: bool,
 }

@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use model::duration::seconds;
 use model::{NodeName, Region, Tiers};
 
 use crate::advertise::Advertise;

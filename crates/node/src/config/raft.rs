@@ -6,7 +6,7 @@ use serde::Deserialize;
 /// How patient the Raft group is; the same on every node of a mesh.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Distance {
+pub enum Distance {
     /// Voters within a few milliseconds of each other.
     #[default]
     Lan,

@@ -15,7 +15,7 @@ use text::syntax_cause;
 
 /// The flags and variables of a node, and its file as it was read.
 #[derive(Default)]
-pub(crate) struct Source {
+pub struct Source {
     flags: Flags,
     table: Table,
 }
@@ -31,7 +31,7 @@ pub(crate) enum Effect {
 
 impl Config {
     /// Combines the file, variables and flags.
-    pub(crate) fn load(flags: Flags) -> anyhow::Result<Config> {
+    pub fn load(flags: Flags) -> anyhow::Result<Config> {
         let (file, table) = flags.config.as_deref().map(read).transpose()?.unwrap_or_default();
         let config = Config::combine(file, flags.clone())?;
         Ok(Config { source: Source { flags, table }, ..config })
@@ -67,7 +67,7 @@ impl Source {
     }
 
     /// The file, if there is one.
-    pub(crate) fn file(&self) -> Option<&Path> {
+    pub fn file(&self) -> Option<&Path> {
         self.flags.config.as_deref()
     }
 

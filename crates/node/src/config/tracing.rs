@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, bail, ensure};
-use http::{HeaderMap, HeaderName, HeaderValue};
+use http::{HeaderName, HeaderValue};
 use serde::Deserialize;
-
-use telemetry::Endpoint;
+use telemetry::{Endpoint, TracingSettings};
 
 /// The path of traces below the URL of a collector.
 const TRACES: &str = "/v1/traces";
@@ -18,17 +17,6 @@ pub(super) struct TracingTable {
     #[serde(default)]
     headers: BTreeMap<String, String>,
     sampling_rate: Option<f64>,
-}
-
-/// How requests are traced.
-#[derive(Clone, Debug)]
-pub(crate) struct TracingSettings {
-    /// The collector.
-    pub(crate) endpoint: Endpoint,
-    /// What it gets with each request, such as a token.
-    pub(crate) headers: HeaderMap,
-    /// The share of viewers' requests that begin a trace.
-    pub(crate) share: f64,
 }
 
 impl TracingTable {

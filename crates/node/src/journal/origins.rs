@@ -9,7 +9,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use admin::{Answers, OriginReading};
 use arc_swap::ArcSwap;
 use control::State;
 use flow::health::{Change, Health, REVIEW, Tally};
@@ -18,6 +17,7 @@ use model::limits::origins::ORIGINS_WATCHED_MAX;
 use model::{DistributionName, Moment, Tier};
 use serve::account::Target;
 use serve::{OriginError, OriginReport, Sight, World};
+use telemetry::{Answers, OriginReading};
 
 use crate::host::Machine;
 

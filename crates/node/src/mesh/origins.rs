@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use admin::OriginReading;
 use admin::view::WarmRequest;
 use bytes::Bytes;
 use flow::Light;
 use model::{CacheKey, DistributionName, NodeName, Region, Tier, Url};
 use serve::{Scheme, Sight, Warmed, World};
+use telemetry::OriginReading;
 use transport::{Links, Refused};
 use wire::hello::Kind;
 use wire::origins::{Ask, Seen, Told, Trouble};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 use model::limits::ADMIN_WAIT_MAX;
-use model::{Invalid, Level, duration};
+use model::{Level, duration};
 
 /// How far a purge must have come.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -24,15 +24,6 @@ impl From<Wait> for Level {
             Wait::Applied => Level::Applied,
             Wait::Fenced => Level::Fenced,
         }
-    }
-}
-
-/// Parses a duration of whole seconds.
-pub(crate) fn seconds(given: &str) -> Result<u64, Invalid> {
-    let parsed = duration::parse(given)?;
-    match parsed.subsec_millis() {
-        0 => Ok(parsed.as_secs()),
-        _ => Err(Invalid::new("duration", given, "whole seconds")),
     }
 }
 
@@ -71,11 +62,5 @@ mod tests {
         for far in ["0", "0ms", "121s", "3m", "1w"] {
             assert!(patience(far).unwrap_err().contains("1ms to 120s"), "{far}");
         }
-    }
-
-    #[test]
-    fn seconds_are_whole() {
-        assert_eq!(["10", "10s", "1m"].map(seconds), [Ok(10), Ok(10), Ok(60)]);
-        assert_eq!(seconds("1500ms").unwrap_err().expected, "whole seconds");
     }
 }
