@@ -1,4 +1,4 @@
-# Alerts, each with what to do. See also docs/observing.md. `promtool test rules alerts.test.yml`
+# Alerts, each with what to do. See also docs/operating/monitoring.md. `promtool test rules alerts.test.yml`
 # shows when each of them fires.
 groups:
   - name: shoal
@@ -115,7 +115,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} loses contact with the mesh in less than two days"
-          description: "Its certificate expires then. Renew it: see docs/operations.md."
+          description: "Its certificate expires then. Renew it: see docs/operating/nodes.md."
       # Viewers' certificates that the mesh orders itself. By then, five sixths of a certificate's
       # life are over, and it was tried many times.
       - alert: ShoalSiteCertificateLate

@@ -1,4 +1,4 @@
-//! The recipe in docs/observing.md that sends access logs to Kafka, as it is written there.
+//! The recipe in docs/operating/monitoring.md that sends access logs to Kafka, as it is written there.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use local::Spec;
 use local::client::{self, Call};
 use tokio::io::{AsyncBufReadExt, BufReader};
 
-const DOCUMENT: &str = include_str!("../../docs/observing.md");
+const DOCUMENT: &str = include_str!("../../docs/operating/monitoring.md");
 const BROKER: &str = include_str!("kafka.py");
 const REQUESTS: usize = 5;
 

@@ -1,4 +1,4 @@
-//! The recipes of `docs/behind-a-proxy.md`, as they are written there, in front of a node. Only
+//! The recipes of `docs/guides/proxies.md`, as they are written there, in front of a node. Only
 //! ports and the paths of certificates are replaced.
 //!
 //! The viewer is curl, with an address of its own: the node's log says what it knows of it.
@@ -12,7 +12,7 @@ use super::*;
 use crate::cluster::stage::{Stage, eventually};
 use local::Spec;
 
-const DOCUMENT: &str = include_str!("../../docs/behind-a-proxy.md");
+const DOCUMENT: &str = include_str!("../../docs/guides/proxies.md");
 /// The address that viewers come from, which is no trusted proxy.
 const VIEWER: &str = "127.0.0.9";
 /// Bytes of an upload: more than any proxy accepts by default.

@@ -1,4 +1,4 @@
-//! Functions at the edges of a mesh: the example of docs/functions.md as it is written there, and
+//! Functions at the edges of a mesh: the example of docs/guides/functions.md as it is written there, and
 //! what holds across the tiers.
 
 use anyhow::{Context, Result, ensure};
@@ -9,7 +9,7 @@ use serde_json::json;
 use crate::cluster::program::shoal_at;
 use crate::cluster::stage::{DEADLINE, HOST, Stage, cast, command, eventually, field, get};
 
-const GUIDE: &str = include_str!("../../docs/functions.md");
+const GUIDE: &str = include_str!("../../docs/guides/functions.md");
 const NODES: [&str; 3] = ["mid-eu-1", "edge-eu-1", "edge-us-1"];
 
 const STRIP: &str = "function handler(event) {

@@ -12,7 +12,7 @@ use super::tree::{self, File, documents, numbered, sources};
 const OPENINGS: [(&str, char); 4] = [("](", ')'), ("]: ", ' '), ("href=\"", '"'), ("src=\"", '"')];
 
 /// Has the rules (R1, R2, …) and promises (I1, I2, …) that comments cite.
-const PROTOCOL: &str = "docs/design/purge-protocol.md";
+const PROTOCOL: &str = "docs/internals/purge-protocol.md";
 
 #[test]
 fn every_link_leads_somewhere() {

@@ -1,4 +1,4 @@
-# One release is the nodes of one region. docs/kubernetes.md explains all of this.
+# One release is the nodes of one region. docs/operating/kubernetes.md explains all of this.
 image:
   repository: shoal
   tag: ""                    # empty: the chart's appVersion

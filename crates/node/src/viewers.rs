@@ -93,7 +93,7 @@ pub(super) async fn keep_certificates(
                 tracing::warn!(
                     %distribution, %alias,
                     "no certificate covers this alias, so its viewers cannot use HTTPS here: add \
-                     one with `shoal import certificate`, or have it ordered (docs/tls.md)"
+                     one with `shoal import certificate`, or have it ordered (docs/guides/https.md)"
                 );
             }
             reported = uncovered;

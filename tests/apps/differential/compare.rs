@@ -1,4 +1,4 @@
-//! All that may differ between a direct exchange and one through Shoal, as `docs/caching.md` lists
+//! All that may differ between a direct exchange and one through Shoal, as `docs/guides/caching.md` lists
 //! it. Headers are compared line by line; only the case of names and the order of lines with
 //! different names mean nothing.
 

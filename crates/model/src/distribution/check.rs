@@ -208,7 +208,9 @@ fn cache_policy(at: &str, policy: &CachePolicy) -> Result<(), Misfit> {
         is_normalised || NOT_IN_A_KEY.contains(&name.as_str())
     };
     match listed.iter().find(refused) {
-        Some(name) => misfit(key, format!("\"{name}\" cannot be in the list: see docs/caching.md")),
+        Some(name) => {
+            misfit(key, format!("\"{name}\" cannot be in the list: see docs/guides/caching.md"))
+        }
         None => Ok(()),
     }
 }

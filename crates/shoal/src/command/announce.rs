@@ -12,10 +12,10 @@ use std::time::Duration;
 use anyhow::{bail, ensure};
 use http::{Method, StatusCode};
 use local::client::{Call, NotConnected, send};
-use local::signals;
 use netlink::{Device, NetlinkError};
 use placement::routing::{Announcer, Door, Stand};
 use serve::HEALTH_HOST;
+use terminal::signals;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 
 use crate::command::run_node;
@@ -36,7 +36,7 @@ const RENEW: Duration = Duration::from_secs(1);
 /// Announce the anycast addresses of an edge, as long as it answers.
 ///
 /// Reads the addresses from [anycast] in the node's file, and puts them on the network devices
-/// shoal0 and shoal1, from where BIRD announces them: see docs/routing.md. Needs CAP_NET_ADMIN.
+/// shoal0 and shoal1, from where BIRD announces them: see docs/guides/routing.md. Needs CAP_NET_ADMIN.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     /// The file of the node on this machine.

@@ -16,7 +16,7 @@ const BODY_BYTES_MAX: usize = 64 << 20;
 /// Decrypt the fields of a form or of JSON that an origin has received.
 ///
 /// Reads the body from standard input, and prints it with clear text. Applications read fields with
-/// the AWS Encryption SDK: see docs/access.md.
+/// the AWS Encryption SDK: see docs/guides/access.md.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     /// File with the private RSA key in PEM.

@@ -9,13 +9,13 @@ mod functions;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::Distributions;
 use anyhow::{bail, ensure};
 use bytes::Bytes;
 use clap::{Subcommand, ValueEnum};
 use http::Method;
-use local::output;
+use manage::view::Distributions;
 use model::{Definitions, Distribution, DistributionName};
+use terminal::output;
 use toml::{Table, Value};
 
 use super::warnings::{self, Strict};
@@ -112,7 +112,7 @@ async fn keys(strict: &Strict, globals: &Globals) -> anyhow::Result<ExitCode> {
     if globals.json {
         output::line(serde_json::to_string(&definitions)?);
     } else if definitions.is_empty() {
-        output::note("no keys: docs/access.md says how to restrict content");
+        output::note("no keys: docs/guides/access.md says how to restrict content");
     } else {
         let Definitions { public_keys, key_groups, field_level_encryption, .. } = definitions;
         let tables = [

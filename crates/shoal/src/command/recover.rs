@@ -17,10 +17,10 @@ use model::{Instance, LogPosition, Member};
 use serde_json::json;
 
 use crate::client::Globals;
-use local::output;
 use node::member_file::MemberFile;
 use node::shelf::Shelf;
 use node::{directory, lost_log, migration};
+use terminal::output;
 
 /// Recover a mesh that has lost most of its voters for good.
 ///
@@ -29,7 +29,7 @@ use node::{directory, lost_log, migration};
 /// voted. Run this command with --plan on the regionals and shields that still have their disks,
 /// choose the one with the highest log position, and run it there with --yes. The mesh then
 /// continues with this node as its only voter. Commands that only the lost voters had are gone, and
-/// everything that nodes have cached counts as purged. See docs/operations.md, "Losing the quorum".
+/// everything that nodes have cached counts as purged. See docs/operating/nodes.md, "Losing the quorum".
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     /// Data directory of the node, which must be stopped.

@@ -22,7 +22,7 @@ Examples:
 
 /// Sign a URL of restricted content: whoever has it gets the content for a while.
 ///
-/// The public key must be in one of the `trusted_key_groups` of the content: see docs/access.md.
+/// The public key must be in one of the `trusted_key_groups` of the content: see docs/guides/access.md.
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Arguments {

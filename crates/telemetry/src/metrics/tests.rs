@@ -294,8 +294,8 @@ fn alerts_board_and_documents_only_name_metrics_that_exist() {
     }
     // Documents may call a histogram by its name alone.
     for (file, text) in [
-        ("observing.md", include_str!("../../../../docs/observing.md")),
-        ("purge.md", include_str!("../../../../docs/purge.md")),
+        ("observing.md", include_str!("../../../../docs/operating/monitoring.md")),
+        ("purge.md", include_str!("../../../../docs/guides/purging.md")),
     ] {
         for name in names(text) {
             let known = series().any(|known| known.trim_end_matches("_bucket") == name);

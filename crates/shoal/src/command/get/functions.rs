@@ -2,10 +2,10 @@
 
 use std::process::ExitCode;
 
-use admin::view::{FunctionStatus, Functions};
 use bytes::Bytes;
 use http::Method;
-use local::output::{self, BAD, DIM, paint};
+use manage::view::{FunctionStatus, Functions};
+use terminal::output::{self, BAD, DIM, paint};
 
 use crate::client::Globals;
 use crate::command::get::DEADLINE;
@@ -15,7 +15,7 @@ pub(super) async fn run(globals: &Globals) -> anyhow::Result<ExitCode> {
     let answer = admin.expect(Method::GET, "/v1/functions", Bytes::new(), DEADLINE).await?;
     let all: Functions = admin.read(&answer)?;
     if all.functions.is_empty() && !globals.json {
-        output::note("no functions: docs/functions.md says what they are for");
+        output::note("no functions: docs/guides/functions.md says what they are for");
         return Ok(ExitCode::SUCCESS);
     }
     globals.show(&all, || {
