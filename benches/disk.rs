@@ -14,12 +14,12 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
-use admin::view::{CacheDisk, Caches};
 use anyhow::{Context, Result};
 use local::client::{self, Call};
 use local::cost::{resident, resident_peak};
-use local::output::line;
 use local::{LocalMesh, Process, Spec};
+use manage::view::{CacheDisk, Caches};
+use terminal::output::line;
 use tokio::time::{Instant, sleep, timeout};
 
 use objects::{Mix, ask, fill, origin, put};

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use admin::view::{Receipt, Status};
 use anyhow::{Context, ensure};
 use bytes::Bytes;
 use http::Method;
 use local::client::{self, Answer, Call};
+use manage::view::{Receipt, Status};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -71,7 +71,7 @@ impl Operator {
     pub(crate) async fn purge(
         &self,
         place: &Place,
-        request: &admin::view::InvalidationRequest,
+        request: &manage::view::InvalidationRequest,
     ) -> anyhow::Result<Receipt> {
         let patience = Duration::from_millis(request.timeout_ms.unwrap_or(30_000)) + SLACK;
         let answer = self.call(place, Method::POST, "/v1/invalidations", request, patience).await?;

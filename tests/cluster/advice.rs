@@ -5,12 +5,12 @@ use std::net::SocketAddr;
 use std::slice;
 use std::time::Duration;
 
-use admin::view::{AdviceReport, Advised};
 use anyhow::{Result, ensure};
 use futures_util::future::try_join_all;
 use http::Method;
 use local::Manner;
 use local::client::{self, Call};
+use manage::view::{AdviceReport, Advised};
 use serde_json::json;
 
 use crate::cluster::program::shoal_at;

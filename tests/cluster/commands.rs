@@ -2,10 +2,10 @@
 
 use std::net::SocketAddr;
 
-use admin::view::{Receipt, Status};
 use anyhow::{Context, Result, ensure};
 use http::StatusCode;
 use local::client::{self, Call};
+use manage::view::{Receipt, Status};
 use model::Distribution;
 
 use crate::cluster::program::{purge, shoal, shoal_at};

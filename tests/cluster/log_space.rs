@@ -89,7 +89,7 @@ async fn a_spare_node_replaces_a_voter_with_a_full_disk() -> Result<()> {
     fill(&stage, stage.mesh.node(&name(&full.name)), through).await?;
     eventually("the other three vote", async || {
         let nodes = stage.status(through).await?.nodes;
-        let is_right = |node: &admin::view::NodeStatus| match node.name == full.name {
+        let is_right = |node: &manage::view::NodeStatus| match node.name == full.name {
             true => node.log_fault.as_deref() == Some("disk_full"),
             false => votes(node),
         };

@@ -1,9 +1,9 @@
 //! The cache's memory under a cgroup limit. The node runs in a mount namespace of its own, where
 //! plain files stand in for the kernel's, so no cgroup of this machine is touched.
 
-use admin::view::Caches;
 use anyhow::{Result, ensure};
 use local::Origin;
+use manage::view::Caches;
 use tokio::process::Command;
 
 use crate::cluster::serve_process::ServeProcess;

@@ -1,9 +1,9 @@
 //! An incident, as somebody sees it who asks any node: what is wrong is named within seconds, and
 //! the requests that fail can be watched.
 
-use admin::view::{Requests, Traced, Traffic};
 use anyhow::{Result, ensure};
 use http::{Method, StatusCode};
+use manage::view::{Requests, Traced, Traffic};
 use serde_json::{Value, from_slice};
 use tokio::time::Instant;
 

@@ -1,10 +1,10 @@
 //! Origins, as an operator sees them: caches are filled ahead, the shields of one region ask, and
 //! any node can say how much reached the origin.
 
-use admin::view::Origins;
 use anyhow::{Context, Result, ensure};
 use http::Method;
 use local::client;
+use manage::view::Origins;
 use serde_json::{Value, json};
 
 use crate::cluster::program::shoal_at;

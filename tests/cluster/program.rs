@@ -8,8 +8,8 @@ use std::net::SocketAddr;
 use std::process::Stdio;
 use std::time::Duration;
 
-use admin::view::Receipt;
 use anyhow::{Context, Result, bail, ensure};
+use manage::view::Receipt;
 use tokio::process::Command;
 
 const DEADLINE: Duration = Duration::from_secs(40);

@@ -47,7 +47,7 @@ async fn flags_are_saved_once_valid_and_do_not_undo_edits() -> Result<()> {
     ensure!(get(node.http, "/").await?.status == 200);
     node.run("status").await?.refuses(&["requires its admin token"])?;
     let caches = node.run(&format!("cache stat --json {token}")).await?.well()?;
-    let cache = &serde_json::from_str::<admin::view::Caches>(&caches)?.nodes[0];
+    let cache = &serde_json::from_str::<manage::view::Caches>(&caches)?.nodes[0];
     ensure!(cache.bytes_max <= 48 << 20 && cache.disks.len() == 1, "{caches}");
     node.stop().await
 }

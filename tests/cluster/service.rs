@@ -11,10 +11,10 @@ use std::process::Stdio;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 
-use admin::view::Process;
 use anyhow::{Context, Result, ensure};
 use http::Method;
 use local::Origin;
+use manage::view::Process;
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 use tokio::process::{Child, Command};

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::{Duration, SystemTime};
 
-use admin::view::{Invite, Status};
 use anyhow::{Context, Result, ensure};
 use local::Origin;
+use manage::view::{Invite, Status};
 use model::Tiers;
 use tokio::process::{Child, Command};
 use transport::{Authority, Validity};

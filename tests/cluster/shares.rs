@@ -2,11 +2,11 @@
 
 use std::ops::Range;
 
-use admin::view::{CacheUsage, Caches};
 use anyhow::{Context, Result, ensure};
 use http::Method;
 use local::Spec;
 use local::client::{self, Call};
+use manage::view::{CacheUsage, Caches};
 use serde_json::{Value, json};
 
 use crate::cluster::program::shoal_at;

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use admin::view::Receipt;
 use anyhow::{Context, Result, bail, ensure};
+use manage::view::Receipt;
 use model::Level;
 use rustix::process::Signal;
 use serde_json::json;

@@ -9,12 +9,12 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
-use admin::view::{NodeRole, NodeStatus, Receipt, Status};
 use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
 use http::Method;
 use local::client::{self, Answer, Call};
 use local::{LocalMesh, Origin, Process, Spec};
+use manage::view::{NodeRole, NodeStatus, Receipt, Status};
 use model::{Level, NodeName};
 use rcgen::{CertificateParams, KeyPair};
 use serde_json::json;

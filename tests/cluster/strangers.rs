@@ -10,13 +10,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use admin::view::Status;
 use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
 use control::{Command, CommandId, Envelope};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use local::client::{self, Call};
+use manage::view::Status;
 use model::{Instance, Level, Member, NodeName, Region, Tiers};
 use transport::{
     Authority, Channel, Credentials, Directory, LinkError, Links, Local, PeerIdentity, Refused,

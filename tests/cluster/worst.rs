@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use admin::view::Receipt;
 use anyhow::{Context, Result, ensure};
 use http::Method;
+use manage::view::Receipt;
 use model::Level;
 use serde_json::json;
 use tokio::time::Instant;

@@ -48,7 +48,7 @@ use crate::demand::Demand;
 use crate::entrance;
 use crate::page;
 use crate::problem::{Fault, Problem};
-use crate::view::Receipt;
+use manage::view::Receipt;
 
 /// The state of every handler.
 pub(crate) type Shared = Arc<dyn Backend>;

@@ -12,7 +12,7 @@ use http::HeaderMap;
 use model::{CertificateName, Invalidation, Level, LogPosition, NodeName};
 use wire::traffic::Wanted;
 
-use crate::view::{
+use manage::view::{
     AdviceReport, AuthorityRequest, CachedEntries, Caches, CertificateRequest, CertificateStatus,
     Erased, FunctionTrial, FunctionTried, Functions, Handling, Invite, InviteRequest, Origins,
     Process, Reloaded, Requests, Route, RouteQuery, Status, Traced, Traffic, TrafficQuery,

@@ -12,7 +12,6 @@ mod auth;
 mod token;
 mod page;
 mod backend;
-pub mod view;
 mod problem;
 mod api;
 mod extract;

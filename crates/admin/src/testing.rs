@@ -22,7 +22,7 @@ use wire::traffic::Wanted;
 
 use crate::backend::{Backend, Readiness};
 use crate::door::Protection;
-use crate::view::{
+use manage::view::{
     AdviceReport, AuthorityRequest, Cache, CachedEntries, Caches, Canary, CertificateRequest,
     CertificateStatus, Erased, FunctionTrial, FunctionTried, Functions, Handling, Invite,
     InviteRequest, LogStatus, Origins, Requests, Route, RouteQuery, Status, Traced, Traffic,
@@ -343,11 +343,11 @@ impl Backend for FakeBackend {
         Arc::new(self.state.lock().unwrap().clone())
     }
 
-    fn process(&self) -> crate::view::Process {
-        crate::view::Process::default()
+    fn process(&self) -> manage::view::Process {
+        manage::view::Process::default()
     }
 
-    fn reload(&self) -> BoxFuture<'static, Result<crate::view::Reloaded, String>> {
+    fn reload(&self) -> BoxFuture<'static, Result<manage::view::Reloaded, String>> {
         Box::pin(async { Err("there are no settings".to_owned()) })
     }
 

@@ -1,7 +1,5 @@
 //! How an origin is treated: how hard it may be asked, when not at all, and who is asked instead.
 //!
-//! [`diagnosis`] says what is wrong with a mesh, from the figures of its nodes.
-//!
 //! Everything here is a decision: the caller hands in what happened, the time and a random number,
 //! and does what it is told. Nothing waits, and nothing knows HTTP beyond "it worked" or why not.
 
@@ -21,7 +19,6 @@ pub mod quota;
 mod reloads;
 mod nearest;
 pub mod health;
-pub mod diagnosis;
 
 pub use addresses::Addresses;
 pub use backoff::backoff;

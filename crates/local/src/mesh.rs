@@ -197,7 +197,7 @@ impl LocalMesh {
     }
 
     /// The status of the mesh, as one of its running nodes reports it.
-    pub async fn status(&self, through: SocketAddr) -> anyhow::Result<admin::view::Status> {
+    pub async fn status(&self, through: SocketAddr) -> anyhow::Result<manage::view::Status> {
         let answer = client::send(through, Call::get("localhost", "/v1/status"), PROBE).await?;
         serde_json::from_slice(&answer.body).context("the status does not parse")
     }

@@ -15,12 +15,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use admin::Readiness;
-use admin::view::{
-    AdviceReport, AuthorityRequest, CachedEntries, CertificateRequest, CertificateStatus,
-    Configured, Erased, FunctionTrial, FunctionTried, Functions, Handling, Invite, InviteRequest,
-    Origins, Process, Reloaded, Requests, Route, RouteQuery, Status, TrafficQuery, Verified,
-    WarmRequest, Warmed,
-};
 use arc_swap::ArcSwapOption;
 use consensus::Group;
 use control::{Command, CommandId, State};
@@ -28,6 +22,12 @@ use follow::{Follow, Found, Progressed, Purpose, Receipt, SubmitError};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use http::HeaderMap;
+use manage::view::{
+    AdviceReport, AuthorityRequest, CachedEntries, CertificateRequest, CertificateStatus,
+    Configured, Erased, FunctionTrial, FunctionTried, Functions, Handling, Invite, InviteRequest,
+    Origins, Process, Reloaded, Requests, Route, RouteQuery, Status, TrafficQuery, Verified,
+    WarmRequest, Warmed,
+};
 use membership::Gossip;
 use model::{CertificateName, Invalidation, Level, LogPosition, Member, NodeName};
 use serve::World;
@@ -243,7 +243,7 @@ impl admin::Backend for AdminBackend {
         async move { observer.warm_region(&links, request).await }.boxed()
     }
 
-    fn caches(&self) -> BoxFuture<'static, admin::view::Caches> {
+    fn caches(&self) -> BoxFuture<'static, manage::view::Caches> {
         caches::stat(self)
     }
 
@@ -259,7 +259,7 @@ impl admin::Backend for AdminBackend {
         caches::verify(self, disk, part)
     }
 
-    fn traffic(&self, query: TrafficQuery) -> BoxFuture<'static, admin::view::Traffic> {
+    fn traffic(&self, query: TrafficQuery) -> BoxFuture<'static, manage::view::Traffic> {
         traffic::figures(self, query)
     }
 
@@ -267,7 +267,7 @@ impl admin::Backend for AdminBackend {
         traffic::ended(self, watch, wanted)
     }
 
-    fn trace(&self, url: String) -> BoxFuture<'static, Answer<admin::view::Traced>> {
+    fn trace(&self, url: String) -> BoxFuture<'static, Answer<manage::view::Traced>> {
         traffic::trace(self, url)
     }
 

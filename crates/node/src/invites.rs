@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
-use admin::view::{Invite, InviteRequest};
 use control::{Command, CommandId, Digest, Invitation, Refusal};
 use follow::{Follow, SubmitError};
+use manage::view::{Invite, InviteRequest};
 use model::limits::{INVITE, SUBMIT};
 use model::{Level, Secret, Tiers};
 use wire::enrol::{JoinToken, Short};

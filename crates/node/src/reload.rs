@@ -5,7 +5,7 @@
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use admin::view::Reloaded;
+use manage::view::Reloaded;
 use tokio::sync::watch;
 
 use crate::certificates::Supply;

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use admin::view::{FunctionTrial, FunctionTried};
 use control::functions::{Function, Values};
+use manage::view::{FunctionTrial, FunctionTried};
 use model::LogPosition;
 use model::limits::functions::TIME_ALLOWANCE;
 use serde_json::Value;

@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use admin::view::Status;
 use futures_util::future::join_all;
+use manage::view::Status;
 use tokio::time::{Instant, sleep};
 
 use super::judge::Offence;

@@ -1,6 +1,6 @@
 //! The pages that viewers request in a chaos run, and which of them each scope of a purge covers.
 
-use admin::view::InvalidationRequest;
+use manage::view::InvalidationRequest;
 use rand::Rng;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;

@@ -119,7 +119,7 @@ async fn purge_on(stage: Arc<Stage>, control: Control, mut dice: StdRng, own: us
 /// that it reached.
 async fn purge(
     stage: &Stage,
-    request: &admin::view::InvalidationRequest,
+    request: &manage::view::InvalidationRequest,
     dice: &mut StdRng,
 ) -> Option<Level> {
     for _ in 0..TRIES {

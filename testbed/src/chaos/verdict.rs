@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use admin::view::Invalidations;
 use http::Method;
+use manage::view::Invalidations;
 use model::NodeName;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

@@ -2,10 +2,10 @@
 
 use std::process::ExitCode;
 
-use admin::view::{NodeRole, Status};
 use futures_util::future::join_all;
-use local::output::{self, BAD, BOLD, DIM, GOOD, paint};
+use manage::view::{NodeRole, Status};
 use serde_json::json;
+use terminal::output::{self, BAD, BOLD, DIM, GOOD, paint};
 
 use crate::cli::Context;
 use crate::control::{Active, Ask, Control, Roll};

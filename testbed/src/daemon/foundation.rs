@@ -8,9 +8,9 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, RwLock};
 use std::time::Duration;
 
-use admin::view::{NodeRole, NodeStatus};
 use anyhow::{Context, ensure};
 use local::{Matrix, Origin, Wires};
+use manage::view::{NodeRole, NodeStatus};
 use serde_json::{Value, json};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};

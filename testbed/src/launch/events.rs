@@ -6,8 +6,8 @@
 
 use std::time::Duration;
 
-use admin::view::InvalidationRequest;
 use anyhow::Context;
+use manage::view::InvalidationRequest;
 use model::Level;
 use serde_json::json;
 use tokio::time::{sleep, sleep_until, timeout};

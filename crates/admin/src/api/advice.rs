@@ -11,7 +11,7 @@ use crate::api::Shared;
 use crate::api::problems::ReadProblems;
 use crate::extract::Asked;
 use crate::problem::{Fault, Problem};
-use crate::view::{AdviceReport, Handling};
+use manage::view::{AdviceReport, Handling};
 
 /// What would let the caches answer more
 ///

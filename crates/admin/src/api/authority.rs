@@ -14,7 +14,7 @@ use crate::api::{self, Shared};
 use crate::demand::Demand;
 use crate::extract::{Asked, Given, Named};
 use crate::problem::{Fault, Problem};
-use crate::view::{Authority, AuthorityRequest, Receipt};
+use manage::view::{Authority, AuthorityRequest, Receipt};
 
 /// The certificate authority from which the mesh orders certificates
 #[utoipa::path(

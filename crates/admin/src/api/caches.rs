@@ -9,7 +9,7 @@ use crate::api::Shared;
 use crate::api::problems::{ReadProblems, WriteProblems};
 use crate::extract::Asked;
 use crate::problem::{Fault, Problem};
-use crate::view::{CachedEntries, Caches, Erased, Verified};
+use manage::view::{CachedEntries, Caches, Erased, Verified};
 
 /// The caches of all nodes
 #[utoipa::path(

@@ -12,7 +12,7 @@ use crate::api::{self, Shared};
 use crate::demand::Demand;
 use crate::extract::{Asked, Given, Named};
 use crate::problem::Problem;
-use crate::view::{CertificateReceipt, CertificateRequest, Certificates, Receipt};
+use manage::view::{CertificateReceipt, CertificateRequest, Certificates, Receipt};
 
 /// How long to wait for a change.
 #[derive(Debug, Deserialize, IntoParams)]

@@ -12,7 +12,7 @@ use crate::api::{self, Shared};
 use crate::demand::Demand;
 use crate::extract::Asked;
 use crate::problem::Problem;
-use crate::view::Receipt;
+use manage::view::Receipt;
 
 /// Everything to which distributions may refer by name
 #[utoipa::path(

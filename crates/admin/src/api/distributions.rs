@@ -22,7 +22,7 @@ use crate::api::{self, Shared};
 use crate::demand::Demand;
 use crate::extract::{Asked, Given, Named};
 use crate::problem::{Fault, Problem};
-use crate::view::{
+use manage::view::{
     Change, DistributionNames, DistributionReceipt, Distributions, DistributionsReceipt,
     DistributionsRequest,
 };

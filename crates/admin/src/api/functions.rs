@@ -12,7 +12,7 @@ use crate::api::problems::{ReadProblems, WriteProblems};
 use crate::api::{self, Shared};
 use crate::extract::{Asked, Given, Named};
 use crate::problem::{Fault, Problem};
-use crate::view::{
+use manage::view::{
     FunctionRequest, FunctionTrial, FunctionTried, Functions, Receipt, StoreContent, StoreRequest,
     StoreStatus, Stores,
 };

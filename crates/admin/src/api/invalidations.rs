@@ -23,7 +23,7 @@ use crate::backend::Backend;
 use crate::demand::{Demand, KnownId, patience};
 use crate::extract::{Asked, Given, Named};
 use crate::problem::{Fault, Problem};
-use crate::view::{
+use manage::view::{
     Answer, InvalidationRequest, Invalidations, Listed, Plan, Receipt, Removed, Summary,
 };
 

@@ -10,7 +10,7 @@ use crate::api::Shared;
 use crate::api::problems::WriteProblems;
 use crate::extract::{Asked, Given};
 use crate::problem::{Fault, Problem};
-use crate::view::{Invite, InviteRequest};
+use manage::view::{Invite, InviteRequest};
 
 /// How an invitation is made.
 #[derive(Debug, Deserialize, IntoParams)]

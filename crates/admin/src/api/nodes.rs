@@ -15,7 +15,7 @@ use crate::api::{self, Shared};
 use crate::demand::Demand;
 use crate::extract::{Asked, Named};
 use crate::problem::{Fault, Problem};
-use crate::view::{self, Receipt};
+use manage::view::{self, Receipt};
 
 /// How a node is removed.
 #[derive(Debug, Deserialize, IntoParams)]

@@ -8,7 +8,7 @@ use crate::api::Shared;
 use crate::api::problems::{ReadProblems, WriteProblems};
 use crate::extract::Given;
 use crate::problem::{Fault, Problem};
-use crate::view::{Origins, WarmRequest, Warmed};
+use manage::view::{Origins, WarmRequest, Warmed};
 
 /// The origins of all distributions, as all nodes together see them
 ///

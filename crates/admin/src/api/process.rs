@@ -7,7 +7,7 @@ use http::StatusCode;
 use crate::api::Shared;
 use crate::api::problems::{ProcessProblems, ReadProblems};
 use crate::problem::{Fault, Problem};
-use crate::view::{Process, Reloaded};
+use manage::view::{Process, Reloaded};
 
 /// This node's process
 #[utoipa::path(

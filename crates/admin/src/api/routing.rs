@@ -10,7 +10,7 @@ use crate::api::problems::{ReadProblems, WriteProblems};
 use crate::api::{self, Shared};
 use crate::extract::{Asked, Named};
 use crate::problem::{Fault, Problem};
-use crate::view::{Receipt, Route, RouteQuery};
+use manage::view::{Receipt, Route, RouteQuery};
 
 /// Where a viewer is sent, and why
 #[utoipa::path(

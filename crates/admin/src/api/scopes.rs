@@ -8,7 +8,7 @@ use model::limits::SCOPES_MAX;
 use model::{DistributionName, Host, Invalid, Invalidation, Scope, Tag, Url};
 
 use crate::problem::{Fault, Problem};
-use crate::view::InvalidationRequest;
+use manage::view::InvalidationRequest;
 
 /// How many distributions an error lists.
 const NAMED_MAX: usize = 10;

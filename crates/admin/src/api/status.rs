@@ -8,7 +8,7 @@ use axum::extract::State;
 
 use crate::api::Shared;
 use crate::api::problems::ReadProblems;
-use crate::view::Status;
+use manage::view::Status;
 
 /// The mesh as this node sees it
 #[utoipa::path(

@@ -14,7 +14,7 @@ use crate::api::Shared;
 use crate::api::problems::{ReadProblems, WriteProblems};
 use crate::extract::{Asked, Given};
 use crate::problem::{Fault, Problem};
-use crate::view::{Requests, TraceRequest, Traced, Traffic, TrafficQuery};
+use manage::view::{Requests, TraceRequest, Traced, Traffic, TrafficQuery};
 
 /// What viewers ask for, and what is wrong
 ///

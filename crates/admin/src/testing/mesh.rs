@@ -5,7 +5,7 @@ use follow::Progressed;
 use model::{Instance, Level, LogPosition, Member, NodeName, Tiers};
 use serde_json::{Value, json};
 
-use crate::view::{Canary, NodeRole, NodeStatus, Served, ServedByTier};
+use manage::view::{Canary, NodeRole, NodeStatus, Served, ServedByTier};
 
 pub(super) fn name(name: &str) -> NodeName {
     name.parse().unwrap()

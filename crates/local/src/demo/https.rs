@@ -4,9 +4,9 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use admin::view::{CertificateRequest, Certificates};
 use anyhow::ensure;
 use http::Method;
+use manage::view::{CertificateRequest, Certificates};
 use transport::Localhost;
 
 use super::story::{SETTLE, anyone, command};

@@ -4,11 +4,11 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use admin::view::NodeRole;
 use anyhow::{Context, bail, ensure};
 use bytes::Bytes;
 use futures_util::future::try_join_all;
 use http::Method;
+use manage::view::NodeRole;
 use model::NodeName;
 
 use super::https;
@@ -81,8 +81,8 @@ pub(super) async fn command(
 /// them.
 async fn settle(
     mesh: &LocalMesh,
-    holds: impl Fn(&admin::view::Status) -> bool,
-) -> anyhow::Result<admin::view::Status> {
+    holds: impl Fn(&manage::view::Status) -> bool,
+) -> anyhow::Result<manage::view::Status> {
     let began = now();
     let running: Vec<SocketAddr> =
         mesh.nodes.iter().filter(|node| node.is_running()).map(|node| node.admin).collect();
@@ -99,7 +99,7 @@ async fn settle(
     }
 }
 
-fn votes(node: &admin::view::NodeStatus) -> bool {
+fn votes(node: &manage::view::NodeStatus) -> bool {
     match node.role {
         NodeRole::Leader | NodeRole::Voter => true,
         NodeRole::Follower => false,
@@ -181,10 +181,10 @@ async fn sources(mesh: &LocalMesh, origin: &Origin) -> anyhow::Result<String> {
     Ok(told.join("\n"))
 }
 
-async fn purge(through: SocketAddr, path: &str) -> anyhow::Result<admin::view::Receipt> {
+async fn purge(through: SocketAddr, path: &str) -> anyhow::Result<manage::view::Receipt> {
     let body = serde_json::json!({ "distribution": "demo", "paths": [path], "wait": "applied" });
     let answer = command(through, Method::POST, "/v1/invalidations", body).await?;
-    let receipt: admin::view::Receipt = serde_json::from_slice(&answer.body)?;
+    let receipt: manage::view::Receipt = serde_json::from_slice(&answer.body)?;
     ensure!(
         receipt.level >= model::Level::Applied,
         "the purge is only {}, pending: {}",

@@ -128,7 +128,7 @@ pub struct Applied {
 }
 
 impl Receipt {
-    pub(crate) fn of(receipt: follow::Receipt, key: Option<String>, wanted: Level) -> Receipt {
+    pub fn of(receipt: follow::Receipt, key: Option<String>, wanted: Level) -> Receipt {
         let follow::Receipt { id, progressed } = receipt;
         let applied = progressed.applied.into_iter();
         let applied = applied.map(|(node, ms)| Applied { node: node.into(), ms });

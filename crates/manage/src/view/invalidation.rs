@@ -33,7 +33,7 @@ pub struct Summary {
 }
 
 impl Summary {
-    pub(crate) fn of(purge: &Invalidation) -> Summary {
+    pub fn of(purge: &Invalidation) -> Summary {
         Summary {
             distribution: purge.distribution.to_string(),
             effect: purge.effect,
@@ -44,7 +44,7 @@ impl Summary {
     }
 
     /// The summary of an earlier purge, which this node applied at `applied_at`, if it remembers.
-    pub(crate) fn of_record(record: &Record, applied_at: Option<Duration>) -> Summary {
+    pub fn of_record(record: &Record, applied_at: Option<Duration>) -> Summary {
         let sent_at = record.id.drawn_at().or(applied_at);
         Summary {
             distribution: record.distribution.to_string(),
@@ -85,7 +85,7 @@ pub struct Listed {
 }
 
 impl Listed {
-    pub(crate) fn of(
+    pub fn of(
         record: &Record,
         applied_at: Option<Duration>,
         progressed: Option<&Progressed>,
@@ -146,7 +146,7 @@ pub struct CopiesOfNode {
 }
 
 impl Removed {
-    pub(crate) fn of(searched: Vec<(NodeName, Option<Found>)>) -> Removed {
+    pub fn of(searched: Vec<(NodeName, Option<Found>)>) -> Removed {
         let unfinished = searched.iter().filter(|(_, found)| !found.is_some_and(|it| it.whole));
         let unfinished = unfinished.map(|(node, _)| node.to_string()).collect();
         let nodes = searched.into_iter().filter_map(|(node, found)| {
@@ -162,7 +162,7 @@ impl Removed {
 }
 
 impl Plan {
-    pub(crate) fn of(invalidation: Summary, searched: Vec<(NodeName, Option<Found>)>) -> Plan {
+    pub fn of(invalidation: Summary, searched: Vec<(NodeName, Option<Found>)>) -> Plan {
         let Removed { copies, bytes, nodes, unfinished } = Removed::of(searched);
         let has_answered = |name: &String| nodes.iter().any(|one| one.node == *name);
         let (unfinished, unreachable) = unfinished.into_iter().partition(has_answered);

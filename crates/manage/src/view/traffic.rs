@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use flow::diagnosis::{self, Figures as Node, Outage, Setup, diagnose};
+use crate::diagnosis::{self, Figures as Node, Outage, Setup, diagnose};
 use follow::{Replica, Setting};
 use model::traffic::{Counts, Rank};
 use model::{NodeName, Region};

@@ -2,11 +2,11 @@
 
 use std::thread;
 
-use admin::view::{AdviceReport, Advised, NodeSettings, RepeatedPurges};
 use advice::{Advice, Change, Gain, Purge, Repetition, Report};
 use control::State;
 use futures_util::future::{BoxFuture, join_all};
 use futures_util::{FutureExt, future};
+use manage::view::{AdviceReport, Advised, NodeSettings, RepeatedPurges};
 use model::Scope;
 use model::evidence::{Evidence, Room};
 use tokio::sync::oneshot;

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use admin::view::{Cache, CachedEntries, Caches, Erased, ErasedOnNode, Verified};
 use follow::{Found, Purpose};
 use futures_util::future::{BoxFuture, OptionFuture, join_all, ready};
 use futures_util::{FutureExt, join};
+use manage::view::{Cache, CachedEntries, Caches, Erased, ErasedOnNode, Verified};
 use model::{Invalidation, NodeName};
 use tokio::task::spawn_blocking;
 use wire::caches::{Ask, Told};

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use admin::Readiness;
-use admin::view::{AuthorityRequest, CertificateRequest, CertificateStatus};
 use control::acme::{Account, Change, FirstIssued, RateLimit, next};
 use control::{Command, CommandId, Held, Refusal, State};
 use follow::{Follow, Receipt, SubmitError};
 use gateway::Pair;
+use manage::view::{AuthorityRequest, CertificateRequest, CertificateStatus};
 use model::{CertificateName, CertificateOrigin, Host, Level, NodeName, SecretName};
 use wire::gossip::Delivery;
 

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use admin::view::{FunctionStatus, Functions};
 use control::State;
 use control::functions::Stages;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use manage::view::{FunctionStatus, Functions};
 use model::limits::functions::TIME_ALLOWANCE;
 use wire::traffic::{Ask, Calls, Told};
 

@@ -1,9 +1,9 @@
 //! Says how requests for a URL are handled, without asking the origin.
 
-use admin::view::Handling;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use http::HeaderMap;
+use manage::view::Handling;
 use model::evidence::{self, Area, KeyPart};
 use model::{Attributes, Host, Path};
 

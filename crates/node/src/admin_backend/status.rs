@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use admin::view::{Canary, LogStatus, NodeRole, NodeStatus, Served, ServedByTier, Status};
 use admin::{Backend, Readiness};
+use manage::view::{Canary, LogStatus, NodeRole, NodeStatus, Served, ServedByTier, Status};
 use model::Member;
 use wire::gossip::Facts;
 

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
-use admin::view::{Requests, Traced, Traffic, TrafficQuery};
-use flow::diagnosis::{CertificateError, Setup};
 use futures_util::future::{BoxFuture, ready};
 use futures_util::{FutureExt, join};
+use manage::diagnosis::{CertificateError, Setup};
+use manage::view::{Requests, Traced, Traffic, TrafficQuery};
 use model::{CertificateOrigin, NodeName, Region, Tier};
 use wire::traffic::{Ask, Told, Wanted};
 
@@ -74,11 +74,11 @@ pub(super) fn figures(backend: &AdminBackend, query: TrafficQuery) -> BoxFuture<
 }
 
 /// The live nodes that do not write their log.
-fn log_faults(backend: &AdminBackend) -> Vec<admin::view::Trouble> {
+fn log_faults(backend: &AdminBackend) -> Vec<manage::view::Trouble> {
     let live = backend.gossip.facts().into_iter().filter(|(_, (_, is_alive))| *is_alive);
     let trouble = |(name, (facts, _)): (NodeName, (wire::gossip::Facts, bool))| {
         let what = format!("node {name} does not vote, since {}", facts.log_fault?);
-        Some(admin::view::Trouble { what, since: None })
+        Some(manage::view::Trouble { what, since: None })
     };
     live.filter_map(trouble).collect()
 }

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use admin::view::Verified;
 use bytes::Bytes;
+use manage::view::Verified;
 use model::limits::URL_BYTES_MAX;
 use model::{Host, Invalid, NodeName, Path, Scope, Url};
 use serve::World;

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use admin::view::WarmRequest;
 use bytes::Bytes;
 use flow::Light;
+use manage::view::WarmRequest;
 use model::{CacheKey, DistributionName, NodeName, Region, Tier, Url};
 use serve::{Scheme, Sight, Warmed, World};
 use telemetry::OriginReading;
@@ -79,7 +79,7 @@ impl Observer {
         &self,
         links: &Links,
         request: WarmRequest,
-    ) -> Result<admin::view::Warmed, String> {
+    ) -> Result<manage::view::Warmed, String> {
         let WarmRequest { url, region } = request;
         // In the form that edges of earlier versions read too.
         let url = Url::parse(&url).map_err(|invalid| invalid.to_string())?.to_string();
@@ -91,9 +91,9 @@ impl Observer {
         Ok(match told {
             Some(Told::Warmed { status, bytes, was_cached, problem, try_again }) => {
                 let problem = Some(problem).filter(|problem| !problem.is_empty());
-                admin::view::Warmed { status, bytes, was_cached, problem, try_again }
+                manage::view::Warmed { status, bytes, was_cached, problem, try_again }
             }
-            Some(Told::Report(_) | Told::Took(_)) | None => admin::view::Warmed {
+            Some(Told::Report(_) | Told::Took(_)) | None => manage::view::Warmed {
                 status: 504,
                 bytes: 0,
                 was_cached: false,

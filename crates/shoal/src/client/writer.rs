@@ -9,14 +9,14 @@
 use std::time::Duration;
 
 use admin::Problem;
-use admin::view::Receipt;
 use bytes::Bytes;
 use http::Method;
 use local::client::Answer;
-use local::output;
+use manage::view::Receipt;
 use model::limits::IDEMPOTENCY_KEY_CHARS_MAX;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use terminal::output;
 
 use super::unfinished::{Stage, Unfinished};
 use super::{Admin, NoAnswer, Refused, fact};

@@ -5,14 +5,14 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use admin::view::{AdviceReport, Advised, Distributions, DistributionsRequest};
 use advice::Change;
 use anyhow::{bail, ensure};
 use bytes::Bytes;
 use http::Method;
-use local::output::{BOLD, DIM, GOOD, paint};
+use manage::view::{AdviceReport, Advised, Distributions, DistributionsRequest};
 use model::Distribution;
 use serde_json::json;
+use terminal::output::{BOLD, DIM, GOOD, paint};
 
 use crate::client::{self, Globals, Identity, Retry};
 use crate::command::explain;

@@ -18,13 +18,13 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::{Change, DistributionsRequest};
 use anyhow::Context;
 use http::Method;
-use local::output::{DIM, paint};
+use manage::view::{Change, DistributionsRequest};
 use model::{Definitions, Distribution, DistributionName};
 use serde::Serialize;
 use serde_json::json;
+use terminal::output::{DIM, paint};
 
 use super::warnings::{self, Strict};
 use crate::client::{self, Globals, Identity, Retry, Unfinished, Writer};

@@ -5,15 +5,15 @@ use std::fmt::{self, Display};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::{
-    Cache, CacheDisk, CacheHits, CacheUsage, CachedEntries, Caches, Erased, Verified,
-};
 use bytes::Bytes;
 use clap::Subcommand;
 use http::Method;
-use local::output::{self, BAD, BOLD, DIM, GOOD, paint};
+use manage::view::{
+    Cache, CacheDisk, CacheHits, CacheUsage, CachedEntries, Caches, Erased, Verified,
+};
 use model::Url;
 use serde::Serialize;
+use terminal::output::{self, BAD, BOLD, DIM, GOOD, paint};
 
 use crate::client::{Globals, Retry, Stage, Unfinished};
 use crate::command::progress::percent_encoded;

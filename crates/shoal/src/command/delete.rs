@@ -4,10 +4,10 @@
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::{Certificates, Receipt};
 use bytes::Bytes;
 use clap::Subcommand;
 use http::Method;
+use manage::view::{Certificates, Receipt};
 use model::{CertificateName, CertificateOrigin, DefinitionName, DistributionName};
 
 use crate::client::{Change, Globals, Retry, Written};

@@ -5,12 +5,12 @@ use std::fmt::{self, Display};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::{CachedEntries, CachedEntry, EvictedEntry, Handling};
 use bytes::Bytes;
 use http::Method;
-use local::output::{BAD, BOLD, DIM, GOOD, paint};
+use manage::view::{CachedEntries, CachedEntry, EvictedEntry, Handling};
 use serde::Serialize;
 use serve::HITS_MAX;
+use terminal::output::{BAD, BOLD, DIM, GOOD, paint};
 
 use crate::client::Globals;
 use crate::command::progress::percent_encoded;

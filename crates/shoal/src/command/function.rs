@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::{FunctionRequest, FunctionTrial, FunctionTried};
 use anyhow::{Context, anyhow};
 use clap::Subcommand;
 use http::Method;
-use local::output::{self, BAD, DIM, paint};
+use manage::view::{FunctionRequest, FunctionTrial, FunctionTried};
 use model::DefinitionName;
 use serde_json::{Value, json};
+use terminal::output::{self, BAD, DIM, paint};
 
 use crate::client::{Change, Globals, Retry};
 use node::trial;

@@ -4,14 +4,14 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::{CertificateReceipt, CertificateRequest, CertificateStatus, Certificates};
 use anyhow::{Context, anyhow};
 use bytes::Bytes;
 use clap::Subcommand;
 use gateway::Certificate;
 use http::Method;
-use local::output;
+use manage::view::{CertificateReceipt, CertificateRequest, CertificateStatus, Certificates};
 use model::CertificateName;
+use terminal::output;
 
 use crate::client::{Change, Globals, Identity, Refused, Retry, Writer, Written};
 use crate::command::when;

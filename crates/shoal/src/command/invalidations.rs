@@ -4,10 +4,10 @@
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::{Invalidations, Listed, Receipt};
 use anyhow::bail;
 use bytes::Bytes;
 use http::{Method, StatusCode};
+use manage::view::{Invalidations, Listed, Receipt};
 use model::Level;
 
 use crate::client::{Admin, Globals};
@@ -15,8 +15,8 @@ use crate::command::patience::{Wait, patience};
 use crate::command::progress::{self, percent_encoded};
 use crate::command::{receipt, when};
 use local::client::Answer;
-use local::output::{self, BAD, DIM, GOOD, paint};
 use node::host::Machine;
+use terminal::output::{self, BAD, DIM, GOOD, paint};
 
 /// The additional time for the answer to arrive, after the longest time that the node may wait.
 const GRACE: Duration = Duration::from_secs(5);

@@ -4,15 +4,15 @@ use std::net::{IpAddr, SocketAddr};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::{Distributions, Invite, InviteRequest};
 use anyhow::ensure;
 use bytes::Bytes;
 use clap::builder::RangedU64ValueParser;
 use http::Method;
+use manage::view::{Distributions, Invite, InviteRequest};
 use model::{Distribution, NodeName, Region, Tiers};
 
 use crate::client::{Change, Globals, Retry};
-use local::output;
+use terminal::output;
 
 const DEADLINE: Duration = Duration::from_secs(30);
 

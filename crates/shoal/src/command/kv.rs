@@ -7,11 +7,11 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::{StoreContent, StoreRequest, Stores};
 use anyhow::bail;
 use bytes::Bytes;
 use clap::Subcommand;
 use http::Method;
+use manage::view::{StoreContent, StoreRequest, Stores};
 use model::DefinitionName;
 use serde_json::Value;
 
@@ -101,7 +101,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         }
         What::Get { store: None, .. } => {
             let stores: Stores = read("/v1/stores", globals).await?;
-            let line = |one: &admin::view::StoreStatus| {
+            let line = |one: &manage::view::StoreStatus| {
                 format!("{}: {} keys, {} bytes\n", one.name, one.keys, one.bytes)
             };
             globals.show(&stores, || stores.stores.iter().map(line).collect::<String>())?;

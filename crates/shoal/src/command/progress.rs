@@ -7,13 +7,13 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use admin::view::Receipt;
 use bytes::Bytes;
 use http::Method;
+use manage::view::Receipt;
 use tokio::time::{Instant, sleep};
 
 use crate::client::Admin;
-use local::output;
+use terminal::output;
 
 /// Purges that are faster than this show no progress.
 const FIRST: Duration = Duration::from_millis(300);

@@ -9,8 +9,8 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use admin::Problem;
-use admin::view::{Answer, InvalidationRequest, Receipt};
 use anyhow::bail;
+use manage::view::{Answer, InvalidationRequest, Receipt};
 use model::limits::SCOPES_MAX;
 use model::{DistributionName, Effect, Host, Level, Tag};
 use serde_json::json;
@@ -18,8 +18,8 @@ use serde_json::json;
 use crate::client::{Globals, Stage, Unfinished, fact};
 use crate::command::patience::{Wait, patience};
 use crate::command::{progress, receipt};
-use local::output::{self, BAD, paint};
 use node::host::Machine;
+use terminal::output::{self, BAD, paint};
 
 use delivery::Delivered;
 use items::Item;

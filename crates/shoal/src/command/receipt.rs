@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use admin::view::{Plan, Receipt, Removed, Summary};
+use manage::view::{Plan, Receipt, Removed, Summary};
 use model::{Effect, Level};
 
 use crate::command::when;
-use local::output::{BAD, BOLD, DIM, GOOD, paint};
 use node::host::Machine;
+use terminal::output::{BAD, BOLD, DIM, GOOD, paint};
 
 /// The maximum width of a line of nodes.
 const WIDTH: usize = 100;
@@ -192,7 +192,7 @@ pub(crate) fn size(bytes: u64) -> String {
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use admin::view::{Applied, CopiesOfNode};
+    use manage::view::{Applied, CopiesOfNode};
 
     use super::*;
 

@@ -3,9 +3,9 @@
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::Reloaded;
 use bytes::Bytes;
 use http::Method;
+use manage::view::Reloaded;
 
 use crate::client::Globals;
 

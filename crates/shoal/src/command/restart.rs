@@ -3,13 +3,13 @@
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::Process;
 use anyhow::bail;
 use bytes::Bytes;
 use http::Method;
 use local::client::NotConnected;
-use local::output::{self, BAD, paint};
+use manage::view::Process;
 use serde_json::json;
+use terminal::output::{self, BAD, paint};
 use tokio::time::{Instant, sleep};
 
 use crate::client::{Admin, Globals};

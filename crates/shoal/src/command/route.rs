@@ -5,11 +5,11 @@ use std::net::IpAddr;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::{RankedEdge, Route};
 use bytes::Bytes;
 use http::Method;
-use local::output::{BOLD, DIM, GOOD, paint};
+use manage::view::{RankedEdge, Route};
 use model::DistributionName;
+use terminal::output::{BOLD, DIM, GOOD, paint};
 
 use crate::client::Globals;
 

@@ -5,15 +5,15 @@ mod origins;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::{Canary, NodeRole, NodeStatus, Origins, Served, ServedByTier, Status, Traffic};
 use bytes::Bytes;
 use http::Method;
+use manage::view::{Canary, NodeRole, NodeStatus, Origins, Served, ServedByTier, Status, Traffic};
 
 use crate::client::Globals;
 use crate::command::receipt::count;
 use crate::command::{cache, top, when};
-use local::output::{self, BAD, BOLD, DIM, GOOD, paint};
 use node::host::Machine;
+use terminal::output::{self, BAD, BOLD, DIM, GOOD, paint};
 
 const DEADLINE: Duration = Duration::from_secs(10);
 /// The maximum width of a line.
@@ -228,7 +228,7 @@ fn nines(Canary { samples, violations }: Canary) -> String {
 
 #[cfg(test)]
 mod tests {
-    use admin::view::LogStatus;
+    use manage::view::LogStatus;
 
     use super::*;
     use crate::command::receipt::tests::plain;

@@ -4,10 +4,10 @@ use std::fmt::{self, Display};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::{EndedRequest, Requests};
 use bytes::Bytes;
 use http::Method;
-use local::output::{self, BAD, DIM, GOOD, paint};
+use manage::view::{EndedRequest, Requests};
+use terminal::output::{self, BAD, DIM, GOOD, paint};
 
 use crate::client::Globals;
 use crate::command::progress::percent_encoded;

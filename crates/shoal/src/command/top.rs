@@ -5,11 +5,11 @@ use std::io::IsTerminal;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::{SettingChange, Traffic, Trouble, Volume};
 use bytes::Bytes;
 use http::Method;
-use local::output::{self, BAD, BOLD, DIM, GOOD, paint};
+use manage::view::{SettingChange, Traffic, Trouble, Volume};
 use model::traffic::Rank;
+use terminal::output::{self, BAD, BOLD, DIM, GOOD, paint};
 use terminal_size::{Height, Width, terminal_size};
 
 use crate::client::Globals;
@@ -225,7 +225,7 @@ fn capital(sentence: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use admin::view::HeavyUrl;
+    use manage::view::HeavyUrl;
 
     use super::*;
     use crate::command::receipt::tests::plain;

@@ -4,10 +4,10 @@ use std::fmt::{self, Display};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::{TraceRequest, Traced, TracedHop};
 use http::Method;
-use local::output::{BAD, BOLD, DIM, paint};
+use manage::view::{TraceRequest, Traced, TracedHop};
 use model::Url;
+use terminal::output::{BAD, BOLD, DIM, paint};
 
 use crate::client::Globals;
 use crate::command::explain;

@@ -9,13 +9,13 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::{WarmRequest, Warmed};
 use anyhow::{Context, bail};
 use futures_util::{StreamExt, stream};
 use http::Method;
-use local::output::{self, BAD, paint};
+use manage::view::{WarmRequest, Warmed};
 use model::{Invalid, Region, Url};
 use serde::Serialize;
+use terminal::output::{self, BAD, paint};
 
 use crate::client::Globals;
 use crate::command::receipt::{count, grouped};

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use admin::view::InvalidationRequest;
 use anyhow::ensure;
 use futures_util::future::join_all;
-use local::output;
+use manage::view::InvalidationRequest;
 use model::Level;
 use serde::{Deserialize, Serialize};
+use terminal::output;
 use tokio::time::{Instant, sleep};
 
 use super::download::{SEGMENT_BYTES, cold_target};

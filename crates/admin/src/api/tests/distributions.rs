@@ -9,7 +9,7 @@ use model::{Distribution, Level};
 use serde_json::{Value, json};
 
 use crate::testing::{Caller, FakeBackend, distribution};
-use crate::view::{DistributionReceipt, Distributions};
+use manage::view::{DistributionReceipt, Distributions};
 
 #[tokio::test]
 async fn what_was_written_is_read() {

@@ -11,7 +11,7 @@ use model::{Effect, Invalidation, Level, LogPosition, Scope, Tag};
 use serde_json::{Value, json};
 
 use crate::testing::{Answer, Caller, FakeBackend};
-use crate::view::{Answer as View, Receipt};
+use manage::view::{Answer as View, Receipt};
 
 const URI: &str = "/v1/invalidations";
 

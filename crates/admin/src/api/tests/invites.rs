@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use crate::testing::{Caller, FakeBackend};
-use crate::view::Invite;
+use manage::view::Invite;
 
 #[tokio::test]
 async fn a_token_is_made_for_the_wanted_node() {

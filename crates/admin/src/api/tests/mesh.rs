@@ -8,7 +8,7 @@ use serde_json::json;
 
 use crate::backend::Readiness;
 use crate::testing::{Caller, FakeBackend, ISSUED_BEFORE};
-use crate::view::Status;
+use manage::view::Status;
 
 #[tokio::test]
 async fn the_status_reads_back_into_the_type_that_wrote_it() {

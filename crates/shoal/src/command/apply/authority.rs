@@ -3,9 +3,9 @@
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 
-use admin::view::{Authority, AuthorityRequest, Change};
 use bytes::Bytes;
 use http::Method;
+use manage::view::{Authority, AuthorityRequest, Change};
 use model::CertificateAuthority;
 use model::distribution::Misfit;
 use serde::{Deserialize, Serialize};

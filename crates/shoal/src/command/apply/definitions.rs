@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use admin::view::Change;
 use bytes::Bytes;
 use http::Method;
+use manage::view::Change;
 use model::{Definition, DefinitionName, Definitions};
 
 use super::DEADLINE;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use admin::view::Status;
 use bytes::Bytes;
 use http::Method;
+use manage::view::Status;
 use model::origin::ShieldChoice;
 use model::{Distribution, Origin};
 

@@ -4,9 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use admin::view::{DistributionNames, Distributions};
 use bytes::Bytes;
 use http::{Method, StatusCode};
+use manage::view::{DistributionNames, Distributions};
 use model::{Distribution, DistributionName};
 
 use super::DEADLINE;

@@ -3,15 +3,15 @@
 use std::process::ExitCode;
 use std::time::Duration;
 
-use admin::view::{CertificateStatus, Certificates};
 use bytes::Bytes;
 use http::Method;
+use manage::view::{CertificateStatus, Certificates};
 
 use crate::client::Globals;
 use crate::command::get::DEADLINE;
 use crate::command::when;
-use local::output::{BAD, DIM, paint};
 use node::host::Machine;
+use terminal::output::{BAD, DIM, paint};
 
 /// Below it, a renewal is shown in minutes.
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);

@@ -62,7 +62,7 @@ fn parse(json: &str) -> anyhow::Result<BTreeMap<String, String>> {
 
 #[cfg(test)]
 mod tests {
-    use admin::view::StoreContent;
+    use manage::view::StoreContent;
 
     use super::*;
 

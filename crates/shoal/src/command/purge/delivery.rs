@@ -7,8 +7,8 @@
 use std::time::Duration;
 
 use admin::Problem;
-use admin::view::{Answer, InvalidationRequest};
 use http::Method;
+use manage::view::{Answer, InvalidationRequest};
 use tokio::time::{Instant, sleep};
 
 use crate::client::{Admin, NoAnswer};

@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use admin::view::{CertificateRequest, Certificates};
 use bytes::Bytes;
 use http::Method;
+use manage::view::{CertificateRequest, Certificates};
 use transport::Localhost;
 
 use super::record::Record;

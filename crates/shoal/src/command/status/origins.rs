@@ -1,7 +1,7 @@
 //! `shoal status origins`: what all nodes together have seen of origins.
 
-use admin::view::{AvoidedBy, OriginStatus, Origins};
-use local::output::{BAD, DIM, paint};
+use manage::view::{AvoidedBy, OriginStatus, Origins};
+use terminal::output::{BAD, DIM, paint};
 
 use crate::command::receipt::{count, grouped};
 
@@ -119,7 +119,7 @@ fn few(names: &[String]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use admin::view::OriginRequests;
+    use manage::view::OriginRequests;
 
     use super::*;
     use crate::command::receipt::tests::plain;

@@ -1,0 +1,4 @@
+//! The management layer.
+
+pub mod diagnosis;
+pub mod view;
