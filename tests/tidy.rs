@@ -6,14 +6,14 @@
 //! never writes: `cargo fmt` and people do.
 
 mod documents;
-mod floors;
+mod layers;
 mod format;
 mod libraries;
 mod links;
 mod manifests;
 mod report;
 mod rooms;
-mod shape;
+mod sizes;
 mod tree;
 mod words;
 mod workspace;

@@ -3,7 +3,7 @@
 //! Floors 0 to 2 decide; what they link is a short list of plain values, never a runtime, not even
 //! in their tests. A shell is a shell around its library, so that library has one home.
 
-use super::floors::{HIGHEST_PURE, floor_of};
+use super::layers::{HIGHEST_PURE, floor_of};
 use super::report::Report;
 use super::workspace::{Crate, For, crates, is_ours, pretend};
 

@@ -3,7 +3,7 @@
 //! Its table of rooms is the table with the columns `crate` and `floor`; a file it lists by a
 //! single word must be one of the crate's. Both READMEs show one and the same picture.
 
-use super::floors::floor_of;
+use super::layers::floor_of;
 use super::report::Report;
 use super::tree::{self, File, numbered};
 use super::workspace::crates;

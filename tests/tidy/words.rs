@@ -3,7 +3,7 @@
 //! Tables of words, each with what to do instead. The words are put together from halves, so that
 //! this file keeps its own rules.
 
-use super::floors::{HIGHEST_PURE, TOP, crate_of, floor_of};
+use super::layers::{HIGHEST_PURE, TOP, crate_of, floor_of};
 use super::report::Report;
 use super::tree::{File, files, numbered, sources};
 
