@@ -13,10 +13,10 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use http::Method;
 use local::client::{self, Call};
-use local::output::line;
 use local::{LocalMesh, Spec};
 use model::Distribution;
 use model::limits::DISTRIBUTIONS_MAX;
+use terminal::output::line;
 use tokio::process::Command;
 use tokio::time::Instant;
 

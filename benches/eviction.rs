@@ -11,9 +11,9 @@ mod zipf;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use local::output::line;
 use model::CacheKey;
 use storage::{Memory, Weigh};
+use terminal::output::line;
 
 use zipf::zipf;
 

@@ -18,8 +18,8 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use local::client::{self, Call};
 use local::cost::resident;
-use local::output::line;
 use local::{LocalMesh, Spec};
+use terminal::output::line;
 use tokio::net::TcpListener;
 
 use objects::{Mix, fill, origin, put};

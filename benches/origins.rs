@@ -13,7 +13,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use http::{Method, StatusCode};
 use local::client::{self, Call};
-use local::output::line;
+use terminal::output::line;
 
 use local::{LocalMesh, Manner, Origin, Spec};
 use serde_json::{Value, json};

@@ -20,8 +20,8 @@ use anyhow::{Context, Result};
 use futures_util::future::try_join_all;
 use local::client::{self, Call};
 use local::cost::resident;
-use local::output::line;
 use local::{LocalMesh, Spec};
+use terminal::output::line;
 use tokio::time::sleep;
 
 use objects::{Mix, ask, fill, origin, put};

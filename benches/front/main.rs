@@ -14,7 +14,7 @@ mod servers;
 mod viewers;
 
 use anyhow::Result;
-use local::output::line;
+use terminal::output::line;
 
 use servers::{Server, Servers};
 use viewers::Viewers;

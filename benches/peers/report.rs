@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use anyhow::Result;
-use local::output::{BAD, BOLD, DIM, GOOD, line, paint};
+use terminal::output::{BAD, BOLD, DIM, GOOD, line, paint};
 
 use crate::pauses::Pauses;
 use crate::programs;

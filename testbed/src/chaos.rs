@@ -16,7 +16,7 @@ mod verdict;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use local::output;
+use terminal::output;
 
 pub(crate) use judge::{Offence, Violation};
 pub(crate) use run::{Manner, Outcome, run};

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
-use local::output;
 use serde_json::json;
+use terminal::output;
 
 use crate::command::{chaos, compose, down, exec, fault, launch, load, logs, report, status, up};
 

@@ -76,7 +76,7 @@ pub(crate) async fn run(orders: Orders<'_>) -> anyhow::Result<()> {
     };
     let listener = UnixListener::bind(daemon.scene.state.join("control"))?;
     progress("ready");
-    let mut stop = std::pin::pin!(local::signals::stop()?);
+    let mut stop = std::pin::pin!(terminal::signals::stop()?);
     loop {
         tokio::select! {
             biased;

@@ -18,8 +18,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use local::output;
 use serde::{Deserialize, Serialize};
+use terminal::output;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, interval};
 

@@ -7,9 +7,9 @@ mod traffic;
 
 use std::time::Duration;
 
-use local::output;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use terminal::output;
 use tokio::time::{Instant, sleep_until};
 
 use crate::control::Control;

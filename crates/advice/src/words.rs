@@ -128,9 +128,5 @@ fn listed(names: &[String]) -> String {
 }
 
 fn span(time: Duration) -> String {
-    match time.as_secs() {
-        seconds @ ..120 => format!("{seconds} s"),
-        seconds @ ..7_200 => format!("{} min", seconds / 60),
-        seconds => format!("{} h", seconds / 3_600),
-    }
+    model::duration::format(time, [120, 120, u64::MAX])
 }

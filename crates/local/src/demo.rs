@@ -13,9 +13,10 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::Context;
+use terminal::output::{self, BOLD, DIM, paint};
+use terminal::signals;
 
-use crate::output::{self, BOLD, DIM, paint};
-use crate::{LocalMesh, Origin, Spec, signals};
+use crate::{LocalMesh, Origin, Spec};
 use stage::Stage;
 
 /// Start seven nodes on this machine, and show them at work.

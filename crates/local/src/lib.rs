@@ -1,12 +1,9 @@
 //! A mesh on this machine for tests and the demo: real node processes, an origin that names the
 //! version of its content, a network with faults, and viewers that check every response.
 //!
-//! The tests of the program, its benches and the testbed use it. All commands share its [`client`]
-//! and [`output`].
+//! The tests of the program, its benches and the testbed use it.
 
 pub mod client;
-pub mod output;
-pub mod signals;
 mod mesh;
 mod process;
 mod ports;

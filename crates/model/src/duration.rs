@@ -1,4 +1,4 @@
-//! Durations as people type them: `500ms`, `1m30s`, `1.5h`, `2 days`, `1w`, or plain seconds.
+//! Durations as people type and read them: `500ms`, `1m30s`, `1.5h`, `2 days`, `1w`, or plain seconds.
 
 use std::time::Duration;
 
@@ -34,6 +34,27 @@ pub fn seconds(given: &str) -> Result<u64, Invalid> {
     match parsed.subsec_millis() {
         0 => Ok(parsed.as_secs()),
         _ => Err(Invalid::new("duration", given, "whole seconds")),
+    }
+}
+
+/// Formats `time` in one unit, rounded down: `90 s`, `5 min`, `3 h` or `2 days`. `limits` has the
+/// numbers of seconds, minutes and hours from which the next unit is used.
+pub fn format(time: Duration, limits: [u64; 3]) -> String {
+    let seconds = time.as_secs();
+    let units = [(seconds, "s"), (seconds / 60, "min"), (seconds / 3_600, "h")];
+    let fitting = units.into_iter().zip(limits).find(|((count, _), limit)| count < limit);
+    let (count, unit) = fitting.map_or((seconds / 86_400, "days"), |(found, _)| found);
+    format!("{count} {unit}")
+}
+
+/// Formats `time` in two units, for logs: `3h 5m`, `4m 12s` or `9s`.
+pub fn format_compact(time: Duration) -> String {
+    let seconds = time.as_secs();
+    match (seconds / 3_600, seconds / 60 % 60, seconds % 60) {
+        (0, 0, 0) => "less than 1s".to_owned(),
+        (0, 0, seconds) => format!("{seconds}s"),
+        (0, minutes, seconds) => format!("{minutes}m {seconds}s"),
+        (hours, minutes, _) => format!("{hours}h {minutes}m"),
     }
 }
 
@@ -92,6 +113,15 @@ mod tests {
         ] {
             assert_eq!(parse(given), Ok(Duration::from_millis(millis)), "{given}");
         }
+    }
+
+    #[test]
+    fn format_changes_unit_at_each_limit() {
+        let shown = [119, 120, 7_199, 7_200, 172_799, 172_800]
+            .map(|seconds| format(Duration::from_secs(seconds), [120, 120, 48]));
+        assert_eq!(shown, ["119 s", "2 min", "119 min", "2 h", "47 h", "2 days"]);
+        let shown = [0, 9, 252, 11_100].map(|seconds| format_compact(Duration::from_secs(seconds)));
+        assert_eq!(shown, ["less than 1s", "9s", "4m 12s", "3h 5m"]);
     }
 
     #[test]

@@ -14,7 +14,8 @@ use crate::command::{
     get, import, invalidations, invite, kv, man, purge, recover, reload, renew, restart, route,
     run_node, serve, sign, status, tail, top, trace, warm,
 };
-use local::{demo, output};
+use local::demo;
+use terminal::output;
 
 /// A CDN that you run yourself: a mesh of equal nodes with three cache tiers.
 #[derive(Parser)]
@@ -65,7 +66,7 @@ enum Command {
 }
 
 /// The definition of the command line.
-pub(crate) fn definition() -> clap::Command {
+fn definition() -> clap::Command {
     help::arranged(case::ignored(Arguments::command()))
 }
 
@@ -126,13 +127,21 @@ fn parse() -> Result<Arguments, ExitCode> {
 }
 
 async fn run(command: Command, globals: &Globals) -> anyhow::Result<ExitCode> {
-    match command {
-        Command::Demo(arguments) => demo::run(arguments).await,
+    let done = match command {
+        // These choose their exit code.
+        Command::Demo(arguments) => return demo::run(arguments).await,
+        Command::Restart(arguments) => return restart::run(arguments, globals).await,
+        Command::Function(arguments) => return function::run(arguments, globals).await,
+        Command::Purge(arguments) => return purge::run(arguments, globals).await,
+        Command::Invalidations(arguments) => return invalidations::run(arguments, globals).await,
+        Command::Trace(arguments) => return trace::run(arguments, globals).await,
+        Command::Warm(arguments) => return warm::run(arguments, globals).await,
+        Command::Cache(arguments) => return cache::run(arguments, globals).await,
+        Command::Route(arguments) => return route::run(arguments, globals).await,
         Command::Serve(arguments) => serve::run(arguments, globals).await,
         Command::Invite(arguments) => invite::run(arguments, globals).await,
         Command::Node(arguments) => run_node::run(*arguments, globals).await,
         Command::Reload(reload::Arguments {}) => reload::run(globals).await,
-        Command::Restart(arguments) => restart::run(arguments, globals).await,
         Command::Ca(arguments) => ca::run(&arguments, globals).await,
         Command::Recover(arguments) => recover::run(arguments, globals).await,
         Command::Apply(arguments) => apply::run(arguments, globals).await,
@@ -140,27 +149,21 @@ async fn run(command: Command, globals: &Globals) -> anyhow::Result<ExitCode> {
         Command::Renew(arguments) => renew::run(arguments, globals).await,
         Command::Get(arguments) => get::run(arguments, globals).await,
         Command::Delete(arguments) => delete::run(arguments, globals).await,
-        Command::Function(arguments) => function::run(arguments, globals).await,
         Command::Kv(arguments) => kv::run(arguments, globals).await,
-        Command::Purge(arguments) => purge::run(arguments, globals).await,
-        Command::Invalidations(arguments) => invalidations::run(arguments, globals).await,
         Command::Status(arguments) => status::run(arguments, globals).await,
         Command::Top(arguments) => top::run(arguments, globals).await,
         Command::Tail(arguments) => tail::run(arguments, globals).await,
-        Command::Trace(arguments) => trace::run(arguments, globals).await,
-        Command::Warm(arguments) => warm::run(arguments, globals).await,
         Command::Sign(arguments) => sign::run(&arguments, globals),
         Command::Decrypt(arguments) => decrypt::run(&arguments, globals),
-        Command::Cache(arguments) => cache::run(arguments, globals).await,
         Command::Explain(arguments) => explain::run(arguments, globals).await,
         Command::Advise(arguments) => advise::run(arguments, globals).await,
-        Command::Route(arguments) => route::run(arguments, globals).await,
         Command::Drain(arguments) => drain::run(arguments, globals).await,
         Command::Undrain(arguments) => drain::undrain(arguments, globals).await,
         Command::Announce(arguments) => announce::run(arguments).await,
-        Command::Completions(arguments) => completions::run(&arguments),
-        Command::Man(arguments) => man::run(&arguments, globals),
-    }
+        Command::Completions(arguments) => completions::run(&arguments, definition()),
+        Command::Man(arguments) => man::run(&arguments, definition(), globals),
+    };
+    done.map(|()| ExitCode::SUCCESS)
 }
 
 #[cfg(test)]

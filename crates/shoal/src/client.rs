@@ -17,10 +17,10 @@ use bytes::Bytes;
 use futures_util::TryFutureExt;
 use http::Method;
 use local::client::{Answer, Call, NotConnected, send_over};
-use local::output;
 use model::Url;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use terminal::output;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
@@ -194,6 +194,15 @@ impl Admin {
             true => Ok(answer),
             false => Err(self.refused(&answer).into()),
         }
+    }
+
+    /// Reads the JSON at `target`.
+    pub(crate) async fn get<T: DeserializeOwned>(
+        &self,
+        target: &str,
+        deadline: Duration,
+    ) -> anyhow::Result<T> {
+        Ok(self.read(&self.expect(Method::GET, target, Bytes::new(), deadline).await?)?)
     }
 
     /// Reads the JSON in an answer.

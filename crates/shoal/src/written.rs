@@ -61,7 +61,7 @@ impl Mistake {
     fn of_syntax(text: &str, error: &toml::de::Error) -> Mistake {
         let mistake = Mistake::of(text, String::new(), error);
         let line = mistake.place.as_ref().map_or("", Place::content);
-        match words::syntax_cause(text, line, error.message()) {
+        match text::syntax_cause(text, line, error.message()) {
             Some(cause) => Mistake { problem: cause.to_owned(), ..mistake },
             None => mistake,
         }

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use clap::builder::PossibleValuesParser;
 use local::look;
-use local::output;
 use model::NodeName;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use serde::{Deserialize, Serialize};
+use terminal::output;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::sync::CancellationToken;

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use local::output::{self, BAD, BOLD, GOOD, paint};
 use model::duration;
+use terminal::output::{self, BAD, BOLD, GOOD, paint};
 
 use crate::chaos::{self, Ground, Growth, Manner, Outcome, Schedule};
 use crate::cli::Context;

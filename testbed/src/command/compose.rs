@@ -11,9 +11,9 @@ use std::process::ExitCode;
 
 use anyhow::ensure;
 use local::Spec;
-use local::output;
 use model::Tier;
 use serde_json::json;
+use terminal::output;
 
 use crate::cli::Context;
 use crate::topology::Topology;

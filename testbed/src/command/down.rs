@@ -4,9 +4,9 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use local::output;
 use rustix::process::Signal;
 use serde_json::json;
+use terminal::output;
 use tokio::time::{Instant, sleep};
 
 use crate::cli::Context;

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use anyhow::ensure;
 use clap::value_parser;
-use local::output;
 use model::duration;
+use terminal::output;
 
 use crate::cli::Context;
 use crate::launch::{self, Settings};

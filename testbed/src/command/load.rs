@@ -3,9 +3,9 @@
 use std::process::ExitCode;
 use std::time::Duration;
 
-use local::output::{self, BAD, BOLD, paint};
 use model::duration;
 use serde_json::{Value, json};
+use terminal::output::{self, BAD, BOLD, paint};
 
 use crate::cli::Context;
 use crate::control::{Ask, Control};

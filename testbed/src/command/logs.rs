@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use local::output;
+use terminal::output;
 
 use crate::cli::Context;
 use crate::scene::Scene;

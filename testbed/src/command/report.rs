@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use anyhow::{Context as _, bail};
 use clap::ValueEnum;
-use local::output;
 use model::duration;
 use serde_json::json;
+use terminal::output;
 
 use crate::cli::Context;
 use crate::launch::{self, Settings};

@@ -6,8 +6,8 @@ use std::process::{ExitCode, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
-use local::output::{self, BOLD, DIM, paint};
 use serde_json::json;
+use terminal::output::{self, BOLD, DIM, paint};
 use tokio::process::Command;
 use tokio::time::{Instant, sleep};
 

@@ -9,9 +9,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use local::client::{self, Call};
-use local::output;
 use model::Level;
 use serde::{Deserialize, Serialize};
+use terminal::output;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;

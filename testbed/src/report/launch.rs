@@ -1,6 +1,6 @@
 //! The tables of a launch day, for the report and for the terminal.
 
-use local::output::{BOLD, paint};
+use terminal::output::{BOLD, paint};
 
 use super::table::Table;
 use crate::launch::{Figures, Outcome, Run, Settings};

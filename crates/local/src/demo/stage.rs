@@ -5,9 +5,9 @@ use std::future::Future;
 use std::time::Instant;
 
 use serde_json::json;
+use terminal::output::{self, BAD, BOLD, DIM, GOOD, paint};
 
 use crate::mesh::now;
-use crate::output::{self, BAD, BOLD, DIM, GOOD, paint};
 
 /// Prints the steps.
 pub(super) struct Stage {

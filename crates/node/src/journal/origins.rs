@@ -7,7 +7,6 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use control::State;
@@ -201,7 +200,7 @@ impl Origins {
                 ),
                 Some(Change::Works { requests, failed, lasted }) => tracing::info!(
                     %distribution, %origin, failed, requests,
-                    "an origin works again after {}", in_words(lasted)
+                    "an origin works again after {}", model::duration::format_compact(lasted)
                 ),
                 None => {}
             }
@@ -231,16 +230,5 @@ impl Record {
 
     fn seen(&self) -> MutexGuard<'_, Seen> {
         self.seen.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-/// `3h 5m`, `4m 12s` or `9s`.
-fn in_words(time: Duration) -> String {
-    let seconds = time.as_secs();
-    match (seconds / 3_600, seconds / 60 % 60, seconds % 60) {
-        (0, 0, 0) => "less than 1s".to_owned(),
-        (0, 0, seconds) => format!("{seconds}s"),
-        (0, minutes, seconds) => format!("{minutes}m {seconds}s"),
-        (hours, minutes, _) => format!("{hours}h {minutes}m"),
     }
 }

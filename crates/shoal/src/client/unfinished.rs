@@ -3,8 +3,8 @@
 use std::fmt;
 use std::process::ExitCode;
 
-use local::output::{self, BAD, paint};
 use serde_json::{Map, Value};
+use terminal::output::{self, BAD, paint};
 
 /// A command that can neither report success nor that nothing changed.
 #[derive(Debug)]

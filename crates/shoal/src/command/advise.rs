@@ -1,23 +1,21 @@
 //! `shoal advise`: which settings would let the caches answer more requests, and by how much.
 
 use std::fmt::{self, Display};
-use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
 use advice::Change;
 use anyhow::{bail, ensure};
-use bytes::Bytes;
 use http::Method;
 use manage::view::{AdviceReport, Advised, Distributions, DistributionsRequest};
 use model::Distribution;
 use serde_json::json;
 use terminal::output::{BOLD, DIM, GOOD, paint};
+use terminal::units::grouped;
 
 use crate::client::{self, Globals, Identity, Retry};
 use crate::command::explain;
 use crate::command::get::changed_lines;
-use crate::command::receipt::grouped;
 
 const DEADLINE: Duration = Duration::from_secs(30);
 
@@ -37,24 +35,21 @@ pub(crate) struct Arguments {
 }
 
 /// Runs the command.
-pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     let is_key_unused = arguments.apply.is_empty() && arguments.retry.idempotency_key.is_some();
     ensure!(!is_key_unused, "--idempotency-key has no effect without --apply");
     let admin = &globals.admin;
-    let answer = admin.expect(Method::GET, "/v1/advice", Bytes::new(), DEADLINE).await?;
-    let report: AdviceReport = admin.read(&answer)?;
+    let report: AdviceReport = admin.get("/v1/advice", DEADLINE).await?;
     let target = match arguments.apply.is_empty() {
         true => "/v1/distributions",
         // What is written must be whole.
         false => "/v1/distributions?secrets=true",
     };
-    let answer = admin.expect(Method::GET, target, Bytes::new(), DEADLINE).await?;
-    let Distributions { distributions } = admin.read(&answer)?;
+    let Distributions { distributions } = admin.get(target, DEADLINE).await?;
     if !arguments.apply.is_empty() {
         return follow(&arguments, &report, distributions, globals).await;
     }
-    globals.show(&report, || Shown { report: &report, present: &distributions })?;
-    Ok(ExitCode::SUCCESS)
+    globals.show(&report, || Shown { report: &report, present: &distributions })
 }
 
 /// Applies the advice with these numbers as one change of the mesh.
@@ -63,13 +58,12 @@ async fn follow(
     report: &AdviceReport,
     known: Vec<Arc<Distribution>>,
     globals: &Globals,
-) -> anyhow::Result<ExitCode> {
+) -> anyhow::Result<()> {
     // Once advice is followed, the same number stands for the next one.
     let identity = Identity::of(&("advise", numbers))?;
     let mut writer = retry.writer(&globals.admin);
     if let Some(earlier) = writer.earlier(identity).await? {
-        globals.show(&json!({ "changes": {}, "receipt": earlier.answer }), || "")?;
-        return Ok(ExitCode::SUCCESS);
+        return globals.show(&json!({ "changes": {}, "receipt": earlier.answer }), || "");
     }
     let mut changed = known.clone();
     for number in numbers {
@@ -105,7 +99,7 @@ async fn follow(
         true => globals.show(&json!({ "changes": {}, "receipt": written.answer }), || "")?,
         false => globals.show(&written.answer, || Applied(&lines))?,
     }
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }
 
 struct Shown<'a> {

@@ -6,7 +6,6 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
@@ -45,7 +44,7 @@ pub(crate) struct Arguments {
 }
 
 /// Runs the command.
-pub(crate) async fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(arguments: Arguments) -> anyhow::Result<()> {
     let flags =
         run_node::Arguments { config: Some(arguments.config), ..run_node::Arguments::default() };
     let config = Config::load(flags)?;
@@ -58,7 +57,7 @@ pub(crate) async fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
     let devices = Devices { ordinary, last, addresses: config.announced };
     tokio::select! {
         biased;
-        () = stop => Ok(ExitCode::SUCCESS),
+        () = stop => Ok(()),
         error = keep(devices, door(config.http), admin) => bail!(error),
     }
 }

@@ -15,7 +15,6 @@ mod mistakes;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -56,7 +55,7 @@ pub(crate) struct Arguments {
 }
 
 /// Runs the command.
-pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     let site = Site::read(&arguments.file)?;
     let definitions = site.definitions();
     let identity = Identity::of(&(&site.distribution, &definitions))?;
@@ -102,16 +101,11 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         let change = change.map_err(|error| writer.failed(error))?;
         report.authority = Some((request.authority.directory, change));
     }
-    globals.show(&report, || &report)?;
-    Ok(ExitCode::SUCCESS)
+    globals.show(&report, || &report)
 }
 
 /// Prints the result of `--check`.
-fn checked(
-    sites: &[Distribution],
-    warnings: &[String],
-    globals: &Globals,
-) -> anyhow::Result<ExitCode> {
+fn checked(sites: &[Distribution], warnings: &[String], globals: &Globals) -> anyhow::Result<()> {
     let names: Vec<&str> = sites.iter().map(|one| one.name.as_str()).collect();
     let mut result = json!({ "good": names });
     let mut found = "no mistakes";
@@ -121,8 +115,7 @@ fn checked(
     if !globals.json {
         warnings::print(warnings);
     }
-    globals.show(&result, || format!("{found} found in {}\n", names.join(", ")))?;
-    Ok(ExitCode::SUCCESS)
+    globals.show(&result, || format!("{found} found in {}\n", names.join(", ")))
 }
 
 /// Sends the distributions and definitions. Returns whether an earlier run has written them.

@@ -1,7 +1,6 @@
 //! `shoal ca`: creates the certificate authority of a mesh, and certificates for its nodes.
 
 use std::path::PathBuf;
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
@@ -13,9 +12,9 @@ use transport::{Authority, JoinRequest, JoinResponse, JoinSecret, Validity};
 use wire::hello::Mesh;
 
 use crate::client::Globals;
-use local::output;
 use node::enrol;
 use node::host::Machine;
+use terminal::output;
 
 /// Create the mesh's certificate authority, and certificates for its nodes.
 #[derive(clap::Args)]
@@ -88,7 +87,7 @@ fn lasting(days: u32) -> Duration {
 }
 
 /// Runs the command.
-pub(crate) async fn run(arguments: &Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(arguments: &Arguments, globals: &Globals) -> anyhow::Result<()> {
     let now = Machine.wall();
     match &arguments.action {
         Action::Init { dir, mesh } => {
@@ -127,7 +126,7 @@ pub(crate) async fn run(arguments: &Arguments, globals: &Globals) -> anyhow::Res
             globals.show(&json!({ "pem": pem }), || &pem)?;
         }
     }
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }
 
 /// Asks the addresses of `seed` until one is a member of a mesh.

@@ -14,10 +14,11 @@ use manage::view::{
 use model::Url;
 use serde::Serialize;
 use terminal::output::{self, BAD, BOLD, DIM, GOOD, paint};
+use terminal::table::{Fit, Right, Table};
+use terminal::units::{count, grouped, size};
 
 use crate::client::{Globals, Retry, Stage, Unfinished};
 use crate::command::progress::percent_encoded;
-use crate::command::receipt::{count, grouped, size};
 use crate::command::{explain, purge};
 
 /// Disks may have to be read.
@@ -67,9 +68,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
 }
 
 async fn stat(globals: &Globals) -> anyhow::Result<ExitCode> {
-    let admin = &globals.admin;
-    let answer = admin.expect(Method::GET, "/v1/caches", Bytes::new(), DEADLINE).await?;
-    let caches: Caches = admin.read(&answer)?;
+    let caches: Caches = globals.admin.get("/v1/caches", DEADLINE).await?;
     globals.show(&caches, || Stat(&caches))?;
     let fails = |node: &Cache| node.disks.iter().any(|disk| disk.problem.is_some());
     Ok(if caches.nodes.iter().any(fails) { ExitCode::FAILURE } else { ExitCode::SUCCESS })
@@ -77,8 +76,7 @@ async fn stat(globals: &Globals) -> anyhow::Result<ExitCode> {
 
 /// The disks that fail, a line each; nothing unless the nodes tell it at once.
 pub(super) async fn failing_disks(globals: &Globals) -> String {
-    let answer = globals.admin.expect(Method::GET, "/v1/caches", Bytes::new(), GLANCE).await;
-    let caches = answer.and_then(|answer| Ok(globals.admin.read::<Caches>(&answer)?));
+    let caches = globals.admin.get::<Caches>("/v1/caches", GLANCE).await;
     let mut text = String::new();
     for Cache { node, disks, .. } in caches.map(|caches| caches.nodes).unwrap_or_default() {
         for CacheDisk { directory, problem, .. } in disks {
@@ -197,7 +195,9 @@ impl Display for Listed<'_> {
         let mut urls: Vec<(&str, u64)> = whole.map(|one| (one.url.as_str(), one.bytes)).collect();
         urls.sort_unstable();
         urls.dedup();
-        urls.iter().try_for_each(|(url, bytes)| writeln!(f, "{:>10}  {url}", size(*bytes)))?;
+        let mut table = Table::without_headings([Right(10), Fit]);
+        urls.iter().for_each(|&(url, bytes)| table.row([size(bytes), url.into()]));
+        table.fmt(f)?;
         explain::write_gaps(f, self.0)
     }
 }

@@ -1,7 +1,6 @@
 //! `shoal completions`: generates a completion script from the definition of the command line.
 
 use std::io::Write;
-use std::process::ExitCode;
 
 use clap_complete::Shell;
 
@@ -15,9 +14,9 @@ pub(crate) struct Arguments {
 }
 
 /// Prints the script.
-pub(crate) fn run(arguments: &Arguments) -> anyhow::Result<ExitCode> {
+pub(crate) fn run(arguments: &Arguments, mut program: clap::Command) -> anyhow::Result<()> {
     let mut script = Vec::new();
-    clap_complete::generate(arguments.shell, &mut crate::cli::definition(), "shoal", &mut script);
+    clap_complete::generate(arguments.shell, &mut program, "shoal", &mut script);
     std::io::stdout().write_all(&script)?;
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }

@@ -2,7 +2,6 @@
 //! encryption.
 
 use std::path::PathBuf;
-use std::process::ExitCode;
 
 use anyhow::{Context, ensure};
 use keys::PrivateKey;
@@ -25,7 +24,7 @@ pub(crate) struct Arguments {
 }
 
 /// Runs the command.
-pub(crate) fn run(arguments: &Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
+pub(crate) fn run(arguments: &Arguments, globals: &Globals) -> anyhow::Result<()> {
     let named = || arguments.private_key.display().to_string();
     let key = text::pem::read(&arguments.private_key)?;
     let key = PrivateKey::read(&key).with_context(named)?;
@@ -34,6 +33,5 @@ pub(crate) fn run(arguments: &Arguments, globals: &Globals) -> anyhow::Result<Ex
     ensure!(!fields.is_empty(), "standard input has no field that is encrypted for this key");
     globals.show(&fields, || {
         fields.iter().map(|(name, text)| format!("{name}: {text}\n")).collect::<String>()
-    })?;
-    Ok(ExitCode::SUCCESS)
+    })
 }

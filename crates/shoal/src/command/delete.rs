@@ -1,10 +1,8 @@
 //! `shoal delete`: deletes a distribution and everything cached for it, a certificate or a key, or
 //! removes a node.
 
-use std::process::ExitCode;
 use std::time::Duration;
 
-use bytes::Bytes;
 use clap::Subcommand;
 use http::Method;
 use manage::view::{Certificates, Receipt};
@@ -81,7 +79,7 @@ enum What {
 }
 
 /// Runs the command.
-pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     let target = match &arguments.what {
         What::Distribution { name } => format!("/v1/distributions/{name}"),
         What::Certificate { name } => format!("/v1/certificates/{name}"),
@@ -119,8 +117,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
             fact + &advice(&done)
         }
         What::Node { name, .. } => format!("node {name} removed from the roster\n"),
-    })?;
-    Ok(ExitCode::SUCCESS)
+    })
 }
 
 /// The receipt of an earlier revocation. The mesh no longer knows which private keys the node could
@@ -129,9 +126,7 @@ async fn with_all_certificates(
     written: &Written,
     globals: &Globals,
 ) -> anyhow::Result<serde_json::Value> {
-    let admin = &globals.admin;
-    let answer = admin.expect(Method::GET, "/v1/certificates", Bytes::new(), DEADLINE).await?;
-    let Certificates { certificates } = admin.read(&answer)?;
+    let Certificates { certificates } = globals.admin.get("/v1/certificates", DEADLINE).await?;
     let names = |origin: CertificateOrigin| {
         let held = certificates.iter().filter(|one| one.issued.is_some());
         held.filter(|one| one.origin == origin.as_str()).map(|one| one.name.clone()).collect()

@@ -1,13 +1,11 @@
 //! `shoal drain` and `shoal undrain`: send viewers to other edges, and back.
 
-use std::process::ExitCode;
 use std::time::Duration;
 
-use bytes::Bytes;
 use http::Method;
-use local::output;
 use model::NodeName;
 use serde_json::Value;
+use terminal::output;
 
 use crate::client::{Change, Globals, Retry};
 
@@ -39,11 +37,10 @@ pub(crate) struct UndrainArguments {
 }
 
 /// Runs `shoal drain`.
-pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     let Arguments { name, no_wait, retry } = arguments;
     // Asked first, so that nothing can fail after the change.
-    let answer = globals.admin.expect(Method::GET, "/v1/status", Bytes::new(), DEADLINE).await?;
-    let status: Value = globals.admin.read(&answer)?;
+    let status: Value = globals.admin.get("/v1/status", DEADLINE).await?;
     let receipt = change(Method::PUT, &name, &retry, globals).await?;
     let ttl = status["dns_ttl_seconds"].as_u64().unwrap_or_default();
     for left in (1..=ttl).rev().take_while(|_| !no_wait) {
@@ -58,18 +55,13 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
             "{name} gets no new viewers. Stop it with SIGTERM: it finishes running responses \
              first.\n"
         ),
-    })?;
-    Ok(ExitCode::SUCCESS)
+    })
 }
 
 /// Runs `shoal undrain`.
-pub(crate) async fn undrain(
-    arguments: UndrainArguments,
-    globals: &Globals,
-) -> anyhow::Result<ExitCode> {
+pub(crate) async fn undrain(arguments: UndrainArguments, globals: &Globals) -> anyhow::Result<()> {
     let receipt = change(Method::DELETE, &arguments.name, &arguments.retry, globals).await?;
-    globals.show(&receipt, || format!("{} gets viewers again\n", arguments.name))?;
-    Ok(ExitCode::SUCCESS)
+    globals.show(&receipt, || format!("{} gets viewers again\n", arguments.name))
 }
 
 async fn change(

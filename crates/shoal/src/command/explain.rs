@@ -2,19 +2,16 @@
 //! will be served.
 
 use std::fmt::{self, Display};
-use std::process::ExitCode;
 use std::time::Duration;
 
-use bytes::Bytes;
-use http::Method;
 use manage::view::{CachedEntries, CachedEntry, EvictedEntry, Handling};
 use serde::Serialize;
 use serve::HITS_MAX;
 use terminal::output::{BAD, BOLD, DIM, GOOD, paint};
+use terminal::units::{count, size};
 
 use crate::client::Globals;
 use crate::command::progress::percent_encoded;
-use crate::command::receipt::{count, size};
 
 const DEADLINE: Duration = Duration::from_secs(90);
 
@@ -29,16 +26,14 @@ pub(crate) struct Arguments {
 }
 
 /// Runs the command.
-pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     let (url, fields) = (&arguments.url, arguments.header.join("\n"));
     let (url_value, fields) = (percent_encoded(url), percent_encoded(&fields));
     let target = format!("/v1/handling?url={url_value}&fields={fields}");
-    let answer = globals.admin.expect(Method::GET, &target, Bytes::new(), DEADLINE).await?;
-    let handling: Handling = globals.admin.read(&answer)?;
+    let handling: Handling = globals.admin.get(&target, DEADLINE).await?;
     let found = ask(url, false, globals).await?;
     let explained = Explained { handling: &handling, found: &found };
-    globals.show(&explained, || &explained)?;
-    Ok(ExitCode::SUCCESS)
+    globals.show(&explained, || &explained)
 }
 
 /// Asks for all entries of `url`, or of all URLs that begin with it.
@@ -48,8 +43,7 @@ pub(super) async fn ask(
     globals: &Globals,
 ) -> anyhow::Result<CachedEntries> {
     let target = format!("/v1/caches/entries?url={}&prefix={is_prefix}", percent_encoded(url));
-    let answer = globals.admin.expect(Method::GET, &target, Bytes::new(), DEADLINE).await?;
-    Ok(globals.admin.read(&answer)?)
+    globals.admin.get(&target, DEADLINE).await
 }
 
 #[derive(Serialize)]

@@ -6,13 +6,10 @@ mod certificates;
 mod changed;
 mod functions;
 
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
-use bytes::Bytes;
 use clap::{Subcommand, ValueEnum};
-use http::Method;
 use manage::view::Distributions;
 use model::{Definitions, Distribution, DistributionName};
 use terminal::output;
@@ -74,7 +71,7 @@ enum Format {
 }
 
 /// Runs the command.
-pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     match arguments.what {
         What::Distributions { name, all, secrets, output, strict } => {
             ensure!(
@@ -105,7 +102,7 @@ fn stored_warnings(site: &Distribution) -> impl Iterator<Item = String> {
     lint::inspect(site).into_iter().map(|warning| format!("{}: {warning}", site.name))
 }
 
-async fn keys(strict: &Strict, globals: &Globals) -> anyhow::Result<ExitCode> {
+async fn keys(strict: &Strict, globals: &Globals) -> anyhow::Result<()> {
     let definitions = definitions::read(globals).await?;
     let found: Vec<_> = lint::definitions(&definitions).iter().map(ToString::to_string).collect();
     warn(&found, strict, globals)?;
@@ -127,7 +124,7 @@ async fn keys(strict: &Strict, globals: &Globals) -> anyhow::Result<ExitCode> {
         let file = Table::from_iter(tables.map(|(key, tables)| (key.to_owned(), tables)));
         output::text(toml::to_string(&file)?);
     }
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }
 
 async fn distributions(
@@ -137,10 +134,8 @@ async fn distributions(
     target: &str,
     strict: &Strict,
     globals: &Globals,
-) -> anyhow::Result<ExitCode> {
-    let admin = &globals.admin;
-    let answer = admin.expect(Method::GET, target, Bytes::new(), DEADLINE).await?;
-    let Distributions { distributions: mut shown } = admin.read(&answer)?;
+) -> anyhow::Result<()> {
+    let Distributions { distributions: mut shown } = globals.admin.get(target, DEADLINE).await?;
     shown.retain(|one| name.is_none_or(|name| one.name == *name));
     match name {
         Some(name) if shown.is_empty() => bail!("no distribution is called {name}"),
@@ -150,15 +145,15 @@ async fn distributions(
     warn(&found, strict, globals)?;
     if format == Some(Format::Json) {
         output::line(serde_json::to_string_pretty(&shown)?);
-        return Ok(ExitCode::SUCCESS);
+        return Ok(());
     }
     if globals.json {
         output::line(serde_json::to_string(&shown)?);
-        return Ok(ExitCode::SUCCESS);
+        return Ok(());
     }
     if shown.is_empty() && format.is_none() {
         output::note("no distributions: create one with shoal apply -f FILE");
-        return Ok(ExitCode::SUCCESS);
+        return Ok(());
     }
     let form = |one: &Distribution| match all || format.is_some() {
         true => Ok(Value::try_from(one)?),
@@ -166,7 +161,7 @@ async fn distributions(
     };
     let tables = shown.iter().map(|one| form(one)).collect::<anyhow::Result<Vec<Value>>>()?;
     output::text(file(tables)?);
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }
 
 /// The file with these distributions.

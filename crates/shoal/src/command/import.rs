@@ -1,11 +1,9 @@
 //! `shoal import`: gives the mesh a certificate with its private key, which all edges then serve.
 
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
-use bytes::Bytes;
 use clap::Subcommand;
 use gateway::Certificate;
 use http::Method;
@@ -58,14 +56,13 @@ enum What {
 }
 
 /// Runs the command.
-pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     let What::Certificate { name, chain, key } = arguments.what;
     let mut writer = arguments.retry.writer(&globals.admin);
     let receipt = import(&mut writer, &name, &read(&chain, &key)?).await?.receipt()?;
     let certificate = delivered(globals, &name).await.map_err(|error| writer.failed(error))?;
     let receipt = CertificateReceipt { certificate: Some(certificate.clone()), receipt };
-    globals.show(&receipt, || text(&certificate))?;
-    Ok(ExitCode::SUCCESS)
+    globals.show(&receipt, || text(&certificate))
 }
 
 /// The log remembers a refusal under its id, so each attempt is a change of its own. A retry of the
@@ -108,9 +105,7 @@ fn read(chain_file: &Path, key_file: &Path) -> anyhow::Result<CertificateRequest
 async fn delivered(globals: &Globals, name: &CertificateName) -> anyhow::Result<CertificateStatus> {
     let mut looks = DELIVERY.as_millis() / LOOK_EVERY.as_millis();
     loop {
-        let admin = &globals.admin;
-        let answer = admin.expect(Method::GET, "/v1/certificates", Bytes::new(), DEADLINE).await?;
-        let Certificates { certificates } = admin.read(&answer)?;
+        let Certificates { certificates } = globals.admin.get("/v1/certificates", DEADLINE).await?;
         let found = certificates.into_iter().find(|one| one.name == name.as_str());
         let found = found.with_context(|| format!("somebody has deleted {name} meanwhile"))?;
         if found.missing_on.is_empty() || looks == 0 {

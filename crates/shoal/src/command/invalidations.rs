@@ -16,7 +16,8 @@ use crate::command::progress::{self, percent_encoded};
 use crate::command::{receipt, when};
 use local::client::Answer;
 use node::host::Machine;
-use terminal::output::{self, BAD, DIM, GOOD, paint};
+use terminal::output::{self, BAD, GOOD, paint};
+use terminal::table::{Fit, Left, Right, Table, truncate};
 
 /// The additional time for the answer to arrive, after the longest time that the node may wait.
 const GRACE: Duration = Duration::from_secs(5);
@@ -80,8 +81,7 @@ async fn list(arguments: &Arguments, globals: &Globals) -> anyhow::Result<ExitCo
 
 async fn last(globals: &Globals, limit: u16, timeout: Duration) -> anyhow::Result<Invalidations> {
     let target = format!("/v1/invalidations?limit={limit}");
-    let answer = globals.admin.expect(Method::GET, &target, Bytes::new(), timeout).await?;
-    Ok(globals.admin.read(&answer)?)
+    globals.admin.get(&target, timeout).await
 }
 
 /// The whole id if `given` is the beginning of one in the list, or else what was given.
@@ -146,10 +146,15 @@ fn table(listed: &[Listed], now: Duration) -> String {
     if listed.is_empty() {
         return "no purges yet\n".to_owned();
     }
-    let header = format!("{:<33}  {:<9}  {:<SHORT$}  WHAT", "SENT (UTC)", "LEVEL", "ID");
-    let mut text = format!("{}\n", paint(DIM, header));
-    listed.iter().for_each(|one| text.push_str(&row(one, now)));
-    text
+    let mut table = Table::new([
+        ("SENT (UTC)", Left(20)),
+        ("", Right(11)),
+        ("LEVEL", Left(9)),
+        ("ID", Left(SHORT)),
+        ("WHAT", Fit),
+    ]);
+    listed.iter().for_each(|one| add_row(&mut table, one, now));
+    table.to_string()
 }
 
 /// Says that the list is cut short, if it is.
@@ -163,7 +168,7 @@ fn rest(listed: &Invalidations) -> String {
     }
 }
 
-fn row(listed: &Listed, now: Duration) -> String {
+fn add_row(table: &mut Table<5>, listed: &Listed, now: Duration) {
     let Listed { id, level, missing, summary, .. } = listed;
     let sent = summary.sent_at_ms.map(Duration::from_millis);
     let date = sent.map_or_else(|| "unknown".into(), when::date);
@@ -173,22 +178,11 @@ fn row(listed: &Listed, now: Duration) -> String {
         Some(Level::Fenced) => GOOD,
         Some(Level::Applied | Level::Committed) | None => BAD,
     };
-    let (level, short) = (paint(style, format!("{word:<9}")), id.get(..SHORT).unwrap_or(id));
-    let start = format!("{date:<20}  {ago:>11}  {level}  {short}  ");
-    let left = WIDTH - (20 + 2 + 11 + 2 + 9 + 2 + SHORT + 2);
-    let mut line = format!("{start}{}\n", cut(&receipt::said(summary), left));
+    let what = truncate(&receipt::said(summary), WIDTH - (20 + 2 + 11 + 2 + 9 + 2 + SHORT + 2));
+    table.row([date, ago, paint(style, word), id.get(..SHORT).unwrap_or(id).into(), what]);
     if !missing.is_empty() {
-        let missing = format!("not applied by {}", missing.join(", "));
-        line.push_str(&format!("{:35}{}\n", "", cut(&missing, WIDTH - 35)));
-    }
-    line
-}
-
-/// `text` in `width` characters at most.
-fn cut(text: &str, width: usize) -> String {
-    match text.chars().count() > width {
-        true => text.chars().take(width - 1).chain(['…']).collect(),
-        false => text.to_owned(),
+        let missing = format!("{:35}not applied by {}", "", missing.join(", "));
+        table.line(truncate(&missing, WIDTH));
     }
 }
 

@@ -1,11 +1,9 @@
 //! `shoal invite`: makes a token with which one more machine can join the mesh.
 
 use std::net::{IpAddr, SocketAddr};
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::ensure;
-use bytes::Bytes;
 use clap::builder::RangedU64ValueParser;
 use http::Method;
 use manage::view::{Distributions, Invite, InviteRequest};
@@ -44,7 +42,7 @@ fn up_to_a_month() -> RangedU64ValueParser {
 }
 
 /// Runs the command.
-pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     let Arguments { name, region, tiers, hours, retry } = arguments;
     let wanted = InviteRequest { name, region, tiers, lasts_seconds: Some(hours * 60 * 60) };
     ensure!(
@@ -57,17 +55,18 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     let invite: Invite = serde_json::from_value(written.answer)?;
     if globals.json {
         output::line(serde_json::to_string(&invite)?);
-        return Ok(ExitCode::SUCCESS);
+        return Ok(());
     }
     output::note(format!("On the new machine, which becomes {}, within {hours} h:\n", invite.name));
     output::line(format!("shoal serve --join {}", invite.token));
     output::note(format!("\n{}", advice(&invite.addresses)));
-    let sites = globals.admin.expect(Method::GET, "/v1/distributions", Bytes::new(), DEADLINE);
     // Only advice is missing if this fails.
-    if let Ok(Ok(Distributions { distributions })) = sites.await.map(|it| globals.admin.read(&it)) {
+    if let Ok(Distributions { distributions }) =
+        globals.admin.get("/v1/distributions", DEADLINE).await
+    {
         distributions.iter().filter_map(|site| stranded(site)).for_each(output::note);
     }
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }
 
 /// Says so if a site's origin is an address that means another machine on every node.

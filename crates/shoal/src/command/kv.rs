@@ -4,11 +4,9 @@ mod file;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::bail;
-use bytes::Bytes;
 use clap::Subcommand;
 use http::Method;
 use manage::view::{StoreContent, StoreRequest, Stores};
@@ -72,7 +70,7 @@ enum What {
 }
 
 /// Runs the command.
-pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     let admin = &globals.admin;
     match arguments.what {
         What::Put { store, key, value, retry } => {
@@ -100,14 +98,15 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
             globals.show(&receipt, || format!("all nodes have {count} values\n"))?;
         }
         What::Get { store: None, .. } => {
-            let stores: Stores = read("/v1/stores", globals).await?;
+            let stores: Stores = admin.get("/v1/stores", DEADLINE).await?;
             let line = |one: &manage::view::StoreStatus| {
                 format!("{}: {} keys, {} bytes\n", one.name, one.keys, one.bytes)
             };
             globals.show(&stores, || stores.stores.iter().map(line).collect::<String>())?;
         }
         What::Get { store: Some(store), key } => {
-            let mut content: StoreContent = read(&format!("/v1/stores/{store}"), globals).await?;
+            let mut content: StoreContent =
+                admin.get(&format!("/v1/stores/{store}"), DEADLINE).await?;
             if let Some(key) = key {
                 let Some(value) = content.values.remove(&key) else {
                     bail!("{store} has no {key}")
@@ -119,15 +118,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
             }
         }
     }
-    Ok(ExitCode::SUCCESS)
-}
-
-async fn read<T: serde::de::DeserializeOwned>(
-    target: &str,
-    globals: &Globals,
-) -> anyhow::Result<T> {
-    let answer = globals.admin.expect(Method::GET, target, Bytes::new(), DEADLINE).await?;
-    Ok(globals.admin.read(&answer)?)
+    Ok(())
 }
 
 async fn change(

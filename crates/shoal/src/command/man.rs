@@ -3,7 +3,6 @@
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
 
 use anyhow::Context;
 use clap::Command;
@@ -25,20 +24,23 @@ pub(crate) struct Arguments {
 }
 
 /// Runs the command.
-pub(crate) fn run(arguments: &Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
-    let mut program = crate::cli::definition().disable_help_subcommand(true);
+pub(crate) fn run(
+    arguments: &Arguments,
+    program: Command,
+    globals: &Globals,
+) -> anyhow::Result<()> {
+    let mut program = program.disable_help_subcommand(true);
     program.build();
     let Some(dir) = &arguments.dir else {
         std::io::stdout().write_all(&page(&program)?)?;
-        return Ok(ExitCode::SUCCESS);
+        return Ok(());
     };
     std::fs::create_dir_all(dir).with_context(|| dir.display().to_string())?;
     let mut written = Vec::new();
     write(&program, dir, &mut written)?;
     globals.show(&json!({ "pages": written }), || {
         format!("wrote {} pages: man -l {}\n", written.len(), dir.join("shoal.1").display())
-    })?;
-    Ok(ExitCode::SUCCESS)
+    })
 }
 
 /// Writes the page of `command`, and those of its commands.

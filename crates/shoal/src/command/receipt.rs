@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use manage::view::{Plan, Receipt, Removed, Summary};
 use model::{Effect, Level};
+use terminal::units::{count, grouped, size};
 
 use crate::command::when;
 use node::host::Machine;
@@ -157,39 +158,6 @@ pub(crate) fn plan(plan: &Plan) -> String {
     text
 }
 
-/// Formats a number with its noun: `1 copy`, `12,345 copies`.
-pub(crate) fn count(number: u64, one: &str, many: &str) -> String {
-    format!("{} {}", grouped(number), if number == 1 { one } else { many })
-}
-
-/// Formats a number with separators: `12,345`.
-pub(crate) fn grouped(number: u64) -> String {
-    let digits = number.to_string();
-    let mut text = String::new();
-    for (at, digit) in digits.chars().enumerate() {
-        if at > 0 && (digits.len() - at).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
-}
-
-/// Formats bytes in the unit that needs few digits.
-pub(crate) fn size(bytes: u64) -> String {
-    let units = ["KiB", "MiB", "GiB", "TiB"];
-    let mut value = bytes as f64 / 1024.0;
-    if value < 1.0 {
-        return count(bytes, "byte", "bytes");
-    }
-    let mut unit = 0;
-    while value >= 1024.0 && unit + 1 < units.len() {
-        value /= 1024.0;
-        unit += 1;
-    }
-    format!("{value:.1} {}", units[unit])
-}
-
 #[cfg(test)]
 pub(crate) mod tests {
     use manage::view::{Applied, CopiesOfNode};
@@ -324,12 +292,5 @@ pub(crate) mod tests {
             c did not answer\n\
             nothing was purged\n";
         assert_eq!(plain(&super::plan(&plan)), expected);
-    }
-
-    #[test]
-    fn numbers_are_grouped_by_thousands() {
-        for (number, text) in [(0, "0"), (999, "999"), (1_000, "1,000"), (1_234_567, "1,234,567")] {
-            assert_eq!(grouped(number), text);
-        }
     }
 }

@@ -5,7 +5,6 @@
 //! precedence over everything from earlier epochs.
 
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
 use std::sync::Arc;
 
 use adapters::{Applied, succession};
@@ -21,6 +20,7 @@ use node::member_file::MemberFile;
 use node::shelf::Shelf;
 use node::{directory, lost_log, migration};
 use terminal::output;
+use terminal::table::{Fit, Table};
 
 /// Recover a mesh that has lost most of its voters for good.
 ///
@@ -48,7 +48,7 @@ pub(crate) struct Arguments {
 }
 
 /// Runs the command.
-pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     let Arguments { data_dir, plan, yes, moved } = arguments;
     let replica = Arc::new(Replica::default());
     let source = source(&data_dir)?;
@@ -61,7 +61,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     if plan {
         globals.show(&recovery.json(), || recovery.text(&remains))?;
         remains.close().await;
-        return Ok(ExitCode::SUCCESS);
+        return Ok(());
     }
     if !globals.json {
         output::text(recovery.text(&remains));
@@ -76,7 +76,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
          `raft` and `instance` out of the data directory",
         recovery.survivor.name
     ));
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }
 
 /// Where the node's log is: in `lost/` if the node has given it up, and has not joined again.
@@ -103,15 +103,14 @@ async fn confirm_move(
     remains: Remains,
     (source, data_dir): (&Path, &Path),
     globals: &Globals,
-) -> anyhow::Result<ExitCode> {
+) -> anyhow::Result<()> {
     if let Some(why) = remains.distrust(instance)?.filter(|why| *why != Distrust::Copied) {
         bail!("the log in {} {why}: --moved is only for an up-to-date copy", source.display());
     }
     remains.confirm(instance).await?;
     adopt(source, data_dir)?;
     let text = || format!("the node continues as instance {instance}: start it\n");
-    globals.show(&json!({ "instance": instance.to_string() }), text)?;
-    Ok(ExitCode::SUCCESS)
+    globals.show(&json!({ "instance": instance.to_string() }), text)
 }
 
 /// Applies all log entries on the disk to `replica`, including those that may not be committed.
@@ -218,7 +217,9 @@ impl Recovery {
             ),
             ("purges", "all cached content on every node, since purges may be lost".into()),
         ];
-        rows.iter().map(|(what, value)| format!("{what:<18}{value}\n")).collect()
+        let mut table = Table::without_headings([Fit, Fit]);
+        rows.into_iter().for_each(|(what, value)| table.row([what.into(), value]));
+        table.to_string()
     }
 }
 

@@ -1,6 +1,5 @@
 //! `shoal reload`: has one node read its settings again.
 
-use std::process::ExitCode;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -19,11 +18,10 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) struct Arguments {}
 
 /// Runs the command.
-pub(crate) async fn run(globals: &Globals) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(globals: &Globals) -> anyhow::Result<()> {
     let answer = globals.admin.expect(Method::POST, "/v1/reload", Bytes::new(), TIMEOUT).await?;
     let reloaded: Reloaded = globals.admin.read(&answer)?;
-    globals.show(&reloaded, || describe(&reloaded))?;
-    Ok(ExitCode::SUCCESS)
+    globals.show(&reloaded, || describe(&reloaded))
 }
 
 fn describe(reloaded: &Reloaded) -> String {

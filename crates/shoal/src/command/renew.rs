@@ -1,7 +1,5 @@
 //! `shoal renew`: has the mesh order a certificate before its time.
 
-use std::process::ExitCode;
-
 use clap::Subcommand;
 use http::Method;
 use model::Host;
@@ -30,7 +28,7 @@ enum What {
 }
 
 /// Runs the command.
-pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     let What::Certificate { host } = arguments.what;
     let target = format!("/v1/certificates/{host}/renewal");
     let mut writer = arguments.retry.writer(&globals.admin);
@@ -41,6 +39,5 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
              shoal get certificates shows when it is there\n"
         )
     };
-    globals.show(&done, text)?;
-    Ok(ExitCode::SUCCESS)
+    globals.show(&done, text)
 }

@@ -5,11 +5,10 @@ use std::net::IpAddr;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use bytes::Bytes;
-use http::Method;
 use manage::view::{RankedEdge, Route};
 use model::DistributionName;
 use terminal::output::{BOLD, DIM, GOOD, paint};
+use terminal::table::{Fit, Left, Right, Table};
 
 use crate::client::Globals;
 
@@ -29,43 +28,45 @@ pub(crate) struct Arguments {
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
     let Arguments { viewer, distribution } = arguments;
     let target = format!("/v1/route?viewer={viewer}&distribution={distribution}");
-    let answer = globals.admin.expect(Method::GET, &target, Bytes::new(), DEADLINE).await?;
-    let route: Route = globals.admin.read(&answer)?;
-    globals.show(&route, || Table(&route))?;
+    let route: Route = globals.admin.get(&target, DEADLINE).await?;
+    globals.show(&route, || Ranking(&route))?;
     Ok(if route.edges.is_empty() { ExitCode::FAILURE } else { ExitCode::SUCCESS })
 }
 
-struct Table<'a>(&'a Route);
+struct Ranking<'a>(&'a Route);
 
-impl Display for Table<'_> {
+impl Display for Ranking<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Route { network, decided_by, edges } = self.0;
         writeln!(f, "viewers in {}, as {decided_by} sees it\n", paint(BOLD, network))?;
         if edges.is_empty() {
             return writeln!(f, "no edge has an address that they could use");
         }
-        let width = edges.iter().map(|edge| edge.name.len()).max().unwrap_or_default().max(4);
-        let header = format!(
-            "  {:<width$}  TOTAL     RTT  LATENCY  AS PATH  CAPACITY  HEALTH  LOAD",
-            "EDGE"
-        );
-        writeln!(f, "{}", paint(DIM, header))?;
+        let mut table = Table::new([
+            ("  EDGE", Fit),
+            ("TOTAL", Left(5)),
+            ("RTT", Right(6)),
+            ("LATENCY", Right(7)),
+            ("AS PATH", Right(7)),
+            ("CAPACITY", Right(8)),
+            ("HEALTH", Right(6)),
+            ("LOAD", Right(4)),
+            ("", Fit),
+        ]);
         for edge in edges {
             let RankedEdge { name, total, as_path, latency, capacity, health, .. } = edge;
             let mark = if edge.chosen { paint(GOOD, "→") } else { " ".to_owned() };
             let about = if edge.measured { ' ' } else { '~' };
             let rtt = format!("{about}{:.0} ms", edge.rtt_ms);
             let load = format!("{:.0} %", edge.load * 100.0);
-            let line = format!(
-                "{name:<width$}  {total:.3}  {rtt:>6}  {latency:>7.3}  {as_path:>7.3}  \
-                 {capacity:>8.3}  {health:>6.3}  {load:>4}  {}",
-                edge.remark
-            );
-            writeln!(f, "{mark} {}", line.trim_end())?;
+            let [total, latency, as_path, capacity, health] =
+                [total, latency, as_path, capacity, health].map(|cost| format!("{cost:.3}"));
+            let (name, remark) = (format!("{mark} {name}"), edge.remark.clone());
+            table.row([name, total, rtt, latency, as_path, capacity, health, load, remark]);
         }
         let legend = "→: DNS answers name it; the others are backups. The lowest total wins. \
                       ~: estimated.";
-        writeln!(f, "\n{}", paint(DIM, legend))
+        writeln!(f, "{table}\n{}", paint(DIM, legend))
     }
 }
 
@@ -99,7 +100,7 @@ viewers in 203.0.113.0/24, as mid-1 sees it
 → edge-eu-1  0.024   12 ms    0.024    0.000     0.000   0.000  42 %
   edge-us-1  0.208  ~104 ms    0.208    0.000     0.000   0.000  42 %  drains
 ";
-        let text = plain(&Table(&route).to_string());
+        let text = plain(&Ranking(&route).to_string());
         assert!(text.starts_with(expected), "{text}");
     }
 }

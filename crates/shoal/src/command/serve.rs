@@ -14,11 +14,10 @@ mod https;
 use std::future::pending;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::process::ExitCode;
 
 use anyhow::bail;
-use local::output;
 use model::Region;
+use terminal::output;
 
 use crate::client::Globals;
 use crate::command::run_node;
@@ -86,7 +85,7 @@ A second node on the same machine needs ports and a directory of its own:
               --listen 0.0.0.0:7401 --admin-listen 127.0.0.1:7481";
 
 /// Runs the command.
-pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     arguments.origin.as_deref().map(site::read).transpose()?;
     let setup = prepare(&arguments, globals).await?;
     let data_dir = arguments.data_dir.clone();
@@ -104,7 +103,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     {
         output::error(&error.context("the flags of this start remain in node.toml"));
     }
-    ended.map(|()| ExitCode::SUCCESS)
+    ended
 }
 
 /// Runs the node, and beside it the guide once it is ready.

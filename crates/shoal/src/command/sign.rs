@@ -2,7 +2,6 @@
 //! stays on this machine.
 
 use std::path::PathBuf;
-use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
@@ -52,7 +51,7 @@ pub(crate) struct Arguments {
 }
 
 /// Runs the command.
-pub(crate) fn run(arguments: &Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
+pub(crate) fn run(arguments: &Arguments, globals: &Globals) -> anyhow::Result<()> {
     let Arguments { url, key, private_key, cookies, .. } = arguments;
     // RFC 3986 §3.5: the fragment is not sent, and comes last.
     let fragment = url.find('#').map_or("", |at| url[at..].trim_end());
@@ -85,8 +84,7 @@ pub(crate) fn run(arguments: &Arguments, globals: &Globals) -> anyhow::Result<Ex
         }
     };
     let what = if *cookies { "cookies" } else { "url" };
-    globals.show(&json!({ what: signed, "expires": expires }), || format!("{signed}\n"))?;
-    Ok(ExitCode::SUCCESS)
+    globals.show(&json!({ what: signed, "expires": expires }), || format!("{signed}\n"))
 }
 
 /// The policy to sign, and whether it must be sent along.

@@ -2,18 +2,19 @@
 
 mod origins;
 
-use std::process::ExitCode;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bytes::Bytes;
 use http::Method;
-use manage::view::{Canary, NodeRole, NodeStatus, Origins, Served, ServedByTier, Status, Traffic};
+use manage::view::{Canary, NodeRole, NodeStatus, Origins, ServedByTier, Status, Traffic};
 
 use crate::client::Globals;
-use crate::command::receipt::count;
 use crate::command::{cache, top, when};
 use node::host::Machine;
 use terminal::output::{self, BAD, BOLD, DIM, GOOD, paint};
+use terminal::table::{Fit, Left, Right, Table, truncate};
+use terminal::units::count;
 
 const DEADLINE: Duration = Duration::from_secs(10);
 /// The maximum width of a line.
@@ -42,7 +43,7 @@ enum What {
 }
 
 /// Runs the command.
-pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     loop {
         let target = match arguments.what {
             Some(What::Origins) => "/v1/origins",
@@ -64,7 +65,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
             }
         }
         if !arguments.watch {
-            return Ok(ExitCode::SUCCESS);
+            return Ok(());
         }
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
@@ -72,10 +73,8 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
 
 /// What is wrong besides dead nodes, a line each. A mesh that is not ready cannot say it.
 async fn troubles(globals: &Globals) -> String {
-    let target = "/v1/traffic?minutes=5&by=errors";
-    let answer = globals.admin.expect(Method::GET, target, Bytes::new(), DEADLINE);
-    let (answer, disks) = tokio::join!(answer, cache::failing_disks(globals));
-    let traffic = answer.and_then(|answer| Ok(globals.admin.read::<Traffic>(&answer)?));
+    let traffic = globals.admin.get("/v1/traffic?minutes=5&by=errors", DEADLINE);
+    let (traffic, disks) = tokio::join!(traffic, cache::failing_disks(globals));
     let Ok(Traffic { troubles, .. }) = traffic else { return disks };
     troubles
         .iter()
@@ -91,31 +90,20 @@ fn table(status: &Status) -> String {
     let dead = if dead > 0 { paint(BAD, format!(", {dead} dead")) } else { String::new() };
     let leaderless = if status.leader.is_none() { paint(BAD, "   no leader") } else { "".into() };
     let ready = if status.ready { paint(GOOD, "ready") } else { paint(BAD, "not ready") };
-    let mut text = format!(
+    let summary = format!(
         "mesh {mesh}   {}{dead}   {}   log {}{leaderless}\nasked {node}, which is {ready}\n\n",
         count(nodes.len() as u64, "node", "nodes"),
         count(*distributions, "distribution", "distributions"),
         status.log.applied,
     );
-    let columns = Columns::of(nodes);
-    text.push_str(&format!("{}\n", paint(DIM, columns.header())));
-    let mut regions: Vec<&str> = nodes.iter().map(|node| node.region.as_str()).collect();
-    regions.sort_unstable();
-    regions.dedup();
-    for region in regions {
-        text.push_str(&format!("{}\n", paint(BOLD, region)));
-        for node in nodes.iter().filter(|node| node.region == region) {
-            text.push_str(&columns.row(node));
-        }
-    }
     let legend = format!(
         "LEASE: its age, at most {} s; a fenced node checks copies with the origin first\n\
          LAG: log entries behind   EDGE, REGIONAL, SHIELD: hit ratio in the node's tiers",
         status.lease_ms as f64 / 1000.0
     );
     let expiry = expiry(nodes, Machine.since_1970());
-    text.push_str(&format!("\n{}\n{expiry}{}\n", self::canary(*canary), paint(DIM, legend)));
-    text
+    let canary = self::canary(*canary);
+    format!("{summary}{}\n{canary}\n{expiry}{}\n", node_table(nodes), paint(DIM, legend))
 }
 
 /// Says which certificate expires first, if any node reports that.
@@ -131,55 +119,46 @@ fn expiry(nodes: &[NodeStatus], now: Duration) -> String {
     format!("certificates: the next to expire is that of {name}, {left}, {} UTC\n", when::date(at))
 }
 
-/// The columns whose width depends on the nodes.
-struct Columns {
-    name: usize,
-    /// Whether there is room for the addresses of viewers.
-    has_addresses: bool,
+/// The nodes by region, with the addresses for viewers if there is room.
+fn node_table(nodes: &[NodeStatus]) -> Table<8> {
+    let name_width = nodes.iter().map(|node| node.name.len()).fold("NODE".len(), usize::max);
+    let address_width = nodes.iter().map(|node| address(node).len()).fold(0, usize::max);
+    let has_addresses = name_width + 2 + address_width <= WIDTH - FIXED;
+    let mut table = Table::new([
+        ("  NODE", Fit),
+        ("STATE", Left(6)),
+        ("LEASE", Right(6)),
+        ("LAG", Right(5)),
+        ("EDGE", Right(5)),
+        ("REGIONAL", Right(8)),
+        ("SHIELD", Right(6)),
+        (if has_addresses { "VIEWERS" } else { "" }, Fit),
+    ]);
+    for region in nodes.iter().map(|node| &node.region).collect::<BTreeSet<_>>() {
+        table.line(paint(BOLD, region));
+        for node in nodes.iter().filter(|node| node.region == *region) {
+            table.row(row(node, has_addresses));
+        }
+    }
+    table
 }
 
-impl Columns {
-    fn of(nodes: &[NodeStatus]) -> Columns {
-        let longest = |lengths: &mut dyn Iterator<Item = usize>| lengths.max().unwrap_or(0);
-        let name = longest(&mut nodes.iter().map(|node| node.name.len())).max("NODE".len());
-        let address = longest(&mut nodes.iter().map(|node| address(node).len()));
-        let left = WIDTH - FIXED;
-        Columns { name: name.min(left), has_addresses: name + 2 + address <= left }
-    }
-
-    fn header(&self) -> String {
-        let name = self.name;
-        let viewers = if self.has_addresses { "  VIEWERS" } else { "" };
-        format!("  {:<name$}  STATE    LEASE    LAG   EDGE  REGIONAL  SHIELD{viewers}", "NODE")
-    }
-
-    fn row(&self, node: &NodeStatus) -> String {
-        let name: String = match node.name.len() > self.name {
-            true => node.name.chars().take(self.name - 1).chain(['…']).collect(),
-            false => node.name.clone(),
-        };
-        let (lease, lag) = match node.lease_age_ms {
-            _ if !node.alive => (String::new(), String::new()),
-            Some(age) => (format!("{:.1} s", age as f64 / 1000.0), node.lag.to_string()),
-            None => ("-".into(), node.lag.to_string()),
-        };
-        let ServedByTier { edge, regional, shield } = &node.served;
-        let ratio = |tier: &str, served: &Served| match served.hit_ratio {
-            _ if !node.tiers.iter().any(|own| own == tier) => String::new(),
-            Some(ratio) => format!("{:.0} %", ratio * 100.0),
-            None => "-".into(),
-        };
-        let address = if self.has_addresses { address(node) } else { String::new() };
-        let line = format!(
-            "  {name:<width$}  {}  {lease:>6}  {lag:>5}  {:>5}  {:>8}  {:>6}  {address}",
-            state(node),
-            ratio("edge", edge),
-            ratio("regional", regional),
-            ratio("shield", shield),
-            width = self.name,
-        );
-        format!("{}\n", line.trim_end())
-    }
+fn row(node: &NodeStatus, has_address: bool) -> [String; 8] {
+    let name = format!("  {}", truncate(&node.name, WIDTH - FIXED));
+    let (lease, lag) = match node.lease_age_ms {
+        _ if !node.alive => (String::new(), String::new()),
+        Some(age) => (format!("{:.1} s", age as f64 / 1000.0), node.lag.to_string()),
+        None => ("-".into(), node.lag.to_string()),
+    };
+    let ServedByTier { edge, regional, shield } = &node.served;
+    let tiers = [("edge", edge), ("regional", regional), ("shield", shield)];
+    let [edge, regional, shield] = tiers.map(|(tier, served)| match served.hit_ratio {
+        _ if !node.tiers.iter().any(|own| own == tier) => String::new(),
+        Some(ratio) => format!("{:.0} %", ratio * 100.0),
+        None => "-".into(),
+    });
+    let address = if has_address { address(node) } else { String::new() };
+    [name, state(node), lease, lag, edge, regional, shield, address]
 }
 
 fn address(node: &NodeStatus) -> String {
@@ -198,7 +177,7 @@ fn state(node: &NodeStatus) -> String {
         (true, false, NodeRole::Voter) => ("voter", GOOD),
         (true, false, NodeRole::Follower) => ("alive", GOOD),
     };
-    paint(style, format!("{word:<6}"))
+    paint(style, word)
 }
 
 /// Formats the share of checked cache hits that were good.
@@ -228,7 +207,7 @@ fn nines(Canary { samples, violations }: Canary) -> String {
 
 #[cfg(test)]
 mod tests {
-    use manage::view::LogStatus;
+    use manage::view::{LogStatus, Served};
 
     use super::*;
     use crate::command::receipt::tests::plain;

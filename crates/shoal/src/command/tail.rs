@@ -1,17 +1,14 @@
 //! `shoal tail`: requests of viewers on all nodes, as they end.
 
 use std::fmt::{self, Display};
-use std::process::ExitCode;
 use std::time::Duration;
 
-use bytes::Bytes;
-use http::Method;
 use manage::view::{EndedRequest, Requests};
 use terminal::output::{self, BAD, DIM, GOOD, paint};
+use terminal::units::{count, size};
 
 use crate::client::Globals;
 use crate::command::progress::percent_encoded;
-use crate::command::receipt::{count, size};
 use crate::command::when;
 
 const DEADLINE: Duration = Duration::from_secs(10);
@@ -33,7 +30,7 @@ pub(crate) struct Arguments {
 }
 
 /// Runs the command, until somebody ends it.
-pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     let Arguments { status, slower, path } = arguments;
     let mut target = format!("/v1/requests?watch={}", rand::random::<u64>());
     let slower = slower.map(|slower| slower.as_millis().to_string());
@@ -44,8 +41,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     }
     let (mut silent, mut busy) = (Vec::new(), Vec::new());
     loop {
-        let answer = globals.admin.expect(Method::GET, &target, Bytes::new(), DEADLINE).await?;
-        let found: Requests = globals.admin.read(&answer)?;
+        let found: Requests = globals.admin.get(&target, DEADLINE).await?;
         for request in &found.requests {
             globals.show(request, || format!("{}\n", Line(request)))?;
         }

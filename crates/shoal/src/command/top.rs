@@ -2,18 +2,16 @@
 
 use std::fmt::{self, Display};
 use std::io::IsTerminal;
-use std::process::ExitCode;
 use std::time::Duration;
 
-use bytes::Bytes;
-use http::Method;
+use clap::ValueEnum;
 use manage::view::{SettingChange, Traffic, Trouble, Volume};
-use model::traffic::Rank;
 use terminal::output::{self, BAD, BOLD, DIM, GOOD, paint};
+use terminal::table::{Column, Fit, Left, Right, Table, truncate};
+use terminal::units::{grouped, size};
 use terminal_size::{Height, Width, terminal_size};
 
 use crate::client::Globals;
-use crate::command::receipt::{grouped, size};
 use crate::command::{explain, when};
 use node::host::Machine;
 
@@ -25,6 +23,16 @@ const ROOM: (usize, usize) = (40, 100);
 const REGIONS_MAX: usize = 8;
 /// The width of names.
 const NAME: usize = 16;
+const COLUMNS: [(&str, Column); 8] = [
+    ("", Left(NAME)),
+    ("REQUESTS", Right(11)),
+    ("ERRORS", Right(8)),
+    ("SLOW", Right(8)),
+    ("HITS", Right(6)),
+    ("ORIGIN", Right(7)),
+    ("HALF", Right(8)),
+    ("95 %", Right(8)),
+];
 
 /// Show what is wrong, and which URLs viewers ask for, on all nodes.
 ///
@@ -39,7 +47,7 @@ pub(crate) struct Arguments {
     last: u32,
 }
 
-#[derive(Clone, Copy, clap::ValueEnum)]
+#[derive(Clone, Copy, ValueEnum)]
 enum By {
     /// How often they are requested.
     Requests,
@@ -54,24 +62,9 @@ enum By {
 }
 
 impl By {
-    fn rank(self) -> Rank {
-        match self {
-            By::Requests => Rank::Requests,
-            By::Misses => Rank::Misses,
-            By::Bytes => Rank::Bytes,
-            By::Errors => Rank::Errors,
-            By::Slow => Rank::Slow,
-        }
-    }
-
-    fn heading(self) -> &'static str {
-        match self {
-            By::Requests => "REQUESTS",
-            By::Misses => "MISSES",
-            By::Bytes => "BYTES",
-            By::Errors => "ERRORS",
-            By::Slow => "SLOW",
-        }
+    /// Its name on the command line and in the API.
+    fn name(self) -> String {
+        self.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
     }
 }
 
@@ -87,14 +80,11 @@ fn minutes(given: &str) -> Result<u32, String> {
 }
 
 /// Runs the command.
-pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
+pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     let is_live = !globals.json && std::io::stdout().is_terminal();
-    let by = serde_json::to_value(arguments.by.rank())?;
-    let by = by.as_str().unwrap_or_default();
-    let target = format!("/v1/traffic?minutes={}&by={by}", arguments.last);
+    let target = format!("/v1/traffic?minutes={}&by={}", arguments.last, arguments.by.name());
     loop {
-        let answer = globals.admin.expect(Method::GET, &target, Bytes::new(), DEADLINE).await?;
-        let traffic: Traffic = globals.admin.read(&answer)?;
+        let traffic: Traffic = globals.admin.get(&target, DEADLINE).await?;
         let terminal = terminal_size().filter(|_| is_live);
         let room = terminal.map(|(Width(columns), Height(lines))| (lines.into(), columns.into()));
         let screen = Screen {
@@ -108,7 +98,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         }
         globals.show(&traffic, || &screen)?;
         if !is_live {
-            return Ok(ExitCode::SUCCESS);
+            return Ok(());
         }
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
@@ -132,20 +122,16 @@ impl Display for Screen<'_> {
         troubles.iter().try_for_each(|trouble| f.write_str(&sentence(trouble, self.now)))?;
         if let Some(SettingChange { at, what }) = changes.last() {
             let ago = when::ago(Duration::from_secs(*at), self.now);
-            let line = shortened(&format!("Last change, {ago}: {what}"), columns);
+            let line = truncate(&format!("Last change, {ago}: {what}"), columns);
             writeln!(f, "{}", paint(DIM, line))?;
         }
-        let heading = format!(
-            "{:<NAME$} {:>11} {:>8} {:>8} {:>6} {:>7} {:>8} {:>8}",
-            "", "REQUESTS", "ERRORS", "SLOW", "HITS", "ORIGIN", "HALF", "95 %"
-        );
-        writeln!(f, "\n{}", paint(DIM, heading))?;
-        writeln!(f, "{}", paint(BOLD, row("mesh", mesh, Some(mesh.origin_requests))))?;
+        let mut table = Table::new(COLUMNS).with_gap(1);
+        table.row(row("mesh", mesh, Some(mesh.origin_requests)).map(|cell| paint(BOLD, cell)));
         let shown = &regions[..regions.len().min(REGIONS_MAX)];
-        shown.iter().try_for_each(|region| writeln!(f, "{}", row(&region.name, region, None)))?;
+        shown.iter().for_each(|region| table.row(row(&region.name, region, None)));
         let gaps = self.gaps();
-        gaps.iter().try_for_each(|gap| writeln!(f, "{}", paint(DIM, gap)))?;
-        writeln!(f, "\n{}", paint(DIM, format!("{:>11}  URL", self.by.heading())))?;
+        gaps.iter().for_each(|gap| table.line(paint(DIM, gap)));
+        let mut ranking = Table::new([(&*self.by.name().to_uppercase(), Right(11)), ("URL", Fit)]);
         // The lines above, those about more URLs and silent nodes, and the one where the cursor is.
         let used = troubles.len().max(1) + changes.len().min(1) + shown.len() + gaps.len() + 8;
         let room = lines.saturating_sub(used).max(3);
@@ -154,11 +140,12 @@ impl Display for Screen<'_> {
                 By::Bytes => size(url.count),
                 By::Requests | By::Misses | By::Errors | By::Slow => grouped(url.count),
             };
-            writeln!(f, "{count:>11}  {}", shortened(&url.url, columns.saturating_sub(13)))?;
+            ranking.row([count, truncate(&url.url, columns.saturating_sub(13))]);
         }
         if urls.len() > room || self.traffic.urls_truncated {
-            writeln!(f, "{}", paint(DIM, format!("{:>11}  more URLs are not shown", "")))?;
+            ranking.row([String::new(), paint(DIM, "more URLs are not shown")]);
         }
+        write!(f, "\n{table}\n{ranking}")?;
         explain::write_silent(f, silent)
     }
 }
@@ -176,14 +163,6 @@ impl Screen<'_> {
     }
 }
 
-/// `text` in at most `width` characters, with an ellipsis if it is longer.
-fn shortened(text: &str, width: usize) -> String {
-    match text.chars().count() > width {
-        true => text.chars().take(width.saturating_sub(1)).chain(['…']).collect(),
-        false => text.to_owned(),
-    }
-}
-
 /// What is wrong, and since when, as a line.
 pub(super) fn sentence(trouble: &Trouble, now: Duration) -> String {
     let what = paint(BAD, capital(&trouble.what));
@@ -194,9 +173,8 @@ pub(super) fn sentence(trouble: &Trouble, now: Duration) -> String {
 }
 
 /// The shields of one region send requests for viewers of all, so only the mesh has their share.
-fn row(name: &str, volume: &Volume, origin_requests: Option<u64>) -> String {
+fn row(name: &str, volume: &Volume, origin_requests: Option<u64>) -> [String; 8] {
     let Volume { requests, errors, slow, hits, .. } = volume;
-    let name = shortened(name, NAME);
     let share = |some: &u64, digits: usize| match requests {
         0 => "-".to_owned(),
         all => format!("{:.digits$} %", 100.0 * *some as f64 / *all as f64),
@@ -206,8 +184,8 @@ fn row(name: &str, volume: &Volume, origin_requests: Option<u64>) -> String {
         Some(ms @ ..1_000) => format!("{ms} ms"),
         Some(ms) => format!("{} s", ms / 1_000),
     };
-    format!(
-        "{name:<NAME$} {:>11} {:>8} {:>8} {:>6} {:>7} {:>8} {:>8}",
+    [
+        truncate(name, NAME),
         grouped(*requests),
         share(errors, 1),
         share(slow, 1),
@@ -215,7 +193,7 @@ fn row(name: &str, volume: &Volume, origin_requests: Option<u64>) -> String {
         origin_requests.map_or_else(String::new, |sent| share(&sent, 0)),
         time(volume.latency_ms),
         time(volume.latency_p95_ms),
-    )
+    ]
 }
 
 fn capital(sentence: &str) -> String {

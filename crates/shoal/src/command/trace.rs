@@ -8,10 +8,11 @@ use http::Method;
 use manage::view::{TraceRequest, Traced, TracedHop};
 use model::Url;
 use terminal::output::{BAD, BOLD, DIM, paint};
+use terminal::table::{Fit, Left, Table};
+use terminal::units::size;
 
 use crate::client::Globals;
 use crate::command::explain;
-use crate::command::receipt::size;
 
 const DEADLINE: Duration = Duration::from_secs(90);
 /// The width of the longest bar.
@@ -44,13 +45,14 @@ impl Display for Way<'_> {
         let status = paint(if *status < 500 { BOLD } else { BAD }, status);
         writeln!(f, "status {status}, {}", size(*bytes))?;
         let all = hops.first().map_or(1.0, |edge| edge.head_ms).max(0.001);
-        let width = hops.iter().map(|hop| hop.node.len()).max().unwrap_or_default();
+        let mut table = Table::without_headings([Left(8), Fit, Left(11), Fit]);
         for TracedHop { node, tier, outcome, began_ms, head_ms } in hops {
             let [before, long] =
                 [began_ms, head_ms].map(|time| (time / all * BAR).round() as usize);
-            let bar = format!("{}{}", " ".repeat(before), "█".repeat(long.max(1)));
-            writeln!(f, "{tier:<8}  {node:<width$}  {outcome:<11}  {bar} {head_ms:.1} ms")?;
+            let bar = format!("{:before$}{} {head_ms:.1} ms", "", "█".repeat(long.max(1)));
+            table.row([tier.clone(), node.clone(), outcome.clone(), bar]);
         }
+        table.fmt(f)?;
         if !is_complete {
             writeln!(f, "{}", paint(DIM, "the rest of its way is not known"))?;
         }

@@ -16,9 +16,9 @@ use manage::view::{WarmRequest, Warmed};
 use model::{Invalid, Region, Url};
 use serde::Serialize;
 use terminal::output::{self, BAD, paint};
+use terminal::units::{count, grouped};
 
 use crate::client::Globals;
-use crate::command::receipt::{count, grouped};
 
 /// Longer than a node waits for the edge.
 const DEADLINE: Duration = Duration::from_secs(130);

@@ -1,7 +1,7 @@
 //! Warnings of settings that do not do what they say, and the flag that makes them errors.
 
 use anyhow::ensure;
-use local::output::{self, BAD, paint};
+use terminal::output::{self, BAD, paint};
 
 /// The flag `--strict`.
 #[derive(clap::Args)]

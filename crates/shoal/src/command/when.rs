@@ -14,13 +14,9 @@ pub(crate) fn date(at: Duration) -> String {
 
 /// Formats how long before `now` it was: `3 min ago`.
 pub(crate) fn ago(at: Duration, now: Duration) -> String {
-    let seconds = now.saturating_sub(at).as_secs();
-    match seconds {
-        0..2 => "just now".to_owned(),
-        2..100 => format!("{seconds} s ago"),
-        100..6_000 => format!("{} min ago", seconds / 60),
-        6_000..172_800 => format!("{} h ago", seconds / 3_600),
-        _ => format!("{} days ago", seconds / 86_400),
+    match now.saturating_sub(at) {
+        time if time.as_secs() < 2 => "just now".to_owned(),
+        time => format!("{} ago", model::duration::format(time, [100, 100, 48])),
     }
 }
 

@@ -10,7 +10,7 @@ use http_body_util::{BodyExt, Empty};
 use hyper::body::Incoming;
 use hyper::client::conn::http1::handshake;
 use hyper_util::rt::TokioIo;
-use local::output;
+use terminal::output;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 

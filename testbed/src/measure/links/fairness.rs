@@ -1,7 +1,8 @@
 //! How Shoal shares a narrow link with one TCP flow, with a shallow and with a deep buffer.
 
-use local::{Counters, output};
+use local::Counters;
 use serde::{Deserialize, Serialize};
+use terminal::output;
 use tokio::time::sleep;
 
 use super::download::Transfers;

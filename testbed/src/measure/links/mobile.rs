@@ -3,8 +3,8 @@
 use std::sync::atomic::AtomicU64;
 
 use anyhow::Context;
-use local::output;
 use serde::{Deserialize, Serialize};
+use terminal::output;
 
 use super::download::{SEGMENT_BYTES, Transfers, Viewer, cold_target};
 use super::tcp::{BBR, Flows};

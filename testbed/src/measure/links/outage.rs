@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use local::output;
 use serde::{Deserialize, Serialize};
+use terminal::output;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 

@@ -117,7 +117,10 @@ impl<'a> Path<'a> {
                 return Ok(());
             }
         }
-        local::output::note(format!("  {}: the link is still busy, measuring anyway", self.name));
+        terminal::output::note(format!(
+            "  {}: the link is still busy, measuring anyway",
+            self.name
+        ));
         Ok(())
     }
 }

@@ -3,8 +3,8 @@
 use std::str::FromStr;
 use std::time::Duration;
 
-use local::output;
 use serde::{Deserialize, Serialize};
+use terminal::output;
 use tokio::time::sleep;
 
 use super::download::{Transfers, cold_target};

@@ -3,7 +3,6 @@
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 
-use bytes::Bytes;
 use http::Method;
 use manage::view::{Authority, AuthorityRequest, Change};
 use model::CertificateAuthority;
@@ -71,9 +70,8 @@ pub(super) async fn apply(
     writer: &mut Writer<'_>,
     globals: &Globals,
 ) -> anyhow::Result<Change> {
-    let (admin, path) = (&globals.admin, "/v1/certificate-authority");
-    let answer = admin.expect(Method::GET, path, Bytes::new(), DEADLINE).await?;
-    let Authority { authority: known } = admin.read(&answer)?;
+    let path = "/v1/certificate-authority";
+    let Authority { authority: known } = globals.admin.get(path, DEADLINE).await?;
     let change = match known {
         None => Change::Created,
         Some(known) if known == request.authority => Change::Unchanged,

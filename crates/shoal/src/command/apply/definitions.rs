@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use bytes::Bytes;
-use http::Method;
 use manage::view::Change;
 use model::{Definition, DefinitionName, Definitions};
 
@@ -12,9 +10,7 @@ use crate::client::Globals;
 
 /// What the mesh has.
 pub(crate) async fn read(globals: &Globals) -> anyhow::Result<Definitions> {
-    let admin = &globals.admin;
-    let answer = admin.expect(Method::GET, "/v1/definitions", Bytes::new(), DEADLINE).await?;
-    Ok(admin.read(&answer)?)
+    globals.admin.get("/v1/definitions", DEADLINE).await
 }
 
 /// What `given` changes for a mesh with `known` definitions.

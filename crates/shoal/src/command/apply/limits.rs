@@ -2,8 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use bytes::Bytes;
-use http::Method;
 use manage::view::Status;
 use model::origin::ShieldChoice;
 use model::{Distribution, Origin};
@@ -21,8 +19,7 @@ pub(super) async fn warnings(
     if sites.iter().flat_map(|site| &site.origins).all(fits_any_mesh) {
         return Ok(Vec::new());
     }
-    let answer = globals.admin.expect(Method::GET, "/v1/status", Bytes::new(), DEADLINE).await?;
-    let status: Status = globals.admin.read(&answer)?;
+    let status: Status = globals.admin.get("/v1/status", DEADLINE).await?;
     let shields = status.nodes.iter().filter(|node| node.tiers.iter().any(|it| it == "shield"));
     let regions = shields.map(|node| node.region.as_str()).collect();
     let of_site = |site| [too_small(site, status.nodes.len()), unshielded(site, &regions)].concat();

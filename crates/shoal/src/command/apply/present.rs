@@ -66,6 +66,5 @@ async fn named(admin: &Admin, names: &BTreeSet<&str>) -> anyhow::Result<Vec<Arc<
 
 async fn list(admin: &Admin, filter: &str) -> anyhow::Result<Vec<Arc<Distribution>>> {
     let target = format!("/v1/distributions?secrets=true{filter}");
-    let answer = admin.expect(Method::GET, &target, Bytes::new(), DEADLINE).await?;
-    Ok(admin.read::<Distributions>(&answer)?.distributions)
+    Ok(admin.get::<Distributions>(&target, DEADLINE).await?.distributions)
 }

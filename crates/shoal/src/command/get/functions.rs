@@ -1,35 +1,34 @@
 //! `shoal get functions`.
 
-use std::process::ExitCode;
-
-use bytes::Bytes;
-use http::Method;
 use manage::view::{FunctionStatus, Functions};
-use terminal::output::{self, BAD, DIM, paint};
+use terminal::output::{self, BAD, paint};
+use terminal::table::{Fit, Left, Table};
 
 use crate::client::Globals;
 use crate::command::get::DEADLINE;
 
-pub(super) async fn run(globals: &Globals) -> anyhow::Result<ExitCode> {
-    let admin = &globals.admin;
-    let answer = admin.expect(Method::GET, "/v1/functions", Bytes::new(), DEADLINE).await?;
-    let all: Functions = admin.read(&answer)?;
+pub(super) async fn run(globals: &Globals) -> anyhow::Result<()> {
+    let all: Functions = globals.admin.get("/v1/functions", DEADLINE).await?;
     if all.functions.is_empty() && !globals.json {
         output::note("no functions: docs/guides/functions.md says what they are for");
-        return Ok(ExitCode::SUCCESS);
+        return Ok(());
     }
     globals.show(&all, || {
         let silent = all.silent.join(", ");
         let missing = paint(BAD, format!("no answer from {silent}: its calls are missing\n"));
         table(&all.functions) + if silent.is_empty() { "" } else { &missing }
-    })?;
-    Ok(ExitCode::SUCCESS)
+    })
 }
 
 fn table(functions: &[FunctionStatus]) -> String {
-    let width = functions.iter().map(|one| one.name.len()).max().unwrap_or_default().max(8);
-    let header = format!("{:<width$}  STAGE        CALLS     FAILED  COMPUTE  USED BY", "FUNCTION");
-    let mut text = format!("{}\n", paint(DIM, header));
+    let mut table = Table::new([
+        ("FUNCTION", Fit),
+        ("STAGE", Left(11)),
+        ("CALLS", Left(8)),
+        ("FAILED", Left(6)),
+        ("COMPUTE", Left(7)),
+        ("USED BY", Fit),
+    ]);
     for one in functions {
         let stage = match (one.is_published, one.is_up_to_date) {
             (false, _) => "not live",
@@ -37,13 +36,9 @@ fn table(functions: &[FunctionStatus]) -> String {
             (true, false) => "live, older",
         };
         let compute = format!("{:.1} %", one.compute_utilization);
-        text += &format!(
-            "{:<width$}  {stage:<11}  {:<8}  {:<6}  {compute:<7}  {}\n",
-            one.name,
-            one.calls,
-            one.failures,
-            one.used_by.join(", ")
-        );
+        let [calls, failures] = [one.calls, one.failures].map(|count| count.to_string());
+        let used_by = one.used_by.join(", ");
+        table.row([one.name.clone(), stage.into(), calls, failures, compute, used_by]);
     }
-    text
+    table.to_string()
 }

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use anyhow::Context;
 use clap::ValueEnum;
-use local::output;
+use terminal::output;
 use toml_edit::{DocumentMut, Value};
 
 use super::node_file::{self, Key};

@@ -5,7 +5,6 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use bytes::Bytes;
 use http::Method;
 use manage::view::{CertificateRequest, Certificates};
 use transport::Localhost;
@@ -36,8 +35,7 @@ impl Https {
     }
 
     async fn import(&self, admin: &Admin) -> anyhow::Result<()> {
-        let answer = admin.expect(Method::GET, "/v1/certificates", Bytes::new(), DEADLINE).await?;
-        let Certificates { certificates } = admin.read(&answer)?;
+        let Certificates { certificates } = admin.get("/v1/certificates", DEADLINE).await?;
         if certificates.iter().any(|one| one.name == NAME) {
             return Ok(());
         }

@@ -14,11 +14,11 @@ use transport::{Credentials, LinkError, NewKey};
 use wire::enrol::{Issued, JoinToken};
 
 use super::{node_file, preflight};
-use local::output;
 use node::config::Config;
 use node::host::Machine;
 use node::mesh::certify::other_name;
 use node::{directory, enrol};
+use terminal::output;
 
 /// How long a machine retries while nodes answer, but cannot issue its certificate.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(120);

@@ -12,8 +12,9 @@ use anyhow::{Context, ensure};
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use local::client::problem;
-use local::output::{self, BOLD, DIM, paint};
 use model::{Distribution, HttpVersion, Origin};
+use terminal::output::{self, BOLD, DIM, paint};
+use terminal::table::{Fit, Table};
 
 use super::https::Https;
 use super::record::Record;
@@ -143,10 +144,11 @@ impl Guide {
             (format!("shoal status{flag}"), "shows the nodes"),
             (format!("shoal invite{flag}"), "adds another machine"),
         ];
-        let width = next.iter().map(|(command, _)| command.len()).max().unwrap_or_default();
+        let mut table = Table::without_headings([Fit, Fit]).with_gap(3);
         for (command, meaning) in next {
-            output::line(format!("  {command:<width$}   {}", paint(DIM, meaning)));
+            table.row([format!("  {command}"), paint(DIM, meaning)]);
         }
+        output::text(table);
         if let Some(https) = &self.https
             && let Some(trust) = https.trust()
         {

@@ -2,8 +2,8 @@
 
 use manage::view::{AvoidedBy, OriginStatus, Origins};
 use terminal::output::{BAD, DIM, paint};
-
-use crate::command::receipt::{count, grouped};
+use terminal::table::{Fit, Right, Table, truncate};
+use terminal::units::{count, grouped};
 
 /// The longest name that does not make the table too wide.
 const NAME_MAX: usize = 24;
@@ -17,21 +17,21 @@ RUNNING: requests in progress, of how many   LATENCY: of half the responses, of 
 /// The whole text.
 pub(super) fn table(status: &Origins) -> String {
     let Origins { origins, unlisted, silent } = status;
-    let names: Vec<String> =
-        origins.iter().map(|one| format!("{}/{}", one.distribution, one.origin)).collect();
-    let width = names.iter().map(|name| name.chars().count()).max().unwrap_or_default();
-    let width = width.clamp("ORIGIN".len(), NAME_MAX);
-    let header = format!(
-        "{:<width$}  {:>9}  {:>9}  {:>8}  {:>8}  {:>7}  {:>9}  LATENCY",
-        "ORIGIN", "VIEWERS", "REGIONALS", "SHIELDS", "ORIGIN", "SPARED", "RUNNING"
-    );
-    let mut text = format!("{}\n", paint(DIM, header));
-    for (name, one) in names.iter().zip(origins) {
-        text.push_str(&row(name, width, one));
-    }
-    if origins.is_empty() {
-        text = "no distributions: create one with shoal apply -f FILE\n".to_owned();
-    }
+    let mut table = Table::new([
+        ("ORIGIN", Fit),
+        ("VIEWERS", Right(9)),
+        ("REGIONALS", Right(9)),
+        ("SHIELDS", Right(8)),
+        ("ORIGIN", Right(8)),
+        ("SPARED", Right(7)),
+        ("RUNNING", Right(9)),
+        ("LATENCY", Fit),
+    ]);
+    origins.iter().for_each(|one| add_row(&mut table, one));
+    let mut text = match origins.is_empty() {
+        true => "no distributions: create one with shoal apply -f FILE\n".to_owned(),
+        false => table.to_string(),
+    };
     if *unlisted > 0 {
         text.push_str(&format!(
             "and {} more, of which nodes keep no figures\n",
@@ -46,12 +46,9 @@ pub(super) fn table(status: &Origins) -> String {
     text
 }
 
-fn row(name: &str, width: usize, one: &OriginStatus) -> String {
+fn add_row(table: &mut Table<8>, one: &OriginStatus) {
     let requests = &one.requests;
-    let name: String = match name.chars().count() > width {
-        true => name.chars().take(width - 1).chain(['…']).collect(),
-        false => name.to_owned(),
-    };
+    let name = truncate(&format!("{}/{}", one.distribution, one.origin), NAME_MAX);
     let spared = requests.spared.map_or("-".to_owned(), |part| {
         // Rounded down: 100 % means that nothing reached it.
         format!("{:.1} %", (part * 1_000.0).floor() / 10.0)
@@ -64,23 +61,16 @@ fn row(name: &str, width: usize, one: &OriginStatus) -> String {
         Some((half, most)) => format!("{half:.0}, {most:.0} ms"),
         None => "-".to_owned(),
     };
-    let mut text = format!(
-        "{name:<width$}  {:>9}  {:>9}  {:>8}  {:>8}  {spared:>7}  {running:>9}  {latency}\n",
-        grouped(requests.viewers),
-        grouped(requests.regionals),
-        grouped(requests.shields),
-        grouped(requests.origin),
-    );
+    let [viewers, regionals, shields, origin] =
+        [requests.viewers, requests.regionals, requests.shields, requests.origin].map(grouped);
+    table.row([name, viewers, regionals, shields, origin, spared, running, latency]);
     let shields = match one.shield.as_str() {
         "all" => "asked by all shields".to_owned(),
         "off" => "asked by regional nodes".to_owned(),
         region => format!("asked by the shields in {region}"),
     };
-    text.push_str(&format!("  {}\n", paint(DIM, format!("{}, {shields}", one.server))));
-    for line in troubles(one) {
-        text.push_str(&format!("  {}\n", paint(BAD, line)));
-    }
-    text
+    table.line(paint(DIM, format!("  {}, {shields}", one.server)));
+    troubles(one).iter().for_each(|line| table.line(paint(BAD, format!("  {line}"))));
 }
 
 /// What an operator should know, one line each.
