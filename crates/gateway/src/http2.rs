@@ -7,11 +7,11 @@
 //! forward (RFC 9110 §15.2).
 
 mod alarm;
-mod aliases;
+pub(crate) mod aliases;
 mod body;
 mod connection;
 mod exchange;
-mod frames;
+pub(crate) mod frames;
 mod inbound;
 mod intake;
 mod outflow;

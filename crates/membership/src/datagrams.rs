@@ -129,6 +129,12 @@ pub(crate) enum Malformed {
     Unreadable(#[source] anyhow::Error),
 }
 
+/// Whether a peer's message decodes, for `tests/fuzz`.
+#[doc(hidden)]
+pub fn is_readable(message: &[u8]) -> bool {
+    digest::split(message).is_ok() && decode(message).is_ok()
+}
+
 fn decode(message: &[u8]) -> Result<ChitchatMessage, Malformed> {
     if message.len() > GOSSIP_BYTES_MAX {
         return Err(Malformed::Long(message.len()));

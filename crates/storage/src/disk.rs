@@ -12,6 +12,7 @@
 mod content;
 mod device;
 mod format;
+pub mod fuzzing;
 mod log;
 mod places;
 mod reader;

@@ -11,6 +11,8 @@ pub mod memory;
 mod disk;
 mod store;
 
+#[doc(hidden)]
+pub use disk::fuzzing;
 pub use disk::{Condition, DiskOptions, DiskStatus, Surroundings, Verified};
 pub use evicted::Eviction;
 pub use memory::{Memory, Weigh};

@@ -49,6 +49,8 @@ pub use congestion::BbrFactory;
 pub use credentials::{Credentials, NewKey};
 pub use enrol::enrol;
 pub use enrol::listener::JoinListener;
+#[doc(hidden)]
+pub use enrol::message::Request as EnrolmentRequest;
 pub use enrol::secret::{Applicant, JoinRequest, JoinResponse, JoinSecret};
 pub use error::{LinkError, TransportError};
 pub use identity::{COMMON_NAME, Identity, PeerIdentity};

@@ -27,20 +27,20 @@ const PATH: [usize; 2] = [4, 5];
 const FIELDS_MAX: usize = 7;
 
 /// The input of one connection.
-pub(super) struct Frames {
+pub(crate) struct Frames {
     /// Bytes that pass before the next frame begins.
     skip: usize,
     /// The start of a frame that cannot be judged yet.
     held: BytesMut,
     /// Bytes that h2 must read before any others.
-    pub(super) ready: BytesMut,
+    pub(crate) ready: BytesMut,
     /// The last path that was decoded.
     path: BytesMut,
 }
 
 impl Frames {
     /// Begins with the `first` bytes of a connection.
-    pub(super) fn new(first: BytesMut, aliases: &Aliases) -> Frames {
+    pub(crate) fn new(first: BytesMut, aliases: &Aliases) -> Frames {
         let (ready, path) = (BytesMut::new(), BytesMut::new());
         let mut frames = Frames { skip: PREFACE.len(), held: first, ready, path };
         frames.release(aliases);
@@ -49,7 +49,7 @@ impl Frames {
 
     /// Takes the next bytes, and returns how many of them h2 may read as they are. The others will
     /// be in `ready`, which must be empty now.
-    pub(super) fn filter(&mut self, input: &[u8], aliases: &Aliases) -> usize {
+    pub(crate) fn filter(&mut self, input: &[u8], aliases: &Aliases) -> usize {
         let passed = if self.held.is_empty() { self.pass(input) } else { 0 };
         if passed < input.len() {
             self.held.extend_from_slice(&input[passed..]);

@@ -133,7 +133,7 @@ async fn control(link: &Link, mut source: Source) -> Result<(), Code> {
 }
 
 /// Decides about a frame of the control stream; settings come first, and once (RFC 9114 §7.2.4).
-fn admit(kind: Kind, length: u64, is_set: bool) -> Result<Content, Code> {
+pub(crate) fn admit(kind: Kind, length: u64, is_set: bool) -> Result<Content, Code> {
     match kind {
         Kind::Settings if is_set => Err(Code::FrameUnexpected),
         Kind::Settings => keep(length),
@@ -154,7 +154,7 @@ fn keep(length: u64) -> Result<Content, Code> {
 }
 
 /// Checks settings: none of them changes what we do, but some must not be sent (RFC 9114 §7.2.4.1).
-fn settings(mut content: Bytes) -> Result<(), Code> {
+pub(crate) fn settings(mut content: Bytes) -> Result<(), Code> {
     while !content.is_empty() {
         let id = input::number(&mut content).ok_or(Code::FrameError)?;
         input::number(&mut content).ok_or(Code::FrameError)?;
@@ -166,7 +166,7 @@ fn settings(mut content: Bytes) -> Result<(), Code> {
 }
 
 /// Reads the new priority of a response, and the index of its stream (RFC 9218 §7.2).
-fn update(mut content: Bytes) -> Result<(u64, Priority), Code> {
+pub(crate) fn update(mut content: Bytes) -> Result<(u64, Priority), Code> {
     let id = input::number(&mut content).ok_or(Code::FrameError)?;
     let is_request = id % 4 == 0;
     if is_request { Ok((id / 4, Priority::parse(&content))) } else { Err(Code::IdError) }

@@ -3,10 +3,10 @@
 use std::mem;
 
 use bytes::Bytes;
+use http_core::flaw::Flaw;
 use model::limits::streams::FIELD_SECTION_BYTES_MAX;
 use quinn::RecvStream;
 
-use crate::flaw::Flaw;
 use crate::http3::code::Code;
 use crate::http3::frame::{Content, Found, Frames, Kind};
 use crate::http3::input::Input;
@@ -43,7 +43,7 @@ pub(crate) struct Inbound {
 
 /// What comes next on the stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Stage {
+pub(crate) enum Stage {
     Head,
     Body,
     /// The trailers have come.
@@ -119,7 +119,7 @@ impl Drop for Inbound {
 }
 
 /// Decides about a frame of a request stream (RFC 9114 §4.1 and §7).
-fn admit(stage: Stage, kind: Kind, length: u64) -> Result<Content, Stop> {
+pub(crate) fn admit(stage: Stage, kind: Kind, length: u64) -> Result<Content, Stop> {
     match (kind, stage) {
         (Kind::Headers, Stage::Head | Stage::Body) if length > FIELD_SECTION_BYTES_MAX as u64 => {
             Err(Stop::Refused(Refusal::Malformed(Flaw::LargeHead)))

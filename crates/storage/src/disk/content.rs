@@ -27,14 +27,14 @@ const AGES: Duration = Duration::from_secs(100 * 365 * 86_400);
 const ABOUT_BYTES_MAX: usize = 1024 * 1024;
 
 /// What is the same for all entries: the mesh, and the clocks.
-pub(crate) struct Context {
+pub struct Context {
     /// The clocks.
-    pub(crate) host: Arc<dyn serve::Host>,
+    pub host: Arc<dyn serve::Host>,
     /// The secret of the mesh that this node belongs to at the moment. What another mesh wrote has
     /// positions in another log.
-    pub(crate) secret: Arc<dyn Fn() -> Secret + Send + Sync>,
+    pub secret: Arc<dyn Fn() -> Secret + Send + Sync>,
     /// A hash of the machine's present boot.
-    pub(crate) boot: u64,
+    pub boot: u64,
 }
 
 /// When something was written.
@@ -94,7 +94,7 @@ impl Context {
     }
 
     /// The record for `entry`; `None` if it is not worth the space.
-    pub(crate) fn write(&self, key: CacheKey, entry: &Entry) -> Option<Record> {
+    pub fn write(&self, key: CacheKey, entry: &Entry) -> Option<Record> {
         let (content, url, body) = match entry {
             Entry::Object(copy) => (Content::Object(Copied::of(copy)), self.url(copy), body(copy)),
             Entry::Slice(copy) => (Content::Slice(Copied::of(copy)), self.url(copy), body(copy)),
@@ -122,7 +122,7 @@ impl Context {
     }
 
     /// The entry in `record`; `None` if another mesh or another version of the program wrote it.
-    pub(crate) fn read(&self, record: Record) -> Option<Entry> {
+    pub fn read(&self, record: Record) -> Option<Entry> {
         let about: About = wire::codec::decode(&record.about, ABOUT_BYTES_MAX).ok()?;
         if about.mesh != self.mesh() {
             return None;

@@ -14,7 +14,7 @@ use rustix::io::{Errno, ReadWriteFlags, preadv2, retry_on_intr};
 const NAME: &str = "objects";
 
 /// Bytes that can be read and written at any place.
-pub(crate) trait Device: Send + Sync + 'static {
+pub trait Device: Send + Sync + 'static {
     /// Its size.
     fn bytes(&self) -> u64;
     /// Fills `buffers` with the bytes from `at` on.
@@ -41,7 +41,8 @@ pub(crate) trait Device: Send + Sync + 'static {
 
 /// What a read may wait for.
 #[derive(Clone, Copy)]
-pub(crate) enum Wait {
+pub enum Wait {
+    /// It may block.
     ForDisk,
     /// It fails unless the system has the bytes in memory.
     Never,

@@ -26,15 +26,15 @@ static PADDING: [u8; BLOCK as usize] = [0; _];
 
 /// A record.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Record {
+pub struct Record {
     /// The key of the entry.
-    pub(crate) key: CacheKey,
+    pub key: CacheKey,
     /// The mark of its URL.
-    pub(crate) url: u64,
+    pub url: u64,
     /// What it is.
-    pub(crate) about: Bytes,
+    pub about: Bytes,
     /// The body, if that is not part of `about`.
-    pub(crate) body: Vec<Bytes>,
+    pub body: Vec<Bytes>,
 }
 
 /// The intact start of a record.

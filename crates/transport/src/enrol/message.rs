@@ -23,7 +23,8 @@ pub(crate) const ALPN: &[u8] = b"shoal-join-2";
 
 /// What a machine without a certificate sends.
 #[derive(Serialize, Deserialize)]
-pub(crate) enum Request {
+#[doc(hidden)]
+pub enum Request {
     /// A join token, which is not to be used if it is for another node than `name`.
     Token { enrolment: Enrolment, name: Option<NodeName> },
     /// A request from somebody who knows the join secret.

@@ -1,0 +1,5 @@
+//! Runs `fuzz::disk` under libFuzzer.
+
+#![no_main]
+
+libfuzzer_sys::fuzz_target!(|input| fuzz::disk::check(input));

@@ -1,0 +1,5 @@
+//! Runs `fuzz::url` under libFuzzer.
+
+#![no_main]
+
+libfuzzer_sys::fuzz_target!(|input| fuzz::url::check(input));

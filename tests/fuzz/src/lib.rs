@@ -1,0 +1,73 @@
+//! Fuzz targets for our own parsers.
+//!
+//! Each module has a `check` that takes any bytes, and panics if a parser panics or breaks a
+//! property. `tests/fuzz/run` calls them under libFuzzer. The test below calls them with the files
+//! in `inputs`: seeds, and inputs that once failed.
+
+pub mod disk;
+pub mod http1;
+pub mod http3;
+pub mod signed;
+pub mod url;
+pub mod wire;
+
+use std::fmt::Debug;
+
+use bytes::Bytes;
+
+/// What `parse` makes of `input`, which must not depend on the pieces in which that arrives.
+fn parse_in_pieces<T: Debug + PartialEq>(input: &[u8], parse: impl Fn(&[Bytes]) -> T) -> T {
+    let input = Bytes::copy_from_slice(input);
+    let split = |bytes| input.chunks(bytes).map(|piece| input.slice_ref(piece)).collect::<Vec<_>>();
+    let whole = parse(&split(usize::MAX));
+    for bytes in [1, 2 + input.len() % 29] {
+        assert_eq!(parse(&split(bytes)), whole, "in pieces of {bytes} bytes");
+    }
+    whole
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::panic::catch_unwind;
+    use std::path::Path;
+
+    fn replay(target: &str, check: fn(&[u8])) {
+        let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("inputs").join(target);
+        let mut paths: Vec<_> =
+            fs::read_dir(directory).unwrap().map(|file| file.unwrap().path()).collect();
+        assert!(!paths.is_empty(), "{target} has no inputs");
+        paths.retain(|path| catch_unwind(|| check(&fs::read(path).unwrap())).is_err());
+        assert!(paths.is_empty(), "these inputs fail: {paths:#?}");
+    }
+
+    #[test]
+    fn disk_inputs_pass() {
+        replay("disk", crate::disk::check);
+    }
+
+    #[test]
+    fn http1_inputs_pass() {
+        replay("http1", crate::http1::check);
+    }
+
+    #[test]
+    fn http3_inputs_pass() {
+        replay("http3", crate::http3::check);
+    }
+
+    #[test]
+    fn signed_inputs_pass() {
+        replay("signed", crate::signed::check);
+    }
+
+    #[test]
+    fn url_inputs_pass() {
+        replay("url", crate::url::check);
+    }
+
+    #[test]
+    fn wire_inputs_pass() {
+        replay("wire", crate::wire::check);
+    }
+}
