@@ -18,7 +18,7 @@ use crate::cluster::stage::{PATIENCE, turn};
 
 const README: &str = include_str!("../../README.md");
 /// The demo has a test of its own, and the other command runs this one.
-const COVERED_ELSEWHERE: [&str; 2] = ["cargo run -- demo", "cargo test --workspace"];
+const COVERED_ELSEWHERE: [&str; 2] = ["cargo run -- demo", "tests/run"];
 
 #[test]
 fn the_readme_works_from_top_to_bottom() {
