@@ -95,10 +95,7 @@ fn with(program: &str, story: impl AsyncFnOnce() -> Result<()>) {
 /// The same with several programs.
 pub(crate) fn with_all(programs: &[&str], story: impl AsyncFnOnce() -> Result<()>) {
     if let Some(program) = programs.iter().find(|program| !is_installed(program)) {
-        let word = format!("{program} is not installed (tests/packages installs it)");
-        assert!(std::env::var_os("CI").is_none(), "{word}");
-        eprintln!("LEFT OUT: {word}");
-        return;
+        return crate::skip::missing(program);
     }
     if let Err(error) = RUNTIME.block_on(story()) {
         panic!("{error:#}");

@@ -4,4 +4,5 @@ mod apps;
 mod clients;
 mod cluster;
 mod conformance;
+mod skip;
 mod tidy;

@@ -9,6 +9,8 @@
 
 #[path = "../hit/world.rs"]
 mod world;
+#[path = "../../tests/skip.rs"]
+mod skip;
 
 mod paths;
 
@@ -34,9 +36,8 @@ fn hot_paths_keep_to_their_budget() {
         let (_, take) = paths::ALL.iter().find(|(other, _)| *other == name).expect("a path");
         return take(turns.parse().expect("a number"));
     }
-    if let Err(error) = Command::new("valgrind").arg("--version").output() {
-        assert!(env::var_os("CI").is_none(), "valgrind: {error} (tests/packages installs it)");
-        return;
+    if Command::new("valgrind").arg("--version").output().is_err() {
+        return skip::missing("valgrind");
     }
     let counted: Figures = thread::scope(|scope| {
         let counting = paths::ALL.map(|(name, _)| (name, scope.spawn(|| instructions(name))));

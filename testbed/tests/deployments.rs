@@ -1,6 +1,9 @@
 //! The Helm chart on a real API server, and `cluster/compose.yaml`. Their containers run as local
 //! processes, and are taken through failures by the scripts in `deployments/`.
 
+#[path = "../../tests/skip.rs"]
+mod skip;
+
 use std::path::Path;
 use std::process::Command;
 
@@ -19,10 +22,7 @@ fn run(script: &str) {
     let own = Path::new(env!("CARGO_MANIFEST_DIR"));
     let tools = own.join("../target/kube-tools/bin");
     if !tools.join("kube-apiserver").exists() || !rustix::process::geteuid().is_root() {
-        let reason = "it needs root, and target/kube-tools from tests/packages";
-        assert!(std::env::var_os("CI").is_none(), "{reason}");
-        eprintln!("skipped: {reason}");
-        return;
+        return skip::missing("root and target/kube-tools");
     }
     let home = tempfile::tempdir().expect("a test has what it needs");
     let path = std::env::var("PATH").unwrap_or_default();

@@ -1,18 +1,19 @@
 //! The testbed as people use it, on every backend that this machine offers: up, load, faults,
 //! chaos, down, and nothing left. What is run and what is skipped is said.
 //!
-//! Chaos lasts eight seconds on plain processes; under `CI` a minute, on one of the backends that
-//! are offered, each in its turn. `TESTBED_CHAOS=5m TESTBED_BACKENDS=process,netns,docker` asks for
-//! more: several backends run side by side.
+//! Chaos lasts eight seconds on plain processes; under `CI` a minute on each backend, side by side.
+//! `TESTBED_CHAOS=5m TESTBED_BACKENDS=process,netns` chooses otherwise.
 
 #[path = "smoke/far_link.rs"]
 mod far_link;
+#[path = "../../tests/skip.rs"]
+mod skip;
 
 use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::sync::{Mutex, PoisonError};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use tempfile::TempDir;
@@ -160,7 +161,7 @@ fn a_slow_disk_is_waited_for(testbed: &Testbed) {
     if !slow.status.success() {
         let why = text(&slow.stderr);
         assert!(why.contains("cannot be slowed down here"), "{why}");
-        return say(&format!("SKIPPED: slow disks on the {} backend: {why}", testbed.backend));
+        return skip::missing(&format!("a disk that can be throttled: {}", why.trim()));
     }
     let slow = commit(testbed);
     testbed.well(&["fault", "heal"]);
@@ -207,13 +208,17 @@ fn lacks_engine() -> Option<&'static str> {
     (!answers).then_some("no Docker engine answers")
 }
 
-/// Why this backend is not offered here.
-fn lacks(backend: &str) -> Option<&'static str> {
-    match backend {
+/// Whether this machine has what the backend needs; if not, that is reported.
+fn is_offered(backend: &str) -> bool {
+    let lack = match backend {
         "netns" => lacks_emulator(),
         "docker" => lacks_emulator().or_else(lacks_engine),
         _process => None,
+    };
+    if let Some(why) = lack {
+        skip::missing(&format!("the {backend} backend: {why}"));
     }
+    lack.is_none()
 }
 
 /// Said past the test harness, which would keep it to itself.
@@ -222,9 +227,8 @@ fn say(words: &str) {
 }
 
 fn story_if_offered(backend: &'static str) {
-    match lacks(backend) {
-        None => story(backend),
-        Some(why) => say(&format!("SKIPPED: the testbed's {backend} backend: {why}")),
+    if is_offered(backend) {
+        story(backend);
     }
 }
 
@@ -243,24 +247,14 @@ fn a_mesh_of_containers_is_set_up_broken_and_taken_away() {
     story_if_offered("docker");
 }
 
-fn is_ci() -> bool {
-    std::env::var("CI").is_ok_and(|value| !matches!(&*value, "" | "0" | "false"))
-}
-
-/// The backends on which chaos runs: those asked for; else, under CI, another one every hour.
-#[expect(clippy::disallowed_methods, reason = "the hour only tells whose turn it is")]
+/// The backends on which chaos runs.
 fn chosen() -> Vec<&'static str> {
     const ALL: [&str; 3] = ["process", "netns", "docker"];
     match std::env::var("TESTBED_BACKENDS") {
         Ok(asked) => {
             ALL.into_iter().filter(|one| asked.split(',').any(|own| own == *one)).collect()
         }
-        Err(_) if is_ci() => {
-            let offered: Vec<_> = ALL.into_iter().filter(|one| lacks(one).is_none()).collect();
-            let hours =
-                SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |t| t.as_secs() / 3600);
-            vec![offered[hours as usize % offered.len()]]
-        }
+        Err(_) if skip::is_ci() => ALL.to_vec(),
         Err(_) => vec!["process"],
     }
 }
@@ -281,14 +275,9 @@ fn trial(testbed: &Testbed, last: &str) -> Value {
 #[test]
 fn chaos_finds_nothing_on_any_backend() {
     let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
-    let usual = if is_ci() { "1m" } else { "8s" };
+    let usual = if skip::is_ci() { "1m" } else { "8s" };
     let last = std::env::var("TESTBED_CHAOS").unwrap_or_else(|_| usual.to_owned());
-    let (offered, skipped): (Vec<_>, Vec<_>) =
-        chosen().into_iter().partition(|backend| lacks(backend).is_none());
-    for backend in skipped {
-        let why = lacks(backend).unwrap_or("");
-        say(&format!("SKIPPED: chaos on the testbed's {backend} backend: {why}"));
-    }
+    let offered: Vec<_> = chosen().into_iter().filter(|backend| is_offered(backend)).collect();
     say(&format!("chaos for {last} on {}", offered.join(", ")));
     // They are set up one after the other, so that each is ready in time.
     let testbeds: Vec<Testbed> = offered.into_iter().map(Testbed::new).collect();

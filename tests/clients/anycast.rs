@@ -12,7 +12,7 @@ const LIMITS: [(&str, u64); 4] =
 #[test]
 fn an_edge_that_does_not_answer_is_withdrawn_and_one_that_drains_is_the_last_resort() {
     if !rustix::process::geteuid().is_root() || !Path::new("/dev/net/tun").exists() {
-        return eprintln!("LEFT OUT: networks with BGP (are you root? is there /dev/net/tun?)");
+        return crate::skip::missing("root and /dev/net/tun");
     }
     with_all(&["bird", "ip", "curl"], async || {
         let _turn = stage::turn().await?;

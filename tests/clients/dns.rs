@@ -73,7 +73,7 @@ async fn said(program: &str, arguments: &str, directory: &Path) -> Result<String
 #[test]
 fn names_are_resolved_by_the_clients_and_resolvers_that_people_have() {
     if !rustix::process::geteuid().is_root() {
-        return eprintln!("LEFT OUT: a name server at port 53 (are you root?)");
+        return crate::skip::missing("root, to listen on port 53");
     }
     let python = super::origins::s3::python().replace("origin-tools", "dns-tools");
     with_all(&["dig", "kdig", "dnsperf", "unbound", &python], async || {

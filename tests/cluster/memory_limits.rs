@@ -23,8 +23,7 @@ fn limited(program: &str) -> Command {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn default_budget_fits_the_limit_and_a_larger_one_is_refused() -> Result<()> {
     if !limited("true").status().await.is_ok_and(|status| status.success()) {
-        ensure!(std::env::var_os("CI").is_none(), "`unshare --mount` does not work here");
-        eprintln!("LEFT OUT: `unshare --mount` does not work here");
+        crate::skip::missing("a working `unshare --mount`");
         return Ok(());
     }
     let (_turn, home, origin) = (turn().await?, tempfile::tempdir()?, Origin::start().await?);

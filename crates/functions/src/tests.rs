@@ -1,6 +1,8 @@
 mod node;
 mod runtime;
 mod samples;
+#[path = "../../../tests/skip.rs"]
+mod skip;
 
 use std::sync::Arc;
 use std::time::Duration;

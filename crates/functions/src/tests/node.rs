@@ -18,8 +18,7 @@ fn modules_behave_as_in_node() {
 
     let program = format!("{CALLS}\nprocess.stdout.write(JSON.stringify({outcomes}));");
     let Ok(node) = Command::new("node").args(["-e", &program]).output() else {
-        assert!(std::env::var_os("CI").is_none(), "node is missing: run tests/packages");
-        return eprintln!("LEFT OUT: node is missing: run tests/packages");
+        return skip::missing("Node.js");
     };
     assert!(node.status.success(), "{}", String::from_utf8_lossy(&node.stderr));
     let expected: Vec<String> = serde_json::from_slice(&node.stdout).unwrap();
