@@ -33,6 +33,7 @@ mod confirm;
 mod receipt;
 mod query;
 mod search;
+pub mod nodes;
 mod join;
 mod enlist;
 mod orders;
@@ -61,10 +62,11 @@ pub use ports::{
     Cache, Channel, Disconnected, Group, Host, Members, Peer, Peers, ProposeError, Role, Shelf,
 };
 pub use query::{answer, reach};
-pub use search::{Found, Pages, Purpose, search};
+pub use search::{Pages, Purpose, search};
 pub use signal::Signal;
 pub use spread::feed;
 pub use submit::{Receipt, SubmitError, accept, submit};
+pub use wire::caches::Found;
 pub use wire::log::Progressed;
 
 use early_purge::EarlyPurges;

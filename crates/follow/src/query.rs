@@ -7,12 +7,13 @@ use std::time::Duration;
 use control::{Command, Envelope};
 use model::limits::COMMAND_BYTES_MAX;
 use model::{Invalidation, Level, LogPosition, Moment};
+use wire::caches::Found;
 use wire::codec;
 use wire::exchange::Finding;
 use wire::log::{Ask, Progressed, Told};
 
 use crate::early_purge::Origin;
-use crate::search::{Found, Purpose, search_here};
+use crate::search::{Purpose, search};
 use crate::submit::{HOPS_MAX, RETRY, toward_leader};
 use crate::{Follow, confirm, early_purge, receipt};
 
@@ -35,7 +36,7 @@ pub async fn answer(node: &Follow, ask: Ask) -> Told {
             reach_once(node, position, level, deadline, hops).await
         }
         Ask::Plan(command) => match read_purge(&command) {
-            Some(purge) => match search_here(node, &purge, Purpose::Plan).await {
+            Some(purge) => match search(node, &purge, Purpose::Plan).await {
                 Found { copies, bytes, whole: true } => Told::Planned { copies, bytes },
                 Found { copies, bytes, whole } => Told::Counted { copies, bytes, whole },
             },
@@ -43,7 +44,7 @@ pub async fn answer(node: &Follow, ask: Ask) -> Told {
         },
         Ask::Count { purge, position } => match read_purge(&purge) {
             Some(purge) => {
-                let found = search_here(node, &purge, Purpose::Count(position)).await;
+                let found = search(node, &purge, Purpose::Count(position)).await;
                 let Found { copies, bytes, whole } = found;
                 Told::Counted { copies, bytes, whole }
             }

@@ -19,12 +19,13 @@ use tokio::task::{JoinSet, spawn_blocking};
 use transport::Links;
 use wire::gossip::Facts;
 
+use crate::certify::keyring;
 use crate::config::Config;
 use crate::foundation::Foundation;
 use crate::routing::measurements::{self, Bounds};
 use crate::routing::{paths, watch};
 use crate::services::Services;
-use crate::{allocator, belonging, cache_shares, keyring, news, orders, renewal, vault, ways};
+use crate::{allocator, belonging, cache_shares, news, orders, renewal, vault, ways};
 
 /// The pause between two sweeps of the cache.
 const SWEEP: Duration = Duration::from_secs(5);

@@ -4,6 +4,9 @@
 //! Only nodes with the authority's key can do that; the others ask one of them. The log decides who
 //! may have a certificate, and its date (`control`, `state/certificates.rs`).
 
+pub(crate) mod enrolment;
+pub(crate) mod keyring;
+
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -20,10 +23,10 @@ use transport::{Authority, Identity, Links, PeerIdentity, Refused, Target, Valid
 use wire::enrol::{Certified, Certify, Enrolment, Issued};
 use wire::hello::{Kind, Mesh};
 
+use crate::certify::enrolment::SecretEnrolment;
+use crate::certify::keyring::Keyring;
+use crate::commit::commit;
 use crate::host::Machine;
-use crate::keyring::Keyring;
-use crate::mesh::commands::commit;
-use crate::mesh::enrolment::SecretEnrolment;
 
 /// Issues certificates, or has them issued.
 pub(crate) struct Certifier {
@@ -52,7 +55,7 @@ fn refused(reason: impl ToString) -> Refused {
 }
 
 /// The refusal of a token for `invited` on the data directory of `name`.
-pub(crate) fn other_name(invited: &NodeName, name: &NodeName) -> String {
+pub fn other_name(invited: &NodeName, name: &NodeName) -> String {
     format!(
         "this token is for {invited}, but the data directory belongs to {name}: choose another \
          --data-dir, or make a token with `shoal invite --name {name}`"

@@ -19,12 +19,12 @@ use transport::{
     TransportError, Validity,
 };
 
+use crate::certify::enrolment::response_without_log;
+use crate::certify::keyring::Keyring;
 use crate::config::Config;
 use crate::directory;
 use crate::host::Machine;
-use crate::keyring::Keyring;
 use crate::member_file::MemberFile;
-use crate::mesh::enrolment::response_without_log;
 
 /// The name of a mesh that created its own CA.
 const MESH: &str = "shoal";

@@ -68,8 +68,14 @@ impl Foundation {
             None => None,
         };
         let directory = Arc::new(Directory::new(replica.clone()));
-        let dispatcher = Arc::new(Dispatcher::new(replica.clone(), directory.clone(), instance));
-        dispatcher.connect_group(group.clone());
+        let dispatcher = Arc::new(Dispatcher {
+            replica: replica.clone(),
+            directory: directory.clone(),
+            instance,
+            group: group.clone(),
+            parts: OnceLock::new(),
+            session_keys: OnceLock::new(),
+        });
         let wall = Arc::new(|| Machine.wall());
         let links = Links::bind(
             Local {

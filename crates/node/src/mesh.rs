@@ -4,18 +4,12 @@ use bytes::Bytes;
 use futures_util::stream::{self, Stream};
 use transport::{LinkError, Receiver};
 
-pub(crate) mod certify;
 pub(crate) mod commands;
 pub(crate) mod directory;
-pub(crate) mod enrolment;
 pub(crate) mod exchange;
 pub(crate) mod gossip;
 pub(crate) mod raft;
-pub(crate) mod origins;
-pub(crate) mod poll;
-pub(crate) mod traffic;
-pub(crate) mod routing;
-pub(crate) mod caches;
+pub(crate) mod nodes;
 pub(crate) mod dispatcher;
 
 /// The frames of a stream until its END frame. A stream that stops without one ends in an error.

@@ -9,9 +9,8 @@ use control::Command;
 use dns::Server;
 use follow::Follow;
 
+use crate::commit::commit;
 use crate::config::{Config, DnsSettings};
-use crate::foundation::Foundation;
-use crate::mesh::commands::commit;
 use crate::routing::names::Names;
 use crate::routing::{guide, learn};
 use crate::services::Services;
@@ -46,13 +45,9 @@ impl NameServer {
     }
 
     /// Answers queries, for as long as the future is polled.
-    pub(super) fn serve(
-        self,
-        foundation: &Foundation,
-        services: &Services,
-    ) -> impl Future<Output = ()> + Send + use<> {
-        let (guide, own) = (services.routing.guide.clone(), services.routing.measurements.clone());
-        let (links, follow) = (foundation.links.clone(), services.follow.clone());
+    pub(super) fn serve(self, services: &Services) -> impl Future<Output = ()> + Send + use<> {
+        let guide = services.routing.guide.clone();
+        let (nodes, follow) = (services.nodes.clone(), services.follow.clone());
         let queries = services.routing.queries.clone();
         let NameServer { server, settings } = self;
         let DnsSettings { zone, names, name_servers, .. } = settings;
@@ -60,7 +55,7 @@ impl NameServer {
         async move {
             tokio::join!(
                 guide::keep(guide.clone()),
-                learn::keep(guide, links, own),
+                learn::keep(guide, nodes),
                 tell(follow, names),
                 server.serve(zone, sites, queries)
             );

@@ -12,8 +12,8 @@ use model::NodeName;
 use transport::{Credentials, Links, Refused, Validity};
 use wire::enrol::Short;
 
+use crate::certify::Certifier;
 use crate::host::Machine;
-use crate::mesh::certify::Certifier;
 
 const LOOK_EVERY: Duration = Duration::from_secs(2);
 /// The longest pause between two attempts.

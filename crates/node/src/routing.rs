@@ -8,3 +8,19 @@ pub(crate) mod guide;
 pub(crate) mod names;
 pub(crate) mod learn;
 pub(crate) mod paths;
+
+use std::sync::Arc;
+
+use guide::Guide;
+use measurements::Measurements;
+
+/// Knows the way to edges, as this node sees it.
+#[derive(Clone)]
+pub(crate) struct Routing {
+    /// What this node has measured.
+    pub(crate) measurements: Arc<Measurements>,
+    /// Where it would send viewers.
+    pub(crate) guide: Arc<Guide>,
+    /// What became of DNS queries.
+    pub(crate) queries: Arc<dns::Counts>,
+}

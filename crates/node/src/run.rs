@@ -68,7 +68,7 @@ async fn start(
     background::start(&mut tasks, &config, &foundation, &services, [http, admin]);
     let certificates = serve_tls(&mut tasks, &doors, certificates, &foundation, &services).await?;
     if let Some(name_server) = name_server {
-        let served = name_server.serve(&foundation, &services);
+        let served = name_server.serve(&services);
         tasks.spawn(served.map(Ok));
     }
 
@@ -151,7 +151,7 @@ async fn serve_tls(
     let supply = Arc::new(tokio::sync::Mutex::new(spawn_blocking(open).await?));
     tasks.spawn(viewers::keep_certificates(supply.clone(), certificates, world, follow));
     let session_keys = doors.session_keys.clone();
-    foundation.dispatcher.connect_session_keys(session_keys.clone());
+    foundation.dispatcher.session_keys.get_or_init(|| session_keys.clone());
     let (links, name) = (foundation.links.clone(), foundation.me.name.clone());
     let keys = session_keys::keep(session_keys, links, services.neighbours.clone(), name);
     tasks.spawn(keys.map(Ok));

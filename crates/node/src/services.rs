@@ -10,11 +10,13 @@ use adapters::{CachePort, Ledger};
 use anyhow::Context;
 use arc_swap::ArcSwapOption;
 use flow::Bounds;
+use follow::nodes::Nodes;
 use follow::{Follow, Ports, Replica};
-use gateway::{Outbound, Reach, WatchedCertificate};
+use gateway::WatchedCertificate;
 use membership::{Gossip, Neighbours};
 use model::evidence::Room;
 use model::{Member, RealTimeLogConfig, Tier};
+use origins::{Outbound, Reach};
 use placement::routing::Last;
 use serve::{Account, Changes, Fills, Flights, Signatures, WebSockets, World};
 use storage::{Memory, Store, Surroundings};
@@ -23,21 +25,22 @@ use wire::gossip::Delivery;
 
 use crate::canary::{Canary, Samples};
 use crate::certificate_wait::CertificateWait;
+use crate::certify::Certifier;
+use crate::certify::enrolment::SecretEnrolment;
+use crate::certify::keyring::Keyring;
 use crate::config::{CacheSettings, Config, OriginSettings};
 use crate::countries::Atlas;
 use crate::files;
 use crate::foundation::Foundation;
 use crate::host::Machine;
 use crate::journal::Journal;
-use crate::keyring::Keyring;
-use crate::mesh::caches::Caches;
-use crate::mesh::certify::Certifier;
 use crate::mesh::commands::Commands;
-use crate::mesh::enrolment::SecretEnrolment;
+use crate::mesh::dispatcher::Parts;
 use crate::mesh::exchange::Exchange;
 use crate::mesh::gossip::Datagrams;
-use crate::mesh::origins::Observer;
-use crate::mesh::routing::Routing;
+use crate::mesh::nodes::MeshNodes;
+use crate::queries::{self, Sources};
+use crate::routing::Routing;
 use crate::routing::guide::{Guide, Learned};
 use crate::routing::measurements::Measurements;
 use crate::seeds;
@@ -77,10 +80,8 @@ pub(crate) struct Services {
     pub(crate) journal: Arc<Journal>,
     /// Has other nodes check some cache hits.
     pub(crate) canary: Arc<Canary>,
-    /// Knows what this node has seen of origins.
-    pub(crate) observer: Arc<Observer>,
-    /// Knows what this node has cached.
-    pub(crate) caches: Arc<Caches>,
+    /// Sends queries to one node or to all.
+    pub(crate) nodes: Arc<dyn Nodes>,
     /// Knows the way of viewers to edges.
     pub(crate) routing: Routing,
     /// The hits that it has picked.
@@ -119,6 +120,7 @@ impl Services {
         let origins: Arc<dyn serve::Origins> = Arc::new(origins(config, admin)?);
         let journal = journal(config, &foundation.me, &metrics, &canary, origins.clone())?;
         let store = Arc::new(store(&config.cache, &foundation.replica)?);
+        let nodes = nodes(foundation, &neighbours);
         let world = Arc::new(World {
             name: foundation.me.name.clone(),
             region: foundation.me.region.clone(),
@@ -126,7 +128,7 @@ impl Services {
             https_port: https_port.unwrap_or(443),
             host: Arc::new(Machine),
             store: store.clone(),
-            peers: Arc::new(Exchange { links: foundation.links.clone() }),
+            peers: Arc::new(Exchange { links: foundation.links.clone(), nodes: nodes.clone() }),
             origins,
             members: neighbours.clone(),
             ledger: Arc::new(Ledger(follow.clone())),
@@ -136,6 +138,7 @@ impl Services {
             standings: standings(foundation),
             websockets: WebSockets::at_most(files::websockets(config.limits.connections)),
             flights: Flights::default(),
+            ask_self: serve::peer::answer_self,
             countries: countries.clone(),
             site_keys: Arc::new(keys::SiteKeys),
             signatures: Signatures::default(),
@@ -143,19 +146,9 @@ impl Services {
             functions: Some(journal.functions.clone()),
         });
         cache_port.connect(&world);
-        foundation.dispatcher.connect_follow(follow.clone());
-        foundation.dispatcher.connect_gossip(gossip.clone());
-        foundation.dispatcher.connect_world(world.clone());
-        let observer = Arc::new(Observer { world: world.clone(), journal: journal.clone() });
-        foundation.dispatcher.connect_observer(observer.clone());
-        foundation.dispatcher.connect_journal(journal.clone());
-        let caches = Caches::of(&world, &store, &journal);
-        foundation.dispatcher.connect_caches(caches.clone());
         let routing = routing(config, foundation, &follow, (&gossip, &neighbours), countries);
-        foundation.dispatcher.connect_routing(routing.clone());
         let certifier = Arc::new(certifier(config, foundation, &follow, &neighbours)?);
-        foundation.dispatcher.connect_certifier(certifier.clone());
-        Ok(Services {
+        let services = Services {
             vault: Arc::new(vault(config, foundation, &follow, &neighbours)?),
             gossip,
             neighbours,
@@ -165,16 +158,44 @@ impl Services {
             metrics,
             journal,
             canary,
-            observer,
-            caches,
+            nodes,
             routing,
             picked,
             certifier,
             delivery: Arc::default(),
             certificate_wait: Arc::default(),
             viewer_settings: watch::Sender::new(viewers),
-        })
+        };
+        foundation.dispatcher.parts.get_or_init(|| Arc::new(services.for_peers()));
+        Ok(services)
     }
+
+    fn for_peers(&self) -> Parts {
+        let sources = Sources {
+            world: self.world.clone(),
+            follow: self.follow.clone(),
+            store: self.store.clone(),
+            journal: self.journal.clone(),
+            routing: self.routing.clone(),
+            counting: Arc::default(),
+        };
+        Parts {
+            follow: self.follow.clone(),
+            gossip: self.gossip.clone(),
+            world: self.world.clone(),
+            certifier: self.certifier.clone(),
+            handlers: queries::handlers(sources),
+        }
+    }
+}
+
+fn nodes(foundation: &Foundation, neighbours: &Arc<Neighbours>) -> Arc<dyn Nodes> {
+    Arc::new(MeshNodes {
+        me: foundation.me.name.clone(),
+        neighbours: neighbours.clone(),
+        links: foundation.links.clone(),
+        dispatcher: foundation.dispatcher.clone(),
+    })
 }
 
 /// Opens the secrets of the mesh, if this node needs them for viewers with TLS.
@@ -283,9 +304,10 @@ fn store(cache: &CacheSettings, replica: &Arc<Replica>) -> anyhow::Result<Store>
 fn origins(config: &Config, admin: SocketAddr) -> anyhow::Result<Outbound> {
     let OriginSettings { public_only, client_certificate, .. } = &config.origins;
     let client_certificate = client_certificate.clone().map(WatchedCertificate::read).transpose();
+    let client_certificate = client_certificate.context("[origins] client_certificate")?;
     let reach = Reach {
         bounds: Bounds { public_only: *public_only, own_ports: vec![admin] },
-        client_certificate: client_certificate.context("[origins] client_certificate")?,
+        client_certificate: client_certificate.map(|watched| Arc::new(watched) as _),
         credentials: config.origins.credentials()?,
         congestion: config.tcp_congestion.clone(),
     };

@@ -16,8 +16,8 @@ use model::{Member, NodeName, Sealed, SecretName, SignedKey, Tier};
 use tokio::time::timeout;
 use transport::{Credentials, Refused, SealingKey, TransportError, has_signed, seal};
 
+use crate::commit::commit;
 use crate::host::Machine;
-use crate::mesh::commands::commit;
 use crate::renewal::Papers;
 
 /// The file of this edge's key in its data directory.

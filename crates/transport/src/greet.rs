@@ -15,9 +15,9 @@ use quinn::crypto::rustls::HandshakeData;
 use quinn::{Connection, RecvStream, SendStream};
 use rustls::pki_types::CertificateDer;
 use tokio::time::timeout;
-use wire::hello::{Answer, Hello, Lane, PREFIX_BYTES, Prefix, Reason};
+use wire::hello::{Answer, Hello, Lane, Reason};
 use wire::introduction::Introduction;
-use wire::protocol::{Form, Protocols};
+use wire::protocol::{Form, PREFIX_BYTES, Prefix, Protocols};
 
 use crate::code;
 use crate::error::LinkError;

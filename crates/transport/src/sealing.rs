@@ -52,11 +52,15 @@ impl SealingKey {
     pub fn at(file: &Path) -> Result<SealingKey, TransportError> {
         if !file.exists() {
             let new = SealingKey::draw();
-            let text = format!("{}\n{}\n", hex(&new.public.0), hex(new.private.secret_bytes()));
+            let text = format!(
+                "{}\n{}\n",
+                hex::encode(new.public.0),
+                hex::encode(new.private.secret_bytes())
+            );
             files::replace(&NewFile::new(file.into(), &text, Readers::Owner))?;
         }
         let text = files::read(file)?;
-        let mut halves = text.lines().map(from_hex);
+        let mut halves = text.lines().map(|line| <[u8; 32] as hex::FromHex>::from_hex(line).ok());
         let key = match (halves.next().flatten(), halves.next().flatten()) {
             (Some(public), Some(private)) => SealingKey::of(PublicKey(public), &private),
             (_, _) => None,
@@ -158,16 +162,6 @@ pub fn has_signed(certificate: &[u8], message: &[u8], signature: &[u8]) -> bool 
     let known = algorithms.mapping.iter().filter(|(scheme, _)| *scheme == SignatureScheme::ED25519);
     let mut known = known.flat_map(|(_, algorithms)| *algorithms);
     known.any(|algorithm| algorithm.verify_signature(key, message, signature).is_ok())
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
-fn from_hex(text: &str) -> Option<[u8; 32]> {
-    let digits = text.as_bytes().chunks(2).map(|pair| str::from_utf8(pair).ok());
-    let bytes = digits.map(|pair| u8::from_str_radix(pair?, 16).ok());
-    bytes.collect::<Option<Vec<u8>>>()?.try_into().ok()
 }
 
 #[cfg(test)]

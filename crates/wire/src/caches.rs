@@ -1,39 +1,96 @@
-//! Questions about the caches of nodes, for operators.
+//! Queries about the caches of nodes, for operators.
 
-use model::limits::COMMAND_BYTES_MAX;
+use std::time::Duration;
+
+use model::limits::{COMMAND_BYTES_MAX, URL_BYTES_MAX};
 use model::{Attributes, Host, Invalidation, LogPosition};
 use serde::{Deserialize, Serialize};
 
-use crate::codec::message;
+use crate::query::{Limits, query};
 
-/// Bytes of the longest answer.
-pub const ANSWER_BYTES_MAX: usize = 4 * 1024 * 1024;
+/// Bytes for the names of tags and entries in one response, so that it stays within its size.
+pub const NAMES_BYTES_MAX: usize = FAST.response_bytes / 16;
+/// Entries in one response.
+pub const ENTRIES_MAX: usize = (FAST.response_bytes - NAMES_BYTES_MAX) / (URL_BYTES_MAX + 1024);
+/// How long a node searches its memory for [`PlanPurge`], and then its disks.
+pub const PLAN_TIME: Duration = Duration::from_secs(10);
+/// The same for [`CountPurge`], which delays the receipt of each purge.
+pub const COUNT_TIME: Duration = Duration::from_millis(250);
+/// The additional time for a count to arrive.
+pub const COUNT_GRACE: Duration = Duration::from_millis(500);
 
-/// A question about the cache of a node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Ask {
-    /// How full it is, and how its disks are.
-    Stat,
-    /// What it has of these URLs, up to a number of entries.
-    Find(Urls, u32),
-    /// Overwrites all that its disks have of these URLs.
-    Erase(Urls),
-    /// When it last evicted one of these URLs from its memory.
-    Evicted(Urls),
-    /// How many requests it has answered.
-    Hits,
-    /// Like `Find`, with the names of tags.
-    Explain(Urls, u32),
-    /// How much the sites with a share use.
-    Usage,
-    /// How many of the copies that are only on its disks a purge covers.
-    CountOnDisks {
-        /// The purge.
-        purge: Invalidation,
-        /// Its position in the log; none if it is only planned.
-        position: Option<LogPosition>,
-    },
+/// For what a node knows at once: one slow node must not hide the state of the others.
+const FAST: Limits = Limits {
+    request_bytes: COMMAND_BYTES_MAX,
+    response_bytes: 4 * 1024 * 1024,
+    timeout: Duration::from_secs(2),
+};
+/// All of a disk may have to be read.
+const SLOW: Limits = FAST.with_timeout(Duration::from_secs(60));
+
+const fn counting(time: Duration) -> Limits {
+    FAST.with_timeout(time.saturating_mul(2).saturating_add(COUNT_GRACE))
 }
+
+/// How full the cache is, and the state of its disks.
+#[derive(Serialize, Deserialize)]
+pub struct GetStat;
+query!("cache.stat", GetStat => Stat, FAST);
+
+/// How many requests the node has answered.
+#[derive(Serialize, Deserialize)]
+pub struct GetHits;
+query!("cache.hits", GetHits => Hits, FAST);
+
+/// How much the sites with a share use.
+#[derive(Serialize, Deserialize)]
+pub struct GetUsage;
+query!("cache.usage", GetUsage => Vec<SiteUsage>, FAST);
+
+/// The last eviction of one of these URLs from memory, if the node remembers one.
+#[derive(Serialize, Deserialize)]
+pub struct GetEviction(pub Urls);
+query!("cache.eviction", GetEviction => Option<Eviction>, FAST);
+
+/// The entries of some URLs.
+#[derive(Serialize, Deserialize)]
+pub struct Find {
+    /// Which URLs.
+    pub urls: Urls,
+    /// How many entries at most.
+    pub max: u32,
+}
+query!("cache.find", Find => Vec<Held>, SLOW);
+
+/// Like [`Find`], with the names of tags.
+#[derive(Serialize, Deserialize)]
+pub struct Explain {
+    /// Which URLs.
+    pub urls: Urls,
+    /// How many entries at most.
+    pub max: u32,
+}
+query!("cache.explain", Explain => Vec<Tagged>, FAST.with_timeout(Duration::from_secs(20)));
+
+/// Overwrites these URLs on all disks. Returns how many records that were, or why some are left.
+#[derive(Serialize, Deserialize)]
+pub struct Erase(pub Urls);
+query!("cache.erase", Erase => Result<u64, String>, SLOW);
+
+/// What a purge would remove from memory and disks.
+#[derive(Serialize, Deserialize)]
+pub struct PlanPurge(pub Invalidation);
+query!("cache.plan_purge", PlanPurge => Found, counting(PLAN_TIME));
+
+/// What a purge has removed from memory and disks. No later purge counts these copies again.
+#[derive(Serialize, Deserialize)]
+pub struct CountPurge {
+    /// The purge.
+    pub purge: Invalidation,
+    /// Its position in the log.
+    pub position: LogPosition,
+}
+query!("cache.count_purge", CountPurge => Found, counting(COUNT_TIME));
 
 /// URLs that are asked for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,32 +115,15 @@ impl Urls {
     }
 }
 
-/// The answer.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Told {
-    /// The state of the cache.
-    Stat(Stat),
-    /// The entries.
-    Found(Vec<Held>),
-    /// How many were overwritten, or why not all of them were.
-    Erased(Result<u64, String>),
-    /// The eviction, if it remembers one.
-    Evicted(Option<Eviction>),
-    /// The numbers.
-    Hits(Hits),
-    /// The entries, with the names of their tags.
-    Explained(Vec<Tagged>),
-    /// The sites, by name.
-    Usage(Vec<SiteUsage>),
-    /// The copies.
-    Counted {
-        /// Their number.
-        copies: u64,
-        /// Bytes of their bodies.
-        bytes: u64,
-        /// Whether all disks were read to their end.
-        whole: bool,
-    },
+/// The copies that a purge covers on one node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Found {
+    /// The number of copies.
+    pub copies: u64,
+    /// The bytes of their bodies.
+    pub bytes: u64,
+    /// Whether it searched its whole cache in time.
+    pub whole: bool,
 }
 
 /// What a site with a share has in one node's cache.
@@ -185,27 +225,4 @@ pub struct Held {
     pub is_softened: bool,
     /// The last purge that covers it, if there is one. Then it is never served again.
     pub purged: Option<LogPosition>,
-}
-
-message!(Ask, COMMAND_BYTES_MAX);
-message!(Told, ANSWER_BYTES_MAX);
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn questions_and_answers_arrive_as_they_were_sent() {
-        let urls = Urls { host: Host::parse("a.example").ok(), path: "/a".into(), is_prefix: true };
-        for ask in
-            [Ask::Stat, Ask::Find(urls.clone(), 9), Ask::Erase(urls.clone()), Ask::Evicted(urls)]
-        {
-            assert_eq!(Ask::decode(&ask.encode()).unwrap(), ask);
-        }
-        let stat = Stat { disks: vec![DiskStat::default()], ..Stat::default() };
-        let evicted = Told::Evicted(Some(Eviction { seconds: 40, hits: 3 }));
-        for told in [Told::Stat(stat), Told::Erased(Err("no".into())), evicted] {
-            assert_eq!(Told::decode(&told.encode()).unwrap(), told);
-        }
-    }
 }

@@ -9,7 +9,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::Bytes;
 use model::limits::HELLO_BYTES_MAX;
 use model::{Instance, Invalid, NodeName, Region};
 use serde::de::DeserializeOwned;
@@ -18,11 +18,6 @@ use serde::{Deserialize, Serialize};
 use crate::codec::{self, Malformed};
 use crate::introduction::Introduction;
 use crate::protocol::{Form, Protocols};
-
-/// Bytes of the prefix: the magic, the protocol, and the length of the body, little-endian.
-pub const PREFIX_BYTES: usize = MAGIC.len() + 2 + 2;
-
-const MAGIC: [u8; 5] = *b"SHOAL";
 
 /// The name of a mesh: one DNS label, like every name.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -97,19 +92,21 @@ pub enum Kind {
     Certify,
     /// One question for the keys of session tickets.
     Tickets,
-    /// One question about origins.
+    /// A query about origins, before protocol 4.
     Origins,
-    /// One question about caches.
+    /// A query about caches, before protocol 4.
     Caches,
-    /// One question about the requests of viewers.
+    /// A query about the requests of viewers, before protocol 4.
     Traffic,
-    /// One question about the way of viewers to edges.
+    /// A query about the way of viewers to edges, before protocol 4.
     Routing,
+    /// Any [`Query`](crate::query::Query), since protocol 4.
+    Query,
 }
 
 impl Kind {
     /// All kinds, in the order of their bytes.
-    pub const ALL: [Kind; 12] = [
+    pub const ALL: [Kind; 13] = [
         Kind::Gossip,
         Kind::Raft,
         Kind::Submit,
@@ -122,6 +119,7 @@ impl Kind {
         Kind::Caches,
         Kind::Traffic,
         Kind::Routing,
+        Kind::Query,
     ];
 
     /// The byte that opens a stream of this kind.
@@ -139,6 +137,7 @@ impl Kind {
             Kind::Caches => 11,
             Kind::Traffic => 12,
             Kind::Routing => 13,
+            Kind::Query => 14,
         }
     }
 
@@ -161,7 +160,8 @@ impl Kind {
             | Kind::Origins
             | Kind::Caches
             | Kind::Traffic
-            | Kind::Routing => Lane::Control,
+            | Kind::Routing
+            | Kind::Query => Lane::Control,
             Kind::Exchange => Lane::Bulk,
         }
     }
@@ -178,7 +178,8 @@ impl Kind {
             | Kind::Origins
             | Kind::Caches
             | Kind::Traffic
-            | Kind::Routing => Shape::Call,
+            | Kind::Routing
+            | Kind::Query => Shape::Call,
             Kind::Follow | Kind::Exchange => Shape::Channel,
         }
     }
@@ -199,42 +200,8 @@ impl fmt::Display for Kind {
             Kind::Caches => "caches",
             Kind::Traffic => "traffic",
             Kind::Routing => "routing",
+            Kind::Query => "query",
         })
-    }
-}
-
-/// The prefix of a hello and of its answer, the same in all protocols.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Prefix {
-    /// The sender's protocol, or the newest one that it supports.
-    pub protocol: u16,
-    /// Length of the body.
-    pub body_bytes: usize,
-}
-
-impl Prefix {
-    /// Decodes a prefix; the caller must check the protocol.
-    pub fn decode(bytes: &[u8; PREFIX_BYTES]) -> Result<Prefix, Malformed> {
-        let [magic @ .., p0, p1, b0, b1] = *bytes;
-        if magic != MAGIC {
-            return Err(Malformed::Value("magic"));
-        }
-        let body_bytes = usize::from(u16::from_le_bytes([b0, b1]));
-        if body_bytes > HELLO_BYTES_MAX {
-            return Err(Malformed::TooLong(body_bytes, HELLO_BYTES_MAX));
-        }
-        Ok(Prefix { protocol: u16::from_le_bytes([p0, p1]), body_bytes })
-    }
-
-    /// The prefix, and `content` after it.
-    pub(crate) fn followed_by(self, content: &[u8]) -> Bytes {
-        assert!(content.len() <= HELLO_BYTES_MAX, "names and reasons are short");
-        let mut out = BytesMut::with_capacity(PREFIX_BYTES + content.len());
-        out.put_slice(&MAGIC);
-        out.put_u16_le(self.protocol);
-        out.put_u16_le(content.len() as u16);
-        out.put_slice(content);
-        out.freeze()
     }
 }
 
@@ -316,6 +283,7 @@ fn decode<T: DeserializeOwned>(form: Form, body: &[u8]) -> Result<T, Malformed> 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::protocol::{PREFIX_BYTES, Prefix};
 
     fn hello() -> Hello {
         Hello {

@@ -15,5 +15,6 @@ pub mod introduction;
 pub mod enrol;
 pub mod protocol;
 pub mod log;
+pub mod query;
 pub mod origins;
 pub mod caches;

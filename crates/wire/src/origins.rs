@@ -1,5 +1,4 @@
-//! Questions about origins: what a node has seen of them, for operators, and how fast it reaches
-//! one.
+//! Queries about origins: what a node has seen of them, and how fast it reaches one.
 
 use std::time::Duration;
 
@@ -8,44 +7,47 @@ use model::limits::URL_BYTES_MAX;
 use model::limits::origins::ORIGINS_REPORT_BYTES_MAX;
 use serde::{Deserialize, Serialize};
 
-use crate::codec::message;
+use crate::query::{Limits, query};
 
-/// A question about origins.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Ask {
-    /// What the node has seen of all origins.
-    Report,
-    /// How long a small request to one origin takes.
-    Time {
-        /// The distribution that names it.
-        distribution: DistributionName,
-        /// Its id there.
-        origin: String,
-    },
-    /// Asks an edge to fill its cache, and those above it, with the content of this URL.
-    Warm(String),
+const LIMITS: Limits = Limits {
+    request_bytes: 2 * URL_BYTES_MAX,
+    response_bytes: ORIGINS_REPORT_BYTES_MAX,
+    timeout: Duration::from_secs(3),
+};
+
+/// What the node has seen of each origin of each distribution.
+#[derive(Serialize, Deserialize)]
+pub struct GetOrigins;
+query!("origin.report", GetOrigins => Vec<Seen>, LIMITS);
+
+/// How long a small request to one origin takes; none if the origin does not respond.
+#[derive(Serialize, Deserialize)]
+pub struct TimeOrigin {
+    /// The distribution that names it.
+    pub distribution: DistributionName,
+    /// Its id there.
+    pub origin: String,
 }
+query!("origin.time", TimeOrigin => Option<Duration>, LIMITS.with_timeout(Duration::from_secs(40)));
 
-/// The answer.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Told {
-    /// One item for each origin of each distribution.
-    Report(Vec<Seen>),
-    /// The time, or nothing if the origin did not respond.
-    Took(Option<Duration>),
-    /// What became of the URL.
-    Warmed {
-        /// The status of the response.
-        status: u16,
-        /// Bytes of its body.
-        bytes: u64,
-        /// Whether the edge had it already.
-        was_cached: bool,
-        /// Why it is not in the cache now, or empty.
-        problem: String,
-        /// Whether it may succeed in a moment, when the origin gets fewer requests.
-        try_again: bool,
-    },
+/// Has an edge fill its cache, and those above it, with the content of this URL.
+#[derive(Serialize, Deserialize)]
+pub struct Warm(pub String);
+query!("origin.warm", Warm => Warmed, LIMITS.with_timeout(Duration::from_secs(120)));
+
+/// The result of [`Warm`].
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Warmed {
+    /// The status of the response.
+    pub status: u16,
+    /// Bytes of its body.
+    pub bytes: u64,
+    /// Whether the edge had it already.
+    pub was_cached: bool,
+    /// Why it is not in the cache now, or empty.
+    pub problem: String,
+    /// Whether it may succeed in a moment, when the origin gets fewer requests.
+    pub try_again: bool,
 }
 
 /// What one node has seen of one origin.
@@ -84,26 +86,13 @@ pub struct Trouble {
     pub fault: String,
 }
 
-message!(Ask, 2 * URL_BYTES_MAX);
-message!(Told, ORIGINS_REPORT_BYTES_MAX);
-
 #[cfg(test)]
 mod tests {
     use model::limits::NAME_BYTES_MAX;
     use model::limits::origins::ORIGINS_WATCHED_MAX;
 
     use super::*;
-
-    #[test]
-    fn questions_and_answers_arrive_as_they_were_sent() {
-        let time = Ask::Time { distribution: "shop".parse().unwrap(), origin: "web".into() };
-        for ask in [Ask::Report, time] {
-            assert_eq!(Ask::decode(&ask.encode()).unwrap(), ask);
-        }
-        let took = Told::Took(Some(Duration::from_millis(9)));
-        assert_eq!(Told::decode(&took.encode()).unwrap(), took);
-        assert_eq!(took.encode()[..6], [1, 1, 0, 0, 0, 1]);
-    }
+    use crate::codec;
 
     #[test]
     fn the_longest_report_fits() {
@@ -115,7 +104,8 @@ mod tests {
             latency: Some([Duration::MAX; 2]),
             ..Seen::default()
         };
-        let report = Told::Report(vec![seen; ORIGINS_WATCHED_MAX + 1]);
-        assert_eq!(Told::decode(&report.encode()).unwrap(), report);
+        let report = codec::encode(&vec![seen; ORIGINS_WATCHED_MAX + 1]);
+        // Before protocol 4, the index of a variant precedes it.
+        assert!(size_of::<u32>() + report.len() <= LIMITS.response_bytes);
     }
 }

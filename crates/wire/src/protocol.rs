@@ -9,9 +9,14 @@
 use std::fmt;
 
 use bytes::{BufMut, Bytes, BytesMut};
+use model::limits::HELLO_BYTES_MAX;
 
 use crate::codec::Malformed;
-use crate::hello::Prefix;
+
+/// Bytes of the prefix: the magic, the protocol, and the length of the body, little-endian.
+pub const PREFIX_BYTES: usize = MAGIC.len() + 2 + 2;
+
+const MAGIC: [u8; 5] = *b"SHOAL";
 
 /// The protocols that a node supports: all from `oldest` to `newest`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,7 +27,7 @@ pub struct Protocols {
 
 impl Protocols {
     /// The protocols that this program supports. Since 3, hellos contain a range. Since 4,
-    /// questions for objects have a mode.
+    /// questions for objects have a mode, and all queries share one kind of stream.
     pub const ALL: Protocols = Protocols { oldest: 2, newest: 4 };
 
     /// The range from `oldest` to `newest`; none if it is empty.
@@ -135,6 +140,41 @@ impl Form {
                 Ok((range.ok_or(impossible)?, body))
             }
         }
+    }
+}
+
+/// The prefix of a hello and of its answer, the same in all protocols.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Prefix {
+    /// The sender's protocol, or the newest one that it supports.
+    pub protocol: u16,
+    /// Length of the body.
+    pub body_bytes: usize,
+}
+
+impl Prefix {
+    /// Decodes a prefix; the caller must check the protocol.
+    pub fn decode(bytes: &[u8; PREFIX_BYTES]) -> Result<Prefix, Malformed> {
+        let [magic @ .., p0, p1, b0, b1] = *bytes;
+        if magic != MAGIC {
+            return Err(Malformed::Value("magic"));
+        }
+        let body_bytes = usize::from(u16::from_le_bytes([b0, b1]));
+        if body_bytes > HELLO_BYTES_MAX {
+            return Err(Malformed::TooLong(body_bytes, HELLO_BYTES_MAX));
+        }
+        Ok(Prefix { protocol: u16::from_le_bytes([p0, p1]), body_bytes })
+    }
+
+    /// The prefix, and `content` after it.
+    fn followed_by(self, content: &[u8]) -> Bytes {
+        assert!(content.len() <= HELLO_BYTES_MAX, "names and reasons are short");
+        let mut out = BytesMut::with_capacity(PREFIX_BYTES + content.len());
+        out.put_slice(&MAGIC);
+        out.put_u16_le(self.protocol);
+        out.put_u16_le(content.len() as u16);
+        out.put_slice(content);
+        out.freeze()
     }
 }
 

@@ -1,40 +1,41 @@
-//! Questions of how viewers are led to edges: nodes that answer DNS ask edges what they have
+//! Queries about how viewers are led to edges: nodes that answer DNS ask edges what they have
 //! measured, and others ask them whom they would name.
 
 use std::net::IpAddr;
+use std::time::Duration;
 
 use model::limits::routing::NETWORKS_MAX;
 use model::{Distance, DistributionName, Network, NodeName};
 use serde::{Deserialize, Serialize};
 
-use crate::codec::message;
+use crate::query::{Limits, query};
 
-/// Bytes of the longest answer: each network takes eleven, and each edge up to eighty.
-const ANSWER_BYTES_MAX: usize = NETWORKS_MAX * 11 + 128 * 1024;
-const ASK_BYTES_MAX: usize = 16 * 1024;
+const LIMITS: Limits = Limits {
+    request_bytes: 16 * 1024,
+    // Each network takes eleven, and each edge up to eighty.
+    response_bytes: NETWORKS_MAX * 11 + 128 * 1024,
+    timeout: Duration::from_secs(3),
+};
 
-/// A question.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Ask {
-    /// How far viewers and other edges are.
-    Distances {
-        /// The round up to which this is known already; 0 for all.
-        since: u32,
-        /// Networks to which the way is wanted, though they may have no viewers here.
-        paths: Vec<Network>,
-    },
-    /// Which edges a viewer would be told for a distribution.
-    Route(IpAddr, DistributionName),
+/// How far viewers and other edges are.
+#[derive(Serialize, Deserialize)]
+pub struct GetDistances {
+    /// The round up to which this is known already; 0 for all.
+    pub since: u32,
+    /// Networks to which the way is wanted, though they may have no viewers here.
+    pub paths: Vec<Network>,
 }
+query!("route.distances", GetDistances => Distances, LIMITS.with_timeout(Duration::from_secs(20)));
 
-/// The answer.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub enum Told {
-    /// What the edge has measured.
-    Distances(Distances),
-    /// The edges, the best first; an error says why there are none.
-    Route(Result<Route, String>),
+/// The edges that DNS would name to a viewer, or why there are none.
+#[derive(Serialize, Deserialize)]
+pub struct GetRoute {
+    /// The viewer's address.
+    pub viewer: IpAddr,
+    /// What it asks for.
+    pub distribution: DistributionName,
 }
+query!("route.explain", GetRoute => Result<Route, String>, LIMITS);
 
 /// What an edge has measured.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -79,27 +80,17 @@ pub struct Stop {
     pub remark: String,
 }
 
-message!(Ask, ASK_BYTES_MAX);
-message!(Told, ANSWER_BYTES_MAX);
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::codec;
 
     #[test]
-    fn questions_and_answers_arrive_as_they_were_sent() {
+    fn the_distances_of_all_networks_fit() {
         let network = Network::of([192, 0, 2, 1].into());
-        let shop: DistributionName = "shop".parse().unwrap();
-        for ask in [
-            Ask::Distances { since: 7, paths: vec![network] },
-            Ask::Route([192, 0, 2, 1].into(), shop),
-        ] {
-            assert_eq!(Ask::decode(&ask.encode()).unwrap(), ask);
-        }
         let networks = vec![(network, Distance::of_ms(20.0)); NETWORKS_MAX];
         let distances = Distances { networks, ..Distances::default() };
-        for told in [Told::Distances(distances), Told::Route(Err("no".into()))] {
-            assert_eq!(Told::decode(&told.encode()).unwrap(), told);
-        }
+        let decoded = codec::decode::<Distances>(&codec::encode(&distances), LIMITS.response_bytes);
+        assert_eq!(decoded.unwrap(), distances);
     }
 }

@@ -1,56 +1,72 @@
-//! Questions about the requests of viewers, which nodes ask each other while somebody looks.
+//! Queries about the requests of viewers, sent while an operator watches.
 
 use std::time::Duration;
 
 use model::behavior::PathPattern;
-use model::evidence::{Evidence, Obstacle};
+use model::evidence::Evidence;
 use model::traffic::{Counts, Period, Rank, Refusals};
 use serde::{Deserialize, Serialize};
 
-use crate::codec::message;
+use crate::query::{Limits, query};
 
-/// Remembered requests in one answer.
+/// Remembered requests in one response.
 pub const SAMPLES_MAX: usize = 3_000;
-/// Bytes of the longest answer.
-const ANSWER_BYTES_MAX: usize = 1024 * 1024;
-/// Bytes of the longest question.
-const ASK_BYTES_MAX: usize = 16 * 1024;
 
-/// A question about the requests of a node's viewers.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Ask {
-    /// Figures of the last minutes.
-    Figures {
-        /// How many minutes.
-        minutes: u32,
-        /// By what URLs are ranked.
-        by: Rank,
-    },
-    /// The requests that have ended since the last such question with the same number. The first
-    /// one only begins to watch.
-    Ended {
-        /// Drawn by who asks.
-        watch: u64,
-        /// Which requests.
-        wanted: Wanted,
-    },
-    /// What was done for the trace with this number.
-    Hops(u128),
-    /// What became of the calls of functions.
-    Functions,
-    /// What the node remembers of its viewers' requests: those after the one with this number.
-    Evidence {
-        /// The number; none for the oldest.
-        after: Option<u32>,
-        /// If there are more in all, only those for some URLs are told.
-        all_max: u32,
-    },
-    /// What [`Ask::Figures`] leaves out.
-    Health {
-        /// Of how many minutes uncounted requests are told.
-        minutes: u32,
-    },
+const LIMITS: Limits = Limits {
+    request_bytes: 16 * 1024,
+    response_bytes: 1024 * 1024,
+    // Under one second, so that a dead node does not stall `shoal top`.
+    timeout: Duration::from_millis(900),
+};
+
+/// Figures of the last minutes.
+#[derive(Serialize, Deserialize)]
+pub struct GetFigures {
+    /// How many minutes.
+    pub minutes: u32,
+    /// By what URLs are ranked.
+    pub by: Rank,
 }
+query!("traffic.figures", GetFigures => Figures, LIMITS);
+
+/// What [`GetFigures`] leaves out.
+#[derive(Serialize, Deserialize)]
+pub struct GetHealth {
+    /// The period for [`Health::uncounted`].
+    pub minutes: u32,
+}
+query!("traffic.health", GetHealth => Health, LIMITS);
+
+/// The requests that have ended since the last query for this watch, and how many more there were.
+/// The first query starts the watch; a node with too many watches is busy.
+#[derive(Serialize, Deserialize)]
+pub struct GetEnded {
+    /// A random id, chosen by the sender.
+    pub watch: u64,
+    /// Which requests.
+    pub wanted: Wanted,
+}
+query!("traffic.ended", GetEnded => (Vec<Ended>, u64), LIMITS);
+
+/// What the node did for the trace with this id.
+#[derive(Serialize, Deserialize)]
+pub struct GetHops(pub u128);
+query!("traffic.hops", GetHops => Vec<Hop>, LIMITS);
+
+/// The calls of each function.
+#[derive(Serialize, Deserialize)]
+pub struct GetFunctionCalls;
+query!("traffic.function_calls", GetFunctionCalls => Vec<(String, Calls)>, LIMITS);
+
+/// One page of the requests that the node remembers, up to [`SAMPLES_MAX`].
+#[derive(Serialize, Deserialize)]
+pub struct GetEvidence {
+    /// The number of the last sample of the previous page.
+    pub after: Option<u32>,
+    /// If there are more in all, only those for some URLs are returned.
+    pub all_max: u32,
+}
+query!("traffic.evidence", GetEvidence => Evidence, LIMITS);
 
 /// Which requests are watched: those that fit all of this.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,25 +77,6 @@ pub struct Wanted {
     pub slower: Duration,
     /// Their path without the query.
     pub path: Option<PathPattern>,
-}
-
-/// The answer.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Told {
-    /// Figures.
-    Figures(Box<Figures>),
-    /// Requests, and how many there are besides.
-    Ended(Vec<Ended>, u64),
-    /// The part of this node in a trace.
-    Hops(Vec<Hop>),
-    /// The calls of each function.
-    Functions(Vec<(String, Calls)>),
-    /// Some of the requests, up to [`SAMPLES_MAX`].
-    Evidence(Box<Evidence>),
-    /// What the figures leave out.
-    Health(Health),
-    /// The node has no room for another watch.
-    TooManyWatches,
 }
 
 /// What a node knows besides its [`Figures`].
@@ -161,38 +158,4 @@ pub struct Ended {
     pub outcome: String,
     /// Why it was not stored, or why the request failed.
     pub detail: String,
-}
-
-message!(Ask, ASK_BYTES_MAX);
-message!(Told, ANSWER_BYTES_MAX);
-
-impl Told {
-    /// The nearest answer that a peer with this `protocol` can decode.
-    pub fn for_protocol(mut self, protocol: u16) -> Told {
-        if let (Told::Evidence(evidence), ..4) = (&mut self, protocol) {
-            let obstacles = evidence.samples.iter_mut().map(|one| &mut one.shelf_life.obstacle);
-            obstacles
-                .filter(|it| **it == Some(Obstacle::SetCookie))
-                .for_each(|it| *it = Some(Obstacle::Other));
-        }
-        self
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn questions_and_answers_arrive_as_they_were_sent() {
-        let path = Some("/img/*".to_owned().try_into().unwrap());
-        let wanted = Wanted { status: Some((500, 599)), slower: Duration::from_secs(1), path };
-        for ask in [Ask::Figures { minutes: 5, by: Rank::Slow }, Ask::Ended { watch: 7, wanted }] {
-            assert_eq!(Ask::decode(&ask.encode()).unwrap(), ask);
-        }
-        let figures = Figures { urls: vec![("a.example/".into(), 3)], ..Figures::default() };
-        for told in [Told::Figures(Box::new(figures)), Told::Ended(Vec::new(), 9)] {
-            assert_eq!(Told::decode(&told.encode()).unwrap(), told);
-        }
-    }
 }

@@ -12,10 +12,10 @@ use model::limits::{CLOCK_SKEW_MAX, ENROLMENT};
 use transport::{Applicant, JoinRequest, JoinResponse, JoinSecret, Refused};
 use wire::enrol::{Enrolment, Issued, Short};
 
+use crate::certify::Certifier;
+use crate::commit::commit;
 use crate::config::Config;
 use crate::host::Machine;
-use crate::mesh::certify::Certifier;
-use crate::mesh::commands::commit;
 
 /// How a node with a join secret answers.
 pub(crate) struct SecretEnrolment {

@@ -11,7 +11,7 @@ use std::time::Duration;
 use transport::{Authority, TransportError};
 use wire::enrol::{Certified, Certify};
 
-use crate::mesh::certify::Certifier;
+use crate::certify::Certifier;
 
 const LOOK_EVERY: Duration = Duration::from_secs(5);
 
@@ -59,7 +59,7 @@ impl Keyring {
 }
 
 /// Fetches the key when this node becomes a voter, and deletes it when it no longer is one.
-pub(super) async fn keep(certifier: Arc<Certifier>) {
+pub(crate) async fn keep(certifier: Arc<Certifier>) {
     loop {
         tokio::time::sleep(LOOK_EVERY).await;
         let keyring = &certifier.keyring;

@@ -4,13 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use control::{Command, CommandId};
 use follow::{Disconnected, Follow};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt, TryStreamExt, sink};
-use model::limits::SUBMIT;
-use model::{Level, NodeName};
-use tokio::time::timeout;
+use model::NodeName;
 use transport::{Channel, LinkError, Links, PeerIdentity, Refused, Sender, Target};
 use wire::hello::Kind;
 use wire::log::{Ask, Fate, Submission, Subscribe, Told};
@@ -86,32 +83,23 @@ fn story_channel(channel: Channel) -> follow::Channel {
     follow::Channel { outgoing: Box::pin(sink::unfold(sender, send)), incoming: incoming.boxed() }
 }
 
-/// Puts a command of this node into the log, and waits until this node has applied it.
-pub(crate) async fn commit(node: &Follow, command: Command) -> Result<(), Refused> {
-    let id = CommandId(node.host.dice());
-    let receipt = follow::submit(node, id, command, Level::Committed, SUBMIT).await;
-    let position = receipt.map_err(|error| Refused(error.to_string()))?.progressed.position;
-    let applied = timeout(SUBMIT, node.replica.reach(position)).await;
-    applied.map_err(|_| Refused("this node is behind the log: try again".into()))
-}
-
 /// Takes a command from a peer.
 pub(crate) async fn accept(
-    node: Arc<Follow>,
+    node: &Follow,
     from: PeerIdentity,
     request: Bytes,
 ) -> Result<Bytes, Refused> {
     let submission = Submission::decode(&request).map_err(|e| Refused(e.to_string()))?;
     let PeerIdentity { name, instance, region, tiers, .. } = from;
     let speaker = follow::Speaker { name, instance, region, tiers };
-    let submission = follow::vet(&node, &speaker, submission).map_err(Refused)?;
-    Ok(follow::accept(&node, submission).await.encode())
+    let submission = follow::vet(node, &speaker, submission).map_err(Refused)?;
+    Ok(follow::accept(node, submission).await.encode())
 }
 
 /// Answers a small question from a peer.
-pub(crate) async fn answer(node: Arc<Follow>, request: Bytes) -> Result<Bytes, Refused> {
+pub(crate) async fn answer(node: &Follow, request: Bytes) -> Result<Bytes, Refused> {
     let ask = Ask::decode(&request).map_err(|error| Refused(error.to_string()))?;
-    Ok(follow::answer(&node, ask).await.encode())
+    Ok(follow::answer(node, ask).await.encode())
 }
 
 /// Sends the log to a peer that follows this node.

@@ -5,6 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use consensus::Group;
+use follow::nodes::{Handlers, legacy};
 use follow::{Follow, Replica};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
@@ -14,106 +15,39 @@ use model::{Instance, NodeName, Tier};
 use serve::World;
 use tracing::Instrument;
 use transport::{Channel, JoinRequest, JoinResponse, JoinSecret, PeerIdentity, Refused, Service};
+use wire::codec;
 use wire::enrol::{Enrolment, Issued};
 use wire::hello::Kind;
+use wire::query::Request;
 
-use crate::journal::Journal;
-use crate::mesh::caches::Caches;
-use crate::mesh::certify::Certifier;
+use crate::certify::{Certifier, enrolment};
 use crate::mesh::directory::Directory;
-use crate::mesh::origins::Observer;
-use crate::mesh::routing::Routing;
-use crate::mesh::{commands, enrolment, exchange, traffic};
+use crate::mesh::{commands, exchange};
 
-/// The parts that peers may talk to. Each is added as soon as it runs.
+/// What peers may talk to.
 pub(crate) struct Dispatcher {
-    replica: Arc<Replica>,
-    directory: Arc<Directory>,
-    instance: Instance,
-    group: OnceLock<Group>,
-    follow: OnceLock<Arc<Follow>>,
-    gossip: OnceLock<Arc<Gossip>>,
-    world: OnceLock<Arc<World>>,
-    certifier: OnceLock<Arc<Certifier>>,
-    session_keys: OnceLock<Arc<SessionKeys>>,
-    observer: OnceLock<Arc<Observer>>,
-    caches: OnceLock<Arc<Caches>>,
-    journal: OnceLock<Arc<Journal>>,
-    routing: OnceLock<Routing>,
+    pub(crate) replica: Arc<Replica>,
+    pub(crate) directory: Arc<Directory>,
+    pub(crate) instance: Instance,
+    pub(crate) group: Group,
+    /// Set once they run. They need the links, which need the dispatcher.
+    pub(crate) parts: OnceLock<Arc<Parts>>,
+    /// Set if this node serves viewers over TLS.
+    pub(crate) session_keys: OnceLock<Arc<SessionKeys>>,
+}
+
+/// The services that answer peers.
+pub(crate) struct Parts {
+    pub(crate) follow: Arc<Follow>,
+    pub(crate) gossip: Arc<Gossip>,
+    pub(crate) world: Arc<World>,
+    pub(crate) certifier: Arc<Certifier>,
+    pub(crate) handlers: Handlers,
 }
 
 impl Dispatcher {
-    /// A dispatcher without any part.
-    pub(crate) fn new(
-        replica: Arc<Replica>,
-        directory: Arc<Directory>,
-        instance: Instance,
-    ) -> Dispatcher {
-        Dispatcher {
-            replica,
-            directory,
-            instance,
-            group: OnceLock::new(),
-            follow: OnceLock::new(),
-            gossip: OnceLock::new(),
-            world: OnceLock::new(),
-            certifier: OnceLock::new(),
-            session_keys: OnceLock::new(),
-            observer: OnceLock::new(),
-            caches: OnceLock::new(),
-            journal: OnceLock::new(),
-            routing: OnceLock::new(),
-        }
-    }
-
-    /// Adds the Raft group.
-    pub(crate) fn connect_group(&self, group: Group) {
-        self.group.get_or_init(|| group);
-    }
-
-    /// Adds the part that takes commands and sends the log to children.
-    pub(crate) fn connect_follow(&self, follow: Arc<Follow>) {
-        self.follow.get_or_init(|| follow);
-    }
-
-    /// Adds gossip.
-    pub(crate) fn connect_gossip(&self, gossip: Arc<Gossip>) {
-        self.gossip.get_or_init(|| gossip);
-    }
-
-    /// Adds the part that answers requests for objects.
-    pub(crate) fn connect_world(&self, world: Arc<World>) {
-        self.world.get_or_init(|| world);
-    }
-
-    /// Adds the part that issues certificates.
-    pub(crate) fn connect_certifier(&self, certifier: Arc<Certifier>) {
-        self.certifier.get_or_init(|| certifier);
-    }
-
-    /// Adds the part that answers questions about origins.
-    pub(crate) fn connect_observer(&self, observer: Arc<Observer>) {
-        self.observer.get_or_init(|| observer);
-    }
-
-    /// Adds the part that answers questions about the cache.
-    pub(crate) fn connect_caches(&self, caches: Arc<Caches>) {
-        self.caches.get_or_init(|| caches);
-    }
-
-    /// Adds the part that answers questions about the requests of viewers.
-    pub(crate) fn connect_journal(&self, journal: Arc<Journal>) {
-        self.journal.get_or_init(|| journal);
-    }
-
-    /// Adds the part that knows how viewers find edges.
-    pub(crate) fn connect_routing(&self, routing: Routing) {
-        self.routing.get_or_init(|| routing);
-    }
-
-    /// Adds the keys of session tickets, if this node serves viewers over TLS.
-    pub(crate) fn connect_session_keys(&self, keys: Arc<SessionKeys>) {
-        self.session_keys.get_or_init(|| keys);
+    pub(super) fn parts(&self) -> Result<&Arc<Parts>, Refused> {
+        self.parts.get().ok_or_else(starting)
     }
 }
 
@@ -151,7 +85,8 @@ impl Service for Dispatcher {
             | Kind::Origins
             | Kind::Caches
             | Kind::Traffic
-            | Kind::Routing => is_listed(&self.replica, from),
+            | Kind::Routing
+            | Kind::Query => is_listed(&self.replica, from),
             // A node outside the roster must be able to follow the log and to submit its command to
             // join. Its other commands are refused once they are decoded.
             Kind::Gossip | Kind::Follow | Kind::Submit => Ok(()),
@@ -168,48 +103,34 @@ impl Service for Dispatcher {
         kind: Kind,
         request: Bytes,
     ) -> BoxFuture<'static, Result<Bytes, Refused>> {
+        let parts = self.parts().cloned();
         match kind {
-            Kind::Raft => match self.group.get().cloned() {
-                Some(group) => {
-                    let of_peer = tracing::info_span!("raft", peer = %from.name);
-                    async move { Ok(group.receive(from.instance, request).await) }
-                        .instrument(of_peer)
-                        .boxed()
-                }
-                None => async { Err(starting()) }.boxed(),
-            },
-            Kind::Submit => match self.follow.get().cloned() {
-                Some(follow) => commands::accept(follow, from, request).boxed(),
-                None => async { Err(starting()) }.boxed(),
-            },
-            Kind::Ask => match self.follow.get().cloned() {
-                Some(follow) => commands::answer(follow, request).boxed(),
-                None => async { Err(starting()) }.boxed(),
-            },
-            Kind::Certify => match self.certifier.get().cloned() {
-                Some(certifier) => async move { certifier.answer(from, request).await }.boxed(),
-                None => async { Err(starting()) }.boxed(),
-            },
+            Kind::Raft => {
+                let (group, of_peer) =
+                    (self.group.clone(), tracing::info_span!("raft", peer = %from.name));
+                async move { Ok(group.receive(from.instance, request).await) }
+                    .instrument(of_peer)
+                    .boxed()
+            }
+            Kind::Submit => {
+                async move { commands::accept(&parts?.follow, from, request).await }.boxed()
+            }
+            Kind::Ask => async move { commands::answer(&parts?.follow, request).await }.boxed(),
+            Kind::Certify => async move { parts?.certifier.answer(from, request).await }.boxed(),
             Kind::Tickets => match self.session_keys.get() {
                 Some(keys) => ready(Ok(wire::tickets::encode(&keys.known()))).boxed(),
                 None => ready(Err(Refused("this node has no viewers with TLS".into()))).boxed(),
             },
-            Kind::Origins => match self.observer.get().cloned() {
-                Some(observer) => async move { observer.answer(&request).await }.boxed(),
-                None => async { Err(starting()) }.boxed(),
-            },
-            Kind::Caches => match self.caches.get().cloned() {
-                Some(caches) => async move { caches.answer(&request).await }.boxed(),
-                None => async { Err(starting()) }.boxed(),
-            },
-            Kind::Traffic => match self.journal.get() {
-                Some(journal) => ready(traffic::answer(journal, &request, from.protocol)).boxed(),
-                None => ready(Err(starting())).boxed(),
-            },
-            Kind::Routing => match self.routing.get() {
-                Some(routing) => ready(routing.answer(&request)).boxed(),
-                None => ready(Err(starting())).boxed(),
-            },
+            Kind::Query => async move {
+                let (name, body) = Request::decode(&request).map_err(|e| Refused(e.to_string()))?;
+                Ok(codec::encode(&parts?.handlers.answer(name, body).await))
+            }
+            .boxed(),
+            Kind::Origins | Kind::Caches | Kind::Traffic | Kind::Routing => async move {
+                let response = legacy::answer(&parts?.handlers, kind, &request).await;
+                response.map_err(|error| Refused(error.to_string()))
+            }
+            .boxed(),
             Kind::Gossip | Kind::Follow | Kind::Exchange => {
                 async { Err(Refused("that is not a call".into())) }.boxed()
             }
@@ -217,23 +138,14 @@ impl Service for Dispatcher {
     }
 
     fn channel(&self, from: PeerIdentity, kind: Kind, channel: Channel) -> BoxFuture<'static, ()> {
-        match (kind, self.follow.get().cloned(), self.world.get().cloned()) {
-            (Kind::Follow, Some(follow), _) => commands::feed(follow, from, channel).boxed(),
-            (Kind::Exchange, _, Some(world)) => exchange::answer(world, channel).boxed(),
-            (Kind::Follow | Kind::Exchange, _, _) => async {}.boxed(),
-            (
-                Kind::Raft
-                | Kind::Submit
-                | Kind::Gossip
-                | Kind::Ask
-                | Kind::Certify
-                | Kind::Tickets
-                | Kind::Origins
-                | Kind::Caches
-                | Kind::Traffic
-                | Kind::Routing,
-                ..,
-            ) => async {}.boxed(),
+        match self.parts.get() {
+            Some(parts) if kind == Kind::Exchange => {
+                exchange::answer(parts.world.clone(), channel).boxed()
+            }
+            Some(parts) if kind == Kind::Follow => {
+                commands::feed(parts.follow.clone(), from, channel).boxed()
+            }
+            Some(_) | None => async {}.boxed(),
         }
     }
 
@@ -242,29 +154,27 @@ impl Service for Dispatcher {
         request: Enrolment,
         name: Option<NodeName>,
     ) -> BoxFuture<'static, Result<Issued, Refused>> {
-        match self.certifier.get().cloned() {
-            Some(certifier) => async move { certifier.enrol(request, name).await }.boxed(),
-            None => async { Err(starting()) }.boxed(),
-        }
+        let parts = self.parts().cloned();
+        async move { parts?.certifier.enrol(request, name).await }.boxed()
     }
 
     fn join_secret(&self) -> Result<JoinSecret, Refused> {
-        match &self.certifier.get().ok_or_else(starting)?.secret_enrolment {
+        match &self.parts()?.certifier.secret_enrolment {
             Some(enrolment) => enrolment.secret(),
             None => Err(Refused("it has no join secret: start it with --join-secret-file".into())),
         }
     }
 
     fn join(&self, request: JoinRequest) -> BoxFuture<'static, JoinResponse> {
-        match self.certifier.get().cloned() {
-            Some(certifier) => enrolment::answer(certifier, request).boxed(),
-            None => ready(JoinResponse::Refused(starting().0)).boxed(),
+        match self.parts() {
+            Ok(parts) => enrolment::answer(parts.certifier.clone(), request).boxed(),
+            Err(Refused(reason)) => ready(JoinResponse::Refused(reason)).boxed(),
         }
     }
 
     fn cast(&self, from: PeerIdentity, message: Bytes) {
-        if let Some(gossip) = self.gossip.get() {
-            gossip.deliver(self.directory.learn(&from), message);
+        if let Some(parts) = self.parts.get() {
+            parts.gossip.deliver(self.directory.learn(&from), message);
         }
     }
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
+use follow::nodes::Nodes;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt, poll};
 use gateway::Interims;
@@ -17,8 +18,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use transport::{Channel, LinkError, Links, Receiver, Sender, Target};
 use wire::exchange::{Answer, Hint, Opening, Question};
 use wire::hello::Kind;
-
-use crate::mesh::origins;
+use wire::origins::TimeOrigin;
 
 /// How long a peer may take to send its question after opening a stream.
 const QUESTION: Duration = Duration::from_secs(5);
@@ -27,6 +27,7 @@ const QUESTION: Duration = Duration::from_secs(5);
 pub(crate) struct Exchange {
     /// The connections to them.
     pub(crate) links: Links,
+    pub(crate) nodes: Arc<dyn Nodes>,
 }
 
 impl serve::Peers for Exchange {
@@ -47,9 +48,9 @@ impl serve::Peers for Exchange {
         distribution: &DistributionName,
         origin: &str,
     ) -> BoxFuture<'static, Option<Duration>> {
-        let (links, to) = (self.links.clone(), to.clone());
-        let (distribution, origin) = (distribution.clone(), origin.to_owned());
-        async move { origins::time(&links, &to, distribution, origin).await }.boxed()
+        let (nodes, to) = (self.nodes.clone(), to.clone());
+        let query = TimeOrigin { distribution: distribution.clone(), origin: origin.to_owned() };
+        async move { nodes.ask(&to, &query).await.ok()? }.boxed()
     }
 }
 

@@ -1,50 +1,71 @@
-//! Asks many nodes the same question.
+//! Carries queries to peers over the links, and those for this node straight to its handlers.
 
-use std::time::Duration;
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use bytes::Bytes;
-use futures_util::{StreamExt, stream};
+use follow::Members;
+use follow::nodes::{Nodes, legacy};
+use futures_util::future::BoxFuture;
+use futures_util::{FutureExt, TryFutureExt};
+use membership::Neighbours;
 use model::NodeName;
-use transport::{Links, Target};
-use wire::codec::Malformed;
+use tokio::time::timeout;
+use transport::{LinkError, Links, Target};
+use wire::codec;
 use wire::hello::Kind;
+use wire::query::{QueryError, Request};
 
-/// Nodes that are asked at once.
-const ASKED_AT_ONCE: usize = 32;
+use super::dispatcher::Dispatcher;
 
-/// A question, with the time that a node may take to answer it.
-#[derive(Clone)]
-pub(crate) struct Question {
-    /// What it is about.
-    pub(crate) kind: Kind,
-    /// The question itself.
-    pub(crate) message: Bytes,
-    /// The time.
-    pub(crate) patience: Duration,
+pub(crate) struct MeshNodes {
+    pub(crate) me: NodeName,
+    pub(crate) neighbours: Arc<Neighbours>,
+    pub(crate) links: Links,
+    pub(crate) dispatcher: Arc<Dispatcher>,
 }
 
-/// Asks `nodes`, and returns what `read` makes of their answers: `None` for those without one.
-pub(crate) async fn poll<T>(
-    links: &Links,
-    nodes: Vec<NodeName>,
-    question: &Question,
-    read: fn(&[u8]) -> Result<T, Malformed>,
-) -> Vec<(NodeName, Option<T>)> {
-    let asked = nodes.into_iter().map(|name| async move {
-        let told = ask(links, &name, question, read).await;
-        (name, told)
-    });
-    stream::iter(asked).buffer_unordered(ASKED_AT_ONCE).collect().await
+impl Nodes for MeshNodes {
+    fn members(&self) -> BTreeMap<NodeName, bool> {
+        let peers = self.neighbours.peers().into_iter().map(|peer| (peer.name, peer.alive));
+        let mut members: BTreeMap<_, _> = peers.collect();
+        members.insert(self.me.clone(), true);
+        members
+    }
+
+    fn call(&self, node: &NodeName, request: Request) -> BoxFuture<'_, Result<Bytes, QueryError>> {
+        let peer = (*node != self.me).then(|| Target::Node(node.clone()));
+        async move {
+            let Some(peer) = peer else {
+                let parts = self.dispatcher.parts().map_err(|why| QueryError::Refused(why.0))?;
+                return parts.handlers.answer(request.name, &request.body).await;
+            };
+            let response = timeout(request.limits.timeout, send(&self.links, &peer, &request));
+            response.await.unwrap_or(Err(QueryError::Timeout))
+        }
+        .boxed()
+    }
 }
 
-/// Asks one node.
-pub(crate) async fn ask<T>(
-    links: &Links,
-    name: &NodeName,
-    question: &Question,
-    read: fn(&[u8]) -> Result<T, Malformed>,
-) -> Option<T> {
-    let Question { kind, message, patience } = question.clone();
-    let answer = links.call(&Target::Node(name.clone()), kind, message, patience).await;
-    answer.ok().and_then(|answer| read(&answer).ok())
+async fn send(links: &Links, to: &Target, request: &Request) -> Result<Bytes, QueryError> {
+    let call =
+        |kind, message| links.call(to, kind, message, request.limits.timeout).map_err(reason);
+    let response = if links.identify(to).await.map_err(reason)?.protocol < legacy::QUERY_PROTOCOL {
+        legacy::ask(request, call).await?
+    } else {
+        let frame = call(Kind::Query, request.encode()).await?;
+        codec::decode::<Result<Bytes, QueryError>>(&frame, frame.len())??
+    };
+    let fits = response.len() <= request.limits.response_bytes;
+    fits.then_some(response).ok_or(QueryError::Malformed)
+}
+
+fn reason(error: LinkError) -> QueryError {
+    if let LinkError::Refused(reason) = error {
+        QueryError::Refused(reason)
+    } else if matches!(error, LinkError::Deadline) {
+        QueryError::Timeout
+    } else {
+        QueryError::Unreachable(error.to_string())
+    }
 }

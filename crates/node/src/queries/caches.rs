@@ -1,178 +1,99 @@
-//! Questions about caches between nodes: how full each is, what it has of a URL, and what to erase.
+//! Answers queries about this node's cache: how full it is, what it has of a URL, what to erase.
 
 mod count;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
-use bytes::Bytes;
+use follow::Purpose;
+use follow::nodes::Handlers;
 use manage::view::Verified;
-use model::limits::URL_BYTES_MAX;
-use model::{Host, Invalid, NodeName, Path, Scope, Url};
+use model::{Host, Invalid, Path, Scope, Url};
 use serve::World;
 use storage::{Condition, DiskStatus, Store};
-use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
-use transport::{Links, Refused};
 use wire::caches::{
-    ANSWER_BYTES_MAX, Ask, DiskStat, Eviction, Hits, SiteUsage, Stat, Tagged, Told, Urls,
+    CountPurge, DiskStat, ENTRIES_MAX, Erase, Eviction, Explain, Find, GetEviction, GetHits,
+    GetStat, GetUsage, Hits, NAMES_BYTES_MAX, PlanPurge, SiteUsage, Stat, Tagged, Urls,
 };
-use wire::hello::Kind;
 
-use crate::journal::Journal;
-use crate::mesh::poll::{Question, poll};
+use super::Sources;
 
-/// How long a node may take to search or erase: all of a disk may have to be read.
-const PATIENCE: Duration = Duration::from_secs(60);
-/// The same for what it has in memory: one slow node must not hide the state of the others.
-const SHORT_PATIENCE: Duration = Duration::from_secs(2);
-/// Bytes for the names of tags and entries in one answer, so that it stays within its size.
-const NAMES_BYTES_MAX: usize = ANSWER_BYTES_MAX / 16;
-pub(crate) const ENTRIES_MAX: usize = (ANSWER_BYTES_MAX - NAMES_BYTES_MAX) / (URL_BYTES_MAX + 1024);
 const DAY: f64 = 86_400.0;
 
-/// Knows what this node has cached.
-pub(crate) struct Caches {
-    /// Has the purges.
-    pub(crate) world: Arc<World>,
-    /// Has the entries.
-    pub(crate) store: Arc<Store>,
-    /// Counts the requests.
-    pub(crate) journal: Arc<Journal>,
-    /// Held while the disks are read for a purge, so that only one count reads them.
-    counting: Arc<Mutex<()>>,
+pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
+    handlers.add(&node.store, |store, GetStat| async move { Ok(stat(&store)) });
+    handlers.add(&node.store, |store, GetUsage| async move { Ok(usage(&store)) });
+    handlers.add(node, |node, GetHits| async move { Ok(hits(&node)) });
+    handlers.add(&node.store, |store, GetEviction(Urls { host, path, .. })| async move {
+        let evicted = store.memory().evicted(host.as_ref().map_or("", Host::as_str), &path);
+        Ok(evicted.map(|storage::Eviction { ago, hits }| Eviction { seconds: ago.as_secs(), hits }))
+    });
+    handlers.add(node, |node, Find { urls, max }| async move {
+        Ok(find(node, urls, max).await.into_iter().map(|(held, _)| held).collect())
+    });
+    handlers.add(node, |node, Explain { urls, max }| async move {
+        Ok(shortened(find(node, urls, max).await))
+    });
+    handlers.add(node, |node, Erase(urls)| async move {
+        let world = node.world.clone();
+        // Frees the memory of what was purged.
+        drop(spawn_blocking(move || sweep(&world)).await);
+        Ok(node.store.erase(&urls).await.map_err(|error| error.to_string()))
+    });
+    handlers.add(node, |node, PlanPurge(purge)| async move {
+        Ok(count::covered(node, purge, Purpose::Plan).await)
+    });
+    handlers.add(node, |node, CountPurge { purge, position }| async move {
+        Ok(count::covered(node, purge, Purpose::Count(position)).await)
+    });
 }
 
-impl Caches {
-    pub(crate) fn of(
-        world: &Arc<World>,
-        store: &Arc<Store>,
-        journal: &Arc<Journal>,
-    ) -> Arc<Caches> {
-        let (world, store, journal) = (world.clone(), store.clone(), journal.clone());
-        Arc::new(Caches { world, store, journal, counting: Arc::default() })
-    }
-
-    /// Answers a peer.
-    pub(crate) async fn answer(&self, question: &[u8]) -> Result<Bytes, Refused> {
-        let ask = Ask::decode(question).map_err(|error| Refused(error.to_string()))?;
-        Ok(self.tell(ask).await.encode())
-    }
-
-    async fn tell(&self, ask: Ask) -> Told {
-        match ask {
-            Ask::Stat => Told::Stat(self.stat()),
-            Ask::Hits => Told::Hits(self.hits()),
-            Ask::Usage => Told::Usage(self.usage()),
-            Ask::CountOnDisks { purge, position } => self.count_on_disks(purge, position).await,
-            Ask::Find(urls, max) => {
-                let found = self.find(urls, max as usize).await;
-                Told::Found(found.into_iter().map(|(held, _)| held).collect())
-            }
-            Ask::Explain(urls, max) => {
-                Told::Explained(shortened(self.find(urls, max as usize).await))
-            }
-            Ask::Evicted(Urls { host, path, .. }) => {
-                let host = host.as_ref().map_or("", Host::as_str);
-                let found = self.store.memory().evicted(host, &path);
-                let evicted = found.map(|storage::Eviction { ago, hits }| Eviction {
-                    seconds: ago.as_secs(),
-                    hits,
-                });
-                Told::Evicted(evicted)
-            }
-            Ask::Erase(url) => {
-                let world = self.world.clone();
-                // Frees the memory of what was purged.
-                drop(spawn_blocking(move || sweep(&world)).await);
-                let erased = self.store.erase(&url).await;
-                Told::Erased(erased.map_err(|error| error.to_string()))
-            }
-        }
-    }
-
-    fn stat(&self) -> Stat {
-        let memory = self.store.memory();
-        Stat {
-            entries: memory.len() as u64,
-            bytes: memory.bytes(),
-            bytes_max: memory.bytes_max(),
-            disks: self.store.disks().into_iter().map(disk).collect(),
-        }
-    }
-
-    fn usage(&self) -> Vec<SiteUsage> {
-        let mut all = BTreeMap::<_, [Option<u64>; 2]>::new();
-        for (name, bytes) in self.store.memory().usage() {
-            all.entry(name).or_default()[0] = Some(bytes);
-        }
-        for (name, bytes) in self.store.disk_usage() {
-            all.entry(name).or_default()[1] = Some(bytes);
-        }
-        let all = all.into_iter().map(|(name, [memory_bytes, disk_bytes])| SiteUsage {
-            distribution: name.to_string(),
-            memory_bytes,
-            disk_bytes,
-        });
-        all.collect()
-    }
-
-    fn hits(&self) -> Hits {
-        let served = self.journal.served();
-        let hits: u64 = served.iter().map(|tier| tier.hits).sum();
-        // The store counts a hit when it begins, and the journal when it has ended.
-        let disk = self.store.disk_hits().min(hits);
-        Hits { requests: served.iter().map(|tier| tier.requests).sum(), memory: hits - disk, disk }
-    }
-
-    async fn find(&self, urls: Urls, max: usize) -> Vec<Tagged> {
-        let (world, store, max) = (self.world.clone(), self.store.clone(), max.min(ENTRIES_MAX));
-        let search = move || {
-            let mut found = serve::find(&world, &urls, max);
-            for (directory, entry) in store.search_disks(&urls, max - found.len()) {
-                let directory = directory.display().to_string();
-                found.extend(serve::describe(&world, Some(&directory), &urls, &entry));
-            }
-            found
-        };
-        spawn_blocking(search).await.unwrap_or_default()
-    }
-
-    /// Asks this node and `others`. `None` for nodes that do not answer.
-    pub(crate) async fn ask_all(
-        &self,
-        links: &Links,
-        others: Vec<NodeName>,
-        ask: Ask,
-    ) -> Vec<(NodeName, Option<Told>)> {
-        let (mut told, own) =
-            futures_util::join!(ask_others(links, others, &ask), self.tell(ask.clone()));
-        if let Ask::Explain(urls, max) = ask {
-            // Earlier versions do not know this question.
-            let silent =
-                told.extract_if(.., |(_, told)| told.is_none()).map(|(name, _)| name).collect();
-            told.extend(ask_others(links, silent, &Ask::Find(urls, max)).await);
-        }
-        told.push((self.world.name.clone(), Some(own)));
-        told.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
-        told
+fn stat(store: &Store) -> Stat {
+    let memory = store.memory();
+    Stat {
+        entries: memory.len() as u64,
+        bytes: memory.bytes(),
+        bytes_max: memory.bytes_max(),
+        disks: store.disks().into_iter().map(disk).collect(),
     }
 }
 
-async fn ask_others(
-    links: &Links,
-    others: Vec<NodeName>,
-    ask: &Ask,
-) -> Vec<(NodeName, Option<Told>)> {
-    let patience = match ask {
-        Ask::Stat | Ask::Hits | Ask::Usage | Ask::Evicted(_) => SHORT_PATIENCE,
-        Ask::CountOnDisks { position, .. } => count::timeout(*position) + count::GRACE,
-        Ask::Find(..) | Ask::Erase(_) => PATIENCE,
-        Ask::Explain(..) => PATIENCE / 3,
+fn usage(store: &Store) -> Vec<SiteUsage> {
+    let mut all = BTreeMap::<_, [Option<u64>; 2]>::new();
+    for (name, bytes) in store.memory().usage() {
+        all.entry(name).or_default()[0] = Some(bytes);
+    }
+    for (name, bytes) in store.disk_usage() {
+        all.entry(name).or_default()[1] = Some(bytes);
+    }
+    let all = all.into_iter().map(|(name, [memory_bytes, disk_bytes])| SiteUsage {
+        distribution: name.to_string(),
+        memory_bytes,
+        disk_bytes,
+    });
+    all.collect()
+}
+
+fn hits(node: &Sources) -> Hits {
+    let served = node.journal.served();
+    let hits: u64 = served.iter().map(|tier| tier.hits).sum();
+    // The store counts a hit when it begins, and the journal when it has ended.
+    let disk = node.store.disk_hits().min(hits);
+    Hits { requests: served.iter().map(|tier| tier.requests).sum(), memory: hits - disk, disk }
+}
+
+async fn find(node: Arc<Sources>, urls: Urls, max: u32) -> Vec<Tagged> {
+    let max = ENTRIES_MAX.min(max as usize);
+    let search = move || {
+        let mut found = serve::find(&node.world, &urls, max);
+        for (directory, entry) in node.store.search_disks(&urls, max - found.len()) {
+            let directory = directory.display().to_string();
+            found.extend(serve::describe(&node.world, Some(&directory), &urls, &entry));
+        }
+        found
     };
-    let question = Question { kind: Kind::Caches, message: ask.encode(), patience };
-    poll(links, others, &question, Told::decode).await
+    spawn_blocking(search).await.unwrap_or_default()
 }
 
 /// Leaves out the names for which an answer has no room.

@@ -5,22 +5,17 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use follow::nodes::Nodes;
 use futures_util::{StreamExt, stream};
 use model::{Network, NodeName, Tier};
 use placement::routing::{EdgeId, Row};
-use transport::Links;
-use wire::hello::Kind;
-use wire::routing::{Ask, Distances, Told};
+use wire::routing::{Distances, GetDistances};
 
-use crate::mesh::poll::{Question, ask};
 use crate::routing::guide::Guide;
-use crate::routing::measurements::Measurements;
 
 const EVERY: Duration = Duration::from_secs(60);
 /// The pause before the first question, when most connections are open.
 const FIRST: Duration = Duration::from_secs(5);
-/// How long an edge may take.
-const PATIENCE: Duration = Duration::from_secs(20);
 /// Edges that are asked at once, and whose answers are taken in together: those of all edges would
 /// need more memory than what is learned from them.
 const AT_ONCE: usize = 8;
@@ -43,16 +38,16 @@ struct State {
 }
 
 /// Learns for as long as the node runs.
-pub(crate) async fn keep(guide: Arc<Guide>, links: Links, own: Arc<Measurements>) {
+pub(crate) async fn keep(guide: Arc<Guide>, nodes: Arc<dyn Nodes>) {
     let mut asked = Asked::new();
     tokio::time::sleep(FIRST).await;
     loop {
-        learn(&guide, &links, &own, &mut asked).await;
+        learn(&guide, &*nodes, &mut asked).await;
         tokio::time::sleep(EVERY).await;
     }
 }
 
-async fn learn(guide: &Guide, links: &Links, own: &Measurements, asked: &mut Asked) {
+async fn learn(guide: &Guide, nodes: &dyn Nodes, asked: &mut Asked) {
     let peers = guide.follow.members.peers();
     let edges = peers.into_iter().filter(|peer| peer.alive && peer.tiers.contains(Tier::Edge));
     let edges: Vec<NodeName> = edges.map(|peer| peer.name).collect();
@@ -64,11 +59,8 @@ async fn learn(guide: &Guide, links: &Links, own: &Measurements, asked: &mut Ask
         let known = guide.learned.known.load();
         let paths = known.without_path(edge).take(if has_paths { PATHS_MAX } else { 0 }).collect();
         async move {
-            let told = match name == guide.me.name {
-                true => Some(own.distances(since, paths)),
-                false => distances(links, &name, Ask::Distances { since, paths }).await,
-            };
-            Some((name, since, told?))
+            let distances = nodes.ask(&name, &GetDistances { since, paths }).await.ok()?;
+            Some((name, since, distances))
         }
     });
     let mut groups = pin!(stream::iter(questions).buffer_unordered(AT_ONCE).chunks(AT_ONCE));
@@ -110,12 +102,4 @@ fn take_in(
     let known = guide.learned.known.load();
     let is_kept = |edge: EdgeId| members.contains(&edge) && !anew.contains(&edge);
     guide.learned.known.store(Arc::new(known.with(news, is_kept)));
-}
-
-async fn distances(links: &Links, name: &NodeName, what: Ask) -> Option<Distances> {
-    let question = Question { kind: Kind::Routing, message: what.encode(), patience: PATIENCE };
-    match ask(links, name, &question, Told::decode).await? {
-        Told::Distances(distances) => Some(distances),
-        Told::Route(_) => None,
-    }
 }

@@ -8,8 +8,8 @@ use quinn::crypto::rustls::QuicClientConfig;
 use quinn::{ClientConfig, ConnectionError, Endpoint};
 use rustls::RootCertStore;
 use rustls::version::TLS13;
-use wire::hello::{Answer, Kind, Lane, PREFIX_BYTES, Prefix, Reason};
-use wire::protocol::{Form, Protocols};
+use wire::hello::{Answer, Kind, Lane, Reason};
+use wire::protocol::{Form, PREFIX_BYTES, Prefix, Protocols};
 
 use super::fixture::{
     Mesh, Node, Pair, anywhere, authority, certify, endpoint, now, pair, pair_of, pair_speaking,

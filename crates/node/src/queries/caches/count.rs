@@ -1,126 +1,71 @@
-//! Counts the copies that a purge covers and that are only on disk. `follow::search` counts those
-//! in memory.
+//! Counts the copies that a purge covers: first those in memory, then those that are only on disk.
 
-use std::time::Duration;
+use std::sync::Arc;
 
 use follow::{Found, Purpose};
-use model::{Invalidation, LogPosition, NodeName};
+use model::Invalidation;
 use serve::Search;
 use tokio::task::spawn_blocking;
-use transport::Links;
-use wire::caches::{Ask, Told};
+use tokio::time::timeout;
+use wire::caches::COUNT_GRACE;
 
-use super::{Caches, ask_others};
 use crate::host::Machine;
+use crate::queries::Sources;
 
-/// How long a node reads its disks for a plan.
-const PLAN_TIMEOUT: Duration = Duration::from_secs(10);
-/// The same for a receipt, which somebody waits for with each purge.
-const RECEIPT_TIMEOUT: Duration = Duration::from_millis(250);
-/// The additional time for the answer of a peer to arrive.
-pub(super) const GRACE: Duration = Duration::from_millis(500);
-
-/// How long a node reads its disks for the purge at `position`, or for a planned one.
-pub(super) fn timeout(position: Option<LogPosition>) -> Duration {
-    position.map_or(PLAN_TIMEOUT, |_| RECEIPT_TIMEOUT)
+pub(super) async fn covered(node: Arc<Sources>, purge: Invalidation, purpose: Purpose) -> Found {
+    let in_memory = follow::search(&node.follow, &purge, purpose).await;
+    if node.store.disks().is_empty() {
+        return in_memory;
+    }
+    // A stalled disk must not keep the count of the memory from arriving in time.
+    let limit = purpose.time_limit() + COUNT_GRACE / 2;
+    sum(in_memory, timeout(limit, on_disks(node, purge, purpose)).await.unwrap_or_default())
 }
 
-impl Caches {
-    /// Adds the copies on disk to what the nodes have `found` in memory.
-    pub(crate) async fn add_disk_counts(
-        &self,
-        links: &Links,
-        (purge, purpose): (Invalidation, Purpose),
-        found: &mut [(NodeName, Option<Found>)],
-    ) {
-        let position = match purpose {
-            Purpose::Plan => None,
-            Purpose::Count(position) => Some(position),
+/// Purged copies are forgotten, so that no later purge counts them again.
+async fn on_disks(node: Arc<Sources>, purge: Invalidation, purpose: Purpose) -> Found {
+    let deadline = Machine.now().plus(purpose.time_limit());
+    let turn = timeout(purpose.time_limit(), node.counting.clone().lock_owned());
+    let Ok(turn) = turn.await else { return Found::default() };
+    let count = move || {
+        let search = match purpose {
+            Purpose::Plan => Search::of_plan(node.world.clone(), &purge),
+            Purpose::Count(position) => Search::of_purge(node.world.clone(), &purge, position),
         };
-        let others =
-            found.iter().filter(|(name, found)| found.is_some() && *name != self.world.name);
-        let others = others.map(|(name, _)| name.clone()).collect();
-        let mut told = self.ask_all(links, others, Ask::CountOnDisks { purge, position }).await;
-        // Earlier versions do not know this question. Without disks, they have counted everything.
-        let silent =
-            told.extract_if(.., |(_, told)| told.is_none()).map(|(name, _)| name).collect();
-        told.extend(ask_others(links, silent, &Ask::Stat).await);
-        for (name, found) in found {
-            let told = told.iter().find(|(of, _)| of == name).and_then(|(_, told)| told.as_ref());
-            *found = found.map(|in_memory| sum(in_memory, told));
-        }
-    }
-
-    /// Counts on this node. Purged copies are forgotten, so that no later purge counts them again.
-    pub(super) async fn count_on_disks(
-        &self,
-        purge: Invalidation,
-        position: Option<LogPosition>,
-    ) -> Told {
-        let nothing = |whole| Told::Counted { copies: 0, bytes: 0, whole };
-        if self.store.disks().is_empty() {
-            return nothing(true);
-        }
-        let deadline = Machine.now().plus(timeout(position));
-        let turn = tokio::time::timeout(timeout(position), self.counting.clone().lock_owned());
-        let Ok(turn) = turn.await else { return nothing(false) };
-        let (world, store) = (self.world.clone(), self.store.clone());
-        let count = move || {
-            let search = match position {
-                None => Search::of_plan(world.clone(), &purge),
-                Some(position) => Search::of_purge(world.clone(), &purge, position),
-            };
-            let (mut copies, mut bytes) = (0, 0);
-            let whole = store.visit_disks(
-                || Machine.now() >= deadline,
-                |entry| {
-                    let counted = search.count_entry(&world.ledger.state(), entry);
-                    let (count, size, is_gone) = counted.unwrap_or_default();
-                    (copies, bytes) = (copies + count, bytes + size);
-                    is_gone
-                },
-            );
-            drop(turn);
-            Told::Counted { copies, bytes, whole }
-        };
-        spawn_blocking(count).await.unwrap_or(nothing(false))
-    }
+        let (mut copies, mut bytes) = (0, 0);
+        let whole = node.store.visit_disks(
+            || Machine.now() >= deadline,
+            |entry| {
+                let counted = search.count_entry(&node.world.ledger.state(), entry);
+                let (count, size, is_gone) = counted.unwrap_or_default();
+                (copies, bytes) = (copies + count, bytes + size);
+                is_gone
+            },
+        );
+        drop(turn);
+        Found { copies, bytes, whole }
+    };
+    spawn_blocking(count).await.unwrap_or_default()
 }
 
-/// What a node has found in memory, and what it has `told` of its disks.
-fn sum(in_memory: Found, told: Option<&Told>) -> Found {
-    if let Some(&Told::Counted { copies, bytes, whole }) = told {
-        return Found {
-            copies: in_memory.copies.saturating_add(copies),
-            bytes: in_memory.bytes.saturating_add(bytes),
-            whole: in_memory.whole && whole,
-        };
+fn sum(one: Found, other: Found) -> Found {
+    Found {
+        copies: one.copies + other.copies,
+        bytes: one.bytes + other.bytes,
+        whole: one.whole && other.whole,
     }
-    let has_no_disks = matches!(told, Some(Told::Stat(stat)) if stat.disks.is_empty());
-    Found { whole: in_memory.whole && has_no_disks, ..in_memory }
 }
 
 #[cfg(test)]
 mod tests {
-    use wire::caches::{DiskStat, Stat};
-
     use super::*;
 
     #[test]
-    fn a_count_is_whole_only_if_all_disks_were_read() {
-        let counted = |whole| Some(Told::Counted { copies: 2, bytes: 20, whole });
-        let stat = |disks| {
-            Some(Told::Stat(Stat { disks: vec![DiskStat::default(); disks], ..Stat::default() }))
-        };
-        for (told, copies, whole) in [
-            (counted(true), 3, true),
-            (counted(false), 3, false),
-            (stat(0), 1, true),
-            (stat(1), 1, false),
-            (None, 1, false),
-        ] {
-            let found = sum(Found { copies: 1, bytes: 10, whole: true }, told.as_ref());
-            assert_eq!(found, Found { copies, bytes: 10 * copies, whole }, "{told:?}");
-        }
+    fn a_count_is_whole_only_if_memory_and_all_disks_were_read() {
+        let found = |copies, whole| Found { copies, bytes: 10 * copies, whole };
+        assert_eq!(sum(found(1, true), found(2, true)), found(3, true));
+        assert_eq!(sum(found(1, true), found(2, false)), found(3, false));
+        assert_eq!(sum(found(1, false), found(2, true)), found(3, false));
+        assert_eq!(sum(found(1, true), Found::default()), found(1, false));
     }
 }

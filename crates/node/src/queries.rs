@@ -1,0 +1,42 @@
+//! The handlers of all queries, from peers and from this node, with one file for each topic.
+
+pub(crate) mod caches;
+mod origins;
+mod traffic;
+
+use std::sync::Arc;
+
+use follow::Follow;
+use follow::nodes::Handlers;
+use serve::World;
+use storage::Store;
+use tokio::sync::Mutex;
+use wire::routing::{GetDistances, GetRoute};
+
+use crate::journal::Journal;
+use crate::routing::Routing;
+
+/// What the handlers read.
+pub(crate) struct Sources {
+    pub(crate) world: Arc<World>,
+    pub(crate) follow: Arc<Follow>,
+    pub(crate) store: Arc<Store>,
+    pub(crate) journal: Arc<Journal>,
+    pub(crate) routing: Routing,
+    /// Held while the disks are read for a purge, so that only one count reads them.
+    pub(crate) counting: Arc<Mutex<()>>,
+}
+
+pub(crate) fn handlers(sources: Sources) -> Handlers {
+    let (mut handlers, node) = (Handlers::default(), Arc::new(sources));
+    caches::register(&mut handlers, &node);
+    origins::register(&mut handlers, &node);
+    traffic::register(&mut handlers, &node.journal);
+    handlers.add(&node, |node, GetDistances { since, paths }| async move {
+        Ok(node.routing.measurements.distances(since, paths))
+    });
+    handlers.add(&node, |node, GetRoute { viewer, distribution }| async move {
+        Ok(node.routing.guide.explain(viewer, &distribution))
+    });
+    handlers
+}
