@@ -5,12 +5,10 @@
 //! purge by tag. It belongs to the host that named it (§2.1). A field that is not a list of strings
 //! is ignored, as RFC 9651 requires.
 
-use std::fmt::Write;
-
 use http::HeaderMap;
 use http::header::HeaderName;
 use model::limits::TAG_BYTES_MAX;
-use model::{CacheKey, Host, Tag};
+use model::{CacheKey, Host, Tag, percent};
 use sfv::{List, ListEntry, Parser};
 
 use crate::field;
@@ -34,13 +32,8 @@ pub(crate) fn listed(response: &HeaderMap, name: &HeaderName) -> Vec<String> {
 
 /// The tag that stands for a group of `host`.
 pub(crate) fn tag(host: &Host, group: &str) -> Tag {
-    let mut text = format!("cache-group:{host}:");
-    for byte in group.bytes() {
-        match byte {
-            b'!'..=b'~' if byte != b',' && byte != b'%' => text.push(char::from(byte)),
-            _ => write!(text, "%{byte:02X}").expect("a string takes what is written to it"),
-        }
-    }
+    let is_kept = |byte: u8| byte.is_ascii_graphic() && byte != b',' && byte != b'%';
+    let mut text = format!("cache-group:{host}:{}", percent::encode(group.as_bytes(), is_kept));
     if text.len() > TAG_BYTES_MAX {
         let key = CacheKey::of(&[b"cache-group", host.as_str().as_bytes(), group.as_bytes()]);
         text = format!("cache-group:{key}");

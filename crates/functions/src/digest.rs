@@ -45,7 +45,7 @@ pub(crate) fn encode(encoding: &str, content: &str) -> Option<String> {
         "utf8" => String::from_utf8_lossy(&content).into_owned(),
         "latin1" => binary(&content),
         "ascii" => content.iter().map(|byte| char::from(byte & 0x7f)).collect(),
-        "hex" => content.iter().map(|byte| format!("{byte:02x}")).collect(),
+        "hex" => hex::encode(content),
         "base64" => BASE64.encode(content),
         "base64url" => BASE64_URL.encode(content),
         _ => return None,
@@ -58,9 +58,7 @@ pub(crate) fn decode(encoding: &str, text: &str) -> Option<Vec<u8>> {
         "utf8" => text.as_bytes().to_vec(),
         "latin1" | "ascii" => text.encode_utf16().map(|unit| unit as u8).collect(),
         "hex" => {
-            let digit = |one: u8| char::from(one).to_digit(16);
-            let byte = |&[high, low]: &[u8; 2]| Some((digit(high)? << 4 | digit(low)?) as u8);
-            text.as_bytes().as_chunks::<2>().0.iter().map_while(byte).collect()
+            text.as_bytes().chunks(2).map_while(|pair| hex::decode(pair).ok()).flatten().collect()
         }
         // Like Node.js: both alphabets count, other characters are skipped, and padding ends it.
         "base64" | "base64url" => {

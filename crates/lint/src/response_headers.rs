@@ -64,12 +64,12 @@ fn unmatched(allowed: &str) -> Option<String> {
     if allowed.contains([',', ' ']) {
         return Some("it is more than one origin: list each by itself".to_owned());
     }
-    let Some((scheme, rest)) = allowed.split_once("://") else {
-        let host = allowed.split('/').next().unwrap_or(allowed);
+    let (scheme, host, target) = model::url::split(allowed);
+    let Some(scheme) = scheme else {
         let message = format!("browsers send a scheme: write \"https://{host}\"");
         return (allowed != "null").then_some(message);
     };
-    if let Some((host, _)) = rest.split_once(['/', '?', '#']) {
+    if !target.is_empty() {
         return Some(format!("browsers send no path: write \"{scheme}://{host}\""));
     }
     let message = "only one * is a wildcard: list each scheme or port by itself";

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::limits::GLOB_STARS_MAX;
 use crate::name::Invalid;
 use crate::url::Path;
+use crate::wildcard::Wildcard;
 
 /// A path with at least one `*` in it, in canonical form like the paths it is compared with.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -56,19 +57,9 @@ impl Glob {
         Path::parse(&before[..end]).unwrap_or_else(|_| Path::root())
     }
 
-    /// Whether `path`, query included, matches. Takes stars × length steps at most.
+    /// Whether `path`, query included, matches.
     pub fn matches(&self, path: &Path) -> bool {
-        let mut parts = self.0.as_str().split('*');
-        let (Some(first), Some(last)) = (parts.next(), parts.next_back()) else { return false };
-        let Some(rest) = path.as_str().strip_prefix(first) else { return false };
-        let Some(mut rest) = rest.strip_suffix(last) else { return false };
-        for part in parts {
-            match rest.find(part) {
-                Some(at) => rest = &rest[at + part.len()..],
-                None => return false,
-            }
-        }
-        true
+        Wildcard::Star.matches(self.0.as_str(), path.as_str())
     }
 }
 

@@ -4,6 +4,8 @@
 
 pub mod limits;
 pub mod name;
+pub mod percent;
+pub mod wildcard;
 pub mod name_pattern;
 pub mod node;
 pub mod url;
@@ -33,6 +35,7 @@ pub mod evidence;
 pub mod purging;
 pub mod cache_share;
 pub mod distribution;
+pub mod resource;
 pub mod zone;
 pub mod position;
 pub mod secret;
@@ -49,7 +52,9 @@ pub mod object;
 
 pub use behavior::CacheBehavior;
 pub use cache_share::CacheShare;
-pub use certificate::{Certificate, CertificateName, CertificateOrigin, certificate_names};
+pub use certificate::{
+    Certificate, CertificateName, CertificateOrigin, NamedCertificate, certificate_names,
+};
 pub use certificate_authority::CertificateAuthority;
 pub use country::{Country, GeoRestriction, RestrictionType};
 pub use definitions::{
@@ -59,7 +64,7 @@ pub use distribution::Distribution;
 pub use error_page::CustomErrorResponse;
 pub use field::{FieldName, FieldValue};
 pub use fields::Fields;
-pub use function::EdgeFunctions;
+pub use function::{EdgeFunctions, FunctionCode, FunctionStages, Store};
 pub use glob::Glob;
 pub use invalidation::{Effect, Invalidation, Level, Scope};
 pub use key::CacheKey;
@@ -85,4 +90,5 @@ pub use tag::{Tag, Tags};
 pub use url::{Authority, Host, Path, Url};
 pub use viewer::{Subscriber, Viewer};
 pub use viewer_certificate::{CertificateChoice, HttpVersion, SecurityPolicy, ViewerCertificate};
+pub use wildcard::Wildcard;
 pub use zone::Zone;

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::limits::NAME_PATTERN_BYTES_MAX;
 use crate::name::{Invalid, checked_text};
+use crate::wildcard::Wildcard;
 
 /// The name of a cookie, a header or a form's field. One `*` in it stands for any characters. Case
 /// matters, except for headers.
@@ -34,24 +35,12 @@ impl NamePattern {
 
     /// Whether it covers the header called `name`, in which case does not matter.
     pub fn matches_header(&self, name: &http::HeaderName) -> bool {
-        let name = name.as_str();
-        let Some((start, end)) = self.0.split_once('*') else {
-            return name.eq_ignore_ascii_case(&self.0);
-        };
-        name.len() >= start.len() + end.len()
-            && name[..start.len()].eq_ignore_ascii_case(start)
-            && name[name.len() - end.len()..].eq_ignore_ascii_case(end)
+        Wildcard::StarIgnoringCase.matches(&self.0, name)
     }
 
     /// Whether it covers `name`.
     pub fn matches(&self, name: &[u8]) -> bool {
-        match self.0.split_once('*') {
-            None => name == self.0.as_bytes(),
-            Some((start, end)) => {
-                let rest = name.strip_prefix(start.as_bytes());
-                rest.is_some_and(|rest| rest.ends_with(end.as_bytes()))
-            }
-        }
+        Wildcard::Star.matches(&self.0, name)
     }
 }
 

@@ -4,18 +4,16 @@
 //! (`::ffff:10.0.0.1`), so addresses are converted to IPv4 before they are compared.
 
 use std::fmt;
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::IpAddr;
 use std::ops::RangeInclusive;
 
+use ipnet::IpNet;
 use serde::Deserialize;
 
 /// Addresses that begin with the same bits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
-pub struct Prefix {
-    address: IpAddr,
-    length: u32,
-}
+pub struct Prefix(IpNet);
 
 /// Why a text is not a prefix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -37,34 +35,31 @@ impl Prefix {
         let (address, length) = given.trim().split_once('/').ok_or(NoPrefix::Form)?;
         let address: IpAddr = address.parse().map_err(|_| NoPrefix::Form)?;
         let is_number = length.bytes().all(|byte| byte.is_ascii_digit());
-        let length: u32 = length.parse().map_err(|_| NoPrefix::Form)?;
-        if !is_number || length > width(address) {
-            return Err(NoPrefix::Form);
-        }
-        if bits(address) & low_bits(width(address) - length) != 0 {
+        let length = length.parse().ok().filter(|_| is_number).ok_or(NoPrefix::Form)?;
+        let net = IpNet::new(address, length).map_err(|_| NoPrefix::Form)?;
+        if net.network() != address {
             return Err(NoPrefix::Beyond);
         }
-        if is_within_mapped(address, length) {
+        // It lies in `::ffff:0:0/96` (RFC 4291 §2.5.5.2).
+        if address.to_canonical() != address {
             return Err(NoPrefix::Mapped);
         }
-        Ok(Prefix { address, length })
+        Ok(Prefix(net))
     }
 
     /// Whether it is an IPv4 prefix.
     pub fn is_ipv4(self) -> bool {
-        self.address.is_ipv4()
+        self.0.addr().is_ipv4()
     }
 
     /// Its addresses as numbers.
     pub fn range(self) -> RangeInclusive<u128> {
-        let first = bits(self.address);
-        first..=first | low_bits(width(self.address) - self.length)
+        bits(self.0.addr())..=bits(self.0.broadcast())
     }
 
     /// Whether `address` is in the prefix.
     pub fn holds(self, address: IpAddr) -> bool {
-        let address = address.to_canonical();
-        address.is_ipv4() == self.is_ipv4() && self.range().contains(&bits(address))
+        self.0.contains(&address.to_canonical())
     }
 }
 
@@ -77,31 +72,14 @@ impl TryFrom<String> for Prefix {
 
 impl fmt::Display for Prefix {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}/{}", self.address, self.length)
+        write!(f, "{}", self.0)
     }
-}
-
-fn width(address: IpAddr) -> u32 {
-    if address.is_ipv4() { u32::BITS } else { u128::BITS }
 }
 
 fn bits(address: IpAddr) -> u128 {
     match address {
         IpAddr::V4(address) => u128::from(address.to_bits()),
         IpAddr::V6(address) => address.to_bits(),
-    }
-}
-
-fn low_bits(count: u32) -> u128 {
-    u128::MAX.checked_shr(u128::BITS - count).unwrap_or(0)
-}
-
-/// Whether it lies in `::ffff:0:0/96`, the IPv6 form of IPv4 addresses (RFC 4291 §2.5.5.2).
-fn is_within_mapped(address: IpAddr, length: u32) -> bool {
-    const MAPPED: Ipv6Addr = Ipv6Addr::new(0, 0, 0, 0, 0, 0xffff, 0, 0);
-    match address {
-        IpAddr::V4(_) => false,
-        IpAddr::V6(address) => length >= 96 && address.to_bits() >> 32 == MAPPED.to_bits() >> 32,
     }
 }
 

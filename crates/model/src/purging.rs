@@ -102,21 +102,13 @@ impl TryFrom<String> for Digest {
 
     fn try_from(given: String) -> Result<Self, crate::Invalid> {
         let refuse = || crate::Invalid::new("SHA-256 digest", &given, "64 hex digits");
-        if given.len() != 64 || !given.is_ascii() {
-            return Err(refuse());
-        }
-        let mut bytes = [0; 32];
-        for (at, byte) in bytes.iter_mut().enumerate() {
-            let digits = &given[2 * at..2 * at + 2];
-            *byte = u8::from_str_radix(digits, 16).map_err(|_| refuse())?;
-        }
-        Ok(Digest(bytes))
+        hex::FromHex::from_hex(&given).map(Digest).map_err(|_| refuse())
     }
 }
 
 impl From<Digest> for String {
     fn from(digest: Digest) -> String {
-        digest.0.iter().map(|byte| format!("{byte:02x}")).collect()
+        hex::encode(digest.0)
     }
 }
 

@@ -19,9 +19,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::limits::URL_BYTES_MAX;
 use crate::name::{Invalid, checked_text};
+use crate::percent;
 
 pub use authority::{Authority, VIEWER_PORT};
-pub use input::Url;
+pub use input::{Url, split};
 pub use raw::{RAW_QUERY, escape, has_raw_query, with_raw_query};
 
 /// The host a viewer asked for: lower case, without a port or trailing dot.
@@ -189,15 +190,9 @@ fn normalise_percent(path: &str) -> String {
     let mut out = String::with_capacity(path.len());
     let mut at = 0;
     while at < bytes.len() {
-        let decoded = match bytes[at..] {
-            [b'%', high, low, ..] => hex(high).zip(hex(low)).map(|(high, low)| high << 4 | low),
-            _ => None,
-        };
+        let decoded = percent::leading_escape(&bytes[at..]);
         match decoded {
-            Some(byte)
-                if (byte.is_ascii_alphanumeric() || b"-._~".contains(&byte))
-                    && !ends_inside_an_escape(&out) =>
-            {
+            Some(byte) if percent::is_unreserved(byte) && !ends_inside_an_escape(&out) => {
                 out.push(char::from(byte))
             }
             Some(_) => out.push_str(&path[at..at + 3].to_ascii_uppercase()),
@@ -212,10 +207,6 @@ fn normalise_percent(path: &str) -> String {
 /// which would be decoded to another path the next time.
 fn ends_inside_an_escape(out: &str) -> bool {
     matches!(out.as_bytes(), [.., b'%'] | [.., b'%', _])
-}
-
-fn hex(digit: u8) -> Option<u8> {
-    char::from(digit).to_digit(16).and_then(|value| u8::try_from(value).ok())
 }
 
 fn remove_dot_segments(path: &str) -> String {

@@ -5,7 +5,7 @@
 
 use model::behavior::PathPattern;
 use model::origin::Plus;
-use model::{CacheBehavior, Distribution, Path};
+use model::{CacheBehavior, Distribution, Path, Wildcard};
 
 /// The index of the behavior that covers `path`; none for the default one (see
 /// [`Distribution::behavior_at`]).
@@ -24,40 +24,18 @@ fn matches_with_plus_as_space(site: &Distribution, pattern: &PathPattern, path: 
     let spaced = |text: &str| text.strip_prefix('/').unwrap_or(text).replace('+', "%20");
     (path.contains('+') || pattern.as_str().contains('+'))
         && site.origins.iter().any(|origin| origin.plus() == Plus::Space)
-        && glob(spaced(pattern.as_str()).as_bytes(), spaced(path).as_bytes())
+        && glob(&spaced(pattern.as_str()), &spaced(path))
 }
 
 /// Whether `pattern` covers `path`.
 pub fn matches(pattern: &PathPattern, path: &str) -> bool {
     let pattern = pattern.as_str().strip_prefix('/').unwrap_or(pattern.as_str());
-    glob(pattern.as_bytes(), path.strip_prefix('/').unwrap_or(path).as_bytes())
+    glob(pattern, path.strip_prefix('/').unwrap_or(path))
 }
 
-/// Whether `pattern`, in which `*` is any characters and `?` one, covers `text`. Takes at most
-/// pattern × text steps, since only the last star is ever tried again.
-pub(crate) fn glob(pattern: &[u8], text: &[u8]) -> bool {
-    let (mut at, mut read) = (0, 0);
-    let mut last_star = None;
-    while read < text.len() {
-        match pattern.get(at) {
-            Some(b'*') => {
-                last_star = Some((at, read));
-                at += 1;
-            }
-            Some(letter) if *letter == b'?' || *letter == text[read] => {
-                at += 1;
-                read += 1;
-            }
-            Some(_) | None => match &mut last_star {
-                Some((star, from)) => {
-                    *from += 1;
-                    (at, read) = (*star + 1, *from);
-                }
-                None => return false,
-            },
-        }
-    }
-    pattern[at..].iter().all(|letter| *letter == b'*')
+/// Whether `pattern`, in which `*` is any characters and `?` one, covers `text`.
+pub(crate) fn glob(pattern: &str, text: &str) -> bool {
+    Wildcard::StarAndQuestionMark.matches(pattern, text)
 }
 
 #[cfg(test)]

@@ -66,6 +66,5 @@ pub(crate) fn digest(headers: &HeaderMap) -> HeaderValue {
     lines.sort_by_key(|(name, _)| name.as_str());
     let parts = lines.iter().flat_map(|(name, value)| [name.as_ref(), value.as_bytes()]);
     let hash = CacheKey::of(&parts.collect::<Vec<_>>());
-    let digits: String = hash.as_bytes().iter().map(|byte| format!("{byte:02x}")).collect();
-    HeaderValue::try_from(digits).expect("digits are a header value")
+    HeaderValue::try_from(hex::encode(hash.as_bytes())).expect("digits are a header value")
 }

@@ -96,14 +96,14 @@ fn allows(cors: &Cors, origin: &HeaderValue) -> bool {
 
 /// Whether `allowed` covers `origin`; one star in it stands for labels or a port.
 fn covers(allowed: &str, origin: &str) -> bool {
-    let Some((before, after)) = allowed.split_once('*') else {
-        return allowed.eq_ignore_ascii_case(origin);
+    let is_plain = |byte: &u8| byte.is_ascii_alphanumeric() || b".-".contains(byte);
+    let stands_for_labels = |star: usize| {
+        let starred = &origin.as_bytes()[star..][..origin.len() + 1 - allowed.len()];
+        !starred.is_empty() && starred.iter().all(is_plain)
     };
-    let origin = origin.to_ascii_lowercase();
-    let (before, after) = (before.to_ascii_lowercase(), after.to_ascii_lowercase());
-    let starred = origin.strip_prefix(&before).and_then(|rest| rest.strip_suffix(&after));
-    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b".-".contains(&byte);
-    starred.is_some_and(|starred| !starred.is_empty() && starred.bytes().all(plain))
+    model::Wildcard::StarIgnoringCase.matches(allowed, origin)
+        && allowed.find('*') == allowed.rfind('*')
+        && allowed.find('*').is_none_or(stands_for_labels)
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ pub mod tls;
 pub mod country;
 pub mod access;
 pub mod encryption;
-mod percent;
+pub mod sigv4;
 pub mod encoding;
 pub mod cookies;
 pub mod query;

@@ -10,7 +10,7 @@ use std::time::{Duration, SystemTime};
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use model::date::Date;
+use model::date::utc;
 
 /// Levels of directories below it that prefixes can make.
 const DEPTH_MAX: usize = 16;
@@ -36,11 +36,9 @@ impl Directory {
     /// The file of a log that begins with a line about a request that ended then. It has
     /// CloudFront's name, except for its ending.
     pub(crate) fn file(&self, (prefix, distribution): (&str, &str), ended: Duration) -> PathBuf {
-        let Date { year, month, day, hour, .. } = Date::at(ended);
+        let (date, hour) = (utc(ended).date(), utc(ended).hour());
         let unique = ended.subsec_nanos();
-        self.path.join(format!(
-            "{prefix}{distribution}.{year:04}-{month:02}-{day:02}-{hour:02}.{unique:08x}.{WRITTEN}"
-        ))
+        self.path.join(format!("{prefix}{distribution}.{date}-{hour:02}.{unique:08x}.{WRITTEN}"))
     }
 
     /// Compresses a complete file.

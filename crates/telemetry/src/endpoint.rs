@@ -34,9 +34,8 @@ pub(crate) struct Response {
 impl Endpoint {
     /// Parses an HTTP or HTTPS URL without a query.
     pub fn parse(url: &str) -> anyhow::Result<Endpoint> {
-        let authority = url.find("://").map_or(0, |at| at + 3);
-        let end = url[authority..].find(['/', '?', '#']).map_or(url.len(), |at| authority + at);
-        let (server, path) = url.split_at(end);
+        let (_, _, path) = model::url::split(url);
+        let server = &url[..url.len() - path.len()];
         let (origin, path) = (Origin::at(server)?, if path.is_empty() { "/" } else { path });
         ensure!(
             !path.contains(['?', '#']) && path.parse::<PathAndQuery>().is_ok(),

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use http::{HeaderName, StatusCode, Version};
-use model::date::Date;
+use model::date::utc;
 use model::{Tier, Viewer};
 use serve::account::{BrokenBy, Fault, Source, TOLD, Verdict};
 use serve::{Account, Said};
@@ -110,21 +110,19 @@ pub(crate) struct Stamp {
     pub(crate) common: String,
 }
 
-const MONTHS: [&str; 12] =
-    ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
-
 impl Stamp {
     /// Moves it to a time since 1970.
     pub(crate) fn turn(&mut self, time: Duration) {
         if self.second == time.as_secs() && !self.day.is_empty() {
             return;
         }
-        let Date { year, month, day, hour, minute, second } = Date::at(time);
-        let name = MONTHS[usize::try_from(month - 1).unwrap_or_default() % MONTHS.len()];
+        let at = utc(time);
+        let (hour, minute, second) = at.as_hms();
         self.second = time.as_secs();
-        self.day = format!("{year:04}-{month:02}-{day:02}");
+        self.day = at.date().to_string();
         self.time = format!("{hour:02}:{minute:02}:{second:02}");
-        self.common = format!("{day:02}/{name}/{year:04}:{} +0000", self.time);
+        self.common =
+            format!("{:02}/{:.3}/{}:{} +0000", at.day(), at.month(), at.year(), self.time);
     }
 }
 

@@ -26,14 +26,13 @@ impl Url {
     /// Parses a URL with a host: `https://shop.example/my café.jpg#top`, `shop.example:8080`.
     pub fn parse(given: &str) -> Result<Url, Invalid> {
         let refuse = |expected| Invalid::new("URL", given, expected);
-        let (is_https, rest) = match split_scheme(given.trim()) {
-            (None, rest) => (None, rest),
-            (Some(scheme), rest) if scheme.eq_ignore_ascii_case("https") => (Some(true), rest),
-            (Some(scheme), rest) if scheme.eq_ignore_ascii_case("http") => (Some(false), rest),
-            (Some(_), _) => return Err(refuse("the scheme http or https")),
+        let (scheme, authority, target) = split(given.trim());
+        let is_https = match scheme {
+            None => None,
+            Some(scheme) if scheme.eq_ignore_ascii_case("https") => Some(true),
+            Some(scheme) if scheme.eq_ignore_ascii_case("http") => Some(false),
+            Some(_) => return Err(refuse("the scheme http or https")),
         };
-        let (authority, target) =
-            rest.split_at(rest.find(['/', '\\', '?', '#']).unwrap_or(rest.len()));
         if let Some((_, host)) = authority.rsplit_once('@') {
             // The message must not repeat the password.
             return Err(Invalid::new("URL", &format!("…@{host}"), "no user name or password"));
@@ -53,18 +52,17 @@ impl Url {
     /// Whether `given` starts with a scheme, or with a host that is unlikely to be the name of a
     /// file or directory: `shop.example/a` and `web:8080` do, `a.css` and `img/a.css` do not.
     pub fn is_absolute(given: &str) -> bool {
-        let (scheme, rest) = split_scheme(given.trim());
-        let end = rest.find(['/', '?', '#']).unwrap_or(rest.len());
+        let (scheme, authority, target) = split(given.trim());
         let is_host = |Authority { host, port }: Authority| {
             let name = host.as_str();
             let is_domain = name.rsplit_once('.').is_some_and(|(labels, top)| {
                 !labels.is_empty() && top.starts_with(|first: char| first.is_ascii_alphabetic())
             });
             let is_address = name.starts_with('[') || name.parse::<std::net::Ipv4Addr>().is_ok();
-            let has_path = rest[end..].starts_with('/');
+            let has_path = target.starts_with('/');
             port.is_some() || is_address || (has_path && (is_domain || name == "localhost"))
         };
-        scheme.is_some() || Authority::parse(&rest[..end]).is_ok_and(is_host)
+        scheme.is_some() || Authority::parse(authority).is_ok_and(is_host)
     }
 
     /// The scheme; `https` if none was given.
@@ -107,12 +105,15 @@ fn escape_input(given: &str) -> Result<String, Invalid> {
     Ok(escape(target.trim().as_bytes(), b" "))
 }
 
-/// Splits at `://`, unless that is part of a path or query.
-fn split_scheme(given: &str) -> (Option<&str>, &str) {
-    match given.split_once("://") {
+/// Splits a URL into its scheme, its authority and the rest, as written and unchecked. A `://` in
+/// the path or query ends no scheme.
+pub fn split(given: &str) -> (Option<&str>, &str, &str) {
+    let (scheme, rest) = match given.split_once("://") {
         Some((scheme, rest)) if !scheme.contains(['/', '?', '#']) => (Some(scheme), rest),
         Some(_) | None => (None, given),
-    }
+    };
+    let (authority, target) = rest.split_at(rest.find(['/', '\\', '?', '#']).unwrap_or(rest.len()));
+    (scheme, authority, target)
 }
 
 #[cfg(test)]

@@ -4,9 +4,9 @@
 //! spelling. The origin gets the query as it was sent. It may answer the two spellings differently,
 //! so they have separate copies.
 
-use std::fmt::Write as _;
-
 use http::HeaderName;
+
+use crate::percent;
 
 /// The request header that says that the viewer sent its query with raw UTF-8. Only nodes write it,
 /// and neither functions nor origins see it. With this prefix, older edges remove a viewer's too.
@@ -14,14 +14,7 @@ pub static RAW_QUERY: HeaderName = HeaderName::from_static("x-forwarded-raw-quer
 
 /// Percent-encodes the bytes beyond ASCII, and those in `also`.
 pub fn escape(bytes: &[u8], also: &[u8]) -> String {
-    let mut text = String::with_capacity(bytes.len());
-    for byte in bytes {
-        match byte.is_ascii() && !also.contains(byte) {
-            true => text.push(char::from(*byte)),
-            false => write!(text, "%{byte:02X}").expect("a string takes everything"),
-        }
-    }
-    text
+    percent::encode(bytes, |byte| byte.is_ascii() && !also.contains(&byte))
 }
 
 /// Whether `target` has raw UTF-8 in its query, and [`with_raw_query`] would restore that query.
@@ -41,18 +34,9 @@ pub fn with_raw_query(target: String) -> String {
 
 /// Decodes the escapes that [`escape`] writes for bytes beyond ASCII.
 fn unescape(text: &str) -> Vec<u8> {
-    let digit = |digit: &u8| super::hex(*digit).filter(|_| !digit.is_ascii_lowercase());
-    let (mut rest, mut bytes) = (text.as_bytes(), Vec::with_capacity(text.len()));
-    while let Some(first) = rest.first() {
-        let escaped = match rest {
-            [b'%', high, low, ..] => digit(high).zip(digit(low)).map(|(high, low)| high << 4 | low),
-            _ => None,
-        };
-        let escaped = escaped.filter(|byte| !byte.is_ascii());
-        bytes.push(escaped.unwrap_or(*first));
-        rest = &rest[if escaped.is_some() { 3 } else { 1 }..];
-    }
-    bytes
+    percent::decode_if(text.as_bytes(), |byte, digits| {
+        !byte.is_ascii() && !digits.iter().any(u8::is_ascii_lowercase)
+    })
 }
 
 #[cfg(test)]

@@ -6,7 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::url::{escape, hex, remove_dot_segments, split_query};
+use crate::percent;
+use crate::url::{escape, remove_dot_segments, split_query};
 
 /// The path percent-encode set (WHATWG URL Standard, §1.3).
 const BROWSER_PATH: &[u8] = b"\"<>^`{}";
@@ -68,23 +69,10 @@ fn variants(part: &str, sets: &[&[u8]], fixed: &[u8]) -> BTreeSet<String> {
     let free = |set: &[u8]| -> Vec<u8> {
         set.iter().copied().filter(|byte| !fixed.contains(byte)).collect()
     };
-    let plain = unescape(part, &free(sets.last().copied().unwrap_or_default()));
+    let all = free(sets.last().copied().unwrap_or_default());
+    let plain =
+        percent::decode_if(part.as_bytes(), |byte, _| all.contains(&byte) || !byte.is_ascii());
     sets.iter().map(|set| escape(&plain, &free(set))).chain([part.to_owned()]).collect()
-}
-
-/// Decodes the escapes of the bytes in `set`, and of those beyond ASCII.
-fn unescape(text: &str, set: &[u8]) -> Vec<u8> {
-    let (mut rest, mut bytes) = (text.as_bytes(), Vec::with_capacity(text.len()));
-    while let Some(first) = rest.first() {
-        let escaped = match rest {
-            [b'%', high, low, ..] => hex(*high).zip(hex(*low)).map(|(high, low)| high << 4 | low),
-            _ => None,
-        };
-        let escaped = escaped.filter(|byte| set.contains(byte) || !byte.is_ascii());
-        bytes.push(escaped.unwrap_or(*first));
-        rest = &rest[if escaped.is_some() { 3 } else { 1 }..];
-    }
-    bytes
 }
 
 #[cfg(test)]

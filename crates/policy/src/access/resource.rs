@@ -34,8 +34,8 @@ impl Url<'_> {
             None if rest.ends_with('*') => (rest, "/*"),
             None => (rest, "/"),
         };
-        glob(scheme.as_bytes(), self.scheme.as_bytes())
-            && glob(domain.as_bytes(), self.host.as_bytes())
+        glob(scheme, self.scheme)
+            && glob(domain, self.host)
             && splits(path).any(|(path, query)| self.ends_with(path, query))
     }
 
@@ -44,9 +44,9 @@ impl Url<'_> {
             (None, None) | (Some("*"), _) => true,
             (None, Some(_)) => path.ends_with('*'),
             (Some(_), None) => false,
-            (Some(pattern), Some(query)) => glob(pattern.as_bytes(), query.as_bytes()),
+            (Some(pattern), Some(query)) => glob(pattern, query),
         };
-        is_same_query && glob(path.as_bytes(), self.path.as_bytes())
+        is_same_query && glob(path, self.path)
     }
 }
 

@@ -18,7 +18,6 @@ use super::NoAccess;
 use super::resource::Url;
 use super::statement::{Statement, written};
 use crate::cookies;
-use crate::percent;
 use crate::verdict::Scheme;
 
 const PARAMETERS: [&str; 5] = ["Expires", "Policy", "Signature", "Key-Pair-Id", "Hash-Algorithm"];
@@ -75,7 +74,7 @@ impl<'a> Shown<'a> {
         let (parameters, rest) = split(query);
         let given = if parameters == NOTHING { from_cookies(headers) } else { parameters };
         let read = |value: Option<&'a str>| {
-            value.filter(|value| !value.is_empty()).and_then(percent::text)
+            value.filter(|value| !value.is_empty()).and_then(model::percent::decode_text)
         };
         let [expires, policy, signature, key, hash] = given.map(read);
         let url = Url { scheme: scheme.as_str(), host, path, query: rest };

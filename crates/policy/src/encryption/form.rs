@@ -2,7 +2,6 @@
 //! byte for byte as it was.
 
 use super::{Sealer, Unencryptable};
-use crate::percent;
 
 /// `body` with its fields encrypted.
 pub(super) fn sealed(sealer: &mut Sealer<'_>, body: &[u8]) -> Result<Vec<u8>, Unencryptable> {
@@ -38,7 +37,7 @@ fn field(sealer: &mut Sealer<'_>, pair: &[u8]) -> Result<Vec<u8>, Unencryptable>
 fn text(written: &[u8]) -> Option<Vec<u8>> {
     let spaced: Vec<u8> =
         written.iter().map(|byte| if *byte == b'+' { b' ' } else { *byte }).collect();
-    percent::bytes(&spaced)
+    model::percent::decode_strict(&spaced)
 }
 
 #[cfg(test)]

@@ -12,13 +12,13 @@ use manage::view::{
     Cache, CacheDisk, CacheHits, CacheUsage, CachedEntries, Caches, Erased, Verified,
 };
 use model::Url;
+use model::percent;
 use serde::Serialize;
 use terminal::output::{self, BAD, BOLD, DIM, GOOD, paint};
 use terminal::table::{Fit, Right, Table};
 use terminal::units::{count, grouped, size};
 
 use crate::client::{Globals, Retry, Stage, Unfinished};
-use crate::command::progress::percent_encoded;
 use crate::command::{explain, purge};
 
 /// Disks may have to be read.
@@ -116,7 +116,7 @@ async fn erase(url: &str, key: String, globals: &Globals) -> anyhow::Result<Exit
     let Url { authority, path, .. } = Url::parse(url)?;
     let url = &format!("https://{authority}{path}");
     purge::completely(url, &key, globals).await?;
-    let target = format!("/v1/caches/entries?url={}", percent_encoded(url));
+    let target = format!("/v1/caches/entries?url={}", percent::component(url));
     let answer = globals.admin.expect(Method::DELETE, &target, Bytes::new(), DEADLINE).await;
     let erased = answer.and_then(|answer| Ok(globals.admin.read::<Erased>(&answer)?));
     let (stage, reason) = match erased {

@@ -5,13 +5,13 @@ use std::fmt::{self, Display};
 use std::time::Duration;
 
 use manage::view::{CachedEntries, CachedEntry, EvictedEntry, Handling};
+use model::percent;
 use serde::Serialize;
 use serve::HITS_MAX;
 use terminal::output::{BAD, BOLD, DIM, GOOD, paint};
 use terminal::units::{count, size};
 
 use crate::client::Globals;
-use crate::command::progress::percent_encoded;
 
 const DEADLINE: Duration = Duration::from_secs(90);
 
@@ -28,7 +28,7 @@ pub(crate) struct Arguments {
 /// Runs the command.
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     let (url, fields) = (&arguments.url, arguments.header.join("\n"));
-    let (url_value, fields) = (percent_encoded(url), percent_encoded(&fields));
+    let (url_value, fields) = (percent::component(url), percent::component(&fields));
     let target = format!("/v1/handling?url={url_value}&fields={fields}");
     let handling: Handling = globals.admin.get(&target, DEADLINE).await?;
     let found = ask(url, false, globals).await?;
@@ -42,7 +42,7 @@ pub(super) async fn ask(
     is_prefix: bool,
     globals: &Globals,
 ) -> anyhow::Result<CachedEntries> {
-    let target = format!("/v1/caches/entries?url={}&prefix={is_prefix}", percent_encoded(url));
+    let target = format!("/v1/caches/entries?url={}&prefix={is_prefix}", percent::component(url));
     globals.admin.get(&target, DEADLINE).await
 }
 

@@ -9,10 +9,11 @@ use bytes::Bytes;
 use http::{Method, StatusCode};
 use manage::view::{Invalidations, Listed, Receipt};
 use model::Level;
+use model::percent;
 
 use crate::client::{Admin, Globals};
 use crate::command::patience::{Wait, patience};
-use crate::command::progress::{self, percent_encoded};
+use crate::command::progress;
 use crate::command::{receipt, when};
 use local::client::Answer;
 use node::host::Machine;
@@ -104,7 +105,7 @@ async fn show(arguments: &Arguments, globals: &Globals, id: &str) -> anyhow::Res
     let Arguments { wait, timeout, .. } = arguments;
     let admin = &globals.admin;
     let level = wait.map(|wait| format!("&wait={}", Level::from(wait))).unwrap_or_default();
-    let segment = percent_encoded(id);
+    let segment = percent::component(id);
     let target = format!("/v1/invalidations/{segment}?timeout_ms={}{level}", timeout.as_millis());
     let asking = admin.call(Method::GET, &target, Bytes::new(), *timeout + GRACE);
     let answer = match wait {

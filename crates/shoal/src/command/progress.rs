@@ -13,6 +13,7 @@ use manage::view::Receipt;
 use tokio::time::{Instant, sleep};
 
 use crate::client::Admin;
+use model::percent;
 use terminal::output;
 
 /// Purges that are faster than this show no progress.
@@ -45,7 +46,7 @@ pub(crate) async fn shown_during<T>(
 
 async fn show(admin: &Admin, key: &str) -> Infallible {
     let began = Instant::now();
-    let target = format!("/v1/invalidations/{}?timeout_ms={PATIENCE_MS}", percent_encoded(key));
+    let target = format!("/v1/invalidations/{}?timeout_ms={PATIENCE_MS}", percent::component(key));
     sleep(FIRST).await;
     loop {
         let answer = admin.call(Method::GET, &target, Bytes::new(), DEADLINE).await;
@@ -68,18 +69,6 @@ fn line(receipt: Option<&Receipt>, waited: Duration) -> String {
     }
 }
 
-/// A key as one segment of a path (RFC 3986 §2.1).
-pub(crate) fn percent_encoded(key: &str) -> String {
-    let mut text = String::with_capacity(key.len());
-    for byte in key.bytes() {
-        match byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-            true => text.push(char::from(byte)),
-            false => text.push_str(&format!("%{byte:02X}")),
-        }
-    }
-    text
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -94,11 +83,5 @@ mod tests {
         assert_eq!(all, "applied by all 2 live nodes, not fenced yet  3.1 s");
         receipt.pending = vec!["edge-3".into()];
         assert_eq!(line(Some(&receipt), waited), "applied by 2 of 3 live nodes  3.1 s");
-    }
-
-    #[test]
-    fn a_key_is_one_segment_of_a_path() {
-        assert_eq!(percent_encoded("deploy-42"), "deploy-42");
-        assert_eq!(percent_encoded("a/b ?é%"), "a%2Fb%20%3F%C3%A9%25");
     }
 }

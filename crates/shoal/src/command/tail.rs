@@ -4,11 +4,11 @@ use std::fmt::{self, Display};
 use std::time::Duration;
 
 use manage::view::{EndedRequest, Requests};
+use model::percent;
 use terminal::output::{self, BAD, DIM, GOOD, paint};
 use terminal::units::{count, size};
 
 use crate::client::Globals;
-use crate::command::progress::percent_encoded;
 use crate::command::when;
 
 const DEADLINE: Duration = Duration::from_secs(10);
@@ -36,7 +36,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     let slower = slower.map(|slower| slower.as_millis().to_string());
     for (key, value) in [("status", status), ("slower_ms", slower), ("path", path)] {
         if let Some(value) = value {
-            target.push_str(&format!("&{key}={}", percent_encoded(&value)));
+            target.push_str(&format!("&{key}={}", percent::component(&value)));
         }
     }
     let (mut silent, mut busy) = (Vec::new(), Vec::new());

@@ -2,14 +2,13 @@
 //!
 //! Dates are in UTC, as in the log: the nodes of a mesh are in several time zones.
 
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 /// Formats a time since 1970: `23 Dec 2026 12:24:10`.
 pub(crate) fn date(at: Duration) -> String {
-    // An HTTP date is `Wed, 23 Dec 2026 12:24:10 GMT`, and ends with the year 9999.
-    let latest = Duration::from_secs(253_402_300_799);
-    let date = httpdate::fmt_http_date(UNIX_EPOCH + at.min(latest));
-    date.trim_end_matches(" GMT").split_once(", ").map_or_else(String::new, |(_, date)| date.into())
+    let at = model::date::utc(at);
+    let (hour, minute, second) = at.as_hms();
+    format!("{:02} {:.3} {} {hour:02}:{minute:02}:{second:02}", at.day(), at.month(), at.year())
 }
 
 /// Formats how long before `now` it was: `3 min ago`.
