@@ -237,6 +237,7 @@ pub(crate) fn world(purges: u64) -> (Arc<World>, Arc<Ports>) {
         standings: serve::Standings::default(),
         websockets: WebSockets::at_most(1),
         flights: Flights::default(),
+        ask_self: serve::peer::answer_self,
         countries: Arc::new(NoCountries),
         site_keys: ports.clone(),
         signatures: Signatures::default(),

@@ -2,24 +2,19 @@
 //! response was sent, or when the response has ended early.
 
 mod said;
-mod clue;
+pub(crate) mod clue;
 
 use std::fmt;
-use std::sync::Arc;
 use std::time::Duration;
 
 use caching::Why;
 use http::{Method, StatusCode, Version};
-use model::{
-    Attributes, CacheBehavior, Distribution, DistributionName, Host, Moment, NodeName, Origin,
-    Path, Tier, Viewer,
-};
+use model::{Attributes, DistributionName, Host, Moment, NodeName, Origin, Path, Tier, Viewer};
 use policy::Scheme;
 
-use crate::refusal::Refusal;
-use crate::resolve::Resolved;
-use crate::trace::Trace;
+use crate::resolved::Resolved;
 
+pub use crate::resolved::Target;
 pub use clue::Clue;
 pub(crate) use clue::Reading;
 pub use said::{Said, TOLD};
@@ -50,29 +45,6 @@ pub enum Source {
     Peer(NodeName, Tier),
     /// The origin.
     Origin,
-}
-
-/// The cache behavior that applied to a request.
-#[derive(Clone, Debug)]
-pub struct Target {
-    /// The distribution.
-    pub distribution: Arc<Distribution>,
-    /// The index of the behavior, if it is not the default.
-    pub place: Option<usize>,
-}
-
-impl Target {
-    /// The behavior itself.
-    pub fn behavior(&self) -> &CacheBehavior {
-        self.distribution.behavior_at(self.place)
-    }
-
-    /// The origin that has the content; of a group, the preferred one.
-    pub fn origin(&self) -> Option<&Origin> {
-        let behavior = self.behavior();
-        let origin = || self.distribution.origin_of(behavior);
-        behavior.fixed_response.is_none().then(origin).flatten()
-    }
 }
 
 /// Who ended a response before its last byte.
@@ -159,6 +131,19 @@ impl fmt::Display for Url<'_> {
         host.iter().try_for_each(|host| fmt::Display::fmt(host, f))?;
         path.iter().try_for_each(|path| fmt::Display::fmt(path, f))
     }
+}
+
+/// The place of a request in a trace.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Trace {
+    /// The trace.
+    pub id: u128,
+    /// The request that caused this one; 0 if none is known.
+    pub parent: u64,
+    /// This request.
+    pub span: u64,
+    /// The request that it causes at the next hop, if it does.
+    pub next: u64,
 }
 
 /// What happened to one request on one node.
@@ -263,12 +248,6 @@ impl Account {
         if self.target.as_ref().is_some_and(is_restricted) {
             self.path = self.path.take().map(|path| policy::access::unsigned(&path));
         }
-    }
-
-    /// Notes that there is no response but `refusal`.
-    pub(crate) fn refused(&mut self, refusal: &Refusal) {
-        self.detail = Some(refusal.detail());
-        self.fault = Some(refusal.fault());
     }
 
     /// Notes that the head of the response is ready.

@@ -12,13 +12,11 @@ use model::object::Head;
 use model::{
     Attributes, CacheBehavior, CacheKey, DistributionName, LogPosition, Moment, Party, Tags, Tier,
 };
-
 use policy::SharedRequest;
 use wire::exchange::Mode;
 
-use crate::origin::Occasion;
 use crate::ports::Interim;
-use crate::resolve::Resolved;
+use crate::resolved::Resolved;
 
 /// A request for one object, by a viewer or by a peer.
 #[derive(Clone)]
@@ -101,6 +99,17 @@ pub(crate) enum CacheBypass {
     /// Those of the tiers above too: the origin itself is asked, since an earlier response was
     /// older than its own fetch.
     All,
+}
+
+/// Why a request is sent to an origin.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Occasion {
+    /// Somebody wants the response.
+    Wish,
+    /// Another request for the same response has failed, or takes long.
+    Repetition,
+    /// The body of another response has broken off.
+    Completion,
 }
 
 /// Who waits for the response.

@@ -12,11 +12,10 @@ use model::Moment;
 use crate::account::{Account, Clue, Verdict};
 use crate::cache::{gate, lookup};
 use crate::cache_request::{CacheRequest, Consistency};
+use crate::connection::ViewerConnection;
 use crate::fetch::uncacheable;
 use crate::message::Response;
-use crate::obtain::{self, Miss};
-use crate::origin::ViewerConnection;
-use crate::pass::pending;
+use crate::obtain::{self, Miss, pending};
 use crate::refusal::Refusal;
 use crate::representation::Representation;
 use crate::respond::{self, canary};
@@ -108,7 +107,7 @@ impl Cacheable {
         let status = answered.as_ref().map_or_else(Refusal::status, |answer| answer.head.status);
         let may_stand_in = found.facts(world.host.now()).is_some_and(caching::may_serve_on_error);
         if caching::is_failure(status) && may_stand_in {
-            let stale = found.serve(world, account, Verdict::Stale);
+            let stale = Representation::found(found, world, account, Verdict::Stale);
             return Ok(self.respond(world, stale, account));
         }
         let mut answer = answered?;

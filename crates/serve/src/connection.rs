@@ -3,34 +3,34 @@
 //! After the handshake, the origin takes every request on that connection for the same user. So the
 //! connection to the origin is pinned to the viewer's connection.
 
+use std::num::NonZeroU64;
+
 use http::header::{AUTHORIZATION, WWW_AUTHENTICATE};
 use http::{HeaderMap, HeaderValue};
 use model::Viewer;
 
-use crate::visit::Visit;
-
 const SCHEMES: [&[u8]; 3] = [b"ntlm", b"negotiate", b"kerberos"];
+
+/// A viewer's connection.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Channel {
+    /// A number that no other connection of this process has; none without a real connection.
+    pub id: Option<NonZeroU64>,
+    /// Whether a trusted proxy made it, for any number of viewers.
+    pub is_from_proxy: bool,
+    /// The viewer's port; 0 if it is not known.
+    pub port: u16,
+    /// The version of TLS and its cipher, by the names that OpenSSL has for them.
+    pub tls: Option<(&'static str, &'static str)>,
+}
 
 /// One connection of one viewer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ViewerConnection {
-    /// Its [`crate::Channel::id`].
+    /// Its [`Channel::id`].
     pub id: u64,
     /// The viewer, since a proxy sends the requests of many over one connection.
     pub viewer: Viewer,
-}
-
-impl ViewerConnection {
-    /// The connection of `visit`, for a request that is passed through. Without credentials, it
-    /// gets none if its response `may_be_stored`, or if it came through a proxy, behind which two
-    /// users can have one address. The origin then asks for a new handshake.
-    pub(crate) fn of(visit: &Visit, may_be_stored: bool) -> Option<ViewerConnection> {
-        let needs_credentials = may_be_stored || visit.channel.is_from_proxy;
-        if needs_credentials && !authenticates_connection(&visit.headers) {
-            return None;
-        }
-        Some(ViewerConnection { id: visit.channel.id?.get(), viewer: visit.viewer? })
-    }
 }
 
 /// Whether a request has credentials that authenticate the connection that it is sent on.

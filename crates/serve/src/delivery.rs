@@ -4,6 +4,9 @@
 //! It closes the account of the request when the last byte was sent, or when it is dropped before
 //! that.
 
+pub(crate) mod recall;
+pub(crate) mod traffic;
+
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
@@ -13,9 +16,9 @@ use futures_util::{StreamExt, stream};
 
 use crate::account::{Account, BrokenBy};
 use crate::body::{Body, BodyError, Chunk};
-use crate::pass::websocket::Traffic;
+use crate::delivery::recall::Recall;
+use crate::delivery::traffic::Traffic;
 use crate::ports::Mirrored;
-use crate::respond::guard::Recall;
 use crate::world::World;
 
 /// A response that is being sent.

@@ -12,7 +12,7 @@ use model::distribution::RequestLimits;
 use crate::origin;
 use crate::parse::Parsed;
 use crate::refusal::Refusal;
-use crate::resolve::Resolved;
+use crate::resolved::Resolved;
 use crate::visit::Visit;
 use crate::world::World;
 

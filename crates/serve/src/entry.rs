@@ -1,5 +1,8 @@
 //! Cache entries: a response, a part of a large one, or the fields named by a resource's `Vary`.
 
+pub(crate) mod weight;
+pub(crate) mod proof;
+
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 

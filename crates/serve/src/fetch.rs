@@ -6,16 +6,10 @@
 //! that raced a purge is never served from the cache.
 
 pub(crate) mod share;
-pub(crate) mod fill;
-pub(crate) mod leftovers;
-mod marks;
-pub(crate) mod fills;
 pub(crate) mod uncacheable;
 pub(crate) mod memory_budget;
 pub(crate) mod collapse;
 pub(crate) mod route;
-mod peer_limit;
-pub(crate) mod server_error;
 pub(crate) mod revalidate;
 mod task;
 mod crowd;
@@ -39,20 +33,19 @@ use wire::exchange::Failure;
 
 use crate::account::Source;
 use crate::body::{BodyError, BodyStream, Chunk};
-use crate::cache::entry::{self, CachedResponse, Entry};
 use crate::cache::keep;
-use crate::cache::lend::Loan;
-use crate::cache_request::CacheRequest;
+use crate::cache_request::{CacheRequest, Occasion};
+use crate::entry::{self, CachedResponse, Entry};
 use crate::fetch::collapse::Places;
-use crate::fetch::fill::writer::Writer;
-use crate::fetch::fill::{Brings, Opening, Sharing};
-
 use crate::fetch::memory_budget::MemoryBudget;
 use crate::fetch::revalidate::Confirmed;
-use crate::fetch::route::Route;
-use crate::fetch::server_error::ServerError;
 use crate::fetch::task::Fetch;
-use crate::origin::{Answered, Occasion};
+use crate::fill::server_error::ServerError;
+use crate::fill::writer::Writer;
+use crate::fill::{Brings, Opening, Sharing};
+use crate::lend::Loan;
+use crate::origin::Answered;
+use crate::route::Route;
 use crate::world::World;
 
 /// Fetches the response for `request` into `writer`'s fill. `stale` is a copy that may only need to

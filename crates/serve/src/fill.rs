@@ -11,6 +11,9 @@ mod content;
 mod passing;
 pub(crate) mod reader;
 pub(crate) mod writer;
+pub(crate) mod server_error;
+pub(crate) mod cutter;
+pub(crate) mod download;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -23,12 +26,13 @@ use wire::exchange::Failure;
 
 use crate::account::Source;
 use crate::body::BodyError;
-use crate::cache::manifest::Manifest;
-use crate::cache::proof::Proof;
 use crate::cache_request::CacheBypass;
-use crate::fetch::fill::content::{Content, Place};
-use crate::fetch::server_error::ServerError;
-use crate::slice::download::Download;
+use crate::entry::proof::Proof;
+use crate::fill::content::Content;
+use crate::fill::download::Download;
+use crate::fill::passing::Place;
+use crate::fill::server_error::ServerError;
+use crate::manifest::Manifest;
 
 /// What is known of a response once its head has arrived.
 #[derive(Clone, Debug)]

@@ -22,12 +22,11 @@ use crate::functions::Watching;
 use crate::message::Response;
 use crate::obtain::obtain;
 use crate::refusal::Refusal;
-use crate::resolve::Resolved;
-use crate::respond;
+use crate::resolved::Resolved;
 use crate::respond::cache_status::{CACHE_STATUS, X_CACHE};
-use crate::rewrite;
 use crate::visit::{self, Visit};
 use crate::world::World;
+use crate::{respond, rewrite};
 
 const ALT_SVC: Common = Common::named("alt-svc");
 

@@ -16,7 +16,7 @@ use futures_util::{Stream, StreamExt};
 use model::limits::CHUNK_BYTES_MAX;
 
 use crate::body::{Body, BodyError, BodyStream, Chunk, Cut};
-use crate::cache::entry::Entry;
+use crate::entry::Entry;
 use crate::ports::Host;
 
 /// A reader's access to a cached body.

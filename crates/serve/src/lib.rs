@@ -10,32 +10,49 @@
 pub mod account;
 pub mod peer;
 
-mod ports;
-mod world;
+// Data, the ports, and the state of a node. None of them imports a step.
 mod body;
-mod message;
+mod quota;
+mod connection;
+mod resolved;
+mod entry;
+mod ports;
 mod refusal;
+mod race;
+mod cache_request;
+mod lend;
+mod manifest;
+mod shares;
+mod shields;
+mod fill;
+mod world;
+mod route;
+
+// The steps.
+mod cache;
+mod representation;
+mod delivery;
+mod message;
 mod health;
 mod parse;
 mod challenge;
 mod resolve;
+mod trace;
+mod access_log;
+mod visit;
+mod origin;
 mod enforce;
 mod rewrite;
-mod functions;
-mod trace;
-mod visit;
-mod cache_request;
-mod cacheable;
-mod obtain;
-mod race;
-mod quota;
-mod cache;
+mod legacy;
 mod fetch;
-mod origin;
 mod slice;
-mod representation;
+mod obtain;
 mod respond;
+mod functions;
+mod finish;
+mod clue;
 mod pass;
+mod cacheable;
 mod purge;
 mod warm;
 
@@ -46,24 +63,19 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either};
 use model::Tier;
 
-pub use account::{Account, Said};
+pub use account::{Account, Said, Trace};
 pub use body::{Body, BodyError, BodyStream, Chunk};
 pub use cache::describe::{describe, find, stored_as};
-pub use cache::entry::{CachedResponse, Entry, HITS_MAX, Selectors};
 pub use cache::inventory::{Search, Swept, is_purged, judge, sweep};
 pub use challenge::tls_challenge;
-pub use enforce::signed::Signatures;
-pub use fetch::fills::Fills;
+pub use connection::{Channel, ViewerConnection, authenticates_connection, continues_handshake};
+pub use delivery::Delivery;
+pub use entry::{CachedResponse, Entry, HITS_MAX, Selectors};
 pub use health::HEALTH_HOST;
-pub use message::{Channel, Headers, Request, Response};
+pub use message::{Headers, Request, Response};
 pub use origin::check::tend;
 pub use origin::nearest::{keep_nearest, time};
 pub use origin::shields::shields_before;
-pub use origin::{
-    Mark, Sight, Standings, ViewerConnection, authenticates_connection, continues_handshake,
-};
-pub use pass::running::Changes;
-pub use pass::websocket::WebSockets;
 pub use policy::{Scheme, TlsTerms};
 pub use ports::{
     Countries, Encoder, Encoders, FunctionCall, FunctionFault, Functions, Host, Interim, Journal,
@@ -72,16 +84,19 @@ pub use ports::{
     Store,
 };
 pub use resolve::tls_terms;
-pub use respond::delivery::Delivery;
-pub use respond::flights::Flights;
 pub use respond::guard::stop_old;
-pub use trace::Trace;
 pub use warm::{Warmed, trace, warm};
 pub use world::World;
+pub use world::changes::Changes;
+pub use world::fills::Fills;
+pub use world::flights::Flights;
+pub use world::signatures::Signatures;
+pub use world::standing::{Mark, Sight, Standings};
+pub use world::websockets::WebSockets;
 
 use cacheable::Cacheable;
+use finish::Finish;
 use refusal::Refusal;
-use respond::finish::Finish;
 use visit::Visit;
 
 /// Answers one viewer. Every request gets a response: errors become a status and a sentence.
@@ -145,7 +160,7 @@ fn begin(
         return Err(Early::Answer(Box::new(answer)));
     }
     let resolved = resolve::url(&world.ledger.state(), &parsed.host, parsed.path.clone(), account)?;
-    account.trace = Trace::begin(world, &mut parsed.headers, trace);
+    account.trace = trace::begin(world, &mut parsed.headers, trace);
     account.said = Said::of(world, &parsed, &resolved);
     enforce::connection(world, &resolved, &parsed)?;
     enforce::limits(world, &resolved.distribution, &parsed)?;
@@ -196,7 +211,7 @@ async fn answer(
         Either::Left(response) => return Ok(response),
         Either::Right(missing) => missing,
     };
-    Box::pin(missing.bring(world, ViewerConnection::of(&visit, false), account)).await
+    Box::pin(missing.bring(world, visit.connection(false), account)).await
 }
 
 #[cfg(test)]

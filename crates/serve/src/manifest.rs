@@ -3,14 +3,11 @@
 use std::sync::Arc;
 
 use caching::Validators;
+use model::CacheKey;
 use model::object::Head;
-use model::{CacheKey, LogPosition};
 
-use crate::cache::entry::{CachedResponse, Entry};
-use crate::cache::gate::Judge;
-use crate::cache::load::Load;
+use crate::entry::{CachedResponse, Entry};
 use crate::ports::Outline;
-use crate::world::World;
 
 /// The manifest of one version of a large object.
 #[derive(Clone, Debug)]
@@ -21,7 +18,7 @@ pub(crate) struct Manifest {
     pub(crate) head: Arc<Head>,
     version: CacheKey,
     entry: Arc<Entry>,
-    outline: Option<Arc<Outline>>,
+    pub(crate) outline: Option<Arc<Outline>>,
 }
 
 impl Manifest {
@@ -43,13 +40,6 @@ impl Manifest {
     /// Whether its slices can only come from the disk.
     pub(crate) fn is_on_disk(&self) -> bool {
         self.outline.is_some()
-    }
-
-    /// The read that loads slice `number` into memory; `None` if it is not on disk.
-    pub(crate) fn load(&self, world: &World, number: u64) -> Option<Load> {
-        let key = self.slice_key(number);
-        let Some(outline) = &self.outline else { return world.load(&key) };
-        Some(world.fills.loads.begin(&*world.host, key, (outline.load)(number, key)))
     }
 
     /// The entry in the store.
@@ -80,16 +70,6 @@ impl Manifest {
     /// Whether only a date tells its version from others.
     pub(crate) fn is_dated(&self) -> bool {
         Validators::strong(&self.head.headers).is_none()
-    }
-
-    /// Whether a slice of its version that reflects `as_of` belongs to it. A date does not prove
-    /// that across a purge, not even a soft one (rule R3).
-    pub(crate) fn joins(&self, judge: &Judge<'_>, as_of: LogPosition) -> bool {
-        let own = self.head.as_of;
-        as_of == own
-            || !self.is_dated()
-            || own.max(as_of) <= judge.applied()
-                && judge.is_good(own.min(as_of), &self.copy().object.tags)
     }
 
     /// The key of slice `number`.

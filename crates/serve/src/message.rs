@@ -1,7 +1,6 @@
 //! Requests from viewers and responses to them, as this crate exchanges them with the HTTP server.
 
 use std::mem;
-use std::num::NonZeroU64;
 
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
 use model::fields::{Common, Patched};
@@ -9,21 +8,9 @@ use model::{Host, Viewer};
 use policy::Scheme;
 
 use crate::body::{Body, BodyStream};
+use crate::connection::Channel;
+use crate::delivery::Delivery;
 use crate::ports::Interim;
-use crate::respond::delivery::Delivery;
-
-/// A viewer's connection.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Channel {
-    /// A number that no other connection of this process has; none without a real connection.
-    pub id: Option<NonZeroU64>,
-    /// Whether a trusted proxy made it, for any number of viewers.
-    pub is_from_proxy: bool,
-    /// The viewer's port; 0 if it is not known.
-    pub port: u16,
-    /// The version of TLS and its cipher, by the names that OpenSSL has for them.
-    pub tls: Option<(&'static str, &'static str)>,
-}
 
 /// A viewer's request as it arrived.
 pub struct Request {

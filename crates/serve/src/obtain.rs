@@ -1,6 +1,9 @@
 //! Obtains a response from the cache, or else from the next tier. One request fetches it, and all
 //! others for the same response read it while it arrives.
 
+pub(crate) mod pending;
+mod compare;
+
 use std::sync::Arc;
 
 use caching::{Plan, RequestDirectives};
@@ -13,12 +16,11 @@ use crate::cache::lookup::{self, Found};
 use crate::cache_request::{Asker, CacheBypass, CacheRequest};
 use crate::fetch::collapse::{self, Coalescing, Turn};
 use crate::fetch::outcome::{self, FetchOutcome};
-use crate::fetch::route::Route;
-use crate::fetch::{compare, refresh, share, uncacheable};
-use crate::pass::pending;
+use crate::fetch::{refresh, share, uncacheable};
 use crate::race::within;
 use crate::refusal::Refusal;
 use crate::representation::Representation;
+use crate::route::Route;
 use crate::slice::{self, Entered, excerpt};
 use crate::world::World;
 
@@ -72,7 +74,7 @@ pub(crate) fn at_hand(
     }
     let directives = RequestDirectives::of(&request.headers);
     let plan = caching::plan(&directives, found.facts(world.host.now()));
-    (plan == Plan::Serve).then(|| found.serve(world, account, Verdict::Hit))
+    (plan == Plan::Serve).then(|| Representation::found(found, world, account, Verdict::Hit))
 }
 
 /// The response from a disk or from the next tier.
@@ -118,7 +120,9 @@ pub(crate) async fn find_or_fetch(
         let outcome = fetch(world, request, &found, &mut progress, account).await?;
         match outcome.or_stale(world, &mut found, request) {
             FetchOutcome::Response(representation) => return Ok(representation),
-            FetchOutcome::ServeStale => return Ok(found.serve(world, account, Verdict::Stale)),
+            FetchOutcome::ServeStale => {
+                return Ok(Representation::found(found, world, account, Verdict::Stale));
+            }
             FetchOutcome::LookAgain => {}
             FetchOutcome::Overtaken if request.asker == Asker::Peer => {
                 return Err(Refusal::Failed(Failure::Overtaken).into());
@@ -219,7 +223,7 @@ async fn from_cache(
             return Ok(Either::Right(found));
         }
     };
-    let representation = found.serve(world, account, verdict);
+    let representation = Representation::found(found, world, account, verdict);
     account.detail = account.detail.or(is_limited.then_some("reload-limit"));
     Ok(Either::Left(representation))
 }

@@ -3,10 +3,7 @@
 //! Cacheable requests are sent by [`ask`], all others by `pass`.
 
 mod outgoing;
-mod connection;
 pub(crate) mod shields;
-pub(crate) mod limit;
-mod standing;
 mod exchange;
 mod choose;
 pub(crate) mod check;
@@ -31,9 +28,7 @@ use crate::ports::{OriginAnswer, OriginError};
 use crate::world::World;
 
 pub(crate) use choose::{peer_timeout, send};
-pub use connection::{ViewerConnection, authenticates_connection, continues_handshake};
-pub(crate) use outgoing::{Occasion, Outgoing, passage, via, via_text};
-pub use standing::{Mark, Sight, Standings};
+pub(crate) use outgoing::{Outgoing, passage, via, via_text};
 
 /// The header fields of an origin's response that are passed on.
 pub(crate) fn received(behavior: &CacheBehavior, mut headers: HeaderMap) -> HeaderMap {

@@ -7,7 +7,8 @@ use model::{Host, Path, Viewer};
 use policy::Scheme;
 
 use crate::body::{Body, BodyStream};
-use crate::message::{Channel, Request};
+use crate::connection::Channel;
+use crate::message::Request;
 use crate::ports::Interim;
 use crate::refusal::Refusal;
 

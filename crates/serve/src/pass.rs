@@ -5,10 +5,8 @@
 //! queued for the log before the viewer gets it, and also if the viewer has left.
 
 pub(crate) mod read;
-pub(crate) mod running;
 mod change;
 mod invalidate;
-pub(crate) mod pending;
 pub(crate) mod post;
 mod body_limit;
 mod encrypt;
@@ -25,9 +23,10 @@ use policy::Behalf;
 
 use crate::account::{Account, Source, Verdict};
 use crate::body::Body;
+use crate::cache_request::Occasion;
 use crate::fetch::share;
 use crate::message::Response;
-use crate::origin::{self, Occasion, Outgoing, ViewerConnection};
+use crate::origin::{self, Outgoing};
 use crate::pass::change::{Change, Changed};
 use crate::pass::invalidate::Spread;
 use crate::pass::post::Posted;
@@ -52,7 +51,7 @@ pub(crate) async fn through(
     let (distribution, behavior) = (&resolved.distribution, resolved.behavior());
     distribution.origin_of(behavior).ok_or(no_origin)?;
     let posted = Posted::leaving(world, &visit, account.began);
-    let connection = ViewerConnection::of(&visit, posted.is_some());
+    let connection = visit.connection(posted.is_some());
     let mut headers = visit.headers;
     policy::forwarded_headers(behavior, &mut headers);
     let bytes_max = behavior.origin_request_policy.body_bytes_max;

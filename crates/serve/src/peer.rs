@@ -3,26 +3,24 @@
 //! Rule R2: a node never answers with an older state than the asker has. If it has applied less of
 //! the log, it waits a moment, and then says that it is behind.
 
-pub(crate) mod legacy;
-
 use std::sync::Arc;
 
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
 use http::Method;
 use model::limits::CATCH_UP;
 use wire::exchange::{Answer, Failure, Mode, Question};
 
 use crate::account::Account;
 use crate::body::Body;
-use crate::cache_request::{Asker, CacheBypass, CacheRequest, Consistency};
+use crate::cache_request::{Asker, CacheBypass, CacheRequest, Consistency, Occasion};
+use crate::delivery::Delivery;
 use crate::obtain::obtain;
-use crate::origin::Occasion;
 use crate::ports::Interim;
 use crate::refusal::Refusal;
-use crate::resolve::{Detour, Resolved};
-use crate::respond::delivery::Delivery;
-use crate::trace::Trace;
+use crate::resolved::{Detour, Resolved};
 use crate::world::World;
-use crate::{pass, respond};
+use crate::{pass, respond, trace};
 
 /// Answers a peer's question. Interim responses before the answer go to `interim`.
 pub async fn answer(
@@ -37,7 +35,7 @@ pub async fn answer(
     if is_behind && !world.ledger.reach(question.applied, CATCH_UP).await {
         return (Answer::Behind(world.ledger.state().applied()), Body::Empty);
     }
-    let trace = Trace::join(world, Arc::make_mut(&mut question.headers));
+    let trace = trace::join(world, Arc::make_mut(&mut question.headers));
     let Some(request) = cache_request(world, question, interim) else {
         return (Answer::Failed(Failure::Misdirected), Body::Empty);
     };
@@ -62,13 +60,22 @@ pub async fn answer(
             return (Answer::Failed(failure_of(&refusal)), Body::Empty);
         }
         Err(refusal) => {
-            account.refused(&refusal);
+            refusal.record(&mut account);
             account.status = refusal.status();
             (Answer::Failed(failure_of(&refusal)), Body::Empty)
         }
     };
     account.answered(world.host.now(), account.status);
     (answer, Delivery::default().on(world.clone(), account).along(body))
+}
+
+/// The same for a question of this node to itself.
+pub fn answer_self(
+    world: Arc<World>,
+    question: Question,
+    interim: Option<Interim>,
+) -> BoxFuture<'static, (Answer, Body)> {
+    async move { answer(&world, question, interim).await }.boxed()
 }
 
 fn cache_request(

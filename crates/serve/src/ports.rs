@@ -28,7 +28,7 @@ use wire::exchange::{Answer, Question, Sample};
 
 use crate::account::Account;
 use crate::body::{Body, BodyStream};
-use crate::origin::ViewerConnection;
+use crate::connection::ViewerConnection;
 
 pub use function::{FunctionCall, FunctionFault, Functions};
 pub use store::{Mirrored, Outline, Store};

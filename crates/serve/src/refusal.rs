@@ -4,7 +4,7 @@ use http::{HeaderValue, StatusCode};
 use policy::{Denied, NoAccess, Unencryptable};
 use wire::exchange::Failure;
 
-use crate::account::Fault;
+use crate::account::{Account, Fault};
 use crate::ports::FunctionFault;
 
 /// The methods that this node accepts.
@@ -178,8 +178,14 @@ impl Refusal {
         }
     }
 
+    /// Notes in `account` that there is no response but this.
+    pub(crate) fn record(&self, account: &mut Account) {
+        account.detail = Some(self.detail());
+        account.fault = Some(self.fault());
+    }
+
     /// Whose fault it is.
-    pub(crate) fn fault(&self) -> Fault {
+    fn fault(&self) -> Fault {
         match self {
             Refusal::Host
             | Refusal::Target

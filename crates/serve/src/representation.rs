@@ -4,23 +4,24 @@
 use std::mem;
 use std::sync::{Arc, OnceLock};
 
-use caching::{ByteRange, Validators};
+use caching::{ByteRange, Stored, Validators};
 use control::Standing;
 use futures_util::StreamExt;
 use http::HeaderMap;
 use model::object::Head;
 use model::{LogPosition, Moment, Tags};
 
-use crate::account::Reading;
+use crate::account::{Account, Reading, Verdict};
 use crate::body::{Body, Cut};
-use crate::cache::entry::{CachedResponse, Entry};
 use crate::cache::gate::{Judge, ServePermit};
-use crate::cache::lend;
-use crate::cache::manifest::Manifest;
+use crate::cache::lookup::Found;
 use crate::cache_request::CacheRequest;
-use crate::fetch::fill::reader::Reader;
-use crate::fetch::fill::{Opening, Sharing};
-use crate::slice::download::Download;
+use crate::entry::{CachedResponse, Entry};
+use crate::fill::download::Download;
+use crate::fill::reader::Reader;
+use crate::fill::{Opening, Sharing};
+use crate::lend;
+use crate::manifest::Manifest;
 use crate::world::World;
 
 /// A response to send: from the cache, or while it arrives.
@@ -58,6 +59,21 @@ impl Version {
 }
 
 impl Representation {
+    /// The copy that was `found`, as a response.
+    pub(crate) fn found(
+        found: Found,
+        world: &World,
+        account: &mut Account,
+        verdict: Verdict,
+    ) -> Representation {
+        let key = found.key;
+        let (entry, permit) = found.admit(world, account, verdict);
+        match Manifest::of(key, &entry) {
+            Some(manifest) => Representation::Sliced(Sliced::kept(manifest), permit),
+            None => Representation::Stored(entry, OnceLock::new(), permit),
+        }
+    }
+
     fn copy(entry: &Entry) -> &CachedResponse {
         entry.copy().expect("only objects are represented")
     }

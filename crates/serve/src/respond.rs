@@ -4,9 +4,7 @@
 //! `Cache-Status` says in every response what each tier did (RFC 9211), in addition to `Age`, `Via`
 //! and CloudFront's `X-Cache`.
 
-pub(crate) mod flights;
 pub(crate) mod guard;
-pub(crate) mod delivery;
 pub(crate) mod cache_status;
 mod prepared;
 mod steady;
@@ -14,7 +12,6 @@ pub(crate) mod partial;
 pub(crate) mod passed;
 mod peer;
 mod encode;
-pub(crate) mod finish;
 pub(crate) mod fixed;
 pub(crate) mod canary;
 
@@ -26,20 +23,19 @@ use http::header::{
     RETRY_AFTER, SET_COOKIE,
 };
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
-use model::fields::with_room;
 use model::{CacheKey, Distribution, Moment};
 use policy::{Denied, NoAccess};
 use wire::exchange::Failure;
 
 use crate::account::Account;
 use crate::body::{Body, Cut};
-use crate::cache::lend;
 use crate::cache_request::CacheRequest;
+use crate::delivery::Delivery;
+use crate::delivery::recall::Recall;
+use crate::lend;
 use crate::message::{Headers, Response};
 use crate::refusal::{ALLOWED, Refusal};
 use crate::representation::Representation;
-use crate::respond::delivery::Delivery;
-use crate::respond::guard::Recall;
 use crate::respond::partial::Narrowed;
 use crate::respond::steady::Steady;
 use crate::slice::assemble;
@@ -310,7 +306,7 @@ pub(crate) fn hide_tags(distribution: &Distribution, headers: &mut HeaderMap) {
 /// The response to a viewer whose request is refused.
 pub(crate) fn refuse(world: &World, refusal: &Refusal, account: &mut Account) -> Response {
     let status = refusal.status();
-    account.refused(refusal);
+    refusal.record(account);
     let mut headers = HeaderMap::new();
     let (content_type, text) = match refusal {
         Refusal::NoAccess(reason) => ("text/xml", no_access(*reason)),

@@ -7,8 +7,7 @@
 //! shared by all readers. Slices of two versions are never mixed: a slice must have the manifest's
 //! strong validator, or the manifest is dropped (rule R3).
 
-mod cutter;
-pub(crate) mod download;
+mod download;
 pub(crate) mod fetch;
 pub(crate) mod assemble;
 pub(crate) mod excerpt;
@@ -19,23 +18,25 @@ use caching::{ByteRange, Condition, Part, Ranged};
 use control::Standing;
 use futures_util::FutureExt;
 use http::Method;
-use model::limits::{RESUMED_SLICES_MIN, SLICE_ATTEMPTS_MAX};
+use model::limits::SLICE_ATTEMPTS_MAX;
 use model::{CacheKey, Tier};
 use wire::exchange::{Failure, Mode};
 
 use crate::account::{Account, Verdict};
-use crate::cache::entry::{CachedResponse, Entry};
 use crate::cache::gate::{Arrival, Gate, Judge};
 use crate::cache::lookup::Found;
-use crate::cache::manifest::Manifest;
+use crate::cache::slices::{has_download, is_stored};
 use crate::cache_request::{Asker, CacheBypass, CacheRequest};
-use crate::fetch::fill::reader::Reader;
-use crate::fetch::fill::{Absent, Fill};
+use crate::entry::{CachedResponse, Entry};
 use crate::fetch::memory_budget::Reservation;
-use crate::fetch::route::Route;
-use crate::fetch::share::{self, Share};
+use crate::fetch::share;
+use crate::fill::download::Download;
+use crate::fill::reader::Reader;
+use crate::fill::{Absent, Fill};
+use crate::manifest::Manifest;
 use crate::representation::{Opened, Representation, Sliced};
-use crate::slice::download::Download;
+use crate::route::Route;
+use crate::shares::Share;
 use crate::world::World;
 
 /// Why there is no slice.
@@ -154,39 +155,12 @@ pub(crate) fn streamed_to_peer(
     (first < last && (is_arriving || cannot_join)).then_some(wanted)
 }
 
-/// Whether `entry` under `key` is a manifest of which the request wants everything, and the cache
-/// has next to nothing. The object is then fetched anew: one response arrives whole from any
-/// origin, and many ranges may not.
-pub(crate) fn is_barely_begun(
-    world: &World,
-    request: &CacheRequest,
-    key: CacheKey,
-    entry: &Arc<Entry>,
-) -> bool {
-    let Entry::Manifest(_) = **entry else { return false };
-    if request.asked != Method::GET || request.speaks_of_a_copy() || request.slice.is_some() {
-        return false;
-    }
-    let Some(manifest) = Manifest::of(key, entry) else { return false };
-    let is_missing = |number| !is_stored(world, &manifest, number);
-    let last = manifest.last_slice();
-    is_missing(last)
-        && is_missing(last.min(RESUMED_SLICES_MIN))
-        && Download::registered(world, request, &manifest).is_none()
-}
-
 /// Whether what was `found` is a manifest, and the requested slice is stored or may be arriving.
 pub(crate) fn is_available(world: &World, request: &CacheRequest, found: &Found) -> bool {
     let manifest = found.copy.as_ref().and_then(|entry| Manifest::of(found.key, entry));
     manifest.zip(request.slice).is_some_and(|(manifest, number)| {
-        is_stored(world, &manifest, number)
-            || Download::registered(world, request, &manifest).is_some()
+        is_stored(world, &manifest, number) || has_download(world, request, &manifest)
     })
-}
-
-fn is_stored(world: &World, manifest: &Manifest, number: u64) -> bool {
-    let key = manifest.slice_key(number);
-    world.store.find(&key).is_some() || world.store.load(&key).is_some()
 }
 
 /// Opens a slice: from a download, from the store, from a fetch in progress, or by fetching it. If
@@ -198,7 +172,7 @@ pub(crate) async fn open(
     (manifest, download): (&Manifest, Option<&Arc<Download>>),
     number: u64,
 ) -> Result<Opened, Closed> {
-    if let Some(opened) = download.and_then(|download| download.open(number)) {
+    if let Some(opened) = download.and_then(|download| download.open(world, number)) {
         return Ok(opened);
     }
     if manifest.is_on_disk() {
@@ -266,7 +240,7 @@ pub(crate) fn fetch_ahead(
     number: u64,
 ) {
     if world.store.find(&manifest.slice_key(number)).is_some()
-        || manifest.load(world, number).is_some()
+        || world.load_slice(manifest, number).is_some()
     {
         return;
     }
@@ -296,7 +270,7 @@ fn manifest_fetch(
 /// Opens slice `number` in a download that this node has in its role for the slice, or in a higher
 /// one. The owner of a run asks another node for that, and this is the same for itself.
 fn from_any_download(
-    world: &World,
+    world: &Arc<World>,
     request: &CacheRequest,
     manifest: &Manifest,
     number: u64,
@@ -306,7 +280,7 @@ fn from_any_download(
     }
     let rank = Route::of_slice(world, request, manifest, number).rank().max(request.tier);
     let mut tiers = Tier::ALL.into_iter().filter(|tier| *tier >= rank);
-    tiers.find_map(|tier| Download::find_in(world, request, manifest, tier)?.open(number))
+    tiers.find_map(|tier| Download::find_in(world, request, manifest, tier)?.open(world, number))
 }
 
 /// Where a slice comes from.
@@ -376,5 +350,5 @@ fn is_usable(judge: &Judge<'_>, manifest: &Manifest, slice: &CachedResponse) -> 
         return judge.slice(slice) != Standing::Old;
     }
     matches!(judge.copy(slice), Gate::Serve(_) | Gate::Softened(..))
-        && manifest.joins(judge, slice.object.head.as_of)
+        && judge.joins(manifest, slice.object.head.as_of)
 }

@@ -6,6 +6,7 @@
 
 use http::{HeaderMap, HeaderName, HeaderValue};
 
+use crate::account::Trace;
 use crate::world::World;
 
 const PARENT: HeaderName = HeaderName::from_static("traceparent");
@@ -14,63 +15,44 @@ const STATE: HeaderName = HeaderName::from_static("tracestate");
 const MARK: &str = "shoal=1";
 const NAME: &str = "shoal=";
 
-/// The place of a request in a trace.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Trace {
-    /// The trace.
-    pub id: u128,
-    /// The request that caused this one; 0 if none is known.
-    pub parent: u64,
-    /// This request.
-    pub span: u64,
-    /// The request that it causes at the next hop, if it does.
-    pub next: u64,
+/// The place of a viewer's new request, if it is to be traced. A request of this node itself
+/// may have the number of its trace already.
+pub(crate) fn begin(world: &World, headers: &mut HeaderMap, number: Option<u128>) -> Option<Trace> {
+    let is_wanted = number.is_some() || world.journal.wants_trace();
+    if !is_wanted && !headers.contains_key(&PARENT) {
+        return None;
+    }
+    let given = headers.get(&PARENT).and_then(parse);
+    let others = given.and_then(|_| others(headers));
+    set(headers, STATE, others.as_deref());
+    if given.is_none() {
+        headers.remove(&PARENT);
+    }
+    let (id, parent) = given.unwrap_or_else(|| {
+        let id = number.unwrap_or_else(|| world.host.dice());
+        (id.max(1), 0)
+    });
+    is_wanted.then(|| at(world, headers, (id, parent)))
 }
 
-impl Trace {
-    /// The place of a viewer's new request, if it is to be traced. A request of this node itself
-    /// may have the number of its trace already.
-    pub(crate) fn begin(
-        world: &World,
-        headers: &mut HeaderMap,
-        number: Option<u128>,
-    ) -> Option<Trace> {
-        let is_wanted = number.is_some() || world.journal.wants_trace();
-        if !is_wanted && !headers.contains_key(&PARENT) {
-            return None;
-        }
-        let given = headers.get(&PARENT).and_then(parse);
-        let others = given.and_then(|_| others(headers));
-        set(headers, STATE, others.as_deref());
-        if given.is_none() {
-            headers.remove(&PARENT);
-        }
-        let (id, parent) = given.unwrap_or_else(|| {
-            let id = number.unwrap_or_else(|| world.host.dice());
-            (id.max(1), 0)
-        });
-        is_wanted.then(|| Trace::at(world, headers, (id, parent)))
+/// The place of a peer's request, if that is traced.
+pub(crate) fn join(world: &World, headers: &mut HeaderMap) -> Option<Trace> {
+    let state = headers.get(&STATE)?.to_str().ok()?;
+    if !state.split(',').any(|member| member.trim() == MARK) {
+        return None;
     }
+    let context = headers.get(&PARENT).and_then(parse)?;
+    Some(at(world, headers, context))
+}
 
-    /// The place of a peer's request, if that is traced.
-    pub(crate) fn join(world: &World, headers: &mut HeaderMap) -> Option<Trace> {
-        let state = headers.get(&STATE)?.to_str().ok()?;
-        if !state.split(',').any(|member| member.trim() == MARK) {
-            return None;
-        }
-        let context = headers.get(&PARENT).and_then(parse)?;
-        Some(Trace::at(world, headers, context))
-    }
-
-    /// Has the next hop continue there.
-    fn at(world: &World, headers: &mut HeaderMap, (id, parent): (u128, u64)) -> Trace {
-        let dice = world.host.dice();
-        let [span, next] = [dice as u64, (dice >> 64) as u64].map(|number| number.max(1));
-        set(headers, PARENT, Some(&format!("00-{id:032x}-{next:016x}-01")));
-        let state = others(headers).map_or(MARK.to_owned(), |others| format!("{MARK},{others}"));
-        set(headers, STATE, Some(&state));
-        Trace { id, parent, span, next }
-    }
+/// Has the next hop continue there.
+fn at(world: &World, headers: &mut HeaderMap, (id, parent): (u128, u64)) -> Trace {
+    let dice = world.host.dice();
+    let [span, next] = [dice as u64, (dice >> 64) as u64].map(|number| number.max(1));
+    set(headers, PARENT, Some(&format!("00-{id:032x}-{next:016x}-01")));
+    let state = others(headers).map_or(MARK.to_owned(), |others| format!("{MARK},{others}"));
+    set(headers, STATE, Some(&state));
+    Trace { id, parent, span, next }
 }
 
 /// The trace and the request in a `traceparent`.

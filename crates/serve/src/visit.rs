@@ -12,12 +12,11 @@ use wire::exchange::Mode;
 
 use crate::body::{Body, BodyStream};
 use crate::cache::gate;
-use crate::cache_request::{Asker, CacheBypass, CacheRequest, Consistency};
-use crate::message::Channel;
-use crate::origin::Occasion;
+use crate::cache_request::{Asker, CacheBypass, CacheRequest, Consistency, Occasion};
+use crate::connection::{Channel, ViewerConnection, authenticates_connection};
 use crate::parse::{Parsed, SentUrl};
 use crate::ports::Interim;
-use crate::resolve::Resolved;
+use crate::resolved::Resolved;
 use crate::world::World;
 
 /// A viewer's request with its distribution and behavior.
@@ -97,6 +96,17 @@ impl Visit {
     /// The client that the fetch is counted for.
     pub(crate) fn party(&self) -> Party {
         self.viewer.map_or(Party::NOBODY, |viewer| Party::of(viewer.address()))
+    }
+
+    /// The connection of the visit, for a request that is passed through. Without credentials, it
+    /// gets none if its response `may_be_stored`, or if it came through a proxy, behind which two
+    /// users can have one address. The origin then asks for a new handshake.
+    pub(crate) fn connection(&self, may_be_stored: bool) -> Option<ViewerConnection> {
+        let needs_credentials = may_be_stored || self.channel.is_from_proxy;
+        if needs_credentials && !authenticates_connection(&self.headers) {
+            return None;
+        }
+        Some(ViewerConnection { id: self.channel.id?.get(), viewer: self.viewer? })
     }
 
     /// Whether a cache may answer the method (RFC 9110 §9.2.3, as far as caches implement it).

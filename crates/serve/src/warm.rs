@@ -12,7 +12,8 @@ use policy::Scheme;
 use wire::exchange::Failure;
 
 use crate::body::{Body, Chunk};
-use crate::message::{Channel, Request, Response};
+use crate::connection::Channel;
+use crate::message::{Request, Response};
 use crate::refusal::Refusal;
 use crate::world::World;
 

@@ -1,19 +1,39 @@
 //! The world of a node: its identity, its ports, and the work in progress.
 
+pub(crate) mod load;
+mod marks;
+pub(crate) mod leftovers;
+mod peer_limit;
+pub(crate) mod fills;
+pub(crate) mod changes;
+pub(crate) mod websockets;
+pub(crate) mod flights;
+pub(crate) mod signatures;
+pub(crate) mod standing;
+
 use std::sync::Arc;
 
-use model::{CacheKey, NodeName, Region, Tiers};
+use futures_util::future::BoxFuture;
+use model::{CacheKey, NodeName, Origin, Region, Tiers};
+use wire::exchange::{Answer, Question};
 
-use crate::cache::load::Load;
-use crate::enforce::signed::Signatures;
-use crate::fetch::fills::Fills;
-use crate::origin::Standings;
-use crate::pass::running::Changes;
-use crate::pass::websocket::WebSockets;
+use crate::body::Body;
+use crate::manifest::Manifest;
 use crate::ports::{
-    Countries, Encoders, Functions, Host, Journal, Ledger, Members, Origins, Peers, SiteKeys, Store,
+    Countries, Encoders, Functions, Host, Interim, Journal, Ledger, Members, Origins, Peers,
+    SiteKeys, Store,
 };
-use crate::respond::flights::Flights;
+use crate::world::changes::Changes;
+use crate::world::fills::Fills;
+use crate::world::flights::Flights;
+use crate::world::load::Load;
+use crate::world::signatures::Signatures;
+use crate::world::standing::Standings;
+use crate::world::standing::limit::Limit;
+use crate::world::websockets::WebSockets;
+
+/// Answers a node's question to itself.
+type AskSelf = fn(Arc<World>, Question, Option<Interim>) -> BoxFuture<'static, (Answer, Body)>;
 
 /// A node's identity, its ports, and the work in progress.
 pub struct World {
@@ -31,6 +51,8 @@ pub struct World {
     pub store: Arc<dyn Store>,
     /// The connections to other nodes.
     pub peers: Arc<dyn Peers>,
+    /// Answers what this node asks itself in another tier: [`crate::peer::answer_self`].
+    pub ask_self: AskSelf,
     /// The connections to origin servers.
     pub origins: Arc<dyn Origins>,
     /// What this node thinks of each of them.
@@ -65,5 +87,19 @@ impl World {
     /// The read that loads the entry under `key` into memory; `None` if it is not on disk.
     pub(crate) fn load(&self, key: &CacheKey) -> Option<Load> {
         Some(self.fills.loads.begin(&*self.host, *key, self.store.load(key)?))
+    }
+
+    /// The read that loads slice `number` into memory; `None` if it is not on disk.
+    pub(crate) fn load_slice(&self, manifest: &Manifest, number: u64) -> Option<Load> {
+        let key = manifest.slice_key(number);
+        let Some(outline) = &manifest.outline else { return self.load(&key) };
+        Some(self.fills.loads.begin(&*self.host, key, (outline.load)(number, key)))
+    }
+
+    /// The limit on requests to `origin`, if it has one.
+    pub(crate) fn limit(&self, origin: &Origin) -> Option<Arc<Limit>> {
+        origin.requests_max?;
+        let (mesh, state) = (self.members.mesh(), self.ledger.state());
+        self.standings.limits.of(origin, &self.name, &mesh, &state, self.host.now())
     }
 }

@@ -296,6 +296,7 @@ impl Stage {
             standings: self.standings(node, &follow),
             websockets: WebSockets::at_most(1),
             flights: Flights::default(),
+            ask_self: serve::peer::answer_self,
             https_port: 443,
             countries: Arc::new(NoCountries),
             site_keys: Arc::new(Lenient),

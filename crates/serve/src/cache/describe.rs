@@ -7,8 +7,8 @@ use http::header::ETAG;
 use model::{Attributes, Host, Object, Path};
 use wire::caches::{Held, Tagged, Urls};
 
-use crate::cache::entry::Entry;
-use crate::resolve::Resolved;
+use crate::entry::Entry;
+use crate::resolved::Resolved;
 use crate::world::World;
 
 /// The number of entries read at a time.

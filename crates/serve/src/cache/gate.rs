@@ -18,10 +18,11 @@ use model::limits::{CONFIRM, UNHEARD_MAX};
 use model::object::Head;
 use model::{Attributes, LogPosition, Moment, Tags, WhenFenced};
 
-use crate::cache::entry::CachedResponse;
-use crate::cache::proof::Proof;
 use crate::cache_request::{Asker, CacheBypass, CacheRequest, Consistency};
-use crate::fetch::fill::{Fill, Opening, Provenance};
+use crate::entry::CachedResponse;
+use crate::entry::proof::Proof;
+use crate::fill::{Fill, Opening, Provenance};
+use crate::manifest::Manifest;
 use crate::ports::Knowledge;
 use crate::world::World;
 
@@ -211,6 +212,16 @@ impl<'a> Judge<'a> {
             && fill.is_awaited()
             && fill.began_at < self.request.arrived_at
             && self.is_current(origin.as_of, &origin.tags)
+    }
+
+    /// Whether a slice of the version of `manifest` that reflects `as_of` belongs to it. A date does not prove
+    /// that across a purge, not even a soft one (rule R3).
+    pub(crate) fn joins(&self, manifest: &Manifest, as_of: LogPosition) -> bool {
+        let own = manifest.head.as_of;
+        as_of == own
+            || !manifest.is_dated()
+            || own.max(as_of) <= self.applied()
+                && self.is_good(own.min(as_of), &manifest.copy().object.tags)
     }
 
     /// Whether a response that reflects `as_of` may be used for the request.

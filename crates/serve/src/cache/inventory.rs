@@ -13,8 +13,8 @@ use model::{
 };
 use wire::exchange::{Finding, Sample};
 
-use crate::cache::entry::{CachedResponse, Entry};
-use crate::resolve::Resolved;
+use crate::entry::{CachedResponse, Entry};
+use crate::resolved::Resolved;
 use crate::world::World;
 
 /// The number of entries read at a time.

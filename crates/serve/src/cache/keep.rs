@@ -9,10 +9,10 @@ use std::sync::Arc;
 use http::{HeaderName, StatusCode};
 use model::CacheKey;
 
-use crate::cache::entry::{Entry, Selectors};
 use crate::cache::gate::Judge;
 use crate::cache::lookup;
 use crate::cache_request::CacheRequest;
+use crate::entry::{Entry, Selectors};
 use crate::world::World;
 
 /// Stores `entry` for later requests, or else only holds it for its current readers.

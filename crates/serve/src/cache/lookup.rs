@@ -4,7 +4,7 @@
 //! `Vary`, its key holds a signpost, the list of these fields, and each variant is stored under a
 //! derived key (RFC 9111 §4.1).
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use caching::{Stored, Validators, Validity, Why};
 use futures_util::future::BoxFuture;
@@ -14,15 +14,14 @@ use model::policy::SetCookie;
 use model::{CacheKey, Moment};
 
 use crate::account::{Account, Verdict};
-use crate::cache::entry::{CachedResponse, Entry, Selectors};
 use crate::cache::gate::{Gate, Judge, ServePermit};
-use crate::cache::load::Load;
-use crate::cache::manifest::Manifest;
+use crate::cache::slices;
 use crate::cache_request::{Asker, CacheBypass, CacheRequest};
+use crate::entry::{CachedResponse, Entry, Selectors};
+use crate::manifest::Manifest;
 use crate::ports::Outline;
-use crate::representation::{Representation, Sliced};
-use crate::slice;
 use crate::world::World;
+use crate::world::load::Load;
 
 /// The result of a look-up, with the key of the variant that the request selects.
 pub(crate) struct Found {
@@ -149,21 +148,6 @@ impl Found {
         if self.varies && why == Why::Missing { Why::VaryMissing } else { why }
     }
 
-    /// Responds with the copy.
-    pub(crate) fn serve(
-        self,
-        world: &World,
-        account: &mut Account,
-        verdict: Verdict,
-    ) -> Representation {
-        let key = self.key;
-        let (entry, permit) = self.admit(world, account, verdict);
-        match Manifest::of(key, &entry) {
-            Some(manifest) => Representation::Sliced(Sliced::kept(manifest), permit),
-            None => Representation::Stored(entry, OnceLock::new(), permit),
-        }
-    }
-
     /// Counts the copy as served, and returns it with the permission to send it.
     pub(crate) fn admit(
         self,
@@ -228,7 +212,7 @@ fn select(
     let fields = fields_of(signpost.as_deref());
     let copy = entry.filter(|entry| {
         entry.copy().is_some_and(|copy| is_for(copy, request, fields))
-            && !slice::is_barely_begun(world, request, key, entry)
+            && !slices::is_barely_begun(world, request, key, entry)
     });
     let judge = Judge::new(world, request);
     let gate = copy.as_deref().and_then(Entry::copy).map(|copy| judge.copy(copy));

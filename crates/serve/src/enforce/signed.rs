@@ -4,10 +4,8 @@
 //! share one copy, and neither origins nor logs see it. The keys come from the log: a node that
 //! holds a lease has applied every deletion that was acknowledged.
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::UNIX_EPOCH;
 
-use model::limits::access::SIGNATURES_REMEMBERED;
 use model::{Attributes, CacheBehavior, CacheKey, SiteKey, Viewer, WhenFenced};
 use policy::NoAccess;
 use policy::access::{self, Shown};
@@ -16,7 +14,7 @@ use crate::account::Account;
 use crate::cache::gate;
 use crate::cache_request::Consistency;
 use crate::refusal::Refusal;
-use crate::resolve::Resolved;
+use crate::resolved::Resolved;
 use crate::visit::Visit;
 use crate::world::World;
 
@@ -76,50 +74,4 @@ fn verify(world: &World, key: &SiteKey, shown: &Shown<'_>) -> Result<(), NoAcces
     }
     world.signatures.remember(&mark);
     Ok(())
-}
-
-/// Signatures that this process has found to be correct: a viewer shows the same one for every
-/// part of a video, and checking it again would cost more than the part. Each place remembers the
-/// last one.
-pub struct Signatures(Box<[[AtomicU64; 2]]>);
-
-impl Default for Signatures {
-    fn default() -> Signatures {
-        Signatures((0..SIGNATURES_REMEMBERED).map(|_| Default::default()).collect())
-    }
-}
-
-impl Signatures {
-    fn has(&self, mark: &CacheKey) -> bool {
-        let (place, halves) = self.place(mark);
-        place.iter().zip(halves).all(|(half, wanted)| half.load(Relaxed) == wanted)
-    }
-
-    fn remember(&self, mark: &CacheKey) {
-        let (place, halves) = self.place(mark);
-        place.iter().zip(halves).for_each(|(half, new)| half.store(new, Relaxed));
-    }
-
-    /// The place for `mark`, and the 128 bits that are stored there.
-    fn place(&self, mark: &CacheKey) -> (&[AtomicU64; 2], [u64; 2]) {
-        let words = mark.as_bytes().as_chunks::<8>().0;
-        let word = |at: usize| u64::from_le_bytes(words[at]);
-        (&self.0[word(2) as usize % self.0.len()], [word(0), word(1)])
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_place_remembers_the_last_signature() {
-        let signatures = Signatures(Box::new([Default::default()]));
-        let [one, other] = [b"one", b"two"].map(|name| CacheKey::of(&[name]));
-        assert!(!signatures.has(&one));
-        signatures.remember(&one);
-        assert!(signatures.has(&one) && !signatures.has(&other));
-        signatures.remember(&other);
-        assert!(!signatures.has(&one) && signatures.has(&other));
-    }
 }

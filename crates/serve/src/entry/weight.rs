@@ -10,7 +10,7 @@ use bytes::Bytes;
 use http::HeaderName;
 use model::Attributes;
 
-use crate::cache::entry::{CachedResponse, Entry, Selectors};
+use crate::entry::{CachedResponse, Entry, Selectors};
 
 /// The reference counters of an `Arc`.
 const ARC_BYTES: usize = 16;

@@ -13,18 +13,18 @@ use model::Tier;
 use model::limits::HIT_FOR_MISS;
 use wire::exchange::Failure;
 
-use crate::cache::entry::{Entry, Selectors};
 use crate::cache::gate::Judge;
 use crate::cache::lookup::{self, Found};
 use crate::cache_request::CacheRequest;
-use crate::fetch::fill::reader::Reader;
-use crate::fetch::fill::writer::Writer;
-use crate::fetch::fill::{Absent, Fill};
-use crate::fetch::fills::{Place, Shard};
-use crate::fetch::route::Route;
-use crate::fetch::server_error::ServerError;
+use crate::entry::{Entry, Selectors};
+use crate::fill::reader::Reader;
+use crate::fill::server_error::ServerError;
+use crate::fill::writer::Writer;
+use crate::fill::{Absent, Fill};
 use crate::race::within;
+use crate::route::Route;
 use crate::world::World;
+use crate::world::fills::{Place, Shard};
 
 /// What a request does next if the cache could not answer it.
 pub(crate) enum Turn {

@@ -8,14 +8,14 @@ use caching::{Terms, Unstorable};
 use model::object::Head;
 use model::{LogPosition, Moment, Tags};
 
-use crate::cache::entry::Entry;
 use crate::cache::keep;
-use crate::cache::lend::Loan;
-use crate::cache::manifest::Manifest;
-use crate::cache::proof::Proof;
-use crate::fetch::fill::writer::Writer;
-use crate::fetch::fill::{Brings, Opening, Sharing};
+use crate::entry::Entry;
+use crate::entry::proof::Proof;
 use crate::fetch::task::Fetch;
+use crate::fill::writer::Writer;
+use crate::fill::{Brings, Opening, Sharing};
+use crate::lend::Loan;
+use crate::manifest::Manifest;
 use crate::origin::Answered;
 
 /// A stored copy, updated after a 304.

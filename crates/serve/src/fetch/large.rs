@@ -13,15 +13,15 @@ use model::object::Head;
 use wire::exchange::{Failure, Privacy};
 
 use crate::account::Source;
-use crate::cache::entry::{CachedResponse, Entry};
 use crate::cache::keep;
-use crate::cache::manifest::Manifest;
-use crate::fetch::fill::writer::Writer;
-use crate::fetch::fill::{Brings, Opening, Sharing};
-use crate::fetch::share::Share;
+use crate::entry::{CachedResponse, Entry};
 use crate::fetch::task::Fetch;
+use crate::fill::download::Download;
+use crate::fill::writer::Writer;
+use crate::fill::{Brings, Opening, Sharing};
+use crate::manifest::Manifest;
 use crate::origin::Answered;
-use crate::slice::download::Download;
+use crate::shares::Share;
 
 /// The slices of a large object that an answer contains.
 pub(super) struct Slices {
@@ -120,7 +120,14 @@ impl Fetch<'_> {
             return writer.fail(Failure::Unreachable);
         };
         let (_, rank, _) = self.places.looked_at;
-        let download = Download::begin(world, request, (manifest.clone(), rank), part, body, share);
+        let download = Download::begin(
+            &world.fills.downloads,
+            request,
+            (manifest.clone(), rank),
+            part,
+            body,
+            share,
+        );
         keep::or_lend(world, request, key, &entry);
         writer.open(Opening {
             head,

@@ -10,9 +10,9 @@ use std::sync::Arc;
 use model::DistributionName;
 use model::limits::OBJECT_BYTES_MAX;
 
-use crate::fetch::fill::writer::Writer;
-use crate::fetch::fills::Fills;
+use crate::fill::writer::Writer;
 use crate::world::World;
+use crate::world::fills::Fills;
 
 /// The memory that one fetch has reserved.
 pub(crate) struct MemoryBudget<'a> {

@@ -10,13 +10,13 @@ use http::StatusCode;
 use wire::exchange::Failure;
 
 use crate::account::{Account, Verdict};
-use crate::cache::entry;
 use crate::cache::gate::{Arrival, Judge};
 use crate::cache::lookup::Found;
 use crate::cache_request::{Asker, CacheRequest};
-use crate::fetch::fill::reader::Reader;
-use crate::fetch::fill::{Absent, Brings, Opening, Sharing};
-use crate::fetch::server_error::ServerError;
+use crate::entry;
+use crate::fill::reader::Reader;
+use crate::fill::server_error::ServerError;
+use crate::fill::{Absent, Brings, Opening, Sharing};
 use crate::refusal::Refusal;
 use crate::representation::{Representation, Sliced};
 use crate::world::World;

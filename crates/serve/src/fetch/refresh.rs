@@ -6,10 +6,10 @@ use futures_util::FutureExt;
 
 use crate::cache::lookup::Found;
 use crate::cache_request::CacheRequest;
-use crate::fetch;
 use crate::fetch::collapse::{self, Coalescing, Lead, Turn};
-use crate::fetch::fill::reader::Reader;
-use crate::fetch::share::{self, Share};
+use crate::fetch::{self, share};
+use crate::fill::reader::Reader;
+use crate::shares::Share;
 use crate::world::World;
 
 /// Starts the fetch of `lead`, which runs on its own, and returns a reader of its response.

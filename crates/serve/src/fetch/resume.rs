@@ -9,8 +9,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use caching::Missing;
-use futures_util::StreamExt;
-use futures_util::stream;
+use futures_util::{StreamExt, stream};
 use http::header::{AGE, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, DATE, ETAG, VIA};
 use http::{HeaderName, StatusCode};
 use model::LogPosition;
@@ -18,11 +17,12 @@ use model::object::Head;
 
 use crate::body::{BodyStream, Chunk};
 use crate::cache::gate::Judge;
-use crate::cache::proof::Proof;
 use crate::cache_request::CacheRequest;
-use crate::fetch::fill::writer::Writer;
-use crate::fetch::route::{self, Route};
+use crate::entry::proof::Proof;
+use crate::fetch::route;
+use crate::fill::writer::Writer;
 use crate::origin::Answered;
+use crate::route::Route;
 use crate::world::World;
 
 /// How often one body may be resumed.

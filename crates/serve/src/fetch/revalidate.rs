@@ -9,10 +9,10 @@
 use caching::Validators;
 use model::LogPosition;
 
-use crate::cache::entry::CachedResponse;
 use crate::cache::gate::{Gate, Judge};
-use crate::cache::proof::Proof;
 use crate::cache_request::CacheRequest;
+use crate::entry::CachedResponse;
+use crate::entry::proof::Proof;
 use crate::origin::Answered;
 use crate::world::World;
 

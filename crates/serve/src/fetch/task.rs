@@ -12,10 +12,10 @@ use crate::account::Source;
 use crate::cache::keep;
 use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::fetch::collapse::Places;
-use crate::fetch::fill::{Fill, Sharing};
-use crate::fetch::route::Route;
 use crate::fetch::{compare, uncacheable};
+use crate::fill::{Fill, Sharing};
 use crate::origin::Answered;
+use crate::route::Route;
 use crate::world::World;
 
 /// A fetch in progress.

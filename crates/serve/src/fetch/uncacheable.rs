@@ -12,17 +12,7 @@ use model::object::Head;
 
 use crate::cache_request::CacheRequest;
 use crate::world::World;
-
-/// Requests that share a mark. A page may be private only for those who are logged in.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Credentials {
-    /// Those without any.
-    None,
-    /// Those with a cookie.
-    Cookie,
-    /// Those with `Authorization`, which has rules of its own (RFC 9111 §3.5).
-    Authorization,
-}
+use crate::world::fills::Credentials;
 
 impl Credentials {
     fn of(request: &CacheRequest) -> Credentials {

@@ -7,9 +7,9 @@ use bytes::Bytes;
 use model::Object;
 
 use crate::body::BodyError;
-use crate::cache::lend::{Bookmark, Loan};
-use crate::fetch::fill::blocks::Blocks;
-use crate::fetch::fill::passing::Passing;
+use crate::fill::blocks::Blocks;
+use crate::fill::passing::{Passing, Place};
+use crate::lend::Loan;
 
 /// A body that is arriving.
 pub(super) enum Content {
@@ -19,16 +19,6 @@ pub(super) enum Content {
     Passing(Passing),
     /// It is complete, and held by the store.
     Lent(Loan),
-}
-
-/// A reader's position.
-#[derive(Debug, Default)]
-pub(super) struct Place {
-    /// Bytes read.
-    pub(super) bytes: u64,
-    pub(super) piece: usize,
-    pub(super) within: usize,
-    bookmark: Bookmark,
 }
 
 impl Content {

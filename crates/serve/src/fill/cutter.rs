@@ -7,7 +7,7 @@ use futures_util::StreamExt;
 use crate::body::{BodyStream, Chunk};
 
 /// A body that is a range of a large object.
-pub(super) struct Cutter {
+pub(crate) struct Cutter {
     body: BodyStream,
     /// What has arrived and was not taken yet.
     rest: Bytes,
@@ -19,12 +19,12 @@ pub(super) struct Cutter {
 
 impl Cutter {
     /// For a `body` that has the bytes `range`.
-    pub(super) fn new(body: BodyStream, range: ByteRange) -> Cutter {
+    pub(crate) fn new(body: BodyStream, range: ByteRange) -> Cutter {
         Cutter { body, rest: Bytes::new(), at: range.first, last: range.last, is_broken: false }
     }
 
     /// The next bytes, at most so many; `None` if the body has broken off.
-    pub(super) async fn next(&mut self, bytes_max: u64) -> Option<Bytes> {
+    pub(crate) async fn next(&mut self, bytes_max: u64) -> Option<Bytes> {
         while self.rest.is_empty() && !self.is_broken {
             match self.body.next().await {
                 Some(Ok(Chunk::Data(data))) => self.rest = data,
@@ -42,20 +42,20 @@ impl Cutter {
     }
 
     /// Discards the bytes before `offset`, and returns whether all of them came.
-    pub(super) async fn skip_to(&mut self, offset: u64) -> bool {
+    pub(crate) async fn skip_to(&mut self, offset: u64) -> bool {
         while self.at < offset && self.next(offset - self.at).await.is_some() {}
         !self.is_broken
     }
 
     /// Reads the end of the body if all bytes were taken, so that its connection is used again.
-    pub(super) async fn release(&mut self) {
+    pub(crate) async fn release(&mut self) {
         if self.at > self.last {
             while let Some(Ok(Chunk::Trailers(_))) = self.body.next().await {}
         }
     }
 
     /// Whether the body has ended early.
-    pub(super) fn is_broken(&self) -> bool {
+    pub(crate) fn is_broken(&self) -> bool {
         self.is_broken
     }
 }

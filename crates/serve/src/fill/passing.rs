@@ -7,7 +7,17 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 
-use crate::fetch::fill::content::Place;
+use crate::lend::Bookmark;
+
+/// A reader's position.
+#[derive(Debug, Default)]
+pub(super) struct Place {
+    /// Bytes read.
+    pub(super) bytes: u64,
+    pub(super) piece: usize,
+    pub(super) within: usize,
+    pub(super) bookmark: Bookmark,
+}
 
 /// Pieces of a body, with the number of readers who have not read them yet.
 #[derive(Default)]

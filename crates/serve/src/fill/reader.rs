@@ -15,9 +15,9 @@ use model::object::Head;
 
 use crate::account::Reading;
 use crate::body::{Body, BodyError, Chunk};
-use crate::cache::lend::Loan;
-use crate::fetch::fill::content::Content;
-use crate::fetch::fill::{Absent, Fill, Inner, Opening, Sharing, Slot, Stage};
+use crate::fill::content::Content;
+use crate::fill::{Absent, Fill, Inner, Opening, Sharing, Slot, Stage};
+use crate::lend::Loan;
 
 /// The reader of a fill: it gets the head, then the body as a stream.
 #[derive(Debug)]

@@ -25,7 +25,7 @@ pub(crate) struct ServerError {
 
 impl ServerError {
     /// The error with `head` that `request` got, while so many `waiters` shared its fetch.
-    pub(super) fn new(request: &CacheRequest, head: &Head, waiters: usize) -> Arc<ServerError> {
+    pub(crate) fn new(request: &CacheRequest, head: &Head, waiters: usize) -> Arc<ServerError> {
         let vary = caching::vary(&head.headers).into_fields();
         let is_shareable =
             caching::is_shareable_error(&head.headers, &request.behavior().cache_policy);
@@ -35,12 +35,12 @@ impl ServerError {
     }
 
     /// Whether `request` gets the error page.
-    pub(super) fn is_shared_with(&self, request: &CacheRequest) -> bool {
+    pub(crate) fn is_shared_with(&self, request: &CacheRequest) -> bool {
         self.shared_with.is_some() && self.shared_with == request.shared().fingerprint(&self.vary)
     }
 
     /// Counts one more fetch of the waiters, and returns whether they may start it.
-    pub(super) fn take_retry(&self) -> bool {
+    pub(crate) fn take_retry(&self) -> bool {
         let less = |left: usize| left.checked_sub(1);
         self.retries.fetch_update(Ordering::Relaxed, Ordering::Relaxed, less).is_ok()
     }

@@ -6,10 +6,10 @@ use http::{HeaderMap, StatusCode};
 use model::Moment;
 use model::limits::FILL_WINDOW_BYTES;
 
-use super::*;
 use crate::body::Chunk;
-use crate::fetch::fill::reader::Reader;
-use crate::fetch::fill::writer::{Abandoned, Writer};
+use crate::fill::reader::Reader;
+use crate::fill::writer::{Abandoned, Writer};
+use crate::fill::*;
 
 fn opening(sharing: Sharing) -> Opening {
     let head = Head {

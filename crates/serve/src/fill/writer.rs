@@ -12,11 +12,11 @@ use model::{LogPosition, Moment};
 use wire::exchange::Failure;
 
 use crate::body::BodyError;
-use crate::cache::lend::Loan;
 use crate::cache_request::CacheBypass;
-use crate::fetch::fill::blocks::Blocks;
-use crate::fetch::fill::content::Content;
-use crate::fetch::fill::{Fill, Inner, Opening, Stage};
+use crate::fill::blocks::Blocks;
+use crate::fill::content::Content;
+use crate::fill::{Fill, Inner, Opening, Stage};
+use crate::lend::Loan;
 
 /// Why a write failed: nobody needs the rest of the body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

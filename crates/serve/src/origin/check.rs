@@ -8,6 +8,7 @@
 use std::collections::BTreeSet;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use control::State;
@@ -21,11 +22,13 @@ use placement::Shields;
 use policy::Behalf;
 
 use crate::body::Body;
+use crate::cache_request::Occasion;
 use crate::origin::exchange::{self, Purpose};
-use crate::origin::outgoing::{Occasion, Outgoing};
-use crate::origin::shields::{Chosen, living};
+use crate::origin::outgoing::Outgoing;
+use crate::origin::shields::living;
 use crate::quota::Quota;
-use crate::resolve::Resolved;
+use crate::resolved::Resolved;
+use crate::shields::Chosen;
 use crate::world::World;
 
 /// How often this node looks which checks are due.
@@ -40,7 +43,7 @@ pub async fn tend(world: Arc<World>) {
     let quota = Arc::new(Quota::new(CHECKS_MAX as u64));
     let mut looked_at = world.host.now();
     loop {
-        world.standings.limits.review(&world);
+        review_limits(&world);
         let now = world.host.now();
         for (distribution, at) in due(&world, looked_at, now) {
             let Some(permit) = quota.permit(&distribution.name) else { continue };
@@ -143,4 +146,18 @@ pub(super) async fn ask(
     let took = world.host.now().since(began);
     while let Some(Ok(_)) = answer.body.next().await {}
     Some(took)
+}
+
+/// Notes changes of the roster, and lets requests continue whose turn has come by them.
+fn review_limits(world: &World) {
+    let is_member = world.members.mesh().view.seat_of(&world.name).is_some();
+    let state = world.ledger.state();
+    for origin in state.distributions().flat_map(|distribution| &distribution.origins) {
+        if let Some(limit) = world.limit(origin) {
+            limit.admit(&world.host);
+        }
+    }
+    if is_member {
+        world.standings.limits.is_newcomer.store(false, Ordering::Relaxed);
+    }
 }

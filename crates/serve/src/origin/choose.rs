@@ -15,13 +15,14 @@ use model::limits::PEER_FIRST_BYTE;
 use model::limits::origins::PEER_MARGIN;
 use model::{Origin, OriginGroup};
 
+use crate::cache_request::Occasion;
 use crate::origin::exchange::{self, Purpose};
-use crate::origin::outgoing::{Occasion, Outgoing};
-use crate::origin::standing::Standing;
+use crate::origin::outgoing::Outgoing;
 use crate::ports::{OriginAnswer, OriginError};
 use crate::race::{best, within};
-use crate::resolve::Resolved;
+use crate::resolved::Resolved;
 use crate::world::World;
+use crate::world::standing::Standing;
 
 type Answered = Result<OriginAnswer, OriginError>;
 

@@ -8,12 +8,12 @@ use http::StatusCode;
 use model::Origin;
 
 use crate::body::BodyStream;
-use crate::origin::limit::{self, Place};
 use crate::origin::outgoing::Outgoing;
-use crate::origin::standing::{UnderWay, fault_of};
 use crate::ports::{Host, Journal, OriginAnswer, OriginError, OriginReport};
-use crate::resolve::Resolved;
+use crate::resolved::Resolved;
 use crate::world::World;
+use crate::world::standing::limit::Place;
+use crate::world::standing::{UnderWay, fault_of};
 
 /// What a request to an origin is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,7 +34,10 @@ pub(crate) async fn with(
     outgoing: Outgoing,
     purpose: Purpose,
 ) -> Result<OriginAnswer, OriginError> {
-    let place = limit::take(world, origin, outgoing.party).await?;
+    let place = match world.limit(origin) {
+        Some(limit) => Some(limit.take(&world.host, outgoing.party).await?),
+        None => None,
+    };
     let occasion = outgoing.occasion;
     let request = outgoing.address(world, origin, resolved);
     let standing = world.standings.of(origin, request.tls);

@@ -10,9 +10,10 @@ use model::{Authority, Distribution, Origin, Party};
 use policy::Behalf;
 
 use crate::body::{Body, BodyStream};
-use crate::origin::ViewerConnection;
+use crate::cache_request::Occasion;
+use crate::connection::ViewerConnection;
 use crate::ports::{Interim, OriginRequest};
-use crate::resolve::Resolved;
+use crate::resolved::Resolved;
 use crate::world::World;
 
 /// A request that is being sent to an origin.
@@ -35,17 +36,6 @@ pub(crate) struct Outgoing {
     pub(crate) behalf: Behalf,
     /// Why it is sent.
     pub(crate) occasion: Occasion,
-}
-
-/// Why a request is sent to an origin.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Occasion {
-    /// Somebody wants the response.
-    Wish,
-    /// Another request for the same response has failed, or takes long.
-    Repetition,
-    /// The body of another response has broken off.
-    Completion,
 }
 
 impl Outgoing {

@@ -13,7 +13,7 @@ use http::Method;
 
 use crate::pass::invalidate::{self, Spread};
 use crate::ports::{OriginAnswer, OriginError};
-use crate::resolve::Resolved;
+use crate::resolved::Resolved;
 use crate::world::World;
 
 /// A request that may change something at the origin.

@@ -20,7 +20,7 @@ use wire::exchange::Failure;
 use crate::account::Account;
 use crate::body::{Body, Chunk};
 use crate::refusal::Refusal;
-use crate::resolve::Resolved;
+use crate::resolved::Resolved;
 use crate::world::World;
 
 /// Fields about the bytes that a viewer has sent, which the origin does not get.

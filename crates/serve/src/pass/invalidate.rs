@@ -11,7 +11,7 @@ use model::limits::INVALIDATION_WAIT;
 use model::{Attributes, CacheBehavior, Effect, Invalidation, Scope};
 
 use crate::ports::Noted;
-use crate::resolve::Resolved;
+use crate::resolved::Resolved;
 use crate::world::World;
 
 /// The result of an invalidation.

@@ -18,10 +18,10 @@ use model::object::Head;
 use model::{DistributionName, LogPosition, Moment, Object, Tags};
 
 use crate::body::{BodyStream, Chunk};
-use crate::cache::entry::{CachedResponse, Entry};
 use crate::cache::keep;
 use crate::cache_request::{CacheRequest, Consistency};
-use crate::fetch::fill::blocks::Blocks;
+use crate::entry::{CachedResponse, Entry};
+use crate::fill::blocks::Blocks;
 use crate::pass::invalidate::Spread;
 use crate::ports::Noted;
 use crate::visit::Visit;

@@ -14,9 +14,10 @@ use policy::Behalf;
 use wire::exchange::{Failure, Mode};
 
 use crate::body::Body;
-use crate::cache_request::CacheRequest;
+use crate::cache_request::{CacheRequest, Occasion};
+use crate::connection::ViewerConnection;
 use crate::fetch::{route, share};
-use crate::origin::{self, Answered, Occasion, Outgoing, ViewerConnection, shields};
+use crate::origin::{self, Answered, Outgoing, shields};
 use crate::ports::OriginError;
 use crate::refusal::Refusal;
 use crate::world::World;

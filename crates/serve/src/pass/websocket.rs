@@ -5,25 +5,21 @@
 //! looked up, stored or shared. WebSockets live long, so they are not counted as fetches but for
 //! themselves: pages load even if a viewer or a node has as many as are allowed.
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, OnceLock};
-use std::task::Poll;
+use std::sync::Arc;
 
-use futures_util::{StreamExt, stream};
 use http::StatusCode;
-use model::limits::websockets;
-use model::{DistributionName, Moment, Party};
 use policy::{Behalf, Unencryptable};
 use wire::exchange::Failure;
 
-use crate::account::{Account, BrokenBy, Source, Verdict};
-use crate::body::{Body, BodyStream, Chunk};
-use crate::fetch::share::{Share, Shares};
+use crate::account::{Account, Source, Verdict};
+use crate::body::{Body, BodyStream};
+use crate::cache_request::Occasion;
+use crate::delivery::Delivery;
+use crate::delivery::traffic::Traffic;
 use crate::message::Response;
-use crate::origin::{self, Occasion, Outgoing};
+use crate::origin::{self, Outgoing};
 use crate::ports::OriginAnswer;
 use crate::refusal::Refusal;
-use crate::respond::delivery::Delivery;
 use crate::respond::{self, cache_status};
 use crate::visit::Visit;
 use crate::world::World;
@@ -69,89 +65,4 @@ pub(crate) async fn open(
         _ => Delivery::default(),
     };
     Ok(Response { status, headers: headers.into(), body, delivery })
-}
-
-/// The WebSockets on one node: how many there are, in all and for each viewer address.
-#[derive(Clone, Debug)]
-pub struct WebSockets {
-    in_all: Arc<Shares>,
-    by_viewer: Arc<Shares>,
-    /// Those that wait for their origin, by site and address: a hanging one must not block others.
-    handshakes: Arc<Shares>,
-}
-
-impl WebSockets {
-    /// Allows `max` at once, and a tenth of them for each viewer address.
-    pub fn at_most(max: usize) -> WebSockets {
-        let each = websockets::PER_VIEWER_MIN.max(max / 10);
-        WebSockets {
-            in_all: Shares::new(max),
-            by_viewer: Shares::new(each),
-            handshakes: Shares::new(each),
-        }
-    }
-
-    /// The number of open ones.
-    pub fn open(&self) -> usize {
-        self.in_all.taken_by(Party::NOBODY)
-    }
-
-    /// Counts a handshake of `party` at `site`, unless there is no room for its WebSocket.
-    fn begin(&self, site: &DistributionName, party: Party) -> Option<Share> {
-        drop(self.take(party)?);
-        self.handshakes.try_take(party.at_site(site), Moment::START)
-    }
-
-    /// Counts one more open one for `party`, unless there are too many.
-    fn take(&self, party: Party) -> Option<[Share; 2]> {
-        let take = |shares: &Arc<Shares>, party| shares.try_take(party, Moment::START);
-        Some([take(&self.by_viewer, party)?, take(&self.in_all, Party::NOBODY)?])
-    }
-}
-
-/// What is known of one WebSocket. It counts until both directions have ended.
-#[derive(Debug, Default)]
-pub(crate) struct Traffic {
-    received_bytes: AtomicU64,
-    /// Who was the first to end its direction in good order.
-    ended_by: OnceLock<BrokenBy>,
-    shares: OnceLock<[Share; 2]>,
-}
-
-impl Traffic {
-    /// Counts what the viewer sends.
-    fn of_viewer(self: &Arc<Self>, sent: BodyStream) -> BodyStream {
-        let traffic = self.clone();
-        let sent = sent.inspect(move |piece| {
-            if let Ok(Chunk::Data(data)) = piece {
-                traffic.received_bytes.fetch_add(data.len() as u64, Relaxed);
-            }
-        });
-        self.until_end(sent.boxed(), BrokenBy::Asker)
-    }
-
-    fn of_origin(self: &Arc<Self>, sent: BodyStream) -> BodyStream {
-        self.until_end(sent, BrokenBy::Origin)
-    }
-
-    /// Notes the end of what `by` sends.
-    fn until_end(self: &Arc<Self>, sent: BodyStream, by: BrokenBy) -> BodyStream {
-        let traffic = self.clone();
-        let end = stream::poll_fn(move |_| {
-            traffic.ended_by.get_or_init(|| by);
-            Poll::Ready(None)
-        });
-        sent.chain(end).boxed()
-    }
-
-    /// Completes the account of the request.
-    pub(crate) fn settle(&self, account: &mut Account) {
-        account.received_bytes = Some(self.received_bytes.load(Relaxed));
-        let ended_by = account.broken_by.or(self.ended_by.get().copied());
-        account.detail = ended_by.map(|by| match by {
-            BrokenBy::Asker => "ended-by-viewer",
-            BrokenBy::Origin => "ended-by-origin",
-            BrokenBy::Node | BrokenBy::Purge => "ended-by-node",
-        });
-    }
 }

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use model::CacheKey;
 
-use crate::cache::entry::Entry;
+use crate::entry::Entry;
 
 /// The cache of this node. It may return purged entries; the gate decides what may be served.
 pub trait Store: Send + Sync {

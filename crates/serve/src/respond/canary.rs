@@ -11,8 +11,8 @@ use model::{Authority, NodeName};
 use wire::exchange::Sample;
 
 use crate::cache_request::CacheRequest;
-use crate::fetch::route::Route;
 use crate::representation::Representation;
+use crate::route::Route;
 use crate::world::World;
 
 /// Passes a hit to the journal, if that wants a sample.

@@ -20,14 +20,14 @@ use model::{CacheKey, Object, Tags, Tier};
 
 use crate::account::Source;
 use crate::body::{Body, BodyError, BodyStream, Chunk, Cut};
-use crate::cache::entry::{CachedResponse, Entry};
 use crate::cache::gate::{Judge, ServePermit};
 use crate::cache::keep;
-use crate::cache::lend::Loan;
 use crate::cache_request::CacheRequest;
-use crate::fetch::fill::writer::Writer;
-use crate::fetch::fill::{Brings, Fill, Opening, Sharing};
+use crate::entry::{CachedResponse, Entry};
 use crate::fetch::memory_budget::MemoryBudget;
+use crate::fill::writer::Writer;
+use crate::fill::{Brings, Fill, Opening, Sharing};
+use crate::lend::Loan;
 use crate::ports::Encoder;
 use crate::representation::Representation;
 use crate::slice::assemble;

@@ -11,26 +11,22 @@
 
 mod revalidation;
 
-use std::mem;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 
 use bytes::Bytes;
 use caching::Validators;
-use futures_util::task::AtomicWaker;
 use futures_util::{FutureExt, Stream, StreamExt};
+use model::Tags;
 use model::limits::CHUNK_BYTES_MAX;
-use model::position::Watermark;
-use model::{Attributes, Moment, Tags, WhenFenced};
 
 use crate::body::{Body, BodyError, BodyStream, Chunk};
 use crate::cache::gate::ServePermit;
-use crate::cache::proof::Proof;
 use crate::cache_request::CacheRequest;
+use crate::delivery::recall::{Departure, Recall, Time, UNHEARD, Watch, Watched};
 use crate::representation::Version;
-use crate::respond::flights::{Flight, stops};
 use crate::respond::guard::revalidation::Revalidation;
 use crate::world::World;
 
@@ -78,147 +74,6 @@ pub(crate) fn guard(
         is_over: false,
     };
     (Body::Stream { stream: guarded.boxed(), bytes }, Recall(Watched::Now(watch)))
-}
-
-/// Tells the sender to stop a response.
-#[derive(Default)]
-pub(crate) struct Recall(Watched);
-
-#[derive(Default)]
-enum Watched {
-    /// There is nothing that a purge could stop.
-    #[default]
-    Nothing,
-    /// It is small, and only registered when it has to wait.
-    Later(Departure),
-    /// It is registered.
-    Now(Watch),
-}
-
-impl Recall {
-    /// Whether the response was stopped by a purge.
-    pub(super) fn is_cut(&self) -> bool {
-        match &self.0 {
-            Watched::Nothing | Watched::Later(_) => false,
-            Watched::Now(watch) => watch.is_cut(),
-        }
-    }
-
-    /// Ready once no more of the response may be sent; a purge wakes `context`.
-    pub(super) fn poll(&mut self, context: &mut Context<'_>) -> Poll<()> {
-        self.0 = match mem::take(&mut self.0) {
-            Watched::Later(departure) => Watched::Now(departure.board()),
-            watched @ (Watched::Nothing | Watched::Now(_)) => watched,
-        };
-        let Watched::Now(watch) = &mut self.0 else { return Poll::Pending };
-        watch.boarded.flight.waker.register(context.waker());
-        watch.objection().map_or(Poll::Pending, |_| Poll::Ready(()))
-    }
-}
-
-/// A response that is about to be sent.
-struct Departure {
-    world: Arc<World>,
-    attributes: Arc<Attributes>,
-    asked: Option<Arc<Attributes>>,
-    tags: Tags,
-    permit: ServePermit,
-}
-
-impl Departure {
-    /// Registers the response.
-    fn board(self) -> Watch {
-        let Departure { world, attributes, asked, tags, permit } = self;
-        let flight = Arc::new(Flight {
-            attributes,
-            asked,
-            tags,
-            checked: Watermark::at(permit.judged_at()),
-            is_cut: AtomicBool::new(false),
-            waker: AtomicWaker::new(),
-        });
-        let id = world.flights.board(&flight);
-        // A purge may have been applied after the gate's check, but before this flight was
-        // registered.
-        flight.cut_if_old(&world.ledger.state());
-        let time = Mutex::new((permit.runs_from(), permit.vouched_until()));
-        Watch { boarded: Arc::new(Boarded { world, id, flight, time }) }
-    }
-}
-
-/// The registration of a response, for as long as it is sent.
-struct Boarded {
-    world: Arc<World>,
-    id: u64,
-    flight: Arc<Flight>,
-    /// The time from which a node without a lease counts, and the end of the lease.
-    time: Mutex<(Proof, Moment)>,
-}
-
-impl Drop for Boarded {
-    fn drop(&mut self) {
-        self.world.flights.leave(self.id);
-    }
-}
-
-/// Checks whether a response may continue.
-#[derive(Clone)]
-struct Watch {
-    boarded: Arc<Boarded>,
-}
-
-/// Whether the rest of a response is still proven.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Time {
-    /// It is.
-    Enough,
-    /// Not for much longer.
-    Short,
-    /// It is not any more.
-    Over,
-}
-
-/// Why a response is broken off if it is no longer proven.
-const UNHEARD: &str = "purges may cover it that this node has not heard of";
-
-impl Watch {
-    fn objection(&mut self) -> Option<&'static str> {
-        if self.is_cut() {
-            return Some("a purge covers it");
-        }
-        (self.time() == Time::Over).then_some(UNHEARD)
-    }
-
-    fn is_cut(&self) -> bool {
-        self.boarded.flight.is_cut.load(Ordering::Acquire)
-    }
-
-    fn time(&self) -> Time {
-        let Boarded { world, flight, time, .. } = &*self.boarded;
-        let mut time = time.lock().unwrap_or_else(PoisonError::into_inner);
-        let (runs_from, vouched_until) = &mut *time;
-        if world.host.now() <= *vouched_until {
-            return Time::Enough;
-        }
-        let known = world.ledger.knowledge();
-        let now = world.host.now();
-        if let Some(until) = known.valid_until.filter(|until| now <= *until) {
-            *vouched_until = until;
-            return Time::Enough;
-        }
-        let purging = stops(&known.state, &flight.attributes);
-        let is_strict = purging.is_some_and(|purging| purging.when_fenced != WhenFenced::StaleOk);
-        let (age, longest) = (runs_from.age_at(now), known.state.times().recheck());
-        match is_strict {
-            true if age > longest => Time::Over,
-            true if age > longest / 2 => Time::Short,
-            true | false => Time::Enough,
-        }
-    }
-
-    fn revalidate(&self, time: (Proof, Moment)) {
-        *self.boarded.time.lock().unwrap_or_else(PoisonError::into_inner) = time;
-    }
 }
 
 struct Guarded {

@@ -9,7 +9,7 @@ use wire::exchange::{Answer, AnswerHead, Failure, Mode, Privacy};
 use crate::account::Account;
 use crate::body::Body;
 use crate::cache_request::CacheRequest;
-use crate::peer::legacy;
+use crate::legacy;
 use crate::representation::Representation;
 use crate::respond::cache_status;
 use crate::slice::{self, assemble};

@@ -11,8 +11,8 @@ use model::fields::{Common, Patched};
 use model::object::Head;
 
 use crate::account::Account;
-use crate::cache::entry::Preparation;
 use crate::cache_request::CacheRequest;
+use crate::entry::Preparation;
 use crate::origin;
 use crate::representation::Representation;
 use crate::respond::{cache_status, encode};

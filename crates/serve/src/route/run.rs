@@ -7,21 +7,13 @@
 //! There are no loops, whatever the views are. Within a tier, a question for an object may lead to
 //! one in `Mode::Run`, and that to one in `Mode::Cached`, which leads to no other in that tier.
 
-use std::time::Duration;
+use model::Tier;
+use wire::exchange::Mode;
 
-use http::StatusCode;
-use model::{NodeName, Tier};
-use wire::exchange::{Mode, Question};
-
-use super::{Next, Route, ask_peer};
-use crate::cache::manifest::Manifest;
 use crate::cache_request::CacheRequest;
-use crate::origin::Answered;
+use crate::manifest::Manifest;
+use crate::route::{Next, Route};
 use crate::world::World;
-
-/// How long the owner of a run waits for the object's owner. It is long, since giving up on a
-/// busy node costs a second origin fetch.
-pub(super) const CACHE_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl Route {
     /// The hops for slice `number` of `manifest`. Older nodes look for all slices at the object's
@@ -53,19 +45,6 @@ impl Route {
         };
         Route { mode: Mode::Run, object_owner, ..route }
     }
-}
-
-/// Asks the cache of the object's `owner`; `None` unless it has the slice, or confirms a manifest.
-pub(super) async fn ask_cache(
-    world: &World,
-    request: &CacheRequest,
-    owner: NodeName,
-    question: Question,
-) -> Option<Box<Answered>> {
-    let question = Question { mode: Mode::Cached, hedge_id: None, ..question };
-    let answer = ask_peer(world, request, owner, question).await?.ok()?;
-    matches!(answer.head.status, StatusCode::PARTIAL_CONTENT | StatusCode::NOT_MODIFIED)
-        .then_some(answer)
 }
 
 /// The tier from which a walk includes the owners in `tier`.

@@ -17,11 +17,11 @@ use wire::exchange::Failure;
 
 use crate::body::{Body, BodyError, BodyStream, Chunk, Cut};
 use crate::cache::gate::ServePermit;
-use crate::cache::lend;
-use crate::cache::manifest::Manifest;
 use crate::cache_request::{Asker, CacheRequest};
+use crate::fill::download::Download;
+use crate::lend;
+use crate::manifest::Manifest;
 use crate::representation::{Opened, Representation, Sliced};
-use crate::slice::download::Download;
 use crate::slice::{self, Closed};
 use crate::world::World;
 

@@ -12,8 +12,8 @@ use model::limits::SLICE_ATTEMPTS_MAX;
 
 use crate::account::{Account, Verdict};
 use crate::cache::lookup::{self, Found};
-use crate::cache::manifest::Manifest;
 use crate::cache_request::CacheRequest;
+use crate::manifest::Manifest;
 use crate::ports::Outline;
 use crate::representation::{Opened, Representation, Sliced};
 use crate::slice;
@@ -49,7 +49,7 @@ pub(super) async fn open(world: &World, manifest: &Manifest, number: u64) -> Opt
     for _ in 0..SLICE_ATTEMPTS_MAX {
         match world.store.find(&key) {
             Some(entry) => return Some(Opened::Kept(entry)),
-            None => manifest.load(world, number)?.await,
+            None => world.load_slice(manifest, number)?.await,
         }
     }
     None

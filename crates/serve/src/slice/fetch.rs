@@ -14,21 +14,20 @@ use model::{Object, Secret};
 use wire::exchange::Failure;
 
 use crate::account::Source;
-
-use crate::cache::entry::{CachedResponse, Entry};
 use crate::cache::gate::Judge;
-use crate::cache::keep;
-use crate::cache::lend::Loan;
-use crate::cache::manifest::Manifest;
 use crate::cache_request::{CacheBypass, CacheRequest};
-use crate::fetch::fill::writer::Writer;
-use crate::fetch::fill::{Brings, Fill, Opening, Sharing};
-use crate::fetch::fills::Place;
+use crate::entry::{CachedResponse, Entry};
 use crate::fetch::memory_budget::{MemoryBudget, Reservation};
-use crate::fetch::route::{self, Route};
+use crate::fetch::route;
+use crate::fill::cutter::Cutter;
+use crate::fill::writer::Writer;
+use crate::fill::{Brings, Fill, Opening, Sharing};
+use crate::lend::Loan;
+use crate::manifest::Manifest;
 use crate::origin::Answered;
-use crate::slice::cutter::Cutter;
+use crate::route::Route;
 use crate::world::World;
+use crate::world::fills::Place;
 
 /// Fetches slice `number` of `manifest` into `writer`'s fill, which others find at `place`. The
 /// `memory` of a fetch in advance is held until the body begins, which has a budget of its own.
@@ -64,7 +63,7 @@ pub(super) async fn fetch(
     let Some(range) = caching::slice_range(number, manifest.length()) else { return };
     if manifest.is_dated() {
         world.ledger.reach(head.as_of.max(manifest.head.as_of), CATCH_UP).await;
-        if request.has_origin_group() || !manifest.joins(&Judge::new(&world, &request), head.as_of)
+        if request.has_origin_group() || !Judge::new(&world, &request).joins(&manifest, head.as_of)
         {
             return writer.overtaken();
         }

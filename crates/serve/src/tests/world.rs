@@ -128,6 +128,7 @@ impl Lab {
             changes: Changes::default(),
             websockets: WebSockets::at_most(1_000),
             flights: Flights::default(),
+            ask_self: crate::peer::answer_self,
             countries: Arc::new(Atlas),
             site_keys: Arc::new(Stamps),
             signatures: Signatures::default(),

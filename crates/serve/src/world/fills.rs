@@ -2,25 +2,25 @@
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use flow::Reloads;
+use futures_util::future::{BoxFuture, Shared};
+use http::HeaderName;
 use model::limits::origins::RELOAD_WINDOW;
 use model::limits::{HIT_FOR_MISS, OBJECT_BYTES_MAX, VIEWER_FETCHES_MAX, VIEWER_STREAMS_OPEN_MAX};
 use model::{CacheKey, DistributionName, Moment, Origin, Tier};
 
-use crate::cache::load::Loads;
 use crate::cache_request::Audience;
-use crate::fetch::compare::Comparison;
-use crate::fetch::fill::Fill;
-use crate::fetch::fill::reader::Reader;
-use crate::fetch::leftovers::Leftovers;
-use crate::fetch::marks::Marks;
-use crate::fetch::peer_limit::PeerLimits;
-use crate::fetch::share::Shares;
-use crate::fetch::uncacheable::Credentials;
+use crate::fill::Fill;
+use crate::fill::download::Downloads;
+use crate::fill::reader::Reader;
 use crate::quota::Quota;
-use crate::slice::download::Downloads;
+use crate::shares::Shares;
+use crate::world::leftovers::Leftovers;
+use crate::world::load::Loads;
+use crate::world::marks::Marks;
+use crate::world::peer_limit::PeerLimits;
 
 const SHARDS: usize = 16;
 
@@ -29,21 +29,53 @@ pub(crate) type Place = (CacheKey, Tier, Audience);
 
 /// The fetches and marks of some of the keys.
 #[derive(Default)]
-pub(super) struct Shard {
+pub(crate) struct Shard {
     /// The fetch in progress at each place.
-    pub(super) running: HashMap<Place, Arc<Fill>>,
+    pub(crate) running: HashMap<Place, Arc<Fill>>,
     /// The keys whose responses cannot be shared.
-    pub(super) uncacheable: Marks<(CacheKey, Credentials)>,
+    pub(crate) uncacheable: Marks<(CacheKey, Credentials)>,
     /// The resources whose copies depend on headers that may make no difference.
-    pub(super) comparisons: Marks<CacheKey, Comparison>,
+    pub(crate) comparisons: Marks<CacheKey, Comparison>,
     /// The `hedge_id`s of the requests that the origin was asked for.
-    pub(super) hedged: Marks<u64>,
+    pub(crate) hedged: Marks<u64>,
     /// By tier, since one reload may pass this node twice.
     reloads: Marks<(CacheKey, Tier), Reloads>,
     unsliceable: Marks<CacheKey>,
     too_large: Marks<CacheKey>,
     /// The origins that this node cannot connect to, and shields can.
     relayed: Marks<CacheKey>,
+}
+
+/// How far the comparison for one resource is.
+#[derive(Clone)]
+pub(crate) enum Comparison {
+    /// A copy waits for it.
+    Due(Arc<Candidate>),
+    /// It is in progress.
+    Running(Arc<Candidate>, Shared<BoxFuture<'static, ()>>),
+    /// The headers make a difference.
+    Different,
+}
+
+/// A copy that was fetched with headers which may make no difference.
+pub(crate) struct Candidate {
+    pub(crate) key: CacheKey,
+    /// These headers.
+    pub(crate) names: Vec<HeaderName>,
+    /// The key of the copy without them.
+    pub(crate) bare_key: CacheKey,
+    pub(crate) fill: Weak<Fill>,
+}
+
+/// Requests that share a mark. A page may be private only for those who are logged in.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Credentials {
+    /// Those without any.
+    None,
+    /// Those with a cookie.
+    Cookie,
+    /// Those with `Authorization`, which has rules of its own (RFC 9111 §3.5).
+    Authorization,
 }
 
 /// The fetches in progress on one node.
@@ -54,7 +86,7 @@ pub struct Fills {
     /// Limits the fetches in progress for each viewer address.
     pub(crate) by_viewer: Arc<Shares>,
     /// Limits the requests that wait for each peer.
-    pub(super) by_peer: PeerLimits,
+    pub(crate) by_peer: PeerLimits,
     /// Limits what is fetched for the cache alone, after all requests have been cancelled.
     pub(crate) leftovers: Leftovers,
     /// The reads from the node's own disk in progress.
@@ -88,12 +120,12 @@ impl Fills {
     }
 
     /// A number that this node has not returned before.
-    pub(super) fn next_hedge(&self) -> u64 {
+    pub(crate) fn next_hedge(&self) -> u64 {
         self.hedges.fetch_add(1, Ordering::Relaxed)
     }
 
     /// Locks the shard of `key`.
-    pub(super) fn shard(&self, key: &CacheKey) -> MutexGuard<'_, Shard> {
+    pub(crate) fn shard(&self, key: &CacheKey) -> MutexGuard<'_, Shard> {
         let [.., last] = key.as_bytes();
         let shard = &self.shards[usize::from(*last) % SHARDS];
         shard.lock().unwrap_or_else(PoisonError::into_inner)
@@ -111,7 +143,7 @@ impl Fills {
     }
 
     /// The same for read-ahead, which leaves a quarter of the memory to what readers wait for.
-    pub(super) fn reserve_ahead(&self, site: &DistributionName, bytes: u64) -> bool {
+    pub(crate) fn reserve_ahead(&self, site: &DistributionName, bytes: u64) -> bool {
         let headroom = self.retained_bytes_max / 4;
         let is_reserved = self.reserve(site, bytes + headroom);
         if is_reserved {
@@ -179,7 +211,7 @@ impl Fills {
 
     /// Remembers for a while whether a body under `key`, whose length was unknown, had too many
     /// `bytes` to be stored.
-    pub(super) fn note_size(&self, key: CacheKey, bytes: u64, now: Moment) {
+    pub(crate) fn note_size(&self, key: CacheKey, bytes: u64, now: Moment) {
         let marks = &mut self.shard(&key).too_large;
         match bytes > OBJECT_BYTES_MAX.min(self.retained_bytes_max) {
             true => marks.set(key, (), now.plus(HIT_FOR_MISS)),
@@ -188,7 +220,7 @@ impl Fills {
     }
 
     /// Whether the last such body had.
-    pub(super) fn was_too_large(&self, key: &CacheKey, now: Moment) -> bool {
+    pub(crate) fn was_too_large(&self, key: &CacheKey, now: Moment) -> bool {
         self.shard(key).too_large.has(key, now)
     }
 

@@ -19,19 +19,19 @@ pub struct Flights {
 }
 
 /// A response that is being sent.
-pub(super) struct Flight {
+pub(crate) struct Flight {
     /// The URL under which it is stored.
-    pub(super) attributes: Arc<Attributes>,
+    pub(crate) attributes: Arc<Attributes>,
     /// The requested URL, if it is another one.
-    pub(super) asked: Option<Arc<Attributes>>,
+    pub(crate) asked: Option<Arc<Attributes>>,
     /// The tags that the origin gave it.
-    pub(super) tags: Tags,
+    pub(crate) tags: Tags,
     /// The log position up to which purges have been checked for it.
-    pub(super) checked: Watermark,
+    pub(crate) checked: Watermark,
     /// Whether no more of it may be sent.
-    pub(super) is_cut: AtomicBool,
+    pub(crate) is_cut: AtomicBool,
     /// Wakes the task that sends it.
-    pub(super) waker: AtomicWaker,
+    pub(crate) waker: AtomicWaker,
 }
 
 impl Flights {
@@ -41,19 +41,19 @@ impl Flights {
     }
 
     /// Registers a response, and returns its number.
-    pub(super) fn board(&self, flight: &Arc<Flight>) -> u64 {
+    pub(crate) fn board(&self, flight: &Arc<Flight>) -> u64 {
         let id = self.next.fetch_add(1, Ordering::Relaxed);
         self.shard(id).insert(id, flight.clone());
         id
     }
 
     /// Removes a response.
-    pub(super) fn leave(&self, id: u64) {
+    pub(crate) fn leave(&self, id: u64) {
         self.shard(id).remove(&id);
     }
 
     /// Stops the responses that a purge in `state` covers, and returns their number.
-    pub(super) fn cut_old(&self, state: &State) -> u64 {
+    pub(crate) fn cut_old(&self, state: &State) -> u64 {
         let cut = |flights: &BTreeMap<u64, Arc<Flight>>| {
             flights.values().filter(|flight| flight.cut_if_old(state)).count() as u64
         };
@@ -68,7 +68,7 @@ impl Flights {
 
 impl Flight {
     /// Stops the response if a purge in `state` covers it. Returns whether this call stopped it.
-    pub(super) fn cut_if_old(&self, state: &State) -> bool {
+    pub(crate) fn cut_if_old(&self, state: &State) -> bool {
         let (applied, reached) = (state.applied(), self.checked.reached());
         if reached >= applied || self.is_cut.load(Ordering::Acquire) {
             return false;
@@ -90,7 +90,7 @@ impl Flight {
 }
 
 /// The purge settings of the distribution, if they stop responses that are being sent.
-pub(super) fn stops(state: &State, attributes: &Attributes) -> Option<Purging> {
+pub(crate) fn stops(state: &State, attributes: &Attributes) -> Option<Purging> {
     let distribution = state.distribution(&attributes.distribution);
     let purging = distribution.map_or_else(Purging::default, |known| known.purging.clone());
     purging.stop_in_flight.then_some(purging)

@@ -20,7 +20,7 @@ pub(crate) struct PeerLimits(Mutex<BTreeMap<NodeName, Arc<Quota>>>);
 
 impl PeerLimits {
     /// Waits until a request for `site` may be sent to `peer`; `None` if that takes too long.
-    pub(super) async fn permit(
+    pub(crate) async fn permit(
         &self,
         host: &dyn Host,
         peer: &NodeName,

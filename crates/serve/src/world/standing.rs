@@ -4,6 +4,8 @@
 //! Distributions that name the same server and port share them. The decisions are those of `flow`.
 //! What other nodes say about an origin is a hint: it makes the breaker ready to open.
 
+pub(crate) mod limit;
+
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -12,9 +14,9 @@ use flow::{Admission, Breaker, Budget, Change, Fault, Latencies, Light, Pass};
 use model::limits::origins::{ORIGINS_FAILING_MAX, STANDINGS_MAX};
 use model::{CacheKey, Moment, Origin};
 
-use crate::origin::limit::Limits;
-use crate::origin::outgoing::Occasion;
+use crate::cache_request::Occasion;
 use crate::ports::OriginError;
+use crate::world::standing::limit::Limits;
 
 /// The server that a request goes to: name, port, and whether it uses TLS.
 type Address = (String, u16, bool);

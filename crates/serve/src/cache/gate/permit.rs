@@ -3,7 +3,7 @@
 use model::object::Head;
 use model::{LogPosition, Moment};
 
-use crate::cache::proof::Proof;
+use crate::entry::proof::Proof;
 
 /// The permission to send content. Only the gate can create it.
 #[derive(Debug)]

@@ -15,9 +15,9 @@ use http::header::CACHE_CONTROL;
 use model::{Moment, Tier};
 
 use crate::account::Account;
-use crate::cache::proof::Proof;
 use crate::cache::{gate, lookup};
 use crate::cache_request::{CacheBypass, CacheRequest, Consistency};
+use crate::entry::proof::Proof;
 use crate::obtain;
 use crate::world::World;
 

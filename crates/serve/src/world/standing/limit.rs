@@ -11,18 +11,18 @@ use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
+use control::State;
 use flow::Queue;
 use flow::share::{self, Allotment, Claim, Needs};
 use futures_util::future::{Either, select};
 use model::limits::origins::{ORIGIN_QUEUE, ORIGIN_QUEUE_MAX, STANDINGS_MAX};
-use model::{LogPosition, Member, Moment, Origin, Party, Tier};
+use model::{LogPosition, Member, Moment, NodeName, Origin, Party, Tier};
 use placement::{Seat, View};
-
-use crate::origin::shields::Chosen;
-use crate::origin::standing::{Sight, lock};
-use crate::ports::{Host, OriginError};
-use crate::world::World;
 use ticket::Ticket;
+
+use crate::ports::{Host, Mesh, OriginError};
+use crate::shields::Chosen;
+use crate::world::standing::{Sight, lock};
 
 /// The limits of all origins that have one, by server.
 #[derive(Default)]
@@ -30,11 +30,11 @@ pub(crate) struct Limits {
     known: Mutex<BTreeMap<String, Arc<Limit>>>,
     /// Whether this node has only just entered the roster, or not yet: others may still use its
     /// share. Limits that are set later are divided anew, with nothing to wait for.
-    is_newcomer: AtomicBool,
+    pub(crate) is_newcomer: AtomicBool,
 }
 
 /// The limit of one origin.
-pub(super) struct Limit(Mutex<Record>);
+pub(crate) struct Limit(Mutex<Record>);
 
 struct Record {
     /// What the shares were computed from.
@@ -78,32 +78,6 @@ impl Drop for Place {
     }
 }
 
-/// Waits for the turn of a request of `party` to `origin`. Without a limit there is nothing to wait
-/// for.
-pub(crate) async fn take(
-    world: &World,
-    origin: &Origin,
-    party: Party,
-) -> Result<Option<Place>, OriginError> {
-    let Some(limit) = world.standings.limits.of(world, origin) else { return Ok(None) };
-    let ticket = limit.enter(world.host.now(), party)?;
-    limit.admit(&world.host);
-    match select(pin!(ticket.result()), world.host.sleep(ORIGIN_QUEUE)).await {
-        Either::Left((Some(place), _)) => Ok(Some(place)),
-        Either::Left((None, _)) | Either::Right(_) => {
-            limit.lock().refused += 1;
-            Err(OriginError::Overloaded)
-        }
-    }
-}
-
-/// The shares in the limit of `origin`, if it has one.
-pub(crate) fn shares(world: &World, origin: &Origin) -> Option<Shares> {
-    let limit = world.standings.limits.of(world, origin)?;
-    let shares = limit.lock().shares.clone();
-    Some(shares)
-}
-
 impl Limits {
     /// The limits at a node that has just joined.
     pub(super) fn of_newcomer() -> Limits {
@@ -111,7 +85,14 @@ impl Limits {
     }
 
     /// The limit of `origin`, by the present roster.
-    fn of(&self, world: &World, origin: &Origin) -> Option<Arc<Limit>> {
+    pub(crate) fn of(
+        &self,
+        origin: &Origin,
+        node: &NodeName,
+        mesh: &Mesh,
+        state: &State,
+        now: Moment,
+    ) -> Option<Arc<Limit>> {
         let requests_max = origin.requests_max?;
         let mut known = lock(&self.known);
         if known.len() >= STANDINGS_MAX {
@@ -119,17 +100,16 @@ impl Limits {
         }
         let limit = known.entry(origin.server()).or_default().clone();
         drop(known);
-        let (mesh, state) = (world.members.mesh(), world.ledger.state());
-        let shields = Chosen::before(origin, &state, &mesh.view);
+        let shields = Chosen::before(origin, state, &mesh.view);
         let basis = Basis { roster: mesh.view.version(), requests_max, shields };
         let mut record = limit.lock();
-        let seat = mesh.view.seat_of(&world.name);
+        let seat = mesh.view.seat_of(node);
         // A node that has not read the roster yet cannot tell that it has no share.
         let is_known = seat.is_some() || record.basis.is_some();
         if is_known && record.basis.as_ref() != Some(&basis) {
             let shares = basis.divide(&mesh.view);
             let own = seat.map_or(0, |seat| shares[seat.index()]);
-            let (now, handover) = (world.host.now(), share::handover(state.lease()));
+            let handover = share::handover(state.lease());
             let is_newcomer = self.is_newcomer.load(Ordering::Relaxed);
             if record.basis.is_none() && !is_newcomer {
                 record.allotment = Allotment::of(own);
@@ -143,22 +123,8 @@ impl Limits {
         Some(limit)
     }
 
-    /// Notes changes of the roster, and lets requests continue whose turn has come by them.
-    pub(super) fn review(&self, world: &World) {
-        let is_member = world.members.mesh().view.seat_of(&world.name).is_some();
-        let state = world.ledger.state();
-        for origin in state.distributions().flat_map(|distribution| &distribution.origins) {
-            if let Some(limit) = self.of(world, origin) {
-                limit.admit(&world.host);
-            }
-        }
-        if is_member {
-            self.is_newcomer.store(false, Ordering::Relaxed);
-        }
-    }
-
     /// Whether requests to `origin` wait for their turn.
-    pub(super) fn is_reached(&self, origin: &Origin) -> bool {
+    pub(crate) fn is_reached(&self, origin: &Origin) -> bool {
         let known = || lock(&self.known).get(&origin.server()).cloned();
         let limit = origin.requests_max.and_then(|_| known());
         limit.is_some_and(|limit| !limit.lock().queue.is_empty())
@@ -213,6 +179,28 @@ impl Default for Limit {
 }
 
 impl Limit {
+    /// Waits for the turn of a request of `party`.
+    pub(crate) async fn take(
+        self: Arc<Self>,
+        host: &Arc<dyn Host>,
+        party: Party,
+    ) -> Result<Place, OriginError> {
+        let ticket = self.enter(host.now(), party)?;
+        self.admit(host);
+        match select(pin!(ticket.result()), host.sleep(ORIGIN_QUEUE)).await {
+            Either::Left((Some(place), _)) => Ok(place),
+            Either::Left((None, _)) | Either::Right(_) => {
+                self.lock().refused += 1;
+                Err(OriginError::Overloaded)
+            }
+        }
+    }
+
+    /// The shares of all nodes in it.
+    pub(crate) fn shares(&self) -> Shares {
+        self.lock().shares.clone()
+    }
+
     fn lock(&self) -> MutexGuard<'_, Record> {
         lock(&self.0)
     }
@@ -235,7 +223,7 @@ impl Limit {
     }
 
     /// Calls those whose turn it is.
-    fn admit(self: &Arc<Self>, host: &Arc<dyn Host>) {
+    pub(crate) fn admit(self: &Arc<Self>, host: &Arc<dyn Host>) {
         let now = host.now();
         loop {
             let mut record = self.lock();

@@ -5,7 +5,7 @@ use std::task::{Poll, Waker};
 
 use futures_util::future::poll_fn;
 
-use super::Place;
+use crate::world::standing::limit::Place;
 
 /// What becomes of one request in the queue. If nobody takes the place in it, the place is free
 /// again when the ticket is dropped.

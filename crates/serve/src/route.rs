@@ -1,0 +1,127 @@
+//! The route to the origin: the owners of a key in the tiers above, without dead nodes.
+
+mod run;
+
+use std::sync::Arc;
+
+use model::{CacheKey, Member, NodeName, Tier};
+use placement::{Hop, Walk};
+use wire::exchange::Mode;
+
+use crate::account::Source;
+use crate::cache_request::CacheRequest;
+use crate::ports::Mesh;
+use crate::shields::Chosen;
+use crate::world::World;
+
+/// The hops that remain for one fetch.
+pub(crate) struct Route {
+    mesh: Arc<Mesh>,
+    hops: Walk,
+    /// Whether a shield was asked, and did not answer completely.
+    pub(crate) lost_shield: bool,
+    pub(crate) mode: Mode,
+    pub(crate) hedge_id: Option<u64>,
+    /// The owner of the object, if this node owns a run of it. Its cache is asked first.
+    pub(crate) object_owner: Option<NodeName>,
+}
+
+impl Route {
+    /// The hops above `request`'s tier: its owners on the ring, without dead nodes, and the origin.
+    pub(crate) fn plan(world: &World, request: &CacheRequest) -> Route {
+        match (request.mode, request.slice) {
+            (Mode::Run, Some(number)) => Route::of_run(world, request, number, request.tier),
+            _ => Route::of_key(world, request, &request.key, request.tier),
+        }
+    }
+
+    /// The owners of `key` in the tiers above `tier`, and the origin.
+    fn of_key(world: &World, request: &CacheRequest, key: &CacheKey, tier: Tier) -> Route {
+        let mesh = world.members.mesh();
+        let me = mesh.view.seat_of(&world.name);
+        let origin = request.resolved.distribution.origin_of(request.behavior());
+        let shields = origin.map_or(Chosen::All, |origin| {
+            Chosen::before(origin, &world.ledger.state(), &mesh.view)
+        });
+        let shares = origin.and_then(|origin| Some(world.limit(origin)?.shares()));
+        let may_ask = |seat| shares.as_ref().is_none_or(|shares| shares.entitle(seat));
+        let able = |seat, tier| {
+            (Some(seat) == me || mesh.is_alive(seat)) && (tier != Tier::Shield || may_ask(seat))
+        };
+        let (region, shields) = (&world.region, shields.as_shields());
+        let hops = placement::walk(&mesh.view, me, region, tier, key, shields, able);
+        Route {
+            hops,
+            mesh: mesh.clone(),
+            lost_shield: false,
+            mode: Mode::Collapse,
+            hedge_id: None,
+            object_owner: None,
+        }
+    }
+
+    /// The same hops, none of which lets the request wait for another one's fetch.
+    pub(crate) fn alone(self) -> Route {
+        Route { mode: if self.mode == Mode::Run { Mode::Run } else { Mode::Alone }, ..self }
+    }
+
+    /// The same hops for one of two questions that have this `hedge_id`.
+    pub(crate) fn hedged_as(self, hedge_id: Option<u64>) -> Route {
+        Route { hedge_id, ..self }
+    }
+
+    /// The tier in which this node handles `request`: the one in which it was asked, or a higher
+    /// one that it owns itself. Requests of viewers and of other nodes share a fetch there.
+    pub(crate) fn rank(&self) -> Tier {
+        self.hops.rank()
+    }
+
+    /// A route that only contains the origin.
+    pub(crate) fn straight(world: &World, request: &CacheRequest) -> Route {
+        let mut route = Route::plan(world, request);
+        let peers = route.hops.clone().take_while(|hop| *hop != Hop::Origin).count();
+        route.hops.by_ref().take(peers).for_each(drop);
+        Route { object_owner: None, ..route }
+    }
+
+    /// Notes that a response broke off, which came from `source`.
+    pub(crate) fn note_broken(&mut self, source: &Source) {
+        self.lost_shield |= matches!(source, Source::Peer(_, Tier::Shield));
+    }
+
+    /// The first shield on the route, if it is another node.
+    pub(crate) fn shield(mut self) -> Option<NodeName> {
+        while let Some(Next::Peer(name, tier)) = self.next() {
+            if tier == Tier::Shield {
+                return Some(name);
+            }
+        }
+        None
+    }
+
+    /// The next regional owner, if there is another one.
+    pub(crate) fn successor(&mut self) -> Option<NodeName> {
+        match self.hops.clone().next()? {
+            Hop::Peer { tier: Tier::Regional, .. } => match self.next()? {
+                Next::Peer(name, _) => Some(name),
+                Next::Origin => None,
+            },
+            Hop::Peer { .. } | Hop::Origin => None,
+        }
+    }
+
+    pub(crate) fn next(&mut self) -> Option<Next> {
+        Some(match self.hops.next()? {
+            Hop::Origin => Next::Origin,
+            Hop::Peer { seat, tier } => {
+                let Member { name, .. } = self.mesh.view.member(seat);
+                Next::Peer(name.clone(), tier)
+            }
+        })
+    }
+}
+
+pub(crate) enum Next {
+    Peer(NodeName, Tier),
+    Origin,
+}
