@@ -6,6 +6,7 @@
 //! never writes: `cargo fmt` and people do.
 
 mod documents;
+mod cycles;
 mod layers;
 mod format;
 mod libraries;

@@ -18,7 +18,7 @@ enum Home {
 }
 
 /// The libraries of floors 0 to 2. A new one is a commit of its own, with its reason.
-const PURE: [(&str, Home, &str); 20] = [
+const PURE: [(&str, Home, &str); 24] = [
     ("bytes", Home::Pure, "bodies are shared, never copied"),
     ("http", Home::Pure, "the field's own nouns for methods, fields and statuses"),
     ("serde", Home::Pure, "configuration nouns and logged commands are derived, not written"),
@@ -26,6 +26,10 @@ const PURE: [(&str, Home, &str); 20] = [
     ("httpdate", Home::Pure, "dates as RFC 9110 §5.6.7 wants them, in all three forms"),
     ("sfv", Home::Only("caching"), "structured fields, read as strictly as RFC 9651 wants"),
     ("idna", Home::Only("model"), "host names in any script become what browsers send (UTS 46)"),
+    ("hex", Home::Pure, "digests and escapes are written in it"),
+    ("ipnet", Home::Only("model"), "the arithmetic of address prefixes"),
+    ("memchr", Home::Only("model"), "purge patterns are matched in linear time"),
+    ("time", Home::Only("model"), "the Gregorian calendar; its clock is not used"),
     ("base64", Home::Pure, "keys and signatures are written in it"),
     ("blake3", Home::Pure, "keys and digests that nobody can aim collisions at"),
     (

@@ -39,10 +39,10 @@ fn a_module_is_named_after_its_noun() {
 }
 
 /// The modules that are compiled for tests only, by the paths of their files.
-struct TestModules(Vec<String>);
+pub(super) struct TestModules(Vec<String>);
 
 impl TestModules {
-    fn of<'a>(files: impl Iterator<Item = &'a File>) -> Self {
+    pub(super) fn of<'a>(files: impl Iterator<Item = &'a File>) -> Self {
         let mut stems = Vec::new();
         for file in files {
             let (lines, stem) = (file.text.lines().collect::<Vec<_>>(), module_stem(&file.path));
@@ -55,7 +55,7 @@ impl TestModules {
     }
 
     /// Whether a file holds nothing but tests and what they need.
-    fn cover(&self, path: &str) -> bool {
+    pub(super) fn cover(&self, path: &str) -> bool {
         let within = |stem: &String| {
             path.strip_prefix(&**stem).is_some_and(|rest| rest == ".rs" || rest.starts_with('/'))
         };
@@ -89,7 +89,7 @@ fn header(file: &File, report: &mut Report) {
 fn size(file: &File, modules: &TestModules, report: &mut Report) {
     let (lines, limit) = match modules.cover(&file.path) {
         true => (file.text.lines().count(), TEST_FILE_LINES_MAX),
-        false => (lines_without_tests(&file.text), FILE_LINES_MAX),
+        false => (lines_without_tests(&file.text).len(), FILE_LINES_MAX),
     };
     if lines > limit {
         let what = format!("{lines} lines, where {limit} are the limit: split it along meaning");
@@ -97,20 +97,20 @@ fn size(file: &File, modules: &TestModules, report: &mut Report) {
     }
 }
 
-/// Counts lines, leaving out top-level items for tests only. Relies on the code being formatted:
+/// The numbered lines, without top-level items for tests only. Relies on the code being formatted:
 /// an item ends with the first unindented line that ends in `;` or `}`.
-fn lines_without_tests(text: &str) -> usize {
-    let (mut count, mut in_test) = (0, false);
-    for (_, line) in numbered(text) {
+pub(super) fn lines_without_tests(text: &str) -> Vec<(usize, &str)> {
+    let (mut lines, mut in_test) = (Vec::new(), false);
+    for (number, line) in numbered(text) {
         if line == TEST_ONLY {
             in_test = true;
         } else if !in_test {
-            count += 1;
+            lines.push((number, line));
         } else if !line.starts_with([' ', '/']) && line.ends_with([';', '}']) {
             in_test = false;
         }
     }
-    count
+    lines
 }
 
 #[test]
