@@ -1,20 +1,22 @@
-//! AWS Signature Version 4, as S3 and what is compatible with it want it for every request to a
-//! private bucket.
+//! AWS Signature Version 4 in the `Authorization` header: signs requests to S3 and calls of other
+//! services, and verifies the requests of clients.
 //!
-//! Everything here is a pure function of the request, the key and the time. The path and the query
-//! are encoded as the service encodes them to check the signature, and sent like that, so that both
-//! always agree.
+//! Everything here is a pure function of the request, the key and the time. For S3, the path and
+//! the query are encoded as the service encodes them to check the signature, and sent like that, so
+//! that both always agree.
 
-use std::fmt::Write as _;
+mod verify;
+
 use std::time::SystemTime;
 
-use aws_lc_rs::{digest, hmac};
-use http::header::{AUTHORIZATION, CONTENT_TYPE, HOST};
+use hmac::{Hmac, KeyInit, Mac};
+use http::header::{AUTHORIZATION, CONTENT_TYPE, HOST, InvalidHeaderValue};
 use http::{HeaderMap, HeaderName, HeaderValue, Method};
-use model::date::Date;
 use model::origin::Plus;
+use model::{date, percent};
+use sha2::{Digest, Sha256};
 
-use crate::message::X_FORWARDED_HOST;
+pub use verify::{CLOCK_SKEW_MAX, VerifyError, verify};
 
 const ALGORITHM: &str = "AWS4-HMAC-SHA256";
 const S3: &str = "s3";
@@ -45,42 +47,39 @@ impl std::fmt::Debug for AccessKey {
     }
 }
 
-/// A request that is about to be signed.
-pub(crate) struct Unsigned<'a> {
-    pub(crate) method: &'a Method,
+/// A request to S3 that is about to be signed.
+pub struct S3Request<'a> {
+    /// The method.
+    pub method: &'a Method,
     /// Path and query.
-    pub(crate) target: &'a str,
+    pub target: &'a str,
     /// What `+` in the path means.
-    pub(crate) plus: Plus,
-    pub(crate) headers: &'a mut HeaderMap,
-    pub(crate) has_body: bool,
+    pub plus: Plus,
+    /// The headers, with `Host`.
+    pub headers: &'a mut HeaderMap,
+    /// Whether a body follows; it is not signed.
+    pub has_body: bool,
 }
 
 /// Signs `request`, whose other fields must be final, and returns the target to send.
 ///
 /// Fields of S3's own are kept only if `is_ours` says that the origin's settings have them: with
 /// the node's key, a viewer's could do more than the viewer may, such as copy another object.
-pub(crate) fn sign(
-    request: Unsigned<'_>,
+pub fn sign_s3(
+    request: S3Request<'_>,
     key: &AccessKey,
     region: &str,
     now: SystemTime,
     is_ours: impl Fn(&HeaderName) -> bool,
-) -> Result<String, http::header::InvalidHeaderValue> {
-    let Unsigned { method, target, plus, headers, has_body } = request;
+) -> Result<String, InvalidHeaderValue> {
+    let S3Request { method, target, plus, headers, has_body } = request;
     let names = headers.keys().filter(|name| name.as_str().starts_with(PREFIX) && !is_ours(name));
     for name in names.cloned().collect::<Vec<_>>() {
         headers.remove(name);
     }
-    // Some services check the signature against this host instead of `Host`.
-    headers.remove(X_FORWARDED_HOST);
     let payload = if has_body { UNSIGNED } else { NOTHING };
-    let time = timestamp(now);
-    headers.insert(DATE, HeaderValue::try_from(&time)?);
+    let time = add_date_and_token(headers, key, now)?;
     headers.insert(CONTENT_SHA256, HeaderValue::from_static(payload));
-    if let Some(token) = &key.session_token {
-        headers.insert(SECURITY_TOKEN, HeaderValue::try_from(token)?);
-    }
     let is_signed = |name: &HeaderName| {
         [HOST, CONTENT_TYPE].contains(name) || name.as_str().starts_with(PREFIX)
     };
@@ -93,14 +92,12 @@ pub(crate) fn sign(
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
     let (path, query) = (canonical_path(path, plus), canonical_query(query));
     let request = Canonical { method, path: &path, query: &query, signed: &signed, payload };
-    let authorization = request.authorize(key, (S3, region), &time);
-    let mut authorization = HeaderValue::try_from(authorization)?;
-    authorization.set_sensitive(true);
-    headers.insert(AUTHORIZATION, authorization);
+    headers.insert(AUTHORIZATION, request.authorize(key, (S3, region), &time)?);
     Ok(if query.is_empty() { path } else { [&path, "?", &query].concat() })
 }
 
-/// Signs a call of a service of AWS: a POST of `body` to `/` at `host`, with these `headers`.
+/// Signs a call of a `service` of AWS, given as name and region: a POST of `body` to `/` at `host`,
+/// with these `headers`.
 pub fn sign_call(
     key: &AccessKey,
     service: (&str, &str),
@@ -108,22 +105,29 @@ pub fn sign_call(
     headers: &mut HeaderMap,
     body: &[u8],
     now: SystemTime,
-) -> Result<(), http::header::InvalidHeaderValue> {
+) -> Result<(), InvalidHeaderValue> {
+    let time = add_date_and_token(headers, key, now)?;
+    let fields = headers.keys().map(|name| (name.as_str(), canonical_value(headers, name)));
+    let mut signed: Vec<_> = fields.chain([("host", host.to_owned())]).collect();
+    signed.sort_unstable();
+    let (method, payload) = (&Method::POST, &sha256(body));
+    let request = Canonical { method, path: "/", query: "", signed: &signed, payload };
+    headers.insert(AUTHORIZATION, request.authorize(key, service, &time)?);
+    Ok(())
+}
+
+/// Returns the date as it was written.
+fn add_date_and_token(
+    headers: &mut HeaderMap,
+    key: &AccessKey,
+    now: SystemTime,
+) -> Result<String, InvalidHeaderValue> {
     let time = timestamp(now);
     headers.insert(DATE, HeaderValue::try_from(&time)?);
     if let Some(token) = &key.session_token {
         headers.insert(SECURITY_TOKEN, HeaderValue::try_from(token)?);
     }
-    let fields = headers.keys().map(|name| (name.as_str(), canonical_value(headers, name)));
-    let mut signed: Vec<_> = fields.chain([(HOST.as_str(), host.to_owned())]).collect();
-    signed.sort_unstable();
-    let payload = hex(digest::digest(&digest::SHA256, body).as_ref());
-    let (method, payload) = (&Method::POST, payload.as_str());
-    let request = Canonical { method, path: "/", query: "", signed: &signed, payload };
-    let mut authorization = HeaderValue::try_from(request.authorize(key, service, &time))?;
-    authorization.set_sensitive(true);
-    headers.insert(AUTHORIZATION, authorization);
-    Ok(())
+    Ok(time)
 }
 
 /// A request in the form that is hashed.
@@ -138,36 +142,48 @@ struct Canonical<'a> {
 
 impl Canonical<'_> {
     /// The value of `Authorization`.
-    fn authorize(&self, key: &AccessKey, (service, region): (&str, &str), time: &str) -> String {
-        let names = self.signed.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(";");
+    fn authorize(
+        &self,
+        key: &AccessKey,
+        service: (&str, &str),
+        time: &str,
+    ) -> Result<HeaderValue, InvalidHeaderValue> {
+        let (id, scope, names) = (&key.id, scope(service, time), self.names());
+        let signature = hex::encode(self.mac(key, &scope, time).finalize().into_bytes());
+        let mut value = HeaderValue::try_from(format!(
+            "{ALGORITHM} Credential={id}/{scope},SignedHeaders={names},Signature={signature}"
+        ))?;
+        value.set_sensitive(true);
+        Ok(value)
+    }
+
+    fn mac(&self, key: &AccessKey, scope: &str, time: &str) -> Hmac<Sha256> {
         let fields = self.signed.iter().map(|(name, value)| format!("{name}:{value}\n"));
-        let fields = fields.collect::<String>();
+        let (fields, names) = (fields.collect::<String>(), self.names());
         let Canonical { method, path, query, payload, .. } = self;
-        let request = format!("{method}\n{path}\n{query}\n{fields}\n{names}\n{payload}");
-        let hash = hex(digest::digest(&digest::SHA256, request.as_bytes()).as_ref());
-        let day = &time[..8];
-        let scope = format!("{day}/{region}/{service}/aws4_request");
-        let text = format!("{ALGORITHM}\n{time}\n{scope}\n{hash}");
+        let hash = sha256(format!("{method}\n{path}\n{query}\n{fields}\n{names}\n{payload}"));
         let mut secret = format!("AWS4{}", key.secret).into_bytes();
-        for part in [day, region, service, "aws4_request"] {
-            secret = keyed(&secret, part);
+        for part in scope.split('/') {
+            secret = hmac(&secret, part).finalize().into_bytes().to_vec();
         }
-        let signature = hex(&keyed(&secret, &text));
-        let id = &key.id;
-        format!("{ALGORITHM} Credential={id}/{scope},SignedHeaders={names},Signature={signature}")
+        hmac(&secret, &format!("{ALGORITHM}\n{time}\n{scope}\n{hash}"))
+    }
+
+    fn names(&self) -> String {
+        self.signed.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(";")
     }
 }
 
-fn keyed(key: &[u8], text: &str) -> Vec<u8> {
-    let key = hmac::Key::new(hmac::HMAC_SHA256, key);
-    hmac::sign(&key, text.as_bytes()).as_ref().to_vec()
+fn scope((service, region): (&str, &str), time: &str) -> String {
+    format!("{}/{region}/{service}/aws4_request", &time[..8])
 }
 
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::with_capacity(bytes.len() * 2), |mut text, byte| {
-        write!(text, "{byte:02x}").expect("a string takes everything");
-        text
-    })
+fn hmac(key: &[u8], text: &str) -> Hmac<Sha256> {
+    Hmac::new_from_slice(key).expect("HMAC takes keys of any length").chain_update(text)
+}
+
+fn sha256(bytes: impl AsRef<[u8]>) -> String {
+    hex::encode(Sha256::digest(bytes))
 }
 
 /// The values of a field, with single spaces inside and none around them, joined by commas.
@@ -183,14 +199,19 @@ fn canonical_value(headers: &HeaderMap, name: &HeaderName) -> String {
 /// Encodes each byte of a path that needs it, and no other.
 fn canonical_path(path: &str, plus: Plus) -> String {
     match plus {
-        Plus::Space => encode(&decode(&path.replace('+', " ")), b"/"),
-        Plus::Plus => encode(&decode(path), b"/"),
+        Plus::Space => encode_path(&percent::decode(path.replace('+', " ").as_bytes())),
+        Plus::Plus => encode_path(&percent::decode(path.as_bytes())),
     }
 }
 
-/// The same for each name and value of a query, in the order of the names.
+fn encode_path(path: &[u8]) -> String {
+    percent::encode(path, |byte| percent::is_unreserved(byte) || byte == b'/')
+}
+
+/// Encodes each name and value of a query, in the order of the names.
 fn canonical_query(query: &str) -> String {
-    let encoded = |part: &str| encode(&decode(&part.replace('+', " ")), b"");
+    let encoded =
+        |part: &str| percent::component(percent::decode(part.replace('+', " ").as_bytes()));
     let pairs = query.split('&').filter(|pair| !pair.is_empty());
     let mut pairs: Vec<(String, String)> = pairs
         .map(|pair| pair.split_once('=').unwrap_or((pair, "")))
@@ -200,43 +221,12 @@ fn canonical_query(query: &str) -> String {
     pairs.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join("&")
 }
 
-fn decode(text: &str) -> Vec<u8> {
-    let bytes = text.as_bytes();
-    let mut decoded = Vec::with_capacity(bytes.len());
-    let mut at = 0;
-    while let Some(&byte) = bytes.get(at) {
-        let escaped = text.get(at + 1..at + 3).filter(|_| byte == b'%');
-        let escaped =
-            escaped.filter(|digits| digits.bytes().all(|digit| digit.is_ascii_hexdigit()));
-        match escaped.and_then(|digits| u8::from_str_radix(digits, 16).ok()) {
-            Some(escaped) => {
-                decoded.push(escaped);
-                at += 3;
-            }
-            None => {
-                decoded.push(byte);
-                at += 1;
-            }
-        }
-    }
-    decoded
-}
-
-fn encode(bytes: &[u8], kept: &[u8]) -> String {
-    bytes.iter().fold(String::with_capacity(bytes.len()), |mut text, &byte| {
-        match byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) || kept.contains(&byte) {
-            true => text.push(char::from(byte)),
-            false => write!(text, "%{byte:02X}").expect("a string takes everything"),
-        }
-        text
-    })
-}
-
 /// `now` as `20150830T123600Z`.
 fn timestamp(now: SystemTime) -> String {
-    let since_1970 = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    let Date { year, month, day, hour, minute, second } = Date::at(since_1970);
-    format!("{year:04}{month:02}{day:02}T{hour:02}{minute:02}{second:02}Z")
+    let time = date::utc(now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default());
+    let (year, month, day) = time.to_calendar_date();
+    let (hour, minute, second) = time.as_hms();
+    format!("{year:04}{:02}{day:02}T{hour:02}{minute:02}{second:02}Z", u8::from(month))
 }
 
 #[cfg(test)]
@@ -301,7 +291,8 @@ mod tests {
                 signed.into_iter().map(|(name, value)| (name, value.to_owned())).collect();
             let request =
                 Canonical { method: &method, path: &path, query: &query, signed: &signed, payload };
-            let authorization = request.authorize(&example(), (S3, "us-east-1"), TIME);
+            let authorization = request.authorize(&example(), (S3, "us-east-1"), TIME).unwrap();
+            let authorization = authorization.to_str().unwrap();
             assert!(authorization.ends_with(expect), "{target}: {authorization}");
         }
     }
@@ -318,7 +309,7 @@ mod tests {
             .map(|(name, value)| (name.parse().unwrap(), HeaderValue::from_static(value)))
             .into_iter()
             .collect();
-        let request = Unsigned {
+        let request = S3Request {
             method: &Method::PUT,
             target: "/a b+%7e%2f?x=1+2&a",
             plus: Plus::Plus,
@@ -327,7 +318,7 @@ mod tests {
         };
         let key = AccessKey { session_token: Some("t".into()), ..example() };
         let is_ours = |name: &HeaderName| name == "x-amz-request-payer";
-        let target = sign(request, &key, "eu", SystemTime::UNIX_EPOCH, is_ours).unwrap();
+        let target = sign_s3(request, &key, "eu", SystemTime::UNIX_EPOCH, is_ours).unwrap();
         assert_eq!(target, "/a%20b%2B~/?a=&x=1%202");
         assert!(!headers.contains_key("x-amz-copy-source"));
         assert_eq!(headers["x-amz-content-sha256"], UNSIGNED);

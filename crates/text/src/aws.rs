@@ -8,8 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use configparser::ini::Ini;
-
-use crate::outbound::signature::AccessKey;
+use policy::sigv4::AccessKey;
 
 /// Enough for hundreds of profiles with session tokens.
 const FILE_BYTES_MAX: usize = 1024 * 1024;
@@ -95,7 +94,7 @@ fn version(path: &Path) -> Option<Version> {
 
 fn load(path: &Path, profile: &str) -> Loaded {
     let unusable = |cause: String| CredentialsError::File(format!("{}: {cause}", path.display()));
-    let content = text::read(path, FILE_BYTES_MAX);
+    let content = crate::read(path, FILE_BYTES_MAX);
     let content = content.map_err(|error| CredentialsError::File(error.to_string()))?;
     let mut ini = Ini::new_cs();
     let mut profiles = ini.read(content).map_err(unusable)?;

@@ -4,6 +4,7 @@
 //! marks, whose lines end in `\n` and keep their numbers. No more than a caller's limit is ever
 //! read, from a pipe or a device either. An [`Error`] names the file, so callers need not.
 
+pub mod aws;
 mod decode;
 mod error;
 pub mod pem;
