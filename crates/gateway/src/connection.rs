@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::{fmt, io};
 
 use bytes::{Buf, BytesMut};
+use http_core::tls::HTTP_2;
 use model::{Host, Viewer};
 use serve::{Channel, Scheme};
 use tokio::io::AsyncReadExt;
@@ -19,7 +20,7 @@ use crate::places::{Place, Seat};
 use crate::socket::Socket;
 use crate::terms::Terms;
 use crate::tls::handshake::{self, Security};
-use crate::tls::settings::{self, HTTP_2};
+use crate::tls::settings;
 use crate::{http1, http2, proxy_header};
 
 /// The first bytes of an HTTP/2 connection (RFC 9113 §3.4).

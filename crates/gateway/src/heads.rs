@@ -1,19 +1,15 @@
 //! What the heads of HTTP/2 and HTTP/3 have in common: no start line, no fields about a connection,
 //! and cookies in several fields.
 
-use http::header::{
-    CONNECTION, COOKIE, DATE, EXPECT, HOST, HeaderName, HeaderValue, TE, TRANSFER_ENCODING, UPGRADE,
-};
+use http::header::{COOKIE, DATE, EXPECT, HOST, HeaderValue, TE};
 use http::{HeaderMap, Method, StatusCode, Version};
+use http_core::fields::{PROXY_CONNECTION, disconnect};
+use http_core::websocket::{self, WEBSOCKET};
 use serve::Body;
 
 use crate::http1::answer::{self, Delimiter};
 use crate::http1::target;
 use crate::refusal::Refusal;
-use crate::websocket::{self, WEBSOCKET};
-
-pub(crate) const KEEP_ALIVE: HeaderName = HeaderName::from_static("keep-alive");
-pub(crate) const PROXY_CONNECTION: HeaderName = HeaderName::from_static("proxy-connection");
 
 /// The host of a request. If there are both `:authority` and `Host`, they must be equal (RFC 9113
 /// §8.3.1, RFC 9114 §4.3.1).
@@ -94,12 +90,4 @@ pub(crate) fn settle(method: &Method, answer: serve::Response) -> serve::Respons
         disconnect(&mut headers);
     }
     serve::Response { status, headers: headers.into(), body, delivery }
-}
-
-/// Removes fields about the connection from a response: neither version allows them (RFC
-/// 9113 §8.2.2, RFC 9114 §4.2).
-pub(crate) fn disconnect(headers: &mut HeaderMap) {
-    for name in [CONNECTION, TRANSFER_ENCODING, UPGRADE, TE, KEEP_ALIVE, PROXY_CONNECTION] {
-        headers.remove(name);
-    }
 }

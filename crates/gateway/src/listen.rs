@@ -12,6 +12,7 @@ use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use futures_util::future::{join, join_all};
+use http_core::TcpCongestion;
 use model::limits::output::UNSENT_BYTES_MAX;
 use quinn::congestion::ControllerFactory;
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
@@ -20,7 +21,6 @@ use tokio::sync::watch;
 use tokio::time::{self, Instant};
 use tokio_util::sync::CancellationToken;
 
-use crate::congestion::TcpCongestion;
 use crate::connection::{self, Guest};
 use crate::error::GatewayError;
 use crate::handover;

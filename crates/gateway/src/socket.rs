@@ -7,6 +7,7 @@ use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
+use http_core::poll_write_slices;
 use rustix::fs::sendfile;
 use rustix::io::retry_on_intr;
 use rustix::net::{SendFlags, send};
@@ -120,18 +121,6 @@ impl AsyncWrite for Tcp {
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.0).poll_shutdown(cx)
-    }
-}
-
-/// Writes `slices`. rustls and hyper pass a list even for one, which takes the system longer.
-pub(crate) fn poll_write_slices(
-    stream: Pin<&mut impl AsyncWrite>,
-    cx: &mut Context<'_>,
-    slices: &[IoSlice<'_>],
-) -> Poll<io::Result<usize>> {
-    match slices {
-        [only] => stream.poll_write(cx, only),
-        _ => stream.poll_write_vectored(cx, slices),
     }
 }
 

@@ -4,29 +4,15 @@
 //! provides backpressure. A body that fails, or has another length than announced, ends in an
 //! error: the connection or stream is then aborted, so the body never looks complete.
 
-use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
 use futures_util::{FutureExt, StreamExt, stream};
-use http_body::{Frame, SizeHint};
 use serve::{Body, BodyError, BodyStream, Chunk};
 
-/// Attached to a body until its last frame, to track its progress.
-pub(crate) trait Witness {
-    /// Called for every frame that is sent.
-    fn frame(&self);
-}
-
-/// A body for hyper.
-pub(crate) struct Outgoing<W> {
-    body: Measured,
-    witness: W,
-}
-
 /// A body that is checked against its announced length.
-pub(crate) struct Measured(Content);
+pub struct Measured(Content);
 
 enum Content {
     Over,
@@ -35,7 +21,8 @@ enum Content {
 }
 
 impl Measured {
-    pub(crate) fn new(body: Body) -> Measured {
+    /// Takes `body` at the length that it announces.
+    pub fn new(body: Body) -> Measured {
         Measured(match body {
             Body::Empty => Content::Over,
             Body::Whole { chunks, bytes } => Content::Whole { chunks, next: 0, left: bytes },
@@ -45,10 +32,7 @@ impl Measured {
     }
 
     /// The next piece; none after trailers, an error or the end.
-    pub(crate) fn poll_piece(
-        &mut self,
-        cx: &mut Context<'_>,
-    ) -> Poll<Option<Result<Chunk, BodyError>>> {
+    pub fn poll_piece(&mut self, cx: &mut Context<'_>) -> Poll<Option<Result<Chunk, BodyError>>> {
         let piece = ready!(self.poll_content(cx));
         match piece {
             Some(Ok(Chunk::Data(_))) => {}
@@ -58,7 +42,7 @@ impl Measured {
     }
 
     /// Whether the body is complete, including trailers.
-    pub(crate) fn is_over(&self) -> bool {
+    pub fn is_over(&self) -> bool {
         match &self.0 {
             Content::Over => true,
             Content::Whole { left, .. } => *left == 0,
@@ -68,7 +52,7 @@ impl Measured {
     }
 
     /// The bytes that are still to come, if that is known.
-    pub(crate) fn left(&self) -> Option<u64> {
+    pub fn left(&self) -> Option<u64> {
         match &self.0 {
             Content::Over => Some(0),
             Content::Whole { left, .. } => Some(*left),
@@ -89,40 +73,6 @@ impl Measured {
             }
             Content::Stream { stream, left: None } => stream.poll_next_unpin(cx),
         }
-    }
-}
-
-impl<W: Witness> Outgoing<W> {
-    pub(crate) fn new(body: Body, witness: W) -> Outgoing<W> {
-        Outgoing { body: Measured::new(body), witness }
-    }
-}
-
-impl<W: Witness + Unpin> http_body::Body for Outgoing<W> {
-    type Data = Bytes;
-    type Error = BodyError;
-
-    fn poll_frame(
-        mut self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, BodyError>>> {
-        Poll::Ready(match ready!(self.body.poll_piece(cx)) {
-            Some(Ok(Chunk::Data(data))) => {
-                self.witness.frame();
-                Some(Ok(Frame::data(data)))
-            }
-            Some(Ok(Chunk::Trailers(trailers))) => Some(Ok(Frame::trailers(trailers))),
-            Some(Err(error)) => Some(Err(error)),
-            None => None,
-        })
-    }
-
-    fn is_end_stream(&self) -> bool {
-        self.body.is_over()
-    }
-
-    fn size_hint(&self) -> SizeHint {
-        self.body.left().map_or_else(SizeHint::new, SizeHint::with_exact)
     }
 }
 
@@ -156,32 +106,5 @@ fn measured(
             Some(Err(BodyError::Broken("it was shorter than announced".into())))
         }
         other => other,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::pin::pin;
-
-    use http_body::Body as _;
-
-    use super::*;
-    use crate::message::Upload;
-
-    #[test]
-    fn bytes_in_memory_are_sent_uncopied_and_in_order() {
-        let chunks: Arc<[Bytes]> = [Bytes::from(vec![1; 9]), Bytes::from(vec![2])].into();
-        let body = Body::Whole { chunks: Arc::clone(&chunks), bytes: 10 };
-        let mut out = pin!(Outgoing::new(body, Upload::default().witness()));
-        let mut cx = Context::from_waker(std::task::Waker::noop());
-        for chunk in chunks.iter() {
-            assert!(!out.is_end_stream());
-            let Poll::Ready(Some(Ok(frame))) = out.as_mut().poll_frame(&mut cx) else {
-                panic!("a frame was due");
-            };
-            assert_eq!(frame.into_data().unwrap().as_ptr(), chunk.as_ptr());
-        }
-        assert!(out.is_end_stream());
-        assert_eq!(out.size_hint().exact(), Some(0));
     }
 }

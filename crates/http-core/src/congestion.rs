@@ -33,7 +33,7 @@ impl TcpCongestion {
     }
 
     /// Sets it for a socket that listens on `address`, or is connected to it.
-    pub(crate) fn apply(&self, socket: &impl AsFd, address: IpAddr) {
+    pub fn apply(&self, socket: &impl AsFd, address: IpAddr) {
         if let Some(name) = &self.name
             && (self.includes_loopback || !address.to_canonical().is_loopback())
             && let Err(error) = SockRef::from(socket).set_tcp_congestion(name.as_bytes())

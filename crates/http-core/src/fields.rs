@@ -9,6 +9,11 @@ use model::limits::{HEADER_BYTES_MAX, HEADER_FIELDS_MAX};
 
 use crate::flaw::Flaw;
 
+/// Announces the idle timeout of an HTTP/1 connection.
+pub const KEEP_ALIVE: HeaderName = HeaderName::from_static("keep-alive");
+/// What old clients send to a proxy in place of `Connection`.
+pub const PROXY_CONNECTION: HeaderName = HeaderName::from_static("proxy-connection");
+
 /// Fields for framing, routing, caching or access control, which are meaningless after the body
 /// (RFC 9110 §6.5.1).
 static NEVER_TRAILERS: [HeaderName; 13] = [
@@ -28,7 +33,7 @@ static NEVER_TRAILERS: [HeaderName; 13] = [
 ];
 
 /// The fields of `lines`, each of which ends in CRLF.
-pub(crate) fn parse(lines: &Bytes) -> Result<HeaderMap, Flaw> {
+pub fn parse(lines: &Bytes) -> Result<HeaderMap, Flaw> {
     let (fields, bytes) = read(lines, |name| HeaderName::from_bytes(name).ok())?;
     let fits = fields.len() <= HEADER_FIELDS_MAX && bytes <= HEADER_BYTES_MAX;
     if fits { Ok(fields) } else { Err(Flaw::LargeHead) }
@@ -36,7 +41,7 @@ pub(crate) fn parse(lines: &Bytes) -> Result<HeaderMap, Flaw> {
 
 /// The same for a response, in which a proxy removes spaces before a colon (RFC 9112 §5.1). In the
 /// fields that delimit the body they stay a flaw: a proxy before us may have ignored such a field.
-pub(crate) fn parse_response(lines: &Bytes) -> Result<HeaderMap, Flaw> {
+pub fn parse_response(lines: &Bytes) -> Result<HeaderMap, Flaw> {
     let (fields, _) = read(lines, |given| {
         let end = given.iter().rposition(|byte| !is_blank(*byte))? + 1;
         let name = HeaderName::from_bytes(&given[..end]).ok()?;
@@ -47,7 +52,7 @@ pub(crate) fn parse_response(lines: &Bytes) -> Result<HeaderMap, Flaw> {
 }
 
 /// Whether `fields` are within the limits for a response.
-pub(crate) fn fit_a_response(fields: &HeaderMap) -> bool {
+pub fn fit_a_response(fields: &HeaderMap) -> bool {
     let bytes: usize = fields.iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
     fields.len() <= RESPONSE_FIELDS_MAX && bytes <= RESPONSE_HEADER_BYTES_MAX
 }
@@ -76,9 +81,25 @@ fn read(
 }
 
 /// Removes fields from `trailers` that must not come after a body.
-pub(crate) fn clean_trailers(trailers: &mut HeaderMap) {
+pub fn clean_trailers(trailers: &mut HeaderMap) {
     for name in &NEVER_TRAILERS {
         trailers.remove(name);
+    }
+}
+
+/// Whether the list in the field `name` contains `member`, in any case.
+pub fn lists(headers: &HeaderMap, name: &HeaderName, member: &str) -> bool {
+    let lines = headers.get_all(name).into_iter();
+    let mut members = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b','));
+    members.any(|found| found.trim_ascii().eq_ignore_ascii_case(member.as_bytes()))
+}
+
+/// Removes fields about the connection from a head: HTTP/2 and HTTP/3 do not allow them (RFC
+/// 9113 §8.2.2, RFC 9114 §4.2).
+pub fn disconnect(headers: &mut HeaderMap) {
+    use header::{CONNECTION, TE, TRANSFER_ENCODING, UPGRADE};
+    for name in [CONNECTION, TRANSFER_ENCODING, UPGRADE, TE, KEEP_ALIVE, PROXY_CONNECTION] {
+        headers.remove(name);
     }
 }
 

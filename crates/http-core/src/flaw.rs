@@ -5,7 +5,7 @@
 
 /// Why bytes are not one unambiguous HTTP/1 message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Flaw {
+pub enum Flaw {
     /// RFC 9112 §3 and §4.
     #[error("the start line is not three words with one space between them")]
     StartLine,

@@ -7,7 +7,7 @@ use crate::flaw::Flaw;
 
 /// The length of a body, as the fields of its message state it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Length {
+pub enum Length {
     /// No field states it.
     Unsaid,
     /// This many bytes.
@@ -17,7 +17,7 @@ pub(crate) enum Length {
 }
 
 /// Reads how the body of a message of `version` with these fields is delimited.
-pub(crate) fn length(headers: &HeaderMap, version: Version) -> Result<Length, Flaw> {
+pub fn length(headers: &HeaderMap, version: Version) -> Result<Length, Flaw> {
     let coded = headers.contains_key(TRANSFER_ENCODING);
     let mut lengths = headers.get_all(CONTENT_LENGTH).iter();
     match (lengths.next(), lengths.next(), coded) {
@@ -65,7 +65,7 @@ mod tests {
     use bytes::Bytes;
 
     use super::*;
-    use crate::http1::fields;
+    use crate::fields;
 
     fn check(lines: &'static str, version: Version, expect: Result<Length, Flaw>) {
         let headers = fields::parse(&Bytes::from_static(lines.as_bytes())).unwrap();

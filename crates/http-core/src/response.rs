@@ -7,11 +7,11 @@ use bytes::Bytes;
 use http::{StatusCode, Version};
 
 use crate::flaw::Flaw;
-use crate::http1::framing::{self, Length};
-use crate::http1::{fields, request};
+use crate::framing::{self, Length};
+use crate::{fields, start_line};
 
 /// Checks `head`, which ends in an empty line; returns whether it is the final one.
-pub(crate) fn check(head: &Bytes) -> Result<Kind, Flaw> {
+pub fn check(head: &Bytes) -> Result<Kind, Flaw> {
     let end = head.iter().position(|byte| *byte == b'\n').ok_or(Flaw::LineEnd)? + 1;
     let line = head[..end].strip_suffix(b"\r\n").ok_or(Flaw::LineEnd)?;
     let (version, status) = status_line(line)?;
@@ -28,7 +28,7 @@ pub(crate) fn check(head: &Bytes) -> Result<Kind, Flaw> {
 
 /// Whether another head follows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub enum Kind {
     /// Yes: this is an interim response (RFC 9110 §15.2).
     Interim,
     /// No: the body follows, if there is one.
@@ -36,7 +36,7 @@ pub(crate) enum Kind {
 }
 
 /// Checks whether `line` can be the first line of a response.
-pub(crate) fn check_start(line: &[u8]) -> Result<(), Flaw> {
+pub fn check_start(line: &[u8]) -> Result<(), Flaw> {
     status_line(line).map(drop)
 }
 
@@ -44,7 +44,7 @@ pub(crate) fn check_start(line: &[u8]) -> Result<(), Flaw> {
 /// is.
 fn status_line(line: &[u8]) -> Result<(Version, StatusCode), Flaw> {
     let (version, rest) = line.split_at_checked(b"HTTP/1.1".len()).ok_or(Flaw::StartLine)?;
-    let version = request::version(version)?;
+    let version = start_line::version(version)?;
     let rest = rest.strip_prefix(b" ").ok_or(Flaw::StartLine)?;
     let (code, reason) = rest.split_at_checked(3).ok_or(Flaw::StartLine)?;
     let is_text = |byte: &u8| *byte == b'\t' || (*byte >= b' ' && *byte != 0x7f);

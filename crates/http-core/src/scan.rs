@@ -11,7 +11,7 @@ use model::limits::{
 };
 
 use crate::flaw::Flaw;
-use crate::http1::response;
+use crate::{response, start_line};
 
 /// Bytes of the longest start line.
 const START_MAX: usize = URL_BYTES_MAX + START_LINE_BYTES;
@@ -21,11 +21,11 @@ const FIELDS_MAX: usize = HEADER_BYTES_MAX + HEADER_FIELDS_MAX * FIELD_LINE_BYTE
 const RESPONSE_LINES_MAX: usize =
     RESPONSE_HEADER_BYTES_MAX + RESPONSE_FIELDS_MAX * FIELD_LINE_BYTES;
 /// Bytes of the largest head of a response.
-pub(crate) const RESPONSE_MAX: usize = START_MAX + RESPONSE_LINES_MAX;
+pub const RESPONSE_MAX: usize = START_MAX + RESPONSE_LINES_MAX;
 
 /// Why these bytes cannot become a valid head.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Hopeless {
+pub enum Hopeless {
     /// The start line is too long.
     LongStart,
     /// Any other flaw.
@@ -34,7 +34,7 @@ pub(crate) enum Hopeless {
 
 /// A search for the end of a head.
 #[derive(Debug)]
-pub(crate) struct Scan {
+pub struct Scan {
     part: Part,
     /// Number of bytes read.
     seen: usize,
@@ -52,7 +52,7 @@ pub(crate) struct Scan {
 }
 
 /// Checks the start line as soon as it is complete.
-pub(crate) type Judge = fn(&[u8]) -> Result<(), Flaw>;
+pub type Judge = fn(&[u8]) -> Result<(), Flaw>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Part {
@@ -62,7 +62,7 @@ enum Part {
 
 impl Scan {
     /// Scans a start line and field lines.
-    pub(crate) fn head(judge: Judge) -> Scan {
+    pub fn head(judge: Judge) -> Scan {
         Scan {
             part: Part::Start,
             seen: 0,
@@ -75,20 +75,25 @@ impl Scan {
         }
     }
 
+    /// Scans the head of a request.
+    pub fn request() -> Scan {
+        Scan::head(|line| start_line::words(line).map(drop))
+    }
+
     /// Scans the head of a response, which may be larger.
-    pub(crate) fn response() -> Scan {
+    pub fn response() -> Scan {
         let scan = Scan::head(response::check_start);
         Scan { lines_left: RESPONSE_FIELDS_MAX, fields_max: RESPONSE_LINES_MAX, ..scan }
     }
 
     /// Scans field lines only.
-    pub(crate) fn trailers() -> Scan {
+    pub fn trailers() -> Scan {
         Scan { part: Part::Fields, ..Scan::head(|_| Ok(())) }
     }
 
     /// The range of the head in `input`, with the final empty line; `None` while it is incomplete.
     /// `input` must begin with the bytes of the previous call.
-    pub(crate) fn advance(&mut self, input: &[u8]) -> Result<Option<Range<usize>>, Hopeless> {
+    pub fn advance(&mut self, input: &[u8]) -> Result<Option<Range<usize>>, Hopeless> {
         let flawed = |flaw| Err(Hopeless::Flawed(flaw));
         loop {
             self.check_start(input)?;
@@ -145,10 +150,9 @@ impl Scan {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::http1::request;
 
     fn whole(input: &[u8]) -> Result<Option<Range<usize>>, Hopeless> {
-        Scan::head(request::check_start).advance(input)
+        Scan::request().advance(input)
     }
 
     #[test]

@@ -12,13 +12,13 @@ use http::header::{
 };
 use http::{HeaderMap, HeaderValue, Method, Version};
 
-use crate::http1::framing::Length;
-use crate::http1::request::lists;
+use crate::fields::lists;
+use crate::framing::Length;
 
 /// The protocol's name in `Upgrade` and `:protocol`.
-pub(crate) const WEBSOCKET: &str = "websocket";
+pub const WEBSOCKET: &str = "websocket";
 /// The only version that was ever in use.
-pub(crate) const VERSION: HeaderValue = HeaderValue::from_static("13");
+pub const VERSION: HeaderValue = HeaderValue::from_static("13");
 /// Is hashed with every key, so that no server answers correctly by chance (RFC 6455 §1.3).
 const GUID: &[u8] = b"258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 /// Characters of a key: 16 bytes in Base64.
@@ -26,7 +26,7 @@ const KEY_CHARS: usize = 24;
 
 /// The `Sec-WebSocket-Accept` for a viewer's request, if it asks for a WebSocket (RFC 6455 §4.2.1).
 /// Any other request is only what it is without its `Upgrade` (RFC 9110 §7.8).
-pub(crate) fn asked(
+pub fn asked(
     method: &Method,
     version: Version,
     headers: &HeaderMap,
@@ -45,13 +45,13 @@ pub(crate) fn asked(
 }
 
 /// Whether the request is for the version that everybody speaks.
-pub(crate) fn has_known_version(headers: &HeaderMap) -> bool {
+pub fn has_known_version(headers: &HeaderMap) -> bool {
     headers.get_all(SEC_WEBSOCKET_VERSION).iter().eq([VERSION])
 }
 
 /// Makes the request with these `headers` ask for a WebSocket. Returns the `Sec-WebSocket-Accept`
 /// that the origin must answer with.
-pub(crate) fn ask(headers: &mut HeaderMap) -> HeaderValue {
+pub fn ask(headers: &mut HeaderMap) -> HeaderValue {
     let mut nonce = [0; 16];
     // RFC 6455 §4.1 wants it random only so that caches cannot answer. Ours is never used twice.
     rand::fill(&mut nonce).expect("the system has random bytes");
@@ -66,7 +66,7 @@ pub(crate) fn ask(headers: &mut HeaderMap) -> HeaderValue {
 
 /// Whether a 101 with these `headers` opens the WebSocket that `expected` belongs to (RFC 6455
 /// §4.1).
-pub(crate) fn is_opened(headers: &HeaderMap, expected: &HeaderValue) -> bool {
+pub fn is_opened(headers: &HeaderMap, expected: &HeaderValue) -> bool {
     lists(headers, &UPGRADE, WEBSOCKET)
         && lists(headers, &CONNECTION, "upgrade")
         && headers.get_all(SEC_WEBSOCKET_ACCEPT).iter().eq([expected])
@@ -79,7 +79,7 @@ fn is_key(key: &[u8]) -> bool {
 }
 
 /// The `Sec-WebSocket-Accept` that confirms `key` (RFC 6455 §4.2.2).
-pub(crate) fn accept(key: &[u8]) -> HeaderValue {
+pub fn accept(key: &[u8]) -> HeaderValue {
     let mut hash = digest::Context::new(&digest::SHA1_FOR_LEGACY_USE_ONLY);
     hash.update(key);
     hash.update(GUID);
@@ -92,49 +92,12 @@ fn base64(bytes: &[u8]) -> HeaderValue {
 
 #[cfg(test)]
 mod tests {
-    use bytes::Bytes;
-
     use super::*;
-    use crate::http1::request;
-
-    const KEY: &str = "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n";
 
     #[test]
     fn a_key_is_confirmed_as_in_the_standard() {
         // RFC 6455 §1.3.
         assert_eq!(accept(b"dGhlIHNhbXBsZSBub25jZQ=="), "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=");
-    }
-
-    #[test]
-    fn only_a_whole_handshake_asks_for_a_websocket() {
-        let upgrade = "Upgrade: websocket\r\nConnection: Upgrade\r\n";
-        let version = "Sec-WebSocket-Version: 13\r\n";
-        let asks = |start: &str, fields: &[&str]| {
-            let head = format!("{start}\r\nHost: a\r\n{}\r\n", fields.concat());
-            request::parse(&Bytes::from(head)).unwrap().websocket.is_some()
-        };
-        let get = "GET / HTTP/1.1";
-        assert!(asks(get, &[upgrade, version, KEY]));
-        assert!(asks(get, &[upgrade, version, KEY, "Content-Length: 0\r\n"]));
-        let firefox = "Connection: keep-alive, Upgrade\r\nUpgrade: WebSocket\r\n";
-        assert!(asks(get, &[firefox, version, KEY]));
-        for (start, fields) in [
-            ("GET / HTTP/1.0", &[upgrade, version, KEY][..]),
-            ("POST / HTTP/1.1", &[upgrade, version, KEY]),
-            (get, &[upgrade, version, KEY, "Content-Length: 1\r\n"]),
-            (get, &[upgrade, version, KEY, "Transfer-Encoding: chunked\r\n"]),
-            (get, &["Connection: upgrade\r\n", version, KEY]),
-            (get, &["Upgrade: websocket\r\n", version, KEY]),
-            (get, &["Upgrade: h2c\r\nConnection: upgrade\r\n", version, KEY]),
-            (get, &[upgrade, KEY]),
-            (get, &[upgrade, "Sec-WebSocket-Version: 8\r\n", KEY]),
-            (get, &[upgrade, version, version, KEY]),
-            (get, &[upgrade, version]),
-            (get, &[upgrade, version, KEY, KEY]),
-            (get, &[upgrade, version, "Sec-WebSocket-Key: dGhlIHNhbXBsZQ==\r\n"]),
-        ] {
-            assert!(!asks(start, fields), "{start} {fields:?}");
-        }
     }
 
     #[test]

@@ -18,8 +18,8 @@ use socket2::SockRef;
 use tokio::net::TcpStream;
 use tokio::time::{self, Instant};
 
-use crate::outbound::stream::Stream;
 use crate::pool::Lane;
+use crate::stream::Stream;
 
 /// How long one address is tried alone (RFC 8305 §5).
 const STAGGER: Duration = Duration::from_millis(250);

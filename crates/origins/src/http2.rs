@@ -19,6 +19,7 @@ use http::uri::{Authority, Scheme, Uri};
 use http::{HeaderMap, Request, Response, Version};
 use http_body::Body as _;
 use http_body_util::BodyExt;
+use http_core::fields::{disconnect, fit_a_response};
 use serve::{BodyError, BodyStream, Chunk, Interim, OriginAnswer, OriginError};
 use tokio::time;
 use tokio_util::task::AbortOnDropHandle;
@@ -27,13 +28,8 @@ use super::replay::Spare;
 use super::shared::Seat;
 use super::wait::Wait;
 use super::{Fetch, chain, large_head};
-use crate::heads;
-use crate::http1::fields::fit_a_response;
-use crate::message::{Message, Moved, Upload};
-use crate::outgoing::Outgoing;
+use crate::message::{Message, Outgoing, Upload};
 use crate::pool::{Lane, Slot};
-
-type Content = Outgoing<Moved>;
 
 pub(super) async fn fetch(fetch: Fetch) -> Result<OriginAnswer, OriginError> {
     let Fetch { lane, timeouts, tls_name, party, affinity, message, upload, replay, interim } =
@@ -187,7 +183,7 @@ impl Exchange<'_> {
     }
 
     /// The head of `message` as HTTP/2 has it, and its body.
-    fn addressed(&self, message: Message) -> Option<(Request<()>, Content)> {
+    fn addressed(&self, message: Message) -> Option<(Request<()>, Outgoing)> {
         let (mut head, content) = message.into_parts();
         let host = head.headers.remove(HOST)?;
         let mut parts = head.uri.into_parts();
@@ -195,7 +191,7 @@ impl Exchange<'_> {
         parts.authority = Some(Authority::try_from(host.as_bytes()).ok()?);
         head.uri = Uri::from_parts(parts).ok()?;
         head.version = Version::HTTP_2;
-        heads::disconnect(&mut head.headers);
+        disconnect(&mut head.headers);
         // Ours to say: `serve` takes trailers, and passes on what viewers can get.
         head.headers.insert(TE, HeaderValue::from_static("trailers"));
         Some((Request::from_parts(head, ()), content))
@@ -229,7 +225,7 @@ impl Exchange<'_> {
 /// stream, and `broken` says why.
 async fn send(
     mut stream: SendStream<Bytes>,
-    mut content: Content,
+    mut content: Outgoing,
     broken: Arc<OnceLock<BodyError>>,
 ) {
     while let Some(frame) = content.frame().await {

@@ -7,20 +7,26 @@
 //!
 //! Nothing is cached or rewritten. A body that ends early is an error.
 
-pub(crate) mod ways;
-pub(crate) mod names;
-pub(crate) mod tls;
-pub(crate) mod trust;
-pub(crate) mod signature;
-pub(crate) mod credentials;
-pub(crate) mod stream;
-pub(crate) mod affinity;
+mod ways;
+mod names;
+mod tls;
+mod trust;
+mod dial;
+mod stream;
+mod pool;
+mod affinity;
+mod message;
 mod replay;
 mod wait;
+mod strict;
+mod frame;
 mod http1;
 mod http2;
-pub(crate) mod shared;
+mod shared;
 mod tunnel;
+
+#[cfg(test)]
+mod tests;
 
 use std::error::Error;
 use std::future::ready;
@@ -32,16 +38,19 @@ use model::limits::origins::{RESPONSE_FIELDS_MAX, RESPONSE_HEADER_BYTES_MAX};
 use model::limits::{VIEWER_FETCHES_MAX, VIEWER_STREAMS_OPEN_MAX};
 use model::origin::OriginHttpVersion;
 use model::{Host, Origin, Party};
+use policy::sigv4::{S3Request, sign_s3};
 use serve::{Interim, OriginAnswer, OriginError, OriginRequest, Origins};
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::message::{Message, Upload, Verbatim, compose};
-use crate::outbound::affinity::Affinity;
-use crate::outbound::replay::Replay;
-use crate::outbound::signature::{Unsigned, sign};
-use crate::outbound::wait::Timeouts;
-use crate::outbound::ways::{Reach, Ways};
+use crate::affinity::Affinity;
+use crate::message::{Message, Upload, Verbatim, X_FORWARDED_HOST, compose};
 use crate::pool::{Lane, Pool, Purpose};
+use crate::replay::Replay;
+use crate::wait::Timeouts;
+use crate::ways::Ways;
+
+pub use tls::secure_operator;
+pub use ways::Reach;
 
 /// The origin servers, over pooled connections. Clones share the pool.
 #[derive(Clone)]
@@ -139,10 +148,12 @@ fn authorize(message: &mut Message, origin: &Origin, lane: &Lane) -> Result<(), 
     let has_body = !http_body::Body::is_end_stream(message.body());
     let target = uri.path_and_query().map_or("/", |target| target.as_str());
     let (headers, plus) = (message.headers_mut(), origin.plus());
-    let request = Unsigned { method: &method, target, plus, headers, has_body };
+    // Some services check the signature against this host instead of `Host`.
+    headers.remove(X_FORWARDED_HOST);
+    let request = S3Request { method: &method, target, plus, headers, has_body };
     #[expect(clippy::disallowed_methods, reason = "the service compares the date with its clock")]
     let now = SystemTime::now();
-    let signed = sign(request, &key, &access.region, now, is_ours);
+    let signed = sign_s3(request, &key, &access.region, now, is_ours);
     let target = signed.map_err(|_| refuse("the node's AWS key cannot stand in a header field"))?;
     let target = target.parse().map_err(|_| refuse("the target cannot be signed"))?;
     *message.uri_mut() = target;

@@ -4,23 +4,25 @@
 //! This module also tracks whether its body still moves, so that a slow upload does not count as a
 //! slow origin.
 
+use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
 use http::header::{CONTENT_LENGTH, HOST, HeaderValue, TRANSFER_ENCODING};
 use http::uri::{PathAndQuery, Uri};
 use http::{HeaderMap, HeaderName, Method, Request};
+use http_body::{Frame, SizeHint};
+use http_core::body::Measured;
 use model::Authority;
 use model::url::escape;
-use serve::{Body, Interim, OriginError, OriginRequest};
-
-use crate::outgoing::{Outgoing, Witness};
+use serve::{Body, BodyError, Chunk, Interim, OriginError, OriginRequest};
 
 pub(crate) const X_FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 
 /// A request to an origin, for hyper.
-pub(crate) type Message = Request<Outgoing<Moved>>;
+pub(crate) type Message = Request<Outgoing>;
 
 /// The target of a message whose `Uri` has characters escaped that the viewer did not escape, since
 /// a `Uri` cannot hold them.
@@ -62,9 +64,43 @@ impl Upload {
 /// Attached to the body: it records each frame, and its drop means that the body is finished.
 pub(crate) struct Moved(Arc<AtomicBool>);
 
-impl Witness for Moved {
-    fn frame(&self) {
-        self.0.store(true, Relaxed);
+/// A body for hyper.
+pub(crate) struct Outgoing {
+    body: Measured,
+    witness: Moved,
+}
+
+impl Outgoing {
+    pub(crate) fn new(body: Body, witness: Moved) -> Outgoing {
+        Outgoing { body: Measured::new(body), witness }
+    }
+}
+
+impl http_body::Body for Outgoing {
+    type Data = Bytes;
+    type Error = BodyError;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, BodyError>>> {
+        Poll::Ready(match ready!(self.body.poll_piece(cx)) {
+            Some(Ok(Chunk::Data(data))) => {
+                self.witness.0.store(true, Relaxed);
+                Some(Ok(Frame::data(data)))
+            }
+            Some(Ok(Chunk::Trailers(trailers))) => Some(Ok(Frame::trailers(trailers))),
+            Some(Err(error)) => Some(Err(error)),
+            None => None,
+        })
+    }
+
+    fn is_end_stream(&self) -> bool {
+        self.body.is_over()
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        self.body.left().map_or_else(SizeHint::new, SizeHint::with_exact)
     }
 }
 
@@ -123,5 +159,31 @@ fn frame(headers: &mut HeaderMap, method: &Method, body: &Body) {
         Body::Stream { bytes: None, .. } => {
             headers.insert(TRANSFER_ENCODING, HeaderValue::from_static("chunked"));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::pin::pin;
+
+    use http_body::Body as _;
+
+    use super::*;
+
+    #[test]
+    fn bytes_in_memory_are_sent_uncopied_and_in_order() {
+        let chunks: Arc<[Bytes]> = [Bytes::from(vec![1; 9]), Bytes::from(vec![2])].into();
+        let body = Body::Whole { chunks: Arc::clone(&chunks), bytes: 10 };
+        let mut out = pin!(Outgoing::new(body, Upload::default().witness()));
+        let mut cx = Context::from_waker(std::task::Waker::noop());
+        for chunk in chunks.iter() {
+            assert!(!out.is_end_stream());
+            let Poll::Ready(Some(Ok(frame))) = out.as_mut().poll_frame(&mut cx) else {
+                panic!("a frame was due");
+            };
+            assert_eq!(frame.into_data().unwrap().as_ptr(), chunk.as_ptr());
+        }
+        assert!(out.is_end_stream());
+        assert_eq!(out.size_hint().exact(), Some(0));
     }
 }

@@ -17,11 +17,10 @@ use hickory_resolver::net::NetError;
 use hickory_resolver::proto::op::Query;
 use hickory_resolver::proto::rr::RecordType;
 use hickory_resolver::{Hosts, TokioResolver};
+use http_core::lock;
 use model::Moment;
 use model::limits::origins::NAMES_MAX;
 use tokio::time::{self, Instant};
-
-use crate::pool::lock;
 
 /// The shortest time for which addresses are used, whatever their TTL.
 const TTL_MIN: Duration = Duration::from_secs(1);

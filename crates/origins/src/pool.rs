@@ -14,12 +14,12 @@
 mod slots;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use http::HeaderMap;
+use http_core::lock;
 use hyper::client::conn::http1::SendRequest;
-
 use model::origin::{OriginHttpVersion, is_event_stream};
 use model::{Host, Origin, Party};
 use serve::OriginError;
@@ -27,14 +27,13 @@ use tokio::sync::Semaphore;
 use tokio::time::{self, Instant};
 use tokio_util::task::AbortOnDropHandle;
 
-use crate::message::{Moved, Upload};
-use crate::outbound::affinity::{Affinity, Owner};
-use crate::outbound::names::Name;
-use crate::outbound::shared::SharedLinks;
-use crate::outbound::ways::Ways;
-use crate::outgoing::Outgoing;
+use crate::affinity::{Affinity, Owner};
+use crate::message::{Outgoing, Upload};
+use crate::names::Name;
 use crate::pool::slots::{Permit, Slots};
+use crate::shared::SharedLinks;
 use crate::strict::Due;
+use crate::ways::Ways;
 
 /// How often expired idle connections are closed.
 const SWEEP: Duration = Duration::from_secs(1);
@@ -260,7 +259,7 @@ pub(crate) struct Link {
     /// The host whose requests it is for; with TLS, other hosts may need another certificate.
     pub(crate) host: Option<Host>,
     pub(crate) owner: Owner,
-    pub(crate) sender: SendRequest<Outgoing<Moved>>,
+    pub(crate) sender: SendRequest<Outgoing>,
     /// Must be notified before every request.
     pub(crate) due: Due,
     pub(crate) _driver: AbortOnDropHandle<()>,
@@ -308,9 +307,4 @@ impl Idle {
     fn is_usable_at(&self, now: Instant) -> bool {
         now < self.until && !self.link.sender.is_closed()
     }
-}
-
-/// Locks a mutex, whatever has panicked while it was locked.
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

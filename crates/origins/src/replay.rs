@@ -10,12 +10,11 @@ use std::task::{Context, Poll, ready};
 use futures_util::{StreamExt, stream};
 use http::request::Parts;
 use http::{Method, Request};
+use http_core::lock;
 use model::limits::origins::REPLAY_BYTES_MAX;
 use serve::{Body, BodyError, BodyStream, Chunk};
 
-use crate::message::{Message, Upload};
-use crate::outgoing::Outgoing;
-use crate::pool::lock;
+use crate::message::{Message, Outgoing, Upload};
 
 /// The body of a request that may be repeated.
 pub(super) struct Replay(Kept);

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use h2::client::SendRequest;
+use http_core::lock;
 use model::Host;
 use model::limits::origins::{
     ORIGIN_CONNECTION_WINDOW, ORIGIN_STREAM_WINDOW, ORIGIN_STREAMS_MAX, RESPONSE_HEADER_BYTES_MAX,
@@ -20,10 +21,10 @@ use serve::OriginError;
 use tokio::time::{self, Instant};
 use tokio_util::task::AbortOnDropHandle;
 
+use crate::affinity::{Affinity, Owner};
 use crate::dial;
-use crate::outbound::affinity::{Affinity, Owner};
-use crate::outbound::wait::Timeouts;
-use crate::pool::{Lane, lock};
+use crate::pool::Lane;
+use crate::wait::Timeouts;
 
 /// Bytes of a header list that h2 decodes (RFC 9113 §6.5.2). It is well above our own limit, since
 /// h2's error does not tell a large head from a malformed one.

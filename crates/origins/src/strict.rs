@@ -15,15 +15,15 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, ready};
 
 use bytes::{Buf, Bytes, BytesMut};
+use http_core::flaw::Flaw;
+use http_core::lock;
+use http_core::poll_write_slices;
+use http_core::response::{self, Kind};
+use http_core::scan::{Hopeless, Scan};
 use model::limits::CHUNK_BYTES_MAX;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 
-use crate::flaw::Flaw;
-use crate::http1::response::{self, Kind};
-use crate::http1::scan::{Hopeless, Scan};
-use crate::outbound::stream::Stream;
-use crate::pool::lock;
-use crate::socket::poll_write_slices;
+use crate::stream::Stream;
 
 /// Bytes of one read. hyper doubles its buffer whenever a read fills it, up to the largest head; it
 /// stays at the size of a chunk if reads are just shorter than that.

@@ -6,12 +6,14 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
+use http_core::lock;
+use http_core::tls::{HTTP_1, HTTP_2, provider};
 use model::Host;
 use model::limits::origins::ORIGIN_TLS_SETTINGS_MAX;
 use model::origin::OriginHttpVersion;
-use rustls::client::WebPkiServerVerifier;
+use rustls::client::{ResolvesClientCert, WebPkiServerVerifier};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{AlertDescription, ClientConfig, Error, InvalidMessage, RootCertStore};
@@ -20,10 +22,8 @@ use tokio::sync::OnceCell;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-use crate::outbound::trust::{Distrust, Trust};
 use crate::pool::Destination;
-use crate::tls::settings::{HTTP_1, HTTP_2, provider};
-use crate::tls::watched::WatchedCertificate;
+use crate::trust::{Distrust, Trust};
 
 /// The settings for all origins.
 #[derive(Default)]
@@ -32,7 +32,7 @@ pub(crate) struct Tls {
     settings: Mutex<BTreeMap<Kind, Arc<ClientConfig>>>,
     /// What the system trusts; read when it is first needed.
     system: OnceCell<Arc<WebPkiServerVerifier>>,
-    client_certificate: Option<Arc<WatchedCertificate>>,
+    client_certificate: Option<Arc<dyn ResolvesClientCert>>,
 }
 
 /// What the settings depend on: name, authorities, and whether for HTTP/2.
@@ -40,8 +40,8 @@ type Kind = (String, Option<String>, bool);
 
 impl Tls {
     /// Shows `certificate` to origins that ask for one.
-    pub(crate) fn showing(certificate: Option<WatchedCertificate>) -> Tls {
-        Tls { client_certificate: certificate.map(Arc::new), ..Tls::default() }
+    pub(crate) fn showing(client_certificate: Option<Arc<dyn ResolvesClientCert>>) -> Tls {
+        Tls { client_certificate, ..Tls::default() }
     }
 
     /// Shakes hands with the origin `to` over `tcp`, for requests to `host`. An error is a sentence
@@ -65,7 +65,7 @@ impl Tls {
     async fn settings(&self, to: &Destination) -> Result<Arc<ClientConfig>, String> {
         let has_http2 = to.version == OriginHttpVersion::Http2;
         let kind = (to.name.clone(), to.roots.clone(), has_http2);
-        if let Some(config) = self.kept().get(&kind) {
+        if let Some(config) = lock(&self.settings).get(&kind) {
             return Ok(Arc::clone(config));
         }
         let own = to.roots.as_deref().map(read_roots).transpose()?.unwrap_or_default();
@@ -79,7 +79,7 @@ impl Tls {
         let name = server_name(&to.name)?;
         let trust = Trust { name, authorities, known: own, algorithms };
         let config = Arc::new(self.config(trust, has_http2));
-        let mut kept = self.kept();
+        let mut kept = lock(&self.settings);
         if kept.len() >= ORIGIN_TLS_SETTINGS_MAX {
             kept.clear();
         }
@@ -100,10 +100,29 @@ impl Tls {
         config.alpn_protocols = vec![if has_http2 { HTTP_2 } else { HTTP_1 }.to_vec()];
         config
     }
+}
 
-    fn kept(&self) -> std::sync::MutexGuard<'_, BTreeMap<Kind, Arc<ClientConfig>>> {
-        self.settings.lock().unwrap_or_else(PoisonError::into_inner)
-    }
+/// Shakes hands with the node `host` over `tcp`, as an operator. Its certificate must be for
+/// `host`, or for `any_node`, the name in the certificates of all nodes. `authorities` are trusted
+/// beside those of the system, in PEM.
+///
+/// # Errors
+/// What is wrong with the node's certificate.
+pub async fn secure_operator(
+    tcp: TcpStream,
+    host: &str,
+    any_node: &str,
+    authorities: Option<String>,
+) -> Result<TlsStream<TcpStream>, String> {
+    let to = Destination {
+        name: any_node.to_owned(),
+        port: 0,
+        tls: true,
+        version: OriginHttpVersion::Http1,
+        roots: authorities,
+    };
+    let host = Host::parse(host).map_err(|invalid| invalid.to_string())?;
+    Tls::default().secure(tcp, &to, &host).await
 }
 
 const NO_HTTP_2: &str = "it does not offer HTTP/2 with TLS: set http_version = \"http1.1\"";
@@ -138,7 +157,7 @@ fn authority(
 
 /// What the system trusts. Reading it takes milliseconds.
 async fn system() -> Result<Arc<WebPkiServerVerifier>, String> {
-    let read = || authority(&rustls_native_certs::load_native_certs().certs);
+    let read = || authority(&http_client::system_roots());
     let read = tokio::task::spawn_blocking(read).await.map_err(|error| error.to_string())?;
     read?.ok_or_else(|| {
         "this node has no list of trusted authorities: install the package ca-certificates, or \

@@ -8,6 +8,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use http_core::tls::names;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WebPkiServerVerifier, verify_server_name};
 use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
@@ -15,8 +16,6 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, Error, OtherError, SignatureScheme};
 use x509_parser::prelude::{ASN1Time, FromDer, X509Certificate};
-
-use crate::tls::certificate;
 
 /// The certificates that one origin may show.
 #[derive(Debug)]
@@ -204,7 +203,7 @@ fn explain(
             Distrust::Early(Some(not_before))
         }
         CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
-            let named = X509Certificate::from_der(leaf).map(|(_, leaf)| certificate::names(&leaf));
+            let named = X509Certificate::from_der(leaf).map(|(_, leaf)| names(&leaf));
             Distrust::OtherName { asked: asked(), named: named.unwrap_or_default() }
         }
         other => match X509Certificate::from_der(leaf) {

@@ -17,6 +17,7 @@ use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use http::header::SEC_WEBSOCKET_ACCEPT;
 use http::{Response, StatusCode};
+use http_core::websocket;
 use hyper::body::Incoming;
 use hyper_util::rt::TokioIo;
 use model::limits::websockets;
@@ -31,7 +32,6 @@ use super::http1::{answer, connect, send};
 use super::stream::Stream;
 use crate::pool::Slot;
 use crate::strict::Strict;
-use crate::websocket;
 
 /// Asks an origin for a WebSocket, through which it then gets what the viewer has `sent`.
 pub(super) async fn open(fetch: Fetch, sent: BodyStream) -> Result<OriginAnswer, OriginError> {

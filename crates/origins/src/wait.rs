@@ -3,11 +3,10 @@
 use std::time::Duration;
 
 use http::HeaderMap;
+use http_core::fields::KEEP_ALIVE;
 use model::Origin;
 use model::origin::is_event_stream;
 use tokio::time::Instant;
-
-use crate::heads::KEEP_ALIVE;
 
 /// How much earlier than the origin we give up an idle connection, so that no request is on its way
 /// when the origin closes it.

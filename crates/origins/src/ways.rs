@@ -1,13 +1,15 @@
 //! What all connections to origins share: the known names, the settings for TLS, and the addresses
 //! that are forbidden.
 
-use flow::Bounds;
+use std::sync::Arc;
 
-use crate::congestion::TcpCongestion;
-use crate::outbound::credentials::AwsCredentials;
-use crate::outbound::names::Names;
-use crate::outbound::tls::Tls;
-use crate::tls::watched::WatchedCertificate;
+use flow::Bounds;
+use http_core::TcpCongestion;
+use rustls::client::ResolvesClientCert;
+use text::aws::AwsCredentials;
+
+use crate::names::Names;
+use crate::tls::Tls;
 
 /// How a node reaches origins, by its own settings.
 #[derive(Debug, Default)]
@@ -15,7 +17,7 @@ pub struct Reach {
     /// The addresses that it must not connect to.
     pub bounds: Bounds,
     /// The certificate that it shows to origins that ask for one.
-    pub client_certificate: Option<WatchedCertificate>,
+    pub client_certificate: Option<Arc<dyn ResolvesClientCert>>,
     /// The key for origins that want signed requests.
     pub credentials: AwsCredentials,
     /// The congestion control of what it sends to origins.

@@ -90,7 +90,7 @@ async fn a_reload_replaces_countries_certificates_and_the_admin_token() -> Resul
     let handshake = async || {
         let tcp = tokio::net::TcpStream::connect(lone.https).await?;
         let (host, trusted) = (format!("{HOST}:443"), fs::read_to_string(&chain)?);
-        anyhow::Ok(gateway::secure_operator(tcp, &host, HOST, Some(trusted)).await.is_ok())
+        anyhow::Ok(origins::secure_operator(tcp, &host, HOST, Some(trusted)).await.is_ok())
     };
     assert!(!handshake().await?);
     lone.configure(&format!(

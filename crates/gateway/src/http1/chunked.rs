@@ -5,12 +5,11 @@
 
 use bytes::{Buf, Bytes, BytesMut};
 use http::HeaderMap;
+use http_core::fields;
+use http_core::flaw::Flaw;
+use http_core::framing::Length;
+use http_core::scan::{Hopeless, Scan};
 use model::limits::{CHUNK_BYTES_MAX, CHUNK_EXTENSIONS_BYTES_MAX, CHUNK_LINE_BYTES_MAX};
-
-use crate::flaw::Flaw;
-use crate::http1::fields;
-use crate::http1::framing::Length;
-use crate::http1::scan::{Hopeless, Scan};
 
 /// What a decoder found.
 #[derive(Debug, PartialEq, Eq)]

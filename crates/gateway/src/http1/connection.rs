@@ -7,20 +7,20 @@ use std::future::poll_fn;
 
 use bytes::{Buf, BytesMut};
 use futures_util::StreamExt;
+use http_core::flaw::Flaw;
+use http_core::scan::Scan;
 use model::limits::LINGER;
 use serve::Body;
 use tokio::io::AsyncWriteExt;
 use tokio::time::{self, Instant};
 
 use crate::connection::Caller;
-use crate::flaw::Flaw;
 use crate::handover::IDLE_GRACE;
 use crate::http1::answer::Delimiter;
 use crate::http1::chunked::{Decoder, Found};
 use crate::http1::exchange::{self, End, Exchange};
 use crate::http1::link::{Came, Link};
 use crate::http1::request::{self, Head};
-use crate::http1::scan::Scan;
 use crate::http1::upload::upload;
 use crate::places::Place;
 use crate::refusal::Refusal;
@@ -71,7 +71,7 @@ impl<S: Socket> Link<S> {
     /// Reads the next request; none if the viewer closes the connection or begins too late. The
     /// first request is due at `due`; later ones have a limit from their first byte on.
     async fn head(&mut self, terms: &Terms, due: Option<Instant>) -> Result<Option<Head>, Refusal> {
-        let mut scan = Scan::head(request::check_start);
+        let mut scan = Scan::request();
         let mut has_begun = !self.input.is_empty();
         let patience = if has_begun { self.limits.head } else { self.limits.idle };
         let is_first = due.is_some();

@@ -3,13 +3,15 @@
 use bytes::Bytes;
 use http::header::{CONNECTION, EXPECT, HeaderName, TE};
 use http::{HeaderMap, HeaderValue, Method, Version};
+use http_core::fields::{self, lists};
+use http_core::flaw::Flaw;
+use http_core::framing::{self, Length};
+use http_core::scan;
+use http_core::start_line::words;
+use http_core::websocket;
 
-use crate::flaw::Flaw;
-use crate::http1::framing::{self, Length};
 use crate::http1::target::{self, Target};
-use crate::http1::{fields, scan};
 use crate::refusal::Refusal;
-use crate::websocket;
 
 /// A request without its body.
 #[derive(Debug)]
@@ -101,36 +103,6 @@ fn start_line(line: &Bytes) -> Result<(Method, Bytes, Version), Flaw> {
     Ok((method, line.slice_ref(target), version))
 }
 
-/// Checks whether `line` can be the first line of a request.
-pub(crate) fn check_start(line: &[u8]) -> Result<(), Flaw> {
-    words(line).map(drop)
-}
-
-fn words(line: &[u8]) -> Result<(&[u8], &[u8], Version), Flaw> {
-    let mut words = line.split(|byte| *byte == b' ');
-    let (Some(method), Some(target), Some(version), None) =
-        (words.next(), words.next(), words.next(), words.next())
-    else {
-        return Err(Flaw::StartLine);
-    };
-    let is_there = !method.is_empty() && !target.is_empty();
-    if is_there { Ok((method, target, self::version(version)?)) } else { Err(Flaw::StartLine) }
-}
-
-/// Parses a version (RFC 9112 §2.3): case matters, and both digits are required.
-pub(crate) fn version(word: &[u8]) -> Result<Version, Flaw> {
-    match word {
-        b"HTTP/1.1" => Ok(Version::HTTP_11),
-        b"HTTP/1.0" => Ok(Version::HTTP_10),
-        [b'H', b'T', b'T', b'P', b'/', major, b'.', minor]
-            if major.is_ascii_digit() && minor.is_ascii_digit() =>
-        {
-            Err(Flaw::Version)
-        }
-        _ => Err(Flaw::StartLine),
-    }
-}
-
 /// Reads `Expect` (RFC 9110 §10.1.1): only `100-continue` is known, and HTTP/1.0 has no
 /// expectations.
 fn expectation(headers: &HeaderMap, version: Version, length: Length) -> Result<Upfront, Refusal> {
@@ -154,13 +126,6 @@ fn persistence(headers: &HeaderMap, version: Version) -> After {
         Version::HTTP_10 if !asks("keep-alive") => After::Close,
         _ => After::Keep,
     }
-}
-
-/// Whether the list in the field `name` contains `member`, in any case.
-pub(crate) fn lists(headers: &HeaderMap, name: &HeaderName, member: &str) -> bool {
-    let lines = headers.get_all(name).into_iter();
-    let mut members = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b','));
-    members.any(|found| found.trim_ascii().eq_ignore_ascii_case(member.as_bytes()))
 }
 
 #[cfg(test)]
@@ -245,6 +210,39 @@ mod tests {
                 head.body
             });
             assert_eq!(body, expect, "{version} {fields:?}");
+        }
+    }
+
+    #[test]
+    fn only_a_whole_handshake_asks_for_a_websocket() {
+        const KEY: &str = "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n";
+        let upgrade = "Upgrade: websocket\r\nConnection: Upgrade\r\n";
+        let version = "Sec-WebSocket-Version: 13\r\n";
+        let asks = |start: &str, fields: &[&str]| {
+            let head = format!("{start}\r\nHost: a\r\n{}\r\n", fields.concat());
+            parse(&Bytes::from(head)).unwrap().websocket.is_some()
+        };
+        let get = "GET / HTTP/1.1";
+        assert!(asks(get, &[upgrade, version, KEY]));
+        assert!(asks(get, &[upgrade, version, KEY, "Content-Length: 0\r\n"]));
+        let firefox = "Connection: keep-alive, Upgrade\r\nUpgrade: WebSocket\r\n";
+        assert!(asks(get, &[firefox, version, KEY]));
+        for (start, fields) in [
+            ("GET / HTTP/1.0", &[upgrade, version, KEY][..]),
+            ("POST / HTTP/1.1", &[upgrade, version, KEY]),
+            (get, &[upgrade, version, KEY, "Content-Length: 1\r\n"]),
+            (get, &[upgrade, version, KEY, "Transfer-Encoding: chunked\r\n"]),
+            (get, &["Connection: upgrade\r\n", version, KEY]),
+            (get, &["Upgrade: websocket\r\n", version, KEY]),
+            (get, &["Upgrade: h2c\r\nConnection: upgrade\r\n", version, KEY]),
+            (get, &[upgrade, KEY]),
+            (get, &[upgrade, "Sec-WebSocket-Version: 8\r\n", KEY]),
+            (get, &[upgrade, version, version, KEY]),
+            (get, &[upgrade, version]),
+            (get, &[upgrade, version, KEY, KEY]),
+            (get, &[upgrade, version, "Sec-WebSocket-Key: dGhlIHNhbXBsZQ==\r\n"]),
+        ] {
+            assert!(!asks(start, fields), "{start} {fields:?}");
         }
     }
 }

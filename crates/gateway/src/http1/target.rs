@@ -132,7 +132,7 @@ impl<'a> Absolute<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::http1::fields;
+    use http_core::fields;
 
     fn check(
         line: &'static str,

@@ -4,13 +4,13 @@
 //! the same on every machine. Set `SHOAL_FUZZ_ROUNDS` for more rounds.
 
 use bytes::{Buf, Bytes, BytesMut};
+use http_core::framing::Length;
+use http_core::response;
+use http_core::scan::Scan;
 use proptest::prelude::*;
 
 use super::chunked::{Decoder, Found};
-use super::framing::Length;
 use super::request;
-use super::response;
-use super::scan::Scan;
 use crate::refusal::Refusal;
 
 /// Valid and nearly valid messages.
@@ -45,7 +45,7 @@ enum Read {
 /// Parses a request that arrives in `pieces`.
 fn read(pieces: &[&[u8]]) -> Read {
     let mut pieces = pieces.iter();
-    let (mut input, mut scan) = (BytesMut::new(), Scan::head(request::check_start));
+    let (mut input, mut scan) = (BytesMut::new(), Scan::request());
     let head = loop {
         match scan.advance(&input) {
             Ok(Some(range)) => {
@@ -186,7 +186,7 @@ fn no_input_panics_or_is_parsed_in_two_ways() {
         let whole = read(&[&message]);
         let shown = message.escape_ascii();
         assert_eq!(whole, read(&[&message[..cut], &message[cut..]]), "round {round}: {shown}");
-        let mut scan = Scan::head(response::check_start);
+        let mut scan = Scan::response();
         if let Ok(Some(range)) = scan.advance(&message) {
             let head = Bytes::copy_from_slice(&message[range]);
             let _ = response::check(&head);

@@ -9,9 +9,9 @@
 use std::collections::VecDeque;
 use std::sync::Mutex;
 
+use http_core::lock;
 use model::limits::streams::{VIEWER_ALIASES_BYTES_MAX, VIEWER_ALIASES_MAX};
 
-use crate::pool::lock;
 use crate::refusal::Refusal;
 
 /// The latest aliases of one connection.

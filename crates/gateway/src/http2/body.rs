@@ -12,10 +12,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use h2::SendStream;
+use http_core::body::Measured;
 use serve::{Body, BodyError, Chunk, Delivery};
 
 use crate::http2::outflow::Outflow;
-use crate::outgoing::Measured;
 use crate::uptake::Patience;
 
 /// How a body ended.

@@ -13,15 +13,16 @@ use h2::ext::Protocol;
 use http::header::{CONTENT_LENGTH, EXPECT};
 use http::request::Parts;
 use http::{HeaderMap, Method, StatusCode, Version};
+use http_core::fields;
+use http_core::flaw::Flaw;
 use model::limits::{HEADER_BYTES_MAX, HEADER_FIELDS_MAX, URL_BYTES_MAX};
 use serve::{Body, BodyError, BodyStream, Chunk, Delivery, Interim};
 use tokio::time;
 
 use crate::clock::Pace;
 use crate::connection::Caller;
-use crate::flaw::Flaw;
 use crate::heads;
-use crate::http1::{fields, target};
+use crate::http1::target;
 use crate::http2::aliases::Aliases;
 use crate::http2::intake::Reading;
 use crate::http2::pulse::Pulse;
@@ -82,7 +83,7 @@ pub(crate) fn response(
 /// Converts an interim response (RFC 9110 §15.2). With fields about the connection, h2 would send
 /// nothing at all.
 pub(crate) fn interim(status: StatusCode, mut headers: HeaderMap) -> http::Response<()> {
-    heads::disconnect(&mut headers);
+    http_core::fields::disconnect(&mut headers);
     head(status, headers)
 }
 

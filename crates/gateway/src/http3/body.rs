@@ -10,6 +10,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use http::HeaderMap;
+use http_core::body::Measured;
 use model::limits::streams::UNWATCHED_BYTES_MAX;
 use model::limits::{CHUNK_BYTES_MAX, PACE_BYTES_PER_SECOND_MIN};
 use serve::{BodyError, Chunk, Delivery};
@@ -19,7 +20,6 @@ use crate::http1::output::Output;
 use crate::http3::link::Link;
 use crate::http3::outbound::Outbound;
 use crate::http3::{frame, qpack};
-use crate::outgoing::Measured;
 use crate::uptake::Patience;
 
 /// Bytes of the head of a `DATA` frame.

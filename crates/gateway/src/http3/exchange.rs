@@ -246,7 +246,7 @@ fn message(head: Head, body: Body, caller: &Caller, interim: Interim) -> serve::
 
 /// Adds an interim response (RFC 9110 §15.2).
 fn hint(output: &mut Output, status: StatusCode, mut headers: HeaderMap) {
-    heads::disconnect(&mut headers);
+    http_core::fields::disconnect(&mut headers);
     let bytes = qpack::bytes_at_most(&headers);
     output.text(|out| {
         frame::put_headers(out, bytes, |out| qpack::encode(out, Some(status), &headers));

@@ -4,12 +4,13 @@
 use bytes::Bytes;
 use http::header::{CONNECTION, COOKIE, EXPECT, HeaderName, TE, TRANSFER_ENCODING, UPGRADE};
 use http::{HeaderMap, HeaderValue, Method, Version};
+use http_core::fields::{KEEP_ALIVE, PROXY_CONNECTION};
+use http_core::flaw::Flaw;
+use http_core::framing::{self, Length};
 use model::limits::streams::FIELD_SECTION_BYTES_MAX;
 use model::limits::{HEADER_BYTES_MAX, HEADER_FIELDS_MAX, URL_BYTES_MAX};
 
-use crate::flaw::Flaw;
-use crate::heads::{self, KEEP_ALIVE, PROXY_CONNECTION};
-use crate::http1::framing::{self, Length};
+use crate::heads;
 use crate::http1::target;
 use crate::http3::code::Code;
 use crate::http3::inbound::Stop;

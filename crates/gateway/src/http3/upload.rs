@@ -11,11 +11,11 @@ use std::time::Duration;
 
 use futures_util::task::AtomicWaker;
 use futures_util::{StreamExt, stream};
+use http_core::fields;
 use serve::{Body, BodyError, BodyStream, Chunk};
 use tokio::time;
 
 use crate::clock::Pace;
-use crate::http1::fields;
 use crate::http3::code::Code;
 use crate::http3::head;
 use crate::http3::inbound::{Inbound, Part, Stop};

@@ -292,3 +292,22 @@ async fn a_listener_that_is_dropped_takes_its_connections_along() {
     door.serving.abort();
     assert_eq!(rest(&mut viewer).await.0, "");
 }
+
+#[tokio::test]
+async fn each_viewer_connection_has_an_id_of_its_own() {
+    let echo = |request: Request| async move {
+        text(format!("<{} {}>", request.channel.id.unwrap(), request.channel.is_from_proxy))
+    };
+    let request = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
+    let channel = async |stream: &mut TcpStream| {
+        read_until(stream, ">").await.split_once('<').unwrap().1.to_owned()
+    };
+    let door = open(Limits::default(), echo);
+    let mut first = dial(door.address, &request.repeat(2)).await;
+    let seen = channel(&mut first).await;
+    assert!(seen.ends_with("false>"), "{seen}");
+    assert_eq!(channel(&mut first).await, seen);
+    assert_ne!(channel(&mut dial(door.address, request).await).await, seen);
+    let door = open_trusting(&["127.0.0.1/32"], Limits::default(), echo);
+    assert!(channel(&mut dial(door.address, request).await).await.ends_with("true>"));
+}

@@ -2,6 +2,8 @@
 //! closing.
 
 use http::{HeaderName, HeaderValue};
+use origins::Outbound;
+use serve::Origins;
 
 use super::*;
 
@@ -136,4 +138,29 @@ async fn requests_may_come_a_byte_at_a_time() {
         tokio::task::yield_now().await;
     }
     assert!(read_until(&mut viewer, "abc\n").await.starts_with("HTTP/1.1 200"));
+}
+
+/// From the origin through the pool and the listener to the viewer, the bytes stay the same.
+#[tokio::test]
+async fn a_large_body_passes_from_origin_to_viewer() {
+    let stage = stage(|_, mut stream| async move {
+        read_until(&mut stream, "\r\n\r\n").await;
+        stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 20000000\r\n\r\n").await.unwrap();
+        stream.write_all(&vec![b'x'; 20_000_000]).await.unwrap();
+    })
+    .await;
+    let (outbound, origin) = (Outbound::new(), stage.origin.clone());
+    let door = open(Limits::default(), move |request: Request| {
+        let asked =
+            outbound.fetch(&origin, to_origin(request.method, &request.target, request.body));
+        async move {
+            let came = asked.await.unwrap();
+            ok(Body::Stream { stream: came.body, bytes: came.body_bytes })
+        }
+    });
+    let request = "GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n";
+    let answer = say(door.address, request).await;
+    let (head, content) = answer.split_once("\r\n\r\n").unwrap();
+    assert!(head.contains("content-length: 20000000"), "{head}");
+    assert_eq!(content.len(), 20_000_000);
 }

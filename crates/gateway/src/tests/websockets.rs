@@ -1,13 +1,11 @@
 //! WebSockets between a viewer and an origin, both of them raw sockets: what one sends, the other
 //! gets, and nobody else.
 
-use http::header::SEC_WEBSOCKET_KEY;
-use http::{HeaderName, HeaderValue};
 use model::limits::websockets;
+use origins::Outbound;
 use serve::{OriginRequest, Origins};
 
 use super::*;
-use crate::Outbound;
 
 mod streams;
 
@@ -45,28 +43,10 @@ fn pass_on(stage: &Stage) -> impl Fn(Request) -> BoxFuture<'static, Response> + 
     }
 }
 
-/// Reads the handshake of a node, and answers it as a server must, with `more` directly behind.
-pub(super) async fn accept(stream: &mut (impl AsyncRead + AsyncWrite + Unpin), more: &str) {
-    let asked = read_until(stream, "\r\n\r\n").await;
-    let field = |name: &HeaderName| {
-        let line = asked.lines().find_map(|line| line.strip_prefix(name.as_str())).unwrap();
-        line.trim_start_matches(": ").to_owned()
-    };
-    let mut headers = HeaderMap::new();
-    headers.insert(SEC_WEBSOCKET_KEY, HeaderValue::try_from(field(&SEC_WEBSOCKET_KEY)).unwrap());
-    let accept = crate::websocket::accept(headers[SEC_WEBSOCKET_KEY].as_bytes());
-    let accept = accept.to_str().unwrap();
-    let answer = format!(
-        "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n\
-         Sec-WebSocket-Accept: {accept}\r\nSec-WebSocket-Protocol: chat\r\n\r\n{more}"
-    );
-    stream.write_all(answer.as_bytes()).await.unwrap();
-}
-
 /// An origin that greets, and then says everything again.
 async fn echo() -> Stage {
     stage(|_, mut stream| async move {
-        accept(&mut stream, "hi ").await;
+        accept_websocket(&mut stream, "hi ").await;
         let (mut from, mut to) = stream.split();
         let _ = tokio::io::copy(&mut from, &mut to).await;
     })
@@ -103,7 +83,7 @@ async fn a_viewer_may_finish_after_its_origin_has() {
     let stage = stage(move |_, mut stream| {
         let heard = heard.clone();
         async move {
-            accept(&mut stream, "over").await;
+            accept_websocket(&mut stream, "over").await;
             stream.shutdown().await.unwrap();
             let (said, end) = rest(&mut stream).await;
             heard.send((said, end.is_ok())).await.unwrap();
@@ -124,7 +104,7 @@ async fn a_reset_on_one_side_is_one_on_the_other() {
     let stage = stage(move |number, mut stream| {
         let heard = heard.clone();
         async move {
-            accept(&mut stream, "hi").await;
+            accept_websocket(&mut stream, "hi").await;
             if number == 0 {
                 read_until(&mut stream, "reset me").await;
                 return stream.set_zero_linger().unwrap();
@@ -178,7 +158,7 @@ async fn what_comes_before_the_101_waits_for_the_origin() {
         let mut early = [0; 1024];
         let bytes = timeout(LONG, stream.peek(&mut early)).await.unwrap().unwrap();
         assert!(early[..bytes].ends_with(b"\r\n\r\n"), "{}", early[..bytes].escape_ascii());
-        accept(&mut stream, "").await;
+        accept_websocket(&mut stream, "").await;
         let (mut from, mut to) = stream.split();
         let _ = tokio::io::copy(&mut from, &mut to).await;
     })
@@ -228,7 +208,7 @@ async fn flood() -> (Stage, tokio::sync::mpsc::Receiver<usize>) {
     let stage = stage(move |_, mut stream| {
         let filled = filled.clone();
         async move {
-            accept(&mut stream, "").await;
+            accept_websocket(&mut stream, "").await;
             filled.send(fill(&mut stream).await).await.unwrap();
             std::future::pending().await
         }

@@ -3,16 +3,15 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use http_core::tls::{names, provider};
 use rustls::SignatureAlgorithm;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::{CertifiedKey, SigningKey};
 use text::pem::PemError;
-use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{ASN1Time, X509Certificate};
 
 use crate::tls::chain::Chain;
-use crate::tls::settings;
 
 /// Certificates in a chain: real ones have two to four, and a handshake carries them all.
 const CHAIN_LENGTH_MAX: usize = 32;
@@ -180,24 +179,13 @@ pub(crate) fn from_pem(
 pub(crate) fn signing_key(
     key: PrivateKeyDer<'static>,
 ) -> Result<Arc<dyn SigningKey>, CertificateError> {
-    let loaded = settings::provider().key_provider.load_private_key(key);
+    let loaded = provider().key_provider.load_private_key(key);
     loaded.map_err(|_| CertificateError::UnknownKey)
 }
 
 fn moment(time: ASN1Time) -> SystemTime {
     let seconds = u64::try_from(time.timestamp()).unwrap_or_default();
     SystemTime::UNIX_EPOCH + Duration::from_secs(seconds)
-}
-
-/// The hosts that `certificate` is for, in lower case.
-pub(crate) fn names(certificate: &X509Certificate<'_>) -> Vec<String> {
-    let names = certificate.subject_alternative_name().ok().flatten();
-    let names = names.iter().flat_map(|extension| &extension.value.general_names);
-    let hosts = names.filter_map(|name| match name {
-        GeneralName::DNSName(host) => Some(host.to_ascii_lowercase()),
-        _ => None,
-    });
-    hosts.collect()
 }
 
 fn check_dates(

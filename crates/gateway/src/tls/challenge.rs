@@ -4,12 +4,11 @@
 
 use std::sync::Arc;
 
+use http_core::tls::provider;
 use rcgen::{CertificateParams, CustomExtension, DistinguishedName, KeyPair};
 use rustls::ServerConfig;
 use rustls::pki_types::PrivateKeyDer;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
-
-use crate::tls::settings;
 
 /// The only protocol that the authority offers.
 pub(crate) const PROTOCOL: &[u8] = b"acme-tls/1";
@@ -22,7 +21,7 @@ pub(crate) fn config(host: &str, proof: &[u8; 32]) -> Option<Arc<ServerConfig>> 
     params.custom_extensions = vec![CustomExtension::new_acme_identifier(proof)];
     let certificate = params.self_signed(&key).ok()?.der().clone();
     let key = PrivateKeyDer::try_from(key.serialize_der()).ok()?;
-    let provider = settings::provider();
+    let provider = provider();
     let key = provider.key_provider.load_private_key(key).ok()?;
     // rustls refuses to read a certificate with this extension, which is critical.
     let shown = SingleCertAndKey::from(CertifiedKey::new(vec![certificate], key));

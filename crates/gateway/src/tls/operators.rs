@@ -6,20 +6,14 @@
 
 use std::sync::Arc;
 
-use model::origin::OriginHttpVersion;
-use model::{Host, Invalid};
+use http_core::tls::{HTTP_1, provider};
 use rcgen::{CertificateParams, DnType, KeyPair};
 use rustls::ServerConfig;
 use rustls::pki_types::PrivateKeyDer;
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
-use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
-use tokio_rustls::client::TlsStream;
 
-use crate::outbound::tls::Tls;
-use crate::pool::Destination;
-use crate::tls::settings::{HTTP_1, provider};
 use crate::tls::watched::WatchedCertificate;
 
 /// Returns the certificate that the node has at the moment.
@@ -71,27 +65,4 @@ fn unsigned() -> CertifiedKey {
     let key = PrivateKeyDer::try_from(key.serialize_der()).expect("it was just written");
     let key = provider().key_provider.load_private_key(key).expect("the provider made it");
     CertifiedKey::new(vec![certificate], key)
-}
-
-/// Shakes hands with the node `host` over `tcp`, as an operator. Its certificate must be for
-/// `host`, or for `any_node`, the name in the certificates of all nodes. `authorities` are trusted
-/// beside those of the system, in PEM.
-///
-/// # Errors
-/// What is wrong with the node's certificate.
-pub async fn secure_operator(
-    tcp: TcpStream,
-    host: &str,
-    any_node: &str,
-    authorities: Option<String>,
-) -> Result<TlsStream<TcpStream>, String> {
-    let to = Destination {
-        name: any_node.to_owned(),
-        port: 0,
-        tls: true,
-        version: OriginHttpVersion::Http1,
-        roots: authorities,
-    };
-    let host = Host::parse(host).map_err(|invalid: Invalid| invalid.to_string())?;
-    Tls::default().secure(tcp, &to, &host).await
 }

@@ -23,7 +23,7 @@ const HTTP_3: &[u8] = b"h3";
 pub(crate) fn config(certificates: &Arc<Certificates>, visit: &Arc<dyn Visit>) -> ServerConfig {
     let names = Names { certificates: Arc::clone(certificates), visit: Arc::clone(visit) };
     let (versions, cipher_suites) = settings::allowed(SecurityPolicy::Tls13From2025);
-    let provider = CryptoProvider { cipher_suites, ..settings::provider() };
+    let provider = CryptoProvider { cipher_suites, ..http_core::tls::provider() };
     let mut config = ServerConfig::builder_with_provider(Arc::new(provider))
         .with_protocol_versions(versions)
         .expect("there are ciphers for TLS 1.3")

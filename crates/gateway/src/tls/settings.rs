@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use http_core::tls::{HTTP_1, HTTP_2, provider};
 use model::SecurityPolicy;
 use policy::TlsTerms;
 use rustls::crypto::CryptoProvider;
@@ -18,10 +19,6 @@ use rustls::{
 
 use crate::tls::certificates::Certificates;
 use crate::tls::tickets::{SessionKeys, Tickets};
-
-/// HTTP/1.1 and HTTP/2 as viewers name them (RFC 7301 §6, RFC 9113 §3.1).
-pub(crate) const HTTP_1: &[u8] = b"http/1.1";
-pub(crate) const HTTP_2: &[u8] = b"h2";
 
 const TLS_13_AES: [SupportedCipherSuite; 2] =
     [suites::TLS13_AES_128_GCM_SHA256, suites::TLS13_AES_256_GCM_SHA384];
@@ -64,12 +61,6 @@ impl Settings {
         let wanted = Kind { security: terms.security, has_http2: terms.http.has_http2() };
         self.0.iter().find(|(kind, _)| *kind == wanted).map(|(_, config)| Arc::clone(config))
     }
-}
-
-/// The one provider of cryptography. It prefers key exchanges that withstand quantum computers
-/// (X25519MLKEM768).
-pub(crate) fn provider() -> CryptoProvider {
-    rustls::crypto::aws_lc_rs::default_provider()
 }
 
 /// The version and the cipher of a connection, by the names that OpenSSL has for them.

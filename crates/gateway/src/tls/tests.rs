@@ -1,8 +1,12 @@
 //! Handshakes in memory between our side and rustls's client.
 
 use std::io;
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use http_core::tls::provider;
 use model::ticket_key::{TicketKey, TicketKeys};
 use model::{Host, HttpVersion, SecurityPolicy};
 use policy::TlsTerms;
@@ -25,15 +29,11 @@ use tokio_util::sync::CancellationToken;
 use super::certificate::Certificate;
 use super::certificates::Certificates;
 use super::handshake::Security;
-use super::settings::provider;
 use super::tickets::SessionKeys;
 use crate::Limits;
 use crate::connection::{self, Guest};
 use crate::places::Places;
 use crate::terms::{Tasks, Terms, Visit};
-use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
-use std::sync::Arc;
 
 mod chains;
 mod reading;

@@ -3,8 +3,10 @@
 use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
-use gateway::{AccessKey, AwsCredentials, CertificateFile};
+use gateway::CertificateFile;
+use policy::sigv4::AccessKey;
 use serde::Deserialize;
+use text::aws::AwsCredentials;
 
 use crate::config::pair;
 

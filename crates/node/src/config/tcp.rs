@@ -3,7 +3,7 @@
 use std::io::ErrorKind;
 
 use anyhow::bail;
-use gateway::TcpCongestion;
+use http_core::TcpCongestion;
 use serde::Deserialize;
 
 /// The kernel reads no more of a name.

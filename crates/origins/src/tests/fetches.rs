@@ -2,6 +2,7 @@
 //! and closed.
 
 use model::Authority;
+use policy::sigv4::AccessKey;
 use serve::{OriginError, OriginRequest, Origins};
 
 use super::*;
@@ -421,40 +422,15 @@ async fn a_closed_connection_is_not_used_again() {
     assert_eq!(stage.connections.load(SeqCst), 3);
 }
 
-/// From the origin through the pool and the listener to the viewer, the bytes stay the same.
-#[tokio::test]
-async fn a_large_body_passes_from_origin_to_viewer() {
-    let stage = stage(|_, mut stream| async move {
-        read_until(&mut stream, "\r\n\r\n").await;
-        stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 20000000\r\n\r\n").await.unwrap();
-        stream.write_all(&vec![b'x'; 20_000_000]).await.unwrap();
-    })
-    .await;
-    let (outbound, origin) = (Outbound::new(), stage.origin.clone());
-    let door = open(Limits::default(), move |request: Request| {
-        let asked =
-            outbound.fetch(&origin, to_origin(request.method, &request.target, request.body));
-        async move {
-            let came = asked.await.unwrap();
-            ok(Body::Stream { stream: came.body, bytes: came.body_bytes })
-        }
-    });
-    let request = "GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n";
-    let answer = say(door.address, request).await;
-    let (head, content) = answer.split_once("\r\n\r\n").unwrap();
-    assert!(head.contains("content-length: 20000000"), "{head}");
-    assert_eq!(content.len(), 20_000_000);
-}
-
 #[tokio::test]
 async fn signed_request_has_no_x_forwarded_host() {
     use model::origin::{AccessKind, Credentials, OriginAccess};
     let (mut stage, mut told) = listening("\r\n\r\n").await;
     let (kind, region, credentials) = (AccessKind::S3, "eu".into(), Credentials::Env);
     stage.origin.access = Some(OriginAccess { kind, region, credentials, plus: None });
-    let key = crate::AccessKey { id: "id".into(), secret: "secret".into(), session_token: None };
+    let key = AccessKey { id: "id".into(), secret: "secret".into(), session_token: None };
     for forwarded_host in [Authority::parse("files.example").ok(), None] {
-        let credentials = crate::AwsCredentials::fixed(key.clone());
+        let credentials = text::aws::AwsCredentials::fixed(key.clone());
         let reach = crate::Reach { credentials, ..crate::Reach::default() };
         let request = to_origin(Method::GET, "/?a=\"", Body::Empty);
         let mut request = OriginRequest { forwarded_host, ..request };

@@ -3,6 +3,8 @@
 
 use std::net::IpAddr;
 
+use gateway::{CertificateFile, WatchedCertificate};
+use http_core::tls::provider;
 use model::{Host, Origin};
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, date_time_ymd};
 use rustls::pki_types::pem::PemObject;
@@ -13,8 +15,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
 use super::*;
-use crate::tls::settings::provider;
-use crate::{CertificateFile, Outbound, Reach, WatchedCertificate};
+use crate::{Outbound, Reach};
 
 const EMPTY: &[u8] = b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n";
 
@@ -287,7 +288,7 @@ async fn an_origin_that_asks_for_a_certificate_gets_the_latest_one() {
     })
     .await;
     let first = renew();
-    let client_certificate = Some(WatchedCertificate::read(files.clone()).unwrap());
+    let client_certificate = Some(Arc::new(WatchedCertificate::read(files.clone()).unwrap()) as _);
     let outbound = Outbound::within(Reach { client_certificate, ..Reach::default() }, 9);
     let origin = Origin {
         https_port: stage.origin.http_port,
@@ -307,7 +308,7 @@ async fn a_websocket_goes_through_tls() {
     let authority = Authority::new();
     let papers = authority.issue(&["shop.example"], [2020, 2090]);
     let play = |_, mut stream: TlsStream<TcpStream>| async move {
-        super::websockets::accept(&mut stream, "hi ").await;
+        accept_websocket(&mut stream, "hi ").await;
         let (mut from, mut to) = tokio::io::split(stream);
         let _ = tokio::io::copy(&mut from, &mut to).await;
         let _ = to.shutdown().await;
@@ -324,7 +325,7 @@ async fn a_websocket_goes_through_tls() {
 /// Addresses of names are those of the machine's own files, without any DNS.
 #[tokio::test]
 async fn a_name_in_the_hosts_file_needs_no_dns() {
-    let names = crate::outbound::names::Names::new();
+    let names = crate::names::Names::new();
     let until = tokio::time::Instant::now() + LONG;
     let found = names.of("localhost").addresses(until).await.unwrap().unwrap();
     assert!(found.iter().all(IpAddr::is_loopback) && !found.is_empty(), "{found:?}");

@@ -1,0 +1,39 @@
+//! What the server for viewers and the client for origins share: the strict syntax of HTTP/1 heads,
+//! bodies that are checked against their length, the WebSocket handshake, and TLS and TCP settings.
+
+pub mod flaw;
+pub mod scan;
+pub mod start_line;
+pub mod fields;
+pub mod framing;
+pub mod response;
+pub mod body;
+pub mod websocket;
+pub mod tls;
+mod congestion;
+
+use std::io::{self, IoSlice};
+use std::pin::Pin;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll};
+
+use tokio::io::AsyncWrite;
+
+pub use congestion::TcpCongestion;
+
+/// Writes `slices`. rustls and hyper pass a list even for one, which takes the system longer.
+pub fn poll_write_slices(
+    stream: Pin<&mut impl AsyncWrite>,
+    cx: &mut Context<'_>,
+    slices: &[IoSlice<'_>],
+) -> Poll<io::Result<usize>> {
+    match slices {
+        [only] => stream.poll_write(cx, only),
+        _ => stream.poll_write_vectored(cx, slices),
+    }
+}
+
+/// Locks a mutex, whatever has panicked while it was locked.
+pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

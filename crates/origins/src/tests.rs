@@ -1,0 +1,33 @@
+//! Tests over loopback, with raw sockets where the exact bytes matter. None waits longer than
+//! [`LONG`].
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::{StreamExt, stream};
+use http::{HeaderMap, Method, StatusCode};
+use serve::{Body, BodyError, Chunk};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use self::support::*;
+
+mod fetches;
+mod origins;
+mod origins_http2;
+mod pinned;
+mod secured;
+mod streams;
+mod support;
+
+/// Sends the same response to every request on a connection.
+async fn repeat(mut stream: TcpStream, answer: &'static str) {
+    while read_until(&mut stream, "\r\n\r\n").await.ends_with("\r\n\r\n") {
+        if stream.write_all(answer.as_bytes()).await.is_err() {
+            return;
+        }
+    }
+}
