@@ -3,18 +3,15 @@
 //! The authority is a stranger: the time for an answer and its size are bounded, whatever it sends.
 //! There are a dozen requests for a certificate, so each has a connection of its own.
 
-use std::convert::Infallible;
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
+use futures_util::TryFutureExt;
 use http::header::HOST;
 use http::{HeaderValue, Request, Uri};
-use http_body_util::{BodyExt, Limited};
-use hyper::client::conn::http1;
-use hyper_util::rt::TokioIo;
 use instant_acme::{BodyWrapper, BytesResponse, Error, HttpClient};
 use model::limits::orders::AUTHORITY_ANSWER_BYTES_MAX;
 use rustls::pki_types::pem::PemObject;
@@ -30,12 +27,6 @@ use crate::busy;
 const CONNECT: Duration = Duration::from_secs(5);
 /// How long the authority may take for one answer, with everything before it.
 const ANSWER: Duration = Duration::from_secs(30);
-/// Where systems keep the certificates that they trust: Debian and Alpine, Fedora, SUSE.
-const SYSTEM_ROOTS: [&str; 3] = [
-    "/etc/ssl/certs/ca-certificates.crt",
-    "/etc/pki/tls/certs/ca-bundle.crt",
-    "/var/lib/ca-certificates/ca-bundle.pem",
-];
 
 type Failure = Box<dyn std::error::Error + Send + Sync>;
 
@@ -44,16 +35,10 @@ type Failure = Box<dyn std::error::Error + Send + Sync>;
 pub(crate) struct Http(Arc<ClientConfig>);
 
 impl Http {
-    /// Trusts the system's certificates, and those in `roots` in PEM. `SSL_CERT_FILE` replaces the
-    /// system's file.
+    /// Trusts the system's certificates, and those in `roots` in PEM.
     pub(crate) fn trusting(roots: Option<&str>) -> Result<Http, Error> {
         let mut trusted = RootCertStore::empty();
-        let system = match std::env::var_os("SSL_CERT_FILE") {
-            Some(file) => text::pem::read(file).ok(),
-            None => SYSTEM_ROOTS.iter().find_map(|file| text::pem::read(file).ok()),
-        };
-        let system = system.unwrap_or_default().into_bytes();
-        trusted.add_parsable_certificates(CertificateDer::pem_slice_iter(&system).flatten());
+        trusted.add_parsable_certificates(http_client::system_roots());
         let roots = text::pem::normalize(roots.unwrap_or_default());
         let roots = roots.map_err(|error| Error::Other(error.into()))?;
         for root in CertificateDer::pem_slice_iter(roots.as_bytes()) {
@@ -77,30 +62,19 @@ impl Http {
             return Err("the authority gave a URL without https".into());
         }
         let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned())?;
-        let stream = connect(host, uri.port_u16().unwrap_or(443)).await?;
-        let stream = TlsConnector::from(self.0).connect(name, stream).await?;
-        let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
         let authority = uri.authority().map(|authority| authority.as_str()).unwrap_or_default();
         request.headers_mut().insert(HOST, HeaderValue::from_str(authority)?);
         let target = uri.path_and_query().map_or("/", |target| target.as_str());
         *request.uri_mut() = Uri::try_from(target)?;
-        let exchange = async {
-            let (head, body) = sender.send_request(request).await?.into_parts();
-            let body = Limited::new(body, AUTHORITY_ANSWER_BYTES_MAX).collect().await?.to_bytes();
-            #[expect(clippy::disallowed_methods, reason = "Retry-After may be a date")]
-            busy::screen(&head, &body, SystemTime::now())?;
-            Ok(BytesResponse { parts: head, body: Box::new(body) })
+        let stream = async {
+            let stream = connect(host, uri.port_u16().unwrap_or(443)).await?;
+            Ok::<_, Failure>(TlsConnector::from(self.0).connect(name, stream).await?)
         };
-        // If it ends, the exchange still has what has arrived.
-        let connection = async {
-            drop(connection.await);
-            std::future::pending::<Infallible>().await
-        };
-        tokio::select! {
-            biased;
-            answered = exchange => answered,
-            never = connection => match never {},
-        }
+        let response = http_client::exchange(stream, request, AUTHORITY_ANSWER_BYTES_MAX, ANSWER);
+        let (head, body) = response.await?.into_parts();
+        #[expect(clippy::disallowed_methods, reason = "Retry-After may be a date")]
+        busy::screen(&head, &body, SystemTime::now())?;
+        Ok(BytesResponse { parts: head, body: Box::new(body) })
     }
 }
 
@@ -122,13 +96,7 @@ impl HttpClient for Http {
         &self,
         request: Request<BodyWrapper<Bytes>>,
     ) -> Pin<Box<dyn Future<Output = Result<BytesResponse, Error>> + Send>> {
-        let sent = self.clone().send(request);
-        Box::pin(async move {
-            match timeout(ANSWER, sent).await {
-                Ok(answer) => answer.map_err(Error::Other),
-                Err(_) => Err(Error::Other("the authority did not answer in time".into())),
-            }
-        })
+        Box::pin(self.clone().send(request).map_err(Error::Other))
     }
 }
 

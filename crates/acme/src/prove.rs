@@ -9,12 +9,12 @@ use std::time::Duration;
 use control::State;
 use control::acme::{Placed, Proof, next};
 use follow::reach;
+use futures_util::TryFutureExt;
+use http_client::Call;
 use instant_acme::{
     Account, AuthorizationStatus, ChallengeStatus, ChallengeType, Error, Order, OrderStatus,
 };
 use model::{Host, Level, LogPosition};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::time::timeout;
 
 use crate::account::account;
 use crate::busy::poll_while;
@@ -27,8 +27,8 @@ use crate::{Claimed, Client};
 const SPREAD: Duration = Duration::from_secs(30);
 /// How long our own look at the host may take.
 const LOOK: Duration = Duration::from_secs(5);
-/// Bytes that we read of the answer: the head, and a hundred bytes.
-const LOOK_BYTES_MAX: u64 = 16 * 1024;
+/// Bytes that we read of the body; ours has about a hundred.
+const LOOK_BYTES_MAX: usize = 16 * 1024;
 
 /// Proves what the authority wants to know before it issues the certificate. Returns the order,
 /// which is no longer pending.
@@ -141,19 +141,11 @@ fn is_reserved(host: &Host) -> bool {
 async fn leads_here(state: &State, host: &Host) -> bool {
     let Some(answer) = state.acme().answers(host, Proof::Http).next() else { return false };
     let token = answer.split('.').next().unwrap_or_default();
-    let ask = format!(
-        "GET /.well-known/acme-challenge/{token} HTTP/1.1\r\nHost: {host}\r\n\
-         Connection: close\r\n\r\n"
-    );
-    let asked = async {
-        let mut stream = connect(host.as_str(), 80).await?;
-        stream.write_all(ask.as_bytes()).await?;
-        let mut said = Vec::new();
-        stream.take(LOOK_BYTES_MAX).read_to_end(&mut said).await?;
-        Ok::<_, std::io::Error>(said)
-    };
-    let said = timeout(LOOK, asked).await.ok().and_then(Result::ok);
-    said.is_some_and(|said| said.ends_with(answer.as_bytes()))
+    let target = format!("/.well-known/acme-challenge/{token}");
+    let Ok(request) = Call::get(host.as_str(), &target).into_request() else { return false };
+    let stream = connect(host.as_str(), 80).map_err(http_client::Error::Connect);
+    let response = http_client::exchange(stream, request, LOOK_BYTES_MAX, LOOK).await;
+    response.is_ok_and(|response| response.body().ends_with(answer.as_bytes()))
 }
 
 fn is_of_kind(proof: Proof) -> ChallengeType {

@@ -3,7 +3,6 @@
 //!
 //! The tests of the program, its benches and the testbed use it.
 
-pub mod client;
 mod mesh;
 mod process;
 mod ports;
@@ -17,6 +16,7 @@ mod names;
 pub mod demo;
 
 pub use bottleneck::{Bottleneck, Counters, Protocol, Queue};
+pub use http_client as client;
 pub use matrix::{Arrival, Link, Matrix, Pace, Route, Shape, Way};
 pub use mesh::{LocalMesh, Spec};
 pub use names::resolve;

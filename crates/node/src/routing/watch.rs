@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::{join_all, select_ok};
+use http::Method;
+use http_client::{Call, Error};
 use membership::{Gossip, Neighbours};
 use model::{Member, NodeName, Tier};
 use placement::routing::{Sight, watchers};
 use serve::{HEALTH_HOST, Members};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 
 use crate::routing::measurements::Measurements;
@@ -21,8 +21,6 @@ use crate::routing::measurements::Measurements;
 const EVERY: Duration = Duration::from_secs(1);
 /// How long an edge may take to answer.
 const PATIENCE: Duration = Duration::from_millis(900);
-/// What any answer begins with.
-const HTTP: &[u8] = b"HTTP/1.";
 
 /// Asks edges for as long as the node runs: those that it watches each second, and of the others
 /// one after another.
@@ -90,16 +88,10 @@ async fn ask(addresses: &[IpAddr], port: u16) -> Option<Duration> {
     Some(rtt)
 }
 
-async fn knock(address: SocketAddr) -> std::io::Result<Duration> {
+async fn knock(address: SocketAddr) -> Result<Duration, Error> {
     let began = Instant::now();
-    let mut stream = TcpStream::connect(address).await?;
+    let mut stream = http_client::connect(address).await?;
     let rtt = began.elapsed();
-    let request = format!("HEAD / HTTP/1.1\r\nHost: {HEALTH_HOST}\r\nConnection: close\r\n\r\n");
-    stream.write_all(request.as_bytes()).await?;
-    let mut answer = [0; HTTP.len()];
-    stream.read_exact(&mut answer).await?;
-    match answer == HTTP {
-        true => Ok(rtt),
-        false => Err(std::io::ErrorKind::InvalidData.into()),
-    }
+    let call = Call { method: Method::HEAD, ..Call::get(HEALTH_HOST, "/") };
+    http_client::send_over(async { Ok(stream) }, call, PATIENCE).await.map(|_| rtt)
 }
