@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use caching::Why;
 use http::{Method, StatusCode, Version};
-use model::{Attributes, DistributionName, Host, Moment, NodeName, Origin, Path, Tier, Viewer};
+use model::{Attributes, DistributionName, Host, Moment, NodeName, Path, Tier, Viewer};
 use policy::Scheme;
 
 use crate::resolved::Resolved;

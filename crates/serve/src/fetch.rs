@@ -46,6 +46,7 @@ use crate::fill::{Brings, Opening, Sharing};
 use crate::lend::Loan;
 use crate::origin::Answered;
 use crate::route::Route;
+use crate::shares::Share;
 use crate::world::World;
 
 /// Fetches the response for `request` into `writer`'s fill. `stale` is a copy that may only need to
@@ -56,7 +57,7 @@ pub(crate) async fn fetch(
     writer: Writer,
     places: Places,
     stale: Option<Arc<Entry>>,
-    share: Option<share::Share>,
+    share: Option<Share>,
 ) {
     let fill = writer.fill().clone();
     // What is stored whole is small, and is fetched whole again.

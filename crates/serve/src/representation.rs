@@ -4,7 +4,7 @@
 use std::mem;
 use std::sync::{Arc, OnceLock};
 
-use caching::{ByteRange, Stored, Validators};
+use caching::{ByteRange, Validators};
 use control::Standing;
 use futures_util::StreamExt;
 use http::HeaderMap;

@@ -23,6 +23,7 @@ use http::header::{
     RETRY_AFTER, SET_COOKIE,
 };
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
+use model::fields::with_room;
 use model::{CacheKey, Distribution, Moment};
 use policy::{Denied, NoAccess};
 use wire::exchange::Failure;

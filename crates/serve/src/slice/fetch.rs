@@ -15,6 +15,7 @@ use wire::exchange::Failure;
 
 use crate::account::Source;
 use crate::cache::gate::Judge;
+use crate::cache::keep;
 use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::entry::{CachedResponse, Entry};
 use crate::fetch::memory_budget::{MemoryBudget, Reservation};
