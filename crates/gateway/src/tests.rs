@@ -12,9 +12,9 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt, stream};
 use http::{HeaderMap, Method, StatusCode};
-use serve::{Body, BodyError, BodyStream, Chunk, Request, Response};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
+use serve::{Body, BodyError, Chunk, Request, Response};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -96,17 +96,6 @@ fn ok(body: Body) -> Response {
 
 fn text(content: impl Into<String>) -> Response {
     ok(Body::from_bytes(Bytes::from(content.into())))
-}
-
-/// An endless stream of chunks, counted as they are read.
-fn endless(taken: &Arc<AtomicUsize>) -> BodyStream {
-    let taken = Arc::clone(taken);
-    let chunk = Bytes::from(vec![7; 64 * 1024]);
-    stream::repeat_with(move || {
-        taken.fetch_add(chunk.len(), SeqCst);
-        Ok(Chunk::Data(chunk.clone()))
-    })
-    .boxed()
 }
 
 /// Opens a connection and writes `bytes`.

@@ -1,7 +1,7 @@
 //! Parses the head of a request (RFC 9112 §3), and refuses ambiguous ones.
 
 use bytes::Bytes;
-use http::header::{CONNECTION, EXPECT, HeaderName, TE};
+use http::header::{CONNECTION, EXPECT, TE};
 use http::{HeaderMap, HeaderValue, Method, Version};
 use http_core::fields::{self, lists};
 use http_core::flaw::Flaw;

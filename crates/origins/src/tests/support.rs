@@ -33,6 +33,17 @@ pub(super) fn broken_stream(parts: &[&'static str]) -> BodyStream {
         .boxed()
 }
 
+/// An endless stream of chunks, counted as they are read.
+pub(super) fn endless(taken: &Arc<AtomicUsize>) -> BodyStream {
+    let taken = Arc::clone(taken);
+    let chunk = Bytes::from(vec![7; 64 * 1024]);
+    stream::repeat_with(move || {
+        taken.fetch_add(chunk.len(), SeqCst);
+        Ok(Chunk::Data(chunk.clone()))
+    })
+    .boxed()
+}
+
 pub(super) async fn read_all(body: Body) -> (String, Option<HeaderMap>, Option<BodyError>) {
     let (mut content, mut trailers) = (Vec::new(), None);
     let mut stream = body.into_stream();
