@@ -10,9 +10,9 @@ use wire::codec::{self, Malformed};
 use wire::enrol::{Certified, Certify, Enrolled, Enrolment, JoinToken};
 use wire::exchange::{Opening, Question, Sample};
 use wire::gossip::Facts;
-use wire::hello::{self, Hello, Prefix};
+use wire::hello::{self, Hello};
 use wire::introduction::Introduction;
-use wire::protocol::Form;
+use wire::protocol::{Form, PREFIX_BYTES, Prefix};
 use wire::query::{Query, QueryError, Request};
 use wire::{caches, log, origins, routing, tickets, traffic};
 
@@ -49,7 +49,7 @@ fn check_hello(input: &[u8]) {
         let Ok(hello) = Hello::decode(form, body) else { continue };
         let introduction = Introduction::decode_after::<Hello>(body);
         let encoded = hello.encode(form, protocols, introduction);
-        let (_, body) = form.read(prefix, &encoded[hello::PREFIX_BYTES..]).expect("it was read");
+        let (_, body) = form.read(prefix, &encoded[PREFIX_BYTES..]).expect("it was read");
         assert_equal(Hello::decode(form, body), &hello);
         assert_eq!(Introduction::decode_after::<Hello>(body), introduction);
     }

@@ -204,7 +204,7 @@ fn the_count_of_an_older_peer_is_whole_only_if_it_has_no_disks() {
     let distribution = "shop".parse().unwrap();
     let purge = Invalidation { distribution, scopes: vec![Scope::All], effect: Effect::Hard };
     // An id, and the index of `Command::Invalidate`.
-    let (command, position) = (codec::encode(&(0_u128, 5_u32, &purge)), LogPosition(7));
+    let (command, position) = (codec::encode(&(0_u128, 5_u32, &purge)), LogPosition::new(1, 7));
     let plan = (
         Request::of(&PlanPurge(purge.clone())),
         Ask::Plan(command.clone()),
