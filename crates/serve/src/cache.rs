@@ -1,7 +1,7 @@
 //! The cache: what is stored, whether it may be served, and how it is stored.
 //!
-//! The store is a port and only holds entries. [`lookup`] finds an entry in memory, [`gate`] decides
-//! whether purges allow serving it, and only [`keep`] stores content.
+//! The store is a port and only holds entries. [`lookup`] finds an entry in memory, [`gate`]
+//! decides whether purges allow serving it, and only [`keep`] stores content.
 
 pub(crate) mod gate;
 pub(crate) mod lookup;

@@ -214,8 +214,8 @@ impl<'a> Judge<'a> {
             && self.is_current(origin.as_of, &origin.tags)
     }
 
-    /// Whether a slice of the version of `manifest` that reflects `as_of` belongs to it. A date does not prove
-    /// that across a purge, not even a soft one (rule R3).
+    /// Whether a slice of the version of `manifest` that reflects `as_of` belongs to it. A date
+    /// does not prove that across a purge, not even a soft one (rule R3).
     pub(crate) fn joins(&self, manifest: &Manifest, as_of: LogPosition) -> bool {
         let own = manifest.head.as_of;
         as_of == own

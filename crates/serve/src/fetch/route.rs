@@ -1,4 +1,4 @@
-//! The route to the origin: one hop after another is asked, until one answers.
+//! Follows a [`Route`] to the origin: one hop after another is asked, until one answers.
 //!
 //! If a peer fails before the first byte, the next successor is asked, then the tier above, and
 //! finally the origin itself. So viewers do not notice a failed node, and hardly a slow one. If all
