@@ -11,7 +11,7 @@ use model::{Level, Secret, Tiers};
 use wire::enrol::{JoinToken, Short};
 
 use crate::host::Machine;
-use crate::mesh::certify::Certifier;
+use crate::certify::Certifier;
 
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
