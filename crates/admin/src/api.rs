@@ -1,25 +1,16 @@
 //! The routes of the API with their documentation, from which the OpenAPI document is generated.
 //!
-//! A handler parses the request, calls the backend, and formats the answer. Every error is a
+//! A handler parses the request, calls the management layer, and formats the answer. Every error is a
 //! [`Problem`], including wrong paths and methods.
 
-mod status;
+mod resources;
 mod distributions;
-mod expansion;
-mod definitions;
 mod invalidations;
-mod scopes;
-mod nodes;
-mod process;
-mod invites;
+mod mesh;
 mod certificates;
-mod authority;
-mod origins;
-mod routing;
 mod functions;
 mod caches;
 mod traffic;
-mod advice;
 mod probes;
 mod problems;
 
@@ -29,8 +20,8 @@ use axum::Router;
 use axum::extract::{DefaultBodyLimit, Request};
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::Response;
-use control::Command;
 use http::{Method, Uri};
+use manage::Manager;
 use model::limits::{ADMIN_ANSWERS_MAX, COMMAND_BYTES_MAX};
 use model::{CachePolicy, OriginRequestPolicy};
 use tokio::sync::{Semaphore, watch};
@@ -39,19 +30,12 @@ use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{Schema, Type};
 use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityScheme};
 use utoipa::{Modify, OpenApi};
-use utoipa_axum::router::OpenApiRouter;
-use utoipa_axum::routes;
 
 use crate::auth::{self, Access};
-use crate::backend::Backend;
-use crate::demand::Demand;
 use crate::entrance;
+use crate::extract::Routes;
 use crate::page;
 use crate::problem::{Fault, Problem};
-use manage::view::Receipt;
-
-/// The state of every handler.
-pub(crate) type Shared = Arc<dyn Backend>;
 
 static DOCUMENT: LazyLock<String> = LazyLock::new(|| {
     let mut document = documented().into_openapi();
@@ -80,30 +64,18 @@ fn say_what_flags_are(schema: &mut RefOr<Schema>) {
 }
 
 /// The router for all routes, with access control.
-pub(crate) fn router(backend: Shared, access: watch::Receiver<Access>) -> Router {
+pub(crate) fn router(manager: Manager, access: watch::Receiver<Access>) -> Router {
     let (routes, _) = documented().split_for_parts();
     let turns = Arc::new(Semaphore::new(ADMIN_ANSWERS_MAX));
     routes
         .merge(page::routes(access.clone()))
         .fallback(nothing_here)
         .method_not_allowed_fallback(not_so)
-        .with_state(backend)
+        .with_state(manager.clone())
         .layer(DefaultBodyLimit::max(COMMAND_BYTES_MAX))
-        .layer(from_fn_with_state(access, auth::guard))
+        .layer(from_fn_with_state((manager, access), auth::guard))
         .layer(from_fn_with_state(turns, entrance::attend))
         .layer(from_fn(log))
-}
-
-/// Submits a command with the key, level and timeout in `demand`.
-pub(crate) async fn submit(
-    backend: &dyn Backend,
-    command: Command,
-    demand: Demand,
-) -> Result<Receipt, Problem> {
-    let Demand { key, id, level, patience } = demand;
-    let submitted = backend.submit(id, command, level, patience).await;
-    let receipt = submitted.map_err(|error| Problem::of(error, key.as_deref()))?;
-    Ok(Receipt::of(receipt, key, level))
 }
 
 #[derive(OpenApi)]
@@ -132,47 +104,17 @@ impl Modify for Bearer {
     }
 }
 
-fn documented() -> OpenApiRouter<Shared> {
-    OpenApiRouter::with_openapi(Document::openapi())
-        .routes(routes!(status::read))
-        .routes(routes!(distributions::list, distributions::put_all))
-        .routes(routes!(distributions::names))
-        .routes(routes!(distributions::read, distributions::put, distributions::delete))
-        .routes(routes!(definitions::list))
-        .routes(routes!(definitions::delete))
-        .routes(routes!(invalidations::list, invalidations::create))
-        .routes(routes!(invalidations::read))
-        .routes(routes!(origins::list))
-        .routes(routes!(origins::warm))
-        .routes(routes!(caches::list))
-        .routes(routes!(caches::entries, caches::erase))
-        .routes(routes!(caches::verify))
-        .routes(routes!(traffic::read))
-        .routes(routes!(traffic::ended))
-        .routes(routes!(traffic::trace))
-        .routes(routes!(advice::read))
-        .routes(routes!(advice::handling))
-        .routes(routes!(nodes::remove))
-        .routes(routes!(process::read))
-        .routes(routes!(process::reload))
-        .routes(routes!(process::restart))
-        .routes(routes!(routing::route))
-        .routes(routes!(routing::drain, routing::undrain))
-        .routes(routes!(functions::list))
-        .routes(routes!(functions::put))
-        .routes(routes!(functions::publish))
-        .routes(routes!(functions::attempt))
-        .routes(routes!(functions::stores))
-        .routes(routes!(functions::store, functions::change_store))
-        .routes(routes!(invites::create))
-        .routes(routes!(certificates::list))
-        .routes(routes!(certificates::put, certificates::delete))
-        .routes(routes!(authority::renew))
-        .routes(routes!(authority::read, authority::put, authority::delete))
-        .routes(routes!(probes::openapi))
-        .routes(routes!(probes::metrics))
-        .routes(routes!(probes::health))
-        .routes(routes!(probes::readiness))
+fn documented() -> Routes {
+    Routes::with_openapi(Document::openapi())
+        .merge(resources::routes())
+        .merge(distributions::routes())
+        .merge(invalidations::routes())
+        .merge(mesh::routes())
+        .merge(certificates::routes())
+        .merge(functions::routes())
+        .merge(caches::routes())
+        .merge(traffic::routes())
+        .merge(probes::routes())
 }
 
 async fn nothing_here(uri: Uri) -> Problem {

@@ -14,6 +14,7 @@ use axum::response::{IntoResponse, Response};
 use http::header::{AUTHORIZATION, FORWARDED, HOST, HeaderName, ORIGIN, VIA};
 use http::uri::Authority;
 use http::{HeaderMap, Method};
+use manage::{Caller, Manager};
 use tokio::sync::watch;
 
 use crate::error::AdminError;
@@ -57,31 +58,35 @@ impl Access {
         }
     }
 
-    fn admit(&self, method: &Method, headers: &HeaderMap) -> Result<(), Problem> {
+    fn admit(&self, method: &Method, headers: &HeaderMap) -> Result<Caller, Problem> {
         match self {
             Access::Bearer(token) => match page::session(headers) {
                 // A browser that has signed in may look, and change nothing.
-                Some(shown) if method.is_safe() && token.has_session(shown) => Ok(()),
-                _ => check_token(token, headers),
+                Some(shown) if method.is_safe() && token.has_session(shown) => {
+                    Ok(Caller::AdminToken)
+                }
+                _ => check_token(token, headers).map(|()| Caller::AdminToken),
             },
-            Access::Loopback => check_page(method, headers),
+            Access::Loopback => check_page(method, headers).map(|()| Caller::Loopback),
         }
     }
 }
 
-/// Passes a request on, or refuses it.
+/// Passes a request on with its caller's session, or refuses it.
 pub(crate) async fn guard(
-    State(access): State<watch::Receiver<Access>>,
-    request: Request,
+    State((manager, access)): State<(Manager, watch::Receiver<Access>)>,
+    mut request: Request,
     next: Next,
 ) -> Response {
     let path = request.uri().path();
     let open = is_open(path) || page::has(path);
     let admitted = access.borrow().admit(request.method(), request.headers());
     match admitted {
-        Err(problem) if !open => problem.into_response(),
-        Ok(()) | Err(_) => next.run(request).await,
+        Ok(caller) => drop(request.extensions_mut().insert(manager.authorize(caller))),
+        Err(problem) if !open => return problem.into_response(),
+        Err(_) => {}
     }
+    next.run(request).await
 }
 
 fn check_token(token: &Token, headers: &HeaderMap) -> Result<(), Problem> {

@@ -5,8 +5,8 @@
 
 use std::net::SocketAddr;
 use std::os::fd::{AsFd, BorrowedFd};
-use std::sync::Arc;
 
+use manage::Manager;
 use model::limits::ADMIN_DRAIN;
 use tokio::net::TcpListener;
 use tokio::sync::{oneshot, watch};
@@ -15,7 +15,6 @@ use tokio_rustls::TlsAcceptor;
 
 use crate::api;
 use crate::auth::Access;
-use crate::backend::Backend;
 use crate::entrance::{Caller, Entrance};
 use crate::error::AdminError;
 
@@ -70,11 +69,11 @@ impl Door {
         self.address
     }
 
-    /// Serves requests through `backend` until `stop`. Then running ones get [`ADMIN_DRAIN`] to
+    /// Serves requests through `manager` until `stop`. Then running ones get [`ADMIN_DRAIN`] to
     /// finish. Those that take longer are cut off when the runtime ends.
     pub async fn serve(
         self,
-        backend: Arc<dyn Backend>,
+        manager: Manager,
         protection: Protection,
         stop: impl Future<Output = ()> + Send + 'static,
     ) {
@@ -88,7 +87,7 @@ impl Door {
             let _ = stopped.await;
             sleep(ADMIN_DRAIN).await;
         };
-        let router = api::router(backend, self.access.subscribe());
+        let router = api::router(manager, self.access.subscribe());
         let router = router.into_make_service_with_connect_info::<Caller>();
         let serving = axum::serve(Entrance::new(self.listener, protection), router);
         tokio::select! {

@@ -6,18 +6,28 @@
 use std::error::Error;
 use std::str::FromStr;
 
-use axum::Json;
 use axum::body::Bytes;
 use axum::extract::rejection::BytesRejection;
 use axum::extract::{FromRequest, FromRequestParts, Path, Query, Request};
+use axum::{Extension, Json};
 use http::header::CONTENT_TYPE;
 use http::request::Parts;
 use http::{HeaderMap, StatusCode};
+use manage::{Manager, Session};
 use model::Invalid;
 use model::limits::COMMAND_BYTES_MAX;
+use model::resource::Key;
 use serde::de::DeserializeOwned;
+use utoipa_axum::router::OpenApiRouter;
 
 use crate::problem::{Fault, Problem};
+
+pub(crate) type Routes = OpenApiRouter<Manager>;
+
+pub(crate) type Reply<T> = Result<Json<T>, Problem>;
+
+/// The caller's session, which `auth::guard` adds to every request that it admits.
+pub(crate) type Authorized = Extension<Session>;
 
 /// The JSON body.
 pub(crate) struct Given<T>(pub(crate) T);
@@ -27,6 +37,9 @@ pub(crate) struct Asked<T>(pub(crate) T);
 
 /// The name at the end of the path.
 pub(crate) struct Named<T>(pub(crate) T);
+
+/// The kind and the name at the end of the path.
+pub(crate) struct Keyed(pub(crate) Key);
 
 impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Given<T> {
     type Rejection = Problem;
@@ -63,6 +76,17 @@ impl<T: FromStr<Err = Invalid>, S: Send + Sync> FromRequestParts<S> for Named<T>
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
         match Path::<String>::from_request_parts(parts, state).await {
             Ok(Path(name)) => Ok(Named(name.parse()?)),
+            Err(rejection) => Err(malformed("path", &rejection)),
+        }
+    }
+}
+
+impl<S: Send + Sync> FromRequestParts<S> for Keyed {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        match Path::<(String, String)>::from_request_parts(parts, state).await {
+            Ok(Path((kind, name))) => Ok(Keyed(Key::new(kind.parse()?, &name)?)),
             Err(rejection) => Err(malformed("path", &rejection)),
         }
     }

@@ -13,7 +13,6 @@ use http::header::{CACHE_CONTROL, CONTENT_SECURITY_POLICY, CONTENT_TYPE, COOKIE,
 use http::{HeaderMap, StatusCode};
 use tokio::sync::watch;
 
-use crate::api::Shared;
 use crate::auth::Access;
 use crate::entrance::Caller;
 use crate::problem::{Fault, Problem};
@@ -29,7 +28,7 @@ pub(crate) fn has(path: &str) -> bool {
 }
 
 /// Its routes.
-pub(crate) fn routes(access: watch::Receiver<Access>) -> Router<Shared> {
+pub(crate) fn routes(access: watch::Receiver<Access>) -> Router<manage::Manager> {
     Router::new()
         .route("/", get(async || file("text/html", include_str!("page/index.html"))))
         .route("/page.css", get(async || file("text/css", include_str!("page/page.css"))))

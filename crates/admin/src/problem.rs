@@ -7,9 +7,9 @@
 use axum::Json;
 use axum::response::{IntoResponse, Response};
 use control::Refusal;
-use follow::SubmitError;
 use http::header::{CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use http::{HeaderValue, StatusCode};
+use manage::Error;
 use model::Invalid;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -46,35 +46,19 @@ impl Problem {
     }
 
     pub(crate) fn new(fault: Fault, detail: impl Into<String>) -> Problem {
-        let (status, code, title) = fault.terms();
-        Problem {
-            kind: format!("{URN}{code}"),
-            title: title.to_owned(),
-            status: status.as_u16(),
-            detail: detail.into(),
-            idempotency_key: None,
-        }
+        Problem::of(fault.terms(), detail.into())
     }
 
-    /// The problem for a command without a receipt. `key` is its idempotency key, if it had one.
-    pub(crate) fn of(error: SubmitError, key: Option<&str>) -> Problem {
-        match error {
-            SubmitError::Refused(refusal) => refusal.into(),
-            SubmitError::Unacceptable(reason) => Problem::new(Fault::Unacceptable, reason),
-            SubmitError::Unknown { id, reason } => {
-                let key = key.map_or_else(|| id.to_string(), str::to_owned);
-                let detail = format!(
-                    "unknown: {reason}. The command may or may not take effect; \
-                     repeat it with idempotency key {key} to be sure"
-                );
-                let problem = Problem::new(Fault::OutcomeUnknown, detail);
-                Problem { idempotency_key: Some(key), ..problem }
-            }
-        }
+    fn of((status, code, title): Terms, detail: String) -> Problem {
+        let (kind, title) = (format!("{URN}{code}"), title.to_owned());
+        Problem { kind, title, status, detail, idempotency_key: None }
     }
 }
 
-/// The kinds of problems.
+/// The status, the last word of the type, and the title.
+type Terms = (u16, &'static str, &'static str);
+
+/// The kinds of problems that this crate raises itself, or that several errors share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fault {
     /// The request cannot be right, whatever the state of the mesh.
@@ -95,127 +79,46 @@ pub(crate) enum Fault {
     NotFound,
     /// No such distribution.
     NoSuchDistribution,
-    /// There are several distributions, and the request names none.
-    WhichDistribution,
     /// No such node.
     NoSuchNode,
     /// The resource does not support the method.
     MethodNotAllowed,
-    /// Another distribution has the alias.
-    AliasTaken,
-    /// Somebody else has changed the distribution in the meantime.
-    DistributionChanged,
-    /// Somebody else has changed the definition in the meantime.
-    DefinitionChanged,
-    /// There is no such key, key group or encryption.
-    NoSuchDefinition,
-    /// Something refers to the definition.
-    DefinitionUsed,
-    /// No certificate has this name.
-    NoSuchCertificate,
-    /// No imported certificate would cover an alias that relies on one.
-    Uncovered,
-    /// Secrets cannot be sealed at the moment, or something has changed in the meantime.
-    VaultChanged,
-    /// Another node has the name.
-    NameTaken,
-    /// The idempotency key was used for another command.
-    KeyReused,
-    /// The node seems alive.
-    NodeAlive,
-    /// The mesh exists already.
-    AlreadyFormed,
-    /// There is no mesh yet.
-    NotFormed,
-    /// The mesh has reached a limit.
-    Full,
+    /// The condition of a write does not hold.
+    VersionChanged,
     /// The body is too long.
     TooLarge,
     /// The body is not declared as JSON.
     WrongContentType,
-    /// It is unknown whether the command took effect.
-    OutcomeUnknown,
-    /// This node's log has no such purge at the moment.
-    NoSuchInvalidation,
-    /// No leader could be asked how far a command has come.
-    NoLeader,
     /// Too many requests are being answered.
     Busy,
-    /// The node's settings have a mistake, or the installed program does not run.
-    CheckFailed,
 }
 
 impl Fault {
-    fn terms(self) -> (StatusCode, &'static str, &'static str) {
-        use StatusCode as S;
+    fn terms(self) -> Terms {
         match self {
-            Fault::Malformed => (S::BAD_REQUEST, "malformed", "The request is malformed"),
+            Fault::Malformed => (400, "malformed", "The request is malformed"),
             Fault::Unacceptable => {
-                (S::BAD_REQUEST, "unacceptable", "The command cannot be written to the log")
+                (400, "unacceptable", "The command cannot be written to the log")
             }
-            Fault::Unauthorized => {
-                (S::UNAUTHORIZED, "unauthorized", "The request needs the admin token")
-            }
-            Fault::ForeignHost => (S::FORBIDDEN, "foreign-host", "The Host field is not accepted"),
+            Fault::Unauthorized => (401, "unauthorized", "The request needs the admin token"),
+            Fault::ForeignHost => (403, "foreign-host", "The Host field is not accepted"),
             Fault::ForeignOrigin => {
-                (S::FORBIDDEN, "foreign-origin", "The request comes from another web page")
+                (403, "foreign-origin", "The request comes from another web page")
             }
-            Fault::Proxied => (S::FORBIDDEN, "proxied", "The request came through a proxy"),
-            Fault::Exposed => (S::FORBIDDEN, "exposed", "Others could read the request"),
-            Fault::NotFound => (S::NOT_FOUND, "not-found", "The path does not exist"),
+            Fault::Proxied => (403, "proxied", "The request came through a proxy"),
+            Fault::Exposed => (403, "exposed", "Others could read the request"),
+            Fault::NotFound => (404, "not-found", "The path does not exist"),
             Fault::NoSuchDistribution => {
-                (S::NOT_FOUND, "no-such-distribution", "There is no such distribution")
+                (404, "no-such-distribution", "There is no such distribution")
             }
-            Fault::WhichDistribution => {
-                (S::BAD_REQUEST, "which-distribution", "The distribution is not named")
-            }
-            Fault::NoSuchNode => (S::NOT_FOUND, "no-such-node", "There is no such node"),
+            Fault::NoSuchNode => (404, "no-such-node", "There is no such node"),
             Fault::MethodNotAllowed => {
-                (S::METHOD_NOT_ALLOWED, "method-not-allowed", "The method is not allowed here")
+                (405, "method-not-allowed", "The method is not allowed here")
             }
-            Fault::AliasTaken => (S::CONFLICT, "alias-taken", "The alias is taken"),
-            Fault::DistributionChanged => {
-                (S::CONFLICT, "distribution-changed", "Somebody else has changed the distribution")
-            }
-            Fault::DefinitionChanged => {
-                (S::CONFLICT, "definition-changed", "Somebody else has changed the definition")
-            }
-            Fault::NoSuchDefinition => {
-                (S::NOT_FOUND, "no-such-definition", "There is no such definition")
-            }
-            Fault::DefinitionUsed => {
-                (S::CONFLICT, "definition-used", "Something refers to the definition")
-            }
-            Fault::NoSuchCertificate => {
-                (S::NOT_FOUND, "no-such-certificate", "There is no such certificate")
-            }
-            Fault::Uncovered => {
-                (S::CONFLICT, "uncovered", "An alias would have no imported certificate")
-            }
-            Fault::VaultChanged => {
-                (S::CONFLICT, "vault-changed", "Private keys cannot be stored at the moment")
-            }
-            Fault::NameTaken => (S::CONFLICT, "name-taken", "The name is taken"),
-            Fault::KeyReused => {
-                (S::CONFLICT, "key-reused", "The idempotency key belongs to another command")
-            }
-            Fault::NodeAlive => (S::CONFLICT, "node-alive", "The node is alive"),
-            Fault::AlreadyFormed => (S::CONFLICT, "already-formed", "The mesh is already formed"),
-            Fault::NotFormed => (S::CONFLICT, "not-formed", "The mesh is not formed yet"),
-            Fault::Full => (S::CONFLICT, "full", "A limit of the mesh is reached"),
-            Fault::TooLarge => (S::PAYLOAD_TOO_LARGE, "too-large", "The body is too large"),
-            Fault::WrongContentType => {
-                (S::UNSUPPORTED_MEDIA_TYPE, "wrong-content-type", "The body is not JSON")
-            }
-            Fault::OutcomeUnknown => {
-                (S::SERVICE_UNAVAILABLE, "outcome-unknown", "The outcome is unknown")
-            }
-            Fault::NoSuchInvalidation => {
-                (S::NOT_FOUND, "no-such-invalidation", "There is no such invalidation")
-            }
-            Fault::NoLeader => (S::SERVICE_UNAVAILABLE, "no-leader", "The leader does not answer"),
-            Fault::Busy => (S::SERVICE_UNAVAILABLE, "busy", "Too many requests at once"),
-            Fault::CheckFailed => (S::CONFLICT, "check-failed", "The settings cannot be used"),
+            Fault::VersionChanged => (412, "version-changed", "The resource has changed"),
+            Fault::TooLarge => (413, "too-large", "The body is too large"),
+            Fault::WrongContentType => (415, "wrong-content-type", "The body is not JSON"),
+            Fault::Busy => (503, "busy", "Too many requests at once"),
         }
     }
 }
@@ -226,43 +129,79 @@ impl From<Invalid> for Problem {
     }
 }
 
-impl From<Refusal> for Problem {
-    fn from(refusal: Refusal) -> Problem {
-        let fault = match refusal {
-            Refusal::AlreadyFormed => Fault::AlreadyFormed,
-            Refusal::NotFormed => Fault::NotFormed,
-            Refusal::KeyReused => Fault::KeyReused,
-            Refusal::NameTaken { .. } => Fault::NameTaken,
-            Refusal::NoSuchNode(_) => Fault::NoSuchNode,
-            Refusal::RosterFull(_)
-            | Refusal::DistributionsFull(_)
-            | Refusal::RevocationsFull(_)
-            | Refusal::InvitesFull(_)
-            | Refusal::SecretsFull(_)
-            | Refusal::CertificatesFull(_) => Fault::Full,
-            Refusal::NoSuchCertificate(_) => Fault::NoSuchCertificate,
-            Refusal::Uncovered { .. } => Fault::Uncovered,
-            Refusal::VaultChanged => Fault::VaultChanged,
-            Refusal::NoSuchDistribution(_) => Fault::NoSuchDistribution,
-            Refusal::AliasTaken { .. } => Fault::AliasTaken,
-            Refusal::DistributionChanged(_) => Fault::DistributionChanged,
-            Refusal::DefinitionChanged(_) => Fault::DefinitionChanged,
-            Refusal::NoSuchDefinition(_) => Fault::NoSuchDefinition,
-            Refusal::DefinitionUsed { .. } => Fault::DefinitionUsed,
-            Refusal::Misfit { .. }
-            | Refusal::Scopes { .. }
-            | Refusal::Lease { .. }
-            | Refusal::Recheck { .. } => Fault::Malformed,
-            Refusal::NoSuchInvite
-            | Refusal::InviteUsed
-            | Refusal::NoEdge(_)
-            | Refusal::VaultClosed(_)
-            | Refusal::CertificateImported(_)
-            | Refusal::OrderClaimed(_)
-            | Refusal::NotOrdered(_)
-            | Refusal::AccountKnown => Fault::Unacceptable,
+impl From<Error> for Problem {
+    fn from(error: Error) -> Problem {
+        let terms = match &error {
+            Error::Invalid(_) => Fault::Malformed.terms(),
+            Error::Unacceptable(_) => Fault::Unacceptable.terms(),
+            Error::Refused(refusal) => refusal_terms(refusal),
+            Error::OutcomeUnknown { .. } => (503, "outcome-unknown", "The outcome is unknown"),
+            Error::NoDistribution(_) => Fault::NoSuchDistribution.terms(),
+            Error::AmbiguousDistribution(_) => {
+                (400, "which-distribution", "The distribution is not named")
+            }
+            Error::NoSuchNode(_) => Fault::NoSuchNode.terms(),
+            Error::NodeAlive(_) => (409, "node-alive", "The node is alive"),
+            Error::NoSuchPurge(_) => (404, "no-such-invalidation", "There is no such invalidation"),
+            Error::NoLeader(..) => (503, "no-leader", "The leader does not answer"),
+            Error::CheckFailed(_) => (409, "check-failed", "The settings cannot be used"),
         };
-        Problem::new(fault, refusal.to_string())
+        let mut problem = Problem::of(terms, error.to_string());
+        if let Error::OutcomeUnknown { key, .. } = error {
+            problem.idempotency_key = Some(key);
+        }
+        problem
+    }
+}
+
+fn refusal_terms(refusal: &Refusal) -> Terms {
+    match refusal {
+        Refusal::AlreadyFormed => (409, "already-formed", "The mesh is already formed"),
+        Refusal::NotFormed => (409, "not-formed", "The mesh is not formed yet"),
+        Refusal::KeyReused => (409, "key-reused", "The idempotency key belongs to another command"),
+        Refusal::NameTaken { .. } => (409, "name-taken", "The name is taken"),
+        Refusal::NoSuchNode(_) => Fault::NoSuchNode.terms(),
+        Refusal::RosterFull(_)
+        | Refusal::DistributionsFull(_)
+        | Refusal::RevocationsFull(_)
+        | Refusal::InvitesFull(_)
+        | Refusal::SecretsFull(_)
+        | Refusal::CertificatesFull(_) => (409, "full", "A limit of the mesh is reached"),
+        Refusal::NoSuchCertificate(_) => {
+            (404, "no-such-certificate", "There is no such certificate")
+        }
+        Refusal::Uncovered { .. } => {
+            (409, "uncovered", "An alias would have no imported certificate")
+        }
+        Refusal::VaultChanged => {
+            (409, "vault-changed", "Private keys cannot be stored at the moment")
+        }
+        Refusal::NoSuchDistribution(_) => Fault::NoSuchDistribution.terms(),
+        Refusal::AliasTaken { .. } => (409, "alias-taken", "The alias is taken"),
+        Refusal::DistributionChanged(_) => {
+            (409, "distribution-changed", "Somebody else has changed the distribution")
+        }
+        Refusal::DefinitionChanged(_) | Refusal::ResourceChanged(_) => {
+            (409, "definition-changed", "Somebody else has changed the definition")
+        }
+        Refusal::NoSuchDefinition(_) | Refusal::NoSuchResource(_) => {
+            (404, "no-such-definition", "There is no such definition")
+        }
+        Refusal::DefinitionUsed { .. } | Refusal::ResourceUsed { .. } => {
+            (409, "definition-used", "Something refers to the definition")
+        }
+        Refusal::Misfit { .. }
+        | Refusal::Scopes { .. }
+        | Refusal::Lease { .. }
+        | Refusal::Recheck { .. } => Fault::Malformed.terms(),
+        Refusal::NoSuchInvite
+        | Refusal::InviteUsed
+        | Refusal::NoEdge(_)
+        | Refusal::VaultClosed(_)
+        | Refusal::CertificateImported(_)
+        | Refusal::OrderClaimed(_)
+        | Refusal::NotOrdered(_)
+        | Refusal::AccountKnown => Fault::Unacceptable.terms(),
     }
 }
 

@@ -1,64 +1,83 @@
 //! Makes join tokens for new nodes.
 
-use std::sync::Arc;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
 use control::{Command, CommandId, Digest, Invitation, Refusal};
-use follow::{Follow, SubmitError};
-use manage::view::{Invite, InviteRequest};
-use model::limits::{INVITE, SUBMIT};
+use follow::SubmitError;
+use model::limits::{IDEMPOTENCY_KEY_CHARS_MAX, INVITE, INVITE_MAX, SUBMIT};
 use model::{Level, Secret, Tiers};
 use wire::enrol::{JoinToken, Short};
 
-use crate::host::Machine;
-use crate::certify::Certifier;
+use crate::error::{Error, check_range};
+use crate::session::Session;
+use crate::view::{Invite, InviteRequest};
 
-const LOOK_EVERY: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Writes an invitation into the log, and returns its token.
-pub(crate) async fn make(
-    certifier: Arc<Certifier>,
-    authority: Short,
-    wanted: InviteRequest,
-    key: Option<String>,
-) -> Result<Invite, SubmitError> {
-    if !certifier.can_issue().await {
-        return Err(SubmitError::Unacceptable(
-            "no voter that can be reached has the key of the mesh's certificate authority: issue \
-             the new node's certificate with `shoal ca issue` where the key is"
-                .into(),
-        ));
+impl Session {
+    /// Writes an invitation into the log, and returns its token. The same request with the same
+    /// idempotency key gets the same one.
+    pub async fn invite(
+        &self,
+        wanted: InviteRequest,
+        key: Option<String>,
+    ) -> Result<Invite, Error> {
+        let lasts_seconds = wanted.lasts_seconds.unwrap_or(INVITE.as_secs());
+        check_range("lasts_seconds", lasts_seconds, INVITE_MAX.as_secs())?;
+        let key = key.unwrap_or_else(|| CommandId(self.host.dice()).to_string());
+        let (least, most) = (Invite::KEY_CHARS_MIN, IDEMPOTENCY_KEY_CHARS_MAX);
+        if !(least..=most).contains(&key.chars().count()) {
+            let detail = format!("idempotency_key: expected {least} to {most} random characters");
+            return Err(Error::Invalid(detail));
+        }
+        let (authority, addresses) = self.keys.enrolment().await.ok_or_else(|| {
+            let reason = "no voter that can be reached has the key of the mesh's certificate \
+                authority: issue the new node's certificate with `shoal ca issue` where the key is";
+            Error::Unacceptable(reason.into())
+        })?;
+        let (secret, id) = derive(self.log.state().secret(), &key, &wanted);
+        let (digest, made) = (Digest::of(&secret.0), self.process.date().as_secs());
+        let invitation = Invitation {
+            secret: digest,
+            name: wanted.name,
+            region: wanted.region.unwrap_or_else(|| self.me.region.clone()),
+            tiers: wanted.tiers.unwrap_or(Tiers::ALL),
+            made,
+            expires: made + lasts_seconds,
+        };
+        self.submit_invitation(id, invitation).await.map_err(|it| Error::of(it, Some(key)))?;
+        let invited = self.log.state().invited(&digest).cloned();
+        let invited = invited.filter(|invited| invited.expires > made).ok_or_else(|| {
+            let reason =
+                "the invitation has expired or was revoked: make another one with a new key";
+            Error::Unacceptable(reason.into())
+        })?;
+        let control::Invited { name, region, tiers, expires, used_by: _ } = invited;
+        let token = JoinToken { authority, secret, addresses: addresses.clone() }.to_string();
+        Ok(Invite { token, name, region, tiers, expires, addresses })
     }
-    let follow = &certifier.follow;
-    let drawn = CommandId(follow.host.dice());
-    let key = key.unwrap_or_else(|| drawn.to_string());
-    let (secret, id) = derive(follow.replica.state().secret(), &key, &wanted);
-    let InviteRequest { name, region, tiers, lasts_seconds } = wanted;
-    let made = Machine.wall().duration_since(UNIX_EPOCH).unwrap_or_default();
-    let expires = made + lasts_seconds.map_or(INVITE, Duration::from_secs);
-    let digest = Digest::of(&secret.0);
-    let invitation = Invitation {
-        secret: digest,
-        name,
-        region: region.unwrap_or_else(|| certifier.me.region.clone()),
-        tiers: tiers.unwrap_or(Tiers::ALL),
-        made: made.as_secs(),
-        expires: expires.as_secs(),
-    };
-    // The error names the key that was drawn. A caller who gave one is told its own.
-    commit(follow, id, invitation).await.map_err(|error| match error {
-        SubmitError::Unknown { reason, .. } => SubmitError::Unknown { id: drawn, reason },
-        refused => refused,
-    })?;
-    let invited = follow.replica.state().invited(&digest).cloned();
-    let invited = invited.filter(|invited| invited.expires > made.as_secs()).ok_or_else(|| {
-        let reason = "the invitation has expired or was revoked: make another one with a new key";
-        SubmitError::Unacceptable(reason.into())
-    })?;
-    let control::Invited { name, region, tiers, expires, used_by: _ } = invited;
-    let addresses = certifier.seeds();
-    let token = JoinToken { authority, secret, addresses: addresses.clone() }.to_string();
-    Ok(Invite { token, name, region, tiers, expires, addresses })
+
+    /// Returns once this node has applied the invitation, or an earlier attempt at it.
+    async fn submit_invitation(
+        &self,
+        id: CommandId,
+        invitation: Invitation,
+    ) -> Result<(), SubmitError> {
+        // Any node may be asked about the token next.
+        match self.log.submit(Some(id), Command::Invite(invitation), Level::Applied, SUBMIT).await {
+            // A retry has another date.
+            Ok(_) | Err(SubmitError::Refused(Refusal::KeyReused)) => {}
+            Err(error) => return Err(error),
+        }
+        let deadline = self.host.now().plus(SUBMIT);
+        while self.host.now() < deadline {
+            if let Some(outcome) = self.log.state().outcome(&id) {
+                return outcome.verdict.clone().map_err(SubmitError::Refused);
+            }
+            self.host.sleep(POLL_INTERVAL).await;
+        }
+        Err(SubmitError::Unknown { id, reason: "this node is behind the log".into() })
+    }
 }
 
 /// The secret of the token and the id of the command. The log has the id, which tells nothing about
@@ -70,25 +89,4 @@ fn derive(mesh: &Secret, key: &str, wanted: &InviteRequest) -> (Short, CommandId
     output.fill(&mut secret);
     output.fill(&mut id);
     (Short(secret), CommandId(u128::from_be_bytes(id)))
-}
-
-/// Returns once this node has applied the invitation, or an earlier attempt at it.
-async fn commit(follow: &Follow, id: CommandId, invitation: Invitation) -> Result<(), SubmitError> {
-    // Any node may be asked about the token next.
-    match follow::submit(follow, id, Command::Invite(invitation), Level::Applied, SUBMIT).await {
-        // A retry has another date.
-        Ok(_) | Err(SubmitError::Refused(Refusal::KeyReused)) => {}
-        Err(error) => return Err(error),
-    }
-    let applied = async {
-        loop {
-            let verdict = follow.replica.state().outcome(&id).map(|it| it.verdict.clone());
-            match verdict {
-                Some(verdict) => return verdict.map_err(SubmitError::Refused),
-                None => tokio::time::sleep(LOOK_EVERY).await,
-            }
-        }
-    };
-    let behind = || SubmitError::Unknown { id, reason: "this node is behind the log".into() };
-    tokio::time::timeout(SUBMIT, applied).await.map_err(|_| behind())?
 }

@@ -1,4 +1,26 @@
-//! The management layer.
+//! The management layer, which every API of a node calls. It knows nothing of HTTP.
+//!
+//! [`Manager::authorize`] turns a [`Caller`] into a [`Session`], whose methods are all that an
+//! operator can do. A change is validated, submitted to the log, and answered with a receipt;
+//! `resources` does that for every kind of resource. A `report` asks all nodes and merges their
+//! responses. [`view`] has the types of requests and responses.
 
-pub mod diagnosis;
+mod ports;
+mod session;
+mod error;
+mod options;
+mod resources;
+mod distributions;
+mod certificates;
+mod functions;
+mod purges;
+mod members;
+mod invites;
+mod report;
+mod diagnosis;
 pub mod view;
+
+pub use error::Error;
+pub use options::KnownId;
+pub use ports::{Keys, Log, Ports, Process, Readiness, leader};
+pub use session::{Caller, Manager, Session};

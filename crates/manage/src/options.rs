@@ -1,6 +1,4 @@
 //! The options of every command: its idempotency key, the level to wait for, and the timeout.
-//!
-//! Every writing route has these three, so they are parsed here.
 
 use std::str::FromStr;
 use std::time::Duration;
@@ -9,57 +7,48 @@ use control::CommandId;
 use model::limits::{ADMIN_WAIT_MAX, IDEMPOTENCY_KEY_CHARS_MAX, PURGE_WAIT, SUBMIT};
 use model::{Invalid, Level};
 
-use crate::problem::{Fault, Problem};
+use crate::error::{Error, check_range};
+use crate::view::WaitQuery;
 
-/// The options of a command.
+/// A checked [`WaitQuery`], with defaults.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Demand {
-    /// The idempotency key, if the caller chose one.
+pub(crate) struct WriteOptions {
     pub(crate) key: Option<String>,
-    /// The command id for this key.
+    /// The command id for `key`.
     pub(crate) id: Option<CommandId>,
-    /// The level that the command must reach.
     pub(crate) level: Level,
-    /// How long the caller waits for this level.
-    pub(crate) patience: Duration,
+    pub(crate) timeout: Duration,
 }
 
-impl Demand {
-    /// Parses the caller's options, with defaults for missing ones.
-    pub(crate) fn read(
-        key: Option<String>,
-        wait: Option<Level>,
-        timeout_ms: Option<u64>,
-    ) -> Result<Demand, Problem> {
-        Demand::of(key, wait.unwrap_or(Level::Applied), patience(timeout_ms, SUBMIT)?)
+impl WriteOptions {
+    pub(crate) fn of(query: WaitQuery) -> Result<WriteOptions, Error> {
+        WriteOptions::parse(query, Level::Applied, SUBMIT)
     }
 
-    /// The same for a purge, which has a longer default timeout: an unreachable node delays
-    /// `fenced` until its lease has expired.
-    pub(crate) fn of_purge(
-        key: Option<String>,
-        level: Level,
-        timeout_ms: Option<u64>,
-    ) -> Result<Demand, Problem> {
-        Demand::of(key, level, patience(timeout_ms, PURGE_WAIT)?)
+    /// With a longer default timeout: an unreachable node delays `fenced` until its lease has
+    /// expired.
+    pub(crate) fn of_purge(query: WaitQuery, default: Level) -> Result<WriteOptions, Error> {
+        WriteOptions::parse(query, default, PURGE_WAIT)
     }
 
     /// The options of a command that must be committed before this one. Its id follows from this
     /// one's, so a retry repeats both.
-    pub(crate) fn of_part(&self, number: usize) -> Demand {
+    pub(crate) fn of_part(&self, number: usize) -> WriteOptions {
         let id = self.id.map(|id| hashed_id(&format!("{id}/{number}")));
-        Demand { id, level: Level::Committed, ..self.clone() }
+        WriteOptions { id, level: Level::Committed, ..self.clone() }
     }
 
-    fn of(key: Option<String>, level: Level, patience: Duration) -> Result<Demand, Problem> {
+    fn parse(query: WaitQuery, level: Level, default: Duration) -> Result<WriteOptions, Error> {
+        let WaitQuery { wait, timeout_ms, idempotency_key: key } = query;
+        let timeout = timeout(timeout_ms, default)?;
         let id = key.as_deref().map(command_id).transpose()?;
-        Ok(Demand { key, id, level, patience })
+        Ok(WriteOptions { key, id, level: wait.unwrap_or(level), timeout })
     }
 }
 
 /// The command id in a path: as in receipts, or as the idempotency key chosen for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct KnownId(pub(crate) CommandId);
+pub struct KnownId(pub(crate) CommandId);
 
 impl FromStr for KnownId {
     type Err = Invalid;
@@ -69,15 +58,10 @@ impl FromStr for KnownId {
     }
 }
 
-/// Checks the timeout.
-pub(crate) fn patience(timeout_ms: Option<u64>, default: Duration) -> Result<Duration, Problem> {
-    let patience = timeout_ms.map_or(default, Duration::from_millis);
-    if patience.is_zero() || patience > ADMIN_WAIT_MAX {
-        let (given, most) = (patience.as_millis(), ADMIN_WAIT_MAX.as_millis());
-        let detail = format!("timeout_ms: {given} given, expected 1 to {most}");
-        return Err(Problem::new(Fault::Malformed, detail));
-    }
-    Ok(patience)
+pub(crate) fn timeout(ms: Option<u64>, default: Duration) -> Result<Duration, Error> {
+    let Some(ms) = ms else { return Ok(default) };
+    check_range("timeout_ms", ms, ADMIN_WAIT_MAX.as_millis() as u64)?;
+    Ok(Duration::from_millis(ms))
 }
 
 /// The command id for a key: 32 hex digits are an id as in receipts, anything else is hashed.
@@ -130,16 +114,16 @@ mod tests {
     }
 
     #[test]
-    fn patience_is_bounded_and_has_a_default() {
-        let read = |timeout_ms| Demand::read(None, None, timeout_ms);
-        assert_eq!(read(None).unwrap().patience, Duration::from_secs(10));
+    fn timeout_is_bounded_and_has_a_default() {
+        let read = |timeout_ms| WriteOptions::of(WaitQuery { timeout_ms, ..WaitQuery::default() });
+        assert_eq!(read(None).unwrap().timeout, Duration::from_secs(10));
         assert_eq!(read(None).unwrap().level, Level::Applied);
-        assert_eq!(read(Some(120_000)).unwrap().patience, ADMIN_WAIT_MAX);
-        let purge = Demand::of_purge(None, Level::Fenced, None).unwrap();
-        assert_eq!((purge.level, purge.patience), (Level::Fenced, Duration::from_secs(30)));
+        assert_eq!(read(Some(120_000)).unwrap().timeout, ADMIN_WAIT_MAX);
+        let purge = WriteOptions::of_purge(WaitQuery::default(), Level::Fenced).unwrap();
+        assert_eq!((purge.level, purge.timeout), (Level::Fenced, Duration::from_secs(30)));
         for bad in [0, 120_001, u64::MAX] {
             let problem = read(Some(bad)).unwrap_err();
-            assert!(problem.detail.contains("expected 1 to 120000"), "{problem:?}");
+            assert!(problem.to_string().contains("expected 1 to 120000"), "{problem:?}");
         }
     }
 }

@@ -1,172 +1,115 @@
-//! The backend: the port through which the API reads the node's state and submits commands.
-//!
-//! It knows nothing of HTTP.
+//! What the management layer needs from the node that it runs on.
 
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use control::{Command, CommandId, State};
-use follow::{Found, Progressed, Purpose, Receipt, SubmitError};
+use follow::nodes::Nodes;
+use follow::{Host, Members, Peer, Progressed, Receipt, Setting, SubmitError};
 use futures_util::future::BoxFuture;
-use http::HeaderMap;
-use model::{CertificateName, Invalidation, Level, LogPosition, NodeName};
-use wire::traffic::Wanted;
-
-use manage::view::{
-    AdviceReport, AuthorityRequest, CachedEntries, Caches, CertificateRequest, CertificateStatus,
-    Erased, FunctionTrial, FunctionTried, Functions, Handling, Invite, InviteRequest, Origins,
-    Process, Reloaded, Requests, Route, RouteQuery, Status, Traced, Traffic, TrafficQuery,
-    Verified, WarmRequest, Warmed,
+use model::evidence::Evidence;
+use model::{
+    Certificate, Level, LogPosition, Member, NodeName, Origin, Path, Sealed, SecretName, Url,
 };
+use wire::caches::Urls;
+use wire::enrol::Short;
+use wire::gossip::Facts;
 
-/// What the API needs from the node.
-pub trait Backend: Send + Sync {
-    /// Puts a command into the log, and waits until it has reached `level`, or `patience` is over.
-    /// Without an id, the backend creates a random one.
+use crate::error::Error;
+use crate::view::{self, CertificateRequest, FunctionTrial, FunctionTried, Reloaded, Verified};
+
+/// The ports of a [`Manager`](crate::Manager).
+pub struct Ports {
+    /// This node's roster entry.
+    pub me: Member,
+    /// Sleeping and randomness.
+    pub host: Arc<dyn Host>,
+    /// The roster, with liveness.
+    pub members: Arc<dyn Members>,
+    /// Queries to all nodes.
+    pub nodes: Arc<dyn Nodes>,
+    /// The replicated log.
+    pub log: Arc<dyn Log>,
+    /// Cryptography.
+    pub keys: Arc<dyn Keys>,
+    /// This node's process.
+    pub process: Arc<dyn Process>,
+}
+
+/// The replicated log, as this node follows it.
+pub trait Log: Send + Sync {
+    /// The state that this node has applied.
+    fn state(&self) -> Arc<State>;
+    /// The highest position that this node has heard of.
+    fn head(&self) -> LogPosition;
+    /// [`follow::submit`], under a new id if none is given.
     fn submit(
         &self,
         id: Option<CommandId>,
         command: Command,
         level: Level,
-        patience: Duration,
-    ) -> BoxFuture<'static, Result<Receipt, SubmitError>>;
-
-    /// Asks the leader how far the command at `position` has come. Waits until it has reached
-    /// `level`, or `patience` is over. Returns `None` if no leader could be asked.
+        timeout: Duration,
+    ) -> BoxFuture<'_, Result<Receipt, SubmitError>>;
+    /// [`follow::reach`].
     fn reach(
         &self,
         position: LogPosition,
         level: Level,
-        patience: Duration,
-    ) -> BoxFuture<'static, Option<Progressed>>;
-
-    /// Searches the caches of all live nodes, including this one, for what `purge` covers. `None`
-    /// for nodes that did not answer.
-    fn search(
-        &self,
-        purge: Invalidation,
-        purpose: Purpose,
-    ) -> BoxFuture<'static, Vec<(NodeName, Option<Found>)>>;
-
-    /// When this node applied `position`, in time since 1970; `None` if it does not remember.
+        timeout: Duration,
+    ) -> BoxFuture<'_, Option<Progressed>>;
+    /// When this node applied `position`, in time since 1970, if it remembers.
     fn applied_at(&self, position: LogPosition) -> Option<Duration>;
+    /// Recent changes of settings, and whether some after `since` are missing.
+    fn settings(&self, since: Duration) -> (Vec<Setting>, bool);
+}
 
-    /// The time before which all certificates of `name` were issued that this node knows of, in
-    /// seconds since 1970.
-    fn issued_before(&self, name: &NodeName) -> u64;
+/// Certificates and secrets.
+pub trait Keys: Send + Sync {
+    /// When the newest known certificate of `node` was issued, in seconds since 1970.
+    fn last_issued(&self, node: &NodeName) -> Option<u64>;
+    /// The CA's fingerprint and the addresses for a join token; `None` if no node can issue
+    /// certificates.
+    fn enrolment(&self) -> BoxFuture<'_, Option<(Short, Vec<SocketAddr>)>>;
+    /// Checks a chain against its private key, and returns that in DER.
+    fn read_certificate(&self, pem: &CertificateRequest) -> Result<(Certificate, Vec<u8>), Error>;
+    /// Decodes the key of an ACME external account binding.
+    fn read_eab_key(&self, text: &str) -> Result<Vec<u8>, Error>;
+    /// Encrypts a secret so that only edges can read it.
+    fn seal(&self, name: &SecretName, secret: &[u8]) -> Result<Sealed, Error>;
+}
 
-    /// Invites a new node: puts the invitation into the log, and makes its token. The same request
-    /// with the same idempotency key gets the same one.
-    fn invite(
-        &self,
-        wanted: InviteRequest,
-        key: Option<String>,
-    ) -> BoxFuture<'static, Result<Invite, SubmitError>>;
-
-    /// Puts a certificate into the log, with its private key sealed, under `name`. Waits like
-    /// [`Backend::submit`].
-    fn import(
-        &self,
-        id: Option<CommandId>,
-        name: CertificateName,
-        given: CertificateRequest,
-        level: Level,
-        patience: Duration,
-    ) -> BoxFuture<'static, Result<Receipt, SubmitError>>;
-
-    /// Has certificates ordered from an authority, with its key sealed. Waits like
-    /// [`Backend::submit`].
-    fn order_from(
-        &self,
-        id: Option<CommandId>,
-        given: AuthorityRequest,
-        level: Level,
-        patience: Duration,
-    ) -> BoxFuture<'static, Result<Receipt, SubmitError>>;
-
-    /// The certificates of the mesh, by name, and the nodes that lack them.
-    fn certificates(&self) -> Vec<CertificateStatus>;
-
-    /// What all nodes together have seen of origins.
-    fn origins(&self) -> BoxFuture<'static, Origins>;
-
-    /// Fills the caches of a region with the content of one URL. The error is a mistake in the
-    /// request.
-    fn warm(&self, request: WarmRequest) -> BoxFuture<'static, Result<Warmed, String>>;
-
-    /// The caches of all nodes.
-    fn caches(&self) -> BoxFuture<'static, Caches>;
-
-    /// What the caches of all nodes have of a URL, or of all URLs that begin with `url`. The error
-    /// is a mistake in it.
-    fn cached(
-        &self,
-        url: String,
-        is_prefix: bool,
-    ) -> BoxFuture<'static, Result<CachedEntries, String>>;
-
-    /// Overwrites what the disks of all nodes have of a URL. The error is a mistake in it.
-    fn erase(&self, url: String) -> BoxFuture<'static, Result<Erased, String>>;
-
-    /// Reads one part of a disk of this node. The error says why that is impossible.
-    fn verify(&self, disk: u64, part: u64) -> BoxFuture<'static, Result<Verified, String>>;
-
-    /// What viewers ask for, on all nodes.
-    fn traffic(&self, query: TrafficQuery) -> BoxFuture<'static, Traffic>;
-
-    /// Requests of viewers on all nodes that have ended since the last question for `watch`.
-    fn ended(&self, watch: u64, wanted: Wanted) -> BoxFuture<'static, Requests>;
-
-    /// Requests a URL at this node, and follows the request through all tiers. The error says why
-    /// that is impossible.
-    fn trace(&self, url: String) -> BoxFuture<'static, Result<Traced, String>>;
-
-    /// Where a viewer is sent. The error is a mistake in the query.
-    fn route(&self, query: RouteQuery) -> BoxFuture<'static, Result<Route, String>>;
-
-    /// What would let the caches answer more requests.
-    fn advice(&self) -> BoxFuture<'static, AdviceReport>;
-
-    /// How requests for a URL with these header fields are handled. The error is a mistake in the
-    /// URL.
-    fn handling(
-        &self,
-        url: String,
-        fields: HeaderMap,
-    ) -> BoxFuture<'static, Result<Handling, String>>;
-
-    /// All functions, and what became of their calls on all nodes.
-    fn functions(&self) -> BoxFuture<'static, Functions>;
-
-    /// Why every call of a function with this `code` would fail, if that is so.
-    fn function_error(&self, code: String, has_store: bool) -> BoxFuture<'static, Option<String>>;
-
-    /// Calls a function once on this node.
-    fn try_function(&self, trial: FunctionTrial) -> BoxFuture<'static, FunctionTried>;
-
-    /// This node's process.
-    fn process(&self) -> Process;
-
-    /// Reads this node's settings again. After an error, nothing has changed.
-    fn reload(&self) -> BoxFuture<'static, Result<Reloaded, String>>;
-
-    /// Begins a restart of this node. After an error, it goes on as before.
-    fn restart(&self) -> BoxFuture<'static, Result<(), String>>;
-
-    /// The date, in time since 1970.
+/// What only this node's process knows or can do.
+pub trait Process: Send + Sync {
+    /// Time since 1970.
     fn date(&self) -> Duration;
-
-    /// The mesh as this node sees it.
-    fn status(&self) -> Status;
-
-    /// The replicated state, as this node has applied it.
-    fn state(&self) -> Arc<State>;
-
-    /// Whether viewers should be sent to this node.
+    /// What each node says in gossip, and whether it is alive. This node's facts are current.
+    fn facts(&self) -> BTreeMap<NodeName, (Facts, bool)>;
+    /// Whether viewers should be sent here.
     fn readiness(&self) -> Readiness;
-
-    /// Its metrics as OpenMetrics text, as [`crate::Metrics::encode`] writes it.
+    /// The metrics as OpenMetrics text.
     fn metrics(&self) -> String;
+    /// Version, pid and start time.
+    fn describe(&self) -> view::Process;
+    /// Reads the settings again. After an error, nothing has changed.
+    fn reload(&self) -> BoxFuture<'_, Result<Reloaded, Error>>;
+    /// Begins a restart. After an error, the node goes on as before.
+    fn restart(&self) -> BoxFuture<'_, Result<(), Error>>;
+    /// Checks one part of a cache disk.
+    fn verify_disk(&self, disk: u64, part: u64) -> BoxFuture<'_, Result<Verified, Error>>;
+    /// The URL under which caches store the response for `path`.
+    fn stored_as(&self, host: &model::Host, path: Path) -> Urls;
+    /// The shields that ask `origin`: `all`, `off`, or a region.
+    fn shields_before(&self, origin: &Origin) -> String;
+    /// Requests `url` as a viewer, under a trace id. Returns the status and the body's length.
+    fn request(&self, url: Url, trace: u128) -> BoxFuture<'_, (u16, u64)>;
+    /// Why every call of a function with this `code` would fail, if that is so.
+    fn function_error(&self, code: String, has_store: bool) -> BoxFuture<'_, Option<String>>;
+    /// Calls a function once.
+    fn try_function(&self, trial: FunctionTrial) -> BoxFuture<'_, FunctionTried>;
+    /// [`advice::advise`], off the threads that serve viewers.
+    fn advise(&self, evidence: Vec<Evidence>) -> BoxFuture<'_, advice::Report>;
 }
 
 /// Whether viewers should be sent to a node.
@@ -178,4 +121,10 @@ pub enum Readiness {
     Impaired(String),
     /// Not yet, or no longer, with the reason.
     Waiting(String),
+}
+
+/// The live node that says it leads in the highest term.
+pub fn leader(peers: &[Peer]) -> Option<NodeName> {
+    let leading = peers.iter().filter(|peer| peer.alive && peer.leads.is_some());
+    leading.max_by_key(|peer| peer.leads).map(|peer| peer.name.clone())
 }

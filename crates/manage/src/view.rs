@@ -6,6 +6,7 @@
 mod status;
 mod command;
 mod invalidation;
+mod resource;
 mod distribution;
 mod invite;
 mod certificate;
@@ -20,30 +21,29 @@ mod function;
 mod advice;
 mod process;
 
-pub use advice::{AdviceReport, Advised, Handling, NodeSettings, RepeatedPurges};
-pub use authority::{Authority, AuthorityRequest};
-pub use cache::{
-    Cache, CacheDisk, CacheHits, CacheUsage, CachedEntries, CachedEntry, Caches, Erased,
-    ErasedOnNode, EvictedEntry, Verified,
-};
-pub use certificate::{CertificateReceipt, CertificateRequest, CertificateStatus, Certificates};
-pub use command::{Applied, InvalidationRequest, Receipt};
-pub use distribution::{
-    Change, DistributionNames, DistributionReceipt, Distributions, DistributionsReceipt,
-    DistributionsRequest,
-};
-pub use function::{
-    FunctionRequest, FunctionStatus, FunctionTrial, FunctionTried, Functions, StoreContent,
-    StoreRequest, StoreStatus, Stores,
-};
-pub use invalidation::{Answer, CopiesOfNode, Invalidations, Listed, Plan, Removed, Summary};
-pub use invite::{Invite, InviteRequest};
-pub use origin::{AvoidedBy, Configured, OriginRequests, OriginStatus, Origins};
-pub use process::{Process, Reloaded};
-pub use route::{RankedEdge, Route, RouteQuery};
-pub use status::{Canary, LogStatus, NodeRole, NodeStatus, Served, ServedByTier, Status};
-pub use trace::{TraceRequest, Traced, TracedHop};
-pub use traffic::{
-    EndedRequest, HeavyUrl, Requests, SettingChange, Traffic, TrafficQuery, Trouble, Volume,
-};
-pub use warm::{WarmRequest, Warmed};
+use follow::nodes::Responses;
+
+pub use self::advice::*;
+pub use authority::*;
+pub use cache::*;
+pub use certificate::*;
+pub use command::*;
+pub use distribution::*;
+pub use function::*;
+pub use invalidation::*;
+pub use invite::*;
+pub use origin::*;
+pub use process::*;
+pub use resource::*;
+pub use route::*;
+pub use status::*;
+pub use trace::*;
+pub use traffic::*;
+pub use warm::*;
+pub use wire::caches::Hits as CacheHits;
+pub use wire::gossip::Canary;
+
+/// The nodes that did not answer.
+pub(crate) fn silent<T>(responses: &Responses<T>) -> Vec<String> {
+    responses.iter().filter(|(_, it)| it.is_err()).map(|(node, _)| node.to_string()).collect()
+}

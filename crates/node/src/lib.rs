@@ -24,7 +24,6 @@ pub mod enrol;
 mod files;
 mod foundation;
 pub mod host;
-mod invites;
 mod join;
 mod journal;
 mod leaving;

@@ -21,12 +21,6 @@ const HOLDS: Duration = Duration::from_secs(1);
 /// another leader within seconds, and a starting node finds the others one by one.
 const SILENCE: Duration = Duration::from_secs(6);
 
-/// The leader, according to the nodes that are alive.
-pub(crate) fn leader(peers: &[Peer]) -> Option<NodeName> {
-    let leading = peers.iter().filter(|peer| peer.alive && peer.leads.is_some());
-    leading.max_by_key(|peer| peer.leads).map(|peer| peer.name.clone())
-}
-
 /// Logs changes for as long as the node runs.
 pub(super) async fn tell(follow: Arc<Follow>, neighbours: Arc<Neighbours>, me: NodeName) {
     let (mut lease, mut leads) = (News::new(false), News::new(None));
@@ -35,7 +29,7 @@ pub(super) async fn tell(follow: Arc<Follow>, neighbours: Arc<Neighbours>, me: N
     loop {
         tokio::time::sleep(LOOK_EVERY).await;
         let (now, peers) = (Machine.now(), Members::peers(&*neighbours));
-        let leader = leader(&peers);
+        let leader = manage::leader(&peers);
         let patience = if leader.is_none() { SILENCE } else { HOLDS };
         match leads.hear(leader.clone(), now, patience) {
             Some(Some(name)) => tracing::info!("{name} is the leader of the mesh"),

@@ -12,7 +12,7 @@ use model::Tier;
 use tokio::task::{JoinSet, spawn_blocking};
 use tokio_util::sync::CancellationToken;
 
-use crate::admin_backend::AdminBackend;
+use crate::admin_backend;
 use crate::certificates::{Sources, Supply};
 use crate::check::Files;
 use crate::config::Config;
@@ -87,10 +87,11 @@ async fn start(
     let closing = CancellationToken::new();
     let connections = Shutdown::from(closing.clone());
     tasks.spawn(leaving::keep(services.follow.clone(), connections.clone()).map(Ok));
-    let backend = Arc::new(AdminBackend::of(&foundation, &services, control.clone()));
+    let services = Arc::new(services);
+    let manager = admin_backend::manager(&foundation, services.clone(), control.clone());
     let protection = protection(&config, &foundation)?;
     let operators =
-        tokio::spawn(door.serve(backend, protection, closing.clone().cancelled_owned()));
+        tokio::spawn(door.serve(manager, protection, closing.clone().cancelled_owned()));
     let (visit, settings) =
         (Arc::new(services.world.clone()), services.viewer_settings.subscribe());
     let viewers =

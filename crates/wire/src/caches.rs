@@ -142,6 +142,7 @@ pub type Tagged = (Held, Vec<String>);
 
 /// The requests of viewers and peers since a node was started.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema), schema(as = CacheHits))]
 pub struct Hits {
     /// All of them.
     pub requests: u64,

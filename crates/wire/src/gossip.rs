@@ -10,6 +10,7 @@ use model::limits::origins::ORIGINS_FAILING_MAX;
 use model::limits::routing::{EDGE_ADDRESSES_MAX, UNREACHED_MAX};
 use model::limits::secrets::CERTIFICATES_LACKING_MAX;
 use model::{CertificateName, LogPosition, PriceClass, Tier};
+use serde::{Deserialize, Serialize};
 
 /// Requests answered by one tier of one node, and how many of them from its own cache.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -20,12 +21,14 @@ pub struct Served {
     pub hits: u64,
 }
 
-/// Cache hits that were checked again, and how many of them should not have been served.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+/// The canary: nodes pick some of their cache hits, and ask another node whether a purge had
+/// covered them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 pub struct Canary {
-    /// Number of checked hits.
+    /// Cache hits that were checked since the nodes started.
     pub samples: u64,
-    /// Of these, purged ones.
+    /// Those that an acknowledged purge had covered.
     pub violations: u64,
 }
 

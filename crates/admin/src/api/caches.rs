@@ -1,33 +1,40 @@
-//! `/v1/caches`: how full the caches of all nodes are, what they have, and what they shall erase.
+//! `/v1/caches`: what the caches of all nodes have; and the `/v1/origins` that fill them.
 
 use axum::Json;
-use axum::extract::State;
+use manage::view::{CachedEntries, Caches, Erased, Origins, Verified, WarmRequest, Warmed};
 use serde::Deserialize;
 use utoipa::IntoParams;
+use utoipa_axum::routes;
 
-use crate::api::Shared;
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::extract::Asked;
+use crate::extract::{Asked, Authorized, Given, Reply, Routes};
 use crate::problem::{Fault, Problem};
-use manage::view::{CachedEntries, Caches, Erased, Verified};
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .routes(routes!(list_caches))
+        .routes(routes!(list_cached_entries, erase_cached_entries))
+        .routes(routes!(verify_cache))
+        .routes(routes!(list_origins))
+        .routes(routes!(warm))
+}
 
 /// The caches of all nodes
 #[utoipa::path(
     get,
     path = "/v1/caches",
-    operation_id = "list_caches",
     tag = "caches",
     responses((status = 200, description = "Sorted by node", body = Caches), ReadProblems)
 )]
-pub(crate) async fn list(State(backend): State<Shared>) -> Json<Caches> {
-    Json(backend.caches().await)
+async fn list_caches(session: Authorized) -> Json<Caches> {
+    Json(session.caches().await)
 }
 
 /// Which URLs are meant.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-pub(crate) struct Wanted {
+struct Wanted {
     /// The URL, or how the URLs begin.
     #[param(example = "https://shop.example/style.css")]
     url: String,
@@ -44,18 +51,15 @@ pub(crate) struct Wanted {
 #[utoipa::path(
     get,
     path = "/v1/caches/entries",
-    operation_id = "list_cached_entries",
     tag = "caches",
     params(Wanted),
     responses((status = 200, description = "By node", body = CachedEntries), ReadProblems)
 )]
-pub(crate) async fn entries(
-    State(backend): State<Shared>,
-    Asked(wanted): Asked<Wanted>,
-) -> Result<Json<CachedEntries>, Problem> {
-    let Wanted { url, prefix } = wanted;
-    let found = backend.cached(url, prefix).await;
-    found.map(Json).map_err(|reason| Problem::new(Fault::Malformed, reason))
+async fn list_cached_entries(
+    session: Authorized,
+    Asked(query): Asked<Wanted>,
+) -> Reply<CachedEntries> {
+    Ok(Json(session.cached(&query.url, query.prefix).await?))
 }
 
 /// Overwrite what the disks of all nodes have of a URL
@@ -64,28 +68,22 @@ pub(crate) async fn entries(
 #[utoipa::path(
     delete,
     path = "/v1/caches/entries",
-    operation_id = "erase_cached_entries",
     tag = "caches",
     params(Wanted),
     responses((status = 200, description = "By node", body = Erased), WriteProblems)
 )]
-pub(crate) async fn erase(
-    State(backend): State<Shared>,
-    Asked(wanted): Asked<Wanted>,
-) -> Result<Json<Erased>, Problem> {
-    let Wanted { url, prefix } = wanted;
-    if prefix {
+async fn erase_cached_entries(session: Authorized, Asked(query): Asked<Wanted>) -> Reply<Erased> {
+    if query.prefix {
         return Err(Problem::new(Fault::Malformed, "only single URLs can be erased"));
     }
-    let erased = backend.erase(url).await;
-    erased.map(Json).map_err(|reason| Problem::new(Fault::Malformed, reason))
+    Ok(Json(session.erase(&query.url).await?))
 }
 
 /// Which part of a disk is meant.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-pub(crate) struct Part {
+struct Part {
     /// The number of the disk.
     #[serde(default)]
     disk: u64,
@@ -100,16 +98,41 @@ pub(crate) struct Part {
 #[utoipa::path(
     post,
     path = "/v1/caches/verify",
-    operation_id = "verify_cache",
     tag = "caches",
     params(Part),
     responses((status = 200, description = "What was found", body = Verified), WriteProblems)
 )]
-pub(crate) async fn verify(
-    State(backend): State<Shared>,
-    Asked(part): Asked<Part>,
-) -> Result<Json<Verified>, Problem> {
-    let Part { disk, part } = part;
-    let verified = backend.verify(disk, part).await;
-    verified.map(Json).map_err(|reason| Problem::new(Fault::Malformed, reason))
+async fn verify_cache(session: Authorized, Asked(query): Asked<Part>) -> Reply<Verified> {
+    Ok(Json(session.process.verify_disk(query.disk, query.part).await?))
+}
+
+/// The origins of all distributions, as all nodes together see them
+///
+/// Every node is asked, so the answer can take a few seconds if some of them do not respond.
+#[utoipa::path(
+    get,
+    path = "/v1/origins",
+    tag = "origins",
+    responses(
+        (status = 200, description = "Sorted by distribution", body = Origins),
+        ReadProblems
+    )
+)]
+async fn list_origins(session: Authorized) -> Json<Origins> {
+    Json(session.origins().await)
+}
+
+/// Fill the caches of a region with the content of one URL
+///
+/// The answer is sent when the whole response has arrived there. Requests to the origin are limited
+/// as those of viewers are.
+#[utoipa::path(
+    post,
+    path = "/v1/warm",
+    tag = "origins",
+    request_body = WarmRequest,
+    responses((status = 200, description = "There was a response", body = Warmed), WriteProblems)
+)]
+async fn warm(session: Authorized, Given(request): Given<WarmRequest>) -> Reply<Warmed> {
+    Ok(Json(session.warm(request).await?))
 }

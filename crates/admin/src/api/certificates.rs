@@ -1,39 +1,23 @@
-//! `/v1/certificates`: certificates for viewers that the mesh distributes to all edges.
+//! `/v1/certificates` for viewers, and the `/v1/certificate-authority` from which the mesh orders.
 
 use axum::Json;
-use axum::extract::State;
-use control::Command;
-use model::{CertificateName, Level};
-use serde::Deserialize;
-use utoipa::IntoParams;
+use manage::view::{
+    Authority, AuthorityRequest, CertificateReceipt, CertificateRequest, Certificates, Receipt,
+    WaitQuery,
+};
+use model::{CertificateName, Host};
+use utoipa_axum::routes;
 
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::api::{self, Shared};
-use crate::demand::Demand;
-use crate::extract::{Asked, Given, Named};
-use crate::problem::Problem;
-use manage::view::{CertificateReceipt, CertificateRequest, Certificates, Receipt};
+use crate::extract::{Asked, Authorized, Given, Named, Reply, Routes};
 
-/// How long to wait for a change.
-#[derive(Debug, Deserialize, IntoParams)]
-#[serde(deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-pub(crate) struct WaitQuery {
-    /// The level that the command must reach before the answer: by default `applied`.
-    #[param(default = "applied")]
-    pub(crate) wait: Option<Level>,
-    /// How long the answer may take, in milliseconds: 1 to 120000, by default 10000.
-    #[param(minimum = 1, maximum = 120_000)]
-    pub(crate) timeout_ms: Option<u64>,
-    /// Makes it safe to repeat the request: 1 to 64 characters, another for each command. If the
-    /// repeat is refused with `key-reused`, `GET /v1/invalidations/{key}` has the first outcome.
-    pub(crate) idempotency_key: Option<String>,
-}
-
-impl WaitQuery {
-    pub(crate) fn demand(self) -> Result<Demand, Problem> {
-        Demand::read(self.idempotency_key, self.wait, self.timeout_ms)
-    }
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .routes(routes!(list_certificates))
+        .routes(routes!(import_certificate, delete_certificate))
+        .routes(routes!(renew_certificate))
+        .routes(routes!(read_certificate_authority))
+        .routes(routes!(put_certificate_authority, delete_certificate_authority))
 }
 
 /// Every certificate that the mesh distributes
@@ -42,12 +26,11 @@ impl WaitQuery {
 #[utoipa::path(
     get,
     path = "/v1/certificates",
-    operation_id = "list_certificates",
     tag = "certificates",
     responses((status = 200, description = "Sorted by name", body = Certificates), ReadProblems)
 )]
-pub(crate) async fn list(State(backend): State<Shared>) -> Json<Certificates> {
-    Json(Certificates { certificates: backend.certificates() })
+async fn list_certificates(session: Authorized) -> Json<Certificates> {
+    Json(Certificates { certificates: session.certificates() })
 }
 
 /// Import a certificate, or replace it
@@ -57,23 +40,18 @@ pub(crate) async fn list(State(backend): State<Shared>) -> Json<Certificates> {
 #[utoipa::path(
     put,
     path = "/v1/certificates/{name}",
-    operation_id = "import_certificate",
     tag = "certificates",
     params(("name" = String, Path, description = "The certificate's name"), WaitQuery),
     request_body = CertificateRequest,
     responses((status = 200, description = "Imported", body = CertificateReceipt), WriteProblems)
 )]
-pub(crate) async fn put(
-    State(backend): State<Shared>,
+async fn import_certificate(
+    session: Authorized,
     Named(name): Named<CertificateName>,
     Asked(query): Asked<WaitQuery>,
     Given(request): Given<CertificateRequest>,
-) -> Result<Json<CertificateReceipt>, Problem> {
-    let Demand { key, id, level, patience } = query.demand()?;
-    let receipt = backend.import(id, name.clone(), request, level, patience).await;
-    let receipt = receipt.map_err(|error| Problem::of(error, key.as_deref()))?;
-    let certificate = backend.certificates().into_iter().find(|one| one.name == name.as_str());
-    Ok(Json(CertificateReceipt { certificate, receipt: Receipt::of(receipt, key, level) }))
+) -> Reply<CertificateReceipt> {
+    Ok(Json(session.import_certificate(name, request, query).await?))
 }
 
 /// Delete a certificate, with its private key
@@ -82,17 +60,80 @@ pub(crate) async fn put(
 #[utoipa::path(
     delete,
     path = "/v1/certificates/{name}",
-    operation_id = "delete_certificate",
     tag = "certificates",
     params(("name" = String, Path, description = "The certificate's name"), WaitQuery),
     responses((status = 200, description = "Deleted", body = CertificateReceipt), WriteProblems)
 )]
-pub(crate) async fn delete(
-    State(backend): State<Shared>,
+async fn delete_certificate(
+    session: Authorized,
     Named(name): Named<CertificateName>,
     Asked(query): Asked<WaitQuery>,
-) -> Result<Json<CertificateReceipt>, Problem> {
-    let demand = query.demand()?;
-    let receipt = api::submit(backend.as_ref(), Command::DeleteCertificate(name), demand).await?;
-    Ok(Json(CertificateReceipt { certificate: None, receipt }))
+) -> Reply<CertificateReceipt> {
+    Ok(Json(session.delete_certificate(name, query).await?))
+}
+
+/// Order a new certificate for a host now
+///
+/// The present one is served until the new one is there.
+#[utoipa::path(
+    post,
+    path = "/v1/certificates/{name}/renewal",
+    tag = "certificates",
+    params(("name" = String, Path, description = "The host"), WaitQuery),
+    responses((status = 200, description = "An edge will order it", body = Receipt), WriteProblems)
+)]
+async fn renew_certificate(
+    session: Authorized,
+    Named(name): Named<CertificateName>,
+    Asked(query): Asked<WaitQuery>,
+) -> Reply<Receipt> {
+    Ok(Json(session.renew_certificate(Host::parse(name.as_str())?, query).await?))
+}
+
+/// The certificate authority from which the mesh orders certificates
+#[utoipa::path(
+    get,
+    path = "/v1/certificate-authority",
+    tag = "certificates",
+    responses((status = 200, description = "The authority", body = Authority), ReadProblems)
+)]
+async fn read_certificate_authority(session: Authorized) -> Json<Authority> {
+    Json(Authority { authority: session.log.state().acme().authority().cloned() })
+}
+
+/// Order certificates from an authority (ACME)
+///
+/// You agree to its terms of service with this. The mesh registers an account there when it orders
+/// the first certificate.
+#[utoipa::path(
+    put,
+    path = "/v1/certificate-authority",
+    tag = "certificates",
+    params(WaitQuery),
+    request_body = AuthorityRequest,
+    responses((status = 200, description = "Used from now on", body = Receipt), WriteProblems)
+)]
+async fn put_certificate_authority(
+    session: Authorized,
+    Asked(query): Asked<WaitQuery>,
+    Given(request): Given<AuthorityRequest>,
+) -> Reply<Receipt> {
+    Ok(Json(session.put_authority(request, query).await?))
+}
+
+/// Order no more certificates
+///
+/// Those that the mesh has are served until they expire.
+#[utoipa::path(
+    delete,
+    path = "/v1/certificate-authority",
+    tag = "certificates",
+    params(WaitQuery),
+    responses((status = 200, description = "No longer used", body = Receipt), WriteProblems)
+)]
+async fn delete_certificate_authority(
+    session: Authorized,
+    Asked(query): Asked<WaitQuery>,
+) -> Reply<Receipt> {
+    Ok(Json(session.delete_authority(query).await?))
 }

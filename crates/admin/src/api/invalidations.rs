@@ -1,44 +1,28 @@
 //! `/v1/invalidations`: purges cached content (with CloudFront's names), counts what a purge would
 //! remove, and shows how far earlier purges have come.
-//!
-//! One request is one purge of one distribution. The list of purges comes from this node's log.
-//! Only the leader knows how far a purge has come, so the node always asks it.
-
-use std::time::Duration;
 
 use axum::Json;
-use axum::extract::State;
-use control::{Command, Refusal};
-use follow::{Found, Progressed, Purpose};
-use model::limits::{INVALIDATIONS_LISTED_MAX, PURGE_WAIT, SUBMIT};
-use model::{Distribution, Level, LogPosition, NodeName, WhenFenced};
+use manage::KnownId;
+use manage::view::{Answer, InvalidationRequest, Invalidations, Receipt};
+use model::Level;
 use serde::Deserialize;
-use tokio::time::Instant;
 use utoipa::IntoParams;
+use utoipa_axum::routes;
 
-use crate::api::expansion::Expansion;
 use crate::api::problems::{ReachProblems, ReadProblems, WriteProblems};
-use crate::api::{self, Shared, scopes};
-use crate::backend::Backend;
-use crate::demand::{Demand, KnownId, patience};
-use crate::extract::{Asked, Given, Named};
-use crate::problem::{Fault, Problem};
-use manage::view::{
-    Answer, InvalidationRequest, Invalidations, Listed, Plan, Receipt, Removed, Summary,
-};
+use crate::extract::{Asked, Authorized, Given, Named, Reply, Routes};
 
-/// The number of purges listed by default.
-const LISTED: usize = 100;
-/// How many purges of a list the leader is asked for. Earlier ones have come at least as far.
-const ASKED_MAX: usize = 16;
-/// How long a list waits for the leader.
-const LISTING: Duration = Duration::from_secs(1);
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .routes(routes!(list_invalidations, create_invalidation))
+        .routes(routes!(read_invalidation))
+}
 
 /// How many purges are listed.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-pub(crate) struct ListQuery {
+struct ListQuery {
     /// The maximum number: 1 to 1000, 100 by default.
     #[param(minimum = 1, maximum = 1_000)]
     limit: Option<usize>,
@@ -48,7 +32,7 @@ pub(crate) struct ListQuery {
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-pub(crate) struct ReachQuery {
+struct ReachQuery {
     /// Wait until the purge has reached this level. By default the answer comes at once.
     wait: Option<Level>,
     /// How long the answer may take: 1 to 120000. The default is 30000 with `wait`, else 10000.
@@ -64,7 +48,6 @@ pub(crate) struct ReachQuery {
 #[utoipa::path(
     post,
     path = "/v1/invalidations",
-    operation_id = "create_invalidation",
     tag = "invalidations",
     request_body = InvalidationRequest,
     responses(
@@ -72,73 +55,11 @@ pub(crate) struct ReachQuery {
         WriteProblems
     )
 )]
-pub(crate) async fn create(
-    State(backend): State<Shared>,
+async fn create_invalidation(
+    session: Authorized,
     Given(request): Given<InvalidationRequest>,
-) -> Result<Json<Answer>, Problem> {
-    let state = backend.state();
-    let purge = scopes::read(&state, &request)?;
-    let known = state.distribution(&purge.distribution);
-    let level = request.wait.unwrap_or_else(|| furthest(known.map(AsRef::as_ref)));
-    let demand = Demand::of_purge(request.idempotency_key, level, request.timeout_ms)?;
-    let summary = Summary::of(&purge);
-    let expansion = Expansion::of(purge);
-    if request.plan {
-        known.ok_or(Refusal::NoSuchDistribution(expansion.main.distribution.clone()))?;
-        let planned = search(backend.as_ref(), &expansion, Purpose::Plan).await;
-        return Ok(Json(Answer::Plan(Plan::of(summary, planned))));
-    }
-    let receipt = submit(backend.as_ref(), &expansion, demand).await?;
-    let mut removed = None;
-    if request.count {
-        let purpose = Purpose::Count(LogPosition::new(receipt.epoch, receipt.log_index));
-        removed = Some(Removed::of(search(backend.as_ref(), &expansion, purpose).await));
-    }
-    Ok(Json(Answer::Receipt(Receipt { removed, invalidation: Some(summary), ..receipt })))
-}
-
-/// Submits the entries of a purge in turn, and returns the receipt of the last.
-async fn submit(
-    backend: &dyn Backend,
-    expansion: &Expansion,
-    mut demand: Demand,
-) -> Result<Receipt, Problem> {
-    let deadline = Instant::now() + demand.patience;
-    for (number, entry) in expansion.overflow.iter().enumerate() {
-        api::submit(backend, Command::Invalidate(entry.clone()), demand.of_part(number)).await?;
-        let left = deadline.saturating_duration_since(Instant::now());
-        demand.patience = left.max(Duration::from_millis(1));
-    }
-    api::submit(backend, Command::Invalidate(expansion.main.clone()), demand).await
-}
-
-/// Sums up what each node has of all entries of a purge.
-async fn search(
-    backend: &dyn Backend,
-    expansion: &Expansion,
-    purpose: Purpose,
-) -> Vec<(NodeName, Option<Found>)> {
-    let mut total = backend.search(expansion.main.clone(), purpose).await;
-    for entry in &expansion.overflow {
-        let searched = backend.search(entry.clone(), purpose).await;
-        for (node, sum) in &mut total {
-            let Some(sum) = sum else { continue };
-            let found = searched.iter().find(|(name, _)| name == node).and_then(|(_, it)| *it);
-            let found = found.unwrap_or(Found { copies: 0, bytes: 0, whole: false });
-            sum.copies = sum.copies.saturating_add(found.copies);
-            sum.bytes = sum.bytes.saturating_add(found.bytes);
-            sum.whole &= found.whole;
-        }
-    }
-    total
-}
-
-/// The highest level that a purge can reach.
-fn furthest(distribution: Option<&Distribution>) -> Level {
-    match distribution.map(|known| known.purging.when_fenced) {
-        Some(WhenFenced::StaleOk) => Level::Applied,
-        Some(WhenFenced::Revalidate | WhenFenced::Refuse) | None => Level::Fenced,
-    }
+) -> Reply<Answer> {
+    Ok(Json(session.purge(request).await?))
 }
 
 /// The last purges
@@ -148,50 +69,15 @@ fn furthest(distribution: Option<&Distribution>) -> Level {
 #[utoipa::path(
     get,
     path = "/v1/invalidations",
-    operation_id = "list_invalidations",
     tag = "invalidations",
     params(ListQuery),
     responses((status = 200, description = "Newest first", body = Invalidations), ReadProblems)
 )]
-pub(crate) async fn list(
-    State(backend): State<Shared>,
+async fn list_invalidations(
+    session: Authorized,
     Asked(query): Asked<ListQuery>,
-) -> Result<Json<Invalidations>, Problem> {
-    let limit = query.limit.unwrap_or(LISTED);
-    if !(1..=INVALIDATIONS_LISTED_MAX).contains(&limit) {
-        let detail = format!("limit: {limit} given, expected 1 to {INVALIDATIONS_LISTED_MAX}");
-        return Err(Problem::new(Fault::Malformed, detail));
-    }
-    let state = backend.state();
-    let progressed = progress(backend.as_ref(), state.invalidations().take(limit)).await;
-    let invalidations = (0..).zip(state.invalidations().take(limit)).map(|(at, record)| {
-        let progressed = progressed.get(at).or(progressed.last());
-        let listed = Listed::of(record, backend.applied_at(record.position), progressed);
-        let known = state.distribution(&record.distribution).map(AsRef::as_ref);
-        Listed { level: listed.level.min(Some(furthest(known))), ..listed }
-    });
-    let kept = state.invalidations().count();
-    let truncated = kept > limit || kept == INVALIDATIONS_LISTED_MAX;
-    Ok(Json(Invalidations { invalidations: invalidations.collect(), truncated }))
-}
-
-/// Asks the leader how far purges have come, from the newest on. Once one is fenced, all earlier
-/// ones are, so few have to be asked for.
-async fn progress(
-    backend: &dyn Backend,
-    records: impl Iterator<Item = &control::Record>,
-) -> Vec<Progressed> {
-    let mut known = Vec::new();
-    for record in records.take(ASKED_MAX) {
-        let asked = backend.reach(record.position, Level::Committed, LISTING).await;
-        let Some(progressed) = asked else { break };
-        let is_fenced = progressed.level == Level::Fenced;
-        known.push(progressed);
-        if is_fenced {
-            break;
-        }
-    }
-    known
+) -> Reply<Invalidations> {
+    Ok(Json(session.purges(query.limit).await?))
 }
 
 /// The receipt of a purge
@@ -202,7 +88,6 @@ async fn progress(
 #[utoipa::path(
     get,
     path = "/v1/invalidations/{id}",
-    operation_id = "read_invalidation",
     tag = "invalidations",
     params(
         ("id" = String, Path, description = "The id of the purge, or its idempotency key"),
@@ -210,49 +95,10 @@ async fn progress(
     ),
     responses((status = 200, description = "The receipt", body = Receipt), ReachProblems)
 )]
-pub(crate) async fn read(
-    State(backend): State<Shared>,
+async fn read_invalidation(
+    session: Authorized,
     Named(id): Named<KnownId>,
     Asked(query): Asked<ReachQuery>,
-) -> Result<Json<Receipt>, Problem> {
-    let KnownId(id) = id;
-    let ReachQuery { wait, timeout_ms } = query;
-    let patience = patience(timeout_ms, if wait.is_some() { PURGE_WAIT } else { SUBMIT })?;
-    let (position, summary) = find(backend.as_ref(), id)?;
-    let level = wait.unwrap_or(Level::Committed);
-    let progressed = backend.reach(position, level, patience).await;
-    let progressed = progressed.ok_or_else(|| unreached(position, patience))?;
-    let wanted = wait.unwrap_or(progressed.level);
-    let receipt = Receipt::of(follow::Receipt { id, progressed }, None, wanted);
-    Ok(Json(Receipt { invalidation: summary, ..receipt }))
-}
-
-/// The log position of a command, and what it purged, if that is still known.
-fn find(
-    backend: &dyn Backend,
-    id: control::CommandId,
-) -> Result<(LogPosition, Option<Summary>), Problem> {
-    let state = backend.state();
-    if let Some(record) = state.invalidations().find(|record| record.id == id) {
-        let applied_at = backend.applied_at(record.position);
-        return Ok((record.position, Some(Summary::of_record(record, applied_at))));
-    }
-    let Some(outcome) = state.outcome(&id) else {
-        let detail = format!(
-            "this node's log has no purge {id}: it was never committed, has not arrived here \
-             yet, or is too old"
-        );
-        return Err(Problem::new(Fault::NoSuchInvalidation, detail));
-    };
-    outcome.verdict.clone()?;
-    Ok((outcome.position, None))
-}
-
-fn unreached(position: LogPosition, patience: Duration) -> Problem {
-    let detail = format!(
-        "the purge is in the log at {position}, but the leader did not answer within {} ms: ask \
-         again for its progress",
-        patience.as_millis()
-    );
-    Problem::new(Fault::NoLeader, detail)
+) -> Reply<Receipt> {
+    Ok(Json(session.receipt(id, query.wait, query.timeout_ms).await?))
 }

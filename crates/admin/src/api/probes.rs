@@ -7,10 +7,21 @@ use axum::extract::State;
 use axum::response::IntoResponse;
 use http::StatusCode;
 use http::header::CONTENT_TYPE;
+use manage::{Manager, Readiness};
+use utoipa_axum::routes;
 
 use crate::api::problems::ReadProblems;
-use crate::api::{self, Shared};
-use crate::backend::Readiness;
+use crate::extract::{Authorized, Routes};
+
+const METRICS_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .routes(routes!(probe_health))
+        .routes(routes!(probe_readiness))
+        .routes(routes!(read_metrics))
+        .routes(routes!(read_openapi))
+}
 
 /// Whether the process runs
 ///
@@ -18,12 +29,11 @@ use crate::backend::Readiness;
 #[utoipa::path(
     get,
     path = "/healthz",
-    operation_id = "probe_health",
     tag = "probes",
     security(()),
     responses((status = 200, description = "Yes", body = str, content_type = "text/plain"))
 )]
-pub(crate) async fn health() -> &'static str {
+async fn probe_health() -> &'static str {
     "ok"
 }
 
@@ -33,7 +43,6 @@ pub(crate) async fn health() -> &'static str {
 #[utoipa::path(
     get,
     path = "/readyz",
-    operation_id = "probe_readiness",
     tag = "probes",
     security(()),
     responses(
@@ -41,8 +50,8 @@ pub(crate) async fn health() -> &'static str {
         (status = 503, description = "No, and why", body = str, content_type = "text/plain")
     )
 )]
-pub(crate) async fn readiness(State(backend): State<Shared>) -> (StatusCode, String) {
-    match backend.readiness() {
+async fn probe_readiness(State(manager): State<Manager>) -> (StatusCode, String) {
+    match manager.readiness() {
         Readiness::Ready => (StatusCode::OK, "ready".to_owned()),
         Readiness::Impaired(reason) => (StatusCode::OK, format!("ready, but {reason}")),
         Readiness::Waiting(reason) => (StatusCode::SERVICE_UNAVAILABLE, reason),
@@ -53,7 +62,6 @@ pub(crate) async fn readiness(State(backend): State<Shared>) -> (StatusCode, Str
 #[utoipa::path(
     get,
     path = "/metrics",
-    operation_id = "read_metrics",
     tag = "probes",
     responses(
         (
@@ -65,18 +73,14 @@ pub(crate) async fn readiness(State(backend): State<Shared>) -> (StatusCode, Str
         ReadProblems
     )
 )]
-pub(crate) async fn metrics(State(backend): State<Shared>) -> impl IntoResponse {
-    (
-        [(CONTENT_TYPE, "application/openmetrics-text; version=1.0.0; charset=utf-8")],
-        backend.metrics(),
-    )
+async fn read_metrics(session: Authorized) -> impl IntoResponse {
+    ([(CONTENT_TYPE, METRICS_TYPE)], session.process.metrics())
 }
 
 /// This document
 #[utoipa::path(
     get,
     path = "/openapi.json",
-    operation_id = "read_openapi",
     tag = "probes",
     responses(
         (
@@ -88,6 +92,6 @@ pub(crate) async fn metrics(State(backend): State<Shared>) -> impl IntoResponse 
         ReadProblems
     )
 )]
-pub(crate) async fn openapi() -> impl IntoResponse {
-    ([(CONTENT_TYPE, "application/json")], api::openapi())
+async fn read_openapi() -> impl IntoResponse {
+    ([(CONTENT_TYPE, "application/json")], crate::api::openapi())
 }

@@ -1,20 +1,29 @@
-//! `/v1/traffic` and `/v1/requests`: what viewers ask for, on all nodes.
+//! What viewers ask for on all nodes, how it is handled, and what would let caches answer more.
 
 use std::time::Duration;
 
 use axum::Json;
-use axum::extract::State;
+use http::{HeaderMap, HeaderName, HeaderValue};
+use manage::view::{AdviceReport, Handling, Requests, TraceRequest, Traced, Traffic, TrafficQuery};
 use model::behavior::PathPattern;
 use model::{Invalid, Url};
 use serde::Deserialize;
 use utoipa::IntoParams;
+use utoipa_axum::routes;
 use wire::traffic;
 
-use crate::api::Shared;
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::extract::{Asked, Given};
+use crate::extract::{Asked, Authorized, Given, Reply, Routes};
 use crate::problem::{Fault, Problem};
-use manage::view::{Requests, TraceRequest, Traced, Traffic, TrafficQuery};
+
+pub(super) fn routes() -> Routes {
+    Routes::new()
+        .routes(routes!(read_traffic))
+        .routes(routes!(watch_requests))
+        .routes(routes!(trace))
+        .routes(routes!(read_advice))
+        .routes(routes!(read_handling))
+}
 
 /// What viewers ask for, and what is wrong
 ///
@@ -22,27 +31,19 @@ use manage::view::{Requests, TraceRequest, Traced, Traffic, TrafficQuery};
 #[utoipa::path(
     get,
     path = "/v1/traffic",
-    operation_id = "read_traffic",
     tag = "traffic",
     params(TrafficQuery),
     responses((status = 200, description = "The last minutes", body = Traffic), ReadProblems)
 )]
-pub(crate) async fn read(
-    State(backend): State<Shared>,
-    Asked(query): Asked<TrafficQuery>,
-) -> Result<Json<Traffic>, Problem> {
-    if !(1..=60).contains(&query.minutes) {
-        let detail = format!("minutes: {} given, expected 1 to 60", query.minutes);
-        return Err(Problem::new(Fault::Malformed, detail));
-    }
-    Ok(Json(backend.traffic(query).await))
+async fn read_traffic(session: Authorized, Asked(query): Asked<TrafficQuery>) -> Reply<Traffic> {
+    Ok(Json(session.traffic(query).await?))
 }
 
 /// Which requests are wanted.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-pub(crate) struct Wanted {
+struct Wanted {
     /// Any number: nodes remember by it what they have told already.
     watch: u64,
     /// A status, or a class of them.
@@ -63,15 +64,11 @@ pub(crate) struct Wanted {
 #[utoipa::path(
     get,
     path = "/v1/requests",
-    operation_id = "watch_requests",
     tag = "traffic",
     params(Wanted),
     responses((status = 200, description = "Since the last time", body = Requests), ReadProblems)
 )]
-pub(crate) async fn ended(
-    State(backend): State<Shared>,
-    Asked(wanted): Asked<Wanted>,
-) -> Result<Json<Requests>, Problem> {
+async fn watch_requests(session: Authorized, Asked(wanted): Asked<Wanted>) -> Reply<Requests> {
     let Wanted { watch, status, slower_ms, path } = wanted;
     let status = status.map(|given| {
         range(&given).ok_or_else(|| {
@@ -81,7 +78,7 @@ pub(crate) async fn ended(
     });
     let (status, slower) = (status.transpose()?, Duration::from_millis(slower_ms));
     let path = path.map(path_pattern).transpose()?;
-    Ok(Json(backend.ended(watch, traffic::Wanted { status, slower, path }).await))
+    Ok(Json(session.requests(watch, traffic::Wanted { status, slower, path }).await))
 }
 
 /// Request a URL, and follow the request
@@ -90,17 +87,65 @@ pub(crate) async fn ended(
 #[utoipa::path(
     post,
     path = "/v1/trace",
-    operation_id = "trace",
     tag = "traffic",
     request_body = TraceRequest,
     responses((status = 200, description = "The way of the request", body = Traced), WriteProblems)
 )]
-pub(crate) async fn trace(
-    State(backend): State<Shared>,
-    Given(request): Given<TraceRequest>,
-) -> Result<Json<Traced>, Problem> {
-    let traced = backend.trace(request.url).await;
-    traced.map(Json).map_err(|reason| Problem::new(Fault::Malformed, reason))
+async fn trace(session: Authorized, Given(request): Given<TraceRequest>) -> Reply<Traced> {
+    Ok(Json(session.trace(&request.url).await?))
+}
+
+/// What would let the caches answer more
+///
+/// All nodes tell what they remember of the last requests, and these are replayed under other
+/// settings. That takes about a second.
+#[utoipa::path(
+    get,
+    path = "/v1/advice",
+    tag = "traffic",
+    responses((status = 200, description = "What to change", body = AdviceReport), ReadProblems)
+)]
+async fn read_advice(session: Authorized) -> Json<AdviceReport> {
+    Json(session.advice().await)
+}
+
+/// A request.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct RequestQuery {
+    /// The URL.
+    #[param(example = "https://shop.example/img/a.png?w=100")]
+    url: String,
+    /// Its header fields, one in each line.
+    #[serde(default)]
+    #[param(example = "Cookie: session=1")]
+    fields: String,
+}
+
+/// How requests for a URL are handled
+///
+/// The origin is not asked.
+#[utoipa::path(
+    get,
+    path = "/v1/handling",
+    tag = "traffic",
+    params(RequestQuery),
+    responses((status = 200, description = "Behavior and key", body = Handling), ReadProblems)
+)]
+async fn read_handling(
+    session: Authorized,
+    Asked(request): Asked<RequestQuery>,
+) -> Reply<Handling> {
+    let malformed = |reason: String| Problem::new(Fault::Malformed, reason);
+    let mut fields = HeaderMap::new();
+    for line in request.fields.lines() {
+        let expected = || malformed(format!("fields: {line:?} given, expected `Name: value`"));
+        let (name, value) = line.split_once(':').ok_or_else(expected)?;
+        let name = HeaderName::try_from(name.trim()).map_err(|_| expected())?;
+        fields.append(name, HeaderValue::try_from(value.trim()).map_err(|_| expected())?);
+    }
+    Ok(Json(session.handling(&request.url, &fields).await?))
 }
 
 /// The pattern for the path, if a whole URL was given.

@@ -7,8 +7,8 @@ use control::Refusal;
 use model::limits::SCOPES_MAX;
 use model::{DistributionName, Host, Invalid, Invalidation, Scope, Tag, Url};
 
-use crate::problem::{Fault, Problem};
-use manage::view::InvalidationRequest;
+use crate::error::Error;
+use crate::view::InvalidationRequest;
 
 /// How many distributions an error lists.
 const NAMED_MAX: usize = 10;
@@ -17,7 +17,7 @@ const NAMED_MAX: usize = 10;
 pub(crate) fn read(
     state: &control::State,
     request: &InvalidationRequest,
-) -> Result<Invalidation, Problem> {
+) -> Result<Invalidation, Error> {
     let named = request.distribution.as_deref().map(str::parse).transpose()?;
     let scopes = if request.all { everything(request)? } else { listed(request)? };
     check_hosts_without_scheme(state, &request.paths)?;
@@ -25,15 +25,15 @@ pub(crate) fn read(
     Ok(Invalidation { distribution, scopes, effect: request.effect })
 }
 
-fn everything(request: &InvalidationRequest) -> Result<Vec<Scope>, Problem> {
+fn everything(request: &InvalidationRequest) -> Result<Vec<Scope>, Error> {
     let InvalidationRequest { paths, tags, hosts, .. } = request;
     if paths.is_empty() && tags.is_empty() && hosts.is_empty() {
         return Ok(vec![Scope::All]);
     }
-    Err(malformed("all: true cannot be combined with paths, tags or hosts"))
+    Err(Error::Invalid("all: true cannot be combined with paths, tags or hosts".into()))
 }
 
-fn listed(request: &InvalidationRequest) -> Result<Vec<Scope>, Problem> {
+fn listed(request: &InvalidationRequest) -> Result<Vec<Scope>, Error> {
     let InvalidationRequest { paths, tags, hosts, .. } = request;
     let given = paths.len() + tags.len() + hosts.len();
     if given == 0 || given > SCOPES_MAX {
@@ -53,12 +53,13 @@ fn read_all(
     given: &[String],
     parse: impl Fn(&str) -> Result<Scope, Invalid>,
     scopes: &mut Vec<Scope>,
-) -> Result<(), Problem> {
+) -> Result<(), Error> {
     for (at, text) in given.iter().enumerate() {
-        let parsed = parse(text).map_err(|invalid| malformed(format!("{key}[{at}]: {invalid}")));
+        let parsed =
+            parse(text).map_err(|invalid| Error::Invalid(format!("{key}[{at}]: {invalid}")));
         let scope = parsed?;
         if scope.host().is_some_and(|host| host.as_str().contains('*')) {
-            return Err(malformed(format!(
+            return Err(Error::Invalid(format!(
                 "\"{scope}\" has a * in its host: expected one host, or only a path, which covers \
                  every host"
             )));
@@ -69,7 +70,7 @@ fn read_all(
 }
 
 /// Refuses `jquery.ui/a.js` unless that host is served: it may be a path that lacks its slash.
-fn check_hosts_without_scheme(state: &control::State, paths: &[String]) -> Result<(), Problem> {
+fn check_hosts_without_scheme(state: &control::State, paths: &[String]) -> Result<(), Error> {
     for (at, given) in paths.iter().enumerate() {
         if let Ok(Url { is_https: None, authority, .. }) = Url::parse(given)
             && state.distribution_for(&authority.host).is_none()
@@ -79,7 +80,7 @@ fn check_hosts_without_scheme(state: &control::State, paths: &[String]) -> Resul
                  URL with https://",
                 authority.host
             );
-            return Err(Problem::new(Fault::NoSuchDistribution, detail));
+            return Err(Error::NoDistribution(detail));
         }
     }
     Ok(())
@@ -91,7 +92,7 @@ fn whose(
     state: &control::State,
     named: Option<DistributionName>,
     scopes: &[Scope],
-) -> Result<DistributionName, Problem> {
+) -> Result<DistributionName, Error> {
     let mut whose = named.clone();
     for scope in scopes {
         let Some(host) = scope.host() else { continue };
@@ -99,7 +100,7 @@ fn whose(
         match (&whose, holder) {
             (Some(whose), Some(holder)) if whose == holder => {}
             (Some(whose), Some(holder)) => {
-                return Err(malformed(format!(
+                return Err(Error::Invalid(format!(
                     "\"{scope}\" belongs to the distribution {holder}, not to {whose}: purge each \
                      distribution separately"
                 )));
@@ -109,7 +110,7 @@ fn whose(
             (Some(_), None) if named.is_some() => {}
             (Some(_) | None, None) => {
                 let detail = format!("\"{scope}\": no distribution answers for the host {host}");
-                return Err(Problem::new(Fault::NoSuchDistribution, detail));
+                return Err(Error::NoDistribution(detail));
             }
         }
     }
@@ -117,23 +118,19 @@ fn whose(
 }
 
 /// The distribution that is meant if none is named.
-fn the_only_one(state: &control::State) -> Result<DistributionName, Problem> {
+fn the_only_one(state: &control::State) -> Result<DistributionName, Error> {
     let names: Vec<&str> = state.distributions().map(|known| known.name.as_str()).collect();
     match names.as_slice() {
-        [] => Err(Problem::new(Fault::NoSuchDistribution, "the mesh has no distributions yet")),
+        [] => Err(Error::NoDistribution("the mesh has no distributions yet".into())),
         [only] => Ok(only.parse()?),
         [first @ .., last] if names.len() <= NAMED_MAX => {
-            let detail = format!("distribution: expected {} or {last}", first.join(", "));
-            Err(Problem::new(Fault::WhichDistribution, detail))
+            let detail = format!("{} or {last}", first.join(", "));
+            Err(Error::AmbiguousDistribution(detail))
         }
         several => {
             let (first, count) = (several[..NAMED_MAX].join(", "), several.len() - NAMED_MAX);
-            let detail = format!("distribution: expected {first} or one of {count} others");
-            Err(Problem::new(Fault::WhichDistribution, detail))
+            let detail = format!("{first} or one of {count} others");
+            Err(Error::AmbiguousDistribution(detail))
         }
     }
-}
-
-fn malformed(detail: impl Into<String>) -> Problem {
-    Problem::new(Fault::Malformed, detail)
 }

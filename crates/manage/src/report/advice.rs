@@ -1,67 +1,57 @@
 //! Collects what all nodes remember of their viewers' requests, and has it judged.
 
-use std::thread;
-
 use advice::{Advice, Change, Gain, Purge, Repetition, Report};
 use control::State;
-use futures_util::future::{BoxFuture, join_all};
-use futures_util::{FutureExt, future};
-use manage::view::{AdviceReport, Advised, NodeSettings, RepeatedPurges};
-use model::Scope;
 use model::evidence::{Evidence, Room};
-use tokio::sync::oneshot;
+use model::{NodeName, Scope};
+use wire::query::QueryError;
+use wire::traffic::{self, GetEvidence};
 
-use crate::admin_backend::AdminBackend;
-use crate::mesh::traffic;
+use crate::session::Session;
+use crate::view::{AdviceReport, Advised, NodeSettings, RepeatedPurges, silent};
 
 /// Requests of all nodes together. Judging them takes a few megabytes for a moment.
 const SAMPLES_MAX: usize = 32_768;
 /// Requests of one node in a large mesh.
 const SAMPLES_OF_NODE_MIN: usize = 1_000;
 
-pub(super) fn all(backend: &AdminBackend) -> BoxFuture<'static, AdviceReport> {
-    let state = backend.follow.replica.state().clone();
-    let collected = collect(backend);
-    async move {
-        let (Report { requests, hit_ratio, advice, is_truncated: truncated }, room, silent) =
-            collected.await;
+impl Session {
+    /// What would let the caches answer more requests.
+    pub async fn advice(&self) -> AdviceReport {
+        let state = self.log.state();
+        let (report, room, silent) = self.replay().await;
+        let Report { requests, hit_ratio, advice, is_truncated: truncated } = report;
         let advice = advice.iter().filter_map(|advice| advised(&state, room, advice)).collect();
         AdviceReport { requests, hit_ratio, advice, truncated, purges: purges(&state), silent }
     }
-    .boxed()
-}
 
-/// What the requests of all nodes show, the room of the largest node, and those that are silent.
-pub(super) fn collect(backend: &AdminBackend) -> BoxFuture<'static, (Report, Room, Vec<String>)> {
-    let (links, journal) = (backend.links.clone(), backend.journal.clone());
-    let mut peers = backend.follow.members.peers();
-    peers.retain(|peer| peer.name != backend.me.name);
-    async move {
-        let most = (SAMPLES_MAX / (peers.len() + 1)).max(SAMPLES_OF_NODE_MIN);
-        let others = peers.iter().map(|peer| match peer.alive {
-            true => traffic::evidence(&links, &peer.name, most).boxed(),
-            false => future::ready(None).boxed(),
-        });
-        let told = join_all(others).await;
-        let silent = peers.iter().zip(&told).filter(|(_, told)| told.is_none());
-        let silent = silent.map(|(peer, _)| peer.name.to_string()).collect();
-        // On a thread of its own, whose end gives the memory back at once.
-        let (answer, judged) = oneshot::channel();
-        let judge = move || {
-            let own = journal.access_logs.samples().evidence(None, most, most);
-            let nodes: Vec<Evidence> = told.into_iter().flatten().chain([own]).collect();
-            let rooms = nodes.iter().map(|node| node.room);
-            let room = rooms.max_by_key(|room| room.memory_bytes).unwrap_or_default();
-            drop(answer.send((advice::advise(nodes), room)));
-        };
-        let started = thread::Builder::new().name("advice".into()).spawn(judge);
-        let (report, room) = match started {
-            Ok(_) => judged.await.unwrap_or_default(),
-            Err(_) => Default::default(),
-        };
-        (report, room, silent)
+    /// What the requests of all nodes show, the room of the largest node, and the silent nodes.
+    pub(super) async fn replay(&self) -> (Report, Room, Vec<String>) {
+        let max = (SAMPLES_MAX / self.nodes.members().len().max(1)).max(SAMPLES_OF_NODE_MIN);
+        let responses = self.nodes.for_each(|node| self.evidence(node, max)).await;
+        let silent = silent(&responses);
+        let nodes: Vec<Evidence> = responses.into_values().flatten().collect();
+        let room = nodes.iter().map(|node| node.room).max_by_key(|room| room.memory_bytes);
+        (self.process.advise(nodes).await, room.unwrap_or_default(), silent)
     }
-    .boxed()
+
+    /// About `max` of the requests that `node` remembers.
+    async fn evidence(&self, node: NodeName, max: usize) -> Result<Evidence, QueryError> {
+        let mut query = GetEvidence { after: None, all_max: max as u32 };
+        let mut all = self.nodes.ask(&node, &query).await?;
+        let mut page_len = all.samples.len();
+        // New requests are remembered meanwhile, so the end may be some pages away.
+        for _ in 1..2 * max.div_ceil(traffic::SAMPLES_MAX) {
+            if page_len < traffic::SAMPLES_MAX {
+                break;
+            }
+            query.after = all.samples.last().map(|sample| sample.number);
+            let page = self.nodes.ask(&node, &query).await?;
+            page_len = page.samples.len();
+            all = all.with(page);
+        }
+        Ok(all)
+    }
 }
 
 /// One piece of advice; none if the settings are so already.

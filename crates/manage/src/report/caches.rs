@@ -1,147 +1,122 @@
-//! Answers questions about the caches of all nodes.
+//! The caches of all nodes: how full they are, what they have of a URL, and erasing it.
 
 use std::collections::BTreeMap;
 
-use follow::{Found, Purpose};
-use futures_util::future::{BoxFuture, OptionFuture, join_all, ready};
-use futures_util::{FutureExt, join};
-use manage::view::{Cache, CachedEntries, Caches, Erased, ErasedOnNode, Verified};
-use model::{Invalidation, NodeName};
-use tokio::task::spawn_blocking;
-use wire::caches::{Ask, Told};
+use follow::nodes::Responses;
+use futures_util::future::{join3, try_join_all};
+use model::{NodeName, Path, Scope, Url};
+use wire::caches::{
+    DiskStat, ENTRIES_MAX, Erase, Eviction, Explain, Find, GetEviction, GetHits, GetStat, GetUsage,
+    Stat, Tagged, Urls,
+};
+use wire::query::QueryError;
 
-use crate::admin_backend::{AdminBackend, Answer};
-use crate::mesh::caches::{self, spellings, urls};
+use crate::error::Error;
+use crate::session::Session;
+use crate::view::{
+    Cache, CachedEntries, CachedEntry, Caches, Erased, ErasedOnNode, EvictedEntry, silent,
+};
 
 /// How many entries one node lists. It is asked for one more, which shows that the list is cut.
-const LISTED_MAX: usize = caches::ENTRIES_MAX - 1;
+const LISTED_MAX: usize = ENTRIES_MAX - 1;
 
-/// Asks all live nodes. Those that seem dead do not answer.
-fn ask(backend: &AdminBackend, ask: Ask) -> BoxFuture<'static, Vec<(NodeName, Option<Told>)>> {
-    let (links, caches) = (backend.links.clone(), backend.caches.clone());
-    let (alive, dead) = others(backend);
-    async move {
-        let mut told = caches.ask_all(&links, alive, ask).await;
-        told.extend(dead.into_iter().map(|name| (name, None)));
-        told.sort_unstable_by(|(one, _), (other, _)| one.cmp(other));
-        told
+impl Session {
+    /// The caches of all nodes.
+    pub async fn caches(&self) -> Caches {
+        let nodes = &self.nodes;
+        let (stats, mut hits, mut usage) =
+            join3(nodes.ask_all(&GetStat), nodes.ask_all(&GetHits), nodes.ask_all(&GetUsage)).await;
+        let nodes = stats.into_iter().map(|(node, stat)| {
+            let answered = stat.is_ok();
+            let Stat { entries, bytes, bytes_max, disks } = stat.unwrap_or_default();
+            let disks = disks.into_iter().map(Into::into).collect();
+            let hits = hits.remove(&node).and_then(Result::ok);
+            let shares =
+                usage.remove(&node).into_iter().flatten().flatten().map(Into::into).collect();
+            Cache { node: node.into(), answered, entries, bytes, bytes_max, disks, hits, shares }
+        });
+        Caches { nodes: nodes.collect() }
     }
-    .boxed()
-}
 
-/// Asks the same about several URLs, and merges the answers of each node.
-fn ask_each(
-    backend: &AdminBackend,
-    asks: impl Iterator<Item = Ask>,
-) -> BoxFuture<'static, Vec<(NodeName, Option<Told>)>> {
-    let answers = join_all(asks.map(|one| ask(backend, one)));
-    async move {
-        let mut nodes = BTreeMap::<_, Vec<_>>::new();
-        for (name, told) in answers.await.into_iter().flatten() {
-            nodes.entry(name).or_default().push(told);
-        }
-        let merged = |all: Vec<_>| all.into_iter().reduce(|one, other| merge(one?, other?))?;
-        nodes.into_iter().map(|(name, all)| (name, merged(all))).collect()
-    }
-    .boxed()
-}
-
-fn merge(one: Told, other: Told) -> Option<Told> {
-    match (one, other) {
-        (Told::Found(one), Told::Found(other)) => Some(Told::Found([one, other].concat())),
-        (Told::Explained(one), Told::Explained(other)) => {
-            Some(Told::Explained([one, other].concat()))
-        }
-        (Told::Erased(one), Told::Erased(other)) => {
-            Some(Told::Erased(one.and_then(|records| Ok(records.saturating_add(other?)))))
-        }
-        (_, _) => None,
-    }
-}
-
-/// The other nodes that seem alive, and those that seem dead.
-fn others(backend: &AdminBackend) -> (Vec<NodeName>, Vec<NodeName>) {
-    let peers = backend.follow.members.peers();
-    let names = |alive: bool| {
-        let some = peers.iter().filter(|peer| peer.alive == alive && peer.name != backend.me.name);
-        some.map(|peer| peer.name.clone()).collect()
-    };
-    (names(true), names(false))
-}
-
-/// Counts what `purge` covers in the memory and on the disks of all nodes.
-pub(super) fn search(
-    backend: &AdminBackend,
-    purge: Invalidation,
-    purpose: Purpose,
-) -> BoxFuture<'static, Vec<(NodeName, Option<Found>)>> {
-    let (follow, links) = (backend.follow.clone(), backend.links.clone());
-    let (caches, (_, mut dead)) = (backend.caches.clone(), others(backend));
-    async move {
-        let mut found = follow::search(&follow, purge.clone(), purpose).await;
-        caches.add_disk_counts(&links, (purge, purpose), &mut found).await;
-        dead.retain(|name| found.iter().all(|(asked, _)| asked != name));
-        found.extend(dead.into_iter().map(|name| (name, None)));
-        found
-    }
-    .boxed()
-}
-
-pub(super) fn stat(backend: &AdminBackend) -> BoxFuture<'static, Caches> {
-    let [stats, hits, usage] = [Ask::Stat, Ask::Hits, Ask::Usage].map(|one| ask(backend, one));
-    async move {
-        let (stats, hits, usage) = join!(stats, hits, usage);
-        let cache = |(name, stat): (NodeName, _)| {
-            let [hits, usage] = [&hits, &usage].map(|all| {
-                all.iter().find(|(of, _)| *of == name).and_then(|(_, told)| told.as_ref())
-            });
-            Cache::of(name.to_string(), stat).with_hits(hits).with_usage(usage)
+    /// What the caches have of `url`, or of all URLs that begin with it.
+    pub async fn cached(&self, url: &str, is_prefix: bool) -> Result<CachedEntries, Error> {
+        let urls = self.urls(url, is_prefix)?;
+        let found = self.nodes.for_each(|node| self.find_cached(node, &urls));
+        let evictions = async {
+            match is_prefix {
+                true => Responses::new(),
+                false => self.nodes.ask_all(&GetEviction(urls[0].clone())).await,
+            }
         };
-        Caches { nodes: stats.into_iter().map(cache).collect() }
+        let (found, stats, evictions) = join3(found, self.nodes.ask_all(&GetStat), evictions).await;
+        let mut all = CachedEntries { silent: silent(&found), ..CachedEntries::default() };
+        for (node, found) in found {
+            let found = found.unwrap_or_default();
+            if let Some(&Ok(Some(Eviction { seconds, hits }))) = evictions.get(&node)
+                && found.is_empty()
+            {
+                all.evicted.push(EvictedEntry { node: node.to_string(), seconds, hits });
+            }
+            let is_unready = |disk: &DiskStat| disk.is_loading || disk.problem.is_some();
+            if matches!(stats.get(&node), Some(Ok(stat)) if stat.disks.iter().any(is_unready)) {
+                all.disks_not_searched.push(node.to_string());
+            }
+            all.truncated.extend((found.len() > LISTED_MAX).then(|| node.to_string()));
+            let listed = found.into_iter().take(LISTED_MAX);
+            all.entries.extend(listed.map(|one| CachedEntry::of(node.as_str(), one)));
+        }
+        Ok(all)
     }
-    .boxed()
-}
 
-pub(super) fn entries(
-    backend: &AdminBackend,
-    url: &str,
-    is_prefix: bool,
-) -> BoxFuture<'static, Answer<CachedEntries>> {
-    let urls = match urls(&backend.world, url, is_prefix) {
-        Ok(urls) => urls,
-        Err(invalid) => return ready(Err(invalid.to_string())).boxed(),
-    };
-    let evicted = (!is_prefix).then(|| ask(backend, Ask::Evicted(urls[0].clone())));
-    let question = if is_prefix { Ask::Find } else { Ask::Explain };
-    let told = ask_each(backend, urls.into_iter().map(|one| question(one, LISTED_MAX as u32 + 1)));
-    let stats = ask(backend, Ask::Stat);
-    let named = |told: Vec<(NodeName, _)>| {
-        told.into_iter().map(|(name, told)| (name.to_string(), told)).collect()
-    };
-    async move {
-        let (told, stats, evicted) = join!(told, stats, OptionFuture::from(evicted));
-        let entries = CachedEntries::of(named(told), LISTED_MAX).with_disks(named(stats));
-        Ok(entries.with_evictions(named(evicted.unwrap_or_default())))
+    /// Overwrites what all disks have of `url`, in every spelling that a purge covers.
+    pub async fn erase(&self, url: &str) -> Result<Erased, Error> {
+        let Url { authority, path, .. } = Url::parse(url)?;
+        let scope = Scope::Url { host: None, path };
+        let all = scope.implied().into_iter().chain([scope]).filter_map(|scope| match scope {
+            Scope::Url { path, .. } => Some(self.process.stored_as(&authority.host, path)),
+            _ => None,
+        });
+        let queries: &BTreeMap<_, _> = &all.map(|urls| (urls.path.clone(), Erase(urls))).collect();
+        let responses = self.nodes.for_each(|node| async move {
+            try_join_all(queries.values().map(|query| self.nodes.ask(&node, query))).await
+        });
+        let nodes = responses.await.into_iter().map(|(node, response)| {
+            let counts = response.unwrap_or_else(|_| vec![Err("it did not answer".into())]);
+            let sum = counts.into_iter().try_fold(0, |sum: u64, it| Ok(sum.saturating_add(it?)));
+            let records = *sum.as_ref().unwrap_or(&0);
+            ErasedOnNode { node: node.into(), records, problem: sum.err() }
+        });
+        Ok(Erased { nodes: nodes.collect() })
     }
-    .boxed()
-}
 
-pub(super) fn erase(backend: &AdminBackend, url: &str) -> BoxFuture<'static, Answer<Erased>> {
-    let urls = match spellings(&backend.world, url) {
-        Ok(urls) => urls,
-        Err(invalid) => return ready(Err(invalid.to_string())).boxed(),
-    };
-    let told = ask_each(backend, urls.into_iter().map(Ask::Erase));
-    let node = |(name, told): (NodeName, _)| ErasedOnNode::of(name.to_string(), told);
-    async move { Ok(Erased { nodes: told.await.into_iter().map(node).collect() }) }.boxed()
-}
+    async fn find_cached(&self, node: NodeName, all: &[Urls]) -> Result<Vec<Tagged>, QueryError> {
+        let (node, max) = (&node, ENTRIES_MAX as u32);
+        let found = all.iter().cloned().map(|urls| async move {
+            if !urls.is_prefix {
+                return self.nodes.ask(node, &Explain { urls, max }).await;
+            }
+            let found = self.nodes.ask(node, &Find { urls, max }).await?;
+            Ok(found.into_iter().map(|held| (held, Vec::new())).collect())
+        });
+        Ok(try_join_all(found).await?.concat())
+    }
 
-pub(super) fn verify(
-    backend: &AdminBackend,
-    disk: u64,
-    part: u64,
-) -> BoxFuture<'static, Answer<Verified>> {
-    let store = backend.store.clone();
-    let read = spawn_blocking(move || caches::verify(&store, disk, part));
-    async move { read.await.map_err(|error| error.to_string())? }.boxed()
+    /// What is stored under `url`, or all that begins with it: first as a browser sends it, then as it
+    /// was typed if that differs.
+    fn urls(&self, url: &str, is_prefix: bool) -> Result<Vec<Urls>, Error> {
+        if url.is_empty() && is_prefix {
+            return Ok(vec![Urls { host: None, path: String::new(), is_prefix }]);
+        }
+        let Url { authority, path, target, .. } = Url::parse(url)?;
+        // At the end of a prefix, a dot starts a name.
+        let dot = if url.ends_with("/.") && path.query().is_none() { "." } else { "" };
+        let mut all = Vec::from([Path::parse(&target)?, path].map(|path| match is_prefix {
+            true => {
+                Urls { host: Some(authority.host.clone()), path: format!("{path}{dot}"), is_prefix }
+            }
+            false => self.process.stored_as(&authority.host, path),
+        }));
+        all.dedup();
+        Ok(all)
+    }
 }

@@ -1,98 +1,38 @@
-//! Certificates that operators import, and the state of all that the mesh distributes.
+//! The state of all certificates that the mesh distributes, or still has to order.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
-use admin::Readiness;
-use control::acme::{Account, Change, FirstIssued, RateLimit, next};
-use control::{Command, CommandId, Held, Refusal, State};
-use follow::{Follow, Receipt, SubmitError};
-use gateway::Pair;
-use manage::view::{AuthorityRequest, CertificateRequest, CertificateStatus};
-use model::{CertificateName, CertificateOrigin, Host, Level, NodeName, SecretName};
+use control::acme::{FirstIssued, RateLimit, next};
+use control::{Held, State};
+use model::{CertificateOrigin, Host, NodeName, SecretName};
 use wire::gossip::Delivery;
 
-use crate::admin_backend::AdminBackend;
-use crate::host::Machine;
-use crate::vault::{Vault, VaultError};
+use crate::session::Session;
+use crate::view::CertificateStatus;
 
-/// How often and with which pause an import is tried while edges draw a new vault.
-const ATTEMPTS: usize = 20;
-const PAUSE: Duration = Duration::from_millis(250);
+const KEY_LOST: &str = "no edge has its private key any more: import it again";
 
-/// Checks a certificate and its private key, seals the key, and puts both into the log.
-pub(super) async fn import(
-    follow: &Follow,
-    vault: &Vault,
-    id: Option<CommandId>,
-    name: CertificateName,
-    given: CertificateRequest,
-    (level, patience): (Level, Duration),
-) -> Result<Receipt, SubmitError> {
-    let (chain, key) = (given.chain.as_bytes(), given.key.as_bytes());
-    let pair = Pair::read(CertificateOrigin::Imported, chain, key, Machine.wall());
-    let pair = pair.map_err(|error| SubmitError::Unacceptable(error.to_string()))?;
-    let secret = SecretName::of_certificate(&name);
-    let mut last = SubmitError::Refused(Refusal::VaultChanged);
-    for _ in 0..ATTEMPTS {
-        match vault.seal(&secret, &pair.key) {
-            Ok(key) => {
-                let (name, certificate) = (name.clone(), pair.certificate.clone());
-                let command = Command::PutCertificate { name, certificate, key };
-                let sent_as = id.unwrap_or_else(|| Machine.new_id());
-                match follow::submit(follow, sent_as, command, level, patience).await {
-                    // The log remembers the refusal under a caller's id, who has to take a new one.
-                    Err(SubmitError::Refused(Refusal::VaultChanged)) if id.is_none() => {}
-                    outcome => return outcome,
-                }
-            }
-            Err(error) => last = SubmitError::Unacceptable(error.to_string()),
-        }
-        tokio::time::sleep(PAUSE).await;
-    }
-    Err(last)
-}
-
-/// Seals the key that binds the mesh's account, if there is one, and has certificates ordered.
-pub(super) async fn order_from(
-    follow: &Follow,
-    vault: &Vault,
-    id: Option<CommandId>,
-    given: AuthorityRequest,
-    (level, patience): (Level, Duration),
-) -> Result<Receipt, SubmitError> {
-    let AuthorityRequest { authority, eab_key } = given;
-    let refused = |text: String| SubmitError::Unacceptable(text);
-    let eab_key = eab_key.map(|text| acme::read_eab_key(&text)).transpose().map_err(refused)?;
-    let seal = |key: Vec<u8>| vault.seal(&Account::eab_key_name(), &key);
-    let eab_key = eab_key.map(seal).transpose().map_err(|error| refused(error.to_string()))?;
-    let command = Command::Acme(Change::Use { authority, eab_key });
-    follow::submit(follow, id.unwrap_or_else(|| Machine.new_id()), command, level, patience).await
-}
-
-/// Whether this node can serve the certificates of the mesh.
-pub(super) fn readiness(backend: &AdminBackend) -> Readiness {
-    let AdminBackend { certificate_wait, follow, vault, .. } = backend;
-    let delivery = backend.delivery.load_full();
-    if let Some(reason) = certificate_wait.reason(follow, vault, delivery.as_deref()) {
-        return Readiness::Waiting(reason.to_owned());
-    }
-    match &delivery.unwrap_or_default().lacking[..] {
-        [] => Readiness::Ready,
-        [first, more @ ..] => Readiness::Impaired(format!(
-            "it cannot serve the certificate {first}{}: see `shoal get certificates`",
-            if more.is_empty() { "" } else { " and others" }
-        )),
+impl Session {
+    /// The certificates by name, each with the live edges that lack it.
+    pub fn certificates(&self) -> Vec<CertificateStatus> {
+        let (state, facts) = (self.log.state(), self.process.facts());
+        let alive = self.members.peers().into_iter().filter(|peer| peer.alive);
+        let delivered = alive.filter_map(|peer| {
+            let said = facts.get(&peer.name).and_then(|(said, _)| said.certificates.clone());
+            // An edge that has announced its key, and not yet said anything, serves none.
+            let said = said.or_else(|| state.vault().edge(&peer.name).map(|_| Delivery::default()));
+            Some((peer.name, said?))
+        });
+        statuses(&state, &delivered.collect(), self.process.date().as_secs())
     }
 }
 
-/// The state of all certificates, of which each live edge with HTTPS has said what it serves, and
-/// of those that the mesh still has to order.
-pub(super) fn statuses(
+fn statuses(
     state: &State,
     delivered: &BTreeMap<NodeName, Delivery>,
+    date: u64,
 ) -> Vec<CertificateStatus> {
-    let (ordered, date) = (next::ordered_hosts(state), Machine.since_1970().as_secs());
+    let ordered = next::ordered_hosts(state);
     let mut first_issued = FirstIssued::default();
     first_issued.observe(state);
     let rate_limit = RateLimit::at(state, &first_issued, date);
@@ -113,7 +53,7 @@ pub(super) fn statuses(
             issued: Some(certificate.issued),
             expires: Some(certificate.expires),
             next_renewal,
-            last_error: trouble.or_else(|| is_lost.then(|| VaultError::NoSecret.to_string())),
+            last_error: trouble.or_else(|| is_lost.then(|| KEY_LOST.to_owned())),
             missing_on: lacking.map(|(node, _)| node.to_string()).collect(),
         };
         all.insert(status.name.clone(), status);

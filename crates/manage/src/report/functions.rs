@@ -4,44 +4,29 @@ use std::collections::BTreeMap;
 
 use control::State;
 use control::functions::Stages;
-use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
-use manage::view::{FunctionStatus, Functions};
 use model::limits::functions::TIME_ALLOWANCE;
-use wire::traffic::{Ask, Calls, Told};
+use wire::traffic::{Calls, GetFunctionCalls};
 
-use crate::admin_backend::{AdminBackend, traffic};
+use crate::session::Session;
+use crate::view::{FunctionStatus, Functions, silent};
 
-pub(super) fn all(backend: &AdminBackend) -> BoxFuture<'static, Functions> {
-    let state = backend.follow.replica.state().clone();
-    let told = traffic::ask(backend, Ask::Functions);
-    async move {
-        let mut sums = BTreeMap::<String, Calls>::new();
-        let mut silent = Vec::new();
-        for (node, _, told) in told.await {
-            let Some(Told::Functions(functions)) = told else {
-                silent.push(node.to_string());
-                continue;
-            };
-            for (name, Calls { calls, failures, micros }) in functions {
-                let sum = sums.entry(name).or_default();
-                sum.calls += calls;
-                sum.failures += failures;
-                sum.micros += micros;
-            }
+impl Session {
+    /// All functions, with their calls.
+    pub async fn functions(&self) -> Functions {
+        let (state, responses) = (self.log.state(), self.nodes.ask_all(&GetFunctionCalls).await);
+        let mut sums = BTreeMap::<&str, Calls>::new();
+        for (name, Calls { calls, failures, micros }) in responses.values().flatten().flatten() {
+            let sum = sums.entry(name).or_default();
+            sum.calls += calls;
+            sum.failures += failures;
+            sum.micros += micros;
         }
         let status = |stages: &Stages| {
             let calls = sums.get(stages.development.name.as_str()).copied().unwrap_or_default();
             status(&state, stages, calls)
         };
-        Functions { functions: state.functions().map(status).collect(), silent }
+        Functions { functions: state.functions().map(status).collect(), silent: silent(&responses) }
     }
-    .boxed()
-}
-
-pub(super) fn error(code: String, has_store: bool) -> BoxFuture<'static, Option<String>> {
-    let validated = tokio::task::spawn_blocking(move || crate::trial::validate(&code, has_store));
-    validated.map(|done| Some(done.expect("it does not panic").err()?.to_string())).boxed()
 }
 
 fn status(state: &State, Stages { development, live }: &Stages, calls: Calls) -> FunctionStatus {

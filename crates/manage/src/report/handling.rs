@@ -1,44 +1,33 @@
 //! Says how requests for a URL are handled, without asking the origin.
 
-use futures_util::FutureExt;
-use futures_util::future::{BoxFuture, ready};
+use control::State;
 use http::HeaderMap;
-use manage::view::Handling;
 use model::evidence::{self, Area, KeyPart};
-use model::{Attributes, Host, Path};
+use model::{Attributes, Host, Path, Url};
 
-use crate::admin_backend::{AdminBackend, Answer, advice};
-use crate::mesh::origins::parts;
+use crate::error::Error;
+use crate::session::Session;
+use crate::view::Handling;
 
-pub(super) fn of(
-    backend: &AdminBackend,
-    url: &str,
-    fields: HeaderMap,
-) -> BoxFuture<'static, Answer<Handling>> {
-    match judge(backend, url, &fields) {
-        Ok((area, handling)) => {
-            let collected = advice::collect(backend);
-            async move {
-                let (report, ..) = collected.await;
-                let advice = report.advice.iter().filter(|advice| {
-                    advice.change.scope().is_some_and(|scope| scope.covers(&area))
-                });
-                let advice = advice.map(|one| format!("{}: {}", one.gain, one.change)).collect();
-                Ok(Handling { advice, ..handling })
-            }
-            .boxed()
-        }
-        Err(mistake) => ready(Err(mistake)).boxed(),
+impl Session {
+    /// The behavior and the cache key of a request, and the advice that covers it.
+    pub async fn handling(&self, url: &str, fields: &HeaderMap) -> Result<Handling, Error> {
+        let (area, handling) = judge(&self.log.state(), &Url::parse(url)?, fields)?;
+        let (report, ..) = self.replay().await;
+        let covering = report
+            .advice
+            .iter()
+            .filter(|advice| advice.change.scope().is_some_and(|scope| scope.covers(&area)));
+        let advice = covering.map(|one| format!("{}: {}", one.gain, one.change)).collect();
+        Ok(Handling { advice, ..handling })
     }
 }
 
-fn judge(backend: &AdminBackend, url: &str, fields: &HeaderMap) -> Answer<(Area, Handling)> {
-    let (_, host, path) = parts(url)?;
-    let host = Host::parse(&host).map_err(|invalid| invalid.to_string())?;
-    let path = Path::parse(&path).map_err(|invalid| invalid.to_string())?;
-    let state = backend.follow.replica.state();
+fn judge(state: &State, url: &Url, fields: &HeaderMap) -> Result<(Area, Handling), Error> {
+    let (host, path) = (Host::parse(&url.authority.to_string())?, Path::parse(&url.target)?);
     let distribution = state.distribution_for(&host);
-    let distribution = distribution.ok_or_else(|| format!("no distribution is for {host}"))?;
+    let distribution =
+        distribution.ok_or_else(|| Error::Invalid(format!("no distribution is for {host}")))?;
     let path = policy::asked(distribution, path);
     let resource = policy::resource(distribution, &path);
     let behavior = distribution.behavior_at(policy::place(distribution, &resource));

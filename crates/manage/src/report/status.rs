@@ -1,73 +1,56 @@
 //! The mesh as this node sees it: what nodes say of themselves in gossip, and what the log has.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use admin::{Backend, Readiness};
-use manage::view::{Canary, LogStatus, NodeRole, NodeStatus, Served, ServedByTier, Status};
 use model::Member;
 use wire::gossip::Facts;
 
-use crate::admin_backend::AdminBackend;
-use crate::news;
+use crate::ports::{Readiness, leader};
+use crate::session::Session;
+use crate::view::{Canary, LogStatus, NodeRole, NodeStatus, Served, ServedByTier, Status};
 
-pub(super) fn status(backend: &AdminBackend) -> Status {
-    let state = Arc::clone(&backend.follow.replica.state());
-    let peers = backend.follow.members.peers();
-    let facts = backend.gossip.facts();
-    let applied = state.applied();
-    let head = facts.values().map(|(facts, _)| facts.applied).max().unwrap_or_default();
-    let head = head.max(applied).max(backend.follow.confirm.head());
-    let own_role = backend.group.role();
-    let nodes: Vec<NodeStatus> = peers
-        .iter()
-        .filter_map(|peer| {
+impl Session {
+    /// The mesh as this node sees it.
+    pub fn status(&self) -> Status {
+        let (state, peers, facts) = (self.log.state(), self.members.peers(), self.process.facts());
+        let applied = state.applied();
+        let head = facts.values().map(|(facts, _)| facts.applied).max().unwrap_or_default();
+        let head = head.max(applied).max(self.log.head());
+        let nodes = peers.iter().filter_map(|peer| {
+            let said = facts.get(&peer.name).map(|(said, _)| said.clone()).unwrap_or_default();
             let member = state.member(&peer.name)?;
-            let mut said = facts.get(&peer.name).map(|(said, _)| said.clone());
-            if peer.name == backend.me.name {
-                let said = said.get_or_insert_default();
-                said.applied = applied;
-                said.log_fault = backend.group.fault();
-                said.votes = own_role.voter;
-                said.leads = own_role.leads.then_some(own_role.term);
-                said.lease = backend.follow.lease_age();
-                let (samples, violations) = backend.canary.counts();
-                said.canary = wire::gossip::Canary { samples, violations };
-                said.certificate_expires = Some(backend.papers.expires());
-            }
-            let said = said.unwrap_or_default();
             let node = describe(member, peer.alive, &said, head.index(), state.lease());
-            let draining = state.draining_since(&peer.name).is_some();
-            Some(NodeStatus { draining, ..node })
-        })
-        .collect();
-    let leader = news::leader(&peers).map(|name| name.to_string());
-    let judged = nodes.iter().filter(|node| node.alive).map(|node| node.canary);
-    let canary = judged.fold(Canary::default(), |all, one| Canary {
-        samples: all.samples + one.samples,
-        violations: all.violations + one.violations,
-    });
-    let alive = nodes.iter().filter(|node| node.alive);
-    // `None` if any of the nodes does not report its protocol, since `None` is the minimum.
-    let protocol = alive.map(|node| node.protocol).min().flatten();
-    Status {
-        protocol,
-        canary,
-        lease_ms: u64::try_from(state.lease().as_millis()).unwrap_or(u64::MAX),
-        mesh: state.mesh().map(str::to_owned),
-        node: backend.me.name.to_string(),
-        ready: !matches!(backend.readiness(), Readiness::Waiting(_)),
-        leader,
-        log: LogStatus {
-            epoch: applied.epoch(),
-            applied: applied.to_string(),
-            head: head.to_string(),
-            applied_index: applied.index(),
-            head_index: head.index(),
-        },
-        nodes,
-        distributions: state.distributions().count() as u64,
-        dns_ttl_seconds: state.zone().map(|zone| zone.ttl_seconds),
+            Some(NodeStatus { draining: state.draining_since(&peer.name).is_some(), ..node })
+        });
+        let nodes: Vec<NodeStatus> = nodes.collect();
+        let leader = leader(&peers).map(|name| name.to_string());
+        let judged = nodes.iter().filter(|node| node.alive).map(|node| node.canary);
+        let canary = judged.fold(Canary::default(), |all, one| Canary {
+            samples: all.samples + one.samples,
+            violations: all.violations + one.violations,
+        });
+        let alive = nodes.iter().filter(|node| node.alive);
+        // `None` if any of the nodes does not report its protocol, since `None` is the minimum.
+        let protocol = alive.map(|node| node.protocol).min().flatten();
+        Status {
+            protocol,
+            canary,
+            lease_ms: u64::try_from(state.lease().as_millis()).unwrap_or(u64::MAX),
+            mesh: state.mesh().map(str::to_owned),
+            node: self.me.name.to_string(),
+            ready: !matches!(self.process.readiness(), Readiness::Waiting(_)),
+            leader,
+            log: LogStatus {
+                epoch: applied.epoch(),
+                applied: applied.to_string(),
+                head: head.to_string(),
+                applied_index: applied.index(),
+                head_index: head.index(),
+            },
+            nodes,
+            distributions: state.distributions().count() as u64,
+            dns_ttl_seconds: state.zone().map(|zone| zone.ttl_seconds),
+        }
     }
 }
 
@@ -94,7 +77,7 @@ fn describe(member: &Member, alive: bool, said: &Facts, head: u64, lease: Durati
         served: ServedByTier { edge, regional, shield },
         lease_age_ms: said.lease.map(|age| u64::try_from(age.as_millis()).unwrap_or(u64::MAX)),
         fenced: said.lease.is_none_or(|age| age > lease),
-        canary: Canary { samples: said.canary.samples, violations: said.canary.violations },
+        canary: said.canary,
         protocol: said.protocol,
         certificate_expires: said.certificate_expires,
         draining: false,

@@ -2,7 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use wire::caches::{DiskStat, Eviction, Hits, SiteUsage, Stat, Tagged, Told};
+use wire::caches::{DiskStat, SiteUsage, Tagged};
+
+use super::CacheHits;
 
 /// The caches of all nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -45,17 +47,6 @@ pub struct CacheUsage {
     /// Bytes on all disks; missing unless it has a share of these.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_bytes: Option<u64>,
-}
-
-/// The requests of viewers and peers since a node was started.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct CacheHits {
-    /// All of them.
-    pub requests: u64,
-    /// Those that were answered from memory.
-    pub memory: u64,
-    /// Those that were answered from a disk.
-    pub disk: u64,
 }
 
 /// A disk of a cache.
@@ -183,31 +174,9 @@ pub struct Verified {
     pub parts: u64,
 }
 
-impl Cache {
-    /// Adds what the node has told of its hits.
-    pub fn with_hits(self, told: Option<&Told>) -> Cache {
-        let Some(&Told::Hits(Hits { requests, memory, disk })) = told else { return self };
-        Cache { hits: Some(CacheHits { requests, memory, disk }), ..self }
-    }
-
-    /// Adds what the node has told of the distributions with a share.
-    pub fn with_usage(self, told: Option<&Told>) -> Cache {
-        let Some(Told::Usage(sites)) = told else { return self };
-        let usage = |SiteUsage { distribution, memory_bytes, disk_bytes }| CacheUsage {
-            distribution,
-            memory_bytes,
-            disk_bytes,
-        };
-        Cache { shares: sites.iter().cloned().map(usage).collect(), ..self }
-    }
-
-    /// What `node` said, if it did.
-    pub fn of(node: String, told: Option<Told>) -> Cache {
-        let stat = if let Some(Told::Stat(stat)) = told { Some(stat) } else { None };
-        let answered = stat.is_some();
-        let Stat { entries, bytes, bytes_max, disks } = stat.unwrap_or_default();
-        let disks = disks.into_iter().map(CacheDisk::from).collect();
-        Cache { node, answered, entries, bytes, bytes_max, disks, hits: None, shares: Vec::new() }
+impl From<SiteUsage> for CacheUsage {
+    fn from(SiteUsage { distribution, memory_bytes, disk_bytes }: SiteUsage) -> CacheUsage {
+        CacheUsage { distribution, memory_bytes, disk_bytes }
     }
 }
 
@@ -227,52 +196,8 @@ impl From<DiskStat> for CacheDisk {
     }
 }
 
-impl CachedEntries {
-    /// What the nodes said when they were asked for one entry more than `max`.
-    pub fn of(told: Vec<(String, Option<Told>)>, max: usize) -> CachedEntries {
-        let mut all = CachedEntries::default();
-        for (node, told) in told {
-            let found: Vec<Tagged> = if let Some(Told::Found(found)) = told {
-                found.into_iter().map(|held| (held, Vec::new())).collect()
-            } else if let Some(Told::Explained(found)) = told {
-                found
-            } else {
-                all.silent.push(node);
-                continue;
-            };
-            all.truncated.extend((found.len() > max).then(|| node.clone()));
-            all.entries.extend(found.into_iter().take(max).map(|one| CachedEntry::of(&node, one)));
-        }
-        all
-    }
-
-    /// The same with what nodes said about their disks.
-    pub fn with_disks(mut self, told: Vec<(String, Option<Told>)>) -> CachedEntries {
-        let is_unready = |disk: &DiskStat| disk.is_loading || disk.problem.is_some();
-        for (node, told) in told {
-            if matches!(told, Some(Told::Stat(stat)) if stat.disks.iter().any(is_unready)) {
-                self.disks_not_searched.push(node);
-            }
-        }
-        self
-    }
-
-    /// The same with what nodes said about evictions, if they have nothing of the URL now.
-    pub fn with_evictions(mut self, told: Vec<(String, Option<Told>)>) -> CachedEntries {
-        for (node, told) in told {
-            let is_cached = self.entries.iter().any(|entry| entry.node == node);
-            if let Some(Told::Evicted(Some(Eviction { seconds, hits }))) = told
-                && !is_cached
-            {
-                self.evicted.push(EvictedEntry { node, seconds, hits });
-            }
-        }
-        self
-    }
-}
-
 impl CachedEntry {
-    fn of(node: &str, (held, tag_names): Tagged) -> CachedEntry {
+    pub(crate) fn of(node: &str, (held, tag_names): Tagged) -> CachedEntry {
         CachedEntry {
             node: node.to_owned(),
             directory: held.directory,
@@ -289,26 +214,5 @@ impl CachedEntry {
             softened: held.is_softened,
             purged: held.purged.map(|position| position.to_string()),
         }
-    }
-}
-
-impl ErasedOnNode {
-    /// What `node` said, if it did.
-    pub fn of(node: String, told: Option<Told>) -> ErasedOnNode {
-        let (records, problem) = match told {
-            Some(Told::Erased(Ok(records))) => (records, None),
-            Some(Told::Erased(Err(problem))) => (0, Some(problem)),
-            Some(
-                Told::Stat(_)
-                | Told::Found(_)
-                | Told::Explained(_)
-                | Told::Evicted(_)
-                | Told::Hits(_)
-                | Told::Usage(_)
-                | Told::Counted { .. },
-            )
-            | None => (0, Some("it did not answer".into())),
-        };
-        ErasedOnNode { node, records, problem }
     }
 }

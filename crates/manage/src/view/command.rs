@@ -1,13 +1,54 @@
-//! Purge requests, and the receipt of every command.
+//! Purge requests, and the options and the receipt of every command.
 //!
 //! A receipt only has what was known when it was written: the level that was wanted, and the one
 //! that was reached.
 
 use model::{Effect, Level};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 
 use super::{Removed, Summary};
+
+/// How long to wait for a change.
+#[derive(Debug, Default, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct WaitQuery {
+    /// The level that the command must reach before the answer: by default `applied`.
+    #[param(default = "applied")]
+    pub wait: Option<Level>,
+    /// How long the answer may take, in milliseconds: 1 to 120000, by default 10000.
+    #[param(minimum = 1, maximum = 120_000)]
+    pub timeout_ms: Option<u64>,
+    /// Makes it safe to repeat the request: 1 to 64 characters, another for each command. If the
+    /// repeat is refused with `key-reused`, `GET /v1/invalidations/{key}` has the first outcome.
+    pub idempotency_key: Option<String>,
+}
+
+/// How resources are written.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct ChangeQuery {
+    /// Only say what would change, as far as this node knows.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// The level that the command must reach before the answer: by default `applied`.
+    #[param(default = "applied")]
+    pub wait: Option<Level>,
+    /// How long the answer may take, in milliseconds: 1 to 120000, by default 10000.
+    #[param(minimum = 1, maximum = 120_000)]
+    pub timeout_ms: Option<u64>,
+    /// Makes it safe to repeat the request: 1 to 64 characters, another for each command.
+    pub idempotency_key: Option<String>,
+}
+
+impl ChangeQuery {
+    pub(crate) fn wait(&self) -> WaitQuery {
+        let idempotency_key = self.idempotency_key.clone();
+        WaitQuery { wait: self.wait, timeout_ms: self.timeout_ms, idempotency_key }
+    }
+}
 
 /// A purge.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -128,7 +169,7 @@ pub struct Applied {
 }
 
 impl Receipt {
-    pub fn of(receipt: follow::Receipt, key: Option<String>, wanted: Level) -> Receipt {
+    pub(crate) fn of(receipt: follow::Receipt, key: Option<String>, wanted: Level) -> Receipt {
         let follow::Receipt { id, progressed } = receipt;
         let applied = progressed.applied.into_iter();
         let applied = applied.map(|(node, ms)| Applied { node: node.into(), ms });

@@ -74,7 +74,7 @@ pub struct DistributionReceipt {
     pub receipt: Option<Receipt>,
 }
 
-/// How a distribution changes.
+/// How a resource changes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Change {

@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use control::Record;
+use follow::nodes::Responses;
 use follow::{Found, Progressed};
 use model::{Effect, Invalidation, Level, NodeName, Scope};
 use serde::{Deserialize, Serialize};
@@ -33,7 +34,7 @@ pub struct Summary {
 }
 
 impl Summary {
-    pub fn of(purge: &Invalidation) -> Summary {
+    pub(crate) fn of(purge: &Invalidation) -> Summary {
         Summary {
             distribution: purge.distribution.to_string(),
             effect: purge.effect,
@@ -44,7 +45,7 @@ impl Summary {
     }
 
     /// The summary of an earlier purge, which this node applied at `applied_at`, if it remembers.
-    pub fn of_record(record: &Record, applied_at: Option<Duration>) -> Summary {
+    pub(crate) fn of_record(record: &Record, applied_at: Option<Duration>) -> Summary {
         let sent_at = record.id.drawn_at().or(applied_at);
         Summary {
             distribution: record.distribution.to_string(),
@@ -85,7 +86,7 @@ pub struct Listed {
 }
 
 impl Listed {
-    pub fn of(
+    pub(crate) fn of(
         record: &Record,
         applied_at: Option<Duration>,
         progressed: Option<&Progressed>,
@@ -146,11 +147,12 @@ pub struct CopiesOfNode {
 }
 
 impl Removed {
-    pub fn of(searched: Vec<(NodeName, Option<Found>)>) -> Removed {
-        let unfinished = searched.iter().filter(|(_, found)| !found.is_some_and(|it| it.whole));
+    pub(crate) fn of(searched: Responses<Found>) -> Removed {
+        let unfinished =
+            searched.iter().filter(|(_, found)| !found.as_ref().is_ok_and(|it| it.whole));
         let unfinished = unfinished.map(|(node, _)| node.to_string()).collect();
         let nodes = searched.into_iter().filter_map(|(node, found)| {
-            let Found { copies, bytes, .. } = found?;
+            let Found { copies, bytes, .. } = found.ok()?;
             Some(CopiesOfNode { node: node.to_string(), copies, bytes })
         });
         let nodes: Vec<CopiesOfNode> = nodes.collect();
@@ -162,7 +164,7 @@ impl Removed {
 }
 
 impl Plan {
-    pub fn of(invalidation: Summary, searched: Vec<(NodeName, Option<Found>)>) -> Plan {
+    pub(crate) fn of(invalidation: Summary, searched: Responses<Found>) -> Plan {
         let Removed { copies, bytes, nodes, unfinished } = Removed::of(searched);
         let has_answered = |name: &String| nodes.iter().any(|one| one.node == *name);
         let (unfinished, unreachable) = unfinished.into_iter().partition(has_answered);

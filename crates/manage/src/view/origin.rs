@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use follow::nodes::Responses;
+use model::NodeName;
 use model::limits::origins::ORIGINS_WATCHED_MAX;
-use model::{Distribution, NodeName};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use wire::origins::Seen;
@@ -22,7 +23,7 @@ pub struct Origins {
 }
 
 /// One origin. All numbers count since the nodes started.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct OriginStatus {
     /// The distribution that names it.
     pub distribution: String,
@@ -85,79 +86,32 @@ pub struct AvoidedBy {
 }
 
 impl Origins {
-    /// Adds up what the nodes have seen. `configured` finds a distribution, and names the shields
-    /// before one of its origins.
-    pub fn of(
-        reports: Vec<(NodeName, Option<Vec<Seen>>)>,
-        configured: impl Fn(&Seen) -> Option<Configured>,
+    /// Adds up what the nodes have seen of `all` origins. `configured` returns the settings of one,
+    /// if it still exists.
+    pub(crate) fn of(
+        responses: &Responses<Vec<Seen>>,
+        all: usize,
+        configured: impl Fn(&Seen) -> Option<OriginStatus>,
     ) -> Origins {
-        let mut origins: BTreeMap<(String, String), OriginStatus> = BTreeMap::new();
-        let mut silent = Vec::new();
-        for (node, seen) in reports {
-            let Some(seen) = seen else {
-                silent.push(node.to_string());
-                continue;
-            };
-            for one in seen {
-                let key = (one.distribution.clone(), one.origin.clone());
-                if !origins.contains_key(&key) {
-                    let Some(configured) = configured(&one) else { continue };
-                    origins.insert(key.clone(), OriginStatus::new(&one, configured));
+        let mut origins = BTreeMap::new();
+        for (node, response) in responses {
+            for seen in response.iter().flatten() {
+                let key = (&seen.distribution, &seen.origin);
+                if let Some(status) = origins.entry(key).or_insert_with(|| configured(seen)) {
+                    status.add(node, seen);
                 }
-                origins.get_mut(&key).into_iter().for_each(|status| status.add(&node, &one));
             }
         }
-        silent.sort();
-        let mut origins: Vec<OriginStatus> = origins.into_values().collect();
+        let mut origins: Vec<OriginStatus> = origins.into_values().flatten().collect();
         origins.iter_mut().for_each(OriginStatus::finish);
-        Origins { origins, unlisted: 0, silent }
-    }
-
-    /// The same for a mesh with `all` origins.
-    pub fn among(self, all: usize) -> Origins {
         // Below the limit, only an origin that was added a moment ago can be missing.
         let unlisted =
-            if all > ORIGINS_WATCHED_MAX { all.saturating_sub(self.origins.len()) } else { 0 };
-        Origins { unlisted: unlisted as u64, ..self }
-    }
-}
-
-/// What the mesh knows about an origin by its configuration.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Configured {
-    /// Its server.
-    pub server: String,
-    /// The shields that ask it.
-    pub shield: String,
-    /// Requests that all nodes may have in progress.
-    pub requests_max: Option<u32>,
-}
-
-impl Configured {
-    /// The origin called `id` of `distribution`, which `shield` asks.
-    pub fn of(distribution: &Distribution, id: &str, shield: String) -> Option<Configured> {
-        let origin = distribution.origin_called(id)?;
-        Some(Configured { server: origin.server(), shield, requests_max: origin.requests_max })
+            if all > ORIGINS_WATCHED_MAX { all.saturating_sub(origins.len()) } else { 0 };
+        Origins { origins, unlisted: unlisted as u64, silent: super::silent(responses) }
     }
 }
 
 impl OriginStatus {
-    fn new(seen: &Seen, Configured { server, shield, requests_max }: Configured) -> OriginStatus {
-        OriginStatus {
-            distribution: seen.distribution.clone(),
-            origin: seen.origin.clone(),
-            server,
-            shield,
-            requests: OriginRequests::default(),
-            requests_max,
-            under_way: 0,
-            waiting: 0,
-            latency_ms: None,
-            latency_p95_ms: None,
-            avoided_by: Vec::new(),
-        }
-    }
-
     fn add(&mut self, node: &NodeName, seen: &Seen) {
         let requests = &mut self.requests;
         let [viewers, regionals, shields] = seen.asked;
@@ -212,14 +166,12 @@ mod tests {
         };
         let trouble = Trouble { is_half_open: false, fault: "status".into() };
         let shield = Seen { trouble: Some(trouble), ..seen([0, 0, 40], 10, 80) };
-        let reports = vec![
-            ("s1".parse().unwrap(), Some(vec![shield])),
-            ("e2".parse().unwrap(), None),
-            ("e1".parse().unwrap(), Some(vec![seen([1_000, 0, 0], 0, 9)])),
+        let reports = [
+            ("s1".parse().unwrap(), Ok(vec![shield])),
+            ("e2".parse().unwrap(), Err(wire::query::QueryError::Down)),
+            ("e1".parse().unwrap(), Ok(vec![seen([1_000, 0, 0], 0, 9)])),
         ];
-        let configured =
-            Configured { server: "a:80".into(), shield: "all".into(), requests_max: None };
-        let all = Origins::of(reports, |_| Some(configured.clone()));
+        let all = Origins::of(&reports.into(), 1, |_| Some(OriginStatus::default()));
         assert_eq!(all.silent, ["e2"]);
         let [one] = &all.origins[..] else { panic!("{all:?}") };
         let OriginRequests { viewers, shields, origin, spared, .. } = one.requests;

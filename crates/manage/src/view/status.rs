@@ -8,6 +8,8 @@ use std::net::SocketAddr;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::Canary;
+
 /// The mesh as this node sees it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Status {
@@ -37,16 +39,6 @@ pub struct Status {
     /// queries.
     #[serde(default)]
     pub dns_ttl_seconds: Option<u32>,
-}
-
-/// The canary: nodes pick some of their cache hits, and ask another node whether a purge had
-/// covered them.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct Canary {
-    /// Cache hits that were checked since the nodes started.
-    pub samples: u64,
-    /// Those that an acknowledged purge had covered.
-    pub violations: u64,
 }
 
 /// The position of the log, as this node knows it.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use follow::nodes::Responses;
 use model::NodeName;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -51,10 +52,9 @@ pub struct TracedHop {
 }
 
 impl Traced {
-    /// Puts together what the nodes said: `None` for those that did not answer.
-    pub fn of(status: u16, bytes: u64, told: Vec<(NodeName, Option<Vec<Hop>>)>) -> Traced {
-        let silent = told.iter().filter(|(_, hops)| hops.is_none());
-        let silent = silent.map(|(name, _)| name.to_string()).collect();
+    /// Orders the hops of all nodes.
+    pub(crate) fn of(status: u16, bytes: u64, told: Responses<Vec<Hop>>) -> Traced {
+        let silent = super::silent(&told);
         let all: Vec<(&NodeName, &Hop)> = told
             .iter()
             .flat_map(|(name, hops)| hops.iter().flatten().map(move |hop| (name, hop)))
@@ -112,13 +112,17 @@ mod tests {
             took: Duration::from_millis(head),
         };
         let name = |name: &str| name.parse::<NodeName>().unwrap();
-        let edge = (name("edge-1"), Some(vec![hop(0, Some((7, "mid-1")), "edge", 100)]));
-        let shield = (name("mid-1"), Some(vec![hop(7, Some((9, "origin")), "shield", 60)]));
-        let traced = Traced::of(200, 5, vec![shield, edge.clone(), (name("mid-2"), None)]);
+        let edge = (name("edge-1"), Ok(vec![hop(0, Some((7, "mid-1")), "edge", 100)]));
+        let shield = (name("mid-1"), Ok(vec![hop(7, Some((9, "origin")), "shield", 60)]));
+        let traced = Traced::of(
+            200,
+            5,
+            [shield, edge.clone(), (name("mid-2"), Err(wire::query::QueryError::Down))].into(),
+        );
         let way: Vec<_> =
             traced.hops.iter().map(|hop| (hop.node.as_str(), hop.began_ms, hop.head_ms)).collect();
         assert_eq!(way, [("edge-1", 0.0, 100.0), ("mid-1", 20.0, 60.0), ("origin", 20.0, 60.0)]);
         assert!(traced.is_complete && traced.silent == ["mid-2"]);
-        assert!(!Traced::of(200, 5, vec![edge]).is_complete);
+        assert!(!Traced::of(200, 5, [edge].into()).is_complete);
     }
 }

@@ -3,17 +3,18 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::diagnosis::{self, Figures as Node, Outage, Setup, diagnose};
-use follow::{Replica, Setting};
+use follow::nodes::Responses;
 use model::traffic::{Counts, Rank};
 use model::{NodeName, Region};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
-use wire::traffic::{Ended, Figures, Health, Told};
+use wire::query::QueryError;
+use wire::traffic::{Ended, Figures, Health};
+
+use crate::diagnosis::{self, Figures as Node, Outage, Setup, diagnose};
 
 /// URLs that are listed.
 const URLS_MAX: usize = 50;
-const HOUR: Duration = Duration::from_secs(3_600);
 
 /// Which figures are wanted.
 #[derive(Clone, Copy, Debug, Deserialize, IntoParams)]
@@ -133,7 +134,7 @@ pub struct HeavyUrl {
 }
 
 /// Requests that have ended since the last such question.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Requests {
     /// In the order of their end.
     pub requests: Vec<EndedRequest>,
@@ -174,19 +175,11 @@ pub struct EndedRequest {
 }
 
 impl Traffic {
-    /// The same with the changes that `replica` has seen of the hour before `now`.
-    pub fn after(self, replica: &Replica, now: Duration) -> Traffic {
-        let changes_truncated = replica.lacks_settings_after(now.saturating_sub(HOUR));
-        let recent = replica.settings().into_iter().filter(|setting| setting.at + HOUR > now);
-        let changes = recent.map(|Setting { at, what }| SettingChange { at: at.as_secs(), what });
-        Traffic { changes: changes.collect(), changes_truncated, ..self }
-    }
-
     /// What the nodes said: `None` for those that did not answer.
-    pub fn of(
+    pub(crate) fn of(
         told: Vec<(NodeName, Region, Option<Figures>)>,
         (health, setup): (&BTreeMap<NodeName, Health>, &Setup),
-        TrafficQuery { minutes, .. }: TrafficQuery,
+        minutes: u32,
         now: Duration,
     ) -> Traffic {
         let silent = told.iter().filter(|(.., figures)| figures.is_none());
@@ -292,22 +285,20 @@ impl Volume {
 }
 
 impl Requests {
-    /// What the nodes said: `None` for those that did not answer.
-    pub fn of(told: Vec<(NodeName, Option<Told>)>) -> Requests {
-        let (mut requests, mut missed, mut silent) = (Vec::new(), 0, Vec::new());
-        let mut busy = Vec::new();
-        for (node, told) in told {
-            if let Some(Told::Ended(ended, more)) = told {
-                requests.extend(ended.into_iter().map(|one| EndedRequest::of(&node, one)));
-                missed += more;
-            } else if told == Some(Told::TooManyWatches) {
-                busy.push(node.to_string());
-            } else {
-                silent.push(node.to_string());
+    pub(crate) fn of(responses: Responses<(Vec<Ended>, u64)>) -> Requests {
+        let mut all = Requests::default();
+        for (node, response) in responses {
+            match response {
+                Ok((ended, missed)) => {
+                    all.requests.extend(ended.into_iter().map(|one| EndedRequest::of(&node, one)));
+                    all.missed += missed;
+                }
+                Err(QueryError::Busy) => all.busy.push(node.into()),
+                Err(_) => all.silent.push(node.into()),
             }
         }
-        requests.sort_by_key(|request| request.at_ms);
-        Requests { requests, missed, busy, silent }
+        all.requests.sort_by_key(|request| request.at_ms);
+        all
     }
 }
 

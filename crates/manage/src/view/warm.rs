@@ -17,7 +17,7 @@ pub struct WarmRequest {
 }
 
 /// What the caches of the region have now.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Warmed {
     /// The status of the response.
     pub status: u16,

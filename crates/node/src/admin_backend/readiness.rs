@@ -1,35 +1,37 @@
 //! Whether viewers should be sent to this node.
 
 use adapters::{outdated, succession};
-use admin::Readiness;
+use manage::Readiness;
 use storage::Condition;
 
-use super::{AdminBackend, certificates};
+use super::Backend;
+use crate::services::Services;
 
-pub(super) fn of(node: &AdminBackend) -> Readiness {
+pub(super) fn of(node: &Backend) -> Readiness {
+    let Services { follow, store, .. } = &*node.services;
     let waiting = |reason: &str| Readiness::Waiting(reason.to_owned());
-    let state = node.follow.replica.state();
-    if node.follow.replica.is_halted() {
+    let state = follow.replica.state();
+    if follow.replica.is_halted() {
         return waiting(outdated::ADVICE);
     }
-    if succession::has_ended(&node.group, &node.follow.replica) {
+    if succession::has_ended(&node.group, &follow.replica) {
         return waiting(succession::ADVICE);
     }
     if state.member(&node.me.name).is_none_or(|listed| listed.instance != node.me.instance) {
         return waiting("this node has not joined the mesh yet");
     }
     let fault = node.group.fault().map(|fault| format!("this node does not vote, since {fault}"));
-    if !node.follow.is_caught_up() {
+    if !follow.is_caught_up() {
         return waiting(fault.as_deref().unwrap_or("catching up with the log"));
     }
-    match (certificates::readiness(node), fault) {
+    match (certificates(&node.services), fault) {
         (Readiness::Ready, None) => {}
         (Readiness::Ready | Readiness::Impaired(_), Some(fault)) => {
             return Readiness::Impaired(fault);
         }
         (certificates, _) => return certificates,
     }
-    let resting = node.store.disks().into_iter().find_map(|disk| match disk.condition {
+    let resting = store.disks().into_iter().find_map(|disk| match disk.condition {
         Condition::Resting(reason) => Some((disk.directory, reason)),
         Condition::Loading | Condition::Ready => None,
     });
@@ -37,4 +39,20 @@ pub(super) fn of(node: &AdminBackend) -> Readiness {
         let directory = directory.display();
         Readiness::Impaired(format!("the cache goes on without {directory}: {reason}"))
     })
+}
+
+/// Whether this node can serve the certificates of the mesh.
+fn certificates(services: &Services) -> Readiness {
+    let Services { certificate_wait, follow, vault, .. } = services;
+    let delivery = services.delivery.load_full();
+    if let Some(reason) = certificate_wait.reason(follow, vault, delivery.as_deref()) {
+        return Readiness::Waiting(reason.to_owned());
+    }
+    match &delivery.unwrap_or_default().lacking[..] {
+        [] => Readiness::Ready,
+        [first, more @ ..] => Readiness::Impaired(format!(
+            "it cannot serve the certificate {first}{}: see `shoal get certificates`",
+            if more.is_empty() { "" } else { " and others" }
+        )),
+    }
 }

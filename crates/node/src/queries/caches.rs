@@ -8,7 +8,7 @@ use std::sync::Arc;
 use follow::Purpose;
 use follow::nodes::Handlers;
 use manage::view::Verified;
-use model::{Host, Invalid, Path, Scope, Url};
+use model::Host;
 use serve::World;
 use storage::{Condition, DiskStatus, Store};
 use tokio::task::spawn_blocking;
@@ -113,37 +113,6 @@ fn sweep(world: &World) {
     while let Some(next) = serve::sweep(world, after).next {
         after = Some(next);
     }
-}
-
-/// What is stored under `url`, or all that begins with it: first as a browser sends it, then as it
-/// was typed if that differs.
-pub(crate) fn urls(world: &World, url: &str, is_prefix: bool) -> Result<Vec<Urls>, Invalid> {
-    if url.is_empty() && is_prefix {
-        return Ok(vec![Urls { host: None, path: String::new(), is_prefix }]);
-    }
-    let Url { authority, path, target, .. } = Url::parse(url)?;
-    // At the end of a prefix, a dot starts a name.
-    let dot = if url.ends_with("/.") && path.query().is_none() { "." } else { "" };
-    let mut all = Vec::from([Path::parse(&target)?, path].map(|path| match is_prefix {
-        true => {
-            Urls { host: Some(authority.host.clone()), path: format!("{path}{dot}"), is_prefix }
-        }
-        false => serve::stored_as(world, &authority.host, path),
-    }));
-    all.dedup();
-    Ok(all)
-}
-
-/// What is stored under `url` in every spelling that a purge covers.
-pub(crate) fn spellings(world: &World, url: &str) -> Result<Vec<Urls>, Invalid> {
-    let Url { authority, path, .. } = Url::parse(url)?;
-    let scope = Scope::Url { host: None, path };
-    let all = scope.implied().into_iter().chain([scope]).filter_map(|scope| match scope {
-        Scope::Url { path, .. } => Some(serve::stored_as(world, &authority.host, path)),
-        _ => None,
-    });
-    let distinct: BTreeMap<_, _> = all.map(|urls| (urls.path.clone(), urls)).collect();
-    Ok(distinct.into_values().collect())
 }
 
 /// Reads part `part` of disk number `disk` of this node.

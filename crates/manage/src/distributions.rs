@@ -1,0 +1,114 @@
+//! Distributions and their definitions, in the shape of a site's file.
+
+use std::sync::Arc;
+
+use control::{Change, Refusal, Site};
+use model::resource::{self, Document, Key, Kind};
+use model::{Definition, Distribution, DistributionName, Level};
+
+use crate::error::Error;
+use crate::options::WriteOptions;
+use crate::resources::parse_names;
+use crate::session::Session;
+use crate::view::{
+    self, ChangeQuery, DistributionNames, DistributionReceipt, Distributions, DistributionsReceipt,
+    DistributionsRequest, Receipt, ResourcesReceipt, WaitQuery,
+};
+
+impl Session {
+    /// All distributions, or those that exist of the comma-separated `names`.
+    pub fn distributions(
+        &self,
+        names: Option<&str>,
+        secrets: bool,
+    ) -> Result<Distributions, Error> {
+        let state = self.log.state();
+        let found: Vec<_> = match names {
+            None => state.documents(Kind::Distribution).collect(),
+            Some(names) => parse_names(names, str::parse::<DistributionName>)?
+                .iter()
+                .filter_map(|name| state.document(Kind::Distribution, name.as_str()))
+                .collect(),
+        };
+        let distributions = found.into_iter().filter_map(|one| shown(one, secrets)).collect();
+        Ok(Distributions { distributions })
+    }
+
+    /// The first `limit` names.
+    pub fn distribution_names(&self, limit: Option<usize>) -> DistributionNames {
+        let state = self.log.state();
+        let listed = state.distributions().take(limit.unwrap_or(usize::MAX));
+        let names = listed.map(|one| one.name.clone()).collect();
+        DistributionNames { names, total: state.count(Kind::Distribution) }
+    }
+
+    /// One distribution, as it was written.
+    pub fn distribution(
+        &self,
+        name: DistributionName,
+        secrets: bool,
+    ) -> Result<Arc<Distribution>, Error> {
+        let state = self.log.state();
+        let found = state.document(Kind::Distribution, name.as_str());
+        Ok(found.and_then(|one| shown(one, secrets)).ok_or(Refusal::NoSuchDistribution(name))?)
+    }
+
+    /// Writes distributions and definitions, unless one differs from what the caller knew.
+    pub async fn put_site(
+        &self,
+        request: DistributionsRequest,
+        query: ChangeQuery,
+    ) -> Result<DistributionsReceipt, Error> {
+        let options = WriteOptions::of(query.wait())?;
+        let DistributionsRequest { distributions, known, definitions, known_definitions } = request;
+        let known = known.into_iter().map(Arc::unwrap_or_clone).collect();
+        let known = Site { definitions: known_definitions, distributions: known };
+        let changes = Site { definitions, distributions }.changes(&known);
+        let paths: Vec<_> = resource::paths(changes.iter().map(|one| one.key().kind())).collect();
+        let changes = paths.into_iter().map(|path| path + ".").zip(changes).collect();
+        let ResourcesReceipt { changes, warnings, receipt } =
+            self.apply(changes, query.dry_run, &options).await?;
+        let changes = changes.into_iter().filter(|one| one.kind == Kind::Distribution);
+        let changes = changes.map(|one| (one.name, one.change)).collect();
+        Ok(DistributionsReceipt { changes, warnings, receipt })
+    }
+
+    /// Creates or replaces a distribution.
+    pub async fn put_distribution(
+        &self,
+        distribution: Distribution,
+        query: ChangeQuery,
+    ) -> Result<DistributionReceipt, Error> {
+        let options = WriteOptions::of(query.wait())?;
+        let changes = vec![(String::new(), Change::put(distribution))];
+        let ResourcesReceipt { changes, warnings, receipt } =
+            self.apply(changes, query.dry_run, &options).await?;
+        Ok(DistributionReceipt { change: changes[0].change, warnings, receipt })
+    }
+
+    /// Deletes a distribution, and everything cached for it.
+    pub async fn delete_distribution(
+        &self,
+        name: DistributionName,
+        query: WaitQuery,
+    ) -> Result<DistributionReceipt, Error> {
+        let change = Change::delete(Key::new(Kind::Distribution, name.as_str())?);
+        let receipt = Some(self.commit(vec![change], &WriteOptions::of(query)?).await?);
+        Ok(DistributionReceipt { change: view::Change::Deleted, warnings: Vec::new(), receipt })
+    }
+
+    /// Deletes a definition, and by default waits until that is fenced.
+    pub async fn delete_definition(
+        &self,
+        definition: &Definition,
+        query: WaitQuery,
+    ) -> Result<Receipt, Error> {
+        let options = WriteOptions::of_purge(query, Level::Fenced)?;
+        self.commit(vec![Change::delete(definition.into())], &options).await
+    }
+}
+
+fn shown(document: &Document, secrets: bool) -> Option<Arc<Distribution>> {
+    let document = if secrets { document.clone() } else { document.without_secrets() };
+    document.as_distribution().cloned()
+}

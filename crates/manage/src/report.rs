@@ -1,0 +1,10 @@
+//! Reports: what this node knows of the mesh, and what all nodes answer to a query.
+
+mod status;
+mod certificates;
+mod caches;
+mod origins;
+mod traffic;
+mod functions;
+mod advice;
+mod handling;

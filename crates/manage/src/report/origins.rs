@@ -1,0 +1,54 @@
+//! What all nodes have seen of origins, and filling caches from them.
+
+use model::{CacheKey, NodeName, Region, Tier, Url};
+use wire::origins::{self, GetOrigins, Warm};
+
+use crate::error::Error;
+use crate::session::Session;
+use crate::view::{OriginStatus, Origins, WarmRequest, Warmed};
+
+impl Session {
+    /// The origins of all distributions.
+    pub async fn origins(&self) -> Origins {
+        let (state, responses) = (self.log.state(), self.nodes.ask_all(&GetOrigins).await);
+        let all = state.distributions().map(|one| one.origins.len()).sum();
+        Origins::of(&responses, all, |seen| {
+            let distribution = state.distribution(&seen.distribution.parse().ok()?)?;
+            let origin = distribution.origin_called(&seen.origin)?;
+            Some(OriginStatus {
+                distribution: seen.distribution.clone(),
+                origin: seen.origin.clone(),
+                server: origin.server(),
+                shield: self.process.shields_before(origin),
+                requests_max: origin.requests_max,
+                ..OriginStatus::default()
+            })
+        })
+    }
+
+    /// Has an edge of the region request a URL.
+    pub async fn warm(&self, WarmRequest { url, region }: WarmRequest) -> Result<Warmed, Error> {
+        // In the form that edges of earlier versions read too.
+        let url = Url::parse(&url)?.to_string();
+        let edge = self.edge_for(&url, &region)?;
+        let Ok(warmed) = self.nodes.ask(&edge, &Warm(url)).await else {
+            let problem = Some(format!("{edge} did not answer"));
+            return Ok(Warmed { status: 504, problem, ..Warmed::default() });
+        };
+        let origins::Warmed { status, bytes, was_cached, problem, try_again } = warmed;
+        let problem = Some(problem).filter(|problem| !problem.is_empty());
+        Ok(Warmed { status, bytes, was_cached, problem, try_again })
+    }
+
+    /// The edge of `region` that requests `url`: always the same one, as long as it lives.
+    fn edge_for(&self, url: &str, region: &Region) -> Result<NodeName, Error> {
+        let mut edges = self.members.peers();
+        edges
+            .retain(|peer| peer.alive && peer.region == *region && peer.tiers.contains(Tier::Edge));
+        let point = |name: &NodeName| {
+            CacheKey::of(&[name.as_str().as_bytes(), url.as_bytes()]).ring_point()
+        };
+        let edge = edges.into_iter().map(|peer| peer.name).max_by_key(point);
+        edge.ok_or_else(|| Error::Invalid(format!("no edge is alive in the region {region}")))
+    }
+}
