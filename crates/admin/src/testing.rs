@@ -1,37 +1,43 @@
-//! A backend with a real log in memory, for tests.
+//! The ports of the management layer, with a real log in memory, for tests.
 //!
 //! It applies commands by `control::State`, so tests get the log's real refusals.
 
 mod caller;
 mod mesh;
 
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use control::acme::Change;
-use control::{Command, CommandId, Envelope, Fingerprint, State, Times};
-use follow::{Found, Progressed, Purpose, Receipt, SubmitError};
+use bytes::Bytes;
+use control::{Command, CommandId, Envelope, Fingerprint, Refusal, State, Times};
+use follow::nodes::Nodes;
+use follow::{Found, Peer, Progressed, Purpose, Receipt, Setting, SubmitError};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
-use http::HeaderMap;
-use model::{CertificateName, Invalidation, Level, LogPosition, NodeName, Secret, Tiers};
+use manage::view::{self, CertificateRequest, FunctionTrial, FunctionTried, Reloaded, Verified};
+use manage::{Error, Manager, Ports, Readiness};
+use model::evidence::Evidence;
+use model::{
+    Certificate, CertificateOrigin, Host, Invalidation, Level, LogPosition, Moment, NodeName,
+    Origin, Path, Sealed, Secret, SecretName, Url,
+};
 use rustls::ServerConfig;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::TlsAcceptor;
-use wire::traffic::Wanted;
+use wire::caches::{CountPurge, PlanPurge, Urls};
+use wire::codec;
+use wire::enrol::Short;
+use wire::gossip::{Facts, Served};
+use wire::origins::{GetOrigins, Seen};
+use wire::query::{Query, QueryError, Request};
 
-use crate::backend::{Backend, Readiness};
 use crate::door::Protection;
-use manage::view::{
-    AdviceReport, AuthorityRequest, Cache, CachedEntries, Caches, Canary, CertificateRequest,
-    CertificateStatus, Erased, FunctionTrial, FunctionTried, Functions, Handling, Invite,
-    InviteRequest, LogStatus, Origins, Requests, Route, RouteQuery, Status, Traced, Traffic,
-    TrafficQuery, Verified, WarmRequest, Warmed,
-};
 
 pub(crate) use caller::{Answer, Caller};
 pub(crate) use mesh::distribution;
-use mesh::{member, name, node_status, progressed};
+use mesh::{member, name, progressed};
 
 /// TLS with a certificate for `localhost`, which others than this machine need.
 pub(crate) fn protection() -> (Protection, CertificateDer<'static>) {
@@ -109,6 +115,19 @@ impl FakeBackend {
         Arc::new(backend)
     }
 
+    /// The management layer of `alpha`.
+    pub(crate) fn manager(self: &Arc<Self>) -> Manager {
+        Manager::new(Ports {
+            me: member("alpha", 1),
+            host: self.clone(),
+            members: self.clone(),
+            nodes: self.clone(),
+            log: self.clone(),
+            keys: self.clone(),
+            process: self.clone(),
+        })
+    }
+
     /// Applies a command, and returns its position.
     pub(crate) fn say(&self, command: Command) -> LogPosition {
         let id = CommandId(0xdead + self.state.lock().unwrap().applied().packed() as u128);
@@ -138,14 +157,14 @@ impl FakeBackend {
     }
 }
 
-impl Backend for FakeBackend {
+impl manage::Log for FakeBackend {
     fn submit(
         &self,
         id: Option<CommandId>,
         command: Command,
         level: Level,
         patience: Duration,
-    ) -> BoxFuture<'static, Result<Receipt, SubmitError>> {
+    ) -> BoxFuture<'_, Result<Receipt, SubmitError>> {
         let taken = Taken { id, command: command.clone(), level, patience };
         let drawn = CommandId(0xfeed + self.taken.lock().unwrap().len() as u128);
         self.taken.lock().unwrap().push(taken);
@@ -168,135 +187,149 @@ impl Backend for FakeBackend {
         position: LogPosition,
         level: Level,
         patience: Duration,
-    ) -> BoxFuture<'static, Option<Progressed>> {
+    ) -> BoxFuture<'_, Option<Progressed>> {
         self.asked.lock().unwrap().push((position, level, patience));
         let reached = *self.reaches.lock().unwrap();
         let answer = (!*self.is_alone.lock().unwrap()).then(|| progressed(position, reached));
         async { answer }.boxed()
     }
 
-    fn search(
-        &self,
-        purge: Invalidation,
-        purpose: Purpose,
-    ) -> BoxFuture<'static, Vec<(NodeName, Option<Found>)>> {
-        self.searched.lock().unwrap().push((purge, purpose));
-        let found = Some(Found { copies: 3, bytes: 4096, whole: true });
-        async move { vec![(name("alpha"), found), (name("beta"), None)] }.boxed()
-    }
-
     fn applied_at(&self, _: LogPosition) -> Option<Duration> {
         Some(Duration::from_secs(1_798_028_650))
     }
 
-    fn issued_before(&self, _: &NodeName) -> u64 {
-        ISSUED_BEFORE
+    fn state(&self) -> Arc<State> {
+        Arc::new(self.state.lock().unwrap().clone())
     }
 
-    fn import(
-        &self,
-        _: Option<CommandId>,
-        _: CertificateName,
-        _: CertificateRequest,
-        _: Level,
-        _: Duration,
-    ) -> BoxFuture<'static, Result<Receipt, SubmitError>> {
-        async { Err(SubmitError::Refused(control::Refusal::VaultChanged)) }.boxed()
+    fn head(&self) -> LogPosition {
+        self.state().applied()
     }
 
-    fn order_from(
-        &self,
-        id: Option<CommandId>,
-        given: AuthorityRequest,
-        level: Level,
-        patience: Duration,
-    ) -> BoxFuture<'static, Result<Receipt, SubmitError>> {
-        let change = Change::Use { authority: given.authority, eab_key: None };
-        self.submit(id, Command::Acme(change), level, patience)
+    fn settings(&self, _: Duration) -> (Vec<Setting>, bool) {
+        (Vec::new(), false)
+    }
+}
+
+/// Time stands still.
+impl follow::Host for FakeBackend {
+    fn now(&self) -> Moment {
+        Moment::at(Duration::ZERO)
     }
 
-    fn certificates(&self) -> Vec<CertificateStatus> {
-        Vec::new()
+    fn sleep(&self, _: Duration) -> BoxFuture<'static, ()> {
+        ready(()).boxed()
     }
 
-    fn origins(&self) -> BoxFuture<'static, Origins> {
-        async { Origins { origins: Vec::new(), unlisted: 0, silent: vec!["beta".into()] } }.boxed()
+    fn dice(&self) -> u128 {
+        4
+    }
+}
+
+impl follow::Members for FakeBackend {
+    fn peers(&self) -> Vec<Peer> {
+        self.state.lock().unwrap().roster().map(mesh::peer).collect()
+    }
+}
+
+impl Nodes for FakeBackend {
+    fn members(&self) -> BTreeMap<NodeName, bool> {
+        [(name("alpha"), true), (name("beta"), false)].into()
     }
 
-    fn warm(&self, request: WarmRequest) -> BoxFuture<'static, Result<Warmed, String>> {
-        async move { Err(format!("{}: no distribution answers for this host", request.url)) }
-            .boxed()
-    }
-
-    fn caches(&self) -> BoxFuture<'static, Caches> {
-        async { Caches { nodes: vec![Cache::of("beta".into(), None)] } }.boxed()
-    }
-
-    fn cached(&self, url: String, _: bool) -> BoxFuture<'static, Result<CachedEntries, String>> {
-        async move { Err(format!("{url}: expected a URL")) }.boxed()
-    }
-
-    fn erase(&self, url: String) -> BoxFuture<'static, Result<Erased, String>> {
-        async move { Err(format!("{url}: expected a URL")) }.boxed()
-    }
-
-    fn verify(&self, _: u64, _: u64) -> BoxFuture<'static, Result<Verified, String>> {
-        async { Ok(Verified { intact: 0, damaged: 0, next: None, parts: 0 }) }.boxed()
-    }
-
-    fn traffic(&self, query: TrafficQuery) -> BoxFuture<'static, Traffic> {
-        let silent = vec![(name("beta"), "eu".parse().unwrap(), None)];
-        async move {
-            Traffic::of(silent, (&Default::default(), &Default::default()), query, Duration::ZERO)
-        }
-        .boxed()
-    }
-
-    fn ended(&self, _: u64, _: Wanted) -> BoxFuture<'static, Requests> {
-        async { Requests::of(vec![(name("beta"), None)]) }.boxed()
-    }
-
-    fn trace(&self, url: String) -> BoxFuture<'static, Result<Traced, String>> {
-        async move { Err(format!("{url}: expected a URL")) }.boxed()
-    }
-
-    fn route(&self, query: RouteQuery) -> BoxFuture<'static, Result<Route, String>> {
-        async move { Err(format!("no distribution is called {}", query.distribution)) }.boxed()
-    }
-
-    fn invite(
-        &self,
-        wanted: InviteRequest,
-        _: Option<String>,
-    ) -> BoxFuture<'static, Result<Invite, SubmitError>> {
-        let invite = Invite {
-            token: "shoal1-…".into(),
-            name: wanted.name.unwrap_or_else(|| name("node-1")),
-            region: wanted.region.unwrap_or_else(|| "eu".parse().unwrap()),
-            tiers: wanted.tiers.unwrap_or(Tiers::ALL),
-            expires: 1_800_000_000,
-            addresses: Vec::new(),
+    fn call(&self, _: &NodeName, request: Request) -> BoxFuture<'_, Result<Bytes, QueryError>> {
+        let (body, max) = (&request.body, request.body.len());
+        let search = |purge, purpose| {
+            self.searched.lock().unwrap().push((purge, purpose));
+            Ok(codec::encode(&Found { copies: 3, bytes: 4096, whole: true }))
         };
-        async { Ok(invite) }.boxed()
+        let response = match request.name {
+            PlanPurge::NAME => search(codec::decode(body, max).unwrap(), Purpose::Plan),
+            CountPurge::NAME => {
+                let CountPurge { purge, position } = codec::decode(body, max).unwrap();
+                search(purge, Purpose::Count(position))
+            }
+            GetOrigins::NAME => Ok(codec::encode(&Vec::<Seen>::new())),
+            _ => Err(QueryError::Unsupported),
+        };
+        ready(response).boxed()
+    }
+}
+
+impl manage::Keys for FakeBackend {
+    fn last_issued(&self, _: &NodeName) -> Option<u64> {
+        Some(ISSUED_BEFORE - 1)
     }
 
-    fn advice(&self) -> BoxFuture<'static, AdviceReport> {
-        ready(AdviceReport::default()).boxed()
+    fn enrolment(&self) -> BoxFuture<'_, Option<(Short, Vec<SocketAddr>)>> {
+        ready(Some((Short([1; 16]), Vec::new()))).boxed()
     }
 
-    fn handling(&self, _: String, _: HeaderMap) -> BoxFuture<'static, Result<Handling, String>> {
-        ready(Err("there are no sites here".to_owned())).boxed()
+    fn read_certificate(&self, _: &CertificateRequest) -> Result<(Certificate, Vec<u8>), Error> {
+        let origin = CertificateOrigin::Imported;
+        Ok((Certificate { origin, hosts: vec![], issued: 0, expires: 9, chain: vec![] }, vec![1]))
     }
 
-    fn functions(&self) -> BoxFuture<'static, Functions> {
-        ready(Functions { functions: Vec::new(), silent: Vec::new() }).boxed()
+    fn read_eab_key(&self, text: &str) -> Result<Vec<u8>, Error> {
+        Ok(text.into())
     }
 
-    fn function_error(&self, _: String, _: bool) -> BoxFuture<'static, Option<String>> {
+    fn seal(&self, _: &SecretName, _: &[u8]) -> Result<Sealed, Error> {
+        Err(Refusal::VaultChanged.into())
+    }
+}
+
+impl manage::Process for FakeBackend {
+    fn date(&self) -> Duration {
+        Duration::from_secs(1_700_000_000)
+    }
+
+    fn facts(&self) -> BTreeMap<NodeName, (Facts, bool)> {
+        let served = [Served { requests: 4, hits: 3 }; 3];
+        [(name("alpha"), (Facts { leads: Some(1), served, ..Facts::default() }, true))].into()
+    }
+
+    fn readiness(&self) -> Readiness {
+        self.readiness.lock().unwrap().clone()
+    }
+
+    fn metrics(&self) -> String {
+        "# EOF\n".into()
+    }
+
+    fn describe(&self) -> view::Process {
+        view::Process::default()
+    }
+
+    fn reload(&self) -> BoxFuture<'_, Result<Reloaded, Error>> {
+        ready(Err(Error::CheckFailed("there are no settings".into()))).boxed()
+    }
+
+    fn restart(&self) -> BoxFuture<'_, Result<(), Error>> {
+        ready(Err(Error::CheckFailed("there is no program".into()))).boxed()
+    }
+
+    fn verify_disk(&self, _: u64, _: u64) -> BoxFuture<'_, Result<Verified, Error>> {
+        ready(Ok(Verified { intact: 0, damaged: 0, next: None, parts: 0 })).boxed()
+    }
+
+    fn stored_as(&self, host: &Host, path: Path) -> Urls {
+        Urls { host: Some(host.clone()), path: path.to_string(), is_prefix: false }
+    }
+
+    fn shields_before(&self, _: &Origin) -> String {
+        "all".into()
+    }
+
+    fn request(&self, _: Url, _: u128) -> BoxFuture<'_, (u16, u64)> {
+        ready((200, 0)).boxed()
+    }
+
+    fn function_error(&self, _: String, _: bool) -> BoxFuture<'_, Option<String>> {
         ready(None).boxed()
     }
 
-    fn try_function(&self, trial: FunctionTrial) -> BoxFuture<'static, FunctionTried> {
+    fn try_function(&self, trial: FunctionTrial) -> BoxFuture<'_, FunctionTried> {
         let output = Some(trial.event);
         let (lines, error) = (Vec::new(), None);
         let (microseconds, compute_utilization, memory_bytes) = (20, 2, 1_000);
@@ -311,55 +344,7 @@ impl Backend for FakeBackend {
         .boxed()
     }
 
-    fn date(&self) -> Duration {
-        Duration::from_secs(1_700_000_000)
-    }
-
-    fn status(&self) -> Status {
-        let state = self.state.lock().unwrap();
-        let position = state.applied().to_string();
-        Status {
-            mesh: state.mesh().map(str::to_owned),
-            node: "alpha".into(),
-            ready: true,
-            leader: Some("alpha".into()),
-            log: LogStatus {
-                applied: position.clone(),
-                head: position,
-                epoch: 0,
-                applied_index: state.applied().index(),
-                head_index: state.applied().index(),
-            },
-            nodes: state.roster().map(node_status).collect(),
-            distributions: state.distributions().count() as u64,
-            lease_ms: 10_000,
-            canary: Canary { samples: 12_345, violations: 0 },
-            protocol: Some(3),
-            dns_ttl_seconds: Some(20),
-        }
-    }
-
-    fn state(&self) -> Arc<State> {
-        Arc::new(self.state.lock().unwrap().clone())
-    }
-
-    fn process(&self) -> manage::view::Process {
-        manage::view::Process::default()
-    }
-
-    fn reload(&self) -> BoxFuture<'static, Result<manage::view::Reloaded, String>> {
-        Box::pin(async { Err("there are no settings".to_owned()) })
-    }
-
-    fn restart(&self) -> BoxFuture<'static, Result<(), String>> {
-        Box::pin(async { Err("there is no program".to_owned()) })
-    }
-
-    fn readiness(&self) -> Readiness {
-        self.readiness.lock().unwrap().clone()
-    }
-
-    fn metrics(&self) -> String {
-        "# TYPE shoal_requests counter\n# EOF\n".to_owned()
+    fn advise(&self, evidence: Vec<Evidence>) -> BoxFuture<'_, advice::Report> {
+        ready(advice::advise(evidence)).boxed()
     }
 }

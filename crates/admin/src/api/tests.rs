@@ -3,6 +3,7 @@
 //! Every test sends HTTP requests to the whole router, including access control. The backend behind
 //! it has a real log.
 
+mod resources;
 mod distributions;
 mod certificates;
 mod authority;

@@ -2,6 +2,8 @@
 //!
 //! The rules for access are tested on the router, in the tests of the API.
 
+use std::sync::Arc;
+
 use rustls::pki_types::ServerName;
 use rustls::{ClientConfig, RootCertStore};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
@@ -17,7 +19,7 @@ async fn opened(backend: Arc<FakeBackend>) -> Opened {
     let (stop, stopped) = oneshot::channel();
     let address = door.address();
     let stopped = async { stopped.await.unwrap() };
-    (address, stop, tokio::spawn(door.serve(backend, protection().0, stopped)))
+    (address, stop, tokio::spawn(door.serve(backend.manager(), protection().0, stopped)))
 }
 
 async fn ask(stream: &mut (impl AsyncRead + AsyncWrite + Unpin)) -> String {
@@ -47,7 +49,7 @@ async fn without_a_token_the_door_opens_on_loopback_only() {
 async fn the_same_port_speaks_https() {
     let door = bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
     let (address, (protection, certificate)) = (door.address(), protection());
-    tokio::spawn(door.serve(FakeBackend::new(), protection, std::future::pending()));
+    tokio::spawn(door.serve(FakeBackend::new().manager(), protection, std::future::pending()));
     let mut roots = RootCertStore::empty();
     roots.add(certificate).unwrap();
     let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());

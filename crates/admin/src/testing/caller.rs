@@ -12,7 +12,6 @@ use tower::ServiceExt;
 use super::FakeBackend;
 use crate::api::router;
 use crate::auth::Access;
-use crate::backend::Backend;
 
 /// A complete response.
 #[derive(Debug)]
@@ -53,7 +52,7 @@ impl Caller {
 
     pub(crate) fn under(backend: &Arc<FakeBackend>, access: Access) -> Caller {
         let (_, access) = tokio::sync::watch::channel(access);
-        Caller(router(Arc::clone(backend) as Arc<dyn Backend>, access))
+        Caller(router(backend.manager(), access))
     }
 
     pub(crate) async fn get(&self, uri: &str) -> Answer {

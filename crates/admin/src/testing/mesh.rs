@@ -1,11 +1,9 @@
 //! The mesh that the backend for tests seems to have: `alpha`, which is alive, and `beta`, which is
 //! not.
 
-use follow::Progressed;
+use follow::{Peer, Progressed};
 use model::{Instance, Level, LogPosition, Member, NodeName, Tiers};
 use serde_json::{Value, json};
-
-use manage::view::{Canary, NodeRole, NodeStatus, Served, ServedByTier};
 
 pub(super) fn name(name: &str) -> NodeName {
     name.parse().unwrap()
@@ -53,27 +51,8 @@ pub(super) fn member(name: &str, instance: u64) -> Member {
     }
 }
 
-pub(super) fn node_status(member: &Member) -> NodeStatus {
-    let alive = member.name.as_str() == "alpha";
-    NodeStatus {
-        name: member.name.to_string(),
-        region: member.region.to_string(),
-        tiers: member.tiers.into(),
-        alive,
-        role: if alive { NodeRole::Leader } else { NodeRole::Follower },
-        address: member.address,
-        http: None,
-        admin: None,
-        applied: 4,
-        lag: 0,
-        load: 0,
-        served: ServedByTier { edge: Served::of(4, 3), ..ServedByTier::default() },
-        lease_age_ms: alive.then_some(400),
-        fenced: !alive,
-        canary: Canary::default(),
-        protocol: Some(3),
-        certificate_expires: Some(1_800_000_000),
-        draining: false,
-        log_fault: None,
-    }
+pub(super) fn peer(member: &Member) -> Peer {
+    let Member { name, instance, region, tiers, .. } = member.clone();
+    let alive = name.as_str() == "alpha";
+    Peer { name, instance, region, tiers, alive, votes: alive, leads: alive.then_some(1) }
 }

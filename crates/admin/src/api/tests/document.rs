@@ -54,6 +54,7 @@ fn every_route_is_documented() {
         "delete /v1/distributions/{name}",
         "delete /v1/nodes/{name}",
         "delete /v1/nodes/{name}/drain",
+        "delete /v1/resources/{kind}/{name}",
         "get /healthz",
         "get /metrics",
         "get /openapi.json",
@@ -74,6 +75,9 @@ fn every_route_is_documented() {
         "get /v1/origins",
         "get /v1/process",
         "get /v1/requests",
+        "get /v1/resources",
+        "get /v1/resources/{kind}",
+        "get /v1/resources/{kind}/{name}",
         "get /v1/route",
         "get /v1/status",
         "get /v1/stores",
@@ -87,6 +91,7 @@ fn every_route_is_documented() {
         "post /v1/invalidations",
         "post /v1/invites",
         "post /v1/reload",
+        "post /v1/resources",
         "post /v1/restart",
         "post /v1/stores/{name}",
         "post /v1/trace",
@@ -96,6 +101,7 @@ fn every_route_is_documented() {
         "put /v1/distributions/{name}",
         "put /v1/functions/{name}",
         "put /v1/nodes/{name}/drain",
+        "put /v1/resources/{kind}/{name}",
     ];
     assert_eq!(found.iter().map(String::as_str).collect::<Vec<_>>(), expected);
 }

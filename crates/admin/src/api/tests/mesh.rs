@@ -6,8 +6,8 @@ use control::Command;
 use model::Instance;
 use serde_json::json;
 
-use crate::backend::Readiness;
 use crate::testing::{Caller, FakeBackend, ISSUED_BEFORE};
+use manage::Readiness;
 use manage::view::Status;
 
 #[tokio::test]
@@ -16,7 +16,7 @@ async fn the_status_reads_back_into_the_type_that_wrote_it() {
     let answer = Caller::of(&backend).get("/v1/status").await;
     assert_eq!(answer.status, 200);
     let status: Status = serde_json::from_str(&answer.text).unwrap();
-    assert_eq!(status, crate::Backend::status(backend.as_ref()));
+    assert_eq!(status, backend.manager().authorize(manage::Caller::Loopback).status());
     let node = &answer.json()["nodes"][0];
     assert_eq!(node["role"], "leader");
     assert_eq!(node["tiers"], json!(["edge", "regional", "shield"]));
@@ -29,9 +29,12 @@ async fn the_state_of_origins_names_nodes_that_did_not_answer() {
     let caller = Caller::of(&FakeBackend::new());
     let answer = caller.get("/v1/origins").await;
     assert_eq!(answer.json(), json!({ "origins": [], "unlisted": 0, "silent": ["beta"] }));
-    let request = json!({ "url": "https://nobody.example/", "region": "eu" });
-    let refused = caller.send("POST", "/v1/warm", request).await;
-    refused.is_problem(400, "malformed", "no distribution answers");
+    let warm = async |region: &str| {
+        let request = json!({ "url": "https://blog.example/", "region": region });
+        caller.send("POST", "/v1/warm", request).await
+    };
+    warm("us").await.is_problem(400, "malformed", "no edge is alive in the region us");
+    assert_eq!(warm("eu").await.json()["problem"], "alpha did not answer");
 }
 
 #[tokio::test]
