@@ -1,7 +1,7 @@
 //! The routes of the API with their documentation, from which the OpenAPI document is generated.
 //!
-//! A handler parses the request, calls the management layer, and formats the answer. Every error is a
-//! [`Problem`], including wrong paths and methods.
+//! A handler parses the request, calls the management layer, and formats the answer. Every error
+//! is a [`Problem`], including wrong paths and methods.
 
 mod resources;
 mod distributions;

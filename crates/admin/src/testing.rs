@@ -26,7 +26,9 @@ use model::{
 use rustls::ServerConfig;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::TlsAcceptor;
-use wire::caches::{CountPurge, PlanPurge, Urls};
+use wire::caches::{
+    CountPurge, Erase, Eviction, Explain, GetEviction, GetStat, PlanPurge, Stat, Tagged, Urls,
+};
 use wire::codec;
 use wire::enrol::Short;
 use wire::gossip::{Facts, Served};
@@ -249,6 +251,10 @@ impl Nodes for FakeBackend {
                 let CountPurge { purge, position } = codec::decode(body, max).unwrap();
                 search(purge, Purpose::Count(position))
             }
+            GetStat::NAME => Ok(codec::encode(&Stat { entries: 7, ..Stat::default() })),
+            Explain::NAME => Ok(codec::encode(&Vec::<Tagged>::new())),
+            GetEviction::NAME => Ok(codec::encode(&Some(Eviction { seconds: 5, hits: 1 }))),
+            Erase::NAME => Ok(codec::encode(&Ok::<u64, String>(2))),
             GetOrigins::NAME => Ok(codec::encode(&Vec::<Seen>::new())),
             _ => Err(QueryError::Unsupported),
         };

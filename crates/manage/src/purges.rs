@@ -120,8 +120,8 @@ impl Session {
         total
     }
 
-    /// Asks the leader how far purges have come, from the newest on. Once one is fenced, all earlier
-    /// ones are, so few have to be asked for.
+    /// Asks the leader how far purges have come, from the newest on. Once one is fenced, all
+    /// earlier ones are, so few have to be asked for.
     async fn progress(&self, records: impl Iterator<Item = &control::Record>) -> Vec<Progressed> {
         let mut known = Vec::new();
         for record in records.take(ASKED_MAX) {

@@ -31,7 +31,7 @@ const ADMIN_HANDOVER: Duration = Duration::from_millis(500);
 pub(super) struct Running {
     pub(super) config: Arc<Config>,
     pub(super) foundation: Foundation,
-    pub(super) services: Services,
+    pub(super) services: Arc<Services>,
     pub(super) tasks: JoinSet<anyhow::Result<()>>,
     pub(super) control: Arc<Control>,
     pub(super) servers: Servers,

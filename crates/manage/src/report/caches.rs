@@ -101,8 +101,8 @@ impl Session {
         Ok(try_join_all(found).await?.concat())
     }
 
-    /// What is stored under `url`, or all that begins with it: first as a browser sends it, then as it
-    /// was typed if that differs.
+    /// What is stored under `url`, or all that begins with it: first as a browser sends it, then
+    /// as it was typed if that differs.
     fn urls(&self, url: &str, is_prefix: bool) -> Result<Vec<Urls>, Error> {
         if url.is_empty() && is_prefix {
             return Ok(vec![Urls { host: None, path: String::new(), is_prefix }]);

@@ -38,6 +38,22 @@ async fn the_state_of_origins_names_nodes_that_did_not_answer() {
 }
 
 #[tokio::test]
+async fn cache_reports_merge_the_responses_of_all_nodes() {
+    let caller = Caller::of(&FakeBackend::new());
+    let caches = caller.get("/v1/caches").await.json();
+    assert_eq!(caches["nodes"][0]["entries"], 7);
+    assert_eq!(caches["nodes"][1]["answered"], false);
+    let uri = "/v1/caches/entries?url=https://blog.example/a@2x.png";
+    let evicted = json!([{ "node": "alpha", "seconds": 5, "hits": 1 }]);
+    let expected = json!({ "entries": [], "evicted": evicted, "silent": ["beta"] });
+    assert_eq!(caller.get(uri).await.json(), expected);
+    // Two records for each spelling of the URL.
+    let alpha = json!({ "node": "alpha", "records": 4 });
+    let beta = json!({ "node": "beta", "records": 0, "problem": "it did not answer" });
+    assert_eq!(caller.delete(uri).await.json()["nodes"], json!([alpha, beta]));
+}
+
+#[tokio::test]
 async fn a_process_that_runs_is_healthy_even_when_it_is_not_ready() {
     let backend = FakeBackend::new();
     let caller = Caller::of(&backend);
