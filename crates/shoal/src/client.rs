@@ -16,13 +16,13 @@ use anyhow::Context;
 use bytes::Bytes;
 use futures_util::TryFutureExt;
 use http::Method;
-use local::client::{Answer, Call, NotConnected, send_over};
+use http_client::{Answer, Call, connect, send_over};
 use model::Url;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use terminal::output;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
+use tokio::net::lookup_host;
 
 pub(crate) use refused::{Refused, fact};
 pub(crate) use unfinished::{Stage, Unfinished};
@@ -125,32 +125,20 @@ impl Admin {
         let mut headers = vec![("content-type", "application/json")];
         headers.extend(token.as_deref().map(|token| ("authorization", token)));
         let unknown = || format!("--admin {}: no address is known for this host", self.url);
-        let mut reached = Err(anyhow::anyhow!(NotConnected));
         let is_connected = AtomicBool::new(false);
         let connected = || is_connected.store(true, Ordering::Relaxed);
         // A name such as localhost may have several addresses, and a node listens on one of them.
-        for address in tokio::net::lookup_host(host).await.with_context(unknown)? {
-            let call = Call {
-                method: method.clone(),
-                host,
-                target,
-                headers: &headers,
-                body: body.clone(),
-            };
-            reached = match self.url.is_secure {
-                false => {
-                    let connect = async { TcpStream::connect(address).await.context(NotConnected) };
-                    send_over(connect.inspect_ok(|_| connected()), call, deadline).await
-                }
-                true => {
-                    send_over(self.secure(address).inspect_ok(|_| connected()), call, deadline)
-                        .await
-                }
-            };
-            if !reached.as_ref().is_err_and(|error| error.is::<NotConnected>()) {
-                break;
+        let addresses: Vec<_> = lookup_host(host).await.with_context(unknown)?.collect();
+        let call = Call { method, host, target, headers: &headers, body };
+        let reached = match self.url.is_secure {
+            false => {
+                let stream = connect(&addresses[..]).err_into();
+                send_over(stream.inspect_ok(|_| connected()), call, deadline).await
             }
-        }
+            true => {
+                send_over(self.secure(&addresses).inspect_ok(|_| connected()), call, deadline).await
+            }
+        };
         match reached {
             Err(error) if error.is::<Untrusted>() => Err(error),
             Err(error) if is_connected.into_inner() => {
@@ -165,13 +153,13 @@ impl Admin {
     /// Connects with TLS.
     async fn secure(
         &self,
-        address: SocketAddr,
+        addresses: &[SocketAddr],
     ) -> anyhow::Result<impl AsyncRead + AsyncWrite + Unpin + Send + 'static> {
         let authorities =
             self.ca_file.as_ref().map(text::pem::read).transpose().context("--admin-ca")?;
-        let tcp = TcpStream::connect(address).await.context(NotConnected)?;
+        let tcp = connect(addresses).await?;
         let host = &self.url.host;
-        let secured = gateway::secure_operator(tcp, host, transport::COMMON_NAME, authorities);
+        let secured = origins::secure_operator(tcp, host, transport::COMMON_NAME, authorities);
         secured.await.map_err(|why| {
             // What follows is advice about origins.
             let fact = why.split(": ").next().unwrap_or_default();

@@ -19,6 +19,7 @@ pub(crate) mod invalidations;
 pub(crate) mod invite;
 pub(crate) mod man;
 pub(crate) mod patience;
+mod per_kind;
 pub(crate) mod progress;
 pub(crate) mod purge;
 pub(crate) mod receipt;

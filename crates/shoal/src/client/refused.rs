@@ -6,7 +6,7 @@
 use std::fmt;
 
 use admin::Problem;
-use local::client::Answer;
+use http_client::Answer;
 use model::limits::COMMAND_BYTES_MAX;
 use serde_json::json;
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 use admin::Problem;
 use bytes::Bytes;
 use http::Method;
-use local::client::Answer;
+use http_client::Answer;
 use manage::view::Receipt;
 use model::limits::IDEMPOTENCY_KEY_CHARS_MAX;
 use serde::{Deserialize, Serialize};

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use anyhow::{bail, ensure};
 use http::{Method, StatusCode};
-use local::client::{Call, NotConnected, send};
+use http_client::{Call, send};
 use netlink::{Device, NetlinkError};
 use placement::routing::{Announcer, Door, Stand};
 use serve::HEALTH_HOST;
@@ -122,7 +122,7 @@ async fn ask(door: SocketAddr) -> Door {
     let call = Call { method: Method::GET, host: HEALTH_HOST, ..Call::get(HEALTH_HOST, "/") };
     match timeout(PATIENCE, send(door, call, PATIENCE)).await {
         Ok(Ok(answer)) => Door::read(&String::from_utf8_lossy(&answer.body)),
-        Ok(Err(error)) if error.is::<NotConnected>() => Door::Closed,
+        Ok(Err(http_client::Error::Connect(_))) => Door::Closed,
         Ok(Err(_)) | Err(_) => Door::Silent,
     }
 }

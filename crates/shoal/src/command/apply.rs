@@ -4,7 +4,7 @@ pub(crate) mod site;
 mod aliases;
 mod authority;
 mod contents;
-pub(crate) mod definitions;
+mod definitions;
 mod difference;
 mod limits;
 mod present;
@@ -19,14 +19,16 @@ use std::time::Duration;
 
 use anyhow::Context;
 use http::Method;
-use manage::view::{Change, DistributionsRequest};
+use manage::view::Change;
+use model::resource::Document;
 use model::{Definitions, Distribution, DistributionName};
 use serde::Serialize;
-use serde_json::json;
+use serde_json::{Value, json};
 use terminal::output::{DIM, paint};
 
 use super::warnings::{self, Strict};
 use crate::client::{self, Globals, Identity, Retry, Unfinished, Writer};
+use definitions::Known;
 use present::Present;
 use site::Site;
 
@@ -57,41 +59,39 @@ pub(crate) struct Arguments {
 /// Runs the command.
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     let site = Site::read(&arguments.file)?;
-    let definitions = site.definitions();
-    let identity = Identity::of(&(&site.distribution, &definitions))?;
+    let identity = Identity::of(&(&site.distribution, &site.definitions))?;
     let mut warnings = site.warnings_in(&arguments.file);
     arguments.strict.check(&warnings)?;
-    let Site { acme, distribution: mut sites, .. } = site;
     if arguments.check {
-        return checked(&sites, &warnings, globals);
+        return checked(&site, &warnings, globals);
     }
-    let authority = acme.map(|acme| acme.request(&arguments.file)).transpose()?;
+    let authority = site.acme.as_ref().map(|acme| acme.request(&arguments.file)).transpose()?;
     let mut writer = arguments.retry.writer(&globals.admin);
+    let defined = Known::read(&site, &globals.admin).await?;
+    let Site { distribution: mut sites, mut definitions, .. } = site;
     let present = present::read(&sites, globals).await?;
     let known = &present.known;
     for site in &mut sites {
         let completed = site.complete_from(known.get(&site.name).map(|known| &**known));
         completed.with_context(|| format!("{}: {}", arguments.file.display(), site.name))?;
     }
-    let known_definitions = definitions::read(globals).await?;
     let mut report = Report::of(&present, &sites, arguments.dry_run)?;
-    report.definitions = definitions::changes(&definitions, &known_definitions);
+    for one in &definitions {
+        report.add_definition(one, defined.documents.get(&one.key()))?;
+    }
     warnings.extend(limits::warnings(&sites, globals).await?);
     arguments.strict.check(&warnings)?;
     if !globals.json {
         warnings::print(&warnings);
     }
     report.warnings = warnings;
-    let is_new = |change: &Change| *change != Change::Unchanged;
-    let is_defined_anew = report.definitions.values().any(is_new);
+    definitions.retain(|one| defined.documents.get(&one.key()) != Some(one));
     let differs = |one: &Distribution| known.get(&one.name).is_none_or(|known| **known != *one);
     let distributions: Vec<_> = sites.into_iter().filter(differs).collect();
     if writer.earlier(identity).await?.is_some() {
         report.leave_unchanged();
-    } else if !distributions.is_empty() || is_defined_anew {
-        let known = distributions.iter().filter_map(|one| known.get(&one.name)).cloned().collect();
-        let definitions = if is_defined_anew { definitions } else { Definitions::default() };
-        let request = DistributionsRequest { known, distributions, definitions, known_definitions };
+    } else if !distributions.is_empty() || !definitions.is_empty() {
+        let request = defined.request(&definitions, distributions, &present)?;
         if write(&request, identity, &arguments, &mut writer, globals).await? {
             report.leave_unchanged();
         }
@@ -105,8 +105,8 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
 }
 
 /// Prints the result of `--check`.
-fn checked(sites: &[Distribution], warnings: &[String], globals: &Globals) -> anyhow::Result<()> {
-    let names: Vec<&str> = sites.iter().map(|one| one.name.as_str()).collect();
+fn checked(site: &Site, warnings: &[String], globals: &Globals) -> anyhow::Result<()> {
+    let names = site.distribution_names();
     let mut result = json!({ "good": names });
     let mut found = "no mistakes";
     if !warnings.is_empty() {
@@ -115,22 +115,23 @@ fn checked(sites: &[Distribution], warnings: &[String], globals: &Globals) -> an
     if !globals.json {
         warnings::print(warnings);
     }
-    globals.show(&result, || format!("{found} found in {}\n", names.join(", ")))
+    let checked = if names.is_empty() { "the file".to_owned() } else { names.join(", ") };
+    globals.show(&result, || format!("{found} found in {checked}\n"))
 }
 
 /// Sends the distributions and definitions. Returns whether an earlier run has written them.
 async fn write(
-    request: &DistributionsRequest,
+    (path, request): &(&str, Value),
     identity: Identity,
     arguments: &Arguments,
     writer: &mut Writer<'_>,
     globals: &Globals,
 ) -> anyhow::Result<bool> {
     let written = if arguments.dry_run {
-        let (target, body) = ("/v1/distributions?dry_run=true", serde_json::to_vec(request)?);
-        globals.admin.expect(Method::POST, target, body.into(), DEADLINE).await.map(|_| false)
+        let (target, body) = (format!("{path}?dry_run=true"), serde_json::to_vec(request)?);
+        globals.admin.expect(Method::POST, &target, body.into(), DEADLINE).await.map(|_| false)
     } else {
-        let change = client::Change::new(Method::POST, "/v1/distributions").json(request)?;
+        let change = client::Change::new(Method::POST, path).json(request)?;
         writer.send(&change.identified_by(identity)).await.map(|written| written.is_earlier)
     };
     written.map_err(|error| match error.is::<Unfinished>() {
@@ -140,13 +141,16 @@ async fn write(
 }
 
 /// What the file changes, and what it leaves alone.
-#[derive(Serialize)]
+#[derive(Default, Serialize)]
 struct Report {
     /// The certificate authority, by its directory.
     #[serde(skip_serializing_if = "Option::is_none")]
     authority: Option<(String, Change)>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     definitions: BTreeMap<String, Change>,
+    /// What changes in each of the named policies.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    differences: BTreeMap<String, Vec<String>>,
     distributions: BTreeMap<DistributionName, Changed>,
     /// Those that are not in the file.
     others: Vec<DistributionName>,
@@ -177,21 +181,28 @@ impl Report {
         let distributions: BTreeMap<_, _> =
             sites.iter().map(changed).collect::<anyhow::Result<_>>()?;
         let (others, others_total) = (present.others.clone(), present.others_total);
-        let (definitions, warnings) = Default::default();
-        Ok(Report {
-            authority: None,
-            definitions,
-            distributions,
-            others,
-            others_total,
-            warnings,
-            dry_run,
-        })
+        Ok(Report { distributions, others, others_total, dry_run, ..Report::default() })
+    }
+
+    fn add_definition(&mut self, new: &Document, old: Option<&Document>) -> anyhow::Result<()> {
+        let name = new.key().to_string();
+        let change = match old {
+            None => Change::Created,
+            Some(old) if old == new => Change::Unchanged,
+            Some(_) if Definitions::KINDS.contains(&new.kind()) => Change::Changed,
+            Some(old) => {
+                self.differences.insert(name.clone(), difference::between(old, new)?);
+                Change::Changed
+            }
+        };
+        self.definitions.insert(name, change);
+        Ok(())
     }
 
     /// For a retry that writes nothing, whatever others have changed since the first attempt.
     fn leave_unchanged(&mut self) {
         self.definitions.values_mut().for_each(|change| *change = Change::Unchanged);
+        self.differences.clear();
         for changed in self.distributions.values_mut() {
             *changed = Changed { change: Change::Unchanged, differences: Vec::new() };
         }
@@ -211,6 +222,8 @@ impl fmt::Display for Report {
         }
         for (definition, change) in &self.definitions {
             writeln!(f, "{definition} {}", word(change))?;
+            let mut differences = self.differences.get(definition).into_iter().flatten();
+            differences.try_for_each(|difference| writeln!(f, "  {difference}"))?;
         }
         for (name, Changed { change, differences }) in &self.distributions {
             writeln!(f, "distribution {name} {}", word(change))?;

@@ -1,18 +1,20 @@
-//! `shoal delete`: deletes a distribution and everything cached for it, a certificate or a key, or
-//! removes a node.
+//! `shoal delete`: deletes a resource of any kind, or removes a node.
 
 use std::time::Duration;
 
-use clap::Subcommand;
+use clap::{Args, Command, Subcommand};
 use http::Method;
-use manage::view::{Certificates, Receipt};
-use model::{CertificateName, CertificateOrigin, DefinitionName, DistributionName};
+use manage::view::{Certificates, Receipt, ResourceChange, ResourcesRequest};
+use model::resource::{Key, Kind, Version};
+use model::{CertificateOrigin, NodeName};
+use serde_json::Value;
 
-use crate::client::{Change, Globals, Retry, Written};
+use crate::client::{Change, Globals, Retry, Writer, Written};
+use crate::command::per_kind::{KindArguments, PerKind, hyphenated};
 
 const DEADLINE: Duration = Duration::from_secs(30);
 
-/// Delete a distribution, a certificate or a key, or remove a node from the mesh.
+/// Delete a distribution, a key or another resource, or remove a node from the mesh.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     #[command(subcommand)]
@@ -23,50 +25,12 @@ pub(crate) struct Arguments {
 
 #[derive(Subcommand)]
 enum What {
-    /// Delete a distribution, and everything cached for it.
-    Distribution {
-        /// Its name.
-        name: DistributionName,
-    },
-    /// Delete a certificate with its private key.
-    Certificate {
-        /// Its name, as in `shoal get certificates`.
-        name: CertificateName,
-    },
-    /// Delete a public key: nothing that its owner has signed is accepted any more.
-    Key {
-        /// Its name, as in `shoal get keys`.
-        name: DefinitionName,
-    },
-    /// Delete a key group that no distribution uses.
-    KeyGroup {
-        /// Its name.
-        name: DefinitionName,
-    },
-    /// Delete a field-level encryption that no distribution uses.
-    FieldLevelEncryption {
-        /// Its name.
-        name: DefinitionName,
-    },
-    /// Delete a real-time log that no distribution uses.
-    RealTimeLogConfig {
-        /// Its name.
-        name: DefinitionName,
-    },
-    /// Delete a function that no distribution uses.
-    Function {
-        /// Its name.
-        name: DefinitionName,
-    },
-    /// Delete a key-value store that no function reads.
-    Store {
-        /// Its name.
-        name: DefinitionName,
-    },
+    #[command(flatten)]
+    Resource(PerKind<Target>),
     /// Remove a node for good: other nodes take over its objects.
     Node {
         /// Its name.
-        name: model::NodeName,
+        name: NodeName,
         /// Remove it even if it seems alive.
         #[arg(long)]
         force: bool,
@@ -78,54 +42,94 @@ enum What {
     },
 }
 
+#[derive(clap::Args)]
+struct Target {
+    /// Its name.
+    #[arg(value_parser = clap::builder::ValueParser::string())]
+    name: Key,
+    /// Delete it only if it still has this version, as `shoal get resources` shows it.
+    #[arg(long, value_name = "VERSION")]
+    if_version: Option<Version>,
+}
+
+impl KindArguments for Target {
+    fn command(kind: Kind) -> Option<Command> {
+        let about = match kind {
+            Kind::Distribution => "Delete a distribution, and everything cached for it".into(),
+            Kind::Certificate => "Delete a certificate with its private key".into(),
+            Kind::PublicKey => {
+                "Delete a public key: nothing that its owner has signed is accepted any more".into()
+            }
+            _ => format!("Delete one {}, unless it is in use", kind.noun()),
+        };
+        let command = match kind {
+            Kind::PublicKey => Command::new("key").alias("public-key"),
+            _ => Command::new(hyphenated(kind.name())),
+        };
+        let key = move |name: &str| match kind {
+            Kind::Distribution => Key::new(kind, &name.to_ascii_lowercase()),
+            _ => Key::new(kind, name),
+        };
+        Some(Target::augment_args(command).about(about).mut_arg("name", |it| it.value_parser(key)))
+    }
+}
+
 /// Runs the command.
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
-    let target = match &arguments.what {
-        What::Distribution { name } => format!("/v1/distributions/{name}"),
-        What::Certificate { name } => format!("/v1/certificates/{name}"),
-        What::Key { name } => format!("/v1/definitions/public_key/{name}"),
-        What::KeyGroup { name } => format!("/v1/definitions/key_group/{name}"),
-        What::FieldLevelEncryption { name } => {
-            format!("/v1/definitions/field_level_encryption/{name}")
-        }
-        What::RealTimeLogConfig { name } => format!("/v1/definitions/real_time_log_config/{name}"),
-        What::Function { name } => format!("/v1/definitions/function/{name}"),
-        What::Store { name } => format!("/v1/definitions/store/{name}"),
-        What::Node { name, revoke: true, .. } => format!("/v1/nodes/{name}?revoke=true"),
-        What::Node { name, force, revoke: false } => format!("/v1/nodes/{name}?force={force}"),
-    };
     let mut writer = arguments.retry.writer(&globals.admin);
-    let written = writer.send(&Change::new(Method::DELETE, &target)).await?;
-    let done = match arguments.what {
-        What::Node { revoke: true, .. } if written.is_earlier => {
-            with_all_certificates(&written, globals).await.map_err(|error| writer.failed(error))?
+    let (done, text) = match arguments.what {
+        What::Resource(PerKind(kind, target)) => {
+            let done = writer.send(&deletion(&target)?).await?.answer;
+            let reach = if kind == Kind::PublicKey { reach(&done) } else { String::new() };
+            (done, format!("{} deleted\n{reach}", target.name))
         }
-        _ => written.answer,
-    };
-    globals.show(&done, || match &arguments.what {
-        What::Certificate { name } => format!("certificate {name} deleted\n"),
-        What::Distribution { name } => format!("distribution {name} deleted\n"),
-        What::Key { name } => format!("public key {name} deleted\n{}", reach(&done)),
-        What::KeyGroup { name } => format!("key group {name} deleted\n"),
-        What::FieldLevelEncryption { name } => format!("field-level encryption {name} deleted\n"),
-        What::RealTimeLogConfig { name } => format!("real-time log {name} deleted\n"),
-        What::Function { name } => format!("function {name} deleted\n"),
-        What::Store { name } => format!("key-value store {name} deleted\n"),
         What::Node { name, revoke: true, .. } => {
+            let done = revoke(&name, &mut writer, globals).await?;
             let fact =
                 format!("node {name} removed from the roster, and its certificates revoked\n");
-            fact + &advice(&done)
+            let text = fact + &advice(&done);
+            (done, text)
         }
-        What::Node { name, .. } => format!("node {name} removed from the roster\n"),
-    })
+        What::Node { name, force, revoke: false } => {
+            let change = Change::new(Method::DELETE, &format!("/v1/nodes/{name}?force={force}"));
+            (writer.send(&change).await?.answer, format!("node {name} removed from the roster\n"))
+        }
+    };
+    globals.show(&done, || text)
+}
+
+/// Uses the route of the kind where it has one, since nodes of earlier releases know no other.
+fn deletion(Target { name: key, if_version }: &Target) -> anyhow::Result<Change> {
+    let (kind, name) = (key.kind(), key.name());
+    if if_version.is_some() {
+        let changes =
+            vec![ResourceChange { if_version: *if_version, ..ResourceChange::new(key, None) }];
+        return Change::new(Method::POST, "/v1/resources").json(&ResourcesRequest { changes });
+    }
+    let target = match kind {
+        Kind::Distribution | Kind::Certificate => format!("/v1/{}/{name}", kind.plural()),
+        _ if key.as_definition().is_some() => format!("/v1/definitions/{kind}/{name}"),
+        _ => format!("/v1/resources/{kind}/{name}"),
+    };
+    Ok(Change::new(Method::DELETE, &target))
+}
+
+async fn revoke(
+    name: &NodeName,
+    writer: &mut Writer<'_>,
+    globals: &Globals,
+) -> anyhow::Result<Value> {
+    let change = Change::new(Method::DELETE, &format!("/v1/nodes/{name}?revoke=true"));
+    let written = writer.send(&change).await?;
+    match written.is_earlier {
+        true => with_all_certificates(&written, globals).await.map_err(|it| writer.failed(it)),
+        false => Ok(written.answer),
+    }
 }
 
 /// The receipt of an earlier revocation. The mesh no longer knows which private keys the node could
 /// read, so it names all.
-async fn with_all_certificates(
-    written: &Written,
-    globals: &Globals,
-) -> anyhow::Result<serde_json::Value> {
+async fn with_all_certificates(written: &Written, globals: &Globals) -> anyhow::Result<Value> {
     let Certificates { certificates } = globals.admin.get("/v1/certificates", DEADLINE).await?;
     let names = |origin: CertificateOrigin| {
         let held = certificates.iter().filter(|one| one.issued.is_some());
@@ -139,12 +143,9 @@ async fn with_all_certificates(
 }
 
 /// Who may still accept signatures of a deleted key.
-fn reach(done: &serde_json::Value) -> String {
-    let names = |key: &str| {
-        let names = done[key].as_array().into_iter().flatten();
-        names.filter_map(serde_json::Value::as_str).collect::<Vec<&str>>()
-    };
-    let late = [names("pending"), names("silent")].concat();
+fn reach(done: &Value) -> String {
+    let done = done.get("receipt").unwrap_or(done);
+    let late = [names(done, "pending"), names(done, "silent")].concat();
     match done["level"].as_str() {
         Some("fenced") => "no node accepts its signatures any more\n".to_owned(),
         Some("applied") if late.is_empty() => {
@@ -159,12 +160,9 @@ fn reach(done: &serde_json::Value) -> String {
 
 /// What happens to the certificates whose private keys a revoked node could read, and what is left
 /// to do about them.
-fn advice(done: &serde_json::Value) -> String {
-    let names = |key: &str| {
-        let names = done[key].as_array().into_iter().flatten();
-        names.filter_map(serde_json::Value::as_str).collect::<Vec<&str>>().join(", ")
-    };
-    let (exposed, reissued) = (names("exposed_certificates"), names("reissued_certificates"));
+fn advice(done: &Value) -> String {
+    let [exposed, reissued] =
+        ["exposed_certificates", "reissued_certificates"].map(|key| names(done, key).join(", "));
     let mut advice = String::new();
     if !reissued.is_empty() {
         advice = format!(
@@ -180,4 +178,8 @@ fn advice(done: &serde_json::Value) -> String {
         );
     }
     advice
+}
+
+fn names<'a>(done: &'a Value, key: &str) -> Vec<&'a str> {
+    done[key].as_array().into_iter().flatten().filter_map(Value::as_str).collect()
 }

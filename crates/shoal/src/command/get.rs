@@ -1,29 +1,31 @@
-//! `shoal get`: prints distributions and keys in the format that `shoal apply` reads, and the state
-//! of certificates.
+//! `shoal get`: prints resources in the format that `shoal apply` reads, their versions, and the
+//! state of certificates and functions.
 
 mod brief;
 mod certificates;
 mod changed;
 mod functions;
+mod resources;
 
 use std::time::Duration;
 
-use anyhow::{bail, ensure};
+use anyhow::ensure;
 use clap::{Subcommand, ValueEnum};
 use manage::view::Distributions;
+use model::resource::{Document, Kind};
 use model::{Definitions, Distribution, DistributionName};
 use terminal::output;
 use toml::{Table, Value};
 
 use super::warnings::{self, Strict};
 use crate::client::Globals;
-use crate::command::apply::definitions;
+use crate::command::per_kind::PerKind;
 
 pub(super) use changed::changed_lines;
 
 const DEADLINE: Duration = Duration::from_secs(10);
 
-/// Show distributions, keys, functions or certificates.
+/// Show distributions, policies, keys, functions, certificates or other resources.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     #[command(subcommand)]
@@ -52,7 +54,10 @@ enum What {
     /// Show the certificates that the mesh distributes: until when they are valid, and which nodes
     /// lack them.
     #[command(alias = "certificate")]
-    Certificates,
+    Certificates {
+        /// Show only this one.
+        name: Option<String>,
+    },
     /// Show public keys, key groups and field-level encryption, as `shoal apply` reads them.
     #[command(alias = "key")]
     Keys {
@@ -61,7 +66,14 @@ enum What {
     },
     /// Show functions: their stages, who uses them, and what became of their calls.
     #[command(alias = "function")]
-    Functions,
+    Functions {
+        /// Show only this one.
+        name: Option<String>,
+    },
+    /// List the resources of all kinds: their versions, and who changed them when.
+    Resources,
+    #[command(flatten)]
+    Kind(PerKind<resources::Filter>),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -81,9 +93,11 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
             let target = format!("/v1/distributions?secrets={secrets}");
             distributions(name.as_ref(), all, output, &target, &strict, globals).await
         }
-        What::Certificates => certificates::run(globals).await,
+        What::Certificates { name } => certificates::run(name, globals).await,
         What::Keys { strict } => keys(&strict, globals).await,
-        What::Functions => functions::run(globals).await,
+        What::Functions { name } => functions::run(name, globals).await,
+        What::Resources => resources::all(globals).await,
+        What::Kind(PerKind(kind, filter)) => resources::of_kind(kind, filter, globals).await,
     }
 }
 
@@ -103,7 +117,7 @@ fn stored_warnings(site: &Distribution) -> impl Iterator<Item = String> {
 }
 
 async fn keys(strict: &Strict, globals: &Globals) -> anyhow::Result<()> {
-    let definitions = definitions::read(globals).await?;
+    let definitions: Definitions = globals.admin.get("/v1/definitions", DEADLINE).await?;
     let found: Vec<_> = lint::definitions(&definitions).iter().map(ToString::to_string).collect();
     warn(&found, strict, globals)?;
     if globals.json {
@@ -111,18 +125,8 @@ async fn keys(strict: &Strict, globals: &Globals) -> anyhow::Result<()> {
     } else if definitions.is_empty() {
         output::note("no keys: docs/guides/access.md says how to restrict content");
     } else {
-        let Definitions { public_keys, key_groups, field_level_encryption, .. } = definitions;
-        let tables = [
-            ("public_key", Value::try_from(public_keys)?),
-            ("key_group", Value::try_from(key_groups)?),
-            ("field_level_encryption", Value::try_from(field_level_encryption)?),
-            ("real_time_log_config", Value::try_from(definitions.real_time_log_configs)?),
-        ];
-        let has_some =
-            |table: &(&str, Value)| table.1.as_array().is_some_and(|all| !all.is_empty());
-        let tables = tables.into_iter().filter(has_some);
-        let file = Table::from_iter(tables.map(|(key, tables)| (key.to_owned(), tables)));
-        output::text(toml::to_string(&file)?);
+        let tables = definitions.documents().map(|one| Ok((one.kind(), Value::try_from(one)?)));
+        output::text(file(tables.collect::<anyhow::Result<Vec<_>>>()?)?);
     }
     Ok(())
 }
@@ -136,11 +140,9 @@ async fn distributions(
     globals: &Globals,
 ) -> anyhow::Result<()> {
     let Distributions { distributions: mut shown } = globals.admin.get(target, DEADLINE).await?;
-    shown.retain(|one| name.is_none_or(|name| one.name == *name));
-    match name {
-        Some(name) if shown.is_empty() => bail!("no distribution is called {name}"),
-        Some(_) | None => {}
-    }
+    retain_named(&mut shown, Kind::Distribution, name.map(|it| it.as_str()), |it| {
+        it.name.as_str()
+    })?;
     let found: Vec<_> = shown.iter().flat_map(|one| stored_warnings(one)).collect();
     warn(&found, strict, globals)?;
     if format == Some(Format::Json) {
@@ -155,17 +157,35 @@ async fn distributions(
         output::note("no distributions: create one with shoal apply -f FILE");
         return Ok(());
     }
-    let form = |one: &Distribution| match all || format.is_some() {
-        true => Ok(Value::try_from(one)?),
-        false => brief::brief(one),
+    if shown.is_empty() {
+        output::line("distribution = []");
+    }
+    let form = |one: Document| match all || format.is_some() {
+        true => Ok((one.kind(), Value::try_from(one)?)),
+        false => Ok((one.kind(), brief::brief(&one)?)),
     };
-    let tables = shown.iter().map(|one| form(one)).collect::<anyhow::Result<Vec<Value>>>()?;
-    output::text(file(tables)?);
+    let tables = shown.into_iter().map(Document::Distribution).map(form);
+    output::text(file(tables.collect::<anyhow::Result<Vec<_>>>()?)?);
     Ok(())
 }
 
-/// The file with these distributions.
-fn file(tables: Vec<Value>) -> anyhow::Result<String> {
-    let file = Table::from_iter([("distribution".to_owned(), Value::Array(tables))]);
-    Ok(toml::to_string(&file)?)
+/// Keeps the one that is called `wanted`, or all if no name was given.
+fn retain_named<T>(
+    all: &mut Vec<T>,
+    kind: Kind,
+    wanted: Option<&str>,
+    name: fn(&T) -> &str,
+) -> anyhow::Result<()> {
+    let Some(wanted) = wanted else { return Ok(()) };
+    all.retain(|one| name(one) == wanted);
+    ensure!(!all.is_empty(), "no {} is called {wanted}", kind.noun());
+    Ok(())
+}
+
+/// The site's file with these tables.
+fn file(tables: impl IntoIterator<Item = (Kind, Value)>) -> anyhow::Result<String> {
+    let text = |(kind, table): (Kind, Value)| {
+        toml::to_string(&Table::from_iter([(kind.to_string(), vec![table].into())]))
+    };
+    Ok(tables.into_iter().map(text).collect::<Result<Vec<_>, _>>()?.join("\n"))
 }

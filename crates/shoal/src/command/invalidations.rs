@@ -15,7 +15,7 @@ use crate::client::{Admin, Globals};
 use crate::command::patience::{Wait, patience};
 use crate::command::progress;
 use crate::command::{receipt, when};
-use local::client::Answer;
+use http_client::Answer;
 use node::host::Machine;
 use terminal::output::{self, BAD, GOOD, paint};
 use terminal::table::{Fit, Left, Right, Table, truncate};

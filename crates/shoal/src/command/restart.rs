@@ -6,7 +6,6 @@ use std::time::Duration;
 use anyhow::bail;
 use bytes::Bytes;
 use http::Method;
-use local::client::NotConnected;
 use manage::view::Process;
 use serde_json::json;
 use terminal::output::{self, BAD, paint};
@@ -70,7 +69,7 @@ async fn wait_for_successor(admin: &Admin, old: &Process) -> anyhow::Result<Proc
                     return Ok(process);
                 }
             }
-            Err(error) if error.is::<NotConnected>() => {
+            Err(error) if matches!(error.downcast_ref(), Some(http_client::Error::Connect(_))) => {
                 bail!("the admin port has closed: admin.listen has changed, or the node has ended")
             }
             // The old process closes its connections as it ends.

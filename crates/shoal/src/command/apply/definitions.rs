@@ -1,51 +1,83 @@
-//! Public keys, key groups and field-level encryption in the file that `shoal apply` reads.
+//! The resources in a site's file that distributions refer to by name: what the mesh has of them,
+//! and the request that writes them with the distributions.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use manage::view::Change;
-use model::{Definition, DefinitionName, Definitions};
+use manage::view::{
+    DistributionsRequest, ResourceChange, ResourceRequest, Resources, ResourcesRequest,
+};
+use model::resource::{Document, Key, Kind, Version};
+use model::{Definitions, Distribution};
+use serde_json::Value;
 
 use super::DEADLINE;
-use crate::client::Globals;
+use super::present::{NAMES_PER_REQUEST, Present};
+use super::site::Site;
+use crate::client::Admin;
 
-/// What the mesh has.
-pub(crate) async fn read(globals: &Globals) -> anyhow::Result<Definitions> {
-    globals.admin.get("/v1/definitions", DEADLINE).await
+/// What the mesh has of them.
+pub(super) struct Known {
+    pub(super) documents: BTreeMap<Key, Document>,
+    /// The versions of all resources in the file. `None` if it has only kinds that nodes of earlier
+    /// releases know: then their routes are used, which compare whole documents.
+    versions: Option<BTreeMap<Key, Version>>,
 }
 
-/// What `given` changes for a mesh with `known` definitions.
-pub(super) fn changes(given: &Definitions, known: &Definitions) -> BTreeMap<String, Change> {
-    let keys =
-        compare(&given.public_keys, &known.public_keys, |one| &one.name, Definition::PublicKey);
-    let groups =
-        compare(&given.key_groups, &known.key_groups, |one| &one.name, Definition::KeyGroup);
-    let encryptions = compare(
-        &given.field_level_encryption,
-        &known.field_level_encryption,
-        |one| &one.name,
-        Definition::FieldLevelEncryption,
-    );
-    let logs = compare(
-        &given.real_time_log_configs,
-        &known.real_time_log_configs,
-        |one| &one.name,
-        Definition::RealTimeLogConfig,
-    );
-    keys.chain(groups).chain(encryptions).chain(logs).collect()
-}
+impl Known {
+    /// Asks the mesh. Call it before the distributions are read, so that a change in between fails
+    /// the condition of the write.
+    pub(super) async fn read(site: &Site, admin: &Admin) -> anyhow::Result<Known> {
+        if site.definitions.iter().all(|one| Definitions::KINDS.contains(&one.kind())) {
+            let all: Definitions = admin.get("/v1/definitions", DEADLINE).await?;
+            let documents = all.documents().map(|one| (one.key(), one)).collect();
+            return Ok(Known { documents, versions: None });
+        }
+        let mut names = BTreeMap::from([(Kind::Distribution, site.distribution_names())]);
+        site.definitions.iter().for_each(|it| names.entry(it.kind()).or_default().push(it.name()));
+        let (mut documents, mut versions) = (BTreeMap::new(), BTreeMap::new());
+        for (kind, names) in names {
+            for names in names.chunks(NAMES_PER_REQUEST) {
+                let target = format!("/v1/resources/{kind}?names={}", names.join(","));
+                for one in admin.get::<Resources>(&target, DEADLINE).await?.resources {
+                    let document =
+                        Document::deserialize_as(kind, one.document.unwrap_or_default())?;
+                    versions.insert(document.key(), one.version);
+                    documents.insert(document.key(), document);
+                }
+            }
+        }
+        Ok(Known { documents, versions: Some(versions) })
+    }
 
-fn compare<'a, T: PartialEq>(
-    given: &'a [T],
-    known: &'a [T],
-    name: fn(&T) -> &DefinitionName,
-    definition: fn(DefinitionName) -> Definition,
-) -> impl Iterator<Item = (String, Change)> + 'a {
-    given.iter().map(move |one| {
-        let change = match known.iter().find(|known| name(known) == name(one)) {
-            None => Change::Created,
-            Some(known) if known == one => Change::Unchanged,
-            Some(_) => Change::Changed,
+    /// The path and body of a request that writes `definitions` and `distributions`, unless one of
+    /// them has changed since it was read.
+    pub(super) fn request(
+        &self,
+        definitions: &[Document],
+        distributions: Vec<Distribution>,
+        present: &Present,
+    ) -> serde_json::Result<(&'static str, Value)> {
+        let Some(versions) = &self.versions else {
+            let known = distributions.iter().filter_map(|one| present.known.get(&one.name));
+            let request = DistributionsRequest {
+                known: known.map(Arc::clone).collect(),
+                distributions,
+                definitions: definitions.iter().collect(),
+                known_definitions: self.documents.values().collect(),
+            };
+            return Ok(("/v1/distributions", serde_json::to_value(request)?));
         };
-        (definition(name(one).clone()).to_string(), change)
-    })
+        let documents =
+            definitions.iter().cloned().chain(distributions.into_iter().map(Into::into));
+        let put = |document: Document| {
+            let version = versions.get(&document.key()).copied();
+            let request =
+                ResourceRequest { document: serde_json::to_value(&document)?, tags: None };
+            let change = ResourceChange::new(&document.key(), Some(request));
+            Ok(ResourceChange { if_version: version, if_absent: version.is_none(), ..change })
+        };
+        let changes = documents.map(put).collect::<serde_json::Result<_>>()?;
+        Ok(("/v1/resources", serde_json::to_value(ResourcesRequest { changes })?))
+    }
 }

@@ -1,7 +1,8 @@
-//! The difference between two versions of a distribution: one line for each key, with its old and
+//! The difference between two versions of a document: one line for each key, with its old and
 //! new value.
 
 use model::Distribution;
+use serde::Serialize;
 use toml::Value;
 
 /// Characters of the longest value that is shown whole.
@@ -20,7 +21,7 @@ pub(super) fn shown(old: &Distribution, new: &Distribution) -> anyhow::Result<Ve
 }
 
 /// What differs between `old` and `new`.
-fn between(old: &Distribution, new: &Distribution) -> anyhow::Result<Vec<String>> {
+pub(super) fn between<T: Serialize>(old: &T, new: &T) -> anyhow::Result<Vec<String>> {
     let (old, new) = (Value::try_from(old)?, Value::try_from(new)?);
     let mut lines = Vec::new();
     compare("", Some(&old), Some(&new), &mut lines);

@@ -13,7 +13,7 @@ use super::DEADLINE;
 use crate::client::{Admin, Globals};
 
 /// Names in one request: the longest keep its target below 8 KiB.
-const NAMES_PER_REQUEST: usize = 100;
+pub(super) const NAMES_PER_REQUEST: usize = 60;
 /// Other distributions that the text names: a few lines. JSON has all of them.
 const OTHERS_SHOWN_MAX: usize = 20;
 

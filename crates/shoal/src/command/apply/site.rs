@@ -1,13 +1,15 @@
 //! The file that `shoal apply` reads: the sites that a mesh serves.
 
+mod sections;
+
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use control::Refusal;
+use model::Distribution;
 use model::distribution::Misfit;
-use model::{
-    Definitions, Distribution, FieldLevelEncryption, KeyGroup, NamedKey, RealTimeLogConfig,
-};
-use serde::{Deserialize, Serialize};
+use model::resource::{self, Document};
+use serde::Serialize;
 
 use super::authority::Acme;
 use super::{aliases, contents, spelling};
@@ -17,26 +19,13 @@ use crate::written::{self, Mistake};
 const FILE_BYTES_MAX: usize = 64 << 20;
 
 /// The file.
-#[derive(Debug, Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
+#[derive(Debug, Default, Serialize)]
 pub(crate) struct Site {
     /// From whom the mesh orders certificates.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) acme: Option<Acme>,
-    /// Public keys.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) public_key: Vec<NamedKey>,
-    /// Groups of them.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) key_group: Vec<KeyGroup>,
-    /// Fields of forms that are encrypted.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) field_level_encryption: Vec<FieldLevelEncryption>,
-    /// Real-time logs.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) real_time_log_config: Vec<RealTimeLogConfig>,
+    /// What distributions may refer to by name: keys, key groups, policies and so on.
+    pub(crate) definitions: Vec<Document>,
     /// The distributions.
-    #[serde(default)]
     pub(crate) distribution: Vec<Distribution>,
     /// Its settings that do not do what they say, each with its place.
     #[serde(skip)]
@@ -66,16 +55,14 @@ impl Site {
             warnings = aliases::reduce(root).map_err(mistake)?;
             contents::read(root, beside).map_err(mistake)
         })?;
-        let definitions = site.definitions();
-        if site.distribution.is_empty() && site.acme.is_none() && definitions.is_empty() {
+        if site.distribution.is_empty() && site.acme.is_none() && site.definitions.is_empty() {
             let problem = "no site in it: expected at least one [[distribution]] with a name and \
                 an origin";
             return Err(Mistake::at(text, String::new(), problem.into()));
         }
         let mistake = |misfit: Misfit| Mistake::at(text, misfit.key, misfit.problem);
         site.acme.as_ref().map_or(Ok(()), Acme::check).map_err(mistake)?;
-        definitions.check().map_err(mistake)?;
-        warnings.extend(lint::definitions(&definitions).into_iter().map(|it| (it.key, it.message)));
+        warnings.extend(site.prepare_definitions().map_err(mistake)?);
         for (at, one) in site.distribution.iter_mut().enumerate() {
             let within = |key: &str| format!("distribution[{at}].{}", as_written(key, text));
             let found = lint::prepare(one)
@@ -94,14 +81,24 @@ impl Site {
         Site::parse_beside(text, Path::new(""))
     }
 
-    /// What distributions may refer to.
-    pub(crate) fn definitions(&self) -> Definitions {
-        Definitions {
-            public_keys: self.public_key.clone(),
-            key_groups: self.key_group.clone(),
-            field_level_encryption: self.field_level_encryption.clone(),
-            real_time_log_configs: self.real_time_log_config.clone(),
+    /// The names of its distributions.
+    pub(super) fn distribution_names(&self) -> Vec<&str> {
+        self.distribution.iter().map(|one| one.name.as_str()).collect()
+    }
+
+    /// Checks and normalizes the definitions. Returns the keys and messages of their warnings.
+    fn prepare_definitions(&mut self) -> Result<Vec<(String, String)>, Misfit> {
+        let paths: Vec<_> = resource::paths(self.definitions.iter().map(Document::kind)).collect();
+        let (mut keys, mut warnings) = (BTreeSet::new(), Vec::new());
+        for (one, path) in self.definitions.iter_mut().zip(paths) {
+            if !keys.insert(one.key()) {
+                let problem = format!("{} is defined twice: remove or rename one", one.key());
+                return Err(Misfit { key: format!("{path}.name"), problem });
+            }
+            let found = lint::prepare_document(one).map_err(|misfit| misfit.within(&path))?;
+            warnings.extend(found.into_iter().map(|it| (format!("{path}.{}", it.key), it.message)));
         }
+        Ok(warnings)
     }
 
     /// The mistake for which the mesh would refuse the file.

@@ -1,19 +1,20 @@
-//! The shortest form of a distribution that still means the same: without defaults, with the URL of
+//! The shortest form of a document that still means the same: without defaults, with the URL of
 //! a single origin, and with the names of managed policies.
 //!
-//! Nothing here knows a default: a key is left out if the rest is read as the same distribution.
+//! Nothing here knows a default: a key is left out if the rest is read as the same document.
 
-use model::Distribution;
+use model::resource::Document;
 use toml::{Table, Value};
 
-/// The shortest form of `distribution`.
-pub(super) fn brief(distribution: &Distribution) -> anyhow::Result<Value> {
-    let is_same =
-        |site: Value| site.try_into::<Distribution>().is_ok_and(|read| read == *distribution);
-    Ok(shortened(Value::try_from(distribution)?, &is_same))
+/// The shortest form of `document`.
+pub(super) fn brief(document: &Document) -> anyhow::Result<Value> {
+    let is_same = |short: Value| {
+        Document::deserialize_as(document.kind(), short).is_ok_and(|read| read == *document)
+    };
+    Ok(shortened(Value::try_from(document)?, &is_same))
 }
 
-/// `value` without what it does not need. `is_same` says whether the distribution stays the same
+/// `value` without what it does not need. `is_same` says whether the document stays the same
 /// with another value in its place.
 fn shortened(value: Value, is_same: &dyn Fn(Value) -> bool) -> Value {
     match value {
@@ -84,6 +85,8 @@ fn with(table: &Table, key: &str, new_key: &str, value: Value) -> Table {
 
 #[cfg(test)]
 mod tests {
+    use model::Distribution;
+
     use crate::command::apply::site::Site;
 
     use super::*;
@@ -93,7 +96,7 @@ mod tests {
         let read = |text: &str| Site::parse(text).unwrap().distribution;
         let given = read(&format!("[[distribution]]\n{written}"));
         let mut file = Table::new();
-        file.insert("distribution".into(), vec![brief(&given[0]).unwrap()].into());
+        file.insert("distribution".into(), vec![brief(&given[0].clone().into()).unwrap()].into());
         let text = toml::to_string(&file).unwrap();
         assert_eq!(text, format!("[[distribution]]\n{expect}"));
         assert_eq!(read(&text), given);
@@ -125,7 +128,8 @@ mod tests {
     fn the_reference_of_all_keys_reads_back() {
         let text = include_str!("../../../../../cluster/site.toml");
         for distribution in Site::parse(text).unwrap().distribution {
-            let read: Distribution = brief(&distribution).unwrap().try_into().unwrap();
+            let read: Distribution =
+                brief(&distribution.clone().into()).unwrap().try_into().unwrap();
             assert_eq!(read, distribution);
         }
     }

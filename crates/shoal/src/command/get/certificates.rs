@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use manage::view::{CertificateStatus, Certificates};
+use model::resource::Kind;
 
 use crate::client::Globals;
-use crate::command::get::DEADLINE;
+use crate::command::get::{DEADLINE, retain_named};
 use crate::command::when;
 use node::host::Machine;
 use terminal::output::{BAD, paint};
@@ -21,8 +22,9 @@ Nodes may also have some in their own files ([[https.certificate]]), which are n
 ";
 
 /// Runs the command.
-pub(super) async fn run(globals: &Globals) -> anyhow::Result<()> {
-    let found: Certificates = globals.admin.get("/v1/certificates", DEADLINE).await?;
+pub(super) async fn run(name: Option<String>, globals: &Globals) -> anyhow::Result<()> {
+    let mut found: Certificates = globals.admin.get("/v1/certificates", DEADLINE).await?;
+    retain_named(&mut found.certificates, Kind::Certificate, name.as_deref(), |one| &one.name)?;
     globals.show(&found, || match found.certificates.as_slice() {
         [] => NONE.to_owned(),
         all => table(all, Machine.since_1970()),

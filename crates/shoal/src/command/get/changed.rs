@@ -1,6 +1,7 @@
 //! The lines of a site's file that differ between two versions of a distribution.
 
 use model::Distribution;
+use model::resource::Kind;
 
 use super::{brief, file};
 
@@ -9,7 +10,8 @@ pub(in crate::command) fn changed_lines(
     old: &Distribution,
     new: &Distribution,
 ) -> anyhow::Result<String> {
-    let [old, new] = [old, new].map(|one| file(vec![brief::brief(one)?]));
+    let [old, new] =
+        [old, new].map(|one| file([(Kind::Distribution, brief::brief(&one.clone().into())?)]));
     Ok(beyond(&old?, &new?))
 }
 

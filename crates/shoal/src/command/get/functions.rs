@@ -1,14 +1,16 @@
 //! `shoal get functions`.
 
 use manage::view::{FunctionStatus, Functions};
+use model::resource::Kind;
 use terminal::output::{self, BAD, paint};
 use terminal::table::{Fit, Left, Table};
 
 use crate::client::Globals;
-use crate::command::get::DEADLINE;
+use crate::command::get::{DEADLINE, retain_named};
 
-pub(super) async fn run(globals: &Globals) -> anyhow::Result<()> {
-    let all: Functions = globals.admin.get("/v1/functions", DEADLINE).await?;
+pub(super) async fn run(name: Option<String>, globals: &Globals) -> anyhow::Result<()> {
+    let mut all: Functions = globals.admin.get("/v1/functions", DEADLINE).await?;
+    retain_named(&mut all.functions, Kind::Function, name.as_deref(), |one| &one.name)?;
     if all.functions.is_empty() && !globals.json {
         output::note("no functions: docs/guides/functions.md says what they are for");
         return Ok(());

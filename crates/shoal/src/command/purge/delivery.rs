@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use admin::Problem;
 use http::Method;
+use http_client::problem;
 use manage::view::{Answer, InvalidationRequest};
 use tokio::time::{Instant, sleep};
 
 use crate::client::{Admin, NoAnswer};
-use local::client::{self, problem};
 
 /// The additional time for the answer to arrive, after the longest time that the node may wait.
 const GRACE: Duration = Duration::from_secs(5);
@@ -62,7 +62,7 @@ pub(super) async fn deliver(
 }
 
 /// The problem that the node reported, with the key that was sent.
-fn written(request: &InvalidationRequest, answer: &client::Answer) -> Problem {
+fn written(request: &InvalidationRequest, answer: &http_client::Answer) -> Problem {
     let parsed = serde_json::from_slice::<Problem>(&answer.body);
     let parsed = parsed.unwrap_or_else(|_| lost(request, &anyhow::anyhow!(problem(answer))));
     Problem { idempotency_key: request.idempotency_key.clone(), ..parsed }

@@ -14,9 +14,9 @@ use transport::{Credentials, LinkError, NewKey};
 use wire::enrol::{Issued, JoinToken};
 
 use super::{node_file, preflight};
+use node::certify::other_name;
 use node::config::Config;
 use node::host::Machine;
-use node::mesh::certify::other_name;
 use node::{directory, enrol};
 use terminal::output;
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use bytes::Bytes;
 use http::{Method, StatusCode};
-use local::client::problem;
+use http_client::problem;
 use model::{Distribution, HttpVersion, Origin};
 use terminal::output::{self, BOLD, DIM, paint};
 use terminal::table::{Fit, Table};

@@ -1,0 +1,88 @@
+//! `shoal get resources` and `shoal get KIND`: resources with their versions.
+
+use std::time::Duration;
+
+use anyhow::ensure;
+use clap::{Args, Command};
+use manage::view::{Resource, Resources};
+use model::resource::{Document, Key, Kind};
+use terminal::output;
+use terminal::table::{Fit, Table};
+
+use super::{DEADLINE, brief, file};
+use crate::client::Globals;
+use crate::command::per_kind::{KindArguments, hyphenated};
+use crate::command::when;
+
+#[derive(clap::Args)]
+pub(super) struct Filter {
+    /// Show only this one.
+    name: Option<String>,
+}
+
+impl KindArguments for Filter {
+    fn command(kind: Kind) -> Option<Command> {
+        if matches!(kind, Kind::Distribution | Kind::Certificate | Kind::Function) {
+            return None;
+        }
+        let form = if kind.is_declarative() { ", as `shoal apply` reads it" } else { "" };
+        let singular = (kind.name() != kind.plural()).then(|| hyphenated(kind.name()));
+        let command = Command::new(hyphenated(kind.plural())).aliases(singular);
+        let about = format!("Show each {} with its version{form}", kind.noun());
+        Some(Filter::augment_args(command).about(about))
+    }
+}
+
+/// Lists the resources of all kinds.
+pub(super) async fn all(globals: &Globals) -> anyhow::Result<()> {
+    let found: Resources = globals.admin.get("/v1/resources", DEADLINE).await?;
+    if found.resources.is_empty() && !globals.json {
+        output::note("no resources: create some with shoal apply -f FILE");
+        return Ok(());
+    }
+    globals.show(&found, || table(&found.resources))
+}
+
+/// Prints the resources of one kind: as a site's file if they can stand in one.
+pub(super) async fn of_kind(kind: Kind, filter: Filter, globals: &Globals) -> anyhow::Result<()> {
+    let key = filter.name.map(|name| Key::new(kind, &name)).transpose()?;
+    let query = key.as_ref().map(|key| format!("?names={}", key.name())).unwrap_or_default();
+    let found: Resources =
+        globals.admin.get(&format!("/v1/resources/{kind}{query}"), DEADLINE).await?;
+    if let Some(key) = key {
+        ensure!(!found.resources.is_empty(), "no {} is called {}", kind.noun(), key.name());
+    }
+    if found.resources.is_empty() && !globals.json {
+        output::note(format!("the mesh has no {}", kind.noun()));
+        return Ok(());
+    }
+    let text = match kind.is_declarative() {
+        true => found.resources.iter().map(as_toml).collect::<Result<Vec<_>, _>>()?.join("\n"),
+        false => table(&found.resources).to_string(),
+    };
+    globals.show(&found, || text)
+}
+
+fn as_toml(resource: &Resource) -> anyhow::Result<String> {
+    let json = resource.document.clone().unwrap_or_default();
+    let document = Document::deserialize_as(resource.kind, json)?;
+    let tables = file([(resource.kind, brief::brief(&document)?)])?;
+    Ok(format!("# version {}\n{tables}", resource.version))
+}
+
+fn table(resources: &[Resource]) -> Table<6> {
+    let headings = ["KIND", "NAME", "VERSION", "CHANGED (UTC)", "BY", "TAGS"];
+    let mut table = Table::new(headings.map(|heading| (heading, Fit)));
+    for one in resources {
+        let tags: Vec<_> = one.tags.iter().map(|(key, value)| format!("{key}={value}")).collect();
+        table.row([
+            one.kind.name().replace('_', "-"),
+            one.name.clone(),
+            one.version.to_string(),
+            one.time.map_or_else(|| "-".into(), |at| when::date(Duration::from_secs(at))),
+            one.author.clone().unwrap_or_else(|| "-".into()),
+            tags.join(", "),
+        ]);
+    }
+    table
+}
