@@ -44,7 +44,7 @@ impl Operator {
             _ => Bytes::from(serde_json::to_vec(body)?),
         };
         let call = Call { method, host: "localhost", target, headers, body };
-        client::send(place.admin, call, patience).await
+        Ok(client::send(place.admin, call, patience).await?)
     }
 
     pub(crate) async fn status(&self, place: &Place) -> anyhow::Result<Status> {

@@ -119,7 +119,7 @@ impl Lone {
 
     async fn admin_get(&self, target: &str) -> Result<local::client::Answer> {
         let call = local::client::Call::get("localhost", target);
-        local::client::send(self.admin, call, DEADLINE).await
+        Ok(local::client::send(self.admin, call, DEADLINE).await?)
     }
 
     fn signal(&self, signal: Signal) -> Result<()> {

@@ -300,7 +300,7 @@ pub(crate) async fn command(
     let headers = &[("content-type", "application/json")];
     let body = Bytes::from(serde_json::to_vec(body)?);
     let call = Call { method, host: "localhost", target, headers, body };
-    client::send(through, call, DEADLINE).await
+    Ok(client::send(through, call, DEADLINE).await?)
 }
 
 /// A field of an answer; empty if it is not there.

@@ -33,7 +33,7 @@ async fn ask(
     headers: &[(&str, &str)],
 ) -> Result<Answer> {
     let call = Call { method, host: HOST, target, headers, body: Bytes::new() };
-    client::send(door, call, DEADLINE).await
+    Ok(client::send(door, call, DEADLINE).await?)
 }
 
 /// The origin sends back what is posted.

@@ -50,7 +50,7 @@ pub(super) async fn tell(stage: &mut Stage, mesh: &mut LocalMesh, origin: &Origi
 }
 
 async fn get(edge: SocketAddr, path: &str) -> anyhow::Result<Answer> {
-    client::send(edge, Call::get("demo.example", path), DEADLINE).await
+    Ok(client::send(edge, Call::get("demo.example", path), DEADLINE).await?)
 }
 
 fn header<'a>(answer: &'a Answer, name: &str) -> &'a str {
