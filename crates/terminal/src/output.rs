@@ -43,11 +43,11 @@ pub fn has_audience() -> bool {
     std::io::stderr().is_terminal()
 }
 
-/// Replaces the progress line.
+/// Replaces the progress line, if there is a terminal.
 pub fn progress(text: impl Display) {
-    let mut terminal = anstream::stderr().lock();
-    drop(write!(terminal, "{CLEAR_LINE}{DIM}{text}{DIM:#}"));
-    drop(terminal.flush());
+    if has_audience() {
+        drop(write!(anstream::stderr().lock(), "{CLEAR_LINE}{DIM}{text}{DIM:#}"));
+    }
 }
 
 /// Clears the progress line.

@@ -103,9 +103,7 @@ async fn verify(globals: &Globals) -> anyhow::Result<ExitCode> {
         all.intact += read.intact;
         all.damaged += read.damaged;
         next = read.next;
-        if output::has_audience() {
-            output::progress(format!("disk {}: {} of {} parts", disk + 1, part + 1, read.parts));
-        }
+        output::progress(format!("disk {}: {} of {} parts", disk + 1, part + 1, read.parts));
     }
     output::clear_progress();
     globals.show(&all, || &all)?;

@@ -44,9 +44,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     let receipt = change(Method::PUT, &name, &retry, globals).await?;
     let ttl = status["dns_ttl_seconds"].as_u64().unwrap_or_default();
     for left in (1..=ttl).rev().take_while(|_| !no_wait) {
-        if output::has_audience() {
-            output::progress(format!("resolvers forget {name} within {left} s"));
-        }
+        output::progress(format!("resolvers forget {name} within {left} s"));
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
     globals.show(&receipt, || match no_wait {

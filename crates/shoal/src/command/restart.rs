@@ -75,10 +75,8 @@ async fn wait_for_successor(admin: &Admin, old: &Process) -> anyhow::Result<Proc
             // The old process closes its connections as it ends.
             Err(_) => {}
         }
-        if output::has_audience() {
-            let (seconds, most) = (began.elapsed().as_secs(), old.drain_seconds);
-            output::progress(format!("finishing running responses: {seconds} s of {most} at most"));
-        }
+        let (seconds, most) = (began.elapsed().as_secs(), old.drain_seconds);
+        output::progress(format!("finishing running responses: {seconds} s of {most} at most"));
         sleep(POLL_INTERVAL).await;
     }
     bail!("no new process answers after {} s", began.elapsed().as_secs())

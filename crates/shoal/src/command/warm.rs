@@ -65,11 +65,9 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     let mut warmed = stream::iter(warmed).buffer_unordered(arguments.at_once.into());
     while let Some((url, warmed)) = warmed.next().await {
         report.add(url, warmed?);
-        if output::has_audience() {
-            let done = report.cached + report.failed;
-            let bytes = mebibytes(report.bytes);
-            output::progress(format!("{done} of {total} URLs  {bytes}  {} failed", report.failed));
-        }
+        let done = report.cached + report.failed;
+        let bytes = mebibytes(report.bytes);
+        output::progress(format!("{done} of {total} URLs  {bytes}  {} failed", report.failed));
     }
     output::clear_progress();
     globals.show(&report, || &report)?;
