@@ -17,9 +17,13 @@ use serve::OriginError;
 use socket2::SockRef;
 use tokio::net::TcpStream;
 use tokio::time::{self, Instant};
+use tokio_rustls::client::TlsStream;
+use tokio_util::either::Either;
 
 use crate::pool::Lane;
-use crate::stream::Stream;
+
+/// A connection to an origin: TCP, or TLS on top of it.
+pub(crate) type Stream = Either<TcpStream, Box<TlsStream<TcpStream>>>;
 
 /// How long one address is tried alone (RFC 8305 §5).
 const STAGGER: Duration = Duration::from_millis(250);
@@ -39,10 +43,10 @@ pub(crate) async fn open(
     let _ = SockRef::from(&tcp).set_tcp_notsent_lowat(UNSENT_BYTES_MAX);
     lane.ways.congestion.apply(&tcp, address);
     if !lane.to.tls {
-        return Ok(Stream::Plain(tcp));
+        return Ok(Either::Left(tcp));
     }
     match time::timeout_at(due, lane.ways.tls.secure(tcp, &lane.to, host)).await {
-        Ok(Ok(tls)) => Ok(Stream::Secured(Box::new(tls))),
+        Ok(Ok(tls)) => Ok(Either::Right(Box::new(tls))),
         Ok(Err(why)) => {
             let why = format!("{}: {why}", lane.address);
             Err(match host.as_str() == lane.to.name {

@@ -6,9 +6,10 @@
 //!
 //! Only if the origin gave no length does the end of the connection complete the body.
 
+use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use http::{Response, StatusCode};
-use http_body::Body as _;
+use http_body::{Body as _, Frame};
 use http_body_util::BodyExt;
 use http_core::flaw::Flaw;
 use http_core::scan::RESPONSE_MAX;
@@ -17,7 +18,7 @@ use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
 use model::Host;
 use model::limits::origins::RESPONSE_FIELDS_MAX;
-use serve::{BodyError, BodyStream, OriginAnswer, OriginError};
+use serve::{BodyError, BodyStream, Chunk, OriginAnswer, OriginError};
 use tokio::time;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -26,7 +27,6 @@ use super::replay::Spare;
 use super::wait::{Timeouts, Wait};
 use super::{Fetch, chain, large_head};
 use crate::dial;
-use crate::frame::chunk;
 use crate::message::{Message, Upload, relay_interims, verbatim_start};
 use crate::pool::{Lane, Lease, Link};
 use crate::strict::{Due, Strict, flaw_in};
@@ -211,4 +211,12 @@ fn receive(lease: Lease, incoming: Incoming, wait: Wait) -> BodyStream {
         }
     })
     .boxed()
+}
+
+/// The chunk for a frame of data or trailers; a frame of an unknown kind becomes empty trailers.
+fn chunk(frame: Frame<Bytes>) -> Chunk {
+    match frame.into_data() {
+        Ok(data) => Chunk::Data(data),
+        Err(frame) => Chunk::Trailers(frame.into_trailers().unwrap_or_default()),
+    }
 }

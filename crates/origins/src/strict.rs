@@ -23,7 +23,7 @@ use http_core::scan::{Hopeless, Scan};
 use model::limits::CHUNK_BYTES_MAX;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 
-use crate::stream::Stream;
+use crate::dial::Stream;
 
 /// Bytes of one read. hyper doubles its buffer whenever a read fills it, up to the largest head; it
 /// stays at the size of a chunk if reads are just shorter than that.

@@ -24,12 +24,13 @@ use model::limits::websockets;
 use serve::{BodyError, BodyStream, Chunk, OriginAnswer, OriginError};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{self, Instant};
+use tokio_util::either::Either;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::Fetch;
 use super::http1::{answer, connect, send};
-use super::stream::Stream;
+use crate::dial::Stream;
 use crate::pool::Slot;
 use crate::strict::Strict;
 
@@ -203,7 +204,10 @@ impl Drop for Tunnel {
     fn drop(&mut self) {
         if self.ended.load(Relaxed) < 2 {
             // The origin gets a reset. Fails only if the connection is already gone.
-            let _ = self.stream().tcp().set_zero_linger();
+            let _ = match &*self.stream() {
+                Either::Left(tcp) => tcp.set_zero_linger(),
+                Either::Right(tls) => tls.get_ref().0.set_zero_linger(),
+            };
         }
     }
 }
