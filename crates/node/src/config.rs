@@ -203,7 +203,7 @@ pub struct Config {
     /// How it reaches origins.
     pub(crate) origins: OriginSettings,
     /// The congestion control of its connections to viewers and origins.
-    pub(crate) tcp_congestion: gateway::TcpCongestion,
+    pub(crate) tcp_congestion: http_core::TcpCongestion,
     /// How operators reach it.
     pub admin: AdminSettings,
     /// Its cache.

@@ -12,13 +12,14 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use bytes::Bytes;
 use futures_util::StreamExt;
-use gateway::AwsCredentials;
 use http::{HeaderMap, HeaderName, HeaderValue, header};
 use model::RealTimeLogConfig;
 use model::real_time_log::StreamArn;
+use policy::sigv4;
 use serde::Deserialize;
 use serde_json::json;
 use serve::Origins;
+use text::aws::AwsCredentials;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::time::sleep;
@@ -209,7 +210,7 @@ async fn ask(way: &Way, stream: &StreamArn, call: Bytes) -> Result<Response, Fai
     let target = HeaderValue::from_static("Kinesis_20131202.PutRecords");
     headers.insert(HeaderName::from_static("x-amz-target"), target);
     let service = ("kinesis", stream.region());
-    gateway::sign_call(&key, service, server.host.as_str(), &mut headers, &call, wall_clock())
+    sigv4::sign_call(&key, service, server.host.as_str(), &mut headers, &call, wall_clock())
         .map_err(|_| Failure::Final("the node's AWS key cannot stand in a header field".into()))?;
     let response = server.post(&*way.origins, headers, call).await;
     response.map_err(|error| Failure::Passing(error.to_string()))
@@ -231,7 +232,7 @@ fn amazons_endpoint(stream: &StreamArn) -> String {
 
 #[cfg(test)]
 mod tests {
-    use gateway::AccessKey;
+    use policy::sigv4::AccessKey;
     use tokio::time::timeout;
 
     use super::*;
