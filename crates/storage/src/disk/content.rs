@@ -198,7 +198,8 @@ impl Copied {
         let (received_at, initial_age) = match written.boot == now.boot {
             true => (self.received_at, self.initial_age),
             false => {
-                let then = written.moment.saturating_sub(self.received_at) + self.initial_age;
+                let stored = written.moment.saturating_sub(self.received_at);
+                let then = stored.saturating_add(self.initial_age);
                 let passed = now.since_1970.checked_sub(written.since_1970);
                 (now.moment, passed.map_or(AGES, |passed| then.saturating_add(passed)))
             }

@@ -21,6 +21,10 @@ const START: u64 = 4096;
 /// Bytes of a segment, if there is room for [`SEGMENTS_MIN`] of them.
 const SEGMENT_BYTES: u64 = 128 * 1024 * 1024;
 const SEGMENTS_MIN: u64 = 32;
+/// Bytes of the smallest segment that is read; every disk that can be configured has larger ones.
+const SEGMENT_BYTES_MIN: u64 = 1024;
+/// The highest number of a segment that is read, so that counting on from it cannot overflow.
+const SEGMENT_NUMBER_MAX: u64 = u64::MAX / 2;
 
 const DISK: u64 = u64::from_le_bytes(*b"shoal\0dk");
 const SEGMENT: u64 = u64::from_le_bytes(*b"shoal\0sg");
@@ -49,6 +53,16 @@ fn words(block: &[u8]) -> Option<Words> {
     (XxHash3_64::oneshot(&block[..56]) == word(7)).then(|| std::array::from_fn(word))
 }
 
+/// Why a disk has no cache that can be used.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum NoCache {
+    Empty,
+    OtherVersion,
+    Damaged,
+    /// Too few of its segments fit into the present size.
+    Shrunk,
+}
+
 /// How a disk is divided.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Layout {
@@ -71,12 +85,21 @@ impl Layout {
         Layout { segments: (bytes - START) / self.segment_bytes, ..self }
     }
 
-    /// The layout that the first block of a disk of `bytes` states; `None` if that is no cache of
-    /// this version. The disk may have grown or shrunk since.
-    pub(crate) fn read(head: &[u8], bytes: u64) -> Option<Layout> {
-        let [DISK, VERSION, id, segment_bytes, ..] = words(head)? else { return None };
+    /// The layout that the first block of a disk of `bytes` states. The disk may have grown or
+    /// shrunk since.
+    pub(crate) fn read(head: &[u8], bytes: u64) -> Result<Layout, NoCache> {
+        let (id, segment_bytes) = match words(head) {
+            Some([DISK, VERSION, id, size @ SEGMENT_BYTES_MIN..=SEGMENT_BYTES, ..])
+                if size.is_multiple_of(BLOCK) =>
+            {
+                (id, size)
+            }
+            Some([DISK, version, ..]) if version != VERSION => return Err(NoCache::OtherVersion),
+            _ if head.iter().all(|byte| *byte == 0) => return Err(NoCache::Empty),
+            _ => return Err(NoCache::Damaged),
+        };
         let layout = Layout { id, segment_bytes, segments: 0 }.within(bytes);
-        (layout.segments >= SEGMENTS_MIN / 2).then_some(layout)
+        (layout.segments >= SEGMENTS_MIN / 2).then_some(layout).ok_or(NoCache::Shrunk)
     }
 
     /// The first block of the disk.
@@ -108,7 +131,7 @@ impl Layout {
     /// The number of the segment with this first block.
     pub(crate) fn segment_number(&self, head: &[u8]) -> Option<u64> {
         match words(head)? {
-            [SEGMENT, id, number, ..] if id == self.id => Some(number),
+            [SEGMENT, id, number @ ..=SEGMENT_NUMBER_MAX, ..] if id == self.id => Some(number),
             _ => None,
         }
     }
@@ -154,6 +177,11 @@ impl Row {
     /// Bytes of `rows` rows and the tail behind them.
     pub(crate) fn end_bytes(rows: usize) -> u64 {
         rows as u64 * Row::BYTES + BLOCK
+    }
+
+    /// Whether it describes a record that ends at or before this byte of its segment.
+    pub(crate) fn ends_before(&self, end: u64) -> bool {
+        self.blocks > 0 && (u64::from(self.at) + u64::from(self.blocks)) * BLOCK <= end
     }
 
     fn words(&self) -> [u64; 3] {

@@ -13,7 +13,7 @@ use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
 use super::device::{CacheFile, Device, Wait};
-use super::format::print;
+use super::format::{Layout, NoCache, print};
 use super::log::Log;
 use super::record::Record;
 use super::volume::{STREAK_MIN, Volume};
@@ -252,6 +252,25 @@ fn a_cache_of_another_version_is_not_read() {
     platter.write(8, &99_u64.to_le_bytes()).unwrap();
     let (_, volume) = open(&platter, 3);
     assert_eq!(volume.read(&key(1)).unwrap(), None);
+}
+
+#[test]
+fn an_unusable_disk_is_reported_with_its_cause() {
+    let bytes = BYTES as u64;
+    let layout = Layout::new(1, bytes);
+    let mut head = layout.head();
+    assert_eq!(Layout::read(&head, bytes), Ok(layout));
+    assert_eq!(Layout::read(&head, bytes / 4), Err(NoCache::Shrunk));
+    assert_eq!(Layout::read(&[0; 64], bytes), Err(NoCache::Empty));
+    for segment_bytes in [0, 64, 2049, 1 << 40] {
+        let head = Layout { segment_bytes, ..layout }.head();
+        assert_eq!(Layout::read(&head, 1 << 50), Err(NoCache::Damaged), "{segment_bytes}");
+    }
+    head[8] += 1;
+    assert_eq!(Layout::read(&head, bytes), Err(NoCache::Damaged));
+    let sum = xxhash_rust::xxh3::xxh3_64(&head[..56]);
+    head[56..].copy_from_slice(&sum.to_le_bytes());
+    assert_eq!(Layout::read(&head, bytes), Err(NoCache::OtherVersion));
 }
 
 #[test]

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use model::CacheKey;
 
 use crate::disk::device::{Device, Wait};
-use crate::disk::format::{BLOCK, Layout, Row, print};
+use crate::disk::format::{BLOCK, Layout, NoCache, Row, print};
 use crate::disk::places::{Place, Places};
 use crate::disk::record::{Head, Record, Start};
 use crate::disk::shares::Sites;
@@ -48,10 +48,14 @@ impl<D: Device> Volume<D> {
     pub(super) fn open(device: D, id: u64) -> io::Result<(Volume<D>, Vec<Segment>)> {
         let bytes = device.bytes();
         let head = device.read(0, BLOCK as usize)?;
-        let layout = Layout::read(&head, bytes).unwrap_or_else(|| {
-            if head.iter().any(|byte| *byte != 0) {
-                tracing::warn!("the cache on this disk is of another version: beginning anew");
-            }
+        let layout = Layout::read(&head, bytes).unwrap_or_else(|why| {
+            let cause = match why {
+                NoCache::Empty => return Layout::new(id, bytes),
+                NoCache::OtherVersion => "is of another version",
+                NoCache::Damaged => "has a damaged header",
+                NoCache::Shrunk => "was written for a much larger size",
+            };
+            tracing::warn!("the cache on this disk {cause}: beginning anew");
             Layout::new(id, bytes)
         });
         device.write(0, &layout.head())?;
@@ -154,10 +158,11 @@ impl<D: Device> Volume<D> {
             return Ok(None);
         };
         let bytes = count.saturating_mul(Row::BYTES);
-        if bytes > self.layout.segment_bytes {
+        let Some(records_end) = (self.layout.segment_bytes - BLOCK).checked_sub(bytes) else {
             return Ok(None);
-        }
-        Ok(Row::read_all(&self.device.read(end - BLOCK - bytes, bytes as usize)?, sum))
+        };
+        let rows = Row::read_all(&self.device.read(end - BLOCK - bytes, bytes as usize)?, sum);
+        Ok(rows.filter(|rows| rows.iter().all(|row| row.ends_before(records_end))))
     }
 
     /// The intact records of a segment that was not completed, and where the next one begins.
