@@ -151,6 +151,8 @@ impl<D: Device> Log<D> {
         let plan = self.plan_after(next, bytes, site.as_ref())?;
         self.begin(next, plan.skipped);
         self.push(record, 0, site)?;
+        // Otherwise an older version of it could be copied behind it, and replace it.
+        self.flush()?;
         self.empty(self.next(), &plan)?;
         Ok(true)
     }
