@@ -78,12 +78,14 @@ pub fn guards<'a>(
 }
 
 /// What else `path` can mean to an origin that decodes or merges slashes, or takes `\` for one.
+/// A dot stays encoded only shortly after a bare `%`, as in `/%/%2E./video/a`.
 fn readings(path: &Path) -> Vec<Path> {
     let plain = path.without_query();
-    if !["//", "%2F", "%5C", "\\"].iter().any(|odd| plain.contains(odd)) {
+    if !["//", "%2F", "%5C", "\\", "%2E"].iter().any(|odd| plain.contains(odd)) {
         return Vec::new();
     }
     let decoded = plain.replace("%2F", "/").replace("%5C", "/").replace('\\', "/");
+    let decoded = decoded.replace("%2E", ".");
     let parsed = |path: &str| Path::parse(path).ok();
     // Some remove dot segments before they merge slashes, and others after it.
     let merged_last = parsed(&decoded).map(|path| path.with_slashes_merged());
@@ -117,6 +119,7 @@ mod tests {
             ("/free/%2F../video/a", 1),
             ("/\\video/a", 1),
             ("/%5Cvideo\\a", 1),
+            ("/%/%2e%2e/video/a", 1),
             ("/free//a", 0),
         ] {
             let path = Path::parse(path).unwrap();
