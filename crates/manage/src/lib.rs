@@ -17,7 +17,7 @@ mod purges;
 mod members;
 mod invites;
 mod report;
-mod diagnosis;
+pub mod diagnosis;
 pub mod view;
 
 pub use error::Error;

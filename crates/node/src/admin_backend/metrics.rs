@@ -44,7 +44,7 @@ pub(super) fn encode(node: &Backend) -> String {
         term: role.term,
         certificate_expires: node.papers.expires(),
         certificates_late: late as u64,
-        log_lines_dropped: telemetry::dropped_lines(),
+        log_lines_dropped: logging::dropped_lines(),
         access_log_lost: journal.lost(),
         dns_queries: routing.queries.read(),
     };
