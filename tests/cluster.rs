@@ -16,7 +16,6 @@ mod serve_process;
 mod collapsing;
 mod origin_load;
 mod keys;
-mod named_policies;
 mod functions;
 mod large;
 mod deaths;

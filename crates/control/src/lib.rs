@@ -8,6 +8,8 @@
 mod document;
 mod maps;
 pub mod command;
+mod change;
+mod resources;
 pub mod epochs;
 pub mod quota;
 pub mod changes;
@@ -22,6 +24,7 @@ pub mod functions;
 pub mod state;
 pub mod tentative;
 
+pub use change::{Change, Condition};
 pub use changes::Changed;
 pub use command::{Command, CommandId, Envelope, Fingerprint, Outcome, Record, Refusal, Site};
 pub use epochs::{Epochs, Names, Purged, Standing};

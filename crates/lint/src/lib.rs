@@ -70,6 +70,19 @@ pub fn definitions(given: &Definitions) -> Vec<Warning> {
     warnings.0
 }
 
+/// [`prepare`] or [`definitions`] for a document of any kind. Keys are relative to the document.
+pub fn prepare_document(document: &mut model::resource::Document) -> Result<Vec<Warning>, Misfit> {
+    if let model::resource::Document::Distribution(site) = document {
+        return prepare(std::sync::Arc::make_mut(site));
+    }
+    document.check()?;
+    let mut warnings = definitions(&[&*document].into_iter().collect());
+    for warning in &mut warnings {
+        warning.key = warning.key.split_once('.').map_or("", |(_, key)| key).to_owned();
+    }
+    Ok(warnings)
+}
+
 impl fmt::Display for Warning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.key, self.message)

@@ -24,13 +24,13 @@ impl Session {
     ) -> Result<Distributions, Error> {
         let state = self.log.state();
         let found: Vec<_> = match names {
-            None => state.documents(Kind::Distribution).collect(),
+            None => state.documents(Kind::Distribution),
             Some(names) => parse_names(names, str::parse::<DistributionName>)?
                 .iter()
                 .filter_map(|name| state.document(Kind::Distribution, name.as_str()))
                 .collect(),
         };
-        let distributions = found.into_iter().filter_map(|one| shown(one, secrets)).collect();
+        let distributions = found.iter().filter_map(|one| shown(one, secrets)).collect();
         Ok(Distributions { distributions })
     }
 
@@ -39,7 +39,7 @@ impl Session {
         let state = self.log.state();
         let listed = state.distributions().take(limit.unwrap_or(usize::MAX));
         let names = listed.map(|one| one.name.clone()).collect();
-        DistributionNames { names, total: state.count(Kind::Distribution) }
+        DistributionNames { names, total: state.distribution_count() }
     }
 
     /// One distribution, as it was written.
@@ -50,7 +50,7 @@ impl Session {
     ) -> Result<Arc<Distribution>, Error> {
         let state = self.log.state();
         let found = state.document(Kind::Distribution, name.as_str());
-        Ok(found.and_then(|one| shown(one, secrets)).ok_or(Refusal::NoSuchDistribution(name))?)
+        Ok(found.and_then(|one| shown(&one, secrets)).ok_or(Refusal::NoSuchDistribution(name))?)
     }
 
     /// Writes distributions and definitions, unless one differs from what the caller knew.

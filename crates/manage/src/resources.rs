@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use control::{Batch, Change, Command, Condition, Refusal, State};
+use control::{Change, Command, CommandId, Condition, Envelope, Refusal, State};
 use model::distribution::Misfit;
 use model::resource::{Document, Key, Kind};
 use model::{CacheBehavior, Distribution, Level, PriceClass, WhenFenced};
@@ -82,7 +82,7 @@ impl Session {
         }
         let changes: Vec<Change> = changes.into_iter().map(|(_, change)| change).collect();
         if dry_run {
-            state.rehearse(&changes)?;
+            rehearse(&state, state.command_for(&changes)?)?;
         } else {
             result.receipt = Some(self.commit(changes, options).await?);
         }
@@ -97,8 +97,7 @@ impl Session {
     ) -> Result<Receipt, Error> {
         self.check_price_classes(&changes)?;
         let highest = highest_level(&self.log.state(), &changes);
-        let (author, time) = (self.author.to_owned(), self.process.date().as_secs());
-        let receipt = self.submit(Command::Apply(Batch { changes, author, time }), options).await?;
+        let receipt = self.submit(self.log.state().command_for(&changes)?, options).await?;
         let (level, wanted) = (receipt.level.min(highest), receipt.wanted.min(highest));
         Ok(Receipt { level, wanted, ..receipt })
     }
@@ -179,10 +178,21 @@ fn prepare(state: &State, change: &mut Change) -> Result<Vec<lint::Warning>, Mis
     let present = state.document(document.kind(), document.name());
     if let Condition::Equals(known) = condition {
         // If it lacks a secret, it is not what the mesh has, and the log says so.
-        drop(known.complete_from(present));
+        drop(known.complete_from(present.as_ref()));
     }
-    document.complete_from(present)?;
+    document.complete_from(present.as_ref())?;
     lint::prepare_document(document)
+}
+
+/// Applies `command` to a copy of the state.
+fn rehearse(state: &control::State, command: Command) -> Result<(), Refusal> {
+    let mut copy = state.clone();
+    let unused = (0..).map(CommandId).find(|id| state.outcome(id).is_none());
+    let id = unused.expect("fewer outcomes are remembered than there are ids");
+    let applied = state.applied();
+    let next = LogPosition::new(applied.epoch(), applied.index() + 1);
+    let outcomes = copy.apply(next, &[(Envelope { id, command }, Fingerprint::default())]);
+    outcomes.into_iter().try_for_each(|outcome| outcome.verdict)
 }
 
 fn effect(state: &State, change: &Change) -> ChangedResource {

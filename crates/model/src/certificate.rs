@@ -77,6 +77,16 @@ pub struct Certificate {
     pub chain: Vec<Vec<u8>>,
 }
 
+/// A certificate as a resource.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct NamedCertificate {
+    /// The operator's name for it, or the host that it was ordered for.
+    pub name: CertificateName,
+    /// The public part; the private key is in the vault.
+    pub certificate: Arc<Certificate>,
+}
+
 impl Certificate {
     /// Whether viewers of `host`, which may start with `*.`, can verify it.
     pub fn covers(&self, host: &Host) -> bool {

@@ -5,10 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::distribution::Misfit;
-use crate::limits::access::{
-    DEFINITION_NAME_BYTES_MAX, ENCRYPTED_PATTERNS_MAX, KEYS_IN_GROUP_MAX, PROVIDER_BYTES_MAX,
-};
+use crate::limits::access::DEFINITION_NAME_BYTES_MAX;
 use crate::name::{Invalid, checked_text};
 use crate::name_pattern::NamePattern;
 use crate::real_time_log::RealTimeLogConfig;
@@ -73,38 +70,6 @@ impl Definitions {
     /// Whether there are none.
     pub fn is_empty(&self) -> bool {
         *self == Definitions::default()
-    }
-
-    /// Checks lengths; whether the names exist to which they refer, only the mesh can say.
-    pub fn check(&self) -> Result<(), Misfit> {
-        let misfit = |key: String, problem: String| Err(Misfit { key, problem });
-        for (at, KeyGroup { keys, .. }) in self.key_groups.iter().enumerate() {
-            if !(1..=KEYS_IN_GROUP_MAX).contains(&keys.len()) {
-                let problem = format!("{} given, expected 1 to {KEYS_IN_GROUP_MAX}", keys.len());
-                return misfit(format!("key_group[{at}].keys"), problem);
-            }
-        }
-        for (at, encryption) in self.field_level_encryption.iter().enumerate() {
-            let key = |name: &str| format!("field_level_encryption[{at}].{name}");
-            let FieldLevelEncryption { provider, fields, content_types, .. } = encryption;
-            if !(1..=PROVIDER_BYTES_MAX).contains(&provider.len()) {
-                let problem = format!("expected 1 to {PROVIDER_BYTES_MAX} characters");
-                return misfit(key("provider"), problem);
-            }
-            if !(1..=ENCRYPTED_PATTERNS_MAX).contains(&fields.len()) {
-                let given = fields.len();
-                let problem = format!("{given} given, expected 1 to {ENCRYPTED_PATTERNS_MAX}");
-                return misfit(key("fields"), problem);
-            }
-            if content_types.is_empty() {
-                return misfit(key("content_types"), "none given, expected one or both".into());
-            }
-        }
-        for (at, log) in self.real_time_log_configs.iter().enumerate() {
-            let within = |key| format!("real_time_log_config[{at}].{key}");
-            log.check().map_err(|misfit| Misfit { key: within(misfit.key), ..misfit })?;
-        }
-        Ok(())
     }
 }
 
@@ -220,22 +185,10 @@ impl Definition {
     }
 }
 
-impl std::fmt::Display for Definition {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Definition::PublicKey(name) => write!(f, "public key {name}"),
-            Definition::KeyGroup(name) => write!(f, "key group {name}"),
-            Definition::FieldLevelEncryption(name) => write!(f, "field-level encryption {name}"),
-            Definition::RealTimeLogConfig(name) => write!(f, "real-time log {name}"),
-            Definition::Function(name) => write!(f, "function {name}"),
-            Definition::Store(name) => write!(f, "key-value store {name}"),
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::limits::access::{ENCRYPTED_PATTERNS_MAX, KEYS_IN_GROUP_MAX};
 
     #[test]
     fn a_key_may_have_the_id_that_cloudfront_gave_it() {

@@ -160,6 +160,13 @@ pub struct Misfit {
     pub problem: String,
 }
 
+impl Misfit {
+    /// The same for a document that stands at `path` in a larger one.
+    pub fn within(self, path: &str) -> Misfit {
+        Misfit { key: format!("{path}.{}", self.key), ..self }
+    }
+}
+
 impl fmt::Display for Misfit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.key, self.problem)

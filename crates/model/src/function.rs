@@ -24,3 +24,33 @@ impl EdgeFunctions {
         self.viewer_request.iter().chain(&self.viewer_response)
     }
 }
+
+/// A function as a resource.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct FunctionStages {
+    /// The name by which behaviors refer to it.
+    pub name: DefinitionName,
+    /// What was written last.
+    pub development: FunctionCode,
+    /// What edges run: a development stage that was published.
+    pub live: Option<FunctionCode>,
+}
+
+/// One stage of a function.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct FunctionCode {
+    /// JavaScript.
+    pub code: String,
+    /// The key-value store that it reads.
+    pub store: Option<DefinitionName>,
+}
+
+/// A key-value store as a resource. Its contents are written by a command of their own.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Store {
+    /// The name by which functions refer to it.
+    pub name: DefinitionName,
+}

@@ -160,6 +160,9 @@ pub enum Refusal {
         /// What refers to it.
         user: String,
     },
+    /// No resource has this kind and name. Only reads give this, so it is never in a snapshot.
+    #[error("there is no {0}")]
+    NoSuchResource(model::resource::Key),
 }
 
 fn beside(nearest: &Option<CertificateName>) -> String {

@@ -1,0 +1,230 @@
+//! Resources: what operators configure, as rows of one table. A row has a [`Key`], a [`Document`],
+//! and the metadata of [`Resource`].
+//!
+//! A new kind is one entry of `kinds!` below and an implementation of `Spec`.
+
+mod definitions;
+mod key;
+mod row;
+mod spec;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::str::FromStr;
+use std::sync::Arc;
+
+use serde::{Deserialize, Deserializer, Serialize};
+
+use crate::certificate::{CertificateName, NamedCertificate};
+use crate::certificate_authority::CertificateAuthority;
+use crate::definitions::{DefinitionName, FieldLevelEncryption, KeyGroup, NamedKey};
+use crate::distribution::{Distribution, Misfit};
+use crate::function::{FunctionStages, Store};
+use crate::limits::DISTRIBUTIONS_MAX;
+use crate::limits::access::{KEY_GROUPS_MAX, PUBLIC_KEYS_MAX};
+use crate::limits::functions::{FUNCTIONS_MAX, STORES_MAX};
+use crate::limits::secrets::CERTIFICATES_MAX;
+use crate::name::{DistributionName, Invalid};
+use crate::real_time_log::RealTimeLogConfig;
+
+pub use key::Key;
+pub use row::{AUTHOR_BYTES_MAX, Resource, ResourceTags, TAGS_MAX, Version, check_tags};
+pub use spec::{ACME_NAME, Reference};
+
+use spec::Spec;
+
+macro_rules! kinds {
+    ($($kind:ident($document:ty, $name_type:ty)
+        $name:literal $plural:literal $noun:literal $limit:expr,)+) => {
+        /// A kind of resource.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+        #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+        #[serde(rename_all = "snake_case")]
+        pub enum Kind {
+            $(#[doc = $noun] $kind,)+
+        }
+
+        /// What an operator writes for one resource. It is serialized without its kind.
+        #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+        #[serde(untagged)]
+        pub enum Document {
+            $(#[doc = $noun] $kind(Arc<$document>),)+
+        }
+
+        impl Kind {
+            /// All kinds, in the order of their indexes.
+            pub const ALL: &[Kind] = &[$(Kind::$kind),+];
+
+            /// Its name in JSON, and that of its table in a site's file: `key_group`.
+            pub const fn name(self) -> &'static str {
+                match self { $(Kind::$kind => $name,)+ }
+            }
+
+            /// The plural of [`Kind::name`].
+            pub const fn plural(self) -> &'static str {
+                match self { $(Kind::$kind => $plural,)+ }
+            }
+
+            /// Its name in sentences: `key group`.
+            pub const fn noun(self) -> &'static str {
+                match self { $(Kind::$kind => $noun,)+ }
+            }
+
+            /// How many resources of this kind a mesh may have.
+            pub const fn limit(self) -> usize {
+                match self { $(Kind::$kind => $limit,)+ }
+            }
+
+            fn check_name(self, name: &str) -> Result<(), Invalid> {
+                match self { $(Kind::$kind => name.parse::<$name_type>().map(drop),)+ }
+            }
+        }
+
+        impl Document {
+            /// Reads a document of `kind` from a self-describing format.
+            pub fn deserialize_as<'de, D: Deserializer<'de>>(
+                kind: Kind,
+                from: D,
+            ) -> Result<Document, D::Error> {
+                match kind {
+                    $(Kind::$kind => <$document as Deserialize>::deserialize(from).map(Into::into),)+
+                }
+            }
+
+            /// The kind of resource that it describes.
+            pub fn kind(&self) -> Kind {
+                match self { $(Document::$kind(_) => Kind::$kind,)+ }
+            }
+
+            fn spec(&self) -> &dyn Spec {
+                match self { $(Document::$kind(document) => document.as_ref(),)+ }
+            }
+        }
+
+        $(impl From<$document> for Document {
+            fn from(document: $document) -> Document {
+                Document::$kind(Arc::new(document))
+            }
+        })+
+    };
+}
+
+// Variant(document, type of its name), name, plural, noun, limit. The log stores a kind as its
+// index, so new ones go to the end.
+kinds! {
+    Distribution(Distribution, DistributionName)
+        "distribution" "distributions" "distribution" DISTRIBUTIONS_MAX,
+    PublicKey(NamedKey, DefinitionName)
+        "public_key" "public_keys" "public key" PUBLIC_KEYS_MAX,
+    KeyGroup(KeyGroup, DefinitionName)
+        "key_group" "key_groups" "key group" KEY_GROUPS_MAX,
+    FieldLevelEncryption(FieldLevelEncryption, DefinitionName)
+        "field_level_encryption" "field_level_encryptions" "field-level encryption" KEY_GROUPS_MAX,
+    RealTimeLogConfig(RealTimeLogConfig, DefinitionName)
+        "real_time_log_config" "real_time_log_configs" "real-time log" KEY_GROUPS_MAX,
+    Function(FunctionStages, DefinitionName)
+        "function" "functions" "function" FUNCTIONS_MAX,
+    Store(Store, DefinitionName)
+        "store" "stores" "key-value store" STORES_MAX,
+    Certificate(NamedCertificate, CertificateName)
+        "certificate" "certificates" "certificate" CERTIFICATES_MAX,
+    Acme(CertificateAuthority, DefinitionName)
+        "acme" "acme" "ACME configuration" 1,
+}
+
+impl Kind {
+    /// Whether its document is all that it takes to write one, as in a site's file. The others are
+    /// compiled, filled or sealed by commands of their own.
+    pub fn is_declarative(self) -> bool {
+        !matches!(self, Kind::Function | Kind::Store | Kind::Certificate | Kind::Acme)
+    }
+}
+
+impl fmt::Display for Kind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name())
+    }
+}
+
+/// Accepts the name or its plural, also with hyphens.
+impl FromStr for Kind {
+    type Err = Invalid;
+    fn from_str(given: &str) -> Result<Kind, Invalid> {
+        let name = given.replace('-', "_");
+        let found = Kind::ALL.iter().find(|kind| name == kind.name() || name == kind.plural());
+        let expected = "a kind of resource, such as distribution or key_group";
+        found.copied().ok_or_else(|| Invalid::new("kind", given, expected))
+    }
+}
+
+impl Document {
+    /// The name of the resource, which is unique within its kind.
+    pub fn name(&self) -> &str {
+        self.spec().name()
+    }
+
+    /// Checks what can be checked without other resources. Every node does that for each document
+    /// in the log, so the rules of a released kind never become stricter.
+    pub fn check(&self) -> Result<(), Misfit> {
+        self.spec().check()
+    }
+
+    /// The resources that must exist for as long as this one does.
+    pub fn references(&self) -> Vec<Reference> {
+        self.spec().references()
+    }
+
+    /// The distribution, if it is one.
+    pub fn as_distribution(&self) -> Option<&Arc<Distribution>> {
+        if let Document::Distribution(distribution) = self { Some(distribution) } else { None }
+    }
+
+    /// The same with placeholders for its secrets.
+    pub fn without_secrets(&self) -> Document {
+        self.as_distribution().map_or_else(|| self.clone(), |one| one.without_secrets().into())
+    }
+
+    /// Replaces placeholders by the secrets in `known`, the present document of this resource.
+    pub fn complete_from(&mut self, known: Option<&Document>) -> Result<(), Misfit> {
+        let Document::Distribution(distribution) = self else { return Ok(()) };
+        let known = known.and_then(Document::as_distribution);
+        Arc::make_mut(distribution).complete_from(known.map(Arc::as_ref))
+    }
+}
+
+/// How errors name each of several documents of these `kinds`: `key_group[1]`.
+pub fn paths(kinds: impl Iterator<Item = Kind>) -> impl Iterator<Item = String> {
+    let mut counts = BTreeMap::new();
+    kinds.map(move |kind| {
+        let index = *counts.entry(kind).and_modify(|index| *index += 1).or_insert(0_usize);
+        format!("{}[{index}]", if kind == Kind::Distribution { kind.plural() } else { kind.name() })
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde::de::IntoDeserializer;
+    use serde::de::value::{Error, StrDeserializer};
+
+    use super::*;
+
+    #[test]
+    fn every_kind_is_read_by_its_name_and_its_plural() {
+        for (index, kind) in Kind::ALL.iter().copied().enumerate() {
+            assert_eq!(kind as usize, index);
+            let json: StrDeserializer<'_, Error> = kind.name().into_deserializer();
+            assert_eq!(Kind::deserialize(json), Ok(kind));
+            for name in [kind.name(), kind.plural(), &kind.plural().replace('_', "-")] {
+                assert_eq!(name.parse(), Ok(kind));
+            }
+        }
+        assert!("node".parse::<Kind>().is_err());
+    }
+
+    #[test]
+    fn paths_count_within_each_kind() {
+        let kinds = [Kind::KeyGroup, Kind::Distribution, Kind::KeyGroup];
+        let paths: Vec<_> = paths(kinds.into_iter()).collect();
+        assert_eq!(paths, ["key_group[0]", "distributions[0]", "key_group[1]"]);
+    }
+}

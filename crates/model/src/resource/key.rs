@@ -1,0 +1,51 @@
+//! The kind and name that identify a resource.
+
+use std::fmt;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Document, Kind};
+use crate::name::Invalid;
+
+/// A kind, and a name that is valid for it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(try_from = "(Kind, String)")]
+pub struct Key(pub(super) Kind, pub(super) Arc<str>);
+
+impl Key {
+    /// Checks `name` by the rules of `kind`.
+    pub fn new(kind: Kind, name: &str) -> Result<Key, Invalid> {
+        kind.check_name(name).map(|()| Key(kind, name.into()))
+    }
+
+    /// The kind of the resource.
+    pub fn kind(&self) -> Kind {
+        self.0
+    }
+
+    /// The name of the resource.
+    pub fn name(&self) -> &str {
+        &self.1
+    }
+}
+
+impl Document {
+    /// The resource that it describes.
+    pub fn key(&self) -> Key {
+        Key(self.kind(), self.name().into())
+    }
+}
+
+impl TryFrom<(Kind, String)> for Key {
+    type Error = Invalid;
+    fn try_from((kind, name): (Kind, String)) -> Result<Key, Invalid> {
+        Key::new(kind, &name)
+    }
+}
+
+impl fmt::Display for Key {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.0.noun(), self.1)
+    }
+}
