@@ -51,6 +51,7 @@ mod countries;
 mod outages;
 mod observing;
 mod troubles;
+mod wall_clock;
 mod advice;
 mod origins;
 mod worst;

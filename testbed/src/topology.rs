@@ -174,6 +174,7 @@ impl Topology {
             region,
             tiers,
             flags: Vec::new(),
+            environment: Vec::new(),
             address: std::net::Ipv4Addr::LOCALHOST,
         });
         Ok(Topology {

@@ -16,6 +16,7 @@ use tokio::time::{Instant, interval};
 
 use crate::cluster::program::shoal_at;
 use crate::cluster::stage::{Stage, cast, command, get, name};
+use crate::cluster::wall_clock::WallClock;
 
 /// Figures are kept by the minute, and a slow minute is compared with a usual one.
 const PATIENCE: Duration = Duration::from_secs(150);
@@ -24,6 +25,8 @@ const FAR: Duration = Duration::from_millis(300);
 const EVERY: Duration = Duration::from_millis(100);
 /// Viewers of a node that cannot serve them all.
 const CROWD: usize = 16;
+/// Misses at each edge before the fault: enough that a few slow ones do not move the p95.
+const BASELINE_REQUESTS: usize = 100;
 
 /// Waits until `top` begins with `expect`, and nothing else is wrong.
 async fn is_named(through: SocketAddr, expect: &str) -> Result<()> {
@@ -56,20 +59,26 @@ fn visit(door: SocketAddr, viewers: usize, pace: Duration, tasks: &mut JoinSet<(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_slow_region_is_named() -> Result<()> {
-    let specs = cast(&["mid-eu-1", "mid-us-1", "edge-eu-1", "edge-us-1"]);
+    let Some(mut clock) = WallClock::new()? else { return Ok(()) };
+    let mut specs = cast(&["mid-eu-1", "mid-us-1", "edge-eu-1", "edge-us-1"]);
+    specs.iter_mut().for_each(|spec| spec.environment = clock.environment());
     let stage = Stage::wired(&specs, 1, "").await?;
     let mut site = stage.origin.distribution("demo");
     site["origins"][0]["shield"] = json!("eu");
     let through = stage.mesh.node(&name("edge-eu-1")).admin;
     let put = command(through, Method::PUT, "/v1/distributions/demo?wait=applied", &site).await?;
     ensure!(put.status.is_success(), "{}", client::problem(&put));
+    for door in stage.doors() {
+        for at in 0..BASELINE_REQUESTS {
+            get(door, &format!("/{door}/baseline/{at}")).await?;
+        }
+    }
     let mut viewers = JoinSet::new();
     stage.doors().into_iter().for_each(|door| visit(door, 1, EVERY, &mut viewers));
     is_named(through, "Nothing is wrong.").await?;
 
     // In the next minute it is known how long responses usually take.
-    let now = std::time::SystemTime::UNIX_EPOCH.elapsed()?.as_secs();
-    tokio::time::sleep(Duration::from_secs(60 - now % 60)).await;
+    clock.advance_to_next_minute()?;
     let (eu, us) = stage
         .mesh
         .nodes

@@ -1,145 +1,136 @@
-//! The floors of the house: imports between our own crates point strictly down.
-//!
-//! The table below is the one place that knows where a crate stands. Crates of one floor never see
-//! each other, so no shell leans on another shell. The simulator, and the adapters that it shares
-//! with the program, see two: `consensus` and `membership` are pure computation once their network
-//! and disk are values, and agreement and gossip are where time and chance bite. The others would
-//! bring sockets, threads or clocks.
+//! Layers: a crate imports only crates of lower layers.
 
 use super::report::Report;
-use super::workspace::{Crate, For, crates, is_ours, pretend};
+use super::tree::{self, File, numbered};
+use super::workspace::{Crate, crates, fake};
 
-/// Who stands on which floor. Some rooms are planned and not yet built.
-const FLOORS: [&[&str]; 6] = [
+/// The crates of each layer, from the bottom.
+const LAYERS: &[&[&str]] = &[
     &["model"],
     &["caching", "policy", "placement", "flow", "advice", "lint", "control", "wire"],
     &["serve", "follow"],
+    &["manage"],
+    &["text", "http-core", "http-client", "terminal"],
     &[
-        "text",
-        "membership",
-        "transport",
-        "consensus",
-        "storage",
-        "encoding",
-        "keys",
-        "functions",
-        "logs",
-        "gateway",
-        "dns",
-        "netlink",
         "acme",
         "admin",
+        "consensus",
+        "dns",
+        "encoding",
+        "functions",
+        "gateway",
+        "keys",
+        "membership",
+        "netlink",
+        "origins",
+        "storage",
+        "telemetry",
+        "transport",
     ],
-    &["adapters", "local"],
-    &["shoal", "sim", "testbed"],
+    &["adapters"],
+    &["node", "local"],
+    &["shoal", "sim"],
+    &["testbed", "fuzz", "workspace-hack"],
 ];
-/// The shell that other shells may import, so that all of them read users' files alike.
-const READER: &str = "text";
-/// The other import within a floor: called by the program's name, the testbed is the program.
-const DRIVES: (&str, &str) = ("testbed", "shoal");
-/// What of the floors above the stories runs in the simulator.
+/// So many layers at the bottom have no I/O, clock, randomness or runtime.
+const PURE_LAYERS: usize = 4;
+/// What else runs in the simulator, which replaces the network and the disks of these crates.
 const SIMULATED: [&str; 4] = ["sim", "adapters", "consensus", "membership"];
-/// The highest floor without clock, dice, sockets or tasks of its own.
-pub(super) const HIGHEST_PURE: usize = 2;
-/// The floor of the program, of integration tests and of benches.
-pub(super) const TOP: usize = FLOORS.len() - 1;
+/// The path of the only module of the program that may use `local`.
+const DEMO: &str = "crates/shoal/src/command/demo";
+const ARCHITECTURE: &str = "crates/README.md";
 
-/// The floor a crate stands on.
-pub(super) fn floor_of(name: &str) -> Option<usize> {
-    FLOORS.iter().position(|floor| floor.contains(&name))
+/// Whether a crate is in one of the layers without I/O.
+pub(super) fn is_pure(name: &str) -> bool {
+    layer_of(name).is_some_and(|layer| layer < PURE_LAYERS)
 }
 
-/// The crate a file belongs to, if it lies in one's directory.
-pub(super) fn crate_of(path: &str) -> Option<&str> {
-    match path.strip_prefix("crates/") {
-        Some(inside) => inside.split_once('/').map(|(name, _)| name),
-        None => path.starts_with("testbed/").then_some("testbed"),
-    }
+fn layer_of(name: &str) -> Option<usize> {
+    LAYERS.iter().position(|layer| layer.contains(&name))
 }
 
 #[test]
-fn every_crate_stands_on_a_floor() {
-    unplaced(crates()).finish();
+fn crates_import_only_lower_layers() {
+    check_imports(crates()).finish();
 }
 
 #[test]
-fn imports_point_strictly_down() {
-    not_down(crates()).finish();
+fn only_the_demo_command_uses_local() {
+    check_local(tree::sources()).finish();
 }
 
 #[test]
-fn the_simulator_sees_no_shell_but_two() {
-    shells_in_sim(crates()).finish();
-}
-
-fn unplaced(crates: &[Crate]) -> Report {
+fn the_architecture_document_names_every_crate() {
+    let text = &tree::file(ARCHITECTURE).expect(ARCHITECTURE).text;
     let mut report = Report::default();
-    for ours in crates.iter().filter(|ours| floor_of(&ours.name).is_none()) {
-        let what = "stands on no floor: give it one in FLOORS of tests/tidy/floors.rs";
-        report.add(&ours.manifest, 1, format!("`{}` {what}", ours.name));
+    for Crate { name, .. } in crates() {
+        if !text.contains(&format!("`{name}`")) {
+            report.add(ARCHITECTURE, 1, format!("`{name}` is missing: add it to the table"));
+        }
     }
-    report
+    report.finish();
 }
 
-fn not_down(crates: &[Crate]) -> Report {
+fn check_imports(crates: &[Crate]) -> Report {
     let mut report = Report::default();
-    for Import { user, user_floor, used, used_floor, line } in imports(crates) {
-        let is_exempt = used == READER || (&*user.name, used) == DRIVES;
-        if used_floor > user_floor || (used_floor == user_floor && !is_exempt) {
-            let user_name = &user.name;
-            let edge = format!("`{user_name}` ({user_floor}) uses `{used}` ({used_floor})");
-            let what = "imports point strictly down, so move what they share to a lower floor";
-            report.add(&user.manifest, line, format!("{edge}: {what}"));
+    for Crate { name, manifest, dependencies, .. } in crates {
+        let Some(layer) = layer_of(name) else {
+            report.add(manifest, 1, format!("`{name}` has no layer in tests/tidy/layers.rs"));
+            continue;
+        };
+        for used in dependencies {
+            let Some(used_layer) = layer_of(used) else { continue };
+            let is_simulated = is_pure(used) || SIMULATED.contains(&&**used);
+            let problem = if used_layer >= layer {
+                "which is not in a lower layer: move what they share down"
+            } else if SIMULATED.contains(&&**name) && !is_simulated {
+                "which the simulator cannot run: use a port"
+            } else {
+                continue;
+            };
+            report.add(manifest, 1, format!("`{name}` imports `{used}`, {problem}"));
         }
     }
     report
 }
 
-fn shells_in_sim(crates: &[Crate]) -> Report {
+fn check_local<'a>(files: impl Iterator<Item = &'a File>) -> Report {
+    let is_name = |c: char| c.is_alphanumeric() || c == '_' || c == ':';
     let mut report = Report::default();
-    let imports = imports(crates).filter(|import| SIMULATED.contains(&&*import.user.name));
-    let shells = imports.filter(|it| it.used_floor > HIGHEST_PURE);
-    for Import { user, used, line, .. } in shells.filter(|it| !SIMULATED.contains(&it.used)) {
-        let what = "the simulator swaps shells for values, so use a port of floor 2";
-        report.add(&user.manifest, line, format!("`{}` uses `{used}`: {what}", user.name));
+    for File { path, text } in files {
+        if !path.starts_with("crates/shoal/src/") || path.starts_with(DEMO) {
+            continue;
+        }
+        for (number, line) in numbered(text) {
+            if line.split(|c| !is_name(c)).any(|word| word.starts_with("local::")) {
+                report.add(path, number, "`local` is only for the demo and for tests");
+            }
+        }
     }
     report
 }
 
-/// One of our crates using another; both stand on a floor.
-struct Import<'a> {
-    user: &'a Crate,
-    user_floor: usize,
-    used: &'a str,
-    used_floor: usize,
-    line: usize,
-}
-
-fn imports(crates: &[Crate]) -> impl Iterator<Item = Import<'_>> {
-    crates.iter().flat_map(|user| {
-        let needs = user.needs.iter().filter(|need| need.for_what == For::Use);
-        needs.filter(|need| is_ours(&need.name, crates)).filter_map(|need| {
-            let (user_floor, used_floor) = (floor_of(&user.name)?, floor_of(&need.name)?);
-            Some(Import { user, user_floor, used: &need.name, used_floor, line: need.line })
-        })
-    })
+#[test]
+fn wrong_imports_are_reported() {
+    let crates = [
+        fake("model", &["serve", "bytes"], &[]),
+        fake("gateway", &["serve", "text", "storage"], &["origins"]),
+        fake("sim", &["serve", "consensus", "storage"], &[]),
+        fake("unknown", &[], &[]),
+    ];
+    check_imports(&crates).expect(&[
+        "`gateway` imports `storage`, which is not in a lower",
+        "`model` imports `serve`, which is not in a lower",
+        "`sim` imports `storage`, which the simulator",
+        "`unknown` has no layer",
+    ]);
 }
 
 #[test]
-fn an_import_that_does_not_point_down_is_found() {
-    let house = [
-        pretend("model", &["serve"], &[]),
-        pretend("consensus", &[], &[]),
-        pretend("membership", &[], &[]),
-        pretend("serve", &["model"], &["gateway"]),
-        pretend("gateway", &["serve", "storage"], &[]),
-        pretend("storage", &["text"], &[]),
-        pretend("text", &[], &[]),
-        pretend("adapters", &["follow", "consensus", "gateway"], &[]),
-        pretend("sim", &["serve", "adapters", "storage", "consensus", "membership"], &[]),
-        pretend("attic", &[], &[]),
-    ];
-    unplaced(&house).expect(&["`attic` stands on no floor"]);
-    not_down(&house).expect(&["`gateway` (3) uses `storage` (3)", "`model` (0) uses `serve` (2)"]);
-    shells_in_sim(&house).expect(&["`adapters` uses `gateway`", "`sim` uses `storage`"]);
+fn local_in_another_command_is_reported() {
+    let files = ["demo", "get"].map(|command| File {
+        path: format!("crates/shoal/src/command/{command}.rs"),
+        text: "use thread_local::A;\nuse local::Origin;\n".to_owned(),
+    });
+    check_local(files.iter()).expect(&["get.rs:2:"]);
 }

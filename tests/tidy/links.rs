@@ -31,6 +31,21 @@ fn every_rule_that_is_cited_is_written_down() {
     report.finish();
 }
 
+#[test]
+fn no_file_names_a_directory_of_a_development_machine() {
+    // In halves, so that this file passes.
+    let directories = [concat!("/", "work/"), concat!("/", "root/")];
+    let mut report = Report::default();
+    for file in tree::files() {
+        for (number, line) in numbered(&file.text) {
+            if directories.iter().any(|directory| line.contains(directory)) {
+                report.add(&file.path, number, "use a path in the repository, or an example");
+            }
+        }
+    }
+    report.finish();
+}
+
 fn unwritten_rules(file: &File, protocol: &str, report: &mut Report) {
     let is_number = |text: &str| !text.starts_with('0') && text.parse::<u8>().is_ok();
     let is_rule = |word: &&str| word.strip_prefix(['R', 'I']).is_some_and(is_number);

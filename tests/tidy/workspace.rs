@@ -1,36 +1,19 @@
-//! Our crates and what each declares to need, from `cargo metadata`.
-//!
-//! Offline and without resolving: the rules are about what the manifests say, and must hold on a
-//! machine that has never downloaded a dependency.
+//! The crates of the workspace and their direct dependencies, from `cargo metadata`.
 
 use std::sync::LazyLock;
 
-use cargo_metadata::{Dependency, DependencyKind, MetadataCommand, Package};
+use cargo_metadata::{DependencyKind, MetadataCommand, Package};
 
-use super::tree::{self, numbered};
+use super::tree;
 
 /// One crate of the workspace.
 pub(super) struct Crate {
     pub(super) name: String,
     /// The path of its Cargo.toml.
     pub(super) manifest: String,
-    pub(super) needs: Vec<Need>,
-}
-
-/// One declared dependency.
-pub(super) struct Need {
-    pub(super) name: String,
-    pub(super) line: usize,
-    pub(super) for_what: For,
-}
-
-/// What a dependency is declared for.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum For {
-    /// The crate itself or its build script.
-    Use,
-    /// Its tests and benches.
-    Tests,
+    /// Including those of its build script.
+    pub(super) dependencies: Vec<String>,
+    pub(super) dev_dependencies: Vec<String>,
 }
 
 /// Every crate of the workspace.
@@ -40,44 +23,33 @@ pub(super) fn crates() -> &'static [Crate] {
         command.manifest_path(tree::root().join("Cargo.toml")).no_deps();
         command.other_options(vec!["--offline".to_owned()]);
         let metadata = command.exec().expect("cargo reads our own manifests");
-        metadata.packages.iter().map(declared).collect()
+        metadata.packages.iter().map(from_package).collect()
     });
     &CRATES
 }
 
-/// Whether a crate of the workspace has this name.
-pub(super) fn is_ours(name: &str, crates: &[Crate]) -> bool {
-    crates.iter().any(|ours| ours.name == name)
-}
-
-/// The line of a manifest where a key is set, or its first line.
-pub(super) fn line_of(manifest: &str, key: &str) -> usize {
-    let sets =
-        |line: &str| line.strip_prefix(key).is_some_and(|rest| rest.starts_with([' ', '.', '=']));
-    numbered(manifest).find(|(_, line)| sets(line)).map_or(1, |(number, _)| number)
-}
-
-fn declared(package: &Package) -> Crate {
-    let path = package.manifest_path.as_std_path();
-    let path = path.strip_prefix(tree::root()).expect("our crates live in the repository");
-    let manifest = path.to_string_lossy().into_owned();
-    let text = tree::file(&manifest).map_or("", |file| &file.text);
-    let need = |dependency: &Dependency| Need {
-        name: dependency.name.clone(),
-        line: line_of(text, &dependency.name),
-        for_what: match dependency.kind {
-            DependencyKind::Development => For::Tests,
-            _ => For::Use,
-        },
+fn from_package(package: &Package) -> Crate {
+    let path = package.manifest_path.strip_prefix(tree::root());
+    let names = |is_dev| {
+        let all = package.dependencies.iter();
+        let chosen = all.filter(|one| (one.kind == DependencyKind::Development) == is_dev);
+        chosen.map(|one| one.name.clone()).collect()
     };
-    let needs = package.dependencies.iter().map(need).collect();
-    Crate { name: package.name.to_string(), manifest, needs }
+    Crate {
+        name: package.name.to_string(),
+        manifest: path.expect("our crates are in the repository").to_string(),
+        dependencies: names(false),
+        dev_dependencies: names(true),
+    }
 }
 
-/// A crate made up for showing a rule a breach.
-pub(super) fn pretend(name: &str, uses: &[&str], tests_with: &[&str]) -> Crate {
-    let need = |for_what| move |name: &&str| Need { name: (*name).to_owned(), line: 1, for_what };
-    let tests = tests_with.iter().map(need(For::Tests));
-    let needs = uses.iter().map(need(For::Use)).chain(tests).collect();
-    Crate { name: name.to_owned(), manifest: format!("crates/{name}/Cargo.toml"), needs }
+/// A crate for testing a rule.
+pub(super) fn fake(name: &str, dependencies: &[&str], dev_dependencies: &[&str]) -> Crate {
+    let owned = |names: &[&str]| names.iter().map(ToString::to_string).collect();
+    Crate {
+        name: name.to_owned(),
+        manifest: format!("crates/{name}/Cargo.toml"),
+        dependencies: owned(dependencies),
+        dev_dependencies: owned(dev_dependencies),
+    }
 }

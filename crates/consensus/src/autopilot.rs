@@ -70,6 +70,8 @@ pub struct Seats {
     pub learners: Vec<Learner>,
     /// Whether an earlier change of voters is incomplete.
     pub joint: bool,
+    /// The index of the log entry that set these voters and learners.
+    pub membership_index: u64,
     /// The index up to which the log is committed.
     pub committed: u64,
     /// The roster. A node that is not in it has left the mesh.

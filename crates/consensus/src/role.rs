@@ -31,6 +31,8 @@ pub struct Role {
     pub learners: Vec<Instance>,
     /// Whether a change of voters is in progress (joint consensus).
     pub joint: bool,
+    /// The index of the log entry that set these voters and learners.
+    pub membership_index: u64,
     /// The index up to which it knows the log to be committed.
     pub committed: u64,
     /// The index up to which Raft has applied the log here; the machine may be further.
@@ -54,6 +56,7 @@ impl Role {
             voters,
             learners: membership.learner_ids().map(Instance).collect(),
             joint: membership.get_joint_config().len() > 1,
+            membership_index: metrics.membership_config.log_id().map_or(0, |id| id.index),
             committed,
             applied: metrics.last_applied.map_or(0, |id| id.index),
             quorum_acked_recently: quorum_acked(metrics, patience),

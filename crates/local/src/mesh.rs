@@ -28,6 +28,8 @@ pub struct Spec {
     pub tiers: Tiers,
     /// What only its command line has.
     pub flags: Vec<String>,
+    /// Variables that only its environment has.
+    pub environment: Vec<(String, String)>,
     /// The address of this machine that it uses.
     pub address: Ipv4Addr,
     /// Threads that answer requests; `None`: one for each processor.
@@ -46,6 +48,7 @@ impl Spec {
             region: region.parse().expect(known),
             tiers: tiers.parse().expect(known),
             flags: Vec::new(),
+            environment: Vec::new(),
             address: Ipv4Addr::LOCALHOST,
             workers: None,
         }

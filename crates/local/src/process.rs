@@ -84,6 +84,7 @@ impl Process {
         for (variable, _) in std::env::vars().filter(|(name, _)| name.starts_with("SHOAL_")) {
             command.env_remove(variable);
         }
+        command.envs(self.spec.environment.iter().cloned());
         command.envs(self.spec.workers.map(|count| ("TOKIO_WORKER_THREADS", count.to_string())));
         let child = command.spawn().with_context(|| self.program.display().to_string())?;
         self.child = Some(child);

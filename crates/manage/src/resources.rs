@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use control::{Change, Command, CommandId, Condition, Envelope, Refusal, State};
+use control::{Change, Command, CommandId, Condition, Envelope, Fingerprint, Refusal, State};
 use model::distribution::Misfit;
 use model::resource::{Document, Key, Kind};
-use model::{CacheBehavior, Distribution, Level, PriceClass, WhenFenced};
+use model::{CacheBehavior, Distribution, Level, LogPosition, PriceClass, WhenFenced};
 use serde_json::Value;
 
 use crate::error::Error;
@@ -185,7 +185,7 @@ fn prepare(state: &State, change: &mut Change) -> Result<Vec<lint::Warning>, Mis
 }
 
 /// Applies `command` to a copy of the state.
-fn rehearse(state: &control::State, command: Command) -> Result<(), Refusal> {
+fn rehearse(state: &State, command: Command) -> Result<(), Refusal> {
     let mut copy = state.clone();
     let unused = (0..).map(CommandId).find(|id| state.outcome(id).is_none());
     let id = unused.expect("fewer outcomes are remembered than there are ids");

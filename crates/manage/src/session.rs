@@ -27,8 +27,6 @@ pub struct Manager(Arc<Ports>);
 #[derive(Clone)]
 pub struct Session {
     ports: Arc<Ports>,
-    /// Stored with each resource that the caller writes.
-    pub(crate) author: &'static str,
 }
 
 impl Manager {
@@ -39,11 +37,9 @@ impl Manager {
 
     /// Decides what `caller` may do: both kinds may do everything.
     pub fn authorize(&self, caller: Caller) -> Session {
-        let author = match caller {
-            Caller::AdminToken => "token",
-            Caller::Loopback => "loopback",
-        };
-        Session { ports: self.0.clone(), author }
+        match caller {
+            Caller::AdminToken | Caller::Loopback => Session { ports: self.0.clone() },
+        }
     }
 
     /// Open to everybody, since load balancers have no credentials.

@@ -11,7 +11,7 @@ use std::time::Duration;
 use anyhow::bail;
 use serde::Deserialize;
 
-use crate::restart::Restart;
+use crate::exit::Restart;
 
 /// Lookups at the start, a second apart: the name of a new pod takes some seconds to appear.
 const ATTEMPTS: u32 = 30;

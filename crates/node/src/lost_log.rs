@@ -14,11 +14,11 @@ use consensus::{Claim, ConsensusError, Distrust};
 use model::Tiers;
 
 use crate::config::Config;
+use crate::exit::Restart;
 use crate::member_file::MemberFile;
-use crate::restart::Restart;
 
 /// The directory in the data directory that has the last log which was given up.
-pub(crate) const LOST: &str = "lost";
+pub const LOST: &str = "lost";
 /// What belongs to one instance. Whichever of them a crash leaves behind is refused alone.
 const PARTS: [&str; 2] = ["instance", "raft"];
 
@@ -108,7 +108,7 @@ fn set_aside(data_dir: &Path) -> anyhow::Result<()> {
 }
 
 /// Replaces the log and the instance in `data_dir` by those in `lost/`.
-pub(crate) fn put_back(data_dir: &Path) -> anyhow::Result<()> {
+pub fn put_back(data_dir: &Path) -> anyhow::Result<()> {
     let lost = data_dir.join(LOST);
     let moved = || {
         unless_missing(fs::remove_dir_all(data_dir.join("raft")))?;

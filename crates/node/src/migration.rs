@@ -48,7 +48,7 @@ pub(super) async fn run(data_dir: &Path, credentials: &Credentials) -> anyhow::R
 }
 
 /// Fails if the log in `data_dir` still has to be migrated.
-pub(crate) async fn ensure_done(data_dir: &Path) -> anyhow::Result<()> {
+pub async fn ensure_done(data_dir: &Path) -> anyhow::Result<()> {
     ensure!(
         read_format_1(data_dir).await?.is_none(),
         "the log in {} has format 1: start the node once, which migrates it even without a quorum, \

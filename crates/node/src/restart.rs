@@ -16,6 +16,7 @@ use rustix::io::{FdFlags, fcntl_dupfd_cloexec, fcntl_setfd};
 use tokio::time::timeout;
 
 use crate::config::Source;
+use crate::exit::Restart;
 use crate::sockets::{Socket, Sockets};
 
 /// Set in the environment of a process that replaced itself.
@@ -24,11 +25,6 @@ const RESTARTED: &str = "SHOAL_RESTARTED";
 const FIRST_FD: RawFd = 3;
 /// How long the installed program may take to check the settings.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// Ends a node like an error, after which the program starts again.
-#[derive(Debug, thiserror::Error)]
-#[error("the node restarts")]
-pub(crate) struct Restart;
 
 /// Ends a node like an error, after which the installed program starts.
 #[derive(Debug, thiserror::Error)]

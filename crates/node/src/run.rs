@@ -122,7 +122,7 @@ fn stay_in_mesh(
     }
     let (data_dir, replica) = (config.data_dir.clone(), foundation.replica.clone());
     tasks.spawn(member_file::keep(data_dir, me, group.clone(), replica).map(Ok));
-    tasks.spawn(async move { group.lost().map(|()| Err(restart::Restart.into())).await });
+    tasks.spawn(async move { group.lost().map(|()| Err(crate::exit::Restart.into())).await });
 }
 
 /// How operators' connections are protected.

@@ -12,9 +12,10 @@ use tokio_util::sync::CancellationToken;
 
 use crate::config::Config;
 use crate::control::{Control, Signals, Stop};
+use crate::exit::Restart;
 use crate::foundation::Foundation;
 use crate::lost_log;
-use crate::restart::{Restart, Upgrade};
+use crate::restart::Upgrade;
 use crate::services::Services;
 
 /// How long to wait at the end, so that the last messages to other nodes can leave.

@@ -145,8 +145,9 @@ impl Seats {
     /// A learner that is no longer needed. One that lost its vote while it was dead stays until it
     /// has learned that from the log; otherwise it would call elections for ever after its return.
     fn idle(&self) -> Option<Instance> {
-        let told =
-            |learner: &&Learner| self.is_alive(learner.instance) && self.has_the_log(learner);
+        let told = |learner: &&Learner| {
+            self.is_alive(learner.instance) && learner.matched >= self.membership_index
+        };
         self.learners.iter().filter(told).map(|learner| learner.instance).max()
     }
 
@@ -225,6 +226,7 @@ mod tests {
             voters: voters.iter().copied().map(Instance).collect(),
             learners: learners.iter().map(learner).collect(),
             joint: false,
+            membership_index: COMMITTED - 2,
             committed: COMMITTED,
             candidates: candidates.collect(),
             rules: Rules::default(),
@@ -280,6 +282,8 @@ mod tests {
             ("even, the third is restarting", &[1, 2], &[], "1a 2b 3c?", None),
             ("a dead learner stays", &[1, 2, 3], &[(4, 900)], "1a 2b 3c 4a!", None),
             ("one that catches up stays", &[1, 2, 3], &[(4, 900)], "1a 2b 3c 4a", None),
+            ("one that missed its demotion stays", &[1, 2, 3], &[(4, 3)], "1a 2b 3c 4a", None),
+            ("one that has it is removed", &[1, 2, 3], &[(4, 2)], "1a 2b 3c 4a", remove(4)),
             ("one with the log is removed", &[1, 2, 3], &[(4, 0)], "1a 2b 3c 4a", remove(4)),
             ("a learner outside the roster", &[1, 2, 3], &[(4, 900)], "1a 2b 3c", remove(4)),
             ("a learner dead for a moment", &[1], &[(2, 0), (3, 0)], "1a 2a? 3b 4a", add(4)),

@@ -74,6 +74,7 @@ fn look(group: &Group, roster: &dyn Roster, rules: Rules) -> Option<Seats> {
         voters: role.voters,
         learners: role.learners.into_iter().map(learner).collect(),
         joint: role.joint,
+        membership_index: role.membership_index,
         committed: role.committed,
         candidates,
         rules,

@@ -90,7 +90,7 @@ async fn ask(addresses: &[IpAddr], port: u16) -> Option<Duration> {
 
 async fn knock(address: SocketAddr) -> Result<Duration, Error> {
     let began = Instant::now();
-    let mut stream = http_client::connect(address).await?;
+    let stream = http_client::connect(address).await?;
     let rtt = began.elapsed();
     let call = Call { method: Method::HEAD, ..Call::get(HEALTH_HOST, "/") };
     http_client::send_over(async { Ok(stream) }, call, PATIENCE).await.map(|_| rtt)
