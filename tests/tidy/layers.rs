@@ -1,7 +1,8 @@
 //! Layers: a crate imports only crates of lower layers.
 
 use super::report::Report;
-use super::tree::{self, File, numbered};
+use super::sizes::{TestModules, lines_without_tests};
+use super::tree::{self, File};
 use super::workspace::{Crate, crates, fake};
 
 /// The crates of each layer, from the bottom.
@@ -36,7 +37,7 @@ const LAYERS: &[&[&str]] = &[
 const PURE_LAYERS: usize = 4;
 /// What else runs in the simulator, which replaces the network and the disks of these crates.
 const SIMULATED: [&str; 4] = ["sim", "adapters", "consensus", "membership"];
-/// The path of the only module of the program that may use `local`.
+/// The only module of the program that may use `local`. The parser needs `local::demo` too.
 const DEMO: &str = "crates/shoal/src/command/demo";
 const ARCHITECTURE: &str = "crates/README.md";
 
@@ -56,7 +57,8 @@ fn crates_import_only_lower_layers() {
 
 #[test]
 fn only_the_demo_command_uses_local() {
-    check_local(tree::sources()).finish();
+    let tests = TestModules::of(tree::sources());
+    check_local(tree::sources().filter(|file| !tests.cover(&file.path))).finish();
 }
 
 #[test]
@@ -101,8 +103,9 @@ fn check_local<'a>(files: impl Iterator<Item = &'a File>) -> Report {
         if !path.starts_with("crates/shoal/src/") || path.starts_with(DEMO) {
             continue;
         }
-        for (number, line) in numbered(text) {
-            if line.split(|c| !is_name(c)).any(|word| word.starts_with("local::")) {
+        for (number, line) in lines_without_tests(text) {
+            let mut names = line.split(|c| !is_name(c));
+            if names.any(|name| name.starts_with("local::") && !name.starts_with("local::demo")) {
                 report.add(path, number, "`local` is only for the demo and for tests");
             }
         }

@@ -39,7 +39,7 @@ const PURE: &[&str] = &[
 
 /// Libraries that only the named crates may use.
 const CONFINED: &[(&str, &[&str])] = &[
-    ("aws-lc-rs", &["gateway", "http-core", "keys"]),
+    ("aws-lc-rs", &["gateway", "http-core", "keys", "origins"]),
     ("axum", &["admin"]),
     ("bincode", &["wire"]),
     ("bollard", &["testbed"]),
@@ -52,7 +52,7 @@ const CONFINED: &[(&str, &[&str])] = &[
     ("hashring", &["placement"]),
     ("hickory-proto", &["dns"]),
     ("hickory-resolver", &["origins"]),
-    ("hyper", &["acme", "gateway", "http-client", "local", "origins", "testbed"]),
+    ("hyper", &["http-client", "local", "origins", "testbed"]),
     ("idna", &["model"]),
     ("imbl", &["control"]),
     ("instant-acme", &["acme"]),
@@ -75,7 +75,7 @@ const CONFINED: &[(&str, &[&str])] = &[
     ("sled", &["consensus"]),
     ("time", &["model"]),
     ("tokio-tun", &["netlink", "testbed"]),
-    ("utoipa", &["admin", "manage", "model"]),
+    ("utoipa", &["admin", "manage", "model", "wire"]),
     ("utoipa-axum", &["admin"]),
     ("x509-parser", &["gateway", "http-core", "origins", "transport"]),
     ("zstd", &["encoding"]),
