@@ -32,7 +32,7 @@ async fn a_large_file_fetched_in_pieces_at_every_door_is_the_same_file() -> Resu
                 let range = format!("bytes={first}-{last}");
                 let headers = &[("range", range.as_str())];
                 let call = Call { headers, ..Call::get(HOST, target) };
-                Ok(client::send(door, call, DEADLINE).await?)
+                client::send(door, call, DEADLINE).await
             }
         });
         for (first, answer) in pieces.iter().zip(try_join_all(fetched).await?) {
