@@ -1,9 +1,7 @@
 //! Commands: every change of the replicated state, and the outcomes of applying one.
 
-mod batch;
 mod id;
 mod refusal;
-mod released;
 mod settings;
 
 use model::{
@@ -21,7 +19,6 @@ use crate::invites::{Digest, Invitation};
 use crate::times::Times;
 use crate::vault::NewVault;
 
-pub use batch::{Batch, Change, Condition};
 pub use id::{CommandId, Fingerprint};
 pub use refusal::Refusal;
 
@@ -195,8 +192,6 @@ pub enum Command {
     ServeZone(Zone),
     /// Functions, or what they read, change.
     Functions(functions::Change),
-    /// Resources change. Nodes that speak protocol 4 know it.
-    Apply(Batch),
 }
 
 /// Distributions, and definitions to which they may refer.

@@ -16,7 +16,6 @@ mod ports;
 mod signal;
 mod queue;
 mod submit;
-mod downgrade;
 mod run_while;
 mod batch;
 mod gather;

@@ -1,10 +1,6 @@
 //! Why a command is refused, in words for whoever sent it. Refusals are stored with the outcomes of
 //! commands, so new ones go to the end, as with commands.
 
-use std::fmt::Display;
-
-use model::distribution::Misfit;
-use model::resource::{Key, Kind};
 use model::{CertificateName, Definition, DistributionName, Host, Instance, NodeName};
 use serde::{Deserialize, Serialize};
 
