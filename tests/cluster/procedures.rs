@@ -1,4 +1,4 @@
-//! Procedures of `docs/operating/nodes.md`, followed step by step: purges hold throughout.
+//! Procedures of `docs/operating/`, followed step by step: purges hold throughout.
 
 use std::fs;
 

@@ -67,7 +67,7 @@ fn give_up(config: &Config, why: Option<Distrust>, problem: &str) -> anyhow::Res
     if why == Some(Distrust::Copied) {
         tracing::warn!(
             "if most voters were copied, none of them can join: see \"Moving a data directory\" in \
-             docs/operating/nodes.md"
+             docs/operating/recovery.md"
         );
     }
     Ok(())

@@ -29,7 +29,7 @@ use terminal::table::{Fit, Table};
 /// voted. Run this command with --plan on the regionals and shields that still have their disks,
 /// choose the one with the highest log position, and run it there with --yes. The mesh then
 /// continues with this node as its only voter. Commands that only the lost voters had are gone, and
-/// everything that nodes have cached counts as purged. See docs/operating/nodes.md, "Losing the quorum".
+/// everything that nodes have cached counts as purged. See docs/operating/recovery.md, "Forced recovery".
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     /// Data directory of the node, which must be stopped.
