@@ -131,7 +131,7 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: "{{ $labels.instance }} is behind the log"
-          description: "Its processor, disk or network connection is too slow."
+          description: "Its CPU, disk or network connection is too slow."
       - alert: ShoalPurgesShort
         expr: sum(increase(shoal_purges_total{outcome=~"short|unknown"}[10m])) > 0
         labels: {severity: warn}

@@ -22,7 +22,7 @@ const CASES: [(&str, &str, i32, &str); 5] = [
     ("expired", "expired.example", 2021, "its certificate expired on Fri, 01 Jan 2021"),
     ("other", "another.example", 2090, "its certificate is for another.example, not for other.exa"),
     ("selfsigned", "selfsigned.example", 2090, "its certificate is self-signed"),
-    ("foreign", "foreign.example", 2090, "an authority that is not trusted here"),
+    ("foreign", "foreign.example", 2090, "a CA that is not trusted here"),
 ];
 
 /// Writes `ca.pem`, and a certificate with its key for each case.

@@ -46,7 +46,7 @@ pub(crate) async fn register(client: &Client, state: &State) -> Result<(), Order
     let key = client.safe.seal(&acme::Account::key_name(), &secret).map_err(OrderError::Vault)?;
     let directory = authority.directory.clone();
     let account = acme::Account { thumbprint: account.key_thumbprint().to_owned() };
-    tracing::info!(directory, "registered an account with the certificate authority");
+    tracing::info!(directory, "registered an account with the CA");
     let replaces = state.acme().account().map(|known| known.thumbprint.clone());
     match client.log(Change::Register { directory, account, key, replaces }).await {
         Err(OrderError::Log(follow::SubmitError::Refused(control::Refusal::AccountKnown))) => {
@@ -83,5 +83,5 @@ pub(crate) async fn account(client: &Client, state: &State) -> Result<Account, O
 pub fn read_eab_key(text: &str) -> Result<Vec<u8>, String> {
     let key = URL_SAFE_NO_PAD.decode(text.trim().trim_end_matches('=')).ok();
     let key = key.filter(|key| !key.is_empty());
-    key.ok_or_else(|| "eab_key: expected base64url, as the certificate authority gives it".into())
+    key.ok_or_else(|| "eab_key: expected base64url, as the CA provides it".into())
 }

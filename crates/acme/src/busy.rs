@@ -27,7 +27,7 @@ tokio::task_local! {
 
 /// The CA wants the request again later. The order is still good.
 #[derive(Clone, Debug, thiserror::Error)]
-#[error("the certificate authority asks to retry later: {reason}")]
+#[error("the CA asks to retry later: {reason}")]
 pub(crate) struct Busy {
     reason: String,
     pub(crate) retry_after: Option<Duration>,

@@ -15,22 +15,22 @@ use crate::hook::HookError;
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum OrderError {
     /// The authority answered with a problem.
-    #[error("the certificate authority refuses: {}", said(.0))]
+    #[error("the CA refuses: {}", said(.0))]
     Refused(Problem),
     /// It wants the request again later.
     #[error(transparent)]
     Busy(Busy),
     /// It found no proof that the host is ours.
-    #[error("the certificate authority found no proof over {}: {}", over(*.0), said(.1))]
+    #[error("the CA could not validate the challenge over {}: {}", over(*.0), said(.1))]
     Unproven(Proof, Problem),
     /// The order is over, and nobody says why.
-    #[error("the certificate authority has ended the order")]
+    #[error("the CA has ended the order")]
     Ended,
     /// The order's private key cannot be read any more, or does not fit.
     #[error("the order cannot be continued: {0}")]
     Spoilt(String),
     /// None of the authority's challenges can be answered.
-    #[error("a wildcard needs a program that changes the DNS: set https.dns_hook")]
+    #[error("a wildcard needs the DNS challenge: set https.dns_hook")]
     NoProof,
     /// The program that changes the DNS failed.
     #[error(transparent)]
@@ -48,10 +48,10 @@ pub(crate) enum OrderError {
     #[error(transparent)]
     Log(#[from] SubmitError),
     /// The order took too long.
-    #[error("the certificate authority needs longer than {} min", ORDER_TIME.as_secs() / 60)]
+    #[error("the order timed out at the CA after {} min", ORDER_TIME.as_secs() / 60)]
     Slow,
     /// The authority cannot be reached, or sends something else than ACME.
-    #[error("the certificate authority cannot be reached: {0}")]
+    #[error("the CA cannot be reached: {0}")]
     Unreachable(String),
 }
 

@@ -20,7 +20,7 @@ const LINE_CHARS_MAX: usize = 200;
 pub(crate) enum HookError {
     #[error("cannot run the DNS hook {program}: {source}", program = .program.display())]
     Start { program: PathBuf, source: std::io::Error },
-    #[error("the DNS hook took longer than {} s", DNS_HOOK.as_secs())]
+    #[error("the DNS hook timed out after {} s", DNS_HOOK.as_secs())]
     Slow,
     #[error("the DNS hook failed with {status}: {line}")]
     Failed { status: std::process::ExitStatus, line: String },

@@ -57,9 +57,9 @@ impl Http {
         mut request: Request<BodyWrapper<Bytes>>,
     ) -> Result<BytesResponse, Failure> {
         let uri = std::mem::take(request.uri_mut());
-        let host = uri.host().ok_or("the authority gave a URL without a host")?;
+        let host = uri.host().ok_or("the CA gave a URL without a host")?;
         if uri.scheme_str() != Some("https") {
-            return Err("the authority gave a URL without https".into());
+            return Err("the CA gave a URL without https".into());
         }
         let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned())?;
         let authority = uri.authority().map(|authority| authority.as_str()).unwrap_or_default();

@@ -70,7 +70,7 @@ async fn find(account: &Account, placed: &Placed) -> Result<Order, OrderError> {
         Err(Error::Api(problem))
             if problem.status == Some(404) || is_of(&problem, "unauthorized") =>
         {
-            Err(OrderError::Spoilt("the certificate authority does not know it any more".into()))
+            Err(OrderError::Spoilt("the CA does not know it any more".into()))
         }
         other => Ok(other?),
     }

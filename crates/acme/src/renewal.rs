@@ -59,7 +59,7 @@ pub async fn keep_asking(client: &Client) {
             let again = match ask(client, &state, &host, certificate).await {
                 Ok(pause) => pause.as_secs().clamp(AGAIN[0], AGAIN[1]),
                 Err(error) => {
-                    tracing::debug!(%host, %error, "the authority does not say when to renew");
+                    tracing::debug!(%host, %error, "the CA gave no renewal window");
                     error.pause(Duration::from_secs(RETRY)).as_secs()
                 }
             };
@@ -95,7 +95,7 @@ async fn ask(
     let window = window.map(|time| u64::try_from(time).unwrap_or_default());
     let known = state.acme().order(host).and_then(|order| order.renew_at);
     if let Some(renew_at) = next::planned(window, known, client.follow.host.dice()) {
-        tracing::info!(%host, renew_at, "the certificate authority says when to renew");
+        tracing::info!(%host, renew_at, "the CA gave a renewal window");
         let (host, expires) = (host.clone(), certificate.expires);
         client.log(Change::Plan { host, expires, renew_at }).await?;
     }

@@ -46,7 +46,7 @@ async fn revoke_all(client: &Client, state: &State) -> Result<(), OrderError> {
         let certificate = &CertificateDer::from(leaf);
         let reason = Some(RevocationReason::KeyCompromise);
         match account.revoke(&RevocationRequest { certificate, reason }).await {
-            Ok(()) => tracing::info!("the authority has revoked a certificate of a revoked edge"),
+            Ok(()) => tracing::info!("the CA has revoked a certificate of a revoked edge"),
             // It does not know the certificate, or has revoked it already.
             Err(Error::Api(problem)) => {
                 let reason = OrderError::Refused(problem).to_string();

@@ -123,7 +123,7 @@ async fn nothing_here(uri: Uri) -> Problem {
 }
 
 async fn not_so(method: Method, uri: Uri) -> Problem {
-    let detail = format!("{method} is not allowed for {}: see the field Allow", uri.path());
+    let detail = format!("{method} is not allowed for {}: see the Allow header", uri.path());
     Problem::new(Fault::MethodNotAllowed, detail)
 }
 

@@ -109,7 +109,7 @@ fn bearer(field: &str) -> Option<&str> {
 fn check_page(method: &Method, headers: &HeaderMap) -> Result<(), Problem> {
     if let Some(sign) = PROXIED.iter().find(|name| headers.contains_key(*name)) {
         let detail = format!(
-            "the request has the field {sign}, so it came through a proxy: \
+            "the request has the header {sign}, so it came through a proxy: \
              set admin.token_file on this node, and send the token"
         );
         return Err(Problem::new(Fault::Proxied, detail));

@@ -226,7 +226,7 @@ pub(crate) async fn attend(
     }
     let turn = turns.try_acquire();
     if turn.is_err() && !auth::is_open(request.uri().path()) {
-        let detail = "as many requests as this node takes are being answered: try again";
+        let detail = "too many concurrent admin requests: try again";
         return Problem::new(Fault::Busy, detail).into_response();
     }
     next.run(request).await

@@ -113,7 +113,7 @@ fn name(part: &KeyPart) -> String {
     match part {
         KeyPart::Query(name) => name.clone(),
         KeyPart::Cookie(name) => format!("the cookie {name}"),
-        KeyPart::Header(name) | KeyPart::Vary(name) => format!("the field {name}"),
+        KeyPart::Header(name) | KeyPart::Vary(name) => format!("the header {name}"),
         KeyPart::Rest => "the rest".to_owned(),
     }
 }

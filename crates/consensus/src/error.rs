@@ -117,7 +117,7 @@ pub enum ProposeError {
         leader: Option<Instance>,
     },
     /// No quorum answered before the deadline; whether the command is in the log is unknown.
-    #[error("no quorum answered in time, so the fate of the command is unknown")]
+    #[error("no quorum before the timeout, so the outcome of the command is unknown")]
     NoQuorum,
     /// The command is too large; it is not in the log.
     #[error("the command is too large")]
@@ -137,7 +137,7 @@ pub enum ChangeError {
         leader: Option<Instance>,
     },
     /// No quorum answered before the deadline; the change may still happen.
-    #[error("no quorum answered in time, so the fate of the change is unknown")]
+    #[error("no quorum before the timeout, so the outcome of the change is unknown")]
     NoQuorum,
     /// The change does not fit the present membership.
     #[error("the membership cannot change like that now")]

@@ -53,8 +53,8 @@ impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Fault::Unreachable => "connections fail",
-            Fault::Unconnected => "no connection in time",
-            Fault::Silent => "no response in time",
+            Fault::Unconnected => "connect timeout",
+            Fault::Silent => "response timeout",
             Fault::Status => "responses with errors",
             Fault::Slow => "much slower than usual",
             Fault::Broken => "responses break off",

@@ -65,7 +65,7 @@ impl fmt::Display for Failure {
         match self {
             Failure::Thrown { message, line: Some(line) } => write!(f, "line {line}: {message}"),
             Failure::Thrown { message, line: None } => f.write_str(message),
-            Failure::Slow => f.write_str("it needs more than 2 ms of processor time"),
+            Failure::Slow => f.write_str("it needs more than 2 ms of CPU time"),
         }
     }
 }

@@ -60,8 +60,8 @@ impl Refusal {
         match self {
             Refusal::Malformed(flaw) => flawed(flaw),
             Refusal::NoHost => (bad, "the request names no host\n"),
-            Refusal::UnclearHost => (bad, "the request needs exactly one readable Host field\n"),
-            Refusal::TwoHosts => (bad, "the Host field and the target name different hosts\n"),
+            Refusal::UnclearHost => (bad, "the request needs exactly one readable Host header\n"),
+            Refusal::TwoHosts => (bad, "the Host header and the target name different hosts\n"),
             Refusal::NotATarget => (bad, "the target is neither a path nor an http URL\n"),
             Refusal::LongTarget => (StatusCode::URI_TOO_LONG, "the target is too long\n"),
             Refusal::Expectation => {
@@ -72,7 +72,7 @@ impl Refusal {
                 (StatusCode::NOT_IMPLEMENTED, "the only supported protocol is websocket\n")
             }
             Refusal::WebSocketVersion => (bad, "the only supported version of WebSocket is 13\n"),
-            Refusal::Slow => (StatusCode::REQUEST_TIMEOUT, "the request did not arrive in time\n"),
+            Refusal::Slow => (StatusCode::REQUEST_TIMEOUT, "the request timed out\n"),
         }
     }
 }
@@ -86,13 +86,12 @@ fn flawed(flaw: Flaw) -> (StatusCode, &'static str) {
             "the supported versions are 1.0, 1.1 and, with prior knowledge, 2\n",
         ),
         Flaw::LineEnd => (bad, "a line does not end in CRLF\n"),
-        Flaw::Folded => (bad, "a header field is folded\n"),
-        Flaw::FieldName => (bad, "a header field has no valid name\n"),
-        Flaw::FieldValue => (bad, "a header field has control characters in its value\n"),
-        Flaw::LargeHead => (
-            StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE,
-            "the header fields are too many or too large\n",
-        ),
+        Flaw::Folded => (bad, "a header is folded\n"),
+        Flaw::FieldName => (bad, "a header has no valid name\n"),
+        Flaw::FieldValue => (bad, "a header has control characters in its value\n"),
+        Flaw::LargeHead => {
+            (StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE, "the headers are too many or too large\n")
+        }
         Flaw::Length => (bad, "Content-Length is not one number, given once\n"),
         Flaw::LengthAndCoding => (bad, "both Content-Length and Transfer-Encoding are given\n"),
         Flaw::Coding => (bad, "Transfer-Encoding does not end in one chunked\n"),

@@ -16,16 +16,16 @@ pub enum Flaw {
     #[error("a line does not end in CRLF")]
     LineEnd,
     /// RFC 9112 §5.2.
-    #[error("a field is folded over two lines")]
+    #[error("a header is folded over two lines")]
     Folded,
     /// RFC 9110 §5.1 and RFC 9112 §5.1: a token, and the colon directly after it.
-    #[error("a field has no valid name")]
+    #[error("a header has no valid name")]
     FieldName,
     /// RFC 9110 §5.5.
-    #[error("a field has control characters in its value")]
+    #[error("a header has control characters in its value")]
     FieldValue,
     /// Our limits.
-    #[error("the header fields are too many or too large")]
+    #[error("the headers are too many or too large")]
     LargeHead,
     /// RFC 9112 §6.3: one number, once.
     #[error("Content-Length is not one number, given once")]

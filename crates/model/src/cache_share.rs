@@ -7,8 +7,8 @@ use crate::distribution::Misfit;
 /// Percent of memory that all minimums may reserve together. Mirrors may take an eighth, and new
 /// objects need room.
 pub const MEMORY_RESERVED_PERCENT_MAX: u8 = 80;
-/// The same for a disk. Reserved records are copied or skipped when the log wraps around, which
-/// needs as much free space again.
+/// Percent of a disk that all minimums may reserve together. Reserved records are copied or skipped
+/// when the log wraps around, which needs as much free space again.
 pub const DISK_RESERVED_PERCENT_MAX: u8 = 50;
 
 /// The share of each node's cache for one distribution, in percent.

@@ -8,28 +8,28 @@ use serde::{Deserialize, Serialize};
 use crate::distribution::Misfit;
 use crate::limits::orders::{AUTHORITY_ROOTS_BYTES_MAX, AUTHORITY_TEXT_BYTES_MAX};
 
-/// An authority, and who orders there.
+/// The ACME CA from which the mesh orders certificates, and the account there.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct CertificateAuthority {
-    /// The URL of its directory.
+    /// The URL of the ACME directory.
     #[cfg_attr(
         feature = "schema",
         schema(example = "https://acme-v02.api.letsencrypt.org/directory")
     )]
     pub directory: String,
-    /// The e-mail address to which it may write about the account.
+    /// The e-mail address for the account.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contact: Option<String>,
-    /// The kind of certificates, for authorities that offer several.
+    /// The certificate profile, for CAs that offer several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profile: Option<String>,
-    /// The id of the key that binds the account to one that the operator has there already (RFC
-    /// 8555 §7.3.4).
+    /// The key id for external account binding (RFC 8555 §7.3.4).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub eab_key_id: Option<String>,
-    /// Certificates in PEM that are trusted for connections to the authority, beside the system's.
+    /// CA certificates in PEM to trust for connections to the directory, in addition to the
+    /// system's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub roots: Option<String>,
     /// New certificates that the mesh orders for one registered domain in a week. The default is 50

@@ -50,10 +50,10 @@ checked_text!(Country);
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct GeoRestriction {
-    /// What the list means.
+    /// Whether the listed countries are allowed or blocked.
     #[serde(rename = "type")]
     pub kind: RestrictionType,
-    /// The countries.
+    /// ISO 3166-1 codes, such as `CH`.
     pub locations: Vec<Country>,
 }
 

@@ -31,23 +31,23 @@ mod secrets;
 pub struct Distribution {
     /// The name that commands and purges use for it.
     pub name: DistributionName,
-    /// Its host names. `*.example.com` covers every name below `example.com`; `*` covers every host
+    /// Host names. `*.example.com` covers every name below `example.com`; `*` covers every host
     /// that no other distribution names, and is the default.
     #[serde(default = "any_host")]
     #[cfg_attr(feature = "schema", schema(default = any_host))]
     pub aliases: Vec<Host>,
-    /// The origins that its content comes from. `origin = "http://127.0.0.1:3000"` is short for one
-    /// without further keys.
+    /// Its origins. `origin = "http://127.0.0.1:3000"` is short for one origin with default
+    /// settings.
     #[serde(alias = "origin", deserialize_with = "origin::list_or_url")]
     pub origins: Vec<Origin>,
-    /// Pairs of origins, of which the second takes the place of the first when that one fails.
+    /// Pairs of origins for failover.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "schema", schema(max_items = 10))]
     pub origin_groups: Vec<OriginGroup>,
-    /// How requests are handled that no entry of `cache_behaviors` covers.
+    /// The behavior for paths that no entry of `cache_behaviors` matches.
     #[serde(default = "CacheBehavior::unwritten")]
     pub default_cache_behavior: CacheBehavior,
-    /// How requests to certain paths are handled: the first entry whose pattern matches applies.
+    /// Behaviors for certain paths. The first one whose pattern matches applies.
     #[serde(default)]
     #[cfg_attr(feature = "schema", schema(max_items = 75))]
     pub cache_behaviors: Vec<CacheBehavior>,
@@ -74,42 +74,43 @@ pub struct Distribution {
     #[serde(default = "headers::usual", skip_serializing_if = "headers::is_usual")]
     #[cfg_attr(feature = "schema", schema(default = headers::usual))]
     pub ignore_headers: Vec<NamePattern>,
-    /// How large the header of a request may be.
+    /// Limits for the headers of requests.
     #[serde(default)]
     pub limits: RequestLimits,
     /// How purges act on its content.
     #[serde(default)]
     pub purging: Purging,
-    /// How viewers connect with TLS. Without it, the defaults apply.
+    /// Certificates and TLS versions for viewers.
     #[serde(default)]
     pub viewer_certificate: Option<ViewerCertificate>,
-    /// The versions of HTTP that viewers may use with TLS. Without it, HTTP/1.1 and HTTP/2.
+    /// The HTTP versions for viewers with TLS, besides HTTP/1.1. The default is `http2`.
     #[serde(default)]
     pub http_version: Option<HttpVersion>,
-    /// The countries whose viewers get content. Without it, all of them.
+    /// Allows or blocks viewers by country. By default, all are allowed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub geo_restriction: Option<GeoRestriction>,
-    /// Its access log. Without it, there is none.
+    /// The access log. By default, there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logging: Option<Logging>,
-    /// The edges to which viewers are sent. Others serve them too, if they are asked.
+    /// The edges to which viewers are routed. Other edges still serve viewers who reach them.
     #[serde(default, skip_serializing_if = "PriceClass::is_all")]
+    #[cfg_attr(feature = "schema", schema(default = "PriceClass_All"))]
     pub price_class: PriceClass,
     /// How much of each node's memory and disks is reserved for it, and how much it may take.
     #[serde(default, skip_serializing_if = "CacheShare::is_default")]
     pub cache_share: CacheShare,
 }
 
-/// How large the header of a request may be before it is refused with 431. The defaults are the
-/// gateway's own limits, which apply to all distributions.
+/// Limits for the headers of a request, beyond which it gets a 431. The defaults are also the
+/// maximums.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct RequestLimits {
-    /// Bytes of all header fields together, names and values.
+    /// Bytes of all header names and values.
     #[cfg_attr(feature = "schema", schema(minimum = 1_024, maximum = 32_768))]
     pub header_bytes_max: u32,
-    /// Number of header fields.
+    /// Number of headers.
     #[cfg_attr(feature = "schema", schema(minimum = 8, maximum = 128))]
     pub header_fields_max: u32,
 }

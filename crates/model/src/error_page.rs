@@ -10,7 +10,7 @@ use crate::url::Path;
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct CustomErrorResponse {
-    /// The error status: the origin's, or the one that we answer when the origin fails.
+    /// The error status: the origin's, or Shoal's own when the origin fails.
     pub error_code: u16,
     /// The page to show instead; it is fetched like any other URL of the same host.
     #[serde(default)]
@@ -19,7 +19,7 @@ pub struct CustomErrorResponse {
     #[serde(default)]
     #[cfg_attr(feature = "schema", schema(minimum = 200, maximum = 599))]
     pub response_code: Option<u16>,
-    /// Seconds that the error is cached at least.
+    /// The shortest TTL of the error.
     #[serde(default = "ten_seconds")]
     #[cfg_attr(feature = "schema", schema(default = ten_seconds))]
     pub error_caching_min_ttl_seconds: u32,

@@ -16,7 +16,7 @@ pub struct FieldName(HeaderName);
 impl FieldName {
     /// Parses a field name in any case.
     pub fn parse(given: &str) -> Result<FieldName, Invalid> {
-        let refuse = || Invalid::new("field name", given, "a token of at most 256 bytes");
+        let refuse = || Invalid::new("header name", given, "a token of at most 256 bytes");
         let fits = given.len() <= FIELD_NAME_BYTES_MAX;
         let name = fits.then(|| HeaderName::from_bytes(given.as_bytes()).ok());
         name.flatten().map(FieldName).ok_or_else(refuse)
@@ -50,7 +50,7 @@ impl FieldValue {
     /// Parses a field value.
     pub fn parse(given: &str) -> Result<FieldValue, Invalid> {
         let expected = "visible ASCII with spaces inside it at most, up to 1,783 bytes";
-        let refuse = || Invalid::new("field value", given, expected);
+        let refuse = || Invalid::new("header value", given, expected);
         let printable = given.bytes().all(|byte| (0x20..=0x7e).contains(&byte));
         let fits = given.len() <= FIELD_VALUE_BYTES_MAX && printable && given.trim() == given;
         let value = fits.then(|| HeaderValue::from_str(given).ok());

@@ -21,18 +21,18 @@ pub use liveness::*;
 pub const NAME_BYTES_MAX: usize = 63;
 /// Bytes of a request target or purge path. nginx, Varnish and CloudFront all accept 8 KiB.
 pub const URL_BYTES_MAX: usize = 8 * 1024;
-/// Bytes of all header fields of one request, names and values, as CloudFront counts them.
+/// Bytes of all header names and values of one request, as CloudFront counts them.
 pub const HEADER_BYTES_MAX: usize = 32 * 1024;
-/// Header fields in one request.
+/// Headers in one request.
 pub const HEADER_FIELDS_MAX: usize = 128;
 /// Bytes of a start line without its target: the longest method, spaces and version, and a reserve.
 pub const START_LINE_BYTES: usize = 256;
-/// Bytes of a field line besides its name and value: colon, line end, and a few spaces.
+/// Bytes of a header line besides its name and value: colon, line end, and a few spaces.
 pub const FIELD_LINE_BYTES: usize = 8;
 /// Bytes of the line before a chunk: 16 digits, and chunk extensions, which nobody uses.
 pub const CHUNK_LINE_BYTES_MAX: usize = 256;
-/// Bytes of all chunk extensions in one body: they cost their sender almost nothing
-/// (CVE-2023-39326), so they must not cost us more than a header does.
+/// Bytes of all chunk extensions in one body, which cost their sender almost nothing
+/// (CVE-2023-39326).
 pub const CHUNK_EXTENSIONS_BYTES_MAX: usize = 16 * 1024;
 
 /// Log lines that wait until standard error takes them; beyond it, lines are dropped and counted.
@@ -43,13 +43,12 @@ pub const VIEWER_CONNECTIONS_MAX: usize = 10_000;
 /// File descriptors reserved for everything but viewers' connections: operators, peers, the log,
 /// and the connections to one busy origin.
 pub const FILES_RESERVED: usize = 2_048;
-/// How long a viewer may take to send the head of a request.
+/// Timeout for a viewer to send the request line and headers.
 pub const VIEWER_HEAD: Duration = Duration::from_secs(10);
-/// Bytes of a viewer's ClientHello, with everything sent before our answer: browsers send 2 KB, and
-/// with a session ticket 3.
+/// Bytes of a viewer's TLS ClientHello, with all that comes before the ServerHello: browsers send 2
+/// KB, and with a session ticket 3.
 pub const CLIENT_HELLO_BYTES_MAX: usize = 16 * 1024;
-/// Bytes of a header of the PROXY protocol: the addresses take 52, and balancers add fields about
-/// TLS.
+/// Bytes of a PROXY protocol header: the addresses take 52, and load balancers add TLVs.
 pub const PROXY_HEADER_BYTES_MAX: usize = 4 * 1024;
 /// How long one key encrypts the session tickets of TLS; it decrypts them for as long again.
 pub const TICKET_KEY_EVERY: Duration = Duration::from_secs(6 * 60 * 60);
@@ -57,18 +56,17 @@ pub const TICKET_KEY_EVERY: Duration = Duration::from_secs(6 * 60 * 60);
 pub const TICKET_KEY_SPREAD: Duration = Duration::from_secs(2 * 60);
 /// Bytes of an answer with ticket keys: two of 56 bytes, and a reserve.
 pub const TICKET_KEYS_BYTES_MAX: usize = 256;
-/// How long a viewer's connection may be idle between requests.
+/// Idle timeout of a viewer's connection between requests.
 pub const VIEWER_IDLE: Duration = Duration::from_secs(60);
-/// How long we wait in total for a viewer that reads or sends a body slower than
-/// [`PACE_BYTES_PER_SECOND_MIN`], before we give up on it.
+/// Total time for which a viewer may read or send a body slower than [`PACE_BYTES_PER_SECOND_MIN`]
+/// before it is disconnected.
 pub const VIEWER_STALL: Duration = Duration::from_secs(60);
-/// Bytes of a body that a viewer must read or send per second while we wait for it: half of
-/// Apache's minimum.
+/// Bytes per second that a viewer must read or send of a body: half of Apache's minimum.
 pub const PACE_BYTES_PER_SECOND_MIN: u64 = 256;
 /// How long a node that stops waits for its responses to finish.
 pub const VIEWER_DRAIN: Duration = Duration::from_secs(30);
-/// How long we read on from a connection that we close, so that the viewer gets the response before
-/// a TCP reset discards it (RFC 9112 §9.6).
+/// How long a closing connection is still read, so that the viewer gets the response before a TCP
+/// reset discards it (RFC 9112 §9.6).
 pub const LINGER: Duration = Duration::from_secs(2);
 /// Bytes of an unread request body that are skipped to keep the connection open.
 pub const UNREAD_BODY_BYTES_MAX: u64 = 64 * 1024;
@@ -97,7 +95,7 @@ pub const ALIASES_MAX: usize = 100;
 pub const BEHAVIORS_MAX: usize = 75;
 /// Characters of a path pattern, as in CloudFront.
 pub const PATTERN_CHARS_MAX: usize = 255;
-/// Fields, cookies or query strings in one list of a policy: CloudFront allows 10.
+/// Headers, cookies or query parameters in one list of a policy: CloudFront allows 10.
 pub const POLICY_NAMES_MAX: usize = 100;
 /// Bytes of the names in one such list together.
 pub const POLICY_NAMES_BYTES_MAX: usize = 8 * 1024;
@@ -105,9 +103,9 @@ pub const POLICY_NAMES_BYTES_MAX: usize = 8 * 1024;
 pub const FIXED_BODY_BYTES_MAX: usize = 8 * 1024;
 /// Bytes of the name of a cookie or a form's field in a distribution.
 pub const NAME_PATTERN_BYTES_MAX: usize = 128;
-/// Bytes of a field name in a policy (CloudFront's quota).
+/// Bytes of a header name in a policy (CloudFront's quota).
 pub const FIELD_NAME_BYTES_MAX: usize = 256;
-/// Bytes of a field value in a policy (CloudFront's quota).
+/// Bytes of a header value in a policy (CloudFront's quota).
 pub const FIELD_VALUE_BYTES_MAX: usize = 1_783;
 /// Bytes of a request's body unless a policy wants less: 64 GiB, as in CloudFront.
 pub const REQUEST_BODY_BYTES_MAX: u64 = 64 * 1024 * 1024 * 1024;
@@ -116,27 +114,27 @@ pub const REQUEST_BODY_BYTES_MAX: u64 = 64 * 1024 * 1024 * 1024;
 pub const MEMBERS_MAX: usize = 800;
 /// Names whose certificates can be revoked: each costs every node a hundred bytes.
 pub const REVOCATIONS_MAX: usize = 10_000;
-/// How long a join token can be used, unless its maker says otherwise.
+/// Default lifetime of a join token.
 pub const INVITE: Duration = Duration::from_secs(60 * 60);
-/// The longest time for which a join token can be made: a month.
+/// Longest lifetime of a join token.
 pub const INVITE_MAX: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 /// Invitations that are open at once: each costs every node two hundred bytes.
 pub const INVITES_MAX: usize = 1_000;
 /// Names for which the mesh remembers the date of their last certificate. Beyond it, the oldest
 /// date of a former node is forgotten.
 pub const ISSUED_MAX: usize = 10_000;
-/// Scopes in one invalidation: one log entry stays below 1 MiB with ordinary paths.
+/// Paths, patterns, tags and hosts in one purge: a log entry stays below 1 MiB with ordinary paths.
 pub const SCOPES_MAX: usize = 3_000;
-/// Entries of one distribution's invalidation map. When it is full, its floor is raised, which
-/// invalidates everything cached before, and the map starts empty.
+/// Purge records of one distribution. Beyond it, everything cached for the distribution is
+/// invalidated, and its records are dropped.
 pub const EPOCHS_MAX: usize = 1_000_000;
-/// Entries of all distributions' invalidation maps together: 64 MiB at 16 bytes each.
+/// Purge records of all distributions together: 64 MiB at 16 bytes each.
 pub const EPOCHS_TOTAL_MAX: usize = 4_000_000;
 /// URLs and cache groups that viewers' unsafe requests invalidated, of all distributions together:
 /// 56 MiB at 28 bytes each.
 pub const CHANGES_TOTAL_MAX: usize = 2_000_000;
-/// How long a generation of these records should last. URLs that would fill it sooner are recorded
-/// as their path or directory, if they have one in common.
+/// How long a generation of the records in [`CHANGES_TOTAL_MAX`] should last. URLs that would fill
+/// it sooner are recorded as their path or directory, if they have one in common.
 pub const CHANGES_KEPT: Duration = Duration::from_secs(24 * 60 * 60);
 /// Such paths and directories of one distribution on one edge: half of [`GLOBS_MAX`].
 pub const CHANGES_PREFIXES_MAX: usize = 32;
@@ -167,8 +165,8 @@ pub const TAGS_MAX: usize = 1_000;
 pub const INVALIDATIONS_LISTED_MAX: usize = 1_000;
 /// Commands in one log entry: they share one round of replication and one disk sync.
 pub const COMMANDS_PER_ENTRY_MAX: usize = 1_024;
-/// How long a node may serve cached copies without news of the log, unless the mesh was formed with
-/// another lease.
+/// How long a node may serve cached copies without contact with the log, unless the mesh was formed
+/// with another lease.
 pub const LEASE: Duration = Duration::from_secs(10);
 /// The shortest lease: every node renews its lease several times before it ends.
 pub const LEASE_MIN: Duration = Duration::from_secs(1);
@@ -202,12 +200,12 @@ pub const GOSSIP_BYTES_MAX: usize = 128 * 1024;
 /// Bytes of one body chunk on its way between tasks or peers.
 pub const CHUNK_BYTES_MAX: usize = 64 * 1024;
 
-/// Bytes of the largest object kept in memory; larger ones stream through.
+/// Bytes of the largest object that is cached in one piece. Larger ones need slices.
 pub const OBJECT_BYTES_MAX: u64 = 64 * 1024 * 1024;
 /// Bytes of a block of a cached body. A viewer who stalls keeps one block in memory. The allocator
 /// gives each of this size pages of its own, so nothing else stays with it.
 pub const BLOCK_BYTES: usize = 32 * 1024;
-/// Bytes of a body that is stored in one allocation with its fields: for larger ones, a separate
+/// Bytes of a body that is stored in one allocation with its headers: for larger ones, a separate
 /// allocation costs next to nothing.
 pub const PACKED_BODY_BYTES_MAX: u64 = 4 * 1024;
 /// Bytes that a fill buffers for its slowest reader when the body is not cached: a thousand viewers
@@ -215,13 +213,12 @@ pub const PACKED_BODY_BYTES_MAX: u64 = 4 * 1024;
 pub const FILL_WINDOW_BYTES: u64 = 128 * 1024;
 /// Readers of one fill from which on waking them all takes about as long as [`CROWD_PAUSE`].
 pub const CROWD_MIN: usize = 256;
-/// How long such a crowd waits for the start of a body, beyond its head.
+/// How long that many readers wait for the start of a body after the headers.
 pub const CROWD_PAUSE: Duration = Duration::from_millis(5);
 /// Pieces of a body that are gathered meanwhile.
 pub const CROWD_PIECES_MAX: usize = 32;
-/// Fetches that the viewers of one address may have under way at once on one node, unless it is
-/// configured otherwise: an eighth of the connections that an origin takes by default. Further
-/// fetches wait in turn.
+/// Concurrent fetches of one viewer address on one node, unless it is configured otherwise: an
+/// eighth of an origin's default `connections_max`. Further fetches are queued.
 pub const VIEWER_FETCHES_MAX: usize = 128;
 /// Event streams, long polls and long downloads that one address may have open besides: together
 /// less than the half of an origin's connections that an address may use by default.
@@ -238,8 +235,8 @@ pub const LEFTOVERS_BYTES_MAX: u64 = 16 * 1024 * 1024;
 pub const LEFTOVERS_WINDOW: Duration = Duration::from_secs(10);
 /// Readers of one fill: beyond it a request fetches for itself.
 pub const FILL_READERS_MAX: usize = 65_536;
-/// Ranges in one `Range` field (RFC 9110 §14.2): video players and download tools ask for one or
-/// two, PDF readers for a dozen. A field with more is ignored.
+/// Ranges in one `Range` header (RFC 9110 §14.2): video players and download tools ask for one or
+/// two, PDF readers for a dozen. A header with more is ignored.
 pub const RANGES_MAX: usize = 32;
 /// Bytes that the head of one part of a `multipart/byteranges` takes, roughly: a smaller gap
 /// between two ranges is cheaper to send than to leave out (RFC 9110 §15.3.7.2).
@@ -261,14 +258,14 @@ pub const RESUMED_SLICES_MIN: u64 = 32;
 /// Attempts to fetch one slice: a fetch can break, be purged, or return another version.
 pub const SLICE_ATTEMPTS_MAX: usize = 4;
 /// Bytes of the smallest response that is compressed at the edge, as CloudFront does: below, the
-/// added fields cost more than compression saves.
+/// added headers cost more than compression saves.
 pub const ENCODED_BYTES_MIN: u64 = 1_000;
 /// Bytes of the largest response that is compressed at the edge, as CloudFront does.
 pub const ENCODED_BYTES_MAX: u64 = 10_000_000;
-/// Variants (RFC 9111 §4.1) are separate objects; this bounds the field names one `Vary` may list.
+/// Header names in one `Vary` (RFC 9111 §4.1).
 pub const VARY_FIELDS_MAX: usize = 32;
-/// Fields that `no-cache` and `private` of one response may name. Beyond it the directives apply to
-/// the whole response, which is always safe.
+/// Headers that `no-cache` and `private` of one response may name. Beyond it the directives apply
+/// to the whole response, which is always safe.
 pub const WITHHELD_FIELDS_MAX: usize = 32;
 /// Times that one request may pass through this mesh (RFC 8586): a chain of distributions, each the
 /// origin of another, is rarely longer than two.
@@ -296,10 +293,9 @@ pub const RELAY_MEMORY: Duration = Duration::from_secs(60 * 60);
 /// How long a request of a distribution with `freshness = "confirm"` waits for the voters: a few
 /// round trips across the world.
 pub const CONFIRM: Duration = Duration::from_secs(1);
-/// How long a command may take from any node to the log before its caller gets "unknown".
+/// Timeout for a command to reach the log. Then its outcome is unknown.
 pub const SUBMIT: Duration = Duration::from_secs(10);
-/// How long a caller waits for a purge unless it says otherwise: longer than a default lease takes
-/// to expire everywhere.
+/// Default timeout of a purge: longer than a default lease takes to expire everywhere.
 pub const PURGE_WAIT: Duration = Duration::from_secs(30);
 /// How long a response to `POST` that may be stored waits until its invalidation is in the log.
 /// Then it is sent without being stored.
@@ -316,13 +312,13 @@ pub const CAPACITY_MAX: u32 = 1_000;
 pub const HELLO_BYTES_MAX: usize = 1024;
 /// Bytes of the request of a new machine that has no certificate yet: a secret and a public key.
 pub const ENROLMENT_BYTES_MAX: usize = 512;
-/// Bytes of a message about certificates: one for a node, and those of a few authorities.
+/// Bytes of a message about certificates: one for a node, and those of a few CAs.
 pub const CERTIFY_BYTES_MAX: usize = 64 * 1024;
 /// Addresses in a join token: enough if some of these nodes are gone, and still one line.
 pub const TOKEN_ADDRESSES_MAX: usize = 3;
 /// New machines that may ask one node for a certificate at once, one from each address.
 pub const ENROLMENTS_MAX: usize = 64;
-/// How long a new machine may take for that, with the log's part of it.
+/// Timeout for such an enrolment, including its commit.
 pub const ENROLMENT: Duration = Duration::from_secs(15);
 /// The shortest time until the same address may ask again.
 pub const ENROLMENT_PAUSE: Duration = Duration::from_secs(1);
@@ -356,14 +352,14 @@ pub const LINK_WINDOW_BYTES: u32 = 64 * 1024 * 1024;
 /// Bytes that have arrived on one connection and are not read yet. With a peer before protocol 4, a
 /// download for a slow viewer leaves a whole window unread, and 256 must not stop other streams.
 pub const LINK_UNREAD_BYTES_MAX: u32 = 257 * STREAM_WINDOW_BYTES;
-/// How long a peer may take to shake hands and say hello.
+/// Timeout for a peer's TLS handshake and hello.
 pub const HANDSHAKE: Duration = Duration::from_secs(5);
 /// How often an idle connection sends a keep-alive.
 pub const KEEP_ALIVE: Duration = Duration::from_millis(500);
 /// How long a connection may be silent before it is closed; with [`KEEP_ALIVE`], a dead peer is
 /// noticed within 2 s.
 pub const SILENCE: Duration = Duration::from_millis(1500);
-/// How long we wait before we dial an unreachable peer again; doubled after each failure.
+/// Backoff before an unreachable peer is dialled again; doubled after each failure.
 pub const REDIAL_FIRST: Duration = Duration::from_millis(250);
 /// The longest wait before an unreachable peer is dialled again.
 pub const REDIAL_MAX: Duration = Duration::from_secs(1);
@@ -372,7 +368,7 @@ pub const FAREWELL: Duration = Duration::from_secs(1);
 /// Objects of [`OBJECT_BYTES_MAX`] that fit into a shard of the memory store, where the budget
 /// allows: storing one then evicts at most a quarter of the shard.
 pub const OBJECTS_PER_SHARD_MIN: u64 = 4;
-/// How long a caller of the admin API may ask to wait for a command.
+/// The longest timeout that a request to the admin API may ask for.
 pub const ADMIN_WAIT_MAX: Duration = Duration::from_secs(120);
 /// Connections at once to one node's admin API: operators, probes and scrapers are few.
 pub const ADMIN_CONNECTIONS_MAX: usize = 128;
@@ -388,7 +384,7 @@ pub const ADMIN_DRAIN: Duration = Duration::from_secs(5);
 pub const IDEMPOTENCY_KEY_CHARS_MAX: usize = 64;
 /// Bytes of the shortest admin token: 16 letters and digits drawn at random are 95 bits.
 pub const TOKEN_BYTES_MIN: usize = 16;
-/// Bytes of the longest admin token: it travels in a header field of every request.
+/// Bytes of the longest admin token: it travels in a header of every request.
 pub const TOKEN_BYTES_MAX: usize = 1024;
 /// Gossip messages that wait to be read; beyond it they are dropped, since gossip repeats itself.
 pub const GOSSIP_QUEUED_MAX: usize = 256;

@@ -18,11 +18,11 @@ pub struct Logging {
     /// Whether the log has viewers' cookies.
     #[serde(default)]
     pub include_cookies: bool,
-    /// Before the names of files; what is before its last slash is a directory.
+    /// A prefix for the names of files, which may include directories.
     #[serde(default)]
     #[cfg_attr(feature = "schema", schema(default = LogPrefix::default))]
     pub prefix: LogPrefix,
-    /// The form of its lines.
+    /// The format of its lines.
     #[serde(default)]
     #[cfg_attr(feature = "schema", schema(default = LogFormat::default))]
     pub format: LogFormat,

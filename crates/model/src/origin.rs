@@ -43,7 +43,7 @@ pub struct Origin {
     #[serde(default = "origin_id")]
     #[cfg_attr(feature = "schema", schema(default = origin_id))]
     pub id: String,
-    /// Host name or address, without a port.
+    /// Host name or IP address. A port after it is moved to `http_port` or `https_port`.
     pub domain_name: String,
     /// TCP port for HTTP.
     #[serde(default = "http_port", deserialize_with = "reading::port")]
@@ -53,37 +53,38 @@ pub struct Origin {
     #[serde(default = "https_port", skip_serializing_if = "is_https_port")]
     #[cfg_attr(feature = "schema", schema(default = https_port, minimum = 1))]
     pub https_port: u16,
-    /// Whether it is reached with TLS.
+    /// Whether the origin is reached with TLS. `match-viewer` uses the viewer's scheme.
     #[serde(default, skip_serializing_if = "OriginProtocolPolicy::is_default")]
+    #[cfg_attr(feature = "schema", schema(default = "http-only"))]
     pub protocol_policy: OriginProtocolPolicy,
-    /// The version of HTTP that it is asked with.
+    /// The HTTP version for requests to the origin. gRPC needs `http2`.
     #[serde(default, skip_serializing_if = "OriginHttpVersion::is_default")]
+    #[cfg_attr(feature = "schema", schema(default = "http1.1"))]
     pub http_version: OriginHttpVersion,
-    /// Certificates in PEM that it may use beside those that the system trusts. In `site.toml`,
-    /// `ca_file` names a file with them.
+    /// CA certificates in PEM to trust in addition to the system's. In a site file, `ca_file` names
+    /// a file with them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub roots: Option<String>,
-    /// A path that is put before that of every request.
+    /// A prefix for the path of every request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin_path: Option<OriginPath>,
-    /// The `Host` that it gets: `viewer`, which is the default, `origin`, or a name with an
+    /// The `Host` header for the origin: `viewer` (the default), `origin`, or a name with an
     /// optional port. `host_header` means the same.
     #[serde(default, alias = "host_header")]
     #[cfg_attr(feature = "schema", schema(value_type = Option<String>))]
     pub host: Option<HostHeader>,
-    /// The name that its certificate has, and that the TLS handshake asks for, if it is not the
-    /// `Host`.
+    /// The name for SNI and for checking the certificate, if it is not the `Host`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schema(value_type = Option<String>))]
     pub sni: Option<Host>,
-    /// Header fields that it gets with every request. They replace the viewer's.
+    /// Headers that are added to every request. They replace the viewer's.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "schema", schema(max_items = 30))]
     pub custom_headers: Vec<OriginHeader>,
-    /// How requests to it are signed.
+    /// Signs requests to the origin.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub access: Option<OriginAccess>,
-    /// The request by which a few nodes find out whether it works.
+    /// An active health check. By default, there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub health_check: Option<HealthCheck>,
     /// The shields that fetch from it for the whole mesh: `auto`, a region, or `off`. By default,
@@ -91,46 +92,44 @@ pub struct Origin {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schema(value_type = Option<String>))]
     pub shield: Option<ShieldChoice>,
-    /// How often a connection is tried for a request that may be repeated.
+    /// Connection attempts for a request that can be retried.
     #[serde(default = "connection_attempts", skip_serializing_if = "are_usual_attempts")]
     #[cfg_attr(feature = "schema", schema(default = connection_attempts, minimum = 1, maximum = 3))]
     pub connection_attempts: u32,
-    /// Seconds to establish a connection.
+    /// Timeout for connecting, including the TLS handshake.
     #[serde(default = "connection_timeout")]
     #[cfg_attr(feature = "schema", schema(default = connection_timeout, minimum = 1, maximum = 10))]
     pub connection_timeout_seconds: u32,
-    /// Seconds to wait for the first byte of a response, and between two bytes.
+    /// Timeout for the first byte of a response, and between two bytes.
     #[serde(default = "response_timeout")]
     #[cfg_attr(feature = "schema", schema(default = response_timeout, minimum = 1, maximum = 120))]
     pub response_timeout_seconds: u32,
-    /// Seconds that an event stream (`text/event-stream`) may be quiet. Without it, an hour.
+    /// Idle timeout for event streams (`text/event-stream`). The default is an hour.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 86_400))]
     pub stream_idle_timeout_seconds: Option<u32>,
-    /// Replaces `response_timeout_seconds` for viewers' requests, for an origin with long polls or
-    /// other quiet responses that nothing marks as such.
+    /// Replaces `response_timeout_seconds` for viewers' requests, for an origin with long polls.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 86_400))]
     pub long_poll_timeout_seconds: Option<u32>,
-    /// Seconds until the last byte of a response. Without it, there is no limit.
+    /// Timeout for the whole response. By default, there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schema(minimum = 1))]
     pub response_completion_timeout_seconds: Option<u32>,
-    /// Seconds that an idle connection is kept for the next request.
+    /// How long an idle connection is kept open.
     #[serde(default = "keepalive_timeout")]
     #[cfg_attr(feature = "schema", schema(default = keepalive_timeout, minimum = 1, maximum = 120))]
     pub keepalive_timeout_seconds: u32,
-    /// Connections that one node may have open to it at once.
+    /// Open connections from each node.
     #[serde(default = "connections_max")]
     #[cfg_attr(feature = "schema", schema(default = connections_max))]
     #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 100_000))]
     pub connections_max: u32,
-    /// Whether a request is sent a second time if the response takes longer than nearly all others,
-    /// and at least a second. That costs at most a fifth more requests.
+    /// Whether a request is sent a second time if it takes longer than the origin's p95, and at
+    /// least a second. That costs at most 20 % more requests.
     #[serde(default, skip_serializing_if = "is_not")]
     pub hedge: bool,
-    /// Requests that the whole mesh may have in progress at it. Without it, only `connections_max`
-    /// limits them.
+    /// Concurrent requests from the whole mesh. By default, only `connections_max` limits them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 1_000_000))]
     pub requests_max: Option<u32>,

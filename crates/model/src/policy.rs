@@ -38,48 +38,49 @@ pub const DERIVED_HEADERS: [&str; 5] = [
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct CachePolicy {
-    /// Lifetime in seconds that replaces a shorter one from the origin. `no-store` and `private`
-    /// are still obeyed.
+    /// The shortest TTL. `no-store` and `private` are still obeyed.
     pub min_ttl_seconds: u32,
-    /// Lifetime in seconds when the origin gives none; if 0, it is estimated from `Last-Modified`.
+    /// The TTL if the origin gives none. If 0, it is estimated from `Last-Modified`.
     pub default_ttl_seconds: u32,
-    /// Longest lifetime in seconds that is estimated from `Last-Modified`.
+    /// The longest TTL that is estimated from `Last-Modified`.
     pub heuristic_max_ttl_seconds: u32,
-    /// Longest lifetime in seconds, whatever the origin says.
+    /// The longest TTL, whatever the origin says.
     pub max_ttl_seconds: u32,
-    /// Seconds that a stale response may be served while it is refreshed, when the origin does not
-    /// say.
+    /// How long a stale response may be served while it is revalidated, unless the origin sets
+    /// `stale-while-revalidate`.
     pub stale_while_revalidate_seconds: u32,
-    /// Seconds that a stale response may be served when the origin fails, when the origin does not
-    /// say.
+    /// How long a stale response may be served when the origin fails, unless the origin sets
+    /// `stale-if-error`.
     pub stale_if_error_seconds: u32,
-    /// Fields that replace `Cache-Control` for this cache (RFC 9213), the most specific first.
+    /// Headers that replace `Cache-Control` for this cache (RFC 9213), the most specific first.
     pub cache_control_targets: Vec<FieldName>,
-    /// Query strings in the key.
+    /// Query parameters in the cache key.
     pub query_strings: Names,
-    /// Whether the order of query strings matters in the key.
+    /// With `normalised`, `?a&b` and `?b&a` have the same cache key.
     pub query_string_order: QueryOrder,
-    /// Fields in the key.
+    /// Headers in the cache key.
     pub headers: KeyHeaders,
-    /// Cookies in the key.
+    /// Cookies in the cache key.
     pub cookies: Names,
-    /// Whether `gzip` is kept of the viewer's `Accept-Encoding`, in the key and towards the origin.
+    /// Whether `gzip` in the viewer's `Accept-Encoding` is kept, in the cache key and for the
+    /// origin.
     pub enable_accept_encoding_gzip: bool,
-    /// Whether `br` is kept, likewise.
+    /// Like `enable_accept_encoding_gzip`, for `br`.
     pub enable_accept_encoding_brotli: bool,
-    /// Whether `zstd` is kept, likewise.
+    /// Like `enable_accept_encoding_gzip`, for `zstd`.
     pub enable_accept_encoding_zstd: bool,
     /// Whether responses with `private` or `no-store` are cached nevertheless, and shared by all
     /// viewers. If that is wrong for a page, one viewer gets the page of another.
     pub dangerously_cache_private: bool,
-    /// What happens to a response with `Set-Cookie`.
+    /// For responses with `Set-Cookie`. `pass` does not store them, `strip` stores them without the
+    /// cookie, and `share` stores the cookie for all viewers.
     #[serde(skip_serializing_if = "SetCookie::is_default")]
     pub set_cookie: SetCookie,
     /// Milliseconds that a viewer with credentials waits for another viewer's fetch of a URL that
     /// is not known to be cacheable. Then it sends its own request.
     #[serde(skip_serializing_if = "is_default_collapse_timeout")]
     pub collapse_timeout_ms: u32,
-    /// Whether `Cache-Control` in a viewer's request can make the cache ask the origin.
+    /// Whether `Cache-Control` in a viewer's request can force a revalidation.
     #[serde(skip_serializing_if = "ViewerCacheControl::is_default")]
     pub viewer_cache_control: ViewerCacheControl,
 }
@@ -135,9 +136,9 @@ fn is_default_collapse_timeout(milliseconds: &u32) -> bool {
 pub enum Names {
     /// None.
     None,
-    /// These.
+    /// The listed ones.
     Whitelist(Vec<String>),
-    /// All but these.
+    /// All but the listed ones.
     AllExcept(Vec<String>),
     /// All.
     All,
@@ -175,14 +176,14 @@ pub enum QueryOrder {
     Normalised,
 }
 
-/// Which fields are in the key.
+/// Which headers are in the cache key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "camelCase")]
 pub enum KeyHeaders {
     /// None.
     None,
-    /// These. Derived fields such as `CloudFront-Is-Mobile-Viewer` can be listed too.
+    /// The listed ones, which may be derived headers such as `CloudFront-Is-Mobile-Viewer`.
     Whitelist(Vec<FieldName>),
 }
 

@@ -8,20 +8,21 @@ use serde::{Deserialize, Serialize};
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema), schema(default))]
 #[serde(deny_unknown_fields)]
 pub struct Purging {
-    /// How recent a node's knowledge of purges must be to serve a copy.
+    /// `leased`: a node serves hits while it has a lease. `confirm`: the leader confirms every hit.
     #[serde(default)]
     pub freshness: Freshness,
-    /// What a node does with its cached copies when that knowledge is too old.
+    /// What a node without a lease does with cached copies: revalidate them, respond with 503, or
+    /// serve them. With `stale-ok`, no purge reaches `fenced`.
     #[serde(default)]
     pub when_fenced: WhenFenced,
-    /// Whether responses under way are aborted when a purge covers them, or when their node has
-    /// been without news of the log for too long.
+    /// Whether running responses are aborted when a purge covers them, or when their node has had
+    /// no contact with the log for too long.
     #[serde(default = "yes")]
     pub stop_in_flight: bool,
     /// Whether viewers see `Surrogate-Key` and `Cache-Tag`.
     #[serde(default)]
     pub expose_tags: bool,
-    /// What `POST`, `PUT`, `DELETE` and the like do to cached responses.
+    /// Whether a successful `POST`, `PUT`, `PATCH` or `DELETE` invalidates its URL on all nodes.
     #[serde(default)]
     pub unsafe_methods: UnsafeMethods,
     /// SHA-256, in hex, of the token that allows the method `PURGE` on the viewer port; without

@@ -56,7 +56,7 @@ pub const LOG_FIELDS: [&str; 45] = [
     "asn",
 ];
 
-/// Where records of requests are sent, and what they say.
+/// A real-time log: the stream that gets records of requests, and their fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
@@ -69,7 +69,7 @@ pub struct RealTimeLogConfig {
     /// The fields. Whatever their order here, records have them in CloudFront's.
     #[cfg_attr(feature = "schema", schema(value_type = Vec<String>, min_items = 1))]
     pub fields: Vec<LogField>,
-    /// The stream: one.
+    /// The stream.
     #[cfg_attr(feature = "schema", schema(min_items = 1, max_items = 1))]
     pub end_points: Vec<EndPoint>,
 }
@@ -98,7 +98,7 @@ pub enum StreamType {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct KinesisStreamConfig {
-    /// Kept for tools that know it. Nodes sign with the key in their environment.
+    /// Stored, but not used. Nodes sign with the key in their environment.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role_arn: Option<String>,
     /// The stream.

@@ -10,12 +10,13 @@ use crate::name::Invalid;
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ViewerCertificate {
-    /// Where the certificates for the aliases come from. By default, aliases are served with
-    /// whatever certificates there are.
+    /// `auto` orders a certificate for each alias by ACME, and `imported` requires an imported one.
+    /// By default, aliases are served with whatever certificates there are.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<CertificateChoice>,
     /// The oldest protocol version and the ciphers that viewers may use.
     #[serde(default)]
+    #[cfg_attr(feature = "schema", schema(default = "TLSv1.2_2021"))]
     pub minimum_protocol_version: SecurityPolicy,
 }
 

@@ -113,7 +113,7 @@ impl Certifier {
             Certify::Authority if role.voters.contains(&from.instance) => {
                 Certified::Authority(authority.to_send())
             }
-            Certify::Authority => return Err(refused("only voters get the authority's key")),
+            Certify::Authority => return Err(refused("only voters get the CA's key")),
             // Who does not vote is about to delete its key.
             Certify::Presence if role.voter => Certified::Present,
             Certify::Presence => Certified::Absent,
@@ -207,9 +207,7 @@ fn issued(answer: Option<Result<Certified, Refused>>) -> Result<Issued, Refused>
         Some(Ok(Certified::Issued(issued))) => Ok(issued),
         Some(Err(refused)) => Err(refused),
         Some(Ok(_)) => Err(refused("the answer of another node does not fit")),
-        None => Err(refused(
-            "no voter that can be reached has the key of the mesh's certificate authority",
-        )),
+        None => Err(refused("no voter that can be reached has the key of the mesh's CA")),
     }
 }
 

@@ -118,7 +118,7 @@ async fn renew(papers: &Papers, certifier: &Certifier, old: &Credentials) {
     if let Err(Refused(reason)) = installed {
         tracing::warn!(
             "this node's certificate expires in {} days and was not renewed: {reason}. If the \
-             certificate authority is offline, run `shoal ca renew` there, and copy the new \
+             CA is offline, run `shoal ca renew` there, and copy the new \
              certificate to {}",
             days_left(old),
             papers.directory.display()

@@ -152,7 +152,7 @@ fn authorize(message: &mut Message, origin: &Origin, lane: &Lane) -> Result<(), 
     #[expect(clippy::disallowed_methods, reason = "the service compares the date with its clock")]
     let now = SystemTime::now();
     let signed = sign_s3(request, &key, &access.region, now, is_ours);
-    let target = signed.map_err(|_| refuse("the node's AWS key cannot stand in a header field"))?;
+    let target = signed.map_err(|_| refuse("the node's AWS key is not valid in a header"))?;
     let target = target.parse().map_err(|_| refuse("the target cannot be signed"))?;
     *message.uri_mut() = target;
     message.extensions_mut().remove::<Verbatim>();

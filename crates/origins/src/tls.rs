@@ -160,8 +160,8 @@ async fn system() -> Result<Arc<WebPkiServerVerifier>, String> {
     let read = || authority(&http_client::system_roots());
     let read = tokio::task::spawn_blocking(read).await.map_err(|error| error.to_string())?;
     read?.ok_or_else(|| {
-        "this node has no list of trusted authorities: install the package ca-certificates, or \
-         name the authority of this origin with ca_file"
+        "this node has no trusted CAs: install the package ca-certificates, or \
+         name the CA of this origin with ca_file"
             .to_owned()
     })
 }

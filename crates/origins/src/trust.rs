@@ -72,8 +72,8 @@ impl fmt::Display for Distrust {
             ),
             Distrust::UnknownIssuer(issuer) => write!(
                 f,
-                "its certificate comes from an authority that is not trusted here ({issuer}): \
-                 name that authority's certificate with ca_file, or have the origin send all \
+                "its certificate comes from a CA that is not trusted here ({issuer}): \
+                 name that CA's certificate with ca_file, or have the origin send all \
                  certificates in between"
             ),
         }

@@ -40,7 +40,7 @@ pub enum Flaw {
     #[error("it returned neither a request nor a response: {0}")]
     Shape(String),
     /// A field that functions may not set.
-    #[error("it set the header field {0}, which functions may not set")]
+    #[error("it set the header {0}, which functions may not set")]
     Forbidden(String),
     /// A field that functions may not change.
     #[error("it changed {0}, which functions may only read")]

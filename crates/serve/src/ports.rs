@@ -160,13 +160,13 @@ pub enum OriginError {
     #[error("the response headers are too large: {0}")]
     LargeHead(String),
     /// There was no connection in time.
-    #[error("the origin cannot be reached in time: {0}")]
+    #[error("the connection to the origin timed out: {0}")]
     Unconnected(String),
     /// There was no TLS connection for the host that a viewer asked for, who may have made it up.
     #[error("the origin cannot be reached by this name: {0}")]
     Misnamed(String),
     /// There was no head in time.
-    #[error("the origin did not answer in time: {0}")]
+    #[error("the origin timed out: {0}")]
     TimedOut(String),
     /// It was not asked, since other requests have just failed for this reason.
     #[error("the origin is not asked for a moment: {0}")]

@@ -15,13 +15,13 @@ pub(crate) const ALLOWED: HeaderValue =
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Refusal {
     /// The `Host` field is not a valid host.
-    #[error("the Host field is missing or is not a host name")]
+    #[error("the Host header is missing or is not a host name")]
     Host,
     /// The target is not a valid path.
     #[error("the request target is not a path of printable characters, or is too long")]
     Target,
     /// More header fields, or larger ones, than the distribution accepts.
-    #[error("the header fields are too many or too large for this distribution")]
+    #[error("the headers are too many or too large for this distribution")]
     Headers,
     /// A longer body than the behavior accepts.
     #[error("the body of the request is too long")]
@@ -126,7 +126,7 @@ fn sentence(failure: Failure) -> &'static str {
         Failure::ServerError => {
             "the origin has just answered this URL with an error: try again later"
         }
-        Failure::TimedOut => "the origin did not answer in time",
+        Failure::TimedOut => "the origin timed out",
         Failure::Misdirected => "the distribution names no origin",
         Failure::Overloaded => "too many requests to the origin at once",
         Failure::Crowded => "too many requests to the origin at once for one address",

@@ -83,7 +83,7 @@ pub(crate) struct Admin {
         global = true
     )]
     token_file: Option<PathBuf>,
-    /// File with the authority of the node's certificate, for https: the mesh's ca.pem.
+    /// CA certificate for an https:// address, usually the mesh's ca.pem.
     #[arg(
         id = "admin_ca",
         long = "admin-ca",
@@ -163,7 +163,7 @@ impl Admin {
         secured.await.map_err(|why| {
             // What follows is advice about origins.
             let fact = why.split(": ").next().unwrap_or_default();
-            let advice = "name the file of that authority with --admin-ca. Without other settings \
+            let advice = "name that CA's certificate with --admin-ca. Without other settings \
                 it is the mesh's ca.pem";
             Untrusted(format!("--admin {}: {fact}: {advice}", self.url)).into()
         })

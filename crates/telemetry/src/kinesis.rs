@@ -211,7 +211,7 @@ async fn ask(way: &Way, stream: &StreamArn, call: Bytes) -> Result<Response, Fai
     headers.insert(HeaderName::from_static("x-amz-target"), target);
     let service = ("kinesis", stream.region());
     sigv4::sign_call(&key, service, server.host.as_str(), &mut headers, &call, wall_clock())
-        .map_err(|_| Failure::Final("the node's AWS key cannot stand in a header field".into()))?;
+        .map_err(|_| Failure::Final("the node's AWS key is not valid in a header".into()))?;
     let response = server.post(&*way.origins, headers, call).await;
     response.map_err(|error| Failure::Passing(error.to_string()))
 }

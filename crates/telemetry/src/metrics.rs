@@ -130,11 +130,11 @@ fn answered(registry: &mut Registry) -> [[Answered; account::Outcome::ALL.len()]
     let requests = Family::<VerdictLabels, Counter>::default();
     let body_bytes = Family::<VerdictLabels, Counter>::default();
     let time_to_head = Family::<VerdictLabels, Timings>::default();
-    let help = "Requests whose answer has ended, by the tier asked and how it came by the answer";
+    let help = "Completed requests, by tier and cache result";
     registry.register("requests", help, requests.clone());
-    let help = "Bytes of bodies sent in answers, also in those that broke off";
+    let help = "Bytes of response bodies sent, including aborted ones";
     registry.register_with_unit("response_body", help, Unit::Bytes, body_bytes.clone());
-    let help = "From the arrival of a request to the head of its answer";
+    let help = "Time to first byte: from the arrival of a request to its response headers";
     registry.register_with_unit("time_to_head", help, Unit::Seconds, time_to_head.clone());
     Tier::ALL.map(|tier| {
         account::Outcome::ALL.map(|verdict| {
@@ -150,7 +150,7 @@ fn answered(registry: &mut Registry) -> [[Answered; account::Outcome::ALL.len()]
 
 fn responses(registry: &mut Registry) -> [[Counter; Class::ALL.len()]; Tier::ALL.len()] {
     let family = Family::<ClassLabels, Counter>::default();
-    let help = "Responses that have ended, by the tier asked and the class of their status";
+    let help = "Completed responses, by tier and status class";
     registry.register("responses", help, family.clone());
     Tier::ALL.map(|tier| {
         let tier = tier.as_str();
@@ -160,14 +160,14 @@ fn responses(registry: &mut Registry) -> [[Counter; Class::ALL.len()]; Tier::ALL
 
 fn origin_fetches(registry: &mut Registry) -> [Counter; Tier::ALL.len()] {
     let family = Family::<TierLabels, Counter>::default();
-    let help = "Fetches from origins, each counted once however many requests share it";
+    let help = "Fetches from origins, with collapsed requests counted once";
     registry.register("origin_fetches", help, family.clone());
     Tier::ALL.map(|tier| family.get_or_create_owned(&TierLabels { tier: tier.as_str() }))
 }
 
 fn time_to_fenced(registry: &mut Registry) -> Timings {
     let timings = Timings::default();
-    let help = "From the arrival of a purge at the leader until it was fenced";
+    let help = "Time from the arrival of a purge at the leader until it was fenced";
     registry.register_with_unit("purge_time_to_fenced", help, Unit::Seconds, timings.clone());
     timings
 }

@@ -110,7 +110,7 @@ impl Authority {
             TransportError::Content { file: key_file.clone(), expected }
         })?;
         let refuse = || {
-            let expected = "the certificate of a mesh's authority in PEM";
+            let expected = "the certificate of a mesh's CA in PEM";
             TransportError::Content { file: file.clone(), expected }
         };
         let der = CertificateDer::from_pem_slice(certificate_pem.as_bytes());

@@ -20,7 +20,7 @@ pub(crate) fn distrust(end: &ConnectionError) -> Option<&'static str> {
     let is_alert = |code: TransportErrorCode| (0x100..0x200).contains(&u64::from(code));
     match end {
         ConnectionError::TransportError(error) if is_alert(error.code) => {
-            Some("its certificate was not issued by this mesh's authority")
+            Some("its certificate was not issued by this mesh's CA")
         }
         ConnectionError::ConnectionClosed(close) if is_alert(close.error_code) => {
             Some("it does not trust this node's certificate")

@@ -86,7 +86,7 @@ pub enum TransportError {
     },
     /// The certificate was issued by another authority.
     #[error(
-        "the certificate in {} was not issued by the authority in {}",
+        "the certificate in {} was not issued by the CA in {}",
         certificate.display(),
         authority.display()
     )]
@@ -101,7 +101,7 @@ pub enum TransportError {
     },
     /// The certificate is for a node of another mesh.
     #[error(
-        "the certificate in {} is for a node of mesh {theirs}, but this authority is that of mesh \
+        "the certificate in {} is for a node of mesh {theirs}, but this CA is that of mesh \
          {ours}",
         file.display()
     )]
@@ -198,7 +198,7 @@ pub enum LinkError {
     #[error("{0} does not know the join secret")]
     Unauthenticated(SocketAddr),
     /// No answer in time.
-    #[error("no answer in time")]
+    #[error("timed out")]
     Deadline,
     /// More peers than a mesh may have.
     #[error("too many peers are being dialled")]

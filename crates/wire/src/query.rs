@@ -70,7 +70,7 @@ pub enum QueryError {
     #[error("the node is unreachable: {0}")]
     Unreachable(String),
     /// See [`Limits::timeout`].
-    #[error("the node did not respond in time")]
+    #[error("the request to the node timed out")]
     Timeout,
     /// The failure detector says so; the query was not sent.
     #[error("the node is down")]

@@ -26,9 +26,9 @@ const clock = (seconds) => new Date(seconds * SECOND).toLocaleTimeString();
 const CHARTS = [
   ["Requests per second", (sum, seconds) => sum.requests / seconds, (value) => number.format(value)],
   ["Errors", (sum) => share(sum.errors, sum.requests), percent],
-  ["95 % begin within", (sum) => sum.latency_p95_ms ?? null, time],
-  ["Answered by edges", (sum) => share(sum.hits, sum.requests), percent],
-  ["Kept from origins", (sum) => {
+  ["p95 time to first byte", (sum) => sum.latency_p95_ms ?? null, time],
+  ["Edge hit ratio", (sum) => share(sum.hits, sum.requests), percent],
+  ["Origin offload", (sum) => {
     const asked = share(sum.origin_requests, sum.requests);
     return asked === null ? null : Math.max(0, 100 - asked);
   }, percent],
@@ -106,7 +106,7 @@ function table(caption, head, rows) {
   return box;
 }
 
-const VOLUME = ["Requests", "Errors", "Over 1 s", "Edge hits", "Half within", "95 % within"];
+const VOLUME = ["Requests", "Errors", "Over 1 s", "Edge hits", "p50", "p95"];
 const volume = (sum) => {
   const [errors, slow] = [share(sum.errors, sum.requests), share(sum.slow, sum.requests)];
   return [
@@ -130,7 +130,7 @@ function tables(traffic, { origins, failed, advice }, by) {
       node.name, [percent(node.load ?? null), node.load >= 90], ...volume(node),
     ])),
     volumes("Distributions", traffic.distributions),
-    table("Origins", [origins.length < 1000 ? "Origins" : "Origins, up to 1,000", "Half within", "95 % within", "In progress", "Avoided by"],
+    table("Origins", [origins.length < 1000 ? "Origins" : "Origins, up to 1,000", "p50", "p95", "In progress", "Avoided by"],
       origins.map((origin) => [
         `${origin.distribution} ${origin.origin}`, time(origin.latency_ms && Math.ceil(origin.latency_ms)),
         time(origin.latency_p95_ms && Math.ceil(origin.latency_p95_ms)),

@@ -50,7 +50,7 @@ pub(crate) enum Failure {
     NoCertificate(Host),
     #[error("no distribution answers for {0}")]
     NoDistribution(Host),
-    #[error("a certificate authority has seen that {0} is ours")]
+    #[error("a CA has validated the challenge for {0}")]
     Proven(Host),
     #[error("the ClientHello is too long")]
     LongHello,

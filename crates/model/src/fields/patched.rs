@@ -55,7 +55,7 @@ impl Patched {
     /// Adds a field after all others. The `value` is our own text, and must be printable ASCII.
     pub fn append(&mut self, name: Common, value: &str) {
         let is_printable = value.bytes().fold(true, |all, byte| all & matches!(byte, b' '..=b'~'));
-        assert!(is_printable, "{value:?} is no value of a field");
+        assert!(is_printable, "{value:?} is not a valid header value");
         self.added.put_u8(name.0);
         put(&mut self.added, value.as_bytes());
     }

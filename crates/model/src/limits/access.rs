@@ -4,7 +4,7 @@
 
 /// Public keys that a mesh knows: each takes about a kilobyte.
 pub const PUBLIC_KEYS_MAX: usize = 1_000;
-/// Key groups, and as many settings for encrypted fields.
+/// Key groups of a mesh, and as many field-level encryptions and real-time logs.
 pub const KEY_GROUPS_MAX: usize = 1_000;
 /// Public keys in one group: CloudFront's quota is 5, and a rotation needs two.
 pub const KEYS_IN_GROUP_MAX: usize = 10;

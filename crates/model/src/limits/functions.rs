@@ -10,9 +10,9 @@ pub const CODE_BYTES_MAX: usize = 10 * 1024;
 pub const MEMORY_BYTES: usize = 2 * 1024 * 1024;
 /// Stack of a function: recursion ends here.
 pub const STACK_BYTES: usize = 256 * 1024;
-/// Processor time that a call may need, twice as much as CloudFront allows.
+/// CPU time of one call: twice as much as CloudFront allows.
 pub const TIME_MAX: Duration = Duration::from_millis(2);
-/// The processor time that CloudFront allows, of which people see the used share.
+/// The CPU time that CloudFront allows, against which compute utilization is reported.
 pub const TIME_ALLOWANCE: Duration = Duration::from_millis(1);
 /// How long a call may wait for a thread.
 pub const WAIT_MAX: Duration = Duration::from_millis(100);
@@ -35,5 +35,5 @@ pub const KEY_BYTES_MAX: usize = 512;
 pub const VALUE_BYTES_MAX: usize = 1_024;
 /// Bytes of all keys and values in a store (CloudFront's quota).
 pub const STORE_BYTES_MAX: usize = 5 * 1024 * 1024;
-/// The same for all stores of a mesh, which every node has in memory.
+/// Bytes of all stores of a mesh, which every node has in memory.
 pub const STORES_BYTES_MAX: usize = 64 * 1024 * 1024;

@@ -9,29 +9,28 @@ pub const ORIGINS_MAX: usize = 100;
 pub const ORIGINS_WATCHED_MAX: usize = 1_000;
 /// Origin groups of one distribution (CloudFront's quota).
 pub const ORIGIN_GROUPS_MAX: usize = 10;
-/// Header fields that one origin gets with every request (CloudFront's quota).
+/// Custom headers of one origin (CloudFront's quota).
 pub const ORIGIN_HEADERS_MAX: usize = 30;
-/// Bytes of the certificates that one origin may use: a few authorities in PEM. All nodes have them
-/// in memory.
+/// Bytes of the CA certificates of one origin, in PEM. All nodes have them in memory.
 pub const ORIGIN_ROOTS_BYTES_MAX: usize = 32 * 1024;
-/// Bytes of the names and values of a response's header fields: sign-in tokens, security policies
-/// and lists of cache tags are far larger than anything in a request.
+/// Bytes of all header names and values of a response: sign-in tokens, security policies and lists
+/// of cache tags are far larger than anything in a request.
 pub const RESPONSE_HEADER_BYTES_MAX: usize = 128 * 1024;
-/// Header fields of a response: as many lines of 128 bytes as fit.
+/// Headers of a response: as many lines of 128 bytes as fit.
 pub const RESPONSE_FIELDS_MAX: usize = 1024;
 /// Bytes of an idempotent request's body that are kept until its response begins, so that it can be
 /// sent again if the origin had just closed the connection.
 pub const REPLAY_BYTES_MAX: usize = 64 * 1024;
-/// Requests that a mesh can be allowed to have in progress at one origin.
+/// The largest `requests_max` of an origin.
 pub const ORIGIN_REQUESTS_MAX: u32 = 1_000_000;
-/// Requests that wait on one node for their turn at one origin: each takes a few kilobytes.
+/// Requests in one node's queue for one origin: each takes a few kilobytes.
 pub const ORIGIN_QUEUE_MAX: usize = 1_000;
-/// How long a request waits for its turn. With the time that an origin usually has to respond, it
-/// is shorter than [`super::PEER_FIRST_BYTE`].
+/// Timeout in that queue. Together with the default response timeout, it is shorter than
+/// [`super::PEER_FIRST_BYTE`].
 pub const ORIGIN_QUEUE: Duration = Duration::from_secs(4);
-/// How long an event stream may be quiet, unless its origin's settings say otherwise.
+/// Default idle timeout of an event stream.
 pub const STREAM_IDLE: Duration = Duration::from_secs(60 * 60);
-/// Seconds that an origin's settings may allow a stream or a long poll to be quiet: a day.
+/// The longest timeout of a stream or a long poll, in seconds.
 pub const QUIET_SECONDS_MAX: u32 = 24 * 60 * 60;
 /// What a peer may need beyond the origin's timeout, to queue a request and to report the timeout.
 pub const PEER_MARGIN: Duration = Duration::from_secs(5);
@@ -43,7 +42,7 @@ pub const ORIGINS_FAILING_MAX: usize = 25;
 pub const ORIGINS_REPORT_BYTES_MAX: usize = 1024 * 1024;
 /// Origins whose breakers and latencies one node remembers: each takes a kilobyte.
 pub const STANDINGS_MAX: usize = 10_000;
-/// Addresses of one name that are tried.
+/// IP addresses of one origin's name that are tried.
 pub const ADDRESSES_MAX: usize = 16;
 /// Names whose addresses one node remembers: each takes a kilobyte.
 pub const NAMES_MAX: usize = 10_000;
@@ -68,5 +67,5 @@ pub const WAITERS_PER_RETRY: usize = 10;
 /// How often viewers' `Cache-Control` is obeyed for one object within [`RELOAD_WINDOW`]: more than
 /// a person can reload, and little for any origin.
 pub const RELOADS_MAX: usize = 10;
-/// The time in which reloads are counted.
+/// The window in which reloads are counted.
 pub const RELOAD_WINDOW: Duration = Duration::from_secs(1);

@@ -15,10 +15,10 @@ pub const NAME_SERVERS_MAX: usize = 8;
 pub const UNREACHED_MAX: usize = 24;
 /// Edges between which distances are remembered; those to others are estimated.
 pub const EDGES_APART_MAX: usize = 512;
-/// Answers in a second for one network, beyond which queries must come over TCP, so that nobody can
-/// have us flood the owner of a forged address.
+/// Rate limit of DNS answers per second for one network. Beyond it, queries must use TCP, which
+/// prevents reflection attacks.
 pub const DNS_ANSWERS_MAX: u32 = 1_000;
 /// TCP connections of DNS clients at once.
 pub const DNS_CONNECTIONS_MAX: usize = 256;
-/// Those of one network.
+/// TCP connections of DNS clients in one network.
 pub const DNS_CONNECTIONS_EACH_MAX: usize = 16;

@@ -3,10 +3,9 @@
 
 use std::time::Duration;
 
-/// How long a WebSocket may be idle: nothing moves in either direction. CloudFront has the same
-/// limit.
+/// Idle timeout of a WebSocket, as in CloudFront.
 pub const IDLE: Duration = Duration::from_secs(10 * 60);
-/// The same once one side has ended its direction, and the other has only to say goodbye.
+/// The idle timeout of a WebSocket that one side has closed.
 pub const GOODBYE: Duration = Duration::from_secs(60);
 /// Bytes that are moved at once in one direction of a WebSocket. No more are read before they have
 /// left, so this is what one with a viewer who does not read costs the node.

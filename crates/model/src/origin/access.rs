@@ -13,7 +13,8 @@ pub struct OriginAccess {
     pub kind: AccessKind,
     /// The region in the signature: `eu-central-1`.
     pub region: String,
-    /// Where nodes find the key.
+    /// Where nodes find the key. `env` is their `origins.credentials_file`, or the `AWS_*`
+    /// variables.
     pub credentials: Credentials,
     /// How the store reads `+` in a path. The default is `space` for Amazon's hosts, else `plus`.
     #[serde(default, skip_serializing_if = "Option::is_none")]

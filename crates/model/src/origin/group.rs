@@ -16,8 +16,8 @@ pub struct OriginGroup {
     /// The ids of the two origins, the preferred one first.
     #[cfg_attr(feature = "schema", schema(min_items = 2, max_items = 2))]
     pub members: Vec<String>,
-    /// What counts as a failure: these statuses; 503 also stands for an origin that cannot be
-    /// reached, and 504 for one that does not answer in time.
+    /// The statuses that cause a failover. 503 also stands for a failed connection, and 504 for a
+    /// timeout.
     #[serde(default = "failover_status_codes")]
     #[cfg_attr(feature = "schema", schema(default = failover_status_codes))]
     pub failover_status_codes: Vec<u16>,

@@ -6,12 +6,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::field::{FieldName, FieldValue};
 
-/// A header field for the origin alone. It replaces the viewer's field of that name.
+/// A header for the origin alone. It replaces the viewer's header of that name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct OriginHeader {
-    /// The field's name.
+    /// The header's name.
     pub name: FieldName,
     /// Its value, which logs never contain.
     pub value: SecretValue,

@@ -11,7 +11,7 @@ use crate::url::Path;
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct HealthCheck {
-    /// The path to ask for. A status from 200 to 399 means that the origin works.
+    /// The path to request. A status from 200 to 399 means that the origin works.
     pub path: Path,
     /// Seconds between two requests.
     #[serde(default = "interval")]

@@ -15,11 +15,11 @@ use crate::limits::REQUEST_BODY_BYTES_MAX;
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct OriginRequestPolicy {
-    /// Query strings.
+    /// The query parameters that the origin gets.
     pub query_strings: ForwardedQueries,
-    /// Fields.
+    /// The headers that the origin gets.
     pub headers: ForwardedHeaders,
-    /// Cookies.
+    /// The cookies that the origin gets.
     pub cookies: Names,
     /// Largest request body in bytes; larger ones get a 413.
     #[cfg_attr(feature = "schema", schema(maximum = 68_719_476_736_u64))]
@@ -46,9 +46,9 @@ pub enum ForwardedQueries {
     Safe,
     /// Those in the key.
     None,
-    /// Those in the key and these.
+    /// Those in the key and the listed ones.
     Whitelist(Vec<String>),
-    /// All but these.
+    /// All but the listed ones.
     AllExcept(Vec<String>),
     /// All.
     All,
@@ -66,7 +66,7 @@ impl ForwardedQueries {
     }
 }
 
-/// Which fields the origin gets.
+/// Which headers the origin gets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "camelCase")]
@@ -74,16 +74,16 @@ pub enum ForwardedHeaders {
     /// For cacheable requests, all but those in `ignore_headers` and overrides of URL and method;
     /// a response is only reused for the same values. For others, all of the viewer's.
     Safe,
-    /// The fields in the key, and those that HTTP itself needs.
+    /// The headers in the key, and those that HTTP itself needs.
     None,
-    /// The same and these, which may be the viewer's or derived ones.
+    /// Like `none`, and the listed ones, which may be derived headers.
     Whitelist(Vec<FieldName>),
     /// All of the viewer's.
     AllViewer,
-    /// All of the viewer's, and these of the derived ones.
+    /// All of the viewer's, and the listed derived headers.
     #[serde(rename = "allViewerAndWhitelistCloudFront")]
     AllViewerAndDerived(Vec<FieldName>),
-    /// All of the viewer's but these.
+    /// All of the viewer's but the listed ones.
     AllExcept(Vec<FieldName>),
 }
 

@@ -7,20 +7,20 @@ use serde::{Deserialize, Serialize};
 use crate::field::{FieldName, FieldValue};
 use crate::name::Invalid;
 
-/// What viewers get besides or instead of the origin's fields. The default changes nothing.
+/// Headers that are added to, replaced in or removed from responses. The default changes nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct ResponseHeadersPolicy {
-    /// What pages of other web origins may do with the response.
+    /// CORS headers.
     pub cors: Option<Cors>,
-    /// Security fields for browsers.
+    /// Security headers for browsers.
     pub security_headers: SecurityHeaders,
-    /// Custom fields.
+    /// Headers to add.
     pub custom_headers: Vec<CustomHeader>,
-    /// Fields of the origin that viewers do not get.
+    /// Headers of the origin that viewers do not get.
     pub remove_headers: Vec<FieldName>,
-    /// How often viewers get a `Server-Timing` field that says what the cache did.
+    /// Adds a `Server-Timing` header with the cache's result to a share of the responses.
     pub server_timing: Option<ServerTiming>,
 }
 
@@ -31,7 +31,7 @@ impl ResponseHeadersPolicy {
     }
 }
 
-/// The answer to cross-origin requests (the Fetch standard's CORS protocol).
+/// CORS headers for cross-origin requests (the Fetch standard).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
@@ -42,20 +42,20 @@ pub struct Cors {
     #[serde(default = "reading")]
     #[cfg_attr(feature = "schema", schema(default = reading))]
     pub allow_methods: Vec<FieldValue>,
-    /// Fields that a preflight allows; `*` for all.
+    /// Headers that a preflight allows; `*` for all.
     #[serde(default)]
     pub allow_headers: Vec<FieldValue>,
-    /// Fields of the response that pages may read; `*` for all.
+    /// Response headers that pages may read; `*` for all.
     #[serde(default)]
     pub expose_headers: Vec<FieldValue>,
-    /// Whether pages may send cookies and read the answer.
+    /// Whether pages may send cookies and read the response.
     #[serde(default)]
     pub allow_credentials: bool,
-    /// Seconds that a browser may remember a preflight.
+    /// How long a browser may cache a preflight.
     #[serde(default = "preflight_age")]
     #[cfg_attr(feature = "schema", schema(default = preflight_age))]
     pub max_age_seconds: u32,
-    /// Whether this replaces the origin's own CORS fields.
+    /// Whether this replaces the origin's own CORS headers.
     #[serde(default)]
     pub origin_override: bool,
 }
@@ -68,7 +68,8 @@ fn preflight_age() -> u32 {
     600
 }
 
-/// Security fields for browsers. A field that is not given here is passed on as the origin sent it.
+/// Security headers for browsers. A header that is not given here is passed on as the origin sent
+/// it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(default, deny_unknown_fields)]
@@ -87,12 +88,12 @@ pub struct SecurityHeaders {
     pub xss_protection: Option<XssProtection>,
 }
 
-/// A field whose value is always the same.
+/// A header with a fixed value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct Plain {
-    /// Whether it replaces the origin's field.
+    /// Whether it replaces the origin's header.
     #[serde(rename = "override", default)]
     pub wins: bool,
 }
@@ -102,15 +103,15 @@ pub struct Plain {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct TransportSecurity {
-    /// Seconds that a browser remembers to use only TLS.
+    /// How long a browser uses only HTTPS for the host.
     pub max_age_seconds: u32,
-    /// Whether that holds for names below the host.
+    /// Whether it applies to subdomains too.
     #[serde(default)]
     pub include_subdomains: bool,
-    /// Whether browsers may add the host to the lists that they are shipped with.
+    /// Whether browsers may add the host to their preload lists.
     #[serde(default)]
     pub preload: bool,
-    /// Whether it replaces the origin's field.
+    /// Whether it replaces the origin's header.
     #[serde(rename = "override", default)]
     pub wins: bool,
 }
@@ -122,7 +123,7 @@ pub struct TransportSecurity {
 pub struct FrameOptions {
     /// Who may show the page in a frame.
     pub frame_option: Framing,
-    /// Whether it replaces the origin's field.
+    /// Whether it replaces the origin's header.
     #[serde(rename = "override", default)]
     pub wins: bool,
 }
@@ -145,7 +146,7 @@ pub enum Framing {
 pub struct Referrer {
     /// The policy.
     pub referrer_policy: ReferrerPolicy,
-    /// Whether it replaces the origin's field.
+    /// Whether it replaces the origin's header.
     #[serde(rename = "override", default)]
     pub wins: bool,
 }
@@ -173,7 +174,7 @@ pub enum ReferrerPolicy {
 pub struct ContentSecurity {
     /// The policy.
     pub content_security_policy: FieldValue,
-    /// Whether it replaces the origin's field.
+    /// Whether it replaces the origin's header.
     #[serde(rename = "override", default)]
     pub wins: bool,
 }
@@ -185,18 +186,18 @@ pub struct ContentSecurity {
 pub struct XssProtection {
     /// Whether old browsers filter cross-site scripts.
     pub protection: bool,
-    /// Whether they block the page instead of cleaning it.
+    /// Whether browsers block the page instead of sanitizing it.
     #[serde(default)]
     pub mode_block: bool,
-    /// The URL that they report it to; not together with `mode_block`.
+    /// The URL to which browsers report violations; not together with `mode_block`.
     #[serde(default)]
     pub report_uri: Option<FieldValue>,
-    /// Whether it replaces the origin's field.
+    /// Whether it replaces the origin's header.
     #[serde(rename = "override", default)]
     pub wins: bool,
 }
 
-/// A custom field.
+/// A header to add.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
@@ -205,7 +206,7 @@ pub struct CustomHeader {
     pub header: FieldName,
     /// Its value.
     pub value: FieldValue,
-    /// Whether it replaces the origin's field.
+    /// Whether it replaces the origin's header.
     #[serde(rename = "override", default)]
     pub wins: bool,
 }

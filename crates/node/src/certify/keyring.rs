@@ -71,7 +71,7 @@ pub(crate) async fn keep(certifier: Arc<Certifier>) {
                     let kept = Authority::received(sent).and_then(|sent| keyring.keep(sent));
                     match kept {
                         Ok(()) => tracing::info!("this voter can issue certificates now"),
-                        Err(error) => tracing::warn!(%error, "cannot keep the authority's key"),
+                        Err(error) => tracing::warn!(%error, "cannot keep the CA's key"),
                     }
                 }
             }
@@ -79,7 +79,7 @@ pub(crate) async fn keep(certifier: Arc<Certifier>) {
                 if let Some(Ok(Certified::Present)) = certifier.ask(Certify::Presence).await
                     && let Err(error) = keyring.forget()
                 {
-                    tracing::warn!(%error, "cannot delete the authority's key");
+                    tracing::warn!(%error, "cannot delete the CA's key");
                 }
             }
             (true, Some(_)) | (false, None) => {}

@@ -61,7 +61,7 @@ async fn ask(
     patience: Duration,
     interim: Option<Interim>,
 ) -> Result<PeerAnswer, PeerError> {
-    let (began, late) = (Instant::now(), || PeerError::Broken("no answer in time".into()));
+    let (began, late) = (Instant::now(), || PeerError::Broken("timed out".into()));
     let due = began + patience;
     let opening = until(began + CONNECT_PATIENCE, pin!(links.open(&to, Kind::Exchange))).await;
     let opening = opening.unwrap_or(Err(LinkError::Silent(CONNECT_PATIENCE)));

@@ -131,7 +131,7 @@ async fn a_certificate_that_is_not_accepted_is_explained() {
         (ours.issue(&[name], [2089, 2090]), Some("not valid yet, but from Sat, 01 Jan 2089")),
         (ours.issue(&["a.example", "b.example"], VALID), Some("for a.example, b.example, not for")),
         (ours.issue(&[], VALID), Some("names no host")),
-        (theirs.issue(&[name], VALID), Some("name that authority's certificate with ca_file")),
+        (theirs.issue(&[name], VALID), Some("name that CA's certificate with ca_file")),
         (self_signed(name), Some("is self-signed: to trust it")),
     ] {
         let stage = secured(&papers, &ours.pem, &[], answer).await;

@@ -52,14 +52,14 @@ fn write(
         let old = before.get(&lower);
         if read_only.contains(&lower.as_str()) {
             if old.is_some_and(|old| old != entry) {
-                return Err(Flaw::ReadOnly(format!("the header field {lower}")));
+                return Err(Flaw::ReadOnly(format!("the header {lower}")));
             }
             continue;
         }
         if is_hidden(&lower) {
             return Err(Flaw::Forbidden(lower));
         }
-        let invalid = || Flaw::Invalid(format!("the header field {given:?}"));
+        let invalid = || Flaw::Invalid(format!("the header {given:?}"));
         let name = HeaderName::try_from(&lower).map_err(|_| invalid())?;
         if name == COOKIE || name == SET_COOKIE {
             return Err(Flaw::Forbidden(lower));

@@ -157,10 +157,10 @@ fn only_the_headers_that_cloudfront_hides_are_hidden() {
 fn what_functions_may_not_do_is_refused() {
     for (place, value, expected) in [
         ("/method", json!("POST"), "it changed the method, which functions may only read"),
-        ("/headers/host", json!({ "value": "b" }), "it changed the header field host"),
+        ("/headers/host", json!({ "value": "b" }), "it changed the header host"),
         ("/headers/accept", json!({ "value": "a\nb" }), "\"accept\" is not valid in HTTP"),
-        ("/headers", json!({ "x-cache": { "value": "b" } }), "it set the header field x-cache"),
-        ("/headers", json!({ "cookie": { "value": "b" } }), "it set the header field cookie"),
+        ("/headers", json!({ "x-cache": { "value": "b" } }), "it set the header x-cache"),
+        ("/headers", json!({ "cookie": { "value": "b" } }), "it set the header cookie"),
         ("/headers", json!({ "a b": { "value": "b" } }), "\"a b\" is not valid in HTTP"),
         ("/uri", json!("index.html"), "the uri \"index.html\" is not valid"),
         ("/uri", json!("/a?b"), "the uri \"/a?b\" is not valid"),

@@ -50,7 +50,7 @@ fn a_host_is_matched_however_it_is_written() {
 fn an_origin_that_fails_is_named_in_words_and_nothing_is_kept() {
     for (error, status, sentence) in [
         (OriginError::Unreachable("refused".into()), 502, "cannot be reached"),
-        (OriginError::TimedOut("silent".into()), 504, "did not answer in time"),
+        (OriginError::TimedOut("silent".into()), 504, "the origin timed out"),
     ] {
         let lab = Lab::three_tiers();
         lab.origin.on("/a", Reply::failure(error));

@@ -17,7 +17,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
         "Purge and watch",
         &["purge", "invalidations", "status", "top", "tail", "trace", "cache", "explain", "advise"],
     ),
-    ("Lead viewers to edges", &["route", "drain", "undrain", "announce"]),
+    ("Route viewers to edges", &["route", "drain", "undrain", "announce"]),
     ("Shell", &["completions", "man"]),
 ];
 
@@ -31,7 +31,7 @@ Examples:
   shoal invite                                 prints how another machine joins
   shoal apply -f site.toml                     tells the mesh what to serve
   shoal purge '/img/*'                         removes content from all caches
-  shoal top                                    shows what is wrong, and what viewers ask for
+  shoal top                                    shows problems, traffic and the top URLs
 
 shoal COMMAND --help explains a command. Any node can be asked; choose it with --admin or
 SHOAL_ADMIN.";

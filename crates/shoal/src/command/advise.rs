@@ -19,15 +19,13 @@ use crate::command::get::changed_lines;
 
 const DEADLINE: Duration = Duration::from_secs(30);
 
-/// Show which settings would let the caches answer more requests, and by how much.
+/// Show which settings would raise the hit ratio, and by how much.
 ///
-/// Nodes remember some of the last requests. These are replayed under other settings, but only
-/// under such that make no difference for viewers. Each gain is what comes on top of those above
-/// it.
+/// Nodes keep a sample of recent requests, which is replayed under other settings. Only settings
+/// that do not change what viewers get are tried. Each gain is in addition to those above it.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// Follow the advice with this number, or with these: `1,3`. Prints what changes, and tells the
-    /// mesh.
+    /// Apply the advice with these numbers, such as `1,3`, and print what changes.
     #[arg(long, value_name = "NUMBER", value_delimiter = ',')]
     apply: Vec<usize>,
     #[command(flatten)]
@@ -113,7 +111,11 @@ impl Display for Shown<'_> {
         let of = format!("of the last requests; {} were replayed", grouped(*requests as u64));
         writeln!(f, "hit ratio {} %  {}", hit_ratio.round(), paint(DIM, of))?;
         if advice.is_empty() && purges.is_empty() {
-            writeln!(f, "{}", paint(GOOD, "No setting would bring a point more."))?;
+            writeln!(
+                f,
+                "{}",
+                paint(GOOD, "No setting would raise the hit ratio by a percentage point.")
+            )?;
         }
         let width = |of: fn(&Advised) -> &str| {
             advice.iter().map(|one| of(one).chars().count()).max().unwrap_or_default()

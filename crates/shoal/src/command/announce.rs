@@ -32,10 +32,11 @@ const PATIENCE: Duration = Duration::from_millis(400);
 const LEASE: Duration = Duration::from_secs(3);
 const RENEW: Duration = Duration::from_secs(1);
 
-/// Announce the anycast addresses of an edge, as long as it answers.
+/// Announce the anycast addresses of an edge, while it is healthy.
 ///
 /// Reads the addresses from [anycast] in the node's file, and puts them on the network devices
-/// shoal0 and shoal1, from where BIRD announces them: see docs/guides/routing.md. Needs CAP_NET_ADMIN.
+/// shoal0 and shoal1, from where BIRD announces them. See docs/guides/routing.md. Needs
+/// CAP_NET_ADMIN.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     /// The file of the node on this machine.

@@ -16,7 +16,7 @@ use node::enrol;
 use node::host::Machine;
 use terminal::output;
 
-/// Create the mesh's certificate authority, and certificates for its nodes.
+/// Create the mesh's CA, and certificates for its nodes.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     #[command(subcommand)]
@@ -25,8 +25,7 @@ pub(crate) struct Arguments {
 
 #[derive(Subcommand)]
 enum Action {
-    /// Create the certificate authority of a new mesh: ca.pem and ca.key. Never copy ca.key to a
-    /// node.
+    /// Create the CA of a new mesh: ca.pem and ca.key. Never copy ca.key to a node.
     Init {
         /// Directory for the two files; created if missing.
         dir: PathBuf,
@@ -44,25 +43,25 @@ enum Action {
         /// Tiers of the node: edge, regional, shield, or several with commas.
         #[arg(long, default_value_t = Tiers::ALL)]
         tiers: Tiers,
-        /// Directory of the certificate authority.
+        /// Directory of the CA.
         #[arg(long, default_value = ".")]
         dir: PathBuf,
-        /// How many days the certificate lasts.
+        /// Validity of the certificate, in days.
         #[arg(long, value_name = "DAYS", default_value_t = 365, value_parser = up_to_ten_years())]
         days: u32,
-        /// Directory for the files [default: that of the certificate authority].
+        /// Directory for the files [default: that of the CA].
         #[arg(long)]
         out: Option<PathBuf>,
     },
     /// Create another certificate for a node whose last one expires soon. Copy NAME.pem to the
     /// node, which notices it without a restart.
     Renew {
-        /// The node's present certificate.
+        /// The node's current certificate.
         certificate: PathBuf,
-        /// How many days the new one lasts.
+        /// Validity of the new certificate, in days.
         #[arg(long, value_name = "DAYS", default_value_t = 365, value_parser = up_to_ten_years())]
         days: u32,
-        /// Directory of the certificate authority.
+        /// Directory of the CA.
         #[arg(long, default_value = ".")]
         dir: PathBuf,
     },
@@ -93,7 +92,7 @@ pub(crate) async fn run(arguments: &Arguments, globals: &Globals) -> anyhow::Res
         Action::Init { dir, mesh } => {
             Authority::create(mesh, Validity::of_authority(now))?.save(dir)?;
             globals.show(&json!({ "mesh": mesh.to_string(), "dir": dir }), || {
-                format!("created the certificate authority of mesh {mesh} in {}\n", dir.display())
+                format!("created the CA of mesh {mesh} in {}\n", dir.display())
             })?;
             output::note(format!(
                 "next: shoal ca issue NAME --region REGION --tiers TIERS --dir {}",
@@ -117,7 +116,7 @@ pub(crate) async fn run(arguments: &Arguments, globals: &Globals) -> anyhow::Res
             let validity = Validity { from: now, lasts: lasting(*days) };
             let name = Authority::load(dir)?.renew(certificate, validity)?;
             globals.show(&json!({ "files": [certificate], "days": days }), || {
-                format!("{} lasts {days} days from now\n", certificate.display())
+                format!("{} is valid for {days} days\n", certificate.display())
             })?;
             output::note(format!("next: copy it to {name}, in place of the old one"));
         }

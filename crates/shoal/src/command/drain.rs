@@ -13,9 +13,9 @@ const DEADLINE: Duration = Duration::from_secs(30);
 
 /// Send new viewers to other edges, before this one is stopped.
 ///
-/// DNS answers no longer name the node, and a while later its anycast addresses are only the last
-/// resort. It serves whoever comes until you stop it. The command returns when viewers have heard
-/// of it; `shoal undrain` takes it back.
+/// The node is left out of DNS answers, and a little later its anycast routes get the lowest
+/// priority. It keeps serving until you stop it. The command returns when the DNS TTL has passed;
+/// `shoal undrain` reverts it.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     /// The node.

@@ -20,8 +20,8 @@ const DEADLINE: Duration = Duration::from_secs(90);
 pub(crate) struct Arguments {
     /// The URL, as viewers use it.
     url: String,
-    /// A header field of the request, such as `Cookie: session=1`. Some may be in the cache key.
-    #[arg(short = 'H', value_name = "FIELD")]
+    /// A request header, such as `Cookie: session=1`. Some may be in the cache key.
+    #[arg(short = 'H', value_name = "HEADER")]
     header: Vec<String>,
 }
 

@@ -23,9 +23,9 @@ const FILE_BYTES_MAX: usize = 1 << 20;
 const EXAMPLES: &str = "\
 Examples:
   shoal function test rewrite.js --event event.json   tries it on this machine
-  shoal function put rewrite.js                       gives it to the mesh
-  shoal function publish rewrite                      has all edges run it
-  shoal get functions                                 shows how that goes
+  shoal function put rewrite.js                       uploads it to the mesh
+  shoal function publish rewrite                      publishes it to all edges
+  shoal get functions                                 shows calls and failures
 
 A distribution uses it with: functions = { viewer_request = \"rewrite\" }";
 
@@ -39,7 +39,7 @@ pub(crate) struct Arguments {
 
 #[derive(Subcommand)]
 enum What {
-    /// Call a function once, and show its result, its log, and what it needs.
+    /// Call a function once, and show its result, its log, and its CPU time and memory.
     Test {
         /// File with the code.
         file: PathBuf,
@@ -54,7 +54,7 @@ enum What {
         #[arg(long)]
         on_node: bool,
     },
-    /// Give code to the mesh. Edges go on with what was published last.
+    /// Upload code to the development stage. Edges keep running the published version.
     Put {
         /// File with the code.
         file: PathBuf,
@@ -67,7 +67,7 @@ enum What {
         #[command(flatten)]
         retry: Retry,
     },
-    /// Have all edges run what was put last.
+    /// Publish the development stage to all edges.
     Publish {
         /// The function's name.
         name: DefinitionName,
@@ -181,7 +181,7 @@ impl Display for Shown<'_> {
             writeln!(f, "{} {line}", paint(DIM, "console:"))?;
         }
         let needs = format!(
-            "{:.2} ms of processor time, {} % of what CloudFront allows; {} KB of memory",
+            "{:.2} ms of CPU time, {} % of what CloudFront allows; {} KB of memory",
             *microseconds as f64 / 1_000.0,
             self.0.compute_utilization,
             self.0.memory_bytes.div_ceil(1_000)

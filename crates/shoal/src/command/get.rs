@@ -51,8 +51,8 @@ enum What {
         #[command(flatten)]
         strict: Strict,
     },
-    /// Show the certificates that the mesh distributes: until when they are valid, and which nodes
-    /// lack them.
+    /// Show the certificates that the mesh distributes: when they expire, and which nodes lack
+    /// them.
     #[command(alias = "certificate")]
     Certificates {
         /// Show only this one.
@@ -64,7 +64,7 @@ enum What {
         #[command(flatten)]
         strict: Strict,
     },
-    /// Show functions: their stages, who uses them, and what became of their calls.
+    /// Show functions: their stages, the distributions that use them, and their calls and failures.
     #[command(alias = "function")]
     Functions {
         /// Show only this one.

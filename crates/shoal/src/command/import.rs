@@ -25,7 +25,7 @@ const ATTEMPTS_MAX: u32 = 20;
 const EXAMPLES: &str = "\
 Examples:
   shoal import certificate shop --chain fullchain.pem --key privkey.pem
-  shoal get certificates                               who serves it, and until when";
+  shoal get certificates                               which edges serve it, and its expiry";
 
 /// Import a certificate for HTTPS, which all edges then serve.
 #[derive(clap::Args)]
@@ -40,8 +40,8 @@ pub(crate) struct Arguments {
 enum What {
     /// Import a certificate, or replace it, without a restart.
     ///
-    /// The mesh stores the private key encrypted, and only edges can read it. The command sends it
-    /// to the asked node as it is, so run it on a node, or through an SSH tunnel.
+    /// The mesh stores the private key encrypted, and only edges can read it. The command sends the
+    /// key to the node as it is, so use loopback, https:// or an SSH tunnel.
     #[command(after_help = EXAMPLES)]
     Certificate {
         /// Your name for it, such as `shop`.
@@ -107,7 +107,7 @@ async fn delivered(globals: &Globals, name: &CertificateName) -> anyhow::Result<
     loop {
         let Certificates { certificates } = globals.admin.get("/v1/certificates", DEADLINE).await?;
         let found = certificates.into_iter().find(|one| one.name == name.as_str());
-        let found = found.with_context(|| format!("somebody has deleted {name} meanwhile"))?;
+        let found = found.with_context(|| format!("{name} was deleted in the meantime"))?;
         if found.missing_on.is_empty() || looks == 0 {
             return Ok(found);
         }

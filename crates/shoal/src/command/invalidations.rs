@@ -40,7 +40,7 @@ Examples:
 Exit code:
   0   the purge has reached the level of --wait
   1   there is no such purge
-  2   it has not reached the level in time, or the leader does not answer";
+  2   it had not reached the level at the timeout, or the leader does not answer";
 
 /// List purges, or show the receipt of one.
 #[derive(clap::Args)]
@@ -59,7 +59,7 @@ pub(crate) struct Arguments {
     /// Wait until the purge has reached this level.
     #[arg(long, value_enum, requires = "id")]
     wait: Option<Wait>,
-    /// How long to wait: 30s, 500ms, 2m.
+    /// Timeout: 30s, 500ms, 2m.
     #[arg(long, default_value = "30s", value_name = "TIME", value_parser = patience)]
     timeout: Duration,
 }

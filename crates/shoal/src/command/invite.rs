@@ -76,7 +76,7 @@ fn stranded(site: &Distribution) -> Option<String> {
     };
     let origin = site.origins.iter().find(|origin| is_local(&origin.domain_name))?;
     Some(format!(
-        "The origin of {} is {}:{}, which other machines look for on themselves. Give it an \
+        "The origin of {} is {}:{}, which is a loopback address on every machine. Give it an \
          address that all of them reach{}",
         site.name,
         origin.domain_name,

@@ -44,7 +44,7 @@ Levels (--wait):
 Exit code:
   0   the purge reached the level
   1   it failed, and nothing was purged
-  2   the outcome is unknown, or the time ran out: repeat it with the same --idempotency-key";
+  2   the outcome is unknown, or the wait timed out: repeat it with the same --idempotency-key";
 
 /// Remove content from the caches of all nodes.
 ///
@@ -88,7 +88,7 @@ pub(crate) struct Arguments {
     /// the distribution has when_fenced = "stale-ok"].
     #[arg(long, value_enum)]
     wait: Option<Wait>,
-    /// How long to wait for the level: 30s, 500ms, 2m.
+    /// Timeout for reaching the level: 30s, 500ms, 2m.
     #[arg(long, default_value = "30s", value_name = "TIME", value_parser = patience)]
     timeout: Duration,
     /// The key of an earlier purge whose outcome is unknown, to repeat it safely.

@@ -10,7 +10,7 @@ use crate::client::Globals;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Have a node read its settings file again, as SIGHUP does.
+/// Reload a node's settings file, as SIGHUP does.
 ///
 /// The node applies what can change while it runs, and names what needs `shoal restart`. A file
 /// with a mistake changes nothing. Only the node that is asked reloads.

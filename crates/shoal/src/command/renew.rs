@@ -6,7 +6,7 @@ use model::Host;
 
 use crate::client::{Change, Globals, Retry};
 
-/// Have the mesh order a new certificate now.
+/// Order a new certificate now.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     #[command(subcommand)]
@@ -19,7 +19,7 @@ pub(crate) struct Arguments {
 enum What {
     /// Order a new certificate for a host, or try again at once after a failure.
     ///
-    /// The present one is served until the new one is there. `shoal get certificates` shows it.
+    /// The current one is served until the new one is issued. `shoal get certificates` shows it.
     Certificate {
         /// The host, such as `www.example.org`: an alias with certificate = "auto".
         #[arg(value_parser = Host::from_input)]

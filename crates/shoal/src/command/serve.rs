@@ -51,7 +51,7 @@ pub(crate) struct Arguments {
     /// UDP address for other nodes [default: 0.0.0.0:7400].
     #[arg(long, value_name = "ADDR")]
     listen: Option<SocketAddr>,
-    /// Address or DNS name under which other nodes reach this one [default: found by itself].
+    /// Address or DNS name under which other nodes reach this one [default: detected].
     #[arg(long, value_name = "HOST:PORT")]
     advertise: Option<Advertise>,
     /// Address for commands such as `shoal purge` [default: 127.0.0.1:7480].

@@ -37,7 +37,7 @@ pub(crate) struct Arguments {
 
 #[derive(Clone, Copy, clap::Subcommand)]
 enum What {
-    /// Show which origins work, how fast they are, and how many requests they are spared.
+    /// Show the health, latency and offload of origins.
     #[command(alias = "origin")]
     Origins,
 }

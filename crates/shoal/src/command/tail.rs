@@ -53,7 +53,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         }
         if found.busy != busy && !found.busy.is_empty() {
             let nodes = found.busy.join(", ");
-            let note = format!("nothing is shown of {nodes}: too many watch; end another tail");
+            let note = format!("nothing is shown of {nodes}: too many tails are running; end one");
             output::note(paint(BAD, note));
         }
         (silent, busy) = (found.silent, found.busy);

@@ -30,34 +30,34 @@ const COLUMNS: [(&str, Column); 8] = [
     ("SLOW", Right(8)),
     ("HITS", Right(6)),
     ("ORIGIN", Right(7)),
-    ("HALF", Right(8)),
-    ("95 %", Right(8)),
+    ("P50", Right(8)),
+    ("P95", Right(8)),
 ];
 
-/// Show what is wrong, and which URLs viewers ask for, on all nodes.
+/// Show problems, traffic and the top URLs of all nodes.
 ///
 /// On a terminal it is updated every second until you press Ctrl-C.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// By what URLs are ranked.
+    /// The order of URLs.
     #[arg(long, value_enum, default_value = "requests")]
     by: By,
-    /// How far it looks back, up to an hour.
+    /// The time window, up to an hour.
     #[arg(long, value_name = "TIME", default_value = "5m", value_parser = minutes)]
     last: u32,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
 enum By {
-    /// How often they are requested.
+    /// By requests.
     Requests,
-    /// How often no edge could answer from its cache.
+    /// By cache misses at the edge.
     Misses,
-    /// How many bytes were sent.
+    /// By bytes sent.
     Bytes,
-    /// How often the status was 500 to 599.
+    /// By 5xx responses.
     Errors,
-    /// How often the response took longer than a second to begin.
+    /// By responses with a time to first byte above a second.
     Slow,
 }
 
@@ -241,7 +241,7 @@ mod tests {
 The origin web of shop fails since 00:01:00 UTC, 4 min ago
 Last change, 3 min ago: distribution shop
 
-                    REQUESTS   ERRORS     SLOW   HITS  ORIGIN     HALF     95 %
+                    REQUESTS   ERRORS     SLOW   HITS  ORIGIN      P50      P95
 mesh               1,234,567    5.0 %    0.0 %   97 %     1 %     1 ms      3 s
 ";
         assert!(text.starts_with(expect), "{text}");

@@ -20,7 +20,7 @@ const BAR: f64 = 40.0;
 
 /// Send one request, and show how long each tier took for it.
 ///
-/// The node that is asked must be an edge: choose it with --admin.
+/// The node must be an edge: choose it with --admin.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     /// The URL, as viewers use it.
@@ -54,7 +54,7 @@ impl Display for Way<'_> {
         }
         table.fmt(f)?;
         if !is_complete {
-            writeln!(f, "{}", paint(DIM, "the rest of its way is not known"))?;
+            writeln!(f, "{}", paint(DIM, "the remaining hops are unknown"))?;
         }
         explain::write_silent(f, silent)
     }

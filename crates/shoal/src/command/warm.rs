@@ -47,7 +47,7 @@ pub(crate) struct Arguments {
     /// The region whose caches are filled.
     #[arg(long)]
     region: Region,
-    /// Requests at once.
+    /// Concurrent requests.
     #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u8).range(1..=64))]
     at_once: u8,
 }

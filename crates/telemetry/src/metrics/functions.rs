@@ -19,7 +19,7 @@ pub(super) struct Functions(Family<FunctionLabels, Counter>);
 impl Functions {
     pub(super) fn register(registry: &mut Registry) -> Functions {
         let calls = Family::default();
-        let help = "Calls of functions, by whether they had a valid result";
+        let help = "Function calls, by function and outcome";
         registry.register("function_calls", help, calls.clone());
         Functions(calls)
     }

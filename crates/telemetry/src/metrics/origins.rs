@@ -87,12 +87,12 @@ impl Collector for Origins {
                 ConstCounter::new(*value).encode(family.encode_family(labels)?)
             })
         };
-        let help = "Requests to origins, by the class of the response; failed: there was none";
+        let help = "Requests to origins, by status class; failed: no response";
         counter("origin_requests", help, all.iter().flat_map(OriginReading::by_class).collect())?;
-        let help = "Requests for the content of origins, by the tier in which this node was asked";
+        let help = "Requests for the content of origins, by the tier that received them";
         let samples = all.iter().flat_map(OriginReading::by_tier).collect();
         counter("origin_content_requests", help, samples)?;
-        let help = "Requests that were refused since the limit of the origin was reached";
+        let help = "Requests refused because the origin's concurrency limit was reached";
         let refused = all.iter().map(|one| (one.labels(), one.sight.refused));
         counter("origin_requests_refused", help, refused.collect())?;
 
@@ -105,11 +105,11 @@ impl Collector for Origins {
         let help = "1 while most requests to the origin fail, or the last one has failed";
         let failing = all.iter().map(|one| (one.labels(), one.is_failing.into()));
         gauge("origin_failing", help, failing.collect())?;
-        let help = "1 while this node sends the origin few requests or none, for this reason";
+        let help = "1 while the origin's circuit breaker is open or half open, by reason";
         gauge("origin_avoided", help, all.iter().filter_map(OriginReading::avoided).collect())?;
         let running = all.iter().map(|one| (one.labels(), one.sight.under_way.into()));
         gauge("origin_requests_running", "Requests to the origin in progress", running.collect())?;
-        let help = "Requests that wait for their turn at the origin";
+        let help = "Requests in the queue for the origin";
         let waiting = all.iter().map(|one| (one.labels(), one.sight.waiting.into()));
         gauge("origin_requests_waiting", help, waiting.collect())
     }

@@ -113,40 +113,32 @@ impl Gauges {
     pub(super) fn register(registry: &mut Registry) -> Gauges {
         let gauges = Gauges::default();
         let store_bytes = gauges.store_bytes.clone();
-        registry.register_with_unit("store", "Bytes in the cache", Unit::Bytes, store_bytes);
+        registry.register_with_unit("store", "Bytes in the memory cache", Unit::Bytes, store_bytes);
         let help = "Age of the node's lease; NaN without one";
         registry.register_with_unit("lease_age", help, Unit::Seconds, gauges.lease_age.clone());
         for (name, help, gauge) in [
-            ("store_objects", "Objects in the cache", &gauges.store_objects),
+            ("store_objects", "Objects in the memory cache", &gauges.store_objects),
             ("disk_objects", "Objects on the disks of the cache", &gauges.disk_entries),
-            ("disks_failing", "Disks that the cache goes on without", &gauges.disks_failing),
+            ("disks_failing", "Cache disks out of use after errors", &gauges.disks_failing),
             ("raft_log_failing", "1 while the node cannot write its log", &gauges.log_failing),
-            (
-                "fills_running",
-                "Fetches from which viewers or peers are reading",
-                &gauges.fills_running,
-            ),
+            ("fills_running", "Cache fills in progress", &gauges.fills_running),
             ("websockets", "Open WebSockets of viewers", &gauges.websockets),
             ("log_epoch", "Mesh epoch of the last applied log entry", &gauges.log_epoch),
             ("log_applied_index", "Index of the last applied log entry", &gauges.log_applied_index),
-            (
-                "log_head_index",
-                "Highest log index that the node has heard of",
-                &gauges.log_head_index,
-            ),
+            ("log_head_index", "Highest log index known to the node", &gauges.log_head_index),
             ("invalidation_entries", "Purge records in memory", &gauges.invalidation_entries),
-            ("fenced", "1 while the node can vouch for no copy", &gauges.fenced),
+            ("fenced", "1 while the node has no valid lease", &gauges.fenced),
             ("peers_alive", "Other nodes that seem alive", &gauges.peers_alive),
-            ("raft_is_leader", "1 on the node that leads", &gauges.raft_is_leader),
+            ("raft_is_leader", "1 on the Raft leader", &gauges.raft_is_leader),
             ("raft_term", "Term of the Raft group", &gauges.raft_term),
             (
                 "certificate_expiry_timestamp_seconds",
-                "When the node's certificate expires, in seconds since 1970",
+                "When the node's certificate expires, in Unix time",
                 &gauges.certificate_expires,
             ),
             (
                 "certificates_late",
-                "Hosts whose certificate the mesh should have ordered or renewed by now",
+                "Hosts whose certificate order or renewal is overdue",
                 &gauges.certificates_late,
             ),
         ] {
@@ -154,7 +146,7 @@ impl Gauges {
         }
         gauges.register_counters(registry);
         let lost = ("access_log_lost", "Requests that are missing in access logs, by reason");
-        let queries = ("dns_queries", "DNS queries, by what became of them");
+        let queries = ("dns_queries", "DNS queries, by outcome");
         let fates = ["answered", "refused", "truncated", "malformed"];
         let flushes = ("purge_flushes", "Distributions flushed to free memory for purge records");
         let limits = ["distribution_limit", "quota", "mesh_limit"];
@@ -169,7 +161,7 @@ impl Gauges {
 
     fn register_counters(&self, registry: &mut Registry) {
         for (name, help, counter) in [
-            ("responses_cut", "Responses cut off by purges", &self.responses_cut),
+            ("responses_cut", "Responses aborted by purges", &self.responses_cut),
             ("disk_reads", "Objects read from the disks of the cache", &self.disk_reads),
             (
                 "disk_written_bytes",
@@ -178,7 +170,7 @@ impl Gauges {
             ),
             (
                 "disk_objects_dropped",
-                "Objects that were not written to a disk, because too many waited or it failed",
+                "Objects not written to a disk, because its queue was full or it failed",
                 &self.disk_dropped,
             ),
             ("canary_samples", "Cache hits that the canary checked", &self.canary_samples),
@@ -189,7 +181,7 @@ impl Gauges {
             ),
             (
                 "log_lines_dropped",
-                "Log lines dropped because standard error took them too slowly",
+                "Log lines dropped because standard error was too slow",
                 &self.log_lines_dropped,
             ),
         ] {

@@ -6,7 +6,7 @@ use serve::Account;
 use serve::account::Url;
 use wire::traffic::{Ended, Wanted};
 
-/// Watches at the same time.
+/// Concurrent `shoal tail` sessions on one node.
 pub(super) const WATCHES_MAX: usize = 16;
 /// Requests that wait for one watcher, who asks twice a second.
 const WAITING_MAX: usize = 500;

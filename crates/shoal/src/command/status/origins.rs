@@ -12,7 +12,7 @@ const NODES_SHOWN_MAX: usize = 4;
 
 const LEGEND: &str = "\
 numbers since the nodes started   SPARED: viewers' requests that did not reach the origin
-RUNNING: requests in progress, of how many   LATENCY: of half the responses, of 95 % of them";
+RUNNING: requests in progress, and their limit   LATENCY: p50 and p95 time to first byte";
 
 /// The whole text.
 pub(super) fn table(status: &Origins) -> String {
@@ -153,7 +153,7 @@ mod tests {
 ORIGIN      VIEWERS  REGIONALS   SHIELDS    ORIGIN   SPARED    RUNNING  LATENCY
 shop/web    120,000      8,000       900       210   99.8 %       3/50  40, 118 ms
   origin.example:443, asked by the shields in eu
-  avoided by s1, s2: no connection in time
+  avoided by s1, s2: connect timeout
   limit reached: 7 requests wait
 
 no answer from edge-9: its part is missing
