@@ -4,5 +4,6 @@ mod apps;
 mod clients;
 mod cluster;
 mod conformance;
+mod reference;
 mod skip;
 mod tidy;

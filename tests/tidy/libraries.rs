@@ -75,7 +75,7 @@ const CONFINED: &[(&str, &[&str])] = &[
     ("sled", &["consensus"]),
     ("time", &["model"]),
     ("tokio-tun", &["netlink", "testbed"]),
-    ("utoipa", &["admin", "manage", "model", "wire"]),
+    ("utoipa", &["admin", "manage", "model", "node", "wire"]),
     ("utoipa-axum", &["admin"]),
     ("x509-parser", &["gateway", "http-core", "origins", "transport"]),
     ("zstd", &["encoding"]),

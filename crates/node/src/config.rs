@@ -4,6 +4,7 @@
 mod access_logs;
 mod admin;
 mod cache;
+mod file;
 mod flags;
 mod memory_limit;
 mod origins;
@@ -26,126 +27,25 @@ use model::limits::{
     VIEWER_STREAMS_OPEN_MAX,
 };
 use model::{NodeName, Prefix, Region, Tiers};
-use serde::Deserialize;
 use wire::protocol::Protocols;
 
-use self::tracing::TracingTable;
 use crate::advertise::Advertise;
-use crate::logging::{Log, LogForm, LogLevel};
-use access_logs::LogsTable;
+use crate::logging::Log;
 pub use admin::AdminSettings;
-use admin::AdminTable;
 pub use cache::CacheSettings;
-use cache::CacheTable;
+pub use file::schemas;
+use file::{CertificateTable, File, HttpTable};
 pub use flags::Flags;
 pub(crate) use origins::OriginSettings;
-use origins::OriginsTable;
 pub use raft::Distance;
-use raft::{RaftTable, entries_between_snapshots};
-use routing::{AnycastTable, DnsTable, RoutingTable};
+use raft::entries_between_snapshots;
+use routing::DnsTable;
 pub(crate) use routing::{DnsSettings, RoutingSettings};
 pub(crate) use source::Effect;
 pub use source::Source;
-use tcp::TcpTable;
 
 /// Bytes of a node's file: enough for thousands of certificates.
 pub const FILE_BYTES_MAX: usize = 4 << 20;
-
-/// The file, every key optional.
-#[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct File {
-    name: Option<NodeName>,
-    region: Option<Region>,
-    tiers: Option<Tiers>,
-    #[serde(default)]
-    seeds: Vec<String>,
-    data_dir: Option<PathBuf>,
-    tls_dir: Option<PathBuf>,
-    bootstrap: Option<bool>,
-    join_secret_file: Option<PathBuf>,
-    capacity: Option<u32>,
-    #[serde(default)]
-    mesh: MeshTable,
-    #[serde(default)]
-    http: HttpTable,
-    #[serde(default)]
-    https: HttpsTable,
-    #[serde(default)]
-    origins: OriginsTable,
-    #[serde(default)]
-    tcp: TcpTable,
-    #[serde(default)]
-    admin: AdminTable,
-    #[serde(default)]
-    cache: CacheTable,
-    #[serde(default)]
-    raft: RaftTable,
-    #[serde(default)]
-    log: LogTable,
-    #[serde(default)]
-    logs: LogsTable,
-    #[serde(default)]
-    tracing: TracingTable,
-    #[serde(default)]
-    routing: RoutingTable,
-    dns: Option<DnsTable>,
-    #[serde(default)]
-    anycast: AnycastTable,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct MeshTable {
-    listen: Option<SocketAddr>,
-    advertise: Option<Advertise>,
-    lease_seconds: Option<u64>,
-    recheck_seconds: Option<u64>,
-    purge_records: Option<usize>,
-    protocol: Option<u16>,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct HttpTable {
-    listen: Option<SocketAddr>,
-    #[serde(default)]
-    advertise: Vec<IpAddr>,
-    countries_file: Option<PathBuf>,
-    #[serde(default)]
-    trusted_proxies: Vec<Prefix>,
-    #[serde(default)]
-    proxy_protocol: bool,
-    connections_max: Option<usize>,
-    connections_per_viewer_max: Option<usize>,
-    fetches_per_viewer_max: Option<usize>,
-    streams_per_viewer_max: Option<usize>,
-    drain_seconds: Option<u64>,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct HttpsTable {
-    listen: Option<SocketAddr>,
-    public_port: Option<u16>,
-    dns_hook: Option<PathBuf>,
-    #[serde(default)]
-    certificate: Vec<CertificateTable>,
-}
-
-#[derive(Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct CertificateTable {
-    chain: PathBuf,
-    key: PathBuf,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-struct LogTable {
-    form: Option<LogForm>,
-    level: Option<LogLevel>,
-}
 
 /// A node's configuration.
 #[derive(Debug)]

@@ -66,7 +66,7 @@ enum Command {
 }
 
 /// The definition of the command line.
-fn definition() -> clap::Command {
+pub fn definition() -> clap::Command {
     help::arranged(case::ignored(Arguments::command()))
 }
 

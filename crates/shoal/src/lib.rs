@@ -8,4 +8,4 @@ mod client;
 mod command;
 mod written;
 
-pub use cli::main;
+pub use cli::{definition, main};

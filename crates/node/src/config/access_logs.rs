@@ -4,15 +4,20 @@ use std::path::{Path, PathBuf};
 
 use anyhow::bail;
 use serde::Deserialize;
+use utoipa::ToSchema;
 
 /// MiB of all files; the least has room for the one that is being written, and its compressed copy.
 const MIB_MIN: u64 = 100;
 const MIB_MAX: u64 = 1024 * 1024;
 
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct LogsTable {
+    /// Directory for the files, or `-` for standard output. Default: `DATA_DIR/logs`.
+    #[schema(value_type = Option<String>)]
     directory: Option<PathBuf>,
+    /// Size of all files. Beyond it, the oldest are deleted.
+    #[schema(default = 1024, minimum = 100, maximum = 1048576)]
     size_mib: Option<u64>,
 }
 

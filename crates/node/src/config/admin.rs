@@ -5,18 +5,30 @@ use std::path::PathBuf;
 
 use gateway::CertificateFile;
 use serde::Deserialize;
+use utoipa::ToSchema;
 
 use crate::config::Flags;
 use crate::config::pair;
 
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct AdminTable {
+    /// TCP address. Any but a loopback address needs `token_file`.
+    #[schema(value_type = Option<String>, default = "127.0.0.1:7480")]
     listen: Option<SocketAddr>,
+    /// File with the bearer token that requests must carry. Other users must not be able to read
+    /// it.
+    #[schema(value_type = Option<String>)]
     token_file: Option<PathBuf>,
+    /// PEM file with the certificate for HTTPS. Default: the node's own.
+    #[schema(value_type = Option<String>)]
     certificate: Option<PathBuf>,
+    /// PEM file with the private key of `certificate`.
+    #[schema(value_type = Option<String>)]
     key: Option<PathBuf>,
+    /// Whether other machines may use plain HTTP.
     #[serde(default)]
+    #[schema(default = false)]
     allow_http: bool,
 }
 

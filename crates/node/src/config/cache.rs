@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::bail;
 use serde::Deserialize;
 use storage::DiskOptions;
+use utoipa::ToSchema;
 
 use super::memory_limit::MemoryLimit;
 
@@ -14,19 +15,29 @@ const GIB: u64 = 1024 * MIB;
 /// Bytes of the largest disk, in GiB.
 const DISK_GIB_MAX: u64 = 16 * 1024;
 
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct CacheTable {
+    /// All memory of the cache. Default: 256, or half of a container's memory limit if that is
+    /// less.
+    #[schema(minimum = 1, maximum = 1048576)]
     memory_mib: Option<u64>,
+    /// Whether another node checks a sample of cache hits against purges.
+    #[schema(default = true)]
     canary: Option<bool>,
+    /// Disks of the cache. Default: memory only.
     #[serde(default)]
     disk: Vec<DiskTable>,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct DiskTable {
+    /// A directory for this cache alone. Default: `DATA_DIR/cache`.
+    #[schema(value_type = Option<String>)]
     path: Option<PathBuf>,
+    /// Disk space, which is reserved at the start.
+    #[schema(minimum = 1, maximum = 16384)]
     size_gib: u64,
 }
 

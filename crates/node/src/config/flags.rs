@@ -55,8 +55,8 @@ pub struct Flags {
     #[arg(long, env = "SHOAL_LEASE", value_name = "SECONDS", requires = "bootstrap")]
     #[arg(value_parser = seconds)]
     pub lease: Option<u64>,
-    /// How many seconds a node without a lease relies on one answer of the origin; purges wait a
-    /// little longer than that for a dead node; cannot be changed later [default: 1].
+    /// How many seconds a node without a lease reuses a revalidation; purges wait a little longer
+    /// than that for a dead node; cannot be changed later [default: 1].
     #[arg(long, env = "SHOAL_RECHECK", value_name = "SECONDS", requires = "bootstrap")]
     #[arg(value_parser = seconds)]
     pub recheck: Option<u64>,
@@ -78,10 +78,10 @@ pub struct Flags {
     /// TCP and UDP address for viewers who use TLS [default: none].
     #[arg(long, env = "SHOAL_HTTPS", value_name = "ADDR")]
     pub https: Option<SocketAddr>,
-    /// TCP address for operators [default: 127.0.0.1:7480].
+    /// TCP address of the admin API [default: 127.0.0.1:7480].
     #[arg(long, env = "SHOAL_ADMIN_LISTEN", value_name = "ADDR")]
     pub admin_listen: Option<SocketAddr>,
-    /// File with the token for the admin port; required if others than this machine can reach it.
+    /// File with the token for the admin port; required unless that is on loopback.
     #[arg(long, env = "SHOAL_ADMIN_TOKEN_FILE", value_name = "FILE")]
     pub admin_token_file: Option<PathBuf>,
     /// Memory for the cache, in MiB [default: 256, or half of a container's limit if that is less].

@@ -7,17 +7,27 @@ use gateway::CertificateFile;
 use policy::sigv4::AccessKey;
 use serde::Deserialize;
 use text::aws::AwsCredentials;
+use utoipa::ToSchema;
 
 use crate::config::pair;
 
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct OriginsTable {
+    /// Whether connections to loopback and private addresses are refused.
     #[serde(default)]
+    #[schema(default = false)]
     public_only: bool,
+    /// PEM file with a certificate for origins that require mutual TLS.
+    #[schema(value_type = Option<String>)]
     client_certificate: Option<PathBuf>,
+    /// PEM file with the private key of `client_certificate`.
+    #[schema(value_type = Option<String>)]
     client_key: Option<PathBuf>,
+    /// AWS credentials file, for S3 and Kinesis. Default: the `AWS_*` environment variables.
+    #[schema(value_type = Option<String>)]
     credentials_file: Option<PathBuf>,
+    /// The profile in `credentials_file`. Default: `AWS_PROFILE`, or else `default`.
     credentials_profile: Option<String>,
 }
 

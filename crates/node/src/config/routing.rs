@@ -9,48 +9,74 @@ use model::limits::routing::EDGE_ADDRESSES_MAX;
 use model::{Host, PriceClass};
 use placement::routing::{Place, Terms};
 use serde::Deserialize;
+use utoipa::ToSchema;
 
 /// What an answer may be valid for, in seconds. Longer, and viewers would stay with a dead edge.
 const TTL: std::ops::RangeInclusive<u32> = 1..=3_600;
 
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct RoutingTable {
+    /// Latitude and longitude, in degrees.
+    #[schema(value_type = Option<Vec<f32>>, min_items = 2, max_items = 2)]
     location: Option<[f32; 2]>,
+    /// The lowest price class that includes this edge: `100`, `200` or `"all"`.
+    #[schema(default = 100)]
     price_class: Option<EdgeClass>,
+    /// Bandwidth of the uplink. Without it, only connections count as load.
+    #[schema(minimum = 1)]
     uplink_mbps: Option<u64>,
+    /// Weights of the costs by which edges are ranked. Default: `{ as_path = 0.3, latency = 0.4,
+    /// capacity = 0.2, health = 0.1 }`.
     weights: Option<WeightsTable>,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, ToSchema)]
 #[serde(untagged)]
 enum EdgeClass {
     Number(u32),
     Word(String),
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct WeightsTable {
+    /// Weight of the length of the AS path.
+    #[schema(minimum = 0)]
     as_path: f32,
+    /// Weight of the RTT to the viewer.
+    #[schema(minimum = 0)]
     latency: f32,
+    /// Weight of the edge's load.
+    #[schema(minimum = 0)]
     capacity: f32,
+    /// Weight of the edge's health.
+    #[schema(minimum = 0)]
     health: f32,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct DnsTable {
+    /// UDP and TCP address.
+    #[schema(value_type = String)]
     listen: SocketAddr,
+    /// The zone in which `NAME.ZONE` resolves to edges for the distribution `NAME`.
+    #[schema(value_type = String)]
     zone: Host,
+    /// Names of the name servers, as the parent zone has them.
     #[serde(default)]
+    #[schema(max_items = 8)]
     nameservers: Vec<String>,
+    /// TTL of the answers.
+    #[schema(default = 20, minimum = 1, maximum = 3600)]
     ttl_seconds: Option<u32>,
 }
 
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct AnycastTable {
+    /// Anycast addresses with their prefix length, such as `198.51.100.1/24`.
     #[serde(default)]
     announce: Vec<String>,
 }

@@ -5,13 +5,17 @@ use std::io::ErrorKind;
 use anyhow::bail;
 use http_core::TcpCongestion;
 use serde::Deserialize;
+use utoipa::ToSchema;
 
 /// The kernel reads no more of a name.
 const NAME_BYTES_MAX: usize = 15;
 
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct TcpTable {
+    /// `auto` (BBR if the kernel allows it), `system` (the kernel's default), or the name of an
+    /// algorithm.
+    #[schema(default = "auto")]
     congestion_control: Option<String>,
 }
 

@@ -6,16 +6,21 @@ use anyhow::{Context, bail, ensure};
 use http::{HeaderName, HeaderValue};
 use serde::Deserialize;
 use telemetry::{Endpoint, TracingSettings};
+use utoipa::ToSchema;
 
 /// The path of traces below the URL of a collector.
 const TRACES: &str = "/v1/traces";
 
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct TracingTable {
+    /// URL of a collector for OTLP over HTTP. Default: no traces.
     endpoint: Option<String>,
+    /// Headers for requests to the collector.
     #[serde(default)]
     headers: BTreeMap<String, String>,
+    /// Percent of the requests at this edge that are traced.
+    #[schema(default = 1, minimum = 0, maximum = 100)]
     sampling_rate: Option<f64>,
 }
 

@@ -1,0 +1,205 @@
+//! The keys of a node's file. Their doc comments and `schema` attributes become the reference and
+//! the JSON Schema; `tests/reference` checks the defaults and bounds against [`super::Config`].
+
+use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
+
+use model::{NodeName, Prefix, Region, Tiers};
+use serde::Deserialize;
+use utoipa::openapi::{RefOr, Schema};
+use utoipa::{PartialSchema, ToSchema};
+
+use super::access_logs::LogsTable;
+use super::admin::AdminTable;
+use super::cache::CacheTable;
+use super::origins::OriginsTable;
+use super::raft::RaftTable;
+use super::routing::{AnycastTable, DnsTable, RoutingTable};
+use super::tcp::TcpTable;
+use super::tracing::TracingTable;
+use crate::advertise::Advertise;
+use crate::logging::{LogForm, LogLevel};
+
+/// The schemas of the file, under the name `File`, and of its tables.
+pub fn schemas() -> BTreeMap<String, RefOr<Schema>> {
+    let mut schemas = vec![(File::name().into_owned(), File::schema())];
+    <File as ToSchema>::schemas(&mut schemas);
+    schemas.into_iter().collect()
+}
+
+/// The settings of a node.
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct File {
+    /// Name of the node, here or as `--name`. Its certificate is `NAME.pem` in `tls_dir`.
+    #[schema(value_type = Option<String>)]
+    pub(super) name: Option<NodeName>,
+    /// Region of the node. Default: that of its certificate, with which it must agree.
+    #[schema(value_type = Option<String>)]
+    pub(super) region: Option<Region>,
+    /// Any of `edge`, `regional` and `shield`. Default: those of its certificate, with which they
+    /// must agree.
+    #[schema(value_type = Option<Vec<String>>)]
+    pub(super) tiers: Option<Tiers>,
+    /// `HOST:PORT` of running nodes through which it joins.
+    #[serde(default)]
+    pub(super) seeds: Vec<String>,
+    /// Directory for the Raft log and the node's identity. Default: `shoal-data/NAME`.
+    #[schema(value_type = Option<String>)]
+    pub(super) data_dir: Option<PathBuf>,
+    /// Directory with `NAME.pem`, `NAME.key` and `ca.pem`. Default: `DATA_DIR/tls`.
+    #[schema(value_type = Option<String>)]
+    pub(super) tls_dir: Option<PathBuf>,
+    /// Whether the node forms a new mesh. Only for the first node.
+    #[schema(default = false)]
+    pub(super) bootstrap: Option<bool>,
+    /// File with a secret that all nodes share, with which they get their certificates from a seed.
+    #[schema(value_type = Option<String>)]
+    pub(super) join_secret_file: Option<PathBuf>,
+    /// Share of objects that the node owns, relative to other nodes.
+    #[schema(default = 100, minimum = 1, maximum = 1000)]
+    pub(super) capacity: Option<u32>,
+    /// Traffic between nodes, and leases.
+    #[serde(default)]
+    pub(super) mesh: MeshTable,
+    /// The HTTP port, and limits for viewers.
+    #[serde(default)]
+    pub(super) http: HttpTable,
+    /// The HTTPS port, and certificates in files.
+    #[serde(default)]
+    pub(super) https: HttpsTable,
+    /// Connections to origins.
+    #[serde(default)]
+    pub(super) origins: OriginsTable,
+    /// TCP connections to viewers and origins.
+    #[serde(default)]
+    pub(super) tcp: TcpTable,
+    /// The admin API.
+    #[serde(default)]
+    pub(super) admin: AdminTable,
+    /// Memory and disks of the cache.
+    #[serde(default)]
+    pub(super) cache: CacheTable,
+    /// Raft timeouts and snapshots.
+    #[serde(default)]
+    pub(super) raft: RaftTable,
+    /// The node's own log, on standard error.
+    #[serde(default)]
+    pub(super) log: LogTable,
+    /// Access logs of distributions.
+    #[serde(default)]
+    pub(super) logs: LogsTable,
+    /// OpenTelemetry traces.
+    #[serde(default)]
+    pub(super) tracing: TracingTable,
+    /// How viewers are routed to this edge.
+    #[serde(default)]
+    pub(super) routing: RoutingTable,
+    /// The name server. Without this table, the node answers no DNS queries.
+    pub(super) dns: Option<DnsTable>,
+    /// Addresses for `shoal announce`.
+    #[serde(default)]
+    pub(super) anycast: AnycastTable,
+}
+
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct MeshTable {
+    /// UDP address for all traffic between nodes.
+    #[schema(value_type = Option<String>, default = "0.0.0.0:7400")]
+    pub(super) listen: Option<SocketAddr>,
+    /// `HOST:PORT` at which peers reach the node, if not at `listen`. The host may be a DNS name.
+    #[schema(value_type = Option<String>)]
+    pub(super) advertise: Option<Advertise>,
+    /// How long a node may serve from its cache without contact with the mesh. Only read when the
+    /// mesh is formed.
+    #[schema(default = 10, minimum = 1, maximum = 60)]
+    pub(super) lease_seconds: Option<u64>,
+    /// How long a node without a lease reuses a revalidation; at most the lease. Only read when the
+    /// mesh is formed.
+    #[schema(default = 1, minimum = 1, maximum = 10)]
+    pub(super) recheck_seconds: Option<u64>,
+    /// Purge records in the mesh from which on the quota of each distribution applies. Set it on
+    /// all voters.
+    #[schema(default = 3000000, minimum = 3000, maximum = 3000000)]
+    pub(super) purge_records: Option<usize>,
+    /// Newest protocol version to use with peers, for upgrades in two steps. Default: the newest.
+    pub(super) protocol: Option<u16>,
+}
+
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct HttpTable {
+    /// TCP address for HTTP/1.1 and HTTP/2 without TLS.
+    #[schema(value_type = Option<String>, default = "0.0.0.0:8080")]
+    pub(super) listen: Option<SocketAddr>,
+    /// IP addresses at which viewers reach this edge, for DNS answers. Default: that of `listen`.
+    #[serde(default)]
+    #[schema(value_type = Vec<String>, max_items = 4)]
+    pub(super) advertise: Vec<IpAddr>,
+    /// MaxMind database, or CSV table of prefixes, with the countries of viewers.
+    #[schema(value_type = Option<String>)]
+    pub(super) countries_file: Option<PathBuf>,
+    /// Prefixes of proxies whose `X-Forwarded-*` headers are trusted, such as `10.0.0.0/8`.
+    #[serde(default)]
+    #[schema(value_type = Vec<String>)]
+    pub(super) trusted_proxies: Vec<Prefix>,
+    /// Whether trusted proxies begin each connection with a PROXY protocol header.
+    #[serde(default)]
+    #[schema(default = false)]
+    pub(super) proxy_protocol: bool,
+    /// Open connections of viewers.
+    #[schema(default = 10000)]
+    pub(super) connections_max: Option<usize>,
+    /// Open connections of one viewer address. Default: a tenth of `connections_max`.
+    pub(super) connections_per_viewer_max: Option<usize>,
+    /// Concurrent cache misses of one viewer address at one distribution. Further ones wait.
+    #[schema(default = 128, minimum = 1)]
+    pub(super) fetches_per_viewer_max: Option<usize>,
+    /// Event streams, long polls and long downloads of one viewer address, in addition to its
+    /// fetches.
+    #[schema(default = 256, minimum = 1)]
+    pub(super) streams_per_viewer_max: Option<usize>,
+    /// How long running responses may take to finish at a stop or restart.
+    #[schema(default = 30)]
+    pub(super) drain_seconds: Option<u64>,
+}
+
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct HttpsTable {
+    /// TCP address for HTTPS, and UDP address for HTTP/3. Default: no HTTPS.
+    #[schema(value_type = Option<String>)]
+    pub(super) listen: Option<SocketAddr>,
+    /// The port that viewers connect to, if not that of `listen`.
+    pub(super) public_port: Option<u16>,
+    /// Program that sets DNS records for ACME challenges, which wildcard certificates need.
+    #[schema(value_type = Option<String>)]
+    pub(super) dns_hook: Option<PathBuf>,
+    /// Certificates of this node, in addition to those of the mesh.
+    #[serde(default)]
+    pub(super) certificate: Vec<CertificateTable>,
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct CertificateTable {
+    /// PEM file with the certificate and its issuers. It is read again when it changes.
+    #[schema(value_type = String)]
+    pub(super) chain: PathBuf,
+    /// PEM file with the private key.
+    #[schema(value_type = String)]
+    pub(super) key: PathBuf,
+}
+
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct LogTable {
+    /// Lines of text, or one JSON object per line.
+    #[schema(default = "text")]
+    pub(super) form: Option<LogForm>,
+    /// Each level includes those before it. `requests` adds a line for each request.
+    #[schema(default = "info")]
+    pub(super) level: Option<LogLevel>,
+}

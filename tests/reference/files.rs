@@ -1,0 +1,177 @@
+//! The site file and the node file: a JSON Schema and a page for each.
+
+use anyhow::{Context, Result, ensure};
+use model::resource::Kind;
+use node::config::{Config, Flags};
+use serde_json::{Map, Value, json};
+
+use super::markdown::{anchor, paragraphs};
+use super::schema::{self, Links, entries, items, object_name, text};
+use super::{compare, compare_page};
+
+#[test]
+fn site_file_is_current() -> Result<()> {
+    compare_both("site", &site_schema()?)
+}
+
+#[test]
+fn node_file_is_current() -> Result<()> {
+    compare_both("node", &node_schema()?)
+}
+
+/// The node's defaults and bounds are in its code, and again in the attributes for the schema.
+#[test]
+fn node_has_the_documented_defaults_and_bounds() -> Result<()> {
+    let (schema, directory) = (node_schema()?, tempfile::tempdir()?);
+    let load = |file: &Value| {
+        let path = directory.path().join("node.toml");
+        std::fs::write(&path, toml::to_string(file)?)?;
+        let config = Config::load(Flags { config: Some(path), ..Flags::default() })?;
+        anyhow::Ok(format!("{config:?}"))
+    };
+    let base = json!({
+        "name": "a",
+        "dns": { "listen": "127.0.0.1:53", "zone": "cdn.example", "nameservers": ["ns.example"] },
+        "tracing": { "endpoint": "http://127.0.0.1:4318" },
+    });
+    let tables = sections(&schema).into_iter().filter(|table| !table.path.contains('.'));
+    for Section { path, object, .. } in tables {
+        for (key, property) in entries(&object["properties"]) {
+            let with = |value: Value| {
+                let mut file = base.clone();
+                let table = if path.is_empty() { &mut file } else { &mut file[&path] };
+                table[key] = value;
+                load(&file)
+            };
+            if let Some(default) = property.get("default") {
+                ensure!(with(default.clone())? == load(&base)?, "{path}.{key}: wrong default");
+            }
+            for (bound, step) in [("minimum", -1), ("maximum", 1)] {
+                let Some(bound) = property[bound].as_i64() else { continue };
+                ensure!(with(json!(bound + step)).is_err(), "{path}.{key}: {bound} is no bound");
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The links from other pages to the tables of the site file.
+pub(super) fn site_links() -> Result<Links> {
+    let schema = site_schema()?;
+    let link = |one: &Section| format!("[{}](site-file.md#{})", one.name, anchor(&one.heading));
+    Ok(sections(&schema).iter().map(|one| (one.name.to_owned(), link(one))).collect())
+}
+
+fn site_schema() -> Result<Value> {
+    let api: Value = serde_json::from_str(admin::openapi())?;
+    let mut objects = Value::from(schema::objects(&api["components"]["schemas"]));
+    add_file_keys(&mut objects)?;
+    let mut properties = json!({ "acme": { "$ref": "#/$defs/Acme" } });
+    properties["acme"]["description"] = objects["Acme"]["description"].clone();
+    for kind in Kind::ALL.iter().filter(|kind| kind.is_declarative()) {
+        let own = format!("{kind:?}");
+        let names = [format!("Named{own}"), own.replace("PublicKey", "NamedKey")];
+        let name = names.iter().find(|name| objects.get(name).is_some()).context(own)?;
+        properties[kind.name()] = json!({
+            "type": "array",
+            "items": { "$ref": format!("#/$defs/{name}") },
+            "description": objects[name]["description"],
+        });
+    }
+    let root = json!({ "type": "object", "properties": properties, "additionalProperties": false });
+    Ok(document("Shoal site file", root, objects))
+}
+
+/// Adds what a file has and the API's schemas do not: aliases of keys, and keys that name files.
+fn add_file_keys(objects: &mut Value) -> Result<()> {
+    objects["Acme"] = objects["CertificateAuthority"].clone();
+    objects["Acme"]["properties"].as_object_mut().context("no keys for [acme]")?.remove("roots");
+    for (object, key, description) in [
+        ("Acme", "ca_file", "PEM file with further CAs to trust for connections to the directory."),
+        ("Acme", "eab_key_file", "File with the key of `eab_key_id`, in base64url."),
+        ("Distribution", "origin", "The URL of the only origin: short for `origins`."),
+        ("NamedKey", "pem_file", "File with the key, instead of `pem`."),
+        ("Origin", "ca_file", "PEM file with further CAs to trust, instead of `roots`."),
+        ("Origin", "host_header", "Another name for `host`."),
+    ] {
+        let property = json!({ "type": "string", "description": description });
+        objects[object]["properties"][key] = property;
+    }
+    for (object, keys) in
+        [("Distribution", ["origin", "origins"]), ("NamedKey", ["pem", "pem_file"])]
+    {
+        let required = items(&objects[object]["required"]).filter(|key| !keys.contains(&text(key)));
+        objects[object]["required"] = required.cloned().collect();
+        objects[object]["oneOf"] = keys.iter().map(|key| json!({ "required": [key] })).collect();
+    }
+    Ok(())
+}
+
+fn node_schema() -> Result<Value> {
+    let components = serde_json::to_value(node::config::schemas())?;
+    let mut objects = schema::objects(&components);
+    let root = objects.remove("File").context("no schema of the file")?;
+    Ok(document("Shoal node file", root, objects.into()))
+}
+
+/// A complete schema, with those of `objects` that `root` leads to.
+fn document(title: &str, mut root: Value, objects: Value) -> Value {
+    root["$schema"] = "https://json-schema.org/draft/2020-12/schema".into();
+    root["title"] = title.into();
+    root["$defs"] = objects;
+    let used = sections(&root).into_iter().skip(1);
+    let used: Map<_, _> = used.map(|one| (one.name.to_owned(), one.object.clone())).collect();
+    root["$defs"] = used.into();
+    root
+}
+
+fn compare_both(file: &str, schema: &Value) -> Result<()> {
+    let json = serde_json::to_string_pretty(schema)? + "\n";
+    compare(&format!("cluster/{file}.schema.json"), &json)?;
+    let sections = sections(schema);
+    let link = |one: &Section| (one.name.to_owned(), format!("[table](#{})", anchor(&one.heading)));
+    let (links, mut page) = (sections.iter().map(link).collect(), String::new());
+    for Section { path, heading, object, .. } in &sections {
+        for (key, property) in entries(&object["properties"]) {
+            ensure!(property["description"].is_string(), "{path}.{key} has no doc comment");
+        }
+        page += &format!("{} {heading}\n\n", if path.contains('.') { "###" } else { "##" });
+        page += &paragraphs(text(&object["description"]));
+        if let [one, other] = items(&object["oneOf"]).collect::<Vec<_>>()[..] {
+            let [one, other] = [one, other].map(|choice| text(&choice["required"][0]));
+            page += &format!("It needs either `{one}` or `{other}`.\n\n");
+        }
+        page += &schema::keys(object, &links);
+    }
+    compare_page(&format!("{file}-file.md"), &page)
+}
+
+/// A table of a file, at the first place where it can stand.
+struct Section<'a> {
+    name: &'a str,
+    path: String,
+    heading: String,
+    object: &'a Value,
+}
+
+fn sections(schema: &Value) -> Vec<Section<'_>> {
+    let mut found: Vec<Section> = Vec::new();
+    let top =
+        Section { name: "", path: String::new(), heading: "Top level".into(), object: schema };
+    let mut ahead = vec![top];
+    while let Some(section) = ahead.pop() {
+        if found.iter().any(|earlier| earlier.name == section.name) {
+            continue;
+        }
+        let children = entries(&section.object["properties"]).filter_map(|(key, property)| {
+            let name = object_name(property)?;
+            let path = format!("{}.{key}", section.path).trim_start_matches('.').to_owned();
+            let is_list = property["type"] == "array";
+            let heading = if is_list { format!("`[[{path}]]`") } else { format!("`[{path}]`") };
+            Some(Section { name, path, heading, object: &schema["$defs"][name] })
+        });
+        ahead.extend(children.collect::<Vec<_>>().into_iter().rev());
+        found.push(section);
+    }
+    found
+}

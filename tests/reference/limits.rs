@@ -1,0 +1,213 @@
+//! The page of limits, from the source of the constants: only that has their doc comments.
+//!
+//! A constant of `model::limits` that no section names is listed as internal.
+
+use std::fs;
+
+use anyhow::{Context, Result};
+use terminal::units::grouped;
+
+use super::markdown::{code, table};
+use super::{compare_page, path, read};
+
+const MODEL_LIMITS: &str = "crates/model/src/limits";
+
+/// The limits that users meet: `NAME` and `MODULE::NAME` in `model::limits`, or `CRATE/FILE::NAME`.
+const SECTIONS: [(&str, &str); 11] = [
+    (
+        "Requests",
+        "URL_BYTES_MAX HEADER_BYTES_MAX HEADER_FIELDS_MAX REQUEST_BODY_BYTES_MAX RANGES_MAX
+        CHUNK_EXTENSIONS_BYTES_MAX CDN_LOOPS_MAX VIEWER_FETCHES_MAX VIEWER_STREAMS_OPEN_MAX",
+    ),
+    (
+        "Connections of viewers",
+        "VIEWER_CONNECTIONS_MAX FILES_RESERVED VIEWER_HEAD VIEWER_IDLE VIEWER_STALL
+        PACE_BYTES_PER_SECOND_MIN VIEWER_DRAIN CLIENT_HELLO_BYTES_MAX PROXY_HEADER_BYTES_MAX
+        streams::VIEWER_STREAMS_MAX streams::VIEWER_RESETS_MAX streams::VIEWER_SILENCE
+        websockets::IDLE websockets::PER_VIEWER_MIN",
+    ),
+    (
+        "Caching",
+        "OBJECT_BYTES_MAX SLICE_BYTES SLICED_BYTES_MIN SLICED_BYTES_MAX ENCODED_BYTES_MIN
+        ENCODED_BYTES_MAX VARY_FIELDS_MAX HIT_FOR_MISS origins::RELOADS_MAX origins::RELOAD_WINDOW
+        model/cache_share::MEMORY_RESERVED_PERCENT_MAX
+        model/cache_share::DISK_RESERVED_PERCENT_MAX",
+    ),
+    (
+        "Origins",
+        "origins::ORIGINS_MAX origins::ORIGIN_GROUPS_MAX origins::ORIGIN_HEADERS_MAX
+        origins::ORIGIN_ROOTS_BYTES_MAX origins::RESPONSE_HEADER_BYTES_MAX
+        origins::RESPONSE_FIELDS_MAX origins::REPLAY_BYTES_MAX origins::ORIGIN_REQUESTS_MAX
+        origins::ORIGIN_QUEUE_MAX origins::ORIGIN_QUEUE origins::STREAM_IDLE origins::ADDRESSES_MAX
+        origins::ORIGINS_WATCHED_MAX",
+    ),
+    (
+        "Configuration",
+        "DISTRIBUTIONS_MAX NAME_BYTES_MAX ALIASES_MAX BEHAVIORS_MAX PATTERN_CHARS_MAX
+        POLICY_NAMES_MAX POLICY_NAMES_BYTES_MAX NAME_PATTERN_BYTES_MAX FIELD_NAME_BYTES_MAX
+        FIELD_VALUE_BYTES_MAX FIXED_BODY_BYTES_MAX access::DEFINITION_NAME_BYTES_MAX
+        model/resource/row::TAGS_MAX model/resource/row::TAG_KEY_BYTES_MAX
+        model/resource/row::TAG_VALUE_BYTES_MAX node/config::FILE_BYTES_MAX COUNTRIES_BYTES_MAX
+        COUNTRIES_LINES_MAX",
+    ),
+    (
+        "Purges",
+        "SCOPES_MAX GLOB_STARS_MAX GLOBS_MAX DIRECTORIES_DEEP_MAX TAGS_MAX TAG_BYTES_MAX EPOCHS_MAX
+        EPOCHS_TOTAL_MAX CHANGES_TOTAL_MAX INVALIDATIONS_LISTED_MAX PURGE_WAIT LEASE LEASE_MIN
+        LEASE_MAX RECHECK RECHECK_MAX UNHEARD_MAX",
+    ),
+    (
+        "Certificates",
+        "secrets::CERTIFICATES_MAX secrets::CERTIFICATE_BYTES_MAX secrets::SECRET_BYTES_MAX
+        secrets::SECRETS_BYTES_MAX gateway/tls/certificate::CHAIN_LENGTH_MAX text/pem::BYTES_MAX
+        orders::ORDER_TIME orders::ORDER_REFUSALS_MAX orders::ORDER_REFUSALS_WINDOW
+        orders::DNS_HOOK",
+    ),
+    (
+        "Signed URLs and field-level encryption",
+        "access::PUBLIC_KEYS_MAX access::KEY_GROUPS_MAX access::KEYS_IN_GROUP_MAX
+        access::TRUSTED_GROUPS_MAX access::ENCRYPTED_PATTERNS_MAX access::ENCRYPTED_FIELDS_MAX
+        access::ENCRYPTED_FIELD_BYTES_MAX access::ENCRYPTED_BODY_BYTES_MAX
+        access::ENCRYPTED_DEPTH_MAX",
+    ),
+    (
+        "Functions",
+        "functions::FUNCTIONS_MAX functions::CODE_BYTES_MAX functions::MEMORY_BYTES
+        functions::STACK_BYTES functions::TIME_MAX functions::WAIT_MAX functions::LINES_MAX
+        functions::LINE_BYTES_MAX functions::STORES_MAX functions::KEY_BYTES_MAX
+        functions::VALUE_BYTES_MAX functions::STORE_BYTES_MAX functions::STORES_BYTES_MAX",
+    ),
+    (
+        "Nodes and DNS",
+        "MEMBERS_MAX CAPACITY_MAX INVITE INVITE_MAX INVITES_MAX REVOCATIONS_MAX CLOCK_SKEW_MAX
+        routing::EDGE_ADDRESSES_MAX routing::NAME_SERVERS_MAX routing::DNS_ANSWERS_MAX
+        routing::DNS_CONNECTIONS_MAX routing::DNS_CONNECTIONS_EACH_MAX",
+    ),
+    (
+        "Admin API",
+        "COMMAND_BYTES_MAX SUBMIT ADMIN_WAIT_MAX ADMIN_CONNECTIONS_MAX ADMIN_ANSWERS_MAX
+        IDEMPOTENCY_KEY_CHARS_MAX OUTCOMES_MAX TOKEN_BYTES_MIN TOKEN_BYTES_MAX
+        telemetry/traffic/watches::WATCHES_MAX",
+    ),
+];
+
+#[test]
+fn limits_are_current() -> Result<()> {
+    let model = model_limits()?;
+    let (mut page, headers) = (String::new(), ["limit", "value", "constant"]);
+    for (heading, names) in SECTIONS {
+        let rows = names.split_whitespace().map(|name| find(name, &model)?.row(&model));
+        let rows = rows.collect::<Result<Vec<_>>>()?;
+        page += &format!("## {heading}\n\n{}", table(headers, &rows));
+    }
+    let named: Vec<_> = SECTIONS.iter().flat_map(|(_, names)| names.split_whitespace()).collect();
+    let others = model.iter().filter(|constant| !named.contains(&constant.name.as_str()));
+    let rows = others.map(|constant| constant.row(&model)).collect::<Result<Vec<_>>>()?;
+    page += &format!("## Internal buffers and timeouts\n\n{}", table(headers, &rows));
+    compare_page("limits.md", &page)
+}
+
+/// Values are computed from the source, so compare some of each form with the compiler's.
+#[test]
+fn values_are_those_of_the_compiler() -> Result<()> {
+    use model::limits::{self, origins, streams};
+    let model = model_limits()?;
+    for (name, value) in [
+        ("COUNTRIES_BYTES_MAX", limits::COUNTRIES_BYTES_MAX as u64),
+        ("INVITE_MAX", limits::INVITE_MAX.as_secs()),
+        ("origins::ORIGIN_CONNECTION_WINDOW", origins::ORIGIN_CONNECTION_WINDOW.into()),
+        ("streams::FIELD_SECTION_BYTES_MAX", streams::FIELD_SECTION_BYTES_MAX as u64),
+    ] {
+        assert_eq!(find(name, &model)?.number(&model)?, value, "{name}");
+    }
+    Ok(())
+}
+
+#[derive(Clone)]
+struct Constant {
+    name: String,
+    doc: String,
+    expression: String,
+}
+
+fn model_limits() -> Result<Vec<Constant>> {
+    let mut all = constants(&format!("{MODEL_LIMITS}.rs"), "")?;
+    let files = fs::read_dir(path(MODEL_LIMITS))?.map(|file| Ok(file?.file_name()));
+    let mut files = files.collect::<Result<Vec<_>>>()?;
+    files.sort();
+    for file in files.iter().map(|file| file.to_string_lossy()) {
+        all.extend(constants(&format!("{MODEL_LIMITS}/{file}"), &file.replace(".rs", "::"))?);
+    }
+    Ok(all)
+}
+
+fn find(name: &str, model: &[Constant]) -> Result<Constant> {
+    let all = match name.split_once("::").filter(|(module, _)| module.contains('/')) {
+        Some((module, _)) => {
+            let file = format!("crates/{}.rs", module.replacen('/', "/src/", 1));
+            constants(&file, &format!("{module}::"))?
+        }
+        None => model.to_vec(),
+    };
+    all.into_iter().find(|one| one.name == name).with_context(|| format!("no constant {name}"))
+}
+
+/// The documented constants at the top level of `file`.
+fn constants(file: &str, prefix: &str) -> Result<Vec<Constant>> {
+    let (mut all, mut doc) = (Vec::new(), String::new());
+    for line in read(file)?.replace("=\n", "=").lines() {
+        if let Some(more) = line.strip_prefix("///") {
+            doc += &more.replace("[`", "`").replace("`]", "`").replace("super::", "");
+            continue;
+        }
+        let doc = std::mem::take(&mut doc);
+        let declared = line.split_once("const ").and_then(|(_, rest)| rest.split_once(':'));
+        if let (Some((name, _)), Some((_, expression))) = (declared, line.split_once('=')) {
+            let expression = expression.trim_end_matches(';').to_owned();
+            all.push(Constant { name: format!("{prefix}{name}"), doc, expression });
+        }
+    }
+    Ok(all)
+}
+
+impl Constant {
+    fn row(&self, model: &[Constant]) -> Result<[String; 3]> {
+        let number = self.number(model).with_context(|| self.name.clone())?;
+        let value = if self.expression.contains("from_secs") {
+            in_units(number, &[(86_400, "d"), (3_600, "h"), (60, "min"), (1, "s")])
+        } else if self.expression.contains("from_millis") {
+            in_units(number, &[(1, "ms")])
+        } else if self.name.contains("BYTES") || self.name.contains("_WINDOW") {
+            in_units(number, &[(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB"), (1, "bytes")])
+        } else {
+            grouped(number)
+        };
+        Ok([self.doc.clone(), value, code(&self.name)])
+    }
+
+    /// Evaluates a shift, or a sum of products, of numbers and other limits.
+    fn number(&self, model: &[Constant]) -> Result<u64> {
+        let factor = |text: &str| {
+            let word = text.split_whitespace().next().unwrap_or_default();
+            let is_meant = |other: &&Constant| other.name.rsplit("::").next() == Some(word);
+            match model.iter().find(is_meant) {
+                Some(other) => other.number(model),
+                None => Ok(word.replace('_', "").parse::<u64>()?),
+            }
+        };
+        let inner = self.expression.rsplit('(').next().unwrap_or_default().trim_end_matches(')');
+        match inner.split_once("<<") {
+            Some((base, shift)) => Ok(factor(base)? << factor(shift)?),
+            None => {
+                let product = |term: &str| term.split('*').map(factor).product::<Result<u64>>();
+                inner.split('+').map(product).sum()
+            }
+        }
+    }
+}
+
+/// `number` in the first of `units` that divides it.
+fn in_units(number: u64, units: &[(u64, &str)]) -> String {
+    let unit = units.iter().find(|(size, _)| number.is_multiple_of(*size));
+    unit.map(|(size, name)| format!("{} {name}", grouped(number / size))).unwrap_or_default()
+}
