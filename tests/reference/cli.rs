@@ -66,7 +66,9 @@ fn row(argument: &Arg) -> [String; 4] {
 }
 
 fn subcommands(command: &Command) -> impl Iterator<Item = &Command> {
-    command.get_subcommands().filter(|inner| !inner.is_hide_set())
+    let mut shown: Vec<_> = command.get_subcommands().filter(|one| !one.is_hide_set()).collect();
+    shown.sort_by(|one, other| one.get_name().cmp(other.get_name()));
+    shown.into_iter()
 }
 
 fn name(command: &Command) -> &str {

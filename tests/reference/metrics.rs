@@ -8,7 +8,7 @@ use serve::Sight;
 use telemetry::{Answers, Metrics, OriginReading};
 
 use super::compare_page;
-use super::markdown::{code, table};
+use super::markdown::{code, sentence, table};
 
 /// The value of labels that have the names of the operator's resources.
 const ANY: &str = "NAME";
@@ -55,7 +55,7 @@ fn row(family: &str) -> Result<[String; 4]> {
         }
     });
     let labels = labels.collect::<Vec<_>>().join(", ");
-    Ok([code(format!("{name}{suffix}")), kind.to_owned(), labels, help.to_owned()])
+    Ok([code(format!("{name}{suffix}")), kind.to_owned(), labels, sentence(help)])
 }
 
 fn labels(samples: &str) -> impl Iterator<Item = (&str, &str)> {

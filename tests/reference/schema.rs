@@ -114,7 +114,10 @@ fn description(schema: &Value) -> String {
         let word = one["enum"].get(0).unwrap_or(&one["required"][0]);
         format!(" {}: {}", code(text(word)), text(&one["description"]))
     });
-    sentence(text(&schema["description"])) + &choices.collect::<String>()
+    let names = items(&schema["oneOf"]).flat_map(|one| items(&one["examples"]));
+    let names = names.map(|name| code(text(name))).collect::<Vec<_>>().join(", ");
+    let names = if names.is_empty() { names } else { format!(" Built-in names: {names}.") };
+    sentence(text(&schema["description"])) + &choices.collect::<String>() + &names
 }
 
 /// The type in words, with its bounds.
