@@ -181,13 +181,13 @@ fn refusal_terms(refusal: &Refusal) -> Terms {
         Refusal::DistributionChanged(_) => {
             (409, "distribution-changed", "Somebody else has changed the distribution")
         }
-        Refusal::DefinitionChanged(_) => {
+        Refusal::DefinitionChanged(_) | Refusal::ResourceChanged(_) => {
             (409, "definition-changed", "Somebody else has changed the definition")
         }
         Refusal::NoSuchDefinition(_) | Refusal::NoSuchResource(_) => {
             (404, "no-such-definition", "There is no such definition")
         }
-        Refusal::DefinitionUsed { .. } => {
+        Refusal::DefinitionUsed { .. } | Refusal::ResourceUsed { .. } => {
             (409, "definition-used", "Something refers to the definition")
         }
         Refusal::Misfit { .. }

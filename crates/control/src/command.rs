@@ -1,7 +1,9 @@
 //! Commands: every change of the replicated state, and the outcomes of applying one.
 
+mod batch;
 mod id;
 mod refusal;
+mod released;
 mod settings;
 
 use model::{
@@ -19,6 +21,7 @@ use crate::invites::{Digest, Invitation};
 use crate::times::Times;
 use crate::vault::NewVault;
 
+pub use batch::{Batch, Change, Condition};
 pub use id::{CommandId, Fingerprint};
 pub use refusal::Refusal;
 
@@ -192,6 +195,8 @@ pub enum Command {
     ServeZone(Zone),
     /// Functions, or what they read, change.
     Functions(functions::Change),
+    /// Resources change. Since protocol 4, it replaces the commands for single kinds.
+    Apply(Batch),
 }
 
 /// Distributions, and definitions to which they may refer.

@@ -20,6 +20,7 @@ use serde::ser::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
+pub(crate) mod any;
 mod distribution;
 mod methods;
 
@@ -81,11 +82,17 @@ pub(crate) fn serialize<T: Document, S: Serializer>(
     noun: &T,
     serializer: S,
 ) -> Result<S::Ok, S::Error> {
-    let text = serde_json::to_value(noun).and_then(|mut value| {
-        value.as_object_mut().into_iter().for_each(T::STORE);
-        serde_json::to_string(&Said::of(value))
-    });
-    (newest::<T>(), text.map_err(S::Error::custom)?).serialize(serializer)
+    (newest::<T>(), canonical(noun, T::STORE).map_err(S::Error::custom)?).serialize(serializer)
+}
+
+/// JSON with sorted keys and without nulls, after `store` has changed the top level.
+pub(crate) fn canonical(
+    value: &impl Serialize,
+    store: fn(&mut Table),
+) -> serde_json::Result<String> {
+    let mut value = serde_json::to_value(value)?;
+    value.as_object_mut().into_iter().for_each(store);
+    serde_json::to_string(&Said::of(value))
 }
 
 /// The inverse of `serialize`; the bytes may come from a peer.

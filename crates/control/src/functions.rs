@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use imbl::OrdMap;
 use model::limits::functions::{KEY_BYTES_MAX, STORE_BYTES_MAX, VALUE_BYTES_MAX};
-use model::{DefinitionName, LogPosition};
+use model::{DefinitionName, FunctionCode, FunctionStages, LogPosition};
 use serde::{Deserialize, Serialize};
 
 use crate::command::Refusal;
@@ -32,6 +32,23 @@ pub struct Stages {
     pub development: Arc<Function>,
     /// What edges run, once it was published.
     pub live: Option<Arc<Function>>,
+}
+
+impl Function {
+    pub(crate) fn code(&self) -> FunctionCode {
+        FunctionCode { code: self.code.clone(), store: self.store.clone() }
+    }
+}
+
+impl Stages {
+    /// The function as a resource.
+    pub fn document(&self) -> FunctionStages {
+        FunctionStages {
+            name: self.development.name.clone(),
+            development: self.development.code(),
+            live: self.live.as_deref().map(Function::code),
+        }
+    }
 }
 
 /// A change of functions or of what they read.
@@ -78,6 +95,10 @@ pub struct Values {
 }
 
 impl Values {
+    pub(crate) fn empty(date: u64) -> Values {
+        Values { created: date, updated: date, ..Values::default() }
+    }
+
     /// The value of `key`.
     pub fn get(&self, key: &str) -> Option<&str> {
         self.values.get(key).map(String::as_str)

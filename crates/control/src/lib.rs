@@ -8,8 +8,6 @@
 mod document;
 mod maps;
 pub mod command;
-mod change;
-mod resources;
 pub mod epochs;
 pub mod quota;
 pub mod changes;
@@ -24,16 +22,18 @@ pub mod functions;
 pub mod state;
 pub mod tentative;
 
-pub use change::{Change, Condition};
 pub use changes::Changed;
-pub use command::{Command, CommandId, Envelope, Fingerprint, Outcome, Record, Refusal, Site};
+pub use command::{
+    Batch, Change, Command, CommandId, Condition, Envelope, Fingerprint, Outcome, Record, Refusal,
+    Site,
+};
 pub use epochs::{Epochs, Names, Purged, Standing};
 pub use invites::{Digest, Invitation, Invited};
 pub use lease::{Holder, Holders, Known, Lease, Office, Token};
 pub use processes::Processes;
 pub use quota::{Flush, FlushReason, PurgeQuota};
 pub use receipt::{Progress, Timeline};
-pub use state::{Admission, CacheShares, Held, State, check_together};
+pub use state::{Admission, CacheShares, DowngradeError, Held, State, check_together};
 pub use tentative::Tentative;
 pub use times::Times;
 pub use vault::{Drawn, Duty, NewVault, Trust, Vault};

@@ -7,7 +7,7 @@
 mod acme;
 mod admission;
 mod certificates;
-mod definitions;
+mod downgrade;
 mod functions;
 mod distributions;
 mod outcomes;
@@ -15,7 +15,10 @@ mod purges;
 mod shields;
 mod routing;
 mod snapshot;
+mod table;
+mod validate;
 mod viewer_certificates;
+mod write;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,7 +32,9 @@ use model::{
 
 use crate::acme::Acme;
 use crate::changes::Changes;
-use crate::command::{Command, CommandId, Envelope, Fingerprint, Outcome, Record, Refusal};
+use crate::command::{
+    Change, Command, CommandId, Condition, Envelope, Fingerprint, Outcome, Record, Refusal,
+};
 use crate::epochs::Epochs;
 use crate::functions::{Stages, Values};
 use crate::invites::{Digest, Invited};
@@ -39,10 +44,11 @@ use crate::times::Times;
 use crate::vault::Vault;
 
 pub use admission::Admission;
-use definitions::Defined;
 pub use distributions::CacheShares;
 use distributions::Distributions;
+pub use downgrade::DowngradeError;
 use outcomes::Outcomes;
+use table::Table;
 pub use viewer_certificates::Held;
 
 /// Everything the mesh agrees on, as of one position of the log.
@@ -61,6 +67,10 @@ pub struct State {
     /// For each name, the date of the last certificate that the mesh issued, in seconds since 1970.
     issued: OrdMap<NodeName, u64>,
     processes: Processes,
+    /// What operators configure. The fields for single kinds are its indexes.
+    table: Table,
+    /// Whether the log has had a [`Command::Apply`].
+    has_batches: bool,
     distributions: Distributions,
     epochs: OrdMap<DistributionName, Epochs>,
     epochs_total: usize,
@@ -78,7 +88,6 @@ pub struct State {
     /// Ordered certificates whose private keys somebody may know, until their authority has revoked
     /// them, by their digests.
     distrusted: OrdMap<Digest, Vec<u8>>,
-    defined: Defined,
     functions: OrdMap<DefinitionName, Stages>,
     stores: OrdMap<DefinitionName, Arc<Values>>,
     zone: Option<Zone>,
@@ -88,7 +97,9 @@ pub struct State {
 
 /// Checks whether a mesh without other distributions would accept `given` together.
 pub fn check_together(given: &[Distribution]) -> Result<(), Refusal> {
-    Distributions::default().replace(&[], given)
+    let new = |one: &Distribution| Change::put(one.clone()).only_if(Condition::Absent);
+    let changes: Vec<_> = given.iter().map(new).collect();
+    validate::replace_distributions(&mut Distributions::default(), &changes)
 }
 
 impl State {
@@ -248,11 +259,14 @@ impl State {
             Command::Form { .. } => Err(Refusal::AlreadyFormed),
             Command::Join { member, replaces } => self.join(position, member, *replaces),
             Command::Leave { name, instance } => self.leave(position, name, *instance),
-            Command::PutDistribution(distribution) => {
-                self.check_needs(std::slice::from_ref(distribution))?;
-                self.distributions.put(distribution)
-            }
-            Command::DeleteDistribution(name) => self.delete(position, name),
+            Command::Apply(batch) => self.apply_batch(position, batch),
+            Command::PutDistribution(_)
+            | Command::PutDistributions { .. }
+            | Command::PutSite { .. }
+            | Command::PutCertificate { .. }
+            | Command::DeleteDistribution(_)
+            | Command::DeleteDefinition(_)
+            | Command::DeleteCertificate(_) => self.write(position, &entry.command.changes()),
             Command::Invalidate(purge) => self.invalidate(position, entry.id, purge),
             Command::Change(changed) => {
                 changed.iter().for_each(|changed| self.note_change(position, changed));
@@ -271,10 +285,6 @@ impl State {
             Command::Invite(invitation) => self.invite(invitation),
             Command::Enrol { secret, key, now } => self.enrol(secret, *key, *now),
             Command::Renew { node, instance, now } => self.renew(node, *instance, *now),
-            Command::PutDistributions { distributions, known } => {
-                self.check_needs(distributions)?;
-                self.distributions.replace(known, distributions)
-            }
             Command::Announce { node, instance, key } => {
                 self.announce(position, node, *instance, key)
             }
@@ -285,17 +295,11 @@ impl State {
                 self.vault.remove(position, name);
                 Ok(())
             }
-            Command::PutCertificate { name, certificate, key } => {
-                self.put_certificate(position, name, certificate, key)
-            }
-            Command::DeleteCertificate(name) => self.delete_certificate(position, name),
             Command::Acme(change) => self.change_acme(position, change),
             Command::PlaceShields { server, region } => {
                 self.place_shields(server, region);
                 Ok(())
             }
-            Command::PutSite { given, known } => self.put_site(given, known),
-            Command::DeleteDefinition(definition) => self.delete_definition(definition),
             Command::Drain(node) => self.drain(position, node),
             Command::Undrain(node) => self.undrain(node),
             Command::ServeZone(zone) => self.serve_zone(zone),

@@ -4,6 +4,11 @@
 //! The files in `golden` are never changed. A new format gets a new file: name it here, and run
 //! `UPDATE=1 cargo test -p control --test golden`, which writes the files that are missing.
 
+#[path = "golden/batches.rs"]
+mod batches;
+#[path = "golden/origins.rs"]
+mod origins;
+
 use std::fmt::Debug;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -34,8 +39,8 @@ fn check<T: Serialize + DeserializeOwned + PartialEq + Debug>(file: &str, expect
         fs::write(&path, &written).expect("the directory is part of the repository");
     }
     assert_eq!(read::<T>(file), *expect, "{file} is read as another value");
-    let what = "is no longer written like this, so older nodes would stop: crates/README.md says \
-        how a distribution grows";
+    let what = "is no longer written like this, so older nodes would stop: see \
+        docs/internals/compatibility.md";
     assert!(written == fs::read(&path).unwrap_or_default(), "{file} {what}");
 }
 
@@ -653,42 +658,6 @@ fn every_table_of_a_distribution_refuses_a_key_that_it_does_not_know() {
         left.extend((0..elements).map(|element| format!("{at}/{element}")));
     }
     assert!(tables > 30, "{tables} tables");
-}
-
-#[test]
-fn origins_with_every_key_are_read_and_written_as_they_were() {
-    let mut site = plain();
-    let origins = site["origins"].as_array_mut().expect("a list");
-    origins.push(json!({
-        "id": "backup",
-        "domain_name": "backup.example",
-        "protocol_policy": "https-only",
-        "https_port": 8443,
-        "http_version": "http2",
-        "roots": "-----BEGIN CERTIFICATE-----",
-        "origin_path": "/production",
-        "host": "origin",
-        "custom_headers": [{ "name": "x-shop", "value": "1" }],
-        "access": { "kind": "s3", "region": "eu-central-1", "credentials": "env" },
-        "health_check": { "path": "/up", "interval_seconds": 5 },
-        "shield": "auto",
-        "response_completion_timeout_seconds": 60,
-        "hedge": true,
-        "requests_max": 100,
-    }));
-    site["origin_groups"] = json!([{
-        "id": "both",
-        "members": ["web", "backup"],
-        "failover_status_codes": [500, 503],
-    }]);
-    check("origins-1", &Command::PutDistribution(distribution(site.clone())));
-    site["origins"][0]["host"] = json!("app.internal:3000");
-    site["origins"][0]["stream_idle_timeout_seconds"] = json!(86_400);
-    site["origins"][0]["long_poll_timeout_seconds"] = json!(600);
-    site["default_cache_behavior"]["allowed_methods"] = json!(model::behavior::Methods::All);
-    check("origins-2", &Command::PutDistribution(distribution(site.clone())));
-    site["origins"][1]["access"]["plus"] = json!("space");
-    check("origins-3", &Command::PutDistribution(distribution(site)));
 }
 
 #[test]

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use arc_swap::{ArcSwap, Guard};
 use bytes::Bytes;
-use control::{Envelope, Fingerprint, Outcome, Refusal, State};
+use control::{Command, Envelope, Fingerprint, Outcome, Refusal, State};
 use model::LogPosition;
 use model::limits::{COMMAND_BYTES_MAX, SNAPSHOT_BYTES_MAX};
 use model::position::Watermark;
@@ -322,11 +322,19 @@ fn apply_one(
     let commands = Entry::decode(entry)?.0;
     let read = |command: Bytes| {
         let envelope: Envelope = codec::decode(&command, COMMAND_BYTES_MAX)?;
-        Ok((envelope, Fingerprint::of(&command)))
+        let fingerprint = fingerprint(&envelope.command, &command);
+        Ok((envelope, fingerprint))
     };
     let commands: Vec<_> = commands.into_iter().map(read).collect::<Result<_, Malformed>>()?;
     let outcomes = state.apply(position, &commands);
     Ok((commands, outcomes))
+}
+
+/// That of a batch leaves out its last fields, author and time, in which a retry may differ.
+fn fingerprint(command: &Command, encoded: &[u8]) -> Fingerprint {
+    let Command::Apply(batch) = command else { return Fingerprint::of(encoded) };
+    let ignored = codec::encode(&(&batch.author, batch.time)).len();
+    Fingerprint::of(&encoded[..encoded.len().saturating_sub(ignored)])
 }
 
 /// Splits the encoded outcomes of one entry into one for each command.

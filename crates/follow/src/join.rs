@@ -98,7 +98,8 @@ fn hand_on(node: &Follow, speaker: &Speaker, command: &Command) -> Result<(), St
         | Command::Drain(_)
         | Command::Undrain(_)
         | Command::ServeZone(_)
-        | Command::Functions(_) => None,
+        | Command::Functions(_)
+        | Command::Apply(_) => None,
     };
     match concerns.filter(|other| *other != name) {
         None => Ok(()),

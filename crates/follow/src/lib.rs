@@ -18,6 +18,7 @@ mod queue;
 mod submit;
 mod run_while;
 mod batch;
+mod downgrade;
 mod gather;
 mod early_purge;
 mod spread;

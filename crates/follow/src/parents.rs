@@ -88,6 +88,7 @@ mod tests {
             alive: true,
             votes: raft != "-",
             leads: raft.strip_prefix("leads").map(|term| term.parse().unwrap()),
+            protocol: None,
         }
     }
 

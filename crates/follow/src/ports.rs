@@ -128,6 +128,8 @@ pub struct Peer {
     pub votes: bool,
     /// The term in which it says that it leads, if it does.
     pub leads: Option<u64>,
+    /// The newest protocol that it says it speaks.
+    pub protocol: Option<u16>,
 }
 
 /// The members of the mesh, and which of them seem alive.

@@ -6,18 +6,17 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use control::{Command, CommandId, Envelope, Refusal};
+use control::{Command, CommandId, Refusal};
 use futures_util::future::{Either, select};
 use model::limits::COMMAND_BYTES_MAX;
 use model::{DistributionName, Level, Moment, NodeName, WhenFenced};
-use wire::codec;
 use wire::log::{Fate, Progressed, Submission};
 
 use crate::apply::read_outcome;
 use crate::early_purge::Origin;
 use crate::ports::ProposeError;
 use crate::receipt::Began;
-use crate::{Follow, batch, early_purge, receipt};
+use crate::{Follow, batch, downgrade, early_purge, receipt};
 
 /// The number of nodes that may forward a command before it must reach the leader.
 pub(crate) const HOPS_MAX: u8 = 2;
@@ -71,14 +70,14 @@ pub async fn submit(
         );
         return Err(SubmitError::Unacceptable(sentence));
     }
-    let command = codec::encode(&Envelope { id, command });
+    let deadline = node.host.now().plus(patience);
+    let command = downgrade::encode(node, id, &command, deadline).await?;
     if command.len() > COMMAND_BYTES_MAX {
         let sentence =
             format!("the command has {} bytes, at most {COMMAND_BYTES_MAX} fit", command.len());
         return Err(SubmitError::Unacceptable(sentence));
     }
     early_purge::hear_one(node, command.clone(), Origin::Below);
-    let deadline = node.host.now().plus(patience);
     let fate = carry(node, command, level, deadline, HOPS_MAX).await;
     read_fate(id, fate)
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use control::acme::{self, Account};
 use control::{Change, Command, Refusal};
-use model::resource::{ACME_NAME, Key, Kind};
+use model::resource::Key;
 use model::{CertificateName, Host, NamedCertificate, SecretName};
 
 use crate::error::Error;
@@ -41,7 +41,7 @@ impl Session {
         name: CertificateName,
         query: WaitQuery,
     ) -> Result<CertificateReceipt, Error> {
-        let change = Change::delete(Key::new(Kind::Certificate, name.as_str())?);
+        let change = Change::delete((&name).into());
         let receipt = self.commit(vec![change], &WriteOptions::of(query)?).await?;
         Ok(CertificateReceipt { certificate: None, receipt })
     }
@@ -66,8 +66,7 @@ impl Session {
 
     /// Has no more certificates ordered.
     pub async fn delete_authority(&self, query: WaitQuery) -> Result<Receipt, Error> {
-        let change = Change::delete(Key::new(Kind::Acme, ACME_NAME)?);
-        self.commit(vec![change], &WriteOptions::of(query)?).await
+        self.commit(vec![Change::delete(Key::acme())], &WriteOptions::of(query)?).await
     }
 
     async fn commit_sealed(

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use control::{Change, Refusal, Site};
-use model::resource::{self, Document, Key, Kind};
+use model::resource::{self, Document, Kind};
 use model::{Definition, Distribution, DistributionName, Level};
 
 use crate::error::Error;
@@ -24,7 +24,7 @@ impl Session {
     ) -> Result<Distributions, Error> {
         let state = self.log.state();
         let found: Vec<_> = match names {
-            None => state.documents(Kind::Distribution),
+            None => state.documents(Kind::Distribution).collect(),
             Some(names) => parse_names(names, str::parse::<DistributionName>)?
                 .iter()
                 .filter_map(|name| state.document(Kind::Distribution, name.as_str()))
@@ -50,7 +50,7 @@ impl Session {
     ) -> Result<Arc<Distribution>, Error> {
         let state = self.log.state();
         let found = state.document(Kind::Distribution, name.as_str());
-        Ok(found.and_then(|one| shown(&one, secrets)).ok_or(Refusal::NoSuchDistribution(name))?)
+        Ok(found.and_then(|one| shown(one, secrets)).ok_or(Refusal::NoSuchDistribution(name))?)
     }
 
     /// Writes distributions and definitions, unless one differs from what the caller knew.
@@ -92,7 +92,7 @@ impl Session {
         name: DistributionName,
         query: WaitQuery,
     ) -> Result<DistributionReceipt, Error> {
-        let change = Change::delete(Key::new(Kind::Distribution, name.as_str())?);
+        let change = Change::delete((&name).into());
         let receipt = Some(self.commit(vec![change], &WriteOptions::of(query)?).await?);
         Ok(DistributionReceipt { change: view::Change::Deleted, warnings: Vec::new(), receipt })
     }

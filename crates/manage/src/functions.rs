@@ -1,8 +1,7 @@
 //! Writes and publishes functions, and reads and changes their key-value stores.
 
-use control::functions::Change;
-use control::{Command, Refusal};
-use model::{Definition, DefinitionName};
+use control::{Change, Command, Condition, Refusal, functions};
+use model::{Definition, DefinitionName, FunctionCode, FunctionStages};
 
 use crate::error::Error;
 use crate::options::WriteOptions;
@@ -20,8 +19,9 @@ impl Session {
         query: WaitQuery,
     ) -> Result<Receipt, Error> {
         self.check_function(&name, &code, store.is_some()).await?;
-        let change = Change::Put { name, code, store };
-        self.submit(Command::Functions(change), &WriteOptions::of(query)?).await
+        let function =
+            FunctionStages { name, development: FunctionCode { code, store }, live: None };
+        self.commit(vec![Change::put(function)], &WriteOptions::of(query)?).await
     }
 
     /// Has edges run the development stage of a function.
@@ -30,13 +30,14 @@ impl Session {
         name: DefinitionName,
         query: WaitQuery,
     ) -> Result<Receipt, Error> {
-        let function = self.log.state().function(&name).map(|stages| stages.development.clone());
-        let function =
-            function.ok_or(Refusal::NoSuchDefinition(Definition::Function(name.clone())))?;
+        let known = self.log.state().function(&name).map(|stages| stages.document().development);
+        let code = known.ok_or(Refusal::NoSuchDefinition(Definition::Function(name.clone())))?;
         // An earlier version may have stored it unchecked.
-        self.check_function(&name, &function.code, function.store.is_some()).await?;
-        let change = Change::Publish { name, version: function.version };
-        self.submit(Command::Functions(change), &WriteOptions::of(query)?).await
+        self.check_function(&name, &code.code, code.store.is_some()).await?;
+        let checked = FunctionStages { name, development: code, live: None };
+        let change = Change::put(checked.clone().published());
+        let change = change.only_if(Condition::Equals(checked.into()));
+        self.commit(vec![change], &WriteOptions::of(query)?).await
     }
 
     /// The sizes of all stores.
@@ -67,7 +68,7 @@ impl Session {
         query: WaitQuery,
     ) -> Result<Receipt, Error> {
         let (values, date) = (request.values.into_iter().collect(), self.process.date().as_secs());
-        let change = Change::Store { store, values, date };
+        let change = functions::Change::Store { store, values, date };
         self.submit(Command::Functions(change), &WriteOptions::of(query)?).await
     }
 

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use control::{Change, Command, CommandId, Condition, Envelope, Fingerprint, Refusal, State};
+use control::{Batch, Change, Command, Condition, Refusal, State};
 use model::distribution::Misfit;
 use model::resource::{Document, Key, Kind};
-use model::{CacheBehavior, Distribution, Level, LogPosition, PriceClass, WhenFenced};
+use model::{CacheBehavior, Distribution, Level, PriceClass, WhenFenced};
 use serde_json::Value;
 
 use crate::error::Error;
@@ -82,7 +82,7 @@ impl Session {
         }
         let changes: Vec<Change> = changes.into_iter().map(|(_, change)| change).collect();
         if dry_run {
-            rehearse(&state, state.command_for(&changes)?)?;
+            state.preview(&self.batch(changes))?;
         } else {
             result.receipt = Some(self.commit(changes, options).await?);
         }
@@ -97,9 +97,13 @@ impl Session {
     ) -> Result<Receipt, Error> {
         self.check_price_classes(&changes)?;
         let highest = highest_level(&self.log.state(), &changes);
-        let receipt = self.submit(self.log.state().command_for(&changes)?, options).await?;
+        let receipt = self.submit(Command::Apply(self.batch(changes)), options).await?;
         let (level, wanted) = (receipt.level.min(highest), receipt.wanted.min(highest));
         Ok(Receipt { level, wanted, ..receipt })
+    }
+
+    fn batch(&self, changes: Vec<Change>) -> Batch {
+        Batch { changes, author: self.author.to_owned(), time: self.process.date().as_secs() }
     }
 
     /// Refuses distributions in whose price class there is no edge. Edges of which nothing is known
@@ -178,21 +182,10 @@ fn prepare(state: &State, change: &mut Change) -> Result<Vec<lint::Warning>, Mis
     let present = state.document(document.kind(), document.name());
     if let Condition::Equals(known) = condition {
         // If it lacks a secret, it is not what the mesh has, and the log says so.
-        drop(known.complete_from(present.as_ref()));
+        drop(known.complete_from(present));
     }
-    document.complete_from(present.as_ref())?;
+    document.complete_from(present)?;
     lint::prepare_document(document)
-}
-
-/// Applies `command` to a copy of the state.
-fn rehearse(state: &State, command: Command) -> Result<(), Refusal> {
-    let mut copy = state.clone();
-    let unused = (0..).map(CommandId).find(|id| state.outcome(id).is_none());
-    let id = unused.expect("fewer outcomes are remembered than there are ids");
-    let applied = state.applied();
-    let next = LogPosition::new(applied.epoch(), applied.index() + 1);
-    let outcomes = copy.apply(next, &[(Envelope { id, command }, Fingerprint::default())]);
-    outcomes.into_iter().try_for_each(|outcome| outcome.verdict)
 }
 
 fn effect(state: &State, change: &Change) -> ChangedResource {

@@ -27,6 +27,8 @@ pub struct Manager(Arc<Ports>);
 #[derive(Clone)]
 pub struct Session {
     ports: Arc<Ports>,
+    /// Stored with each resource that the caller writes.
+    pub(crate) author: &'static str,
 }
 
 impl Manager {
@@ -37,9 +39,11 @@ impl Manager {
 
     /// Decides what `caller` may do: both kinds may do everything.
     pub fn authorize(&self, caller: Caller) -> Session {
-        match caller {
-            Caller::AdminToken | Caller::Loopback => Session { ports: self.0.clone() },
-        }
+        let author = match caller {
+            Caller::AdminToken => "token",
+            Caller::Loopback => "loopback",
+        };
+        Session { ports: self.0.clone(), author }
     }
 
     /// Open to everybody, since load balancers have no credentials.

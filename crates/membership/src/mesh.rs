@@ -152,6 +152,7 @@ impl follow::Members for Neighbours {
                 alive: liveness.is_alive(&member.name, heard.map(|heard| heard.sign)),
                 votes: facts.is_some_and(|facts| facts.votes),
                 leads: facts.and_then(|facts| facts.leads),
+                protocol: facts.and_then(|facts| facts.protocol),
             }
         };
         state.roster().map(peer).collect()

@@ -37,6 +37,13 @@ pub struct FunctionStages {
     pub live: Option<FunctionCode>,
 }
 
+impl FunctionStages {
+    /// The same with its development stage as the live one.
+    pub fn published(self) -> FunctionStages {
+        FunctionStages { live: Some(self.development.clone()), ..self }
+    }
+}
+
 /// One stage of a function.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -138,6 +138,11 @@ impl Kind {
     pub fn is_declarative(self) -> bool {
         !matches!(self, Kind::Function | Kind::Store | Kind::Certificate | Kind::Acme)
     }
+
+    /// Whether nodes of protocol 3 have commands and a snapshot section for it.
+    pub fn is_released(self) -> bool {
+        self <= Kind::Acme
+    }
 }
 
 impl fmt::Display for Kind {

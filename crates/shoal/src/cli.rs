@@ -195,10 +195,10 @@ mod tests {
             for words in [format!("shoal get {all}"), format!("shoal get {one} a --json")] {
                 assert!(matches!(parsed(&words).command, Command::Get(_)), "{words}");
             }
-            let words = format!("shoal delete {one} a");
+            let words = format!("shoal delete {one} a --if-version 0123456789abcdef");
             assert!(matches!(parsed(&words).command, Command::Delete(_)), "{words}");
         }
-        for words in ["shoal delete key-group a/b", "shoal delete key"] {
+        for words in ["shoal delete key-group a/b", "shoal delete key a --if-version 3"] {
             assert!(definition().try_get_matches_from(words.split(' ')).is_err(), "{words}");
         }
     }

@@ -230,6 +230,7 @@ impl follow::Members for FakeNeighbours {
                 alive: own.is_some() || belief.is_alive(now),
                 votes: own.map_or(belief.votes, |role| role.votes),
                 leads: own.map_or(belief.leads, |role| role.leads.then_some(role.term)),
+                protocol: Some(wire::protocol::Protocols::ALL.newest()),
             }
         };
         state.roster().enumerate().map(peer).collect()

@@ -54,5 +54,6 @@ pub(super) fn member(name: &str, instance: u64) -> Member {
 pub(super) fn peer(member: &Member) -> Peer {
     let Member { name, instance, region, tiers, .. } = member.clone();
     let alive = name.as_str() == "alpha";
-    Peer { name, instance, region, tiers, alive, votes: alive, leads: alive.then_some(1) }
+    let (leads, protocol) = (alive.then_some(1), None);
+    Peer { name, instance, region, tiers, alive, votes: alive, leads, protocol }
 }

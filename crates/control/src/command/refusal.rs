@@ -1,6 +1,10 @@
 //! Why a command is refused, in words for whoever sent it. Refusals are stored with the outcomes of
 //! commands, so new ones go to the end, as with commands.
 
+use std::fmt::Display;
+
+use model::distribution::Misfit;
+use model::resource::{Key, Kind};
 use model::{CertificateName, Definition, DistributionName, Host, Instance, NodeName};
 use serde::{Deserialize, Serialize};
 
@@ -160,9 +164,58 @@ pub enum Refusal {
         /// What refers to it.
         user: String,
     },
-    /// No resource has this kind and name. Only reads give this, so it is never in a snapshot.
+    /// There is no such resource.
     #[error("there is no {0}")]
-    NoSuchResource(model::resource::Key),
+    NoSuchResource(Key),
+    /// The condition of a change does not hold.
+    #[error("somebody else has changed the {0} in the meantime: look at it and try again")]
+    ResourceChanged(Key),
+    /// Another resource refers to the one that would be deleted.
+    #[error("{user} uses the {key}: change that first")]
+    ResourceUsed {
+        /// The resource.
+        key: Key,
+        /// What refers to it.
+        user: String,
+    },
+}
+
+/// Kinds that have a refusal of their own keep it, since older nodes store the same outcomes.
+impl Refusal {
+    /// Says that there is no such resource.
+    pub fn missing(key: Key) -> Refusal {
+        let own = match key.kind() {
+            Kind::Distribution => key.name().parse().ok().map(Refusal::NoSuchDistribution),
+            Kind::Certificate => key.name().parse().ok().map(Refusal::NoSuchCertificate),
+            _ => key.as_definition().map(Refusal::NoSuchDefinition),
+        };
+        own.unwrap_or(Refusal::NoSuchResource(key))
+    }
+
+    pub(crate) fn changed(key: Key) -> Refusal {
+        let own = match key.kind() {
+            Kind::Distribution => key.name().parse().ok().map(Refusal::DistributionChanged),
+            _ => key.as_definition().map(Refusal::DefinitionChanged),
+        };
+        own.unwrap_or(Refusal::ResourceChanged(key))
+    }
+
+    pub(crate) fn used(key: Key, user: String) -> Refusal {
+        match key.as_definition() {
+            Some(definition) => Refusal::DefinitionUsed { definition, user },
+            None => Refusal::ResourceUsed { key, user },
+        }
+    }
+
+    pub(crate) fn misfit(key: impl Display, problem: impl Into<String>) -> Refusal {
+        Refusal::Misfit { key: key.to_string(), problem: problem.into() }
+    }
+}
+
+impl From<Misfit> for Refusal {
+    fn from(Misfit { key, problem }: Misfit) -> Refusal {
+        Refusal::Misfit { key, problem }
+    }
 }
 
 fn beside(nearest: &Option<CertificateName>) -> String {

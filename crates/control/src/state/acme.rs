@@ -8,7 +8,7 @@ use model::{Certificate, CertificateAuthority, CertificateName, Host, LogPositio
 
 use crate::acme::next::{certificate, is_ordered, ordered_hosts};
 use crate::acme::{Account, Acme, Change, Claim, Failure, Kind, Order, Placed, Trouble};
-use crate::command::Refusal;
+use crate::command::{self, Command, Refusal};
 use crate::invites::Digest;
 use crate::state::State;
 
@@ -25,11 +25,8 @@ impl State {
 
     pub(super) fn change_acme(&mut self, at: LogPosition, change: &Change) -> Result<(), Refusal> {
         match change {
-            Change::Use { authority, eab_key } => self.use_authority(at, authority, eab_key),
-            Change::Stop => {
-                self.acme.authority = None;
-                self.forget_account(at);
-                Ok(())
+            Change::Use { .. } | Change::Stop => {
+                self.write(at, &Command::Acme(change.clone()).changes())
             }
             Change::Register { directory, account, key, replaces } => {
                 self.register(at, directory, (account, key), replaces)
@@ -89,15 +86,12 @@ impl State {
         }
     }
 
-    fn use_authority(
+    pub(super) fn use_authority(
         &mut self,
         at: LogPosition,
         authority: &CertificateAuthority,
-        eab_key: &Option<Sealed>,
+        eab_key: Option<&Sealed>,
     ) -> Result<(), Refusal> {
-        authority
-            .check()
-            .map_err(|misfit| Refusal::Misfit { key: misfit.key, problem: misfit.problem })?;
         if let Some(key) = eab_key {
             self.vault.put(at, &Account::eab_key_name(), key)?;
         }
@@ -117,7 +111,7 @@ impl State {
 
     /// Forgets the account, and what the authority knows of the orders. Claims stay: whoever has
     /// one may still be at work.
-    fn forget_account(&mut self, at: LogPosition) {
+    pub(super) fn forget_account(&mut self, at: LogPosition) {
         self.acme.account = None;
         let hosts: Vec<Host> = self.acme.orders.keys().cloned().collect();
         for host in &hosts {
@@ -179,7 +173,7 @@ impl State {
         self.check_claim(host, claim)?;
         let name: Result<CertificateName, _> = host.as_str().parse();
         let name = name.map_err(|_| Refusal::NotOrdered(host.clone()))?;
-        self.put_certificate(at, &name, certificate, key)?;
+        self.write(at, &[command::Change::put_certificate(&name, certificate, key)])?;
         self.vault.remove(at, &Order::key_name(host));
         self.change_order(host, |order| *order = Order::default());
         Ok(())

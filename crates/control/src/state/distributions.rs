@@ -1,15 +1,12 @@
 //! The distributions, and which of them answers for a host.
 
-use std::collections::BTreeMap;
 use std::ops::Bound::{Included, Unbounded};
 use std::sync::Arc;
 
 use imbl::OrdMap;
-use model::limits::DISTRIBUTIONS_MAX;
 use model::{CacheShare, Distribution, DistributionName, Host};
 use serde::{Deserialize, Serialize};
 
-use crate::command::Refusal;
 use crate::document;
 use crate::state::State;
 
@@ -96,64 +93,12 @@ impl Distributions {
         suffixes.find_map(|suffix| self.with_alias(&suffix)).or_else(|| self.with_alias("*"))
     }
 
-    /// Creates or replaces all of `given` at once, so that aliases can move between them. If one is
-    /// refused, or if those that it replaces are not the `known` ones, nothing changes.
-    pub(super) fn replace(
-        &mut self,
-        known: &[Distribution],
-        given: &[Distribution],
-    ) -> Result<(), Refusal> {
-        let known: BTreeMap<_, _> = known.iter().map(|one| (&one.name, one)).collect();
-        let mut next = self.clone();
-        for Distribution { name, .. } in given {
-            // All nodes must agree, also those that do not know whether methods were listed.
-            let plain = |one: &Distribution| one.clone().with_methods_listed();
-            if self.get(name).map(Arc::as_ref).map(plain) != known.get(name).copied().map(plain) {
-                return Err(Refusal::DistributionChanged(name.clone()));
-            }
-            next.remove(name);
-        }
-        for (at, distribution) in given.iter().enumerate() {
-            let misfit = |key: &str, problem| {
-                let key = format!("distributions[{at}].{key}");
-                Refusal::Misfit { key, problem }
-            };
-            if next.named.contains_key(&distribution.name) {
-                return Err(misfit("name", format!("\"{}\" is used twice", distribution.name)));
-            }
-            next.put(distribution).map_err(|refusal| match refusal {
-                Refusal::Misfit { key, problem } => misfit(&key, problem),
-                other => other,
-            })?;
-        }
-        *self = next;
-        Ok(())
+    pub(super) fn shares(&self) -> &CacheShares {
+        &self.shares
     }
 
-    /// Creates or replaces one, if it is valid and its aliases are free.
-    pub(super) fn put(&mut self, distribution: &Distribution) -> Result<(), Refusal> {
-        distribution
-            .check()
-            .map_err(|misfit| Refusal::Misfit { key: misfit.key, problem: misfit.problem })?;
-        let name = &distribution.name;
-        for host in &distribution.aliases {
-            if let Some(holder) = self.aliases.get(host).filter(|holder| *holder != name) {
-                return Err(Refusal::AliasTaken { host: host.clone(), holder: holder.clone() });
-            }
-        }
-        let others = self.shares.iter().filter(|(other, _)| *other != name);
-        let fits = distribution.cache_share.check_beside(others.map(|(_, share)| share));
-        fits.map_err(|misfit| Refusal::Misfit { key: misfit.key, problem: misfit.problem })?;
-        let known = self.named.contains_key(name);
-        if !known && self.named.len() >= DISTRIBUTIONS_MAX {
-            return Err(Refusal::DistributionsFull(DISTRIBUTIONS_MAX as u64));
-        }
-        self.remove(name);
-        self.insert(Arc::new(distribution.clone()));
-        Ok(())
-    }
-
-    fn insert(&mut self, distribution: Arc<Distribution>) {
+    /// Adds one that is not there, and whose aliases are free.
+    pub(super) fn insert(&mut self, distribution: Arc<Distribution>) {
         for host in &distribution.aliases {
             self.aliases.insert(host.clone(), distribution.name.clone());
             for parent in parents(host) {
@@ -166,9 +111,9 @@ impl Distributions {
         self.named.insert(distribution.name.clone(), distribution);
     }
 
-    /// Removes one with its aliases. Returns whether there was one.
-    pub(super) fn remove(&mut self, name: &DistributionName) -> bool {
-        let Some(old) = self.named.remove(name) else { return false };
+    /// Removes one with its aliases.
+    pub(super) fn remove(&mut self, name: &DistributionName) {
+        let Some(old) = self.named.remove(name) else { return };
         for host in &old.aliases {
             self.aliases.remove(host);
             for parent in parents(host) {
@@ -180,7 +125,6 @@ impl Distributions {
         if !old.cache_share.is_default() {
             self.shares.0.remove(name);
         }
-        true
     }
 }
 

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use model::limits::functions::{CODE_BYTES_MAX, FUNCTIONS_MAX, STORES_BYTES_MAX, STORES_MAX};
-use model::{Definition, DefinitionName, Distribution, LogPosition};
+use model::limits::functions::STORES_BYTES_MAX;
+use model::{Definition, DefinitionName, FunctionCode, FunctionStages, LogPosition, Store};
 
-use crate::command::Refusal;
+use crate::command::{self, Refusal};
 use crate::functions::{Change, Function, Stages, Values};
 use crate::state::State;
 
@@ -40,83 +40,56 @@ impl State {
         at: LogPosition,
         change: &Change,
     ) -> Result<(), Refusal> {
+        let put = |document| [command::Change::put(document)];
         match change {
             Change::Put { name, code, store } => {
-                let known = self.functions.get(name);
-                if known.is_none() && self.functions.len() >= FUNCTIONS_MAX {
-                    return misfit("function", format!("the mesh has {FUNCTIONS_MAX}, the limit"));
-                }
-                if code.len() > CODE_BYTES_MAX {
-                    let given = code.len();
-                    let problem = format!("{given} bytes of code, expected at most 10,240");
-                    return misfit(&format!("function {name}"), problem);
-                }
-                if let Some(missing) = store.as_ref().filter(|store| self.store(store).is_none()) {
-                    return Err(Refusal::NoSuchDefinition(Definition::Store(missing.clone())));
-                }
-                let (name, code, store) = (name.clone(), code.clone(), store.clone());
-                let live = known.and_then(|stages| stages.live.clone());
-                let development = Arc::new(Function { name, code, store, version: at });
-                self.functions.insert(development.name.clone(), Stages { development, live });
+                let development = FunctionCode { code: code.clone(), store: store.clone() };
+                self.write(at, &put(FunctionStages { name: name.clone(), development, live: None }))
             }
             Change::Publish { name, version } => {
                 let definition = || Definition::Function(name.clone());
-                let known = self.functions.get_mut(name);
+                let known = self.function(name);
                 let stages = known.ok_or_else(|| Refusal::NoSuchDefinition(definition()))?;
                 if stages.development.version != *version {
                     return Err(Refusal::DefinitionChanged(definition()));
                 }
-                stages.live = Some(stages.development.clone());
+                self.write(at, &put(stages.document().published()))
             }
             Change::Store { store, values, date } => {
-                let known = self.stores.get(store).cloned();
-                if known.is_none() && self.stores.len() >= STORES_MAX {
-                    return misfit("store", format!("the mesh has {STORES_MAX}, the limit"));
+                let mut next = self.clone();
+                if self.store(store).is_none() {
+                    next.write(at, &[command::Change::put(Store { name: store.clone() })])?;
                 }
-                let next = known.unwrap_or_default().with(values, *date)?;
-                let others = self.stores.iter().filter(|(name, _)| *name != store);
-                let others: u64 = others.map(|(_, values)| values.bytes).sum();
-                if others + next.bytes > STORES_BYTES_MAX as u64 {
-                    return misfit(
-                        "store",
-                        "all stores together would have more than 64 MB".into(),
-                    );
+                let values = next.stores[store].with(values, *date)?;
+                next.stores.insert(store.clone(), Arc::new(values));
+                if next.stores.values().map(|one| one.bytes).sum::<u64>() > STORES_BYTES_MAX as u64
+                {
+                    let problem = "all stores together would have more than 64 MB";
+                    return Err(Refusal::misfit("store", problem));
                 }
-                self.stores.insert(store.clone(), Arc::new(next));
+                *self = next;
+                Ok(())
             }
         }
-        Ok(())
     }
 
-    /// Checks whether the functions are published that `distributions` use.
-    pub(super) fn check_functions(&self, distributions: &[Distribution]) -> Result<(), Refusal> {
-        for distribution in distributions {
-            for (at, behavior) in distribution.behaviors() {
-                let mut names = behavior.functions.iter().flat_map(|functions| functions.names());
-                let is_missing = |name: &&DefinitionName| {
-                    self.function(name).is_none_or(|one| one.live.is_none())
-                };
-                if let Some(missing) = names.find(is_missing) {
-                    let key = format!("distribution {}: {at}.functions", distribution.name);
-                    let how = "`shoal function put` and `shoal function publish`";
-                    let problem = format!("\"{missing}\" is not published: use {how} first");
-                    return misfit(&key, problem);
-                }
-            }
-        }
-        Ok(())
+    /// Gives new code the version `at`. Publishing leaves the version as it is.
+    pub(super) fn index_function(&mut self, at: LogPosition, given: &FunctionStages) {
+        let known = self.function(&given.name);
+        let stage = |code: &FunctionCode| {
+            let same = known.map(|known| &known.development).filter(|known| known.code() == *code);
+            same.filter(|_| given.live.is_some()).cloned().unwrap_or_else(|| {
+                let FunctionCode { code, store } = code.clone();
+                Arc::new(Function { name: given.name.clone(), code, store, version: at })
+            })
+        };
+        let live = given.live.as_ref().map(stage).or_else(|| known?.live.clone());
+        let stages = Stages { development: stage(&given.development), live };
+        self.functions.insert(given.name.clone(), stages);
     }
 
-    /// What uses a function or a store.
-    pub(super) fn function_with_store(&self, store: &DefinitionName) -> Option<String> {
-        let reads = |function: &Arc<Function>| function.store.as_ref() == Some(store);
-        let mut all = self.functions.values();
-        let user =
-            all.find(|one| reads(&one.development) || one.live.as_ref().is_some_and(reads))?;
-        Some(format!("the function {}", user.development.name))
+    /// Creates an empty store, unless there is one.
+    pub(super) fn index_store(&mut self, name: &DefinitionName, date: u64) {
+        self.stores.entry(name.clone()).or_insert_with(|| Arc::new(Values::empty(date)));
     }
-}
-
-fn misfit(key: &str, problem: String) -> Result<(), Refusal> {
-    Err(Refusal::Misfit { key: key.to_owned(), problem })
 }

@@ -167,18 +167,10 @@ impl State {
 
     /// The invalidation map outlives the distribution: one that is created later under the same
     /// name must not serve its copies.
-    pub(super) fn delete(
-        &mut self,
-        at: LogPosition,
-        name: &DistributionName,
-    ) -> Result<(), Refusal> {
-        if !self.distributions.remove(name) {
-            return Err(Refusal::NoSuchDistribution(name.clone()));
-        }
+    pub(super) fn purge_deleted(&mut self, at: LogPosition, name: &DistributionName) {
         self.change_epochs(name, |epochs| epochs.raise_floor(at));
         let forgotten = self.changes.remove(name);
         self.changes_total -= forgotten.map_or(0, |changes| changes.len());
-        Ok(())
     }
 
     pub(super) fn change_epochs(

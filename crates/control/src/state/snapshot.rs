@@ -12,9 +12,10 @@ use std::fmt;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
+use model::resource::{Document, Key, Kind};
 use model::{
-    CertificateName, DefinitionName, DistributionName, LogPosition, Member, NodeName, Region,
-    Secret, Zone,
+    CertificateName, DefinitionName, Definitions, DistributionName, LogPosition, Member,
+    NamedCertificate, NodeName, Region, Secret, Store, Zone,
 };
 use serde::de::{DeserializeSeed, Error as _, MapAccess, SeqAccess, Visitor};
 use serde::ser::SerializeMap;
@@ -23,14 +24,15 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::acme::Acme;
 use crate::changes::Changes;
 use crate::command::Record;
+use crate::document;
 use crate::epochs::Epochs;
 use crate::functions::{Stages, Values};
 use crate::invites::{Digest, Invited};
 use crate::processes::Processes;
 use crate::state::State;
-use crate::state::definitions::Defined;
 use crate::state::distributions::Distributions;
 use crate::state::outcomes::Outcomes;
+use crate::state::table::Metadata;
 use crate::state::viewer_certificates::Held;
 use crate::times::Times;
 use crate::vault::Vault;
@@ -39,33 +41,33 @@ use crate::vault::Vault;
 const NAME_CHARS_MAX: usize = 60;
 
 macro_rules! sections {
-    ($($name:literal $version:literal $field:ident: $read_as:ty,)+) => {
-        impl Serialize for State {
+    ($($name:literal $version:literal $($field:ident).+: $read_as:ty,)+) => {
+        impl Serialize for Snapshot {
             fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-                let empty = State::default();
-                let count = [$(self.$field != empty.$field),+].into_iter().filter(|said| *said);
+                let empty = Snapshot::default();
+                let count = [$(self.$($field).+ != empty.$($field).+),+].into_iter().filter(|said| *said);
                 let mut sections = serializer.serialize_map(Some(count.count()))?;
-                $(if self.$field != empty.$field {
-                    sections.serialize_entry($name, &($version as u16, &self.$field))?;
+                $(if self.$($field).+ != empty.$($field).+ {
+                    sections.serialize_entry($name, &($version as u16, &self.$($field).+))?;
                 })+
                 sections.end()
             }
         }
 
         impl<'de> Visitor<'de> for Sections {
-            type Value = State;
+            type Value = Snapshot;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("sections")
             }
 
-            fn visit_map<A: MapAccess<'de>>(self, mut sections: A) -> Result<State, A::Error> {
-                let mut state = State::default();
+            fn visit_map<A: MapAccess<'de>>(self, mut sections: A) -> Result<Snapshot, A::Error> {
+                let mut snapshot = Snapshot::default();
                 while let Some(name) = sections.next_key::<String>()? {
                     match name.as_str() {
                         $($name => {
                             let section = Section::<$read_as>::of($name, $version);
-                            state.$field = sections.next_value_seed(section)?.into();
+                            snapshot.$($field).+ = sections.next_value_seed(section)?.into();
                         })+
                         unknown => {
                             let unknown: String = unknown.chars().take(NAME_CHARS_MAX).collect();
@@ -74,7 +76,7 @@ macro_rules! sections {
                         }
                     }
                 }
-                Ok(state)
+                Ok(snapshot)
             }
         }
     };
@@ -83,42 +85,89 @@ macro_rules! sections {
 // Name, version, field, and the type it is read as: never one of imbl's collections, which would
 // allocate as many elements as a peer claims to send.
 sections! {
-    "applied" 1 applied: LogPosition,
-    "mesh" 1 mesh: Option<String>,
-    "secret" 1 secret: Secret,
-    "times" 1 times: Times,
-    "roster" 1 roster: BTreeMap<NodeName, Member>,
-    "roster_version" 1 roster_version: LogPosition,
-    "revoked" 1 revoked: BTreeMap<NodeName, u64>,
-    "invites" 1 invites: BTreeMap<Digest, Invited>,
-    "issued" 1 issued: BTreeMap<NodeName, u64>,
-    "processes" 1 processes: Processes,
-    "distributions" 1 distributions: Distributions,
-    "purges" 1 epochs: BTreeMap<DistributionName, Epochs>,
-    "changes" 1 changes: BTreeMap<DistributionName, Changes>,
-    "outcomes" 1 outcomes: Outcomes,
-    "invalidations" 1 invalidations: Vec<Record>,
-    "vault" 1 vault: Vault,
-    "certificates" 1 certificates: BTreeMap<CertificateName, Held>,
-    "acme" 1 acme: Acme,
-    "nearest" 1 nearest: BTreeMap<String, Region>,
-    "distrusted" 1 distrusted: BTreeMap<Digest, Vec<u8>>,
-    "definitions" 1 defined: Defined,
-    "zone" 1 zone: Option<Zone>,
-    "draining" 1 draining: BTreeMap<NodeName, LogPosition>,
-    "functions" 1 functions: BTreeMap<DefinitionName, Stages>,
-    "stores" 1 stores: BTreeMap<DefinitionName, Arc<Values>>,
+    "applied" 1 state.applied: LogPosition,
+    "mesh" 1 state.mesh: Option<String>,
+    "secret" 1 state.secret: Secret,
+    "times" 1 state.times: Times,
+    "roster" 1 state.roster: BTreeMap<NodeName, Member>,
+    "roster_version" 1 state.roster_version: LogPosition,
+    "revoked" 1 state.revoked: BTreeMap<NodeName, u64>,
+    "invites" 1 state.invites: BTreeMap<Digest, Invited>,
+    "issued" 1 state.issued: BTreeMap<NodeName, u64>,
+    "processes" 1 state.processes: Processes,
+    "distributions" 1 state.distributions: Distributions,
+    "purges" 1 state.epochs: BTreeMap<DistributionName, Epochs>,
+    "changes" 1 state.changes: BTreeMap<DistributionName, Changes>,
+    "outcomes" 1 state.outcomes: Outcomes,
+    "invalidations" 1 state.invalidations: Vec<Record>,
+    "vault" 1 state.vault: Vault,
+    "certificates" 1 state.certificates: BTreeMap<CertificateName, Held>,
+    "acme" 1 state.acme: Acme,
+    "nearest" 1 state.nearest: BTreeMap<String, Region>,
+    "distrusted" 1 state.distrusted: BTreeMap<Digest, Vec<u8>>,
+    "definitions" 1 definitions: DefinitionsSection,
+    "zone" 1 state.zone: Option<Zone>,
+    "draining" 1 state.draining: BTreeMap<NodeName, LogPosition>,
+    "functions" 1 state.functions: BTreeMap<DefinitionName, Stages>,
+    "stores" 1 state.stores: BTreeMap<DefinitionName, Arc<Values>>,
+    "has_batches" 1 state.has_batches: bool,
+    "documents" 1 documents: Vec<AnyDocument>,
+    "metadata" 1 state.table.metadata: BTreeMap<Key, Arc<Metadata>>,
 }
+
+/// The state, and the documents of its table that no index has.
+#[derive(Default)]
+struct Snapshot {
+    state: State,
+    definitions: DefinitionsSection,
+    /// Those of kinds that came after protocol 3.
+    documents: Vec<AnyDocument>,
+}
+
+#[derive(Default, PartialEq, Serialize, Deserialize)]
+struct DefinitionsSection(#[serde(with = "document")] Definitions);
+
+#[derive(PartialEq, Serialize, Deserialize)]
+struct AnyDocument(#[serde(with = "document::any")] Document);
 
 struct Sections;
 
+impl Serialize for State {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let kinds = Kind::ALL.iter().filter(|kind| !kind.is_released());
+        let documents = kinds.flat_map(|kind| self.documents(*kind)).cloned().map(AnyDocument);
+        let (definitions, documents) =
+            (DefinitionsSection(self.definitions()), documents.collect());
+        Snapshot { state: self.clone(), definitions, documents }.serialize(serializer)
+    }
+}
+
 impl<'de> Deserialize<'de> for State {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<State, D::Error> {
-        let mut state = deserializer.deserialize_map(Sections)?;
+        let Snapshot { mut state, definitions, documents } =
+            deserializer.deserialize_map(Sections)?;
+        let documents = definitions.0.documents().chain(documents.into_iter().map(|one| one.0));
+        for document in documents.chain(indexed_documents(&state)) {
+            state.table.insert(document);
+        }
         state.epochs_total = state.epochs.values().map(Epochs::len).sum();
         state.changes_total = state.changes.values().map(Changes::len).sum();
         Ok(state)
     }
+}
+
+/// The documents that a snapshot has in the sections of single kinds.
+fn indexed_documents(state: &State) -> Vec<Document> {
+    let certificates = state.certificates().map(|(name, held)| NamedCertificate {
+        name: name.clone(),
+        certificate: held.certificate.clone(),
+    });
+    let all = state.distributions().cloned().map(Document::Distribution);
+    all.chain(state.functions().map(|stages| stages.document().into()))
+        .chain(state.stores().map(|(name, _)| Store { name: name.clone() }.into()))
+        .chain(certificates.map(Document::from))
+        .chain(state.acme().authority().cloned().map(Document::from))
+        .collect()
 }
 
 /// Reads a section: its version, which must be the expected one, and its content.

@@ -1,6 +1,7 @@
 //! Tests of the replicated state. This file has those of the log and of its commands in general.
 
 mod admission;
+mod batches;
 mod roster;
 mod shields;
 mod routing;

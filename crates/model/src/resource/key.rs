@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Document, Kind};
-use crate::name::Invalid;
+use super::{ACME_NAME, Document, Kind};
+use crate::certificate::CertificateName;
+use crate::name::{DistributionName, Invalid};
 
 /// A kind, and a name that is valid for it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -16,7 +17,15 @@ pub struct Key(pub(super) Kind, pub(super) Arc<str>);
 impl Key {
     /// Checks `name` by the rules of `kind`.
     pub fn new(kind: Kind, name: &str) -> Result<Key, Invalid> {
+        if kind == Kind::Acme && name != ACME_NAME {
+            return Err(Invalid::new("name", name, ACME_NAME));
+        }
         kind.check_name(name).map(|()| Key(kind, name.into()))
+    }
+
+    /// The only resource of [`Kind::Acme`].
+    pub fn acme() -> Key {
+        Key(Kind::Acme, ACME_NAME.into())
     }
 
     /// The kind of the resource.
@@ -34,6 +43,18 @@ impl Document {
     /// The resource that it describes.
     pub fn key(&self) -> Key {
         Key(self.kind(), self.name().into())
+    }
+}
+
+impl From<&DistributionName> for Key {
+    fn from(name: &DistributionName) -> Key {
+        Key(Kind::Distribution, name.as_str().into())
+    }
+}
+
+impl From<&CertificateName> for Key {
+    fn from(name: &CertificateName) -> Key {
+        Key(Kind::Certificate, name.as_str().into())
     }
 }
 

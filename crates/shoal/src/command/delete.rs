@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use clap::{Args, Command, Subcommand};
 use http::Method;
-use manage::view::{Certificates, Receipt};
-use model::resource::{Key, Kind};
+use manage::view::{Certificates, Receipt, ResourceChange, ResourcesRequest};
+use model::resource::{Key, Kind, Version};
 use model::{CertificateOrigin, NodeName};
 use serde_json::Value;
 
@@ -47,6 +47,9 @@ struct Target {
     /// Its name.
     #[arg(value_parser = clap::builder::ValueParser::string())]
     name: Key,
+    /// Delete it only if it still has this version, as `shoal get resources` shows it.
+    #[arg(long, value_name = "VERSION")]
+    if_version: Option<Version>,
 }
 
 impl KindArguments for Target {
@@ -76,7 +79,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     let mut writer = arguments.retry.writer(&globals.admin);
     let (done, text) = match arguments.what {
         What::Resource(PerKind(kind, target)) => {
-            let done = writer.send(&deletion(&target)).await?.answer;
+            let done = writer.send(&deletion(&target)?).await?.answer;
             let reach = if kind == Kind::PublicKey { reach(&done) } else { String::new() };
             (done, format!("{} deleted\n{reach}", target.name))
         }
@@ -96,14 +99,19 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
 }
 
 /// Uses the route of the kind where it has one, since nodes of earlier releases know no other.
-fn deletion(Target { name: key }: &Target) -> Change {
+fn deletion(Target { name: key, if_version }: &Target) -> anyhow::Result<Change> {
     let (kind, name) = (key.kind(), key.name());
+    if if_version.is_some() {
+        let changes =
+            vec![ResourceChange { if_version: *if_version, ..ResourceChange::new(key, None) }];
+        return Change::new(Method::POST, "/v1/resources").json(&ResourcesRequest { changes });
+    }
     let target = match kind {
         Kind::Distribution | Kind::Certificate => format!("/v1/{}/{name}", kind.plural()),
         _ if key.as_definition().is_some() => format!("/v1/definitions/{kind}/{name}"),
         _ => format!("/v1/resources/{kind}/{name}"),
     };
-    Change::new(Method::DELETE, &target)
+    Ok(Change::new(Method::DELETE, &target))
 }
 
 async fn revoke(

@@ -4,7 +4,8 @@
 
 use std::time::Duration;
 
-use control::{Command, CommandId};
+use control::{Change, Command, CommandId};
+use model::resource::{Key, Kind};
 use model::{Distribution, Level};
 use serde_json::{Value, json};
 
@@ -226,7 +227,8 @@ async fn a_delete_sent_again_with_its_key_hears_the_same() {
     assert_eq!(first.status, 200, "{}", first.text);
     assert_eq!(caller.delete(uri).await.json(), first.json());
     let taken = backend.last();
-    assert_eq!(taken.command, Command::DeleteDistribution("shop".parse().unwrap()));
+    let Command::Apply(batch) = &taken.command else { panic!("{taken:?}") };
+    assert_eq!(batch.changes, [Change::delete(Key::new(Kind::Distribution, "shop").unwrap())]);
     assert_eq!((taken.level, taken.patience), (Level::Committed, Duration::from_millis(500)));
     assert_ne!(taken.id, None::<CommandId>);
 }

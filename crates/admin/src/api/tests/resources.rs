@@ -24,9 +24,7 @@ async fn resource_is_read_with_its_metadata() {
     let caller = Caller::of(&FakeBackend::new());
     let mut body = wiki("wiki.example");
     body["document"].as_object_mut().unwrap().remove("name");
-    let mut tagged = body.clone();
-    tagged["tags"] = json!({ "team": "docs" });
-    assert!(caller.send("PUT", WIKI, tagged).await.text.contains("tags: not supported"));
+    body["tags"] = json!({ "team": "docs" });
     let created = caller.send("PUT", WIKI, body).await;
     assert_eq!(created.status, 201, "{}", created.text);
     let change = json!({ "kind": "distribution", "name": "wiki", "change": "created" });
@@ -36,6 +34,8 @@ async fn resource_is_read_with_its_metadata() {
     let answer = caller.get(WIKI).await;
     let read = answer.json();
     assert_eq!(answer.field("etag"), read["version"].to_string());
+    assert_eq!(read["tags"], json!({ "team": "docs" }));
+    assert_eq!((&read["author"], &read["time"]), (&json!("loopback"), &json!(1_700_000_000)));
     assert_eq!(read["document"], caller.get("/v1/distributions/wiki").await.json());
 }
 
@@ -68,9 +68,10 @@ async fn failed_condition_is_412() {
     let stale = put_if(&caller, (IF_MATCH, &first), wiki("c.example")).await;
     stale.is_problem(412, "version-changed", "wiki");
     let second = caller.get(WIKI).await.field("etag");
-    let refused = caller.ask("DELETE", WIKI, &[(IF_MATCH, &second)], String::new()).await;
-    assert!(refused.text.contains("without a condition"), "{}", refused.text);
-    assert_eq!(caller.delete(WIKI).await.status, 200);
+    for (etag, status) in [(first, 412), (second, 200)] {
+        let answer = caller.ask("DELETE", WIKI, &[(IF_MATCH, &etag)], String::new()).await;
+        assert_eq!(answer.status, status, "{}", answer.text);
+    }
     for condition in [(IF_MATCH, "7"), (IF_NONE_MATCH, "\"0000000000000007\"")] {
         put_if(&caller, condition, wiki("a.example")).await.is_problem(400, "malformed", "Match");
     }
@@ -81,21 +82,20 @@ async fn batch_is_applied_whole_or_not_at_all() {
     let backend = FakeBackend::new();
     let caller = Caller::of(&backend);
     let batch = |alias| {
-        let moved = distribution("blog", "news.example");
-        let first = json!({ "kind": "distribution", "name": "blog", "document": moved });
+        let delete = json!({ "kind": "distribution", "name": "blog", "delete": true });
         let document = distribution("wiki", alias);
         let put = json!({ "kind": "distribution", "name": "wiki", "document": document });
-        json!({ "changes": [first, put] })
+        json!({ "changes": [delete, put] })
     };
     let tried = caller.send("POST", "/v1/resources?dry_run=true", batch("blog.example")).await;
-    assert_eq!(tried.json()["changes"][0]["change"], "changed", "{}", tried.text);
+    assert_eq!(tried.json()["changes"][0]["change"], "deleted", "{}", tried.text);
     assert!(backend.is_untouched());
     let clash = caller.send("POST", ALL, batch("*.shop.example")).await;
     clash.is_problem(409, "alias-taken", "belongs to the distribution shop");
-    assert!(!caller.get("/v1/distributions/blog").await.text.contains("news.example"));
+    assert_eq!(caller.get("/v1/distributions/blog").await.status, 200);
     let written = caller.send("POST", ALL, batch("blog.example")).await;
     assert_eq!(written.json()["changes"], tried.json()["changes"], "{}", written.text);
-    assert!(caller.get("/v1/distributions/blog").await.text.contains("news.example"));
+    assert_eq!(caller.get("/v1/distributions/blog").await.status, 404);
 }
 
 #[tokio::test]

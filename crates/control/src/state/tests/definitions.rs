@@ -7,7 +7,7 @@ use model::{
 use super::*;
 use crate::command::Site;
 
-const KEY: &str = "-----BEGIN PUBLIC KEY-----\n\
+pub(super) const KEY: &str = "-----BEGIN PUBLIC KEY-----\n\
     MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAEet/4nRJnf0vZA6SLr8PsM1N14yrs\n\
     nI4H6KpBdmggk9KIUHxzz+TFsU9M8hESEIoRtFtxp9b3E37h0bnnNttBdg==\n\
     -----END PUBLIC KEY-----\n";

@@ -1,0 +1,181 @@
+//! The table of resources, and how it is read.
+//!
+//! Released commands leave no metadata, so the state that they build has a snapshot which released
+//! versions can read and write without loss. Ids and versions are computed from what is stored.
+
+use std::sync::Arc;
+
+use imbl::OrdMap;
+use model::resource::{Document, Key, Kind, Resource, ResourceTags, Version};
+use model::{
+    DefinitionName, Definitions, FieldLevelEncryption, FunctionStages, LogPosition,
+    RealTimeLogConfig, SiteKey,
+};
+use serde::{Deserialize, Serialize};
+
+use crate::command::{Batch, Condition};
+use crate::document;
+use crate::state::State;
+
+/// All resources.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Table {
+    /// By kind and name.
+    documents: [OrdMap<Arc<str>, Document>; Kind::ALL.len()],
+    /// Only where it is not the default.
+    pub(super) metadata: OrdMap<Key, Arc<Metadata>>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub(super) struct Metadata {
+    /// The position of the batch that created the resource; zero after a released command.
+    created: LogPosition,
+    tags: ResourceTags,
+    author: Option<String>,
+    time: Option<u64>,
+}
+
+/// The position of a write, and its batch unless it comes from a released command.
+#[derive(Clone, Copy)]
+pub(super) struct Source<'a> {
+    pub(super) at: LogPosition,
+    pub(super) batch: Option<&'a Batch>,
+}
+
+impl State {
+    /// One resource with its metadata.
+    pub fn resource(&self, key: &Key) -> Option<Resource> {
+        self.table.get(key).map(|document| self.row(document))
+    }
+
+    /// The resources of a kind with their metadata, by name.
+    pub fn resources(&self, kind: Kind) -> impl Iterator<Item = Resource> {
+        self.documents(kind).map(|document| self.row(document))
+    }
+
+    /// The document of one resource, as it was written.
+    pub fn document(&self, kind: Kind, name: &str) -> Option<&Document> {
+        self.table.of(kind).get(name)
+    }
+
+    /// The documents of a kind, by name.
+    pub fn documents(&self, kind: Kind) -> impl Iterator<Item = &Document> {
+        self.table.of(kind).values()
+    }
+
+    /// The number of resources of a kind.
+    pub fn count(&self, kind: Kind) -> usize {
+        self.table.of(kind).len()
+    }
+
+    /// All definitions, sorted by name.
+    pub fn definitions(&self) -> Definitions {
+        Definitions::KINDS.into_iter().flat_map(|kind| self.documents(kind)).collect()
+    }
+
+    /// The public key `name`, if one of the `groups` has it.
+    pub fn trusted_key(&self, groups: &[DefinitionName], name: &str) -> Option<&SiteKey> {
+        let has_key = |group: &DefinitionName| {
+            matches!(self.document(Kind::KeyGroup, group.as_str()),
+                Some(Document::KeyGroup(group)) if group.keys.iter().any(|key| key.as_str() == name))
+        };
+        groups.iter().any(has_key).then(|| self.public_key(name))?
+    }
+
+    /// The real-time log `name`.
+    pub fn real_time_log(&self, name: &DefinitionName) -> Option<&Arc<RealTimeLogConfig>> {
+        let found = self.document(Kind::RealTimeLogConfig, name.as_str())?;
+        if let Document::RealTimeLogConfig(log) = found { Some(log) } else { None }
+    }
+
+    /// The field-level encryption `name`, with its key.
+    pub fn encryption(&self, name: &DefinitionName) -> Option<(&FieldLevelEncryption, &SiteKey)> {
+        let found = self.document(Kind::FieldLevelEncryption, name.as_str())?;
+        let Document::FieldLevelEncryption(encryption) = found else { return None };
+        Some((encryption, self.public_key(encryption.public_key.as_str())?))
+    }
+
+    /// Whether the resource `key` meets `condition`.
+    pub(super) fn meets(&self, key: &Key, condition: &Condition) -> bool {
+        let known = self.table.get(key);
+        match condition {
+            Condition::Any => true,
+            Condition::Absent => known.is_none(),
+            Condition::Version(version) => known.is_some_and(|it| self.row(it).version == *version),
+            Condition::Equals(expected) => {
+                known.map(comparable) == Some(comparable(&completed(expected, known)))
+            }
+        }
+    }
+
+    fn public_key(&self, name: &str) -> Option<&SiteKey> {
+        let found = self.document(Kind::PublicKey, name)?;
+        if let Document::PublicKey(key) = found { Some(&key.pem) } else { None }
+    }
+
+    /// The digests are keyed, so that a version says nothing about a secret in the document. The
+    /// log holds versions as conditions: how they are computed must never change.
+    fn row(&self, document: &Document) -> Resource {
+        let (kind, name) = (document.kind(), document.name().to_owned());
+        let metadata = self.table.metadata.get(&document.key()).cloned().unwrap_or_default();
+        let Metadata { created, tags, author, time } = Arc::unwrap_or_clone(metadata);
+        let id = format!("{:016X}", self.secret.mark(&format!("id {kind} {name} {created}")));
+        let text = document::canonical(&(comparable(document), &tags), |_| {});
+        let version = Version(self.secret.mark(&text.expect("the keys of documents are strings")));
+        Resource { kind, id, name, version, tags, author, time, document: document.clone() }
+    }
+}
+
+/// `given` with what it leaves as in `known`: the live stage of a function.
+fn completed(given: &Document, known: Option<&Document>) -> Document {
+    match (given, known) {
+        (Document::Function(given), Some(Document::Function(known))) if given.live.is_none() => {
+            FunctionStages { live: known.live.clone(), ..given.as_ref().clone() }.into()
+        }
+        _ => given.clone(),
+    }
+}
+
+/// The document as all nodes have it, also those that do not know whether methods were listed.
+fn comparable(document: &Document) -> Document {
+    match document.as_distribution() {
+        Some(distribution) => distribution.as_ref().clone().with_methods_listed().into(),
+        None => document.clone(),
+    }
+}
+
+impl Table {
+    pub(super) fn get(&self, key: &Key) -> Option<&Document> {
+        self.of(key.kind()).get(key.name())
+    }
+
+    fn of(&self, kind: Kind) -> &OrdMap<Arc<str>, Document> {
+        &self.documents[kind as usize]
+    }
+
+    /// Stores a document, and leaves its metadata as it is. Returns the one that it replaces.
+    pub(super) fn insert(&mut self, document: Document) -> Option<Document> {
+        self.documents[document.kind() as usize].insert(document.name().into(), document)
+    }
+
+    /// Stores a document with who wrote it, and `tags` if there are any.
+    pub(super) fn put(&mut self, document: &Document, tags: Option<&ResourceTags>, by: Source<'_>) {
+        let key = document.key();
+        let is_new = self.insert(completed(document, self.get(&key))).is_none();
+        let known = self.metadata.remove(&key).unwrap_or_default();
+        let metadata = Metadata {
+            created: if is_new && by.batch.is_some() { by.at } else { known.created },
+            tags: tags.unwrap_or(&known.tags).clone(),
+            author: by.batch.map(|batch| batch.author.clone()),
+            time: by.batch.map(|batch| batch.time),
+        };
+        if metadata != Metadata::default() {
+            self.metadata.insert(key, Arc::new(metadata));
+        }
+    }
+
+    pub(super) fn remove(&mut self, key: &Key) {
+        self.documents[key.kind() as usize].remove(key.name());
+        self.metadata.remove(key);
+    }
+}

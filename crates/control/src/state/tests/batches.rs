@@ -1,0 +1,182 @@
+//! `Command::Apply`: metadata, conditions, all or nothing, and its released forms.
+
+use model::resource::{Document, Key, Kind, Resource};
+use model::{FunctionCode, FunctionStages, KeyGroup, Store};
+use serde_json::json;
+
+use super::definitions::KEY;
+use super::*;
+use crate::command::Batch;
+
+pub(super) fn document(kind: Kind, json: serde_json::Value) -> Document {
+    Document::deserialize_as(kind, json).unwrap()
+}
+
+fn batch(changes: Vec<Change>) -> Batch {
+    Batch { changes, author: "ops".into(), time: 7 }
+}
+
+fn site(name: &str, alias: &str) -> Change {
+    Change::put(distribution(name, &[alias]))
+}
+
+fn public_key(name: &str) -> Change {
+    Change::put(document(Kind::PublicKey, json!({ "name": name, "pem": KEY })))
+}
+
+fn group(name: &str, key: &str) -> Change {
+    Change::put(KeyGroup { name: name.parse().unwrap(), keys: vec![key.parse().unwrap()] })
+}
+
+fn function(code: &str, store: Option<&str>) -> FunctionStages {
+    let development =
+        FunctionCode { code: code.into(), store: store.map(|it| it.parse().unwrap()) };
+    FunctionStages { name: "f".parse().unwrap(), development, live: None }
+}
+
+fn publish(function: FunctionStages) -> Change {
+    Change::put(function.clone().published()).only_if(Condition::Equals(function.into()))
+}
+
+impl Log {
+    /// Applies `changes`, and checks that a snapshot has the result.
+    pub(super) fn apply(&mut self, changes: Vec<Change>) -> Result<(), Refusal> {
+        let verdict = self.say(Command::Apply(batch(changes)));
+        let loaded: State = codec::decode(&codec::encode(&self.state), SNAPSHOT_BYTES_MAX).unwrap();
+        assert_eq!(loaded, self.state);
+        verdict
+    }
+
+    fn shop(&self) -> Resource {
+        self.state.resource(&Key::new(Kind::Distribution, "shop").unwrap()).unwrap()
+    }
+}
+
+#[test]
+fn row_keeps_its_id_and_tags_until_it_is_deleted() {
+    let mut log = Log::formed();
+    let tags = BTreeMap::from([("team".to_owned(), "web".to_owned())]);
+    log.apply(vec![site("shop", "a.example").with_tags(Some(tags.clone()))]).unwrap();
+    let first = log.shop();
+    assert_eq!((first.author.as_deref(), first.time), (Some("ops"), Some(7)));
+    log.apply(vec![site("shop", "b.example")]).unwrap();
+    let second = log.shop();
+    assert_eq!((&second.id, &second.tags), (&first.id, &tags));
+    assert_ne!(second.version, first.version);
+    log.apply(vec![Change::delete(first.document.key())]).unwrap();
+    log.apply(vec![site("shop", "a.example")]).unwrap();
+    assert!(log.shop().id != first.id && log.shop().tags.is_empty());
+}
+
+#[test]
+fn one_failed_condition_refuses_the_whole_batch() {
+    let mut log = Log::formed();
+    log.apply(vec![site("shop", "a.example")]).unwrap();
+    let stale = Condition::Version(log.shop().version);
+    log.apply(vec![site("shop", "b.example").only_if(stale.clone())]).unwrap();
+    let before = log.state.table.clone();
+    for change in [site("shop", "c.example"), Change::delete(log.shop().document.key())] {
+        let refused = log.apply(vec![public_key("k"), change.only_if(stale.clone())]);
+        assert_eq!(refused, Err(Refusal::DistributionChanged("shop".parse().unwrap())));
+        assert_eq!(log.state.table, before);
+    }
+}
+
+#[test]
+fn references_are_checked_after_all_changes() {
+    let mut log = Log::formed();
+    let mut shop = distribution("shop", &["a.example"]);
+    shop.default_cache_behavior.trusted_key_groups = vec!["g".parse().unwrap()];
+    let all = vec![Change::put(shop), group("g", "k"), public_key("k")];
+    assert!(log.apply(all[..2].to_vec()).is_err());
+    log.apply(all.clone()).unwrap();
+    let delete: Vec<_> = all.iter().rev().map(|change| Change::delete(change.key())).collect();
+    let refusal = log.apply(delete[..2].to_vec()).unwrap_err().to_string();
+    assert_eq!(refusal, "the distribution shop uses the key group g: change that first");
+    log.apply(delete).unwrap();
+    assert_eq!(log.state.table, Table::default());
+}
+
+#[test]
+fn two_changes_of_one_resource_are_refused() {
+    let mut log = Log::formed();
+    for change in [site("shop", "a.example"), public_key("k")] {
+        log.apply(vec![change.clone()]).unwrap();
+        for second in [change.clone(), Change::delete(change.key())] {
+            let refusal = log.apply(vec![change.clone(), second]).unwrap_err().to_string();
+            assert!(refusal.contains("is used twice"), "{refusal}");
+        }
+    }
+}
+
+#[test]
+fn tags_are_limited() {
+    let tagged = |count: usize| {
+        let tags = (0..count).map(|number| (number.to_string(), String::new()));
+        vec![public_key("k").with_tags(Some(tags.collect()))]
+    };
+    let mut log = Log::formed();
+    log.apply(tagged(model::resource::TAGS_MAX)).unwrap();
+    assert!(log.apply(tagged(model::resource::TAGS_MAX + 1)).is_err());
+}
+
+#[test]
+fn publishing_needs_the_code_that_was_checked() {
+    let mut log = Log::formed();
+    let live = |log: &Log| log.state.functions().next().unwrap().live.clone().unwrap().code.clone();
+    log.apply(vec![Change::put(function("one", None))]).unwrap();
+    log.apply(vec![publish(function("one", None))]).unwrap();
+    log.apply(vec![Change::put(function("two", None))]).unwrap();
+    assert!(log.apply(vec![publish(function("one", None))]).is_err());
+    assert_eq!(live(&log), "one");
+    log.apply(vec![publish(function("two", None))]).unwrap();
+    assert_eq!(live(&log), "two");
+}
+
+/// Few names, so that changes collide.
+fn choices() -> Vec<Change> {
+    let mut restricted = distribution("shop", &["a.example"]);
+    restricted.default_cache_behavior.trusted_key_groups = vec!["g".parse().unwrap()];
+    let ca = document(Kind::Acme, json!({ "directory": "https://ca.example/" }));
+    let puts = [
+        site("shop", "b.example"),
+        site("blog", "a.example"),
+        Change::put(restricted),
+        public_key("k"),
+        group("g", "k"),
+        Change::put(Store { name: "s".parse().unwrap() }),
+        Change::put(function("one", Some("s"))),
+        Change::put(function("two", None)),
+        Change::put(ca),
+    ];
+    let deletions = puts.iter().map(|put| Change::delete(put.key()));
+    let creations = puts[..5].iter().map(|put| put.clone().only_if(Condition::Absent));
+    let others = deletions.chain(creations).chain([publish(function("two", None))]);
+    puts.iter().cloned().chain(others).collect()
+}
+
+#[test]
+fn downgraded_batch_has_the_same_effect() {
+    let (choices, mut new, mut old) = (choices(), Log::formed(), Log::formed());
+    let documents = |log: &Log| -> Vec<Document> {
+        Kind::ALL.iter().flat_map(|kind| log.state.documents(*kind)).cloned().collect()
+    };
+    let mut accepted = 0;
+    for step in 0..1_000_u64 {
+        let random = xxhash_rust::xxh3::xxh3_64(&step.to_le_bytes()).to_le_bytes();
+        let pick = |byte: &u8| choices[usize::from(*byte) % choices.len()].clone();
+        let mut changes: Vec<_> =
+            random[1..=1 + usize::from(random[0] % 2)].iter().map(pick).collect();
+        changes.dedup_by_key(|change| change.key());
+        let released = match old.state.downgrade(&batch(changes.clone())) {
+            Ok(command) => old.say(command),
+            Err(DowngradeError::Refused(refusal)) => Err(refusal),
+            Err(DowngradeError::Unsupported(_)) => continue,
+        };
+        assert_eq!(new.apply(changes.clone()), released, "step {step}: {changes:?}");
+        assert_eq!(documents(&new), documents(&old), "step {step}: {changes:?}");
+        assert!(old.state.table.metadata.is_empty() && !old.state.has_batches());
+        accepted += usize::from(released.is_ok());
+    }
+    assert!(accepted > 200, "{accepted}");
+}

@@ -1,0 +1,113 @@
+//! The only writer of the table: it changes a copy of the state, has that checked, and updates the
+//! indexes that requests read.
+
+use std::sync::Arc;
+
+use model::resource::{AUTHOR_BYTES_MAX, Document, Key, Kind};
+use model::{DefinitionName, KeyGroup, LogPosition, SecretName};
+
+use crate::command::{Batch, Change, Refusal};
+use crate::state::table::Source;
+use crate::state::validate::{self, Validation};
+use crate::state::{Held, State};
+
+impl State {
+    /// The state that `batch` would give now, for a dry run.
+    pub fn preview(&self, batch: &Batch) -> Result<State, Refusal> {
+        self.mesh.as_ref().ok_or(Refusal::NotFormed)?;
+        self.written(&batch.changes, Source { at: self.applied, batch: Some(batch) })
+    }
+
+    pub(super) fn apply_batch(&mut self, at: LogPosition, batch: &Batch) -> Result<(), Refusal> {
+        self.has_batches = true;
+        if batch.author.len() > AUTHOR_BYTES_MAX {
+            return Err(Refusal::misfit("author", format!("longer than {AUTHOR_BYTES_MAX} bytes")));
+        }
+        *self = self.written(&batch.changes, Source { at, batch: Some(batch) })?;
+        Ok(())
+    }
+
+    /// Makes the changes that a released command stands for.
+    pub(super) fn write(&mut self, at: LogPosition, changes: &[Change]) -> Result<(), Refusal> {
+        *self = self.written(changes, Source { at, batch: None })?;
+        Ok(())
+    }
+
+    fn written(&self, changes: &[Change], by: Source<'_>) -> Result<State, Refusal> {
+        let mut next = self.clone();
+        for change in changes {
+            match change {
+                Change::Put { document, tags, .. } => {
+                    next.table.put(document, tags.as_ref(), by);
+                }
+                Change::Delete { key, .. } => next.table.remove(key),
+            }
+        }
+        next.drop_deleted_keys(changes, by);
+        Validation::new(self, &next, changes, by).check()?;
+        validate::replace_distributions(&mut next.distributions, changes)?;
+        changes.iter().try_for_each(|change| next.index(change, by))?;
+        Ok(next)
+    }
+
+    /// Takes deleted public keys out of their groups, so that nothing that they signed is accepted.
+    /// A group that is written in the same batch stays as it was given.
+    fn drop_deleted_keys(&mut self, changes: &[Change], by: Source<'_>) {
+        let is_deletion = |change: &Change| change.document().is_none();
+        if !changes.iter().any(|change| is_deletion(change) && change.kind() == Kind::PublicKey) {
+            return;
+        }
+        let groups: Vec<_> = self.documents(Kind::KeyGroup).cloned().collect();
+        for document in &groups {
+            let Document::KeyGroup(group) = document else { continue };
+            let mut keys = group.keys.clone();
+            keys.retain(|key| self.document(Kind::PublicKey, key.as_str()).is_some());
+            if keys != group.keys && changes.iter().all(|one| one.document() != Some(document)) {
+                self.table.put(&KeyGroup { name: group.name.clone(), keys }.into(), None, by);
+            }
+        }
+    }
+
+    /// Updates what the state keeps beside the table for one resource.
+    fn index(&mut self, change: &Change, by: Source<'_>) -> Result<(), Refusal> {
+        let Source { at, batch } = by;
+        let (document, secret) = match change {
+            Change::Put { document, secret, .. } => (document, secret.as_ref()),
+            Change::Delete { key, .. } => {
+                self.unindex(at, key);
+                return Ok(());
+            }
+        };
+        match (document, secret) {
+            (Document::Function(function), _) => self.index_function(at, function),
+            (Document::Store(store), _) => {
+                self.index_store(&store.name, batch.map_or(0, |batch| batch.time));
+            }
+            (Document::Certificate(named), Some(key)) => {
+                self.vault.put(at, &SecretName::of_certificate(&named.name), key)?;
+                let held = Held { since: at, certificate: Arc::clone(&named.certificate) };
+                self.certificates.insert(named.name.clone(), held);
+            }
+            (Document::Acme(authority), eab_key) => self.use_authority(at, authority, eab_key)?,
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn unindex(&mut self, at: LogPosition, key: &Key) {
+        let (kind, name) = (key.kind(), key.name());
+        if let (Kind::Distribution, Ok(name)) = (kind, name.parse()) {
+            self.purge_deleted(at, &name);
+        } else if let (Kind::Function, Ok(name)) = (kind, name.parse::<DefinitionName>()) {
+            self.functions.remove(&name);
+        } else if let (Kind::Store, Ok(name)) = (kind, name.parse::<DefinitionName>()) {
+            self.stores.remove(&name);
+        } else if let (Kind::Certificate, Ok(name)) = (kind, name.parse()) {
+            self.vault.remove(at, &SecretName::of_certificate(&name));
+            self.certificates.remove(&name);
+        } else if kind == Kind::Acme {
+            self.acme.authority = None;
+            self.forget_account(at);
+        }
+    }
+}

@@ -1,0 +1,35 @@
+//! Batches, which protocol 4 added.
+
+use control::{Batch, Change, Condition};
+use model::resource::{Document, Kind, Version};
+
+use super::{Command, CommandId, Envelope, all_commands, check, fingerprint, json, plain, state};
+
+fn envelope(id: u128, changes: Vec<Change>) -> Envelope {
+    let batch = Batch { changes, author: "token".into(), time: 1_800_000_000 };
+    Envelope { id: CommandId(id), command: Command::Apply(batch) }
+}
+
+fn document(kind: Kind, written: serde_json::Value) -> Document {
+    Document::deserialize_as(kind, written).expect("it is written in this file")
+}
+
+#[test]
+fn batches_are_read_and_written_as_they_were() {
+    let site = document(Kind::Distribution, plain());
+    let store = document(Kind::Store, json!({ "name": "moved" }));
+    let tags = Some([("team".to_owned(), "web".to_owned())].into());
+    let put = vec![Change::put(site.clone()).with_tags(tags), Change::put(store.clone())];
+    let commands = vec![
+        envelope(901, put),
+        envelope(902, vec![Change::delete(store.key()).only_if(Condition::Equals(store.clone()))]),
+        envelope(903, vec![Change::put(store).only_if(Condition::Absent)]),
+    ];
+    check("batches-1", &commands);
+    let state = state([all_commands(), commands].concat(), fingerprint);
+    check("batches-1-snapshot", &state);
+    // The log has versions as conditions, so all programs must compute the same ones.
+    let version: Version = state.resource(&site.key()).unwrap().version;
+    let conditional = Change::delete(site.key()).only_if(Condition::Version(version));
+    check("batches-1-version", &envelope(904, vec![conditional]));
+}

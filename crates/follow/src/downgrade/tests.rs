@@ -1,0 +1,98 @@
+//! Which form a batch takes in meshes of old and new nodes.
+
+use control::{Batch, Change, Envelope, Refusal, Times};
+use model::limits::COMMAND_BYTES_MAX;
+use model::{Distribution, Instance, LogPosition, Member, Secret, Tiers};
+use wire::log::Entry;
+
+use super::*;
+use crate::apply::{Replica, read_outcome, split_outcomes};
+
+fn formed() -> Replica {
+    let founder = Member {
+        name: "node-0".parse().unwrap(),
+        instance: Instance(1),
+        region: "eu".parse().unwrap(),
+        tiers: Tiers::ALL,
+        capacity: 100,
+        address: "127.0.0.1:7000".parse().unwrap(),
+    };
+    let (times, secret) = (Times::default(), Secret::default());
+    let command = Command::Form { mesh: "m".into(), founder, times, secret };
+    let replica = Replica::default();
+    append(&replica, codec::encode(&Envelope { id: CommandId(1), command })).unwrap();
+    replica
+}
+
+fn append(replica: &Replica, command: Bytes) -> Result<LogPosition, Refusal> {
+    let position = LogPosition::new(0, replica.applied().index() + 1);
+    let outcomes = replica.apply(position, &[Entry(vec![command]).encode()]).unwrap();
+    read_outcome(&split_outcomes(&outcomes[0]).unwrap()[0]).unwrap()
+}
+
+fn put() -> Change {
+    Change::put(Distribution::of_origin("shop".parse().unwrap(), "http://app").unwrap())
+}
+
+fn encode_with(
+    replica: &Replica,
+    protocols: &[Option<u16>],
+    (id, time): (u128, u64),
+    change: Change,
+) -> Result<Bytes, SubmitError> {
+    let peer = |(number, protocol): (u64, &Option<u16>)| Peer {
+        name: format!("node-{number}").parse().unwrap(),
+        instance: Instance(number),
+        region: "eu".parse().unwrap(),
+        tiers: Tiers::ALL,
+        alive: protocol.is_some(),
+        votes: false,
+        leads: None,
+        protocol: *protocol,
+    };
+    let members = || (0..).zip(protocols).map(peer).collect();
+    let batch = Batch { changes: vec![change], author: "ops".into(), time };
+    encode_for(&replica.state(), members, CommandId(id), &Command::Apply(batch))
+}
+
+fn is_batch(command: &Bytes) -> bool {
+    let envelope: Envelope = codec::decode(command, COMMAND_BYTES_MAX).unwrap();
+    matches!(envelope.command, Command::Apply(_))
+}
+
+#[test]
+fn a_batch_is_written_only_when_every_member_is_known_to_read_it() {
+    let replica = formed();
+    for (protocols, expect) in [
+        (&[Some(4), Some(5)][..], true),
+        (&[Some(4), Some(3)], false),
+        (&[Some(4), None], false),
+        (&[], false),
+    ] {
+        let command = encode_with(&replica, protocols, (2, 0), put()).unwrap();
+        assert_eq!(is_batch(&command), expect, "{protocols:?}");
+    }
+    append(&replica, encode_with(&replica, &[Some(4)], (2, 0), put()).unwrap()).unwrap();
+    assert!(is_batch(&encode_with(&replica, &[Some(4), None], (3, 0), put()).unwrap()));
+}
+
+#[test]
+fn what_released_commands_cannot_do_is_refused_with_the_node_to_upgrade() {
+    let tagged = put().with_tags(Some([("team".to_owned(), "web".to_owned())].into()));
+    let error =
+        encode_with(&formed(), &[Some(4), Some(3)], (2, 0), tagged).unwrap_err().to_string();
+    assert!(error.contains("tags") && error.contains("start node-1 with this version"), "{error}");
+}
+
+#[test]
+fn a_retry_gets_the_first_outcome_at_a_later_time_and_after_the_upgrade() {
+    for first_protocol in [3, 4] {
+        let replica = formed();
+        let send = |protocol, time, change| {
+            append(&replica, encode_with(&replica, &[Some(protocol)], (2, time), change).unwrap())
+        };
+        let first = send(first_protocol, 10, put()).unwrap();
+        assert_eq!(send(4, 20, put()), Ok(first));
+        assert_eq!(send(4, 20, Change::delete(put().key())), Err(Refusal::KeyReused));
+    }
+}
