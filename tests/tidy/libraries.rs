@@ -31,6 +31,7 @@ const PURE: &[&str] = &[
     "sfv",
     "sha2",
     "siphasher",
+    "strsim",
     "thiserror",
     "time",
     "utoipa",

@@ -84,7 +84,8 @@ impl Change {
         }
     }
 
-    /// The distribution with this change; none if it is another one, or has changed meanwhile.
+    /// The distribution with this change; none if it is another one, or has changed meanwhile. Its
+    /// named policies must be resolved.
     pub fn apply(&self, distribution: &Distribution) -> Option<Distribution> {
         let scope = self.scope().filter(|scope| scope.distribution == distribution.name)?;
         let mut changed = distribution.clone();
@@ -100,7 +101,16 @@ impl Change {
             }
             return Some(changed);
         }
-        self.apply_to(scope.behavior(&mut changed)?);
+        let behavior = scope.behavior(&mut changed)?;
+        let before = behavior.clone();
+        self.apply_to(behavior);
+        // Others may use a named policy, so this behavior gets a copy of its own.
+        if behavior.cache_policy != before.cache_policy {
+            behavior.cache_policy.name = None;
+        }
+        if behavior.origin_request_policy != before.origin_request_policy {
+            behavior.origin_request_policy.name = None;
+        }
         Some(changed)
     }
 

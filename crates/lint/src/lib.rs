@@ -19,7 +19,8 @@ mod tests;
 use std::fmt;
 
 use model::distribution::Misfit;
-use model::{Definitions, Distribution};
+use model::resource::{Document, Kind};
+use model::{CacheBehavior, Definitions, Distribution};
 
 /// A setting that does not do what it says.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -71,9 +72,12 @@ pub fn definitions(given: &Definitions) -> Vec<Warning> {
 }
 
 /// [`prepare`] or [`definitions`] for a document of any kind. Keys are relative to the document.
-pub fn prepare_document(document: &mut model::resource::Document) -> Result<Vec<Warning>, Misfit> {
-    if let model::resource::Document::Distribution(site) = document {
+pub fn prepare_document(document: &mut Document) -> Result<Vec<Warning>, Misfit> {
+    if let Document::Distribution(site) = document {
         return prepare(std::sync::Arc::make_mut(site));
+    }
+    if Kind::POLICIES.contains(&document.kind()) {
+        return named_policy(document);
     }
     document.check()?;
     let mut warnings = definitions(&[&*document].into_iter().collect());
@@ -87,6 +91,21 @@ impl fmt::Display for Warning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {}", self.key, self.message)
     }
+}
+
+/// Has the rules that need no other policy or key of a behavior.
+fn named_policy(document: &mut Document) -> Result<Vec<Warning>, Misfit> {
+    let (mut behavior, mut warnings) = (CacheBehavior::default(), Warnings::default());
+    behavior.set_policy(document);
+    normalize::behavior("", &mut behavior, &mut Warnings::default());
+    cache_policy::check("", &behavior.cache_policy, &mut warnings);
+    names::check_lists("", &behavior, &mut warnings);
+    response_headers::check("", &behavior.response_headers_policy, &mut warnings);
+    for warning in &mut warnings.0 {
+        warning.key = warning.key.replacen(&format!(".{}.", document.kind()), "", 1);
+    }
+    document.set_policy_from(behavior);
+    document.check().map(|()| warnings.0)
 }
 
 fn rules(site: &Distribution, warnings: &mut Warnings) {

@@ -18,7 +18,8 @@ const ALWAYS_SENT: [(&str, &str); 7] = [
     ("x-forwarded-for", "remove it"),
 ];
 
-pub(crate) fn check(at: &str, behavior: &CacheBehavior, warnings: &mut Warnings) {
+/// Warns of listed names that no request has.
+pub(crate) fn check_lists(at: &str, behavior: &CacheBehavior, warnings: &mut Warnings) {
     let (cache, request) = (&behavior.cache_policy, &behavior.origin_request_policy);
     let forwarded_queries = request.query_strings.listed().unwrap_or_default();
     let lists = [
@@ -40,6 +41,11 @@ pub(crate) fn check(at: &str, behavior: &CacheBehavior, warnings: &mut Warnings)
             warnings.add(format!("{at}.{key}"), message);
         }
     }
+}
+
+pub(crate) fn check(at: &str, behavior: &CacheBehavior, warnings: &mut Warnings) {
+    check_lists(at, behavior, warnings);
+    let (cache, request) = (&behavior.cache_policy, &behavior.origin_request_policy);
     let at = format!("{at}.origin_request_policy");
     excluded_headers(&at, behavior, warnings);
     // Managed policies list headers, and say "none" for the rest without meaning to exclude it.

@@ -3,7 +3,7 @@
 use model::distribution::Misfit;
 use model::origin::OriginProtocolPolicy;
 use model::policy::response_headers::Cors;
-use model::{Authority, Distribution, FieldValue, Host, Origin};
+use model::{Authority, CacheBehavior, Distribution, FieldValue, Host, Origin};
 
 use crate::Warnings;
 
@@ -12,11 +12,7 @@ pub(crate) fn distribution(site: &mut Distribution, stored: &mut Warnings) -> Re
     aliases(&mut site.aliases, stored);
     let keys: Vec<String> = site.behaviors().map(|(key, _)| key).collect();
     let behaviors = [&mut site.default_cache_behavior].into_iter().chain(&mut site.cache_behaviors);
-    for (at, behavior) in keys.iter().zip(behaviors) {
-        if let Some(given) = &mut behavior.response_headers_policy.cors {
-            cors(&format!("{at}.response_headers_policy.cors"), given, stored);
-        }
-    }
+    keys.iter().zip(behaviors).for_each(|(at, given)| behavior(at, given, stored));
     for (at, origin) in site.origins.iter_mut().enumerate() {
         let (key, given) = (format!("origins[{at}].domain_name"), origin.domain_name.clone());
         domain_name(origin).map_err(|problem| Misfit { key: key.clone(), problem })?;
@@ -25,6 +21,12 @@ pub(crate) fn distribution(site: &mut Distribution, stored: &mut Warnings) -> Re
         }
     }
     Ok(())
+}
+
+pub(crate) fn behavior(at: &str, behavior: &mut CacheBehavior, stored: &mut Warnings) {
+    if let Some(given) = &mut behavior.response_headers_policy.cors {
+        cors(&format!("{at}.response_headers_policy.cors"), given, stored);
+    }
 }
 
 fn rewritten(given: &str, meant: &str) -> String {

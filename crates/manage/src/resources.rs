@@ -81,8 +81,10 @@ impl Session {
             result.changes.push(effect(&state, change));
         }
         let changes: Vec<Change> = changes.into_iter().map(|(_, change)| change).collect();
+        let preview = state.preview(&self.batch(changes.clone()));
+        preview.iter().try_for_each(|after| check_resolved(&state, after))?;
         if dry_run {
-            state.preview(&self.batch(changes))?;
+            preview?;
         } else {
             result.receipt = Some(self.commit(changes, options).await?);
         }
@@ -186,6 +188,16 @@ fn prepare(state: &State, change: &mut Change) -> Result<Vec<lint::Warning>, Mis
     }
     document.complete_from(present)?;
     lint::prepare_document(document)
+}
+
+/// Refuses named policies that leave protected content open in a distribution that uses them.
+fn check_resolved(before: &State, after: &State) -> Result<(), Error> {
+    let changed = after.distributions().filter(|one| before.distribution(&one.name) != Some(*one));
+    for site in changed.filter(|one| one.names_policies()) {
+        let path = format!("distribution {}: ", site.name);
+        lint::prepare(&mut site.as_ref().clone()).map_err(|error| within(&path, error))?;
+    }
+    Ok(())
 }
 
 fn effect(state: &State, change: &Change) -> ChangedResource {

@@ -12,7 +12,7 @@ use crate::function::EdgeFunctions;
 use crate::limits::PATTERN_CHARS_MAX;
 use crate::name::{Invalid, checked_text};
 use crate::origin::{ORIGIN_ID, origin_id};
-use crate::policy::{CachePolicy, OriginRequestPolicy, ResponseHeadersPolicy, managed};
+use crate::policy::{CachePolicy, OriginRequestPolicy, ResponseHeadersPolicy, managed, named};
 
 pub use fixed_response::FixedResponse;
 
@@ -48,14 +48,18 @@ pub struct CacheBehavior {
     pub compress: bool,
     /// How long responses are cached, and which parts of a request are in the cache key.
     #[serde(default, deserialize_with = "managed::table_or_name")]
+    #[serde(serialize_with = "named::serialize")]
     #[cfg_attr(feature = "schema", schema(schema_with = managed::schema::<CachePolicy>))]
     pub cache_policy: CachePolicy,
     /// Which parts of a request the origin gets besides those in the cache key.
     #[serde(default, deserialize_with = "managed::table_or_name")]
+    #[serde(serialize_with = "named::serialize")]
     #[cfg_attr(feature = "schema", schema(schema_with = managed::schema::<OriginRequestPolicy>))]
     pub origin_request_policy: OriginRequestPolicy,
     /// Which response fields are added, replaced or removed for viewers.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "managed::table_or_name")]
+    #[serde(serialize_with = "named::serialize")]
+    #[cfg_attr(feature = "schema", schema(schema_with = managed::schema::<ResponseHeadersPolicy>))]
     pub response_headers_policy: ResponseHeadersPolicy,
     /// The response to all of these requests, instead of one from the cache or the origin.
     #[serde(default)]

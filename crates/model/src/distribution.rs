@@ -4,6 +4,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+pub(crate) use check::policies as check_policies;
+
 use crate::behavior::CacheBehavior;
 use crate::cache_share::CacheShare;
 use crate::country::GeoRestriction;

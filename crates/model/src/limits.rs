@@ -89,6 +89,8 @@ pub const COUNTRIES_LINES_MAX: usize = 2_000_000;
 
 /// Distributions in one mesh: each costs every node a few KiB.
 pub const DISTRIBUTIONS_MAX: usize = 10_000;
+/// Named policies of each kind in a mesh.
+pub const POLICIES_MAX: usize = 1_000;
 /// Alternate domain names of one distribution (CloudFront's quota).
 pub const ALIASES_MAX: usize = 100;
 /// Cache behaviors of one distribution beside the default one (CloudFront's quota).

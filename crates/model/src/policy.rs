@@ -10,13 +10,16 @@ use std::time::Duration;
 use http::HeaderName;
 use serde::{Deserialize, Serialize};
 
+use crate::definitions::DefinitionName;
 use crate::field::FieldName;
 
 pub(crate) mod managed;
+pub(crate) mod named;
 pub mod origin_request;
 pub mod response_headers;
 
 pub use managed::names as managed_names;
+pub use named::Named;
 pub use origin_request::OriginRequestPolicy;
 pub use response_headers::ResponseHeadersPolicy;
 
@@ -38,6 +41,9 @@ pub const DERIVED_HEADERS: [&str; 5] = [
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct CachePolicy {
+    /// The name by which behaviors refer to it. A table inside a behavior has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub name: Option<DefinitionName>,
     /// The shortest TTL. `no-store` and `private` are still obeyed.
     pub min_ttl_seconds: u32,
     /// The TTL if the origin gives none. If 0, it is estimated from `Last-Modified`.
@@ -254,6 +260,7 @@ fn seconds(count: u32) -> Duration {
 impl Default for CachePolicy {
     fn default() -> Self {
         CachePolicy {
+            name: None,
             min_ttl_seconds: 0,
             default_ttl_seconds: 0,
             heuristic_max_ttl_seconds: 120,

@@ -20,18 +20,19 @@ use crate::certificate_authority::CertificateAuthority;
 use crate::definitions::{DefinitionName, FieldLevelEncryption, KeyGroup, NamedKey};
 use crate::distribution::{Distribution, Misfit};
 use crate::function::{FunctionStages, Store};
-use crate::limits::DISTRIBUTIONS_MAX;
 use crate::limits::access::{KEY_GROUPS_MAX, PUBLIC_KEYS_MAX};
 use crate::limits::functions::{FUNCTIONS_MAX, STORES_MAX};
 use crate::limits::secrets::CERTIFICATES_MAX;
+use crate::limits::{DISTRIBUTIONS_MAX, POLICIES_MAX};
 use crate::name::{DistributionName, Invalid};
+use crate::policy::{CachePolicy, Named, OriginRequestPolicy, ResponseHeadersPolicy};
 use crate::real_time_log::RealTimeLogConfig;
 
 pub use key::Key;
 pub use row::{AUTHOR_BYTES_MAX, Resource, ResourceTags, TAGS_MAX, Version, check_tags};
 pub use spec::{ACME_NAME, Reference};
 
-use spec::Spec;
+pub(crate) use spec::Spec;
 
 macro_rules! kinds {
     ($($kind:ident($document:ty, $name_type:ty)
@@ -130,6 +131,13 @@ kinds! {
         "certificate" "certificates" "certificate" CERTIFICATES_MAX,
     Acme(CertificateAuthority, DefinitionName)
         "acme" "acme" "ACME configuration" 1,
+    CachePolicy(Named<CachePolicy>, DefinitionName)
+        "cache_policy" "cache_policies" "cache policy" POLICIES_MAX,
+    OriginRequestPolicy(Named<OriginRequestPolicy>, DefinitionName)
+        "origin_request_policy" "origin_request_policies" "origin request policy" POLICIES_MAX,
+    ResponseHeadersPolicy(Named<ResponseHeadersPolicy>, DefinitionName)
+        "response_headers_policy" "response_headers_policies" "response headers policy"
+        POLICIES_MAX,
 }
 
 impl Kind {

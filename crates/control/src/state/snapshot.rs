@@ -150,6 +150,7 @@ impl<'de> Deserialize<'de> for State {
         for document in documents.chain(indexed_documents(&state)) {
             state.table.insert(document);
         }
+        state.resolve_all_policies();
         state.epochs_total = state.epochs.values().map(Epochs::len).sum();
         state.changes_total = state.changes.values().map(Changes::len).sum();
         Ok(state)

@@ -10,6 +10,7 @@ mod certificates;
 mod definitions;
 mod functions;
 mod distributions;
+mod policies;
 mod purges;
 mod snapshot;
 mod vault;

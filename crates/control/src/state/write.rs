@@ -47,7 +47,28 @@ impl State {
         Validation::new(self, &next, changes, by).check()?;
         validate::replace_distributions(&mut next.distributions, changes)?;
         changes.iter().try_for_each(|change| next.index(change, by))?;
+        let is_policy = |change: &Change| Kind::POLICIES.contains(&change.kind());
+        match changes.iter().any(is_policy) {
+            true => next.resolve_all_policies(),
+            false => next.resolve_policies(changes.iter().filter_map(Change::document)),
+        }
         Ok(next)
+    }
+
+    pub(super) fn resolve_all_policies(&mut self) {
+        let all: Vec<_> = self.documents(Kind::Distribution).cloned().collect();
+        self.resolve_policies(all.iter());
+    }
+
+    /// Gives the distributions that requests read the values of the policies that they name.
+    fn resolve_policies<'a>(&mut self, written: impl Iterator<Item = &'a Document>) {
+        for site in written.filter_map(Document::as_distribution).filter(|it| it.names_policies()) {
+            let resolved = site.resolve(|kind, name| self.document(kind, name));
+            if self.distribution(&site.name).is_none_or(|known| **known != resolved) {
+                self.distributions.remove(&site.name);
+                self.distributions.insert(Arc::new(resolved));
+            }
+        }
     }
 
     /// Takes deleted public keys out of their groups, so that nothing that they signed is accepted.

@@ -33,3 +33,21 @@ fn batches_are_read_and_written_as_they_were() {
     let conditional = Change::delete(site.key()).only_if(Condition::Version(version));
     check("batches-1-version", &envelope(904, vec![conditional]));
 }
+
+#[test]
+fn named_policies_are_read_and_written_as_they_were() {
+    let mut site = plain();
+    let mut changes = Vec::new();
+    for (kind, written) in Kind::POLICIES.into_iter().zip([
+        json!({ "name": "pages", "default_ttl_seconds": 60 }),
+        json!({ "name": "sessions", "headers": "allViewer" }),
+        json!({ "name": "plain", "remove_headers": ["server"] }),
+    ]) {
+        site["default_cache_behavior"][kind.name()] = written["name"].clone();
+        changes.push(Change::put(document(kind, written)));
+    }
+    changes.push(Change::put(document(Kind::Distribution, site)));
+    let commands = vec![envelope(911, changes)];
+    check("policies-1", &commands);
+    check("policies-1-snapshot", &state([all_commands(), commands].concat(), fingerprint));
+}

@@ -154,6 +154,20 @@ fn behavior(at: &str, whole: &Distribution, given: &CacheBehavior) -> Result<(),
             "expected [\"GET\", \"HEAD\"]: no other answers are cacheable (RFC 9110 §9.3)";
         return misfit(format!("{at}.cached_methods"), problem);
     }
+    policies(at, given)?;
+    let groups = given.trusted_key_groups.len();
+    count(&format!("{at}.trusted_key_groups"), groups, TRUSTED_GROUPS_MAX)?;
+    let Some(fixed) = &given.fixed_response else { return Ok(()) };
+    let key = format!("{at}.fixed_response");
+    within(&format!("{key}.response_code"), fixed.response_code.into(), 200, 599)?;
+    let (bytes, max) = (fixed.body.len(), FIXED_BODY_BYTES_MAX);
+    match bytes <= max {
+        true => Ok(()),
+        false => misfit(format!("{key}.body"), format!("{bytes} bytes, expected at most {max}")),
+    }
+}
+
+pub(crate) fn policies(at: &str, given: &CacheBehavior) -> Result<(), Misfit> {
     cache_policy(&format!("{at}.cache_policy"), &given.cache_policy)?;
     let request = &given.origin_request_policy;
     let key = format!("{at}.origin_request_policy");
@@ -176,17 +190,7 @@ fn behavior(at: &str, whole: &Distribution, given: &CacheBehavior) -> Result<(),
             format!("{} given, expected at most {REQUEST_BODY_BYTES_MAX}", request.body_bytes_max);
         return misfit(format!("{key}.body_bytes_max"), problem);
     }
-    response_headers(&format!("{at}.response_headers_policy"), &given.response_headers_policy)?;
-    let groups = given.trusted_key_groups.len();
-    count(&format!("{at}.trusted_key_groups"), groups, TRUSTED_GROUPS_MAX)?;
-    let Some(fixed) = &given.fixed_response else { return Ok(()) };
-    let key = format!("{at}.fixed_response");
-    within(&format!("{key}.response_code"), fixed.response_code.into(), 200, 599)?;
-    let (bytes, max) = (fixed.body.len(), FIXED_BODY_BYTES_MAX);
-    match bytes <= max {
-        true => Ok(()),
-        false => misfit(format!("{key}.body"), format!("{bytes} bytes, expected at most {max}")),
-    }
+    response_headers(&format!("{at}.response_headers_policy"), &given.response_headers_policy)
 }
 
 fn cache_policy(at: &str, policy: &CachePolicy) -> Result<(), Misfit> {

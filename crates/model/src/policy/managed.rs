@@ -10,8 +10,9 @@ use std::marker::PhantomData;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, Unexpected, Visitor};
 
+use super::named::Policy;
 use super::origin_request::{ForwardedHeaders, ForwardedQueries, OriginRequestPolicy};
-use super::{CachePolicy, Names};
+use super::{CachePolicy, Names, ResponseHeadersPolicy};
 use crate::field::FieldName;
 
 /// A kind of policy that has managed ones.
@@ -25,6 +26,23 @@ pub(crate) trait Managed: Sized {
 /// The names of all managed policies.
 pub fn names() -> impl Iterator<Item = &'static str> {
     [CachePolicy::NAMES, OriginRequestPolicy::NAMES].into_iter().flatten().copied()
+}
+
+/// Whether `name` is that of a managed policy, or probably meant as one. New managed policies must
+/// be among these, since stored distributions may use all other names.
+pub(super) fn is_reserved<P: Managed>(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    let is_id = name.split('-').map(str::len).eq([8, 4, 4, 4, 12]);
+    let is_like = |managed: &&str| strsim::levenshtein(&managed.to_ascii_lowercase(), &name) <= 2;
+    is_id || name.starts_with("managed-") || P::NAMES.iter().any(is_like)
+}
+
+impl Managed for ResponseHeadersPolicy {
+    const NAMES: &'static [&'static str] = &[];
+
+    fn named(_: &str) -> Option<ResponseHeadersPolicy> {
+        None
+    }
 }
 
 impl Managed for CachePolicy {
@@ -96,7 +114,7 @@ impl Managed for OriginRequestPolicy {
 /// Reads a policy that configuration has as a table or a name; between nodes it is always a table.
 pub(crate) fn table_or_name<'de, P, D>(deserializer: D) -> Result<P, D::Error>
 where
-    P: Managed + Deserialize<'de>,
+    P: Policy + Deserialize<'de>,
     D: Deserializer<'de>,
 {
     match deserializer.is_human_readable() {
@@ -110,28 +128,39 @@ where
 pub(crate) fn schema<P: Managed + utoipa::ToSchema>() -> utoipa::openapi::Schema {
     use utoipa::openapi::schema::{ObjectBuilder, OneOfBuilder, Type};
     let name = ObjectBuilder::new().schema_type(Type::String).examples(P::NAMES.iter().copied());
-    let described = "A policy of its own, or the name of one that CloudFront manages. Answers \
-        always have the whole policy.";
+    let described = "A table, the name of a policy in the mesh, or that of one which CloudFront \
+        manages. Responses have the table of a managed policy.";
     let policy = utoipa::openapi::Ref::from_schema_name(P::name());
     OneOfBuilder::new().item(name).item(policy).description(Some(described)).into()
 }
 
 struct TableOrName<P>(PhantomData<P>);
 
-impl<'de, P: Managed + Deserialize<'de>> Visitor<'de> for TableOrName<P> {
+impl<'de, P: Policy + Deserialize<'de>> Visitor<'de> for TableOrName<P> {
     type Value = P;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "a table, or the name of a managed policy: {}", P::NAMES.join(", "))
+        write!(f, "a table, or the name of a [[{}]]", P::KIND)?;
+        match P::NAMES {
+            [] => Ok(()),
+            names => write!(f, " or of a managed policy: {}", names.join(", ")),
+        }
     }
 
     fn visit_str<E: Error>(self, given: &str) -> Result<P, E> {
         let policy = P::named(given.strip_prefix("Managed-").unwrap_or(given));
-        policy.ok_or_else(|| E::invalid_value(Unexpected::Str(given), &self))
+        let own = || given.parse().ok().filter(|_| !is_reserved::<P>(given)).map(P::reference);
+        policy.or_else(own).ok_or_else(|| E::invalid_value(Unexpected::Str(given), &self))
     }
 
     fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<P, A::Error> {
-        P::deserialize(MapAccessDeserializer::new(map))
+        let policy = P::deserialize(MapAccessDeserializer::new(map))?;
+        let Some(name) = policy.name() else { return Ok(policy) };
+        Err(Error::custom(format_args!(
+            "a table in a behavior has no name: move it to a [[{kind}]], and write {kind} = \
+             \"{name}\" here",
+            kind = P::KIND
+        )))
     }
 }
 
@@ -141,7 +170,7 @@ mod tests {
 
     use super::*;
 
-    fn read<P: Managed + for<'de> Deserialize<'de>>(name: &str) -> Result<P, Refused> {
+    fn read<P: Policy + for<'de> Deserialize<'de>>(name: &str) -> Result<P, Refused> {
         table_or_name(StrDeserializer::new(name))
     }
 
@@ -155,8 +184,8 @@ mod tests {
             let policy: OriginRequestPolicy = read(name).unwrap();
             assert_eq!(read(&format!("Managed-{name}")), Ok(policy), "{name}");
         }
-        let refused = read::<CachePolicy>("AllViewer").unwrap_err().to_string();
-        assert!(refused.contains("\"AllViewer\"") && refused.contains("CachingOptimized"));
+        let refused = read::<CachePolicy>("Managed-Amplify").unwrap_err().to_string();
+        assert!(refused.contains("\"Managed-Amplify\"") && refused.contains("CachingOptimized"));
     }
 
     #[test]

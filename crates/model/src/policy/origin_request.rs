@@ -7,6 +7,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Names;
+use crate::definitions::DefinitionName;
 use crate::field::FieldName;
 use crate::limits::REQUEST_BODY_BYTES_MAX;
 
@@ -15,6 +16,9 @@ use crate::limits::REQUEST_BODY_BYTES_MAX;
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct OriginRequestPolicy {
+    /// The name by which behaviors refer to it. A table inside a behavior has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub name: Option<DefinitionName>,
     /// The query parameters that the origin gets.
     pub query_strings: ForwardedQueries,
     /// The headers that the origin gets.
@@ -29,6 +33,7 @@ pub struct OriginRequestPolicy {
 impl Default for OriginRequestPolicy {
     fn default() -> Self {
         OriginRequestPolicy {
+            name: None,
             query_strings: ForwardedQueries::Safe,
             headers: ForwardedHeaders::Safe,
             cookies: Names::All,

@@ -4,6 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::definitions::DefinitionName;
 use crate::field::{FieldName, FieldValue};
 use crate::name::Invalid;
 
@@ -12,6 +13,9 @@ use crate::name::Invalid;
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct ResponseHeadersPolicy {
+    /// The name by which behaviors refer to it. A table inside a behavior has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub name: Option<DefinitionName>,
     /// CORS headers.
     pub cors: Option<Cors>,
     /// Security headers for browsers.

@@ -24,7 +24,7 @@ pub struct Reference {
     pub target: Key,
 }
 
-pub(super) trait Spec {
+pub(crate) trait Spec {
     fn name(&self) -> &str;
 
     fn check(&self) -> Result<(), Misfit> {
@@ -59,6 +59,9 @@ impl Spec for Distribution {
                 (Kind::RealTimeLogConfig, &behavior.real_time_log_config),
             ] {
                 add(kind.name(), kind, &mut name.iter());
+            }
+            for (kind, name) in behavior.named_policies() {
+                add(kind.name(), kind, &mut [name].into_iter());
             }
         }
         all

@@ -7,8 +7,9 @@ use std::time::Duration;
 use advice::Change;
 use anyhow::{bail, ensure};
 use http::Method;
-use manage::view::{AdviceReport, Advised, Distributions, DistributionsRequest};
+use manage::view::{AdviceReport, Advised, Distributions, DistributionsRequest, Resources};
 use model::Distribution;
+use model::resource::{Document, Kind};
 use serde_json::json;
 use terminal::output::{BOLD, DIM, GOOD, paint};
 use terminal::units::grouped;
@@ -45,9 +46,30 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     };
     let Distributions { distributions } = admin.get(target, DEADLINE).await?;
     if !arguments.apply.is_empty() {
-        return follow(&arguments, &report, distributions, globals).await;
+        return follow(&arguments, &report, resolved(distributions, globals).await?, globals).await;
     }
     globals.show(&report, || Shown { report: &report, present: &distributions })
+}
+
+/// The distributions with the values of the policies that they name.
+async fn resolved(
+    all: Vec<Arc<Distribution>>,
+    globals: &Globals,
+) -> anyhow::Result<Vec<Arc<Distribution>>> {
+    // Nodes of earlier releases have no route for policies.
+    if !all.iter().any(|one| one.names_policies()) {
+        return Ok(all);
+    }
+    let mut policies = Vec::new();
+    for kind in Kind::POLICIES {
+        let found: Resources =
+            globals.admin.get(&format!("/v1/resources/{kind}"), DEADLINE).await?;
+        for one in found.resources {
+            policies.push(Document::deserialize_as(kind, one.document.unwrap_or_default())?);
+        }
+    }
+    let find = |kind, name: &str| policies.iter().find(|it| (it.kind(), it.name()) == (kind, name));
+    Ok(all.iter().map(|one| Arc::new(one.resolve(find))).collect())
 }
 
 /// Applies the advice with these numbers as one change of the mesh.

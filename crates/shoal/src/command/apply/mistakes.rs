@@ -134,12 +134,17 @@ const MISTAKES: &[(&str, &str)] = &[
         "2:15: a backslash between double quotes begins an escape: use single quotes",
     ),
     (
-        "[[key_grup]]\nname = 'a'",
-        "1:3: key_grup: unknown key \"key_grup\", did you mean \"key_group\"?",
+        "[[cache_polcy]]\nname = 'a'",
+        "1:3: cache_polcy: unknown key \"cache_polcy\", did you mean \"cache_policy\"?",
     ),
     (
         "[[key_group]]\nname = 'a'\nkeys = ['k']\n[[key_group]]\nname = 'a'\nkeys = ['l']",
         "5:8: key_group[1].name: key group a is defined twice: remove or rename one",
+    ),
+    (
+        "[[cache_policy]]\nname = 'a'\nmin_ttl_second = 1",
+        "3:1: cache_policy[0].min_ttl_second: unknown key \"min_ttl_second\", did you mean \
+         \"min_ttl_seconds\"?",
     ),
     ("{\"name\": \"shop\"}", "1:1: this is JSON, expected TOML"),
     (
