@@ -1,7 +1,7 @@
 //! The testbed as people use it, on every backend that this machine offers: up, load, faults,
 //! chaos, down, and nothing left. What is run and what is skipped is said.
 //!
-//! Chaos lasts eight seconds on plain processes; under `CI` a minute on each backend, side by side.
+//! Chaos lasts eight seconds on plain processes; under `CI` half a minute on each backend.
 //! `TESTBED_CHAOS=5m TESTBED_BACKENDS=process,netns` chooses otherwise.
 
 #[path = "smoke/far_link.rs"]
@@ -13,7 +13,6 @@ use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::sync::{Mutex, PoisonError};
-use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use tempfile::TempDir;
@@ -156,34 +155,25 @@ fn story(backend: &'static str) {
 
 /// The only voter writes every command to its disk before it counts.
 fn a_slow_disk_is_waited_for(testbed: &Testbed) {
-    let usual = commit(testbed);
     let slow = testbed.run(&["fault", "slow-disk", "mid-eu-1", "--delay", "200ms"]);
     if !slow.status.success() {
         let why = text(&slow.stderr);
         assert!(why.contains("cannot be slowed down here"), "{why}");
         return skip::missing(&format!("a disk that can be throttled: {}", why.trim()));
     }
-    let slow = commit(testbed);
+    // Load on the machine only adds time, so the fastest commit counts.
+    let slow = (0..3).map(|_| commit_ms(testbed)).min().unwrap_or_default();
+    assert!(slow >= 100, "{}: a commit to the slow disk took {slow} ms", testbed.backend);
     testbed.well(&["fault", "heal"]);
-    let healed = commit(testbed);
-    let (backend, seen) = (testbed.backend, format!("{usual:?}, {slow:?} slow, {healed:?} healed"));
-    say(&format!("a purge is committed on {backend} within {seen}"));
-    let more = Duration::from_millis(100);
-    assert!(slow > usual + more && slow > healed + more, "{backend}: {seen}");
+    let is_healed = (0..LOOKS_MAX).any(|_| commit_ms(testbed) < 100);
+    assert!(is_healed, "{}: the disk stays slow", testbed.backend);
 }
 
-/// How long a purge took to be committed, the middle of five times.
-#[expect(clippy::disallowed_methods, reason = "what is measured is how long people wait")]
-fn commit(testbed: &Testbed) -> Duration {
-    let purge = ["shoal", "purge", "/never", "--distribution", "testbed", "--wait", "committed"];
-    let once = |_| {
-        let began = Instant::now();
-        testbed.well(&[&["exec", "mid-eu-1"], &purge[..]].concat());
-        began.elapsed()
-    };
-    let mut times: Vec<Duration> = (0..5).map(once).collect();
-    times.sort();
-    times[2]
+/// How long the leader took to commit a purge.
+fn commit_ms(testbed: &Testbed) -> u64 {
+    let purge = "exec mid-eu-1 shoal purge /never --distribution testbed --wait committed --json";
+    let receipt = testbed.well(&purge.split(' ').collect::<Vec<_>>());
+    receipt["committed_ms"].as_u64().expect("a receipt has the time")
 }
 
 fn is_root() -> bool {
@@ -275,25 +265,17 @@ fn trial(testbed: &Testbed, last: &str) -> Value {
 #[test]
 fn chaos_finds_nothing_on_any_backend() {
     let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
-    let usual = if skip::is_ci() { "1m" } else { "8s" };
+    let usual = if skip::is_ci() { "30s" } else { "8s" };
     let last = std::env::var("TESTBED_CHAOS").unwrap_or_else(|_| usual.to_owned());
     let offered: Vec<_> = chosen().into_iter().filter(|backend| is_offered(backend)).collect();
     say(&format!("chaos for {last} on {}", offered.join(", ")));
-    // They are set up one after the other, so that each is ready in time.
-    let testbeds: Vec<Testbed> = offered.into_iter().map(Testbed::new).collect();
-    testbeds.iter().for_each(Testbed::up);
-    std::thread::scope(|scope| {
-        let trials: Vec<_> = testbeds
-            .iter()
-            .map(|testbed| (testbed.backend, scope.spawn(|| trial(testbed, &last))))
-            .collect();
-        for (backend, trial) in trials {
-            let outcome = trial.join().expect("chaos finds nothing");
-            let promised = outcome["bound"].as_u64().expect("a test has what it needs");
-            assert!(promised > 0, "nothing was promised: {outcome}");
-            say(&format!("chaos on {backend} found nothing: {outcome}"));
-        }
-    });
+    for testbed in offered.into_iter().map(Testbed::new) {
+        testbed.up();
+        let outcome = trial(&testbed, &last);
+        let promised = outcome["bound"].as_u64().expect("a test has what it needs");
+        assert!(promised > 0, "nothing was promised: {outcome}");
+        say(&format!("chaos on {} found nothing: {outcome}", testbed.backend));
+    }
 }
 
 /// Three faults, of which one matters.

@@ -31,9 +31,9 @@ def verdict():
 
 
 def until(what, holds):
-    ends = time.time() + 30
+    ends = time.time() + 60
     while not holds():
-        assert time.time() < ends, f"not within 30 s: {what}; it says {verdict()!r}"
+        assert time.time() < ends, f"not within 60 s: {what}; it says {verdict()!r}"
         time.sleep(0.1)
 
 

@@ -1,5 +1,7 @@
 //! The page of operators, in a browser that is driven like a person drives it.
 
+use std::time::Duration;
+
 use super::*;
 use crate::cluster::stage::{Stage, get};
 use local::Spec;
@@ -18,7 +20,19 @@ fn the_page_of_a_node_shows_what_is_wrong() {
         stage.origin.ail(Some(http::StatusCode::BAD_GATEWAY));
         get(node.http, "/fails").await?;
         let url = format!("http://{}/", node.admin);
-        let said = run(&python, &["-c", VISIT, &url], stage.directory()).await?;
+        // The page shows recent traffic, and a browser may take minutes on a busy machine.
+        let traffic = async {
+            loop {
+                tokio::time::sleep(Duration::from_secs(1)).await;
+                drop(get(node.http, "/page").await);
+                drop(get(node.http, "/fails").await);
+            }
+        };
+        let arguments = ["-c", VISIT, &url];
+        let said = tokio::select! {
+            said = run(&python, &arguments, stage.directory()) => said?,
+            never = traffic => never,
+        };
         let words = String::from_utf8_lossy(&said.stderr);
         ensure!(said.status.success(), "{words}");
         let said = String::from_utf8_lossy(&said.stdout);
