@@ -22,6 +22,7 @@ use crate::conformance::template::Template;
 
 mod curl;
 mod https;
+pub(crate) mod pebble;
 mod wget;
 mod browser;
 mod proxies;

@@ -3,13 +3,11 @@
 //! Its default ports may be taken on this machine, so they are mapped to free ones. A machine is a
 //! directory, and its first `shoal serve` gets flags for its ports; nothing else is added.
 
-use std::path::Path;
 use std::process::Stdio;
 
 use anyhow::{Context, Result, bail, ensure};
 use local::Origin;
 use tokio::io::{AsyncBufReadExt, BufReader};
-use tokio::process::Command;
 use tokio::time::timeout;
 
 use crate::clients::with_all;
@@ -17,8 +15,9 @@ use crate::cluster::serve_process::ServeProcess;
 use crate::cluster::stage::{PATIENCE, turn};
 
 const README: &str = include_str!("../../README.md");
-/// The demo has a test of its own, and the other command runs this one.
-const COVERED_ELSEWHERE: [&str; 2] = ["cargo run -- demo", "tests/run"];
+/// Cargo has built the program, the demo has a test of its own, and `tests/run` runs this one.
+const COVERED_ELSEWHERE: [&str; 3] =
+    ["cargo install --path crates/shoal --locked", "shoal demo", "tests/run"];
 
 #[test]
 fn the_readme_works_from_top_to_bottom() {
@@ -66,7 +65,7 @@ impl Reader {
         if line.starts_with("shoal serve") {
             return serve(&mut self.here, line).await;
         }
-        let mut command = shell(&self.here, line)?;
+        let mut command = self.here.shell(line)?;
         if line.ends_with("--watch") {
             let mut child = command.stdout(Stdio::piped()).spawn()?;
             let mut lines = BufReader::new(child.stdout.take().context("no pipe")?).lines();
@@ -88,17 +87,8 @@ impl Reader {
 async fn serve(machine: &mut ServeProcess, line: &str) -> Result<()> {
     let ports = if machine.data.exists() { String::new() } else { machine.ports() };
     std::fs::create_dir_all(&machine.data)?;
-    let log = machine.start_as(shell(machine, &format!("{line} {ports}"))?).await?;
+    let log = machine.start_as(machine.shell(&format!("{line} {ports}"))?).await?;
     ensure!(!log.contains("error: "), "{log}");
     ensure!(log.contains(&format!("http://localhost:{}/", machine.http.port())), "{log}");
     Ok(())
-}
-
-fn shell(machine: &ServeProcess, line: &str) -> Result<Command> {
-    let programs = Path::new(env!("CARGO_BIN_EXE_shoal")).parent().context("no directory")?;
-    let mut command = Command::new("sh");
-    command.args(["-c", &format!("exec {line}")]).current_dir(&machine.data).env_clear();
-    command.env("PATH", format!("{}:{}", programs.display(), std::env::var("PATH")?));
-    command.env("SHOAL_ADMIN", machine.admin.to_string()).stdin(Stdio::null()).kill_on_drop(true);
-    Ok(command)
 }

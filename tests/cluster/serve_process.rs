@@ -66,6 +66,16 @@ impl ServeProcess {
         Ok(())
     }
 
+    /// A line of the manual for `sh`, as if typed on this machine in the directory `data`.
+    pub(crate) fn shell(&self, line: &str) -> Result<Command> {
+        let programs = Path::new(env!("CARGO_BIN_EXE_shoal")).parent().context("no directory")?;
+        let mut command = Command::new("sh");
+        command.args(["-c", &format!("exec {line}")]).current_dir(&self.data).env_clear();
+        command.env("PATH", format!("{}:{}", programs.display(), std::env::var("PATH")?));
+        command.env("SHOAL_ADMIN", self.admin.to_string()).stdin(Stdio::null()).kill_on_drop(true);
+        Ok(command)
+    }
+
     /// Runs a command, given as words with spaces between them, against the node.
     pub(crate) async fn run(&self, command: &str) -> Result<Said> {
         shoal_at(self.admin, &command.split_whitespace().collect::<Vec<_>>()).await

@@ -1,30 +1,14 @@
-//! Certificates that the mesh orders itself, from pebble: a certificate authority for tests, with a
-//! DNS server of its own. Edges do not look up names under `.example`, so nothing here asks the
-//! machine's resolver or leaves loopback.
+//! Certificates that the mesh orders itself, from pebble.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use tokio::io::copy_bidirectional;
-use tokio::net::{TcpListener, TcpStream};
-use tokio::process::Child;
-
 use super::*;
+use crate::clients::pebble::{Open, Pebble};
 use crate::cluster::program::shoal_at;
 use crate::cluster::stage::{cast, name};
 
 const HTTPS: &str = "[https]\nlisten = \"127.0.0.1:0\"\n";
 const EDGES: [&str; 3] = ["edge-eu-1", "edge-eu-2", "edge-us-1"];
-/// Seconds that pebble may take before it looks for the proof: time to kill the one who waits.
-const THINKS: &str = "3";
-/// A port at which nobody listens.
-const CLOSED: u16 = 1;
-
-/// The one port of the shop that leads to an edge.
-#[derive(Clone, Copy)]
-enum Open {
-    Http,
-    Https,
-}
 
 impl Open {
     /// Where it leads, as the DNS would: to the living edges.
@@ -36,94 +20,18 @@ impl Open {
     }
 }
 
-/// pebble, its DNS server, and the port that leads to a living edge.
-struct Pebble {
-    directory: TempDir,
-    port: u16,
-    _programs: [Child; 2],
-}
-
-impl Pebble {
-    async fn start(open: Open, doors: &Arc<Mutex<Vec<SocketAddr>>>) -> Result<Pebble> {
-        let directory = tempfile::Builder::new().prefix("shoal-pebble-").tempdir()?;
-        let at = directory.path();
-        certify(at, "ca", &["localhost", "127.0.0.1"])?;
-        let [port, management, dns, dns_management] = [(), (), (), ()].map(|()| local::free_port());
-        let (port, management, dns, dns_management) = (port?, management?, dns?, dns_management?);
-        let door = TcpListener::bind("127.0.0.1:0").await?;
-        let led = door.local_addr()?.port();
-        let (http, tls) = match open {
-            Open::Http => (led, CLOSED),
-            Open::Https => (CLOSED, led),
-        };
-        let config = json!({ "pebble": {
-            "listenAddress": format!("127.0.0.1:{port}"),
-            "managementListenAddress": format!("127.0.0.1:{management}"),
-            "certificate": "ca.pem", "privateKey": "ca.key",
-            "httpPort": http, "tlsPort": tls,
-        } });
-        fs::write(at.join("pebble.json"), config.to_string())?;
-        tokio::spawn(lead(door, doors.clone()));
-        let dns = format!("127.0.0.1:{dns}");
-        let dns_management = format!("127.0.0.1:{dns_management}");
-        let names = ["-dns01", &dns, "-management", &dns_management, "-defaultIPv6", ""];
-        let silent = ["-http01", "", "-https01", "", "-tlsalpn01", ""];
-        let names = begin("pebble-challtestsrv", &[&names[..], &silent].concat(), at)?;
-        let pebble = begin("pebble", &["-config", "pebble.json", "-dnsserver", &dns], at)?;
-        let pebble = Pebble { directory, port, _programs: [names, pebble] };
-        eventually("pebble answers", async || {
-            let root = format!("https://127.0.0.1:{management}/roots/0");
-            let words = ["-fsSk", "-o", "root.pem", &root];
-            let output = run("curl", &words, pebble.directory.path()).await?;
-            ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-            Ok(())
-        })
-        .await?;
-        Ok(pebble)
-    }
-
-    /// A site that gets its certificate here.
-    fn site(&self, stage: &Stage) -> Result<String> {
-        let origin = stage.origin.address;
-        let site = format!(
-            "[acme]\ndirectory = \"https://127.0.0.1:{}/dir\"\nca_file = \"ca.pem\"\n\
-             [[distribution]]\nname = \"shop\"\naliases = [\"{SHOP}\"]\n\
-             origin = \"http://{origin}\"\n\
-             [distribution.viewer_certificate]\ncertificate = \"auto\"\n",
-            self.port
-        );
-        let file = self.directory.path().join("site.toml");
-        fs::write(&file, site)?;
-        Ok(file.display().to_string())
-    }
-
-    /// How often its log has these words.
-    fn said(&self, words: &str) -> Result<usize> {
-        Ok(fs::read_to_string(self.directory.path().join("pebble.log"))?.matches(words).count())
-    }
-}
-
-fn begin(program: &str, words: &[&str], directory: &Path) -> Result<Child> {
-    let log = fs::File::create(directory.join(format!("{program}.log")))?;
-    let mut command = Command::new(program);
-    command.args(words).current_dir(directory).stdin(Stdio::null()).kill_on_drop(true);
-    command.env("PEBBLE_VA_SLEEPTIME", THINKS);
-    Ok(command.stdout(log.try_clone()?).stderr(log).spawn()?)
-}
-
-/// Leads each connection to the first of `doors`, once there is one.
-async fn lead(listener: TcpListener, doors: Arc<Mutex<Vec<SocketAddr>>>) {
-    while let Ok((mut from, _)) = listener.accept().await {
-        let doors = doors.clone();
-        tokio::spawn(async move {
-            let first = || doors.lock().unwrap_or_else(PoisonError::into_inner).first().copied();
-            while first().is_none() {
-                tokio::time::sleep(std::time::Duration::from_millis(10)).await;
-            }
-            let mut to = TcpStream::connect(first()?).await.ok()?;
-            copy_bidirectional(&mut from, &mut to).await.ok()
-        });
-    }
+/// Writes a site file whose certificate comes from `pebble`, and returns its path.
+fn site(pebble: &Pebble, stage: &Stage) -> Result<String> {
+    let (directory, origin) = (pebble.directory_url(), stage.origin.address);
+    let site = format!(
+        "[acme]\ndirectory = \"{directory}\"\nca_file = \"ca.pem\"\n\
+         [[distribution]]\nname = \"shop\"\naliases = [\"{SHOP}\"]\n\
+         origin = \"http://{origin}\"\n\
+         [distribution.viewer_certificate]\ncertificate = \"auto\"\n"
+    );
+    let file = pebble.path("site.toml");
+    fs::write(&file, site)?;
+    Ok(file.display().to_string())
 }
 
 #[test]
@@ -135,7 +43,7 @@ fn three_edges_get_one_certificate_though_the_one_that_orders_it_dies() {
         let doors = Arc::default();
         let pebble = Pebble::start(Open::Https, &doors).await?;
         let admin = stage.mesh.node(&name("mid-eu-1")).admin;
-        shoal_at(admin, &["apply", "-f", &pebble.site(&stage)?]).await?.well()?;
+        shoal_at(admin, &["apply", "-f", &site(&pebble, &stage)?]).await?.well()?;
 
         // It dies after it has told the authority to look, and before it has the certificate.
         let claimant = eventually("an edge has asked pebble to look", async || {
@@ -152,7 +60,7 @@ fn three_edges_get_one_certificate_though_the_one_that_orders_it_dies() {
         .await?;
         stage.revive(&claimant).await?;
         for edge in EDGES.map(name) {
-            is_served(&stage, &edge, &pebble.directory.path().join("root.pem")).await?;
+            is_served(&stage, &edge, &pebble.path("root.pem")).await?;
         }
         ensure!(pebble.said("Issued certificate")? == 1, "more than one was issued");
         eventually("operators see that", async || {
@@ -187,13 +95,13 @@ fn a_refused_order_goes_another_way_and_a_stolen_key_is_replaced_and_revoked() {
         let doors = Arc::new(Mutex::new(Open::Http.doors(&stage)?));
         let pebble = Pebble::start(Open::Http, &doors).await?;
         let admin = stage.mesh.node(&name(names[0])).admin;
-        shoal_at(admin, &["apply", "-f", &pebble.site(&stage)?]).await?.well()?;
+        shoal_at(admin, &["apply", "-f", &site(&pebble, &stage)?]).await?.well()?;
         eventually("the closed port is found out", async || {
             ensure!(shoal_at(admin, &["get", "certificates"]).await?.well()?.contains("port 443"));
             Ok(())
         })
         .await?;
-        let root = pebble.directory.path().join("root.pem");
+        let root = pebble.path("root.pem");
         for edge in names.map(name) {
             is_served(&stage, &edge, &root).await?;
         }
