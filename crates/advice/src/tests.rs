@@ -215,3 +215,19 @@ fn all_flaws_together_are_named() {
         ["utm_source", "/img/* leave all cookies", "min_ttl_seconds", "private", "the memory"];
     check(all, &expect);
 }
+
+#[test]
+fn advice_copies_only_the_named_policy_that_it_changes() {
+    let mut site = model::Distribution::of_origin("shop".parse().unwrap(), "http://app").unwrap();
+    let behavior = &mut site.default_cache_behavior;
+    behavior.cache_policy.name = Some("pages".parse().unwrap());
+    behavior.cache_policy.default_ttl_seconds = 7;
+    behavior.origin_request_policy.name = Some("sessions".parse().unwrap());
+    let scope = crate::Scope { distribution: site.name.clone(), pattern: None, directory: None };
+    let change = crate::Change::StaleIfError { scope, time: std::time::Duration::from_secs(9) };
+    let behavior = change.apply(&site).unwrap().default_cache_behavior;
+    let policy = &behavior.cache_policy;
+    assert_eq!((policy.default_ttl_seconds, policy.stale_if_error_seconds), (7, 9));
+    let named: Vec<_> = behavior.named_policies().map(|(_, name)| name.as_str()).collect();
+    assert_eq!(named, ["sessions"]);
+}

@@ -109,3 +109,17 @@ fn role_of_a_stream_has_no_effect() {
     assert_eq!(warnings(""), []);
     assert!(warnings("role_arn = 'r',")[0].key.ends_with("kinesis_stream_config.role_arn"));
 }
+
+#[test]
+fn named_policy_is_normalized_and_gets_warnings_with_its_own_keys() {
+    use model::resource::{Document, Kind};
+    let read = |origin: &str| {
+        let text = format!("name = 'p'\ncors.allow_origins = ['{origin}', '*']");
+        let table: toml::Table = toml::from_str(&text).unwrap();
+        Document::deserialize_as(Kind::ResponseHeadersPolicy, table).unwrap()
+    };
+    let mut policy = read("https://a.example:443/");
+    let warnings = crate::prepare_document(&mut policy).unwrap();
+    assert_eq!(policy, read("https://a.example"));
+    assert_eq!(warnings.iter().map(|it| &it.key).collect::<Vec<_>>(), ["cors.allow_origins[0]"]);
+}

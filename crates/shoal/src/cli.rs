@@ -192,10 +192,10 @@ mod tests {
     fn every_kind_of_resource_can_be_read_and_deleted() {
         for kind in model::resource::Kind::ALL {
             let [one, all] = [kind.name(), kind.plural()].map(|name| name.replace('_', "-"));
-            for words in [format!("shoal get {all}"), format!("shoal get {one} a --json")] {
+            for words in [format!("shoal get {all}"), format!("shoal get {one} default --json")] {
                 assert!(matches!(parsed(&words).command, Command::Get(_)), "{words}");
             }
-            let words = format!("shoal delete {one} a --if-version 0123456789abcdef");
+            let words = format!("shoal delete {one} default --if-version 0123456789abcdef");
             assert!(matches!(parsed(&words).command, Command::Delete(_)), "{words}");
         }
         for words in ["shoal delete key-group a/b", "shoal delete key a --if-version 3"] {

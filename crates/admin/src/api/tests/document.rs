@@ -224,11 +224,13 @@ fn the_documents_distribution_is_the_models() {
     ] {
         let (schema_name, schema) = (schema, &schemas[schema]);
         let object = full.pointer(pointer).unwrap().as_object().unwrap();
-        let properties = schema["properties"].as_object().unwrap();
+        let mut properties = schema["properties"].as_object().unwrap().clone();
+        // A policy inside a behavior has no name.
+        properties.retain(|key, _| key != "name" || !schema_name.ends_with("Policy"));
         assert!(object.keys().eq(properties.keys()), "{schema_name}: {object:?}");
         assert_eq!(schema["additionalProperties"], false, "{schema_name}");
         let required = schema["required"].as_array().cloned().unwrap_or_default();
-        for (key, property) in properties {
+        for (key, property) in &properties {
             let mut without = full.clone();
             without.pointer_mut(pointer).unwrap().as_object_mut().unwrap().remove(key);
             let optional = serde_json::from_value::<model::Distribution>(without);

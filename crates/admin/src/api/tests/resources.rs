@@ -140,3 +140,18 @@ async fn invalid_change_is_refused_with_its_key() {
     function.is_problem(400, "malformed", "written by its own route");
     assert!(backend.is_untouched());
 }
+
+#[tokio::test]
+async fn named_policy_cannot_expose_private_responses_of_its_users() {
+    const POLICY: &str = "/v1/resources/cache_policy/wide";
+    let caller = Caller::of(&FakeBackend::new());
+    assert_eq!(caller.send("PUT", POLICY, json!({ "document": {} })).await.status, 201);
+    let behaviors =
+        json!([{ "path_pattern": "/*", "cache_policy": "wide" }, { "path_pattern": "/admin/*" }]);
+    let site = json!({ "origin": "http://app", "cache_behaviors": behaviors });
+    let created = caller.send("PUT", WIKI, json!({ "document": site })).await;
+    assert_eq!(created.status, 201, "{}", created.text);
+    let exposing = json!({ "document": { "dangerously_cache_private": true } });
+    caller.send("PUT", POLICY, exposing).await.is_problem(400, "malformed", "distribution wiki");
+    caller.delete(POLICY).await.is_problem(409, "definition-used", "distribution wiki uses");
+}
