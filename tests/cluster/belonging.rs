@@ -36,7 +36,7 @@ async fn who_stole_a_certificate_can_do_little_and_nothing_once_it_is_revoked() 
     let thief = links(load(&stage, "edge-eu-1")?, instance(&stage, "edge-eu-1")?)?;
     let delete = || Command::DeleteDistribution("demo".parse().expect("a name"));
     let takes_out = || Command::Revoke { name: name("mid-us-1"), issued_before: u64::MAX };
-    is_refused(&stage, &thief, takes_out, "has no say").await?;
+    is_refused(&stage, &thief, takes_out, "is an edge").await?;
 
     let at = stage.anyone()?.admin;
     shoal_at(at, &["delete", "node", "edge-eu-1", "--force"]).await?.well()?;

@@ -23,7 +23,7 @@ use axum::response::Response;
 use http::{Method, Uri};
 use manage::Manager;
 use model::limits::{ADMIN_ANSWERS_MAX, COMMAND_BYTES_MAX};
-use model::{CachePolicy, OriginRequestPolicy};
+use model::{CachePolicy, OriginRequestPolicy, ResponseHeadersPolicy};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::Instant;
 use utoipa::openapi::RefOr;
@@ -86,7 +86,7 @@ pub(crate) fn router(manager: Manager, access: watch::Receiver<Access>) -> Route
             are written to the mesh's log, and take effect on all nodes. Errors are sent as \
             problem details (RFC 9457)."
     ),
-    components(schemas(Problem, CachePolicy, OriginRequestPolicy)),
+    components(schemas(Problem, CachePolicy, OriginRequestPolicy, ResponseHeadersPolicy)),
     modifiers(&Bearer),
     security((), ("token" = []))
 )]

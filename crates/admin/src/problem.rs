@@ -101,7 +101,7 @@ impl Fault {
                 (400, "unacceptable", "The command cannot be written to the log")
             }
             Fault::Unauthorized => (401, "unauthorized", "The request needs the admin token"),
-            Fault::ForeignHost => (403, "foreign-host", "The Host field is not accepted"),
+            Fault::ForeignHost => (403, "foreign-host", "The Host header is not accepted"),
             Fault::ForeignOrigin => {
                 (403, "foreign-origin", "The request comes from another web page")
             }

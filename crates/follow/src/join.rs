@@ -66,8 +66,8 @@ fn hand_on(node: &Follow, speaker: &Speaker, command: &Command) -> Result<(), St
     }
     let refuse = |whom: &dyn Display| {
         Err(format!(
-            "{name} is an edge, and has no say in whether {whom} belongs to the mesh: ask a node \
-             with the tier regional or shield"
+            "{name} is an edge, and cannot change the membership of {whom}: send this to a \
+             regional or shield"
         ))
     };
     let concerns = match command {
@@ -186,14 +186,14 @@ mod tests {
             (member("edge", 2, "edge"), Command::Change(Vec::new()), ""),
             (member("edge", 2, "edge"), join("new"), ""),
             (member("edge", 2, "edge"), leave("edge", 2), ""),
-            (member("edge", 2, "edge"), leave("mid", 1), "has no say"),
+            (member("edge", 2, "edge"), leave("mid", 1), "is an edge"),
             (member("edge", 2, "edge"), stop("edge"), ""),
-            (member("edge", 2, "edge"), stop("mid"), "has no say"),
-            (member("edge", 2, "edge"), revoke(), "has no say"),
-            (member("edge", 2, "edge"), form, "has no say"),
-            (member("edge", 2, "edge"), renew("edge"), "has no say"),
+            (member("edge", 2, "edge"), stop("mid"), "is an edge"),
+            (member("edge", 2, "edge"), revoke(), "is an edge"),
+            (member("edge", 2, "edge"), form, "is an edge"),
+            (member("edge", 2, "edge"), renew("edge"), "is an edge"),
             (member("edge", 2, "edge"), announce("edge"), ""),
-            (member("edge", 2, "edge"), announce("mid"), "has no say"),
+            (member("edge", 2, "edge"), announce("mid"), "is an edge"),
             (member("mid", 1, "regional"), renew("edge"), ""),
             (member("new", 9, "edge"), join("new"), ""),
             (member("new", 9, "regional"), join("new"), "is not what its certificate says"),

@@ -105,7 +105,7 @@ pub async fn accept(node: &Follow, submission: Submission) -> Fate {
 fn read_fate(id: CommandId, fate: Fate) -> Result<Receipt, SubmitError> {
     let unknown = |reason| SubmitError::Unknown { id, reason };
     match fate {
-        Fate::NoLeader => Err(unknown("no leader could be found in time".into())),
+        Fate::NoLeader => Err(unknown("timed out waiting for a leader".into())),
         Fate::Unknown(reason) => Err(unknown(reason)),
         Fate::Refused(reason) => Err(SubmitError::Unacceptable(reason)),
         Fate::Committed { outcome, reach } => {
@@ -167,7 +167,7 @@ pub(crate) async fn carry_once(
                     return unknown;
                 }
             }
-            Either::Right(_) => return Fate::Unknown(format!("{target} did not answer in time")),
+            Either::Right(_) => return Fate::Unknown(format!("the request to {target} timed out")),
         }
     }
     Fate::NoLeader

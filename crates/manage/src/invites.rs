@@ -31,8 +31,8 @@ impl Session {
             return Err(Error::Invalid(detail));
         }
         let (authority, addresses) = self.keys.enrolment().await.ok_or_else(|| {
-            let reason = "no voter that can be reached has the key of the mesh's certificate \
-                authority: issue the new node's certificate with `shoal ca issue` where the key is";
+            let reason = "no voter that can be reached has the key of the mesh's \
+                CA: issue the new node's certificate with `shoal ca issue` where the key is";
             Error::Unacceptable(reason.into())
         })?;
         let (secret, id) = derive(self.log.state().secret(), &key, &wanted);

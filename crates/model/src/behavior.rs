@@ -16,12 +16,13 @@ use crate::policy::{CachePolicy, OriginRequestPolicy, ResponseHeadersPolicy, man
 
 pub use fixed_response::FixedResponse;
 
-/// How the requests are handled whose path matches one pattern.
+/// A cache behavior: how requests are handled whose path matches a pattern.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
 pub struct CacheBehavior {
-    /// The paths that it covers. The default behavior has no pattern: it covers all other paths.
+    /// The paths that it covers: `*` matches any characters, and `?` one. The default behavior has
+    /// no pattern.
     #[serde(default)]
     pub path_pattern: Option<PathPattern>,
     /// The `id` of one of the origins.
@@ -34,12 +35,12 @@ pub struct CacheBehavior {
     #[serde(default = "Methods::unlisted", skip_serializing_if = "Methods::is_unlisted")]
     #[cfg_attr(feature = "schema", schema(value_type = Vec<String>, default = Methods::all))]
     pub allowed_methods: Methods,
-    /// Methods that may be answered from the cache: `GET` and `HEAD`. CloudFront also accepts
+    /// Methods that may be served from the cache: `GET` and `HEAD`. CloudFront also accepts
     /// `OPTIONS`, whose responses are not cacheable (RFC 9110 §9.3.7).
     #[serde(default = "Methods::reading")]
     #[cfg_attr(feature = "schema", schema(value_type = Vec<String>, default = Methods::reading))]
     pub cached_methods: Methods,
-    /// What viewers get who connect without TLS.
+    /// Whether requests without TLS are served, redirected, or refused with 403.
     #[serde(default)]
     #[cfg_attr(feature = "schema", schema(default = ViewerProtocolPolicy::default))]
     pub viewer_protocol_policy: ViewerProtocolPolicy,
@@ -56,26 +57,26 @@ pub struct CacheBehavior {
     #[serde(serialize_with = "named::serialize")]
     #[cfg_attr(feature = "schema", schema(schema_with = managed::schema::<OriginRequestPolicy>))]
     pub origin_request_policy: OriginRequestPolicy,
-    /// Which response fields are added, replaced or removed for viewers.
+    /// Which response headers are added, replaced or removed for viewers.
     #[serde(default, deserialize_with = "managed::table_or_name")]
     #[serde(serialize_with = "named::serialize")]
     #[cfg_attr(feature = "schema", schema(schema_with = managed::schema::<ResponseHeadersPolicy>))]
     pub response_headers_policy: ResponseHeadersPolicy,
-    /// The response to all of these requests, instead of one from the cache or the origin.
+    /// A response for all of these requests, instead of one from the cache or the origin.
     #[serde(default)]
     pub fixed_response: Option<FixedResponse>,
-    /// Names of key groups. If there are any, every request needs a URL or cookies that the owner
-    /// of one of their keys has signed.
+    /// Names of key groups. If there are any, every request needs a signed URL or signed cookies
+    /// from one of their keys.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "schema", schema(max_items = 4))]
     pub trusted_key_groups: Vec<DefinitionName>,
-    /// The name of the encryption for fields of forms that viewers send.
+    /// The name of a field-level encryption for forms that viewers send.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub field_level_encryption: Option<DefinitionName>,
     /// The name of a real-time log, which gets records of these requests.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub real_time_log_config: Option<DefinitionName>,
-    /// The site's own code that edges run for these requests.
+    /// The functions that edges run for these requests.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub functions: Option<EdgeFunctions>,
 }
@@ -185,7 +186,7 @@ impl From<Methods> for Vec<String> {
     }
 }
 
-/// What viewers get who connect without TLS.
+/// Whether requests without TLS are served, redirected, or refused with 403.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "kebab-case")]

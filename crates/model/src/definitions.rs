@@ -107,7 +107,7 @@ pub struct FieldLevelEncryption {
     pub name: DefinitionName,
     /// The name of an RSA key. Readers need the private half.
     pub public_key: DefinitionName,
-    /// What the reader's master key is called (AWS Encryption SDK).
+    /// The provider id of the reader's master key (AWS Encryption SDK).
     #[cfg_attr(feature = "schema", schema(max_length = 128))]
     pub provider: String,
     /// The fields to encrypt.

@@ -222,8 +222,8 @@ pub const CROWD_PIECES_MAX: usize = 32;
 /// Concurrent fetches of one viewer address on one node, unless it is configured otherwise: an
 /// eighth of an origin's default `connections_max`. Further fetches are queued.
 pub const VIEWER_FETCHES_MAX: usize = 128;
-/// Event streams, long polls and long downloads that one address may have open besides: together
-/// less than the half of an origin's connections that an address may use by default.
+/// Event streams, long polls and long downloads of one viewer address, in addition to its fetches.
+/// Together, less than the half of an origin's connections that it may use by default.
 pub const VIEWER_STREAMS_OPEN_MAX: usize = 256;
 /// How long a request to an origin runs before it counts as a stream, not as a fetch.
 pub const FETCH_TO_STREAM: Duration = Duration::from_secs(1);
@@ -286,7 +286,7 @@ pub const PEER_FIRST_BYTE: Duration = Duration::from_secs(35);
 /// How long a node that is behind the asking node's log position waits to catch up before it
 /// refuses.
 pub const CATCH_UP: Duration = Duration::from_millis(500);
-/// How long a URL counts as uncacheable after such a response, as in Varnish.
+/// How long a URL counts as uncacheable after an uncacheable response (Varnish's hit-for-miss).
 pub const HIT_FOR_MISS: Duration = Duration::from_secs(120);
 /// How long a request waits for the fetch that shows whether its own headers change a response.
 pub const COMPARISON_WAIT: Duration = Duration::from_secs(5);

@@ -35,10 +35,10 @@ async fn list_caches(session: Authorized) -> Json<Caches> {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 struct Wanted {
-    /// The URL, or how the URLs begin.
+    /// The URL, or a prefix.
     #[param(example = "https://shop.example/style.css")]
     url: String,
-    /// Whether all URLs are meant that begin like this.
+    /// Whether `url` is a prefix.
     #[serde(default)]
     prefix: bool,
 }

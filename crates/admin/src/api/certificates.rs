@@ -74,7 +74,7 @@ async fn delete_certificate(
 
 /// Order a new certificate for a host now
 ///
-/// The present one is served until the new one is there.
+/// The current one is served until the new one is issued.
 #[utoipa::path(
     post,
     path = "/v1/certificates/{name}/renewal",
@@ -90,7 +90,7 @@ async fn renew_certificate(
     Ok(Json(session.renew_certificate(Host::parse(name.as_str())?, query).await?))
 }
 
-/// The certificate authority from which the mesh orders certificates
+/// The ACME CA from which the mesh orders certificates
 #[utoipa::path(
     get,
     path = "/v1/certificate-authority",
@@ -101,7 +101,7 @@ async fn read_certificate_authority(session: Authorized) -> Json<Authority> {
     Json(Authority { authority: session.log.state().acme().authority().cloned() })
 }
 
-/// Order certificates from an authority (ACME)
+/// Set the ACME CA from which certificates are ordered
 ///
 /// You agree to its terms of service with this. The mesh registers an account there when it orders
 /// the first certificate.

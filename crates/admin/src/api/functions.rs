@@ -21,7 +21,7 @@ pub(super) fn routes() -> Routes {
         .routes(routes!(read_store, change_store))
 }
 
-/// All functions, and what became of their calls
+/// All functions, with their calls and failures
 #[utoipa::path(
     get,
     path = "/v1/functions",
@@ -34,7 +34,7 @@ async fn list_functions(session: Authorized) -> Json<Functions> {
 
 /// Write the development stage of a function
 ///
-/// Edges go on with what was published last. Code that does not compile, or has no handler, is
+/// Edges keep running the published version. Code that does not compile, or has no handler, is
 /// refused.
 #[utoipa::path(
     put,

@@ -35,7 +35,7 @@ struct ListQuery {
 struct ReachQuery {
     /// Wait until the purge has reached this level. By default the answer comes at once.
     wait: Option<Level>,
-    /// How long the answer may take: 1 to 120000. The default is 30000 with `wait`, else 10000.
+    /// Timeout in milliseconds: 1 to 120000. The default is 30000 with `wait`, else 10000.
     #[param(minimum = 1, maximum = 120_000)]
     timeout_ms: Option<u64>,
 }

@@ -87,7 +87,7 @@ struct RemoveQuery {
     /// The level that the command must reach before the answer: by default `applied`.
     #[param(default = "applied")]
     wait: Option<Level>,
-    /// How long the answer may take, in milliseconds: 1 to 120000, by default 10000.
+    /// Timeout in milliseconds: 1 to 120000, by default 10000.
     #[param(minimum = 1, maximum = 120_000)]
     timeout_ms: Option<u64>,
     /// Makes it safe to repeat the request: 1 to 64 characters, another for each command.
@@ -136,7 +136,7 @@ async fn route(session: Authorized, Asked(query): Asked<RouteQuery>) -> Reply<Ro
 /// Send no new viewers to a node
 ///
 /// DNS answers no longer name it, and `shoal announce` makes its addresses the last resort. It
-/// serves whoever comes all the same, until it is stopped.
+/// keeps serving until it is stopped.
 #[utoipa::path(
     put,
     path = "/v1/nodes/{name}/drain",

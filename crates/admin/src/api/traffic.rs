@@ -25,7 +25,7 @@ pub(super) fn routes() -> Routes {
         .routes(routes!(read_handling))
 }
 
-/// What viewers ask for, and what is wrong
+/// Traffic, top URLs and problems
 ///
 /// All nodes are asked, and have a second to answer. URLs that are requested rarely are missing.
 #[utoipa::path(
@@ -44,7 +44,7 @@ async fn read_traffic(session: Authorized, Asked(query): Asked<TrafficQuery>) ->
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 struct Wanted {
-    /// Any number: nodes remember by it what they have told already.
+    /// Any number, which identifies the watch.
     watch: u64,
     /// A status, or a class of them.
     #[param(example = "5xx")]
@@ -59,8 +59,8 @@ struct Wanted {
 
 /// Requests of viewers, as they end
 ///
-/// The first question begins a watch. Each further one with the same number returns the requests
-/// that have ended since. Ask twice a second: after ten seconds without a question, a watch ends.
+/// The first call starts a watch. Each later call with the same number returns the requests that
+/// have ended since. Poll twice a second: a watch ends after ten seconds without a call.
 #[utoipa::path(
     get,
     path = "/v1/requests",
@@ -95,10 +95,10 @@ async fn trace(session: Authorized, Given(request): Given<TraceRequest>) -> Repl
     Ok(Json(session.trace(&request.url).await?))
 }
 
-/// What would let the caches answer more
+/// Settings that would raise the hit ratio
 ///
-/// All nodes tell what they remember of the last requests, and these are replayed under other
-/// settings. That takes about a second.
+/// Each node sends its sample of recent requests, which are replayed under other settings. That
+/// takes about a second.
 #[utoipa::path(
     get,
     path = "/v1/advice",
@@ -117,7 +117,7 @@ struct RequestQuery {
     /// The URL.
     #[param(example = "https://shop.example/img/a.png?w=100")]
     url: String,
-    /// Its header fields, one in each line.
+    /// Its request headers, one per line.
     #[serde(default)]
     #[param(example = "Cookie: session=1")]
     fields: String,

@@ -83,7 +83,7 @@ pub enum Refusal {
     #[error("the mesh has {0} distributions, which is the limit")]
     DistributionsFull(u64),
     /// The maximum number of names has revoked certificates.
-    #[error("certificates of {0} names are revoked, which is the limit: make a new authority")]
+    #[error("certificates of {0} names are revoked, which is the limit: create a new CA")]
     RevocationsFull(u64),
     /// The purge has no scopes, or too many.
     #[error("a purge names 1 to {max} paths, {given} were given")]
@@ -103,9 +103,7 @@ pub enum Refusal {
     #[error("{0} invitations are open, which is the limit: wait until some expire")]
     InvitesFull(u64),
     /// The distribution is not the one that the author of the command knew.
-    #[error(
-        "somebody else has changed the distribution {0} in the meantime: look at it and try again"
-    )]
+    #[error("the distribution {0} was changed concurrently: review it and try again")]
     DistributionChanged(DistributionName),
     /// A secret is sealed to another vault, or a new vault lacks a change.
     #[error("the key for secrets of this mesh has changed in the meantime: try again")]
@@ -148,10 +146,10 @@ pub enum Refusal {
     #[error("{0} is no alias with certificate = \"auto\", or an imported certificate covers it")]
     NotOrdered(Host),
     /// The mesh has an account with the certificate authority already, or uses another one.
-    #[error("the mesh has another account with the certificate authority")]
+    #[error("the mesh has another account with the CA")]
     AccountKnown,
     /// The definition is not the one that the author of the command knew.
-    #[error("somebody else has changed the {0} in the meantime: look at it and try again")]
+    #[error("the {0} was changed concurrently: review it and try again")]
     DefinitionChanged(Definition),
     /// There is no such definition.
     #[error("there is no {0}")]
@@ -168,7 +166,7 @@ pub enum Refusal {
     #[error("there is no {0}")]
     NoSuchResource(Key),
     /// The condition of a change does not hold.
-    #[error("somebody else has changed the {0} in the meantime: look at it and try again")]
+    #[error("the {0} was changed concurrently: review it and try again")]
     ResourceChanged(Key),
     /// Another resource refers to the one that would be deleted.
     #[error("{user} uses the {key}: change that first")]

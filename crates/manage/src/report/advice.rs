@@ -16,7 +16,7 @@ const SAMPLES_MAX: usize = 32_768;
 const SAMPLES_OF_NODE_MIN: usize = 1_000;
 
 impl Session {
-    /// What would let the caches answer more requests.
+    /// Settings that would raise the hit ratio.
     pub async fn advice(&self) -> AdviceReport {
         let state = self.log.state();
         let (report, room, silent) = self.replay().await;

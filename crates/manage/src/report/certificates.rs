@@ -69,14 +69,14 @@ fn outlook(state: &State, host: &Host, rate_limit: &RateLimit, date: u64) -> Cer
     let is_idle = order.is_none_or(|order| order.claim.is_none());
     let is_missing = next::certificate(state, host).is_none();
     let reason = if acme.authority().is_none() {
-        Some("nobody to order it from: add a table [acme] to site.toml".to_owned())
+        Some("no ACME directory is configured: add a table [acme] to site.toml".to_owned())
     } else if next::needs_dns(host) && !next::allows_dns(state, host) {
         Some("a wildcard in the mesh's own zone cannot be ordered: import a certificate".to_owned())
     } else if trouble.is_none() && open_at > date {
         let domain = RateLimit::domain_of(host);
         Some(format!("waits for the rate limit of {domain}: acme.certificates_per_domain_per_week"))
     } else if trouble.is_none() && is_missing && is_idle && next::needs_dns(host) {
-        Some("a wildcard needs an edge that changes the DNS: see https.dns_hook".to_owned())
+        Some("a wildcard needs an edge with a DNS hook: see https.dns_hook".to_owned())
     } else {
         trouble.map(|trouble| trouble.reason.clone())
     };

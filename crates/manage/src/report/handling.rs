@@ -39,7 +39,7 @@ fn judge(state: &State, url: &Url, fields: &HeaderMap) -> Result<(Area, Handling
         match part {
             KeyPart::Query(name) => format!("query {name}={value}"),
             KeyPart::Cookie(name) => format!("cookie {name}={value}"),
-            KeyPart::Header(name) | KeyPart::Vary(name) => format!("field {name}={value}"),
+            KeyPart::Header(name) | KeyPart::Vary(name) => format!("header {name}={value}"),
             KeyPart::Rest => format!("codings {value}"),
         }
     });

@@ -4,7 +4,7 @@ use model::Distribution;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// What would let the caches answer more requests.
+/// Settings that would raise the hit ratio.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct AdviceReport {
     /// The requests that it is made from: a sample of the last ones.
@@ -36,7 +36,7 @@ pub struct Advised {
     pub paths: String,
     /// What to change.
     pub change: String,
-    /// The same for programs.
+    /// The advice in machine-readable form.
     #[schema(value_type = Object)]
     pub details: serde_json::Value,
     /// What shows that it does no harm.
@@ -65,7 +65,7 @@ pub struct Handling {
     pub behavior: String,
     /// What is in the cache key.
     pub key: Vec<String>,
-    /// What would let the caches answer more of these requests.
+    /// Settings that would raise the hit ratio of these requests.
     pub advice: Vec<String>,
 }
 

@@ -19,6 +19,6 @@ pub struct AuthorityRequest {
 /// Where certificates are ordered.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Authority {
-    /// The authority; null if there is none.
+    /// The ACME CA; null if there is none.
     pub authority: Option<CertificateAuthority>,
 }

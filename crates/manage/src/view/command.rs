@@ -17,7 +17,7 @@ pub struct WaitQuery {
     /// The level that the command must reach before the answer: by default `applied`.
     #[param(default = "applied")]
     pub wait: Option<Level>,
-    /// How long the answer may take, in milliseconds: 1 to 120000, by default 10000.
+    /// Timeout in milliseconds: 1 to 120000, by default 10000.
     #[param(minimum = 1, maximum = 120_000)]
     pub timeout_ms: Option<u64>,
     /// Makes it safe to repeat the request: 1 to 64 characters, another for each command. If the
@@ -36,7 +36,7 @@ pub struct ChangeQuery {
     /// The level that the command must reach before the answer: by default `applied`.
     #[param(default = "applied")]
     pub wait: Option<Level>,
-    /// How long the answer may take, in milliseconds: 1 to 120000, by default 10000.
+    /// Timeout in milliseconds: 1 to 120000, by default 10000.
     #[param(minimum = 1, maximum = 120_000)]
     pub timeout_ms: Option<u64>,
     /// Makes it safe to repeat the request: 1 to 64 characters, another for each command.
@@ -86,7 +86,7 @@ pub struct InvalidationRequest {
     /// the distribution has `when_fenced = "stale-ok"`, whose purges are never fenced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wait: Option<Level>,
-    /// How long the answer may take, in milliseconds: 1 to 120000, by default 30000.
+    /// Timeout in milliseconds: 1 to 120000, by default 30000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(minimum = 1, maximum = 120_000)]
     pub timeout_ms: Option<u64>,
@@ -150,11 +150,11 @@ pub struct Receipt {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invalidation: Option<Summary>,
     /// Imported certificates whose private keys a revoked node could read: replace them, and have
-    /// the old ones revoked by their authority.
+    /// the old ones revoked by their CA.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub exposed_certificates: Vec<String>,
     /// Certificates that the mesh had ordered itself, and whose private keys a revoked node could
-    /// read. The mesh orders new ones, and then has the old ones revoked by their authority.
+    /// read. The mesh orders new ones, and then has the old ones revoked by their CA.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reissued_certificates: Vec<String>,
 }

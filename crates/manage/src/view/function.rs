@@ -47,7 +47,7 @@ pub struct FunctionStatus {
     pub calls: u64,
     /// Calls without a valid result.
     pub failures: u64,
-    /// The mean processor time of a call, in percent of what CloudFront allows.
+    /// The mean CPU time of a call, in percent of what CloudFront allows.
     pub compute_utilization: f64,
 }
 
@@ -76,9 +76,9 @@ pub struct FunctionTried {
     pub error: Option<String>,
     /// What it wrote with `console.log`.
     pub lines: Vec<String>,
-    /// The processor time that it needed.
+    /// The CPU time of the call.
     pub microseconds: u64,
-    /// The same in percent of what CloudFront allows.
+    /// The CPU time in percent of what CloudFront allows.
     pub compute_utilization: u64,
     /// The memory that it took.
     pub memory_bytes: u64,

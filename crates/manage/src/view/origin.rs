@@ -42,11 +42,10 @@ pub struct OriginStatus {
     pub under_way: u64,
     /// Requests that wait for their turn.
     pub waiting: u64,
-    /// The time in milliseconds within which half of the recent responses began, at the slowest
-    /// node.
+    /// The p50 time to first byte of recent responses, in milliseconds, at the slowest node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub latency_ms: Option<f64>,
-    /// The same for 95 % of the responses.
+    /// The p95 time to first byte of recent responses, at the slowest node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub latency_p95_ms: Option<f64>,
     /// The nodes that avoid it at the moment, since it fails.

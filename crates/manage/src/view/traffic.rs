@@ -21,11 +21,11 @@ const URLS_MAX: usize = 50;
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct TrafficQuery {
-    /// Of how many minutes: 1 to 60.
+    /// The time window in minutes: 1 to 60.
     #[serde(default = "five")]
     #[param(default = 5, minimum = 1, maximum = 60)]
     pub minutes: u32,
-    /// By what URLs are ranked.
+    /// The order of URLs.
     #[serde(default)]
     #[param(inline, default = "requests")]
     pub by: Rank,
@@ -50,11 +50,11 @@ pub struct Traffic {
     pub periods: Vec<Volume>,
     /// The wanted minutes in sum.
     pub mesh: Volume,
-    /// The same by region.
+    /// The totals by region.
     pub regions: Vec<Volume>,
-    /// The same by node.
+    /// The totals by node.
     pub nodes: Vec<Volume>,
-    /// The same by distribution. What a node has beyond 1,000 of them is listed as `(others)`.
+    /// The totals by distribution. What a node has beyond 1,000 of them is listed as `(others)`.
     pub distributions: Vec<Volume>,
     /// Each node since it was started, for who asks again and again.
     pub totals: Vec<Volume>,
@@ -112,13 +112,13 @@ pub struct Volume {
     pub origin_requests: u64,
     /// Bytes of bodies.
     pub bytes: u64,
-    /// The time within which half of the responses began, rounded up.
+    /// The p50 time to first byte, rounded up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub latency_ms: Option<u64>,
-    /// The same for 95 % of them.
+    /// The p95 time to first byte, rounded up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub latency_p95_ms: Option<u64>,
-    /// The share of its processors that a node needed, in percent.
+    /// The node's CPU usage, in percent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub load: Option<u16>,
 }

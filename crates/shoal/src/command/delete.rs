@@ -174,7 +174,7 @@ fn advice(done: &Value) -> String {
         advice += &format!(
             "It could read the private keys of these certificates: {exposed}\nGet new ones with \
              new keys, import them under the same names, and have the old ones revoked by their \
-             authority.\n"
+             CA.\n"
         );
     }
     advice

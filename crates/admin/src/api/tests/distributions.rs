@@ -166,7 +166,7 @@ async fn several_are_written_at_once_unless_somebody_else_was_faster() {
     let written = caller.send("POST", uri, sites("x.example")).await;
     assert_eq!(written.json()["changes"], changes, "{}", written.text);
     let late = caller.send("POST", uri, sites("y.example")).await;
-    late.is_problem(409, "distribution-changed", "changed the distribution blog in the meantime");
+    late.is_problem(409, "distribution-changed", "the distribution blog was changed concurrently");
     let wrong = json!({ "distributions": [{ "name": "b" }], "known": [] });
     let wrong = caller.send("POST", uri, wrong).await;
     wrong.is_problem(400, "malformed", "distributions[0]: missing field `origins`");

@@ -18,7 +18,7 @@ const PURGE: &str = r#"{"distribution":"shop","paths":["/a"]}"#;
 #[tokio::test]
 async fn an_unknown_outcome_is_never_a_success_and_says_how_to_be_sure() {
     let backend = FakeBackend::new();
-    let reason = "no leader could be found in time".into();
+    let reason = "timed out waiting for a leader".into();
     let unknown = SubmitError::Unknown { id: CommandId(0xbeef), reason };
     *backend.fails_with.lock().unwrap() = Some(unknown);
     let caller = Caller::of(&backend);
@@ -32,7 +32,7 @@ async fn an_unknown_outcome_is_never_a_success_and_says_how_to_be_sure() {
         caller.delete("/v1/distributions/shop").await,
         caller.delete("/v1/nodes/beta").await,
     ] {
-        answer.is_problem(503, "outcome-unknown", "no leader could be found");
+        answer.is_problem(503, "outcome-unknown", "waiting for a leader");
         assert_eq!(answer.json()["idempotency_key"], key);
         assert_eq!(answer.field("retry-after"), "1");
     }

@@ -104,11 +104,11 @@ fn what_is_unknown_names_the_key_and_no_success() {
         kind: "urn:shoal:problem:outcome-unknown".into(),
         title: "The outcome is unknown".into(),
         status: 503,
-        detail: "unknown: no leader could be found in time".into(),
+        detail: "unknown: timed out waiting for a leader".into(),
         idempotency_key: None,
     };
     let text = plain(&unknown(&problem, "k1"));
-    let expected = "unknown: retry with the same key: --idempotency-key k1\n  no leader";
+    let expected = "unknown: retry with the same key: --idempotency-key k1\n  timed out";
     assert!(text.starts_with(expected), "{text}");
     let receipt = Receipt { level: Level::Applied, ..receipt() };
     let text = plain(&short(&receipt, "k1", Duration::from_secs(30)));
