@@ -69,13 +69,12 @@ fn site_schema() -> Result<Value> {
     let mut properties = json!({ "acme": { "$ref": "#/$defs/Acme" } });
     properties["acme"]["description"] = objects["Acme"]["description"].clone();
     for kind in Kind::ALL.iter().filter(|kind| kind.is_declarative()) {
-        let own = format!("{kind:?}");
-        let names = [format!("Named{own}"), own.replace("PublicKey", "NamedKey")];
-        let name = names.iter().find(|name| objects.get(name).is_some()).context(own)?;
+        let name = format!("{kind:?}").replace("PublicKey", "NamedKey");
+        ensure!(objects.get(&name).is_some(), "the OpenAPI document has no schema {name}");
         properties[kind.name()] = json!({
             "type": "array",
-            "items": { "$ref": format!("#/$defs/{name}") },
-            "description": objects[name]["description"],
+            "items": { "$ref": format!("#/$defs/{name}"), "required": ["name"] },
+            "description": objects[&name]["description"],
         });
     }
     let root = json!({ "type": "object", "properties": properties, "additionalProperties": false });
@@ -146,7 +145,7 @@ fn compare_both(file: &str, schema: &Value) -> Result<()> {
     compare_page(&format!("{file}-file.md"), &page)
 }
 
-/// A table of a file, at the first place where it can stand.
+/// A table of a file, at the top level if it can stand there, else at its first place.
 struct Section<'a> {
     name: &'a str,
     path: String,
@@ -160,7 +159,9 @@ fn sections(schema: &Value) -> Vec<Section<'_>> {
         Section { name: "", path: String::new(), heading: "Top level".into(), object: schema };
     let mut ahead = vec![top];
     while let Some(section) = ahead.pop() {
-        if found.iter().any(|earlier| earlier.name == section.name) {
+        let is_same = |other: &Section| other.name == section.name;
+        let comes_at_top_level = |later: &Section| is_same(later) && !later.path.contains('.');
+        if found.iter().any(is_same) || ahead.iter().any(comes_at_top_level) {
             continue;
         }
         let children = entries(&section.object["properties"]).filter_map(|(key, property)| {
