@@ -126,7 +126,7 @@ function tables(traffic, { origins, failed, advice }, by) {
   const avoided = (origin) => origin.avoided_by.map(({ node }) => node).join(", ");
   return [
     volumes("Regions", traffic.regions),
-    table("Nodes", ["Nodes", "Processors", ...VOLUME], traffic.nodes.map((node) => [
+    table("Nodes", ["Nodes", "CPU", ...VOLUME], traffic.nodes.map((node) => [
       node.name, [percent(node.load ?? null), node.load >= 90], ...volume(node),
     ])),
     volumes("Distributions", traffic.distributions),
