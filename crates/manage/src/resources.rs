@@ -81,11 +81,19 @@ impl Session {
             result.changes.push(effect(&state, change));
         }
         let changes: Vec<Change> = changes.into_iter().map(|(_, change)| change).collect();
-        let preview = state.preview(&self.batch(changes.clone()));
-        preview.iter().try_for_each(|after| check_resolved(&state, after))?;
-        if dry_run {
-            preview?;
-        } else {
+        let has_policies = changes.iter().filter_map(Change::document).any(|document| {
+            Kind::POLICIES.contains(&document.kind())
+                || document.as_distribution().is_some_and(|one| one.names_policies())
+        });
+        if dry_run || has_policies {
+            match state.preview(&self.batch(changes.clone())) {
+                Ok(after) => check_resolved(&state, &after)?,
+                Err(refusal) if dry_run => return Err(refusal.into()),
+                // The log decides: this may be the retry of a write that has taken effect.
+                Err(_) => {}
+            }
+        }
+        if !dry_run {
             result.receipt = Some(self.commit(changes, options).await?);
         }
         Ok(result)

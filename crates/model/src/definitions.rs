@@ -217,19 +217,19 @@ mod tests {
                 field_level_encryption: vec![encryption],
                 ..Definitions::default()
             };
-            definitions.check().map_err(|misfit| misfit.key)
+            definitions.documents().try_for_each(|one| one.check()).map_err(|misfit| misfit.key)
         };
         for (keys, fields, expect) in [
             (1, 1, Ok(())),
             (KEYS_IN_GROUP_MAX, ENCRYPTED_PATTERNS_MAX, Ok(())),
-            (0, 1, Err("key_group[0].keys".to_owned())),
-            (KEYS_IN_GROUP_MAX + 1, 1, Err("key_group[0].keys".to_owned())),
-            (1, 0, Err("field_level_encryption[0].fields".to_owned())),
-            (1, ENCRYPTED_PATTERNS_MAX + 1, Err("field_level_encryption[0].fields".to_owned())),
+            (0, 1, Err("keys".to_owned())),
+            (KEYS_IN_GROUP_MAX + 1, 1, Err("keys".to_owned())),
+            (1, 0, Err("fields".to_owned())),
+            (1, ENCRYPTED_PATTERNS_MAX + 1, Err("fields".to_owned())),
         ] {
             assert_eq!(check(keys, fields, urlencoded()), expect, "{keys} {fields}");
         }
         let none = check(1, 1, Vec::new());
-        assert_eq!(none, Err("field_level_encryption[0].content_types".to_owned()));
+        assert_eq!(none, Err("content_types".to_owned()));
     }
 }

@@ -20,8 +20,9 @@ impl State {
 
     pub(super) fn apply_batch(&mut self, at: LogPosition, batch: &Batch) -> Result<(), Refusal> {
         self.has_batches = true;
-        if batch.author.len() > AUTHOR_BYTES_MAX {
-            return Err(Refusal::misfit("author", format!("longer than {AUTHOR_BYTES_MAX} bytes")));
+        if batch.author.len() > AUTHOR_BYTES_MAX || batch.author.contains(char::is_control) {
+            let problem = format!("expected at most {AUTHOR_BYTES_MAX} bytes of printable text");
+            return Err(Refusal::misfit("author", problem));
         }
         *self = self.written(&batch.changes, Source { at, batch: Some(batch) })?;
         Ok(())

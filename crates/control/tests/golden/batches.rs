@@ -35,6 +35,22 @@ fn batches_are_read_and_written_as_they_were() {
 }
 
 #[test]
+fn certificate_in_a_batch_is_read_and_written_as_it_was() {
+    let certificate = model::Certificate {
+        origin: model::CertificateOrigin::Imported,
+        hosts: vec![model::Host::parse("shop.example").unwrap()],
+        issued: 1_800_000_000,
+        expires: 1_808_000_000,
+        chain: vec![vec![0x30; 9]],
+    };
+    let (name, certificate) = ("shop".parse().unwrap(), certificate.into());
+    let (to, ciphertext) = (model::PublicKey([2; 32]), vec![4; 20]);
+    let key = model::Sealed { to, encapsulated: [3; 32], ciphertext };
+    let change = Change::put(model::NamedCertificate { name, certificate }).with_secret(Some(key));
+    check("batches-1-certificate", &envelope(905, vec![change]));
+}
+
+#[test]
 fn named_policies_are_read_and_written_as_they_were() {
     let mut site = plain();
     let mut changes = Vec::new();

@@ -3,9 +3,8 @@
 
 use std::fmt;
 
-use super::{Document, Key, Kind, paths};
+use super::{Document, Key, Kind};
 use crate::definitions::{Definition, Definitions};
-use crate::distribution::Misfit;
 
 impl Definitions {
     /// The kinds that it has lists of.
@@ -18,13 +17,6 @@ impl Definitions {
         keys.chain(self.key_groups.iter().cloned().map(Document::from))
             .chain(self.field_level_encryption.iter().cloned().map(Document::from))
             .chain(self.real_time_log_configs.iter().cloned().map(Document::from))
-    }
-
-    /// Checks lengths; whether the names exist to which they refer, only the mesh can say.
-    pub fn check(&self) -> Result<(), Misfit> {
-        let documents: Vec<_> = self.documents().collect();
-        let mut all = documents.iter().zip(paths(documents.iter().map(Document::kind)));
-        all.try_for_each(|(document, path)| document.check().map_err(|error| error.within(&path)))
     }
 }
 

@@ -49,17 +49,19 @@ pub struct Resource<D = Document> {
 #[serde(try_from = "String", into = "String")]
 pub struct Version(pub u64);
 
-/// Checks the number and the lengths of `tags`.
+/// Checks the number and the lengths of `tags`, and that they can be printed.
 pub fn check_tags(tags: &ResourceTags) -> Result<(), Misfit> {
     let fits = |(key, value): (&String, &String)| {
-        (1..=TAG_KEY_BYTES_MAX).contains(&key.len()) && value.len() <= TAG_VALUE_BYTES_MAX
+        (1..=TAG_KEY_BYTES_MAX).contains(&key.len())
+            && value.len() <= TAG_VALUE_BYTES_MAX
+            && !key.chars().chain(value.chars()).any(char::is_control)
     };
     if tags.len() <= TAGS_MAX && tags.iter().all(fits) {
         return Ok(());
     }
     let problem = format!(
         "expected at most {TAGS_MAX}, with keys of 1 to {TAG_KEY_BYTES_MAX} bytes and values of at \
-         most {TAG_VALUE_BYTES_MAX}"
+         most {TAG_VALUE_BYTES_MAX}, without control characters"
     );
     Err(Misfit { key: "tags".into(), problem })
 }

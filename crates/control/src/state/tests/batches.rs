@@ -118,6 +118,8 @@ fn tags_are_limited() {
     let mut log = Log::formed();
     log.apply(tagged(model::resource::TAGS_MAX)).unwrap();
     assert!(log.apply(tagged(model::resource::TAGS_MAX + 1)).is_err());
+    let escape = [("team".to_owned(), "\x1b[2J".to_owned())];
+    assert!(log.apply(vec![public_key("k").with_tags(Some(escape.into()))]).is_err());
 }
 
 #[test]
