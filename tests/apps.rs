@@ -3,10 +3,13 @@
 //! Each application is a Python file in `apps/` that can start it and use it (`apps/kit.py`). It is
 //! used three times, each time from a new installation: directly, which shows that the scenario
 //! itself is right, through `shoal serve --origin`, and through three tiers. Nothing connects
-//! beyond loopback. [`differential`] makes the same comparison with generated requests.
+//! beyond loopback. [`differential`] makes the same comparison with generated requests, and
+//! [`presets`] has applications that are cached and purged, [`rules`] those that are protected.
 
 mod differential;
+mod presets;
 mod route;
+mod rules;
 mod script;
 
 use anyhow::{Context, Result, anyhow, ensure};

@@ -8,6 +8,7 @@
 pub(crate) mod stage;
 mod viewers;
 pub(crate) mod program;
+pub(crate) mod operator;
 mod readers;
 mod join_secret;
 mod judge;
@@ -18,6 +19,9 @@ mod collapsing;
 mod origin_load;
 mod keys;
 mod named_policies;
+mod tokens;
+mod history;
+mod site_directories;
 mod functions;
 mod large;
 mod deaths;

@@ -79,6 +79,7 @@ themes! {
     origin_requests = "origin-requests",
     policies = "policies",
     poisoning = "poisoning",
+    purge_dialects = "purge-dialects",
 }
 
 #[test]

@@ -125,7 +125,13 @@ impl serve::Ledger for Ports {
     fn reach(&self, _: LogPosition, _: Duration) -> BoxFuture<'static, bool> {
         async { true }.boxed()
     }
-    fn purge(&self, _: Invalidation, _: Level, _: Duration) -> BoxFuture<'static, serve::Purged> {
+    fn purge(
+        &self,
+        _: Invalidation,
+        _: serve::Purger,
+        _: Level,
+        _: Duration,
+    ) -> BoxFuture<'static, serve::Purged> {
         unreachable!("nobody purges here")
     }
     fn change(&self, _: Invalidation, _: Duration) -> BoxFuture<'static, Option<serve::Noted>> {
@@ -194,7 +200,8 @@ pub(crate) fn distribution() -> Distribution {
 
 pub(crate) fn say(state: &mut State, command: Command) {
     let index = state.applied().index() + 1;
-    let entry = [(Envelope { id: CommandId(index.into()), command }, Fingerprint::default())];
+    let entry =
+        [(Envelope { id: CommandId(index.into()), actor: None, command }, Fingerprint::default())];
     let outcomes = state.apply(LogPosition::new(0, index), &entry);
     assert!(outcomes.iter().all(|outcome| outcome.verdict.is_ok()));
 }
@@ -241,6 +248,9 @@ pub(crate) fn world(purges: u64) -> (Arc<World>, Arc<Ports>) {
         countries: Arc::new(NoCountries),
         site_keys: ports.clone(),
         signatures: Signatures::default(),
+        authenticator: None,
+        key_sets: Default::default(),
+        limiter: Default::default(),
         encoders: None,
         functions: None,
     });

@@ -5,7 +5,7 @@
 //! times; the difference leaves out what it costs to start. The build is that of tests, so the
 //! figures are higher than those of the program. After an intended change: `UPDATE=1` before the
 //! same command. To see where instructions go, keep callgrind's file and read it with
-//! `callgrind_annotate`.
+//! `callgrind_annotate`. With `-- --ignored --nocapture`, large lists of rules are counted instead.
 
 #[path = "../hit/world.rs"]
 mod world;
@@ -13,6 +13,7 @@ mod world;
 mod skip;
 
 mod paths;
+mod rules;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -33,7 +34,8 @@ type Figures = BTreeMap<String, u64>;
 fn hot_paths_keep_to_their_budget() {
     if let Ok(path) = env::var(PATH) {
         let (name, turns) = path.split_once(' ').expect("a path and a number");
-        let (_, take) = paths::ALL.iter().find(|(other, _)| *other == name).expect("a path");
+        let mut all = paths::ALL.iter().chain(&paths::LISTS);
+        let (_, take) = all.find(|(other, _)| *other == name).expect("a path");
         return take(turns.parse().expect("a number"));
     }
     if Command::new("valgrind").arg("--version").output().is_err() {
@@ -56,6 +58,16 @@ fn hot_paths_keep_to_their_budget() {
         "instructions: {counted:?}, and the budget is {budget:?}. If a difference of more than 5 % \
          is meant, run: UPDATE=1 cargo test -p shoal --test instructions"
     );
+    assert!(is_near(counted["rules"], counted["hit"]), "rules cost more than 5 %: {counted:?}");
+}
+
+#[test]
+#[ignore = "valgrind takes minutes to fill the lists"]
+#[expect(clippy::print_stdout, reason = "the figures are its result")]
+fn large_lists_cost_about_as_much_as_small_ones() {
+    let [small, large] = paths::LISTS.map(|(name, _)| instructions(name));
+    println!("a hit takes {small} instructions past small lists, and {large} past large ones");
+    assert!(large < small + small / 10);
 }
 
 /// Whether two figures differ by 5 % at most.

@@ -3,6 +3,7 @@
 use std::hint::black_box;
 use std::sync::Arc;
 
+use control::{Command, State};
 use gateway::{Limits, Listener};
 use model::{Attributes, CacheKey, Host, Instance, LogPosition, Member, Path, Tier};
 use placement::{Shields, View, walk};
@@ -11,31 +12,54 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
 
-use crate::OBJECTS;
-use crate::world::{BODY, distribution, member, request, target, world};
+use crate::world::{BODY, distribution, member, request, say, target, world};
+use crate::{OBJECTS, rules};
 
 type Take = fn(u64);
 
-pub(crate) const ALL: [(&str, Take); 5] =
-    [("hit", hit), ("miss", miss), ("key", key), ("walk", way), ("lookup", lookup)];
+pub(crate) const ALL: [(&str, Take); 6] = [
+    ("hit", hit),
+    ("rules", hit_past_rules),
+    ("miss", miss),
+    ("key", key),
+    ("walk", way),
+    ("lookup", lookup),
+];
+/// A hit past a redirect list and an address set: small ones, and large ones.
+pub(crate) const LISTS: [(&str, Take); 2] = [
+    ("small-lists", |turns| converse(rules::lists(10, 10), hits(turns))),
+    ("large-lists", |turns| converse(rules::lists(100_000, 1_000_000), hits(turns))),
+];
 
 /// Requests for one object in memory, over HTTP/1.1, with their viewer's share of the work.
 fn hit(turns: u64) {
-    converse((0..turns).map(|_| target(0)));
+    converse(Vec::new(), hits(turns));
+}
+
+/// The same at a site with twenty rules, none of which matches.
+fn hit_past_rules(turns: u64) {
+    converse(rules::twenty(), hits(turns));
+}
+
+fn hits(turns: u64) -> impl Iterator<Item = String> {
+    (0..turns).map(|_| target(0))
 }
 
 /// Requests for objects that are fetched and stored.
 fn miss(turns: u64) {
-    converse((0..turns).map(|turn| target(OBJECTS + turn)));
+    converse(Vec::new(), (0..turns).map(|turn| target(OBJECTS + turn)));
 }
 
 /// One viewer's requests over one connection, in the thread that serves them: nothing depends on
 /// who runs first.
 #[tokio::main(flavor = "current_thread")]
-async fn converse(targets: impl Iterator<Item = String>) {
+async fn converse(setup: Vec<Command>, targets: impl Iterator<Item = String>) {
     let listener = Listener::bind(([127, 0, 0, 1], 0).into()).expect("a free port");
     let mut viewer = TcpStream::connect(listener.local_addr()).await.expect("a connection");
-    let (world, _) = world(0);
+    let (world, ports) = world(0);
+    let mut state = State::clone(&ports.state.load());
+    setup.into_iter().for_each(|command| say(&mut state, command));
+    ports.state.store(Arc::new(state));
     tokio::spawn(listener.serve(Arc::new(world), Limits::default(), CancellationToken::new()));
     let mut answer = Vec::new();
     for target in targets {

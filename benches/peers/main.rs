@@ -8,6 +8,7 @@
 //! run a part. The other programs are unpacked from Debian's packages into `target/`.
 
 mod work;
+mod esi;
 mod servers;
 mod nodes;
 mod programs;

@@ -39,6 +39,9 @@ pub(crate) async fn start(
     if setup == Setup::Busy {
         site["logging"] = json!({});
     }
+    if stage.work.load == Load::Esi {
+        site["default_cache_behavior"]["esi"] = json!(true);
+    }
     let edge = mesh.edges()[0];
     command(edge.admin, Method::PUT, "/v1/distributions/demo", &site).await?;
     // Until all nodes know each other to be alive.

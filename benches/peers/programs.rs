@@ -6,6 +6,7 @@ use std::process::Command;
 
 use anyhow::{Result, ensure};
 
+use crate::esi;
 use crate::servers::{Setup, Stage};
 
 /// Unpacks them, unless that is done.
@@ -74,7 +75,7 @@ pub(crate) fn varnish(stage: &Stage, home: &Path, port: u16) -> Result<Command> 
     let (host, origin_port) = (stage.origin.address.ip(), stage.origin.address.port());
     let backend = format!(".host = \"{host}\"; .port = \"{origin_port}\";");
     let config = home.join("all.vcl");
-    std::fs::write(&config, format!("vcl 4.1;\nbackend default {{ {backend} }}\n"))?;
+    std::fs::write(&config, format!("vcl 4.1;\nbackend default {{ {backend} }}\n{}", esi::VCL))?;
     let mut command = unpacked("varnishd");
     command.arg("-F").args(["-j", "none", "-s", "malloc,512m"]).arg("-f").arg(config);
     command.arg("-n").arg(home.join("work")).arg("-a").arg(format!("127.0.0.1:{port}"));

@@ -18,7 +18,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::bare::{Kind, Order};
 use crate::work::{Load, Work};
-use crate::{nodes, programs};
+use crate::{esi, nodes, programs};
 
 /// The host that viewers ask for.
 pub(crate) const HOST: &str = "demo.example";
@@ -92,7 +92,11 @@ impl Stage {
             let certificate = CertificateParams::new([HOST.to_owned()])?.self_signed(&key)?;
             std::fs::write(file, certificate.pem() + &key.serialize_pem())?;
         }
-        Ok(Stage { work, origin: Origin::start().await?, pem, directory })
+        let origin = Origin::start().await?;
+        if work.load == Load::Esi {
+            esi::prepare(&origin, work);
+        }
+        Ok(Stage { work, origin, pem, directory })
     }
 
     /// Starts a server, and waits until it is ready. Shoal's nodes run `build`.

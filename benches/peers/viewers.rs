@@ -1,13 +1,14 @@
 //! The viewers of one round: wrk or h2load, which have one request in progress on each connection.
 
 use anyhow::{Context, Result, bail, ensure};
+use local::client::{self, Call};
 use tempfile::NamedTempFile;
 use tokio::process::Command;
 use tokio::time::Instant;
 use tokio::{select, try_join};
 
 use crate::programs::unpacked;
-use crate::servers::{HOST, Server, Setup, Stage};
+use crate::servers::{HOST, PATIENCE, Server, Setup, Stage};
 use crate::work::{Figure, LARGE, Load, MISS, ON_DISK, Work};
 use crate::{crowd, nodes};
 
@@ -53,6 +54,11 @@ pub(crate) async fn warm(stage: &Stage, server: &Server) -> Result<()> {
     let work = if server.setup.is_churned() { &ON_DISK } else { stage.work };
     if let Load::Hits(objects) = work.load {
         crowd::each(server.address, work, 0..objects).await?;
+    }
+    if work.load == Load::Esi {
+        let target = target(work, 0);
+        let page = client::send(server.address, Call::get(HOST, &target), PATIENCE).await?;
+        ensure!(page.body.len() == work.body_bytes, "{} sends another page", server.setup.name());
     }
     // A cache is nearly always full, and then uses its memory again. Memory that a virtual machine
     // has never used costs it many times as much, so budgets in absolute times need full caches.
@@ -104,7 +110,7 @@ pub(crate) async fn ask(stage: &Stage, server: &Server, first: usize) -> Result<
             let writes = beside(Work { load: Load::Misses, ..ON_DISK }, BUSY_VIEWERS / 2);
             Ok(try_join!(wrk(server, *work), reads, writes)?.0)
         }
-        Load::Hits(_) | Load::Misses => wrk(server, *work).await,
+        Load::Hits(_) | Load::Misses | Load::Esi => wrk(server, *work).await,
         Load::Http2 => h2load(server, work).await,
         Load::Crowd => crowd::at_once(stage, server.address, first).await,
         Load::Relayed => crowd::each(server.address, work, first..first + RELAYED).await,
@@ -118,7 +124,7 @@ pub(crate) fn target(work: &Work, number: impl std::fmt::Display) -> String {
 
 async fn wrk(server: &Server, work: Work) -> Result<Seen> {
     let next = match work.load {
-        Load::Hits(1) | Load::Http2 | Load::Crowd | Load::Relayed => None,
+        Load::Hits(1) | Load::Http2 | Load::Crowd | Load::Relayed | Load::Esi => None,
         Load::Hits(objects) => Some((format!("(n * 7921 + 13) % {objects}"), String::new())),
         Load::Misses => Some(("n + 1".into(), format!("{}-", rand::random::<u32>()))),
     };

@@ -36,6 +36,8 @@ pub(crate) enum Load {
     Crowd,
     /// Objects that the edge does not have, but its regional.
     Relayed,
+    /// One cached ESI template with five cached fragments.
+    Esi,
 }
 
 /// The figure that the budget is about.
@@ -110,7 +112,7 @@ pub(crate) const MISS: Work = Work {
     ..HIT
 };
 
-pub(crate) const WORK: [Work; 14] = [
+pub(crate) const WORK: [Work; 15] = [
     HIT,
     Work {
         name: "many",
@@ -148,6 +150,16 @@ pub(crate) const WORK: [Work; 14] = [
         load: Load::Http2,
         others: &[Hyper],
         budget: (0.85, 1.0),
+        ..HIT
+    },
+    Work {
+        name: "esi",
+        what: "ESI page of 20 KiB with five fragments",
+        load: Load::Esi,
+        body_bytes: 20 * KIB,
+        others: &[],
+        figure: Figure::Cost(Varnish),
+        budget: (1.0, 1.0),
         ..HIT
     },
     Work {

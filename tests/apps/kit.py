@@ -1,9 +1,11 @@
 """What the applications share. Each is run as `serve PORT`, then as `visit URL ORIGIN_URL`.
 
+Those that purge are also given the URLs of the other edges (`edges.py`).
 Both run in one temporary directory. The test ends everything that they have started.
 """
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -40,6 +42,29 @@ def expect(response, status=200):
 def program(name):
     """Debian has servers in /usr/sbin, which only root has in PATH."""
     return shutil.which(name, path=os.environ["PATH"] + ":/usr/sbin")
+
+
+def php(port, root):
+    """Runs PHP behind nginx. Paths that are no files in `root` go to its `index.php`."""
+    here = Path.cwd()
+    workers = os.environ | {"PHP_FCGI_CHILDREN": "4", "PHP_FCGI_MAX_REQUESTS": "0"}
+    # PHP leaves our process group, so it has to be told when this process has ended.
+    command = ["setpriv", "--pdeathsig", "TERM", "php-cgi", "-b", here / "php.sock"]
+    subprocess.Popen(command, env=workers)
+    until("php.sock", Path("php.sock").exists)
+    # Debian's parameters give PHP a `Host` without its port.
+    parameters = Path("/etc/nginx/fastcgi_params").read_text()
+    Path("fastcgi_params").write_text(re.sub(r"fastcgi_param +HTTP_HOST .*", "", parameters))
+    nginx(port, f"""
+        root {root};
+        index index.php;
+        location / {{ try_files $uri $uri/ /index.php?$args; }}
+        location ~ \\.php$ {{
+            include {here}/fastcgi_params;
+            fastcgi_param SCRIPT_FILENAME $document_root$fastcgi_script_name;
+            fastcgi_pass unix:{here}/php.sock;
+        }}
+    """)
 
 
 def nginx(port, server):

@@ -7,7 +7,7 @@ use std::process::Stdio;
 
 use anyhow::{Result, ensure};
 use http::Method;
-use local::{LocalMesh, client};
+use local::{LocalMesh, Spec, client};
 use model::Distribution;
 use tokio::process::{Child, Command};
 
@@ -53,6 +53,14 @@ impl Route {
 }
 
 impl Proxy {
+    /// The admin API of each node of a mesh.
+    pub(super) fn admins(&self) -> Vec<SocketAddr> {
+        match &self.nodes {
+            Nodes::Mesh(mesh) => mesh.nodes.iter().map(|node| node.admin).collect(),
+            Nodes::None | Nodes::One { .. } => Vec::new(),
+        }
+    }
+
     /// The end of each node's log.
     pub(super) fn log_tail(&self) -> String {
         match &self.nodes {
@@ -100,4 +108,28 @@ async fn mesh(origin: &str, directory: &Path) -> Result<Proxy> {
     let answer = command(mesh.nodes[0].admin, Method::PUT, target, &site).await?;
     ensure!(answer.status.is_success(), "{}", client::problem(&answer));
     Ok(Proxy { address: mesh.edges()[0].http, nodes: Nodes::Mesh(mesh) })
+}
+
+/// Three tiers with two edges, and a site with these `keys` that loopback may purge. Returns the
+/// second edge too.
+pub(super) async fn with_site(
+    origin: SocketAddr,
+    keys: &str,
+    directory: &Path,
+) -> Result<(Proxy, SocketAddr)> {
+    let specs = [&three_tiers()[..], &[Spec::new("other-edge", "eu", "edge")]].concat();
+    let mesh = LocalMesh::start(directory, Path::new(SHOAL), &specs, &[]).await?;
+    met(&mesh).await?;
+    let site = format!(
+        "[[distribution]]\nname = 'site'\norigin = 'http://{origin}'\n\
+         purging.allow_from = ['127.0.0.1']\n{keys}"
+    );
+    let file = directory.join("site.toml");
+    std::fs::write(&file, site)?;
+    let mut apply = Command::new(SHOAL);
+    apply.args(["apply", "--admin", &format!("http://{}", mesh.nodes[0].admin), "-f"]).arg(file);
+    let applied = apply.env_clear().output().await?;
+    ensure!(applied.status.success(), "{}", String::from_utf8_lossy(&applied.stderr));
+    let [address, other] = [0, 1].map(|at| mesh.edges()[at].http);
+    Ok((Proxy { address, nodes: Nodes::Mesh(mesh) }, other))
 }

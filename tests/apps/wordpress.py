@@ -1,8 +1,6 @@
 """Debian's WordPress behind nginx, used in Chromium from its installer to a visitor's comment."""
 
 import getpass
-import os
-import re
 import subprocess
 from contextlib import contextmanager
 from pathlib import Path
@@ -70,25 +68,8 @@ def serve(port):
         f"--datadir={here}/database", f"--socket={here}/mariadb.sock", "--skip-networking",
         "--skip-grant-tables", "--innodb-log-file-size=8M", "--innodb-flush-log-at-trx-commit=0",
     ])
-    workers = os.environ | {"PHP_FCGI_CHILDREN": "4", "PHP_FCGI_MAX_REQUESTS": "0"}
-    # PHP leaves our process group, so it has to be told when this process has ended.
-    php = ["setpriv", "--pdeathsig", "TERM", "php-cgi", "-b", here / "php.sock"]
-    subprocess.Popen(php, env=workers)
-    for socket in ["mariadb.sock", "php.sock"]:
-        kit.until(socket, Path(socket).exists)
-    # Debian's parameters give PHP a `Host` without its port.
-    parameters = Path("/etc/nginx/fastcgi_params").read_text()
-    Path("fastcgi_params").write_text(re.sub(r"fastcgi_param +HTTP_HOST .*", "", parameters))
-    kit.nginx(port, f"""
-        root {here}/wordpress;
-        index index.php;
-        location / {{ try_files $uri $uri/ /index.php?$args; }}
-        location ~ \\.php$ {{
-            include {here}/fastcgi_params;
-            fastcgi_param SCRIPT_FILENAME $document_root$fastcgi_script_name;
-            fastcgi_pass unix:{here}/php.sock;
-        }}
-    """)
+    kit.until("mariadb.sock", Path("mariadb.sock").exists)
+    kit.php(port, here / "wordpress")
 
 
 class Browser:
@@ -132,10 +113,13 @@ class Browser:
 
 
 @contextmanager
-def chromium(url):
+def chromium(url, scripts=True):
     options = webdriver.ChromeOptions()
     for flag in CHROMIUM:
         options.add_argument(flag)
+    if not scripts:
+        preferences = {"profile.managed_default_content_settings.javascript": 2}
+        options.add_experimental_option("prefs", preferences)
     options.set_capability("goog:loggingPrefs", {"browser": "SEVERE"})
     driver = webdriver.Chrome(service=Service(kit.program("chromedriver")), options=options)
     try:

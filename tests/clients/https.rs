@@ -17,6 +17,7 @@ mod websockets;
 mod grpc;
 mod ordered;
 mod imported;
+mod backup;
 
 const SHOP: &str = "shop.example";
 const BANK: &str = "bank.example";

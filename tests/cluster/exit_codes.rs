@@ -97,8 +97,8 @@ async fn partial_success(node: &ServeProcess, files: &Files) -> Result<()> {
         files.run(node.admin, "kv import big @/big.json --json").await
     };
     ensure!(import(1100, 1025).await?.code == 1 && !has("kv get big 0").await?);
-    key_of(&import(5200, 1).await?, "partly-applied")?;
-    ensure!(has("kv get big 0").await?);
+    // An import is one change, so nothing of one that is too large for a store remains.
+    ensure!(import(5200, 1).await?.code == 1 && !has("kv get big 0").await?);
     Ok(())
 }
 

@@ -43,6 +43,15 @@ impl Said {
 
 /// Runs the program to its end.
 pub(crate) async fn shoal(arguments: &[&str]) -> Result<Said> {
+    shoal_with(arguments, DEADLINE, |_| {}).await
+}
+
+/// The same after `prepare` has set its directory or variables.
+pub(crate) async fn shoal_with(
+    arguments: &[&str],
+    deadline: Duration,
+    prepare: impl FnOnce(&mut Command),
+) -> Result<Said> {
     let (mut out, mut err) = (tempfile::tempfile()?, tempfile::tempfile()?);
     let mut command = Command::new(env!("CARGO_BIN_EXE_shoal"));
     command.args(arguments).stdin(Stdio::null()).kill_on_drop(true);
@@ -50,8 +59,9 @@ pub(crate) async fn shoal(arguments: &[&str]) -> Result<Said> {
     for (variable, _) in std::env::vars().filter(|(name, _)| name.starts_with("SHOAL_")) {
         command.env_remove(variable);
     }
+    prepare(&mut command);
     let mut child = command.spawn()?;
-    let ended = tokio::time::timeout(DEADLINE, child.wait()).await;
+    let ended = tokio::time::timeout(deadline, child.wait()).await;
     let (out, err) = (read(&mut out)?, read(&mut err)?);
     let Ok(status) = ended else {
         bail!("shoal {} does not end. It says:\n{out}{err}", arguments.join(" "));

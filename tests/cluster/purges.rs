@@ -74,11 +74,17 @@ async fn what_viewers_change_fills_neither_the_log_nor_the_list_of_purges() -> R
         let status = answer?.status;
         ensure!(status.is_success(), "{status}");
     }
+    // Responses do not wait for the log.
+    let grown = eventually("the changes are in the log", async || {
+        let grown = stage.status(stage.anyone()?).await?.log.head_index - ours.log_index;
+        ensure!(grown > 0, "no entry yet");
+        Ok(grown)
+    });
+    let grown = grown.await?;
+    ensure!(grown < MANY, "{MANY} changes took {grown} entries");
     let listed = client::send(operator, Call::get("localhost", "/v1/invalidations"), DEADLINE);
     let listed = String::from_utf8(listed.await?.body.to_vec())?;
     ensure!(listed.contains(&ours.id) && !listed.contains("/items/"), "{listed}");
-    let grown = stage.status(stage.anyone()?).await?.log.head_index - ours.log_index;
-    ensure!((1..MANY).contains(&grown), "{MANY} changes took {grown} entries");
     stage.end().await
 }
 

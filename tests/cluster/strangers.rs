@@ -154,9 +154,9 @@ async fn under_names_not_their_own(stage: &Stage) -> Result<()> {
 }
 
 pub(crate) fn submission(command: Command) -> Bytes {
-    let command = codec::encode(&Envelope { id: CommandId(rand::random()), command });
+    let command = codec::encode(&Envelope::new(CommandId(rand::random()), command));
     let patience_ms = 3_000;
-    Submission { command, level: Level::Committed, patience_ms, hops: 2 }.encode()
+    Submission { command, level: Level::Committed, patience_ms, hops: 2, token: None }.encode()
 }
 
 /// `Err` holds the words of a refusal.

@@ -132,7 +132,7 @@ async fn refusals_a_missing_countries_file_and_a_failing_order_are_named() -> Re
     };
 
     publish("geo_restriction", json!({ "type": "blacklist", "locations": ["CH"] })).await?;
-    is_named(through, "The geo restriction of demo refuses all viewers on all-eu-1").await?;
+    is_named(through, "Viewers of demo have no country on all-eu-1").await?;
     publish("viewer_certificate", json!({ "certificate": "auto" })).await?;
     is_named(through, "The certificate order for shop.example fails: ").await?;
     publish("merge_slashes", json!(false)).await?;

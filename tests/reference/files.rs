@@ -87,18 +87,33 @@ fn add_file_keys(objects: &mut Value) -> Result<()> {
     objects["Acme"]["properties"].as_object_mut().context("no keys for [acme]")?.remove("roots");
     for (object, key, description) in [
         ("Acme", "ca_file", "PEM file with further CAs to trust for connections to the directory."),
+        ("Acme", "eab_key_env", "Environment variable with the key of `eab_key_id`."),
         ("Acme", "eab_key_file", "File with the key of `eab_key_id`, in base64url."),
+        ("BasicAuth", "htpasswd_file", "File that `htpasswd` has written, instead of `users`."),
         ("Distribution", "origin", "The URL of the only origin: short for `origins`."),
+        ("Jwt", "key_file", "File with the public key in PEM, instead of `key`."),
+        ("Jwt", "secret_env", "Environment variable with the secret, instead of `secret`."),
+        ("Jwt", "secret_file", "File with the secret, instead of `secret`."),
         ("NamedKey", "pem_file", "File with the key, instead of `pem`."),
         ("Origin", "ca_file", "PEM file with further CAs to trust, instead of `roots`."),
         ("Origin", "host_header", "Another name for `host`."),
+        ("OriginHeader", "value_env", "Environment variable with the value, instead of `value`."),
+        ("OriginHeader", "value_file", "File with the value, instead of `value`."),
+        ("RedirectList", "csv_file", "CSV file with the redirects, instead of `redirects`."),
     ] {
         let property = json!({ "type": "string", "description": description });
         objects[object]["properties"][key] = property;
     }
-    for (object, keys) in
-        [("Distribution", ["origin", "origins"]), ("NamedKey", ["pem", "pem_file"])]
-    {
+    let description = "An application whose settings the site gets. Its own keys override them.";
+    objects["Distribution"]["properties"]["preset"] =
+        json!({ "type": "string", "enum": shoal::preset_names(), "description": description });
+    for (object, keys) in [
+        ("BasicAuth", &["htpasswd_file", "users"][..]),
+        ("Distribution", &["origin", "origins"]),
+        ("NamedKey", &["pem", "pem_file"]),
+        ("OriginHeader", &["value", "value_env", "value_file"]),
+        ("RedirectList", &["csv_file", "redirects"]),
+    ] {
         let required = items(&objects[object]["required"]).filter(|key| !keys.contains(&text(key)));
         objects[object]["required"] = required.cloned().collect();
         objects[object]["oneOf"] = keys.iter().map(|key| json!({ "required": [key] })).collect();

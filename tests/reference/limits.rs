@@ -13,7 +13,7 @@ use super::{compare_page, path, read};
 const MODEL_LIMITS: &str = "crates/model/src/limits";
 
 /// The limits that users meet: `NAME` and `MODULE::NAME` in `model::limits`, or `CRATE/FILE::NAME`.
-const SECTIONS: [(&str, &str); 11] = [
+const SECTIONS: [(&str, &str); 12] = [
     (
         "Requests",
         "URL_BYTES_MAX HEADER_BYTES_MAX HEADER_FIELDS_MAX REQUEST_BODY_BYTES_MAX RANGES_MAX
@@ -88,7 +88,13 @@ const SECTIONS: [(&str, &str); 11] = [
         "Admin API",
         "COMMAND_BYTES_MAX SUBMIT ADMIN_WAIT_MAX ADMIN_CONNECTIONS_MAX ADMIN_ANSWERS_MAX
         IDEMPOTENCY_KEY_CHARS_MAX OUTCOMES_MAX TOKEN_BYTES_MIN TOKEN_BYTES_MAX
-        telemetry/traffic/watches::WATCHES_MAX",
+        telemetry/traffic/watches::WATCHES_MAX management::BULK_BYTES_MAX",
+    ),
+    (
+        "Tokens, history and audit trail",
+        "management::TOKENS_MAX management::TOKEN_DISTRIBUTIONS_MAX management::VERSIONS_MAX
+        management::HISTORY_BYTES_MAX management::AUDIT_BYTES_MAX management::AUDIT_DETAIL_BYTES_MAX
+        management::DENIALS_MAX management::DENIALS_PER_MINUTE_MAX",
     ),
 ];
 

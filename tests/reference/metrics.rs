@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context, Result};
 use flow::{Fault, Light};
+use model::traffic::RuleCounts;
 use serve::Sight;
 use telemetry::{Answers, Metrics, OriginReading};
 
@@ -18,6 +19,8 @@ fn metrics_are_current() -> Result<()> {
     let metrics = Metrics::new();
     metrics.observe_function(ANY, 0, 0);
     metrics.observe_origins(Fault::ALL.map(avoided_origin).to_vec());
+    let (distribution, rule) = (ANY.into(), ANY.into());
+    metrics.observe_rules(vec![RuleCounts { distribution, rule, matches: 0, refusals: 0 }]);
     let scrape = metrics.encode();
     let mut rows = scrape.split("# HELP ").skip(1).map(row).collect::<Result<Vec<_>>>()?;
     rows.sort();

@@ -2,17 +2,20 @@
 
 use std::pin::pin;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use arc_swap::Guard;
 use control::changes::Widening;
-use control::{Command, CommandId, State};
-use follow::{Follow, Queued, SubmitError};
+use control::{Actor, Command, CommandId, State};
+use follow::{Credentials, Follow, Queued, SubmitError};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either, select};
 use model::limits::SUBMIT;
-use model::{Attributes, DistributionName, Invalidation, Level, LogPosition, Moment, Region, Tags};
-use serve::{Knowledge, Noted, Purged};
+use model::token::VIEWER;
+use model::{
+    Attributes, DistributionName, Invalidation, Level, LogPosition, Moment, Region, Tags, Viewer,
+};
+use serve::{Knowledge, Noted, Purged, Purger};
 
 /// This node's view of the log.
 pub struct Ledger(pub Arc<Follow>);
@@ -48,6 +51,7 @@ impl serve::Ledger for Ledger {
     fn purge(
         &self,
         purge: Invalidation,
+        Purger { viewer, date }: Purger,
         level: Level,
         patience: Duration,
     ) -> BoxFuture<'static, Purged> {
@@ -55,7 +59,15 @@ impl serve::Ledger for Ledger {
         async move {
             let id = CommandId(follow.host.dice());
             let command = Command::Invalidate(purge);
-            match follow::submit(&follow, id, command, level, patience).await {
+            let actor = Actor {
+                name: VIEWER.parse().expect("it is a name"),
+                token: None,
+                address: viewer.map(Viewer::address),
+                node: follow.name.clone(),
+                time: date.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs(),
+            };
+            let caller = Credentials { actor, token: None };
+            match follow::submit_as(&follow, (id, &caller), command, level, patience).await {
                 Ok(receipt) => {
                     Purged::Reached { id: id.to_string(), level: receipt.progressed.level }
                 }

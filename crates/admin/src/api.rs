@@ -4,11 +4,15 @@
 //! is a [`Problem`], including wrong paths and methods.
 
 mod resources;
+mod history;
+mod tokens;
+mod backups;
 mod distributions;
 mod invalidations;
 mod mesh;
 mod certificates;
 mod functions;
+mod addresses;
 mod caches;
 mod traffic;
 mod probes;
@@ -26,9 +30,9 @@ use model::limits::{ADMIN_ANSWERS_MAX, COMMAND_BYTES_MAX};
 use model::{CachePolicy, OriginRequestPolicy, ResponseHeadersPolicy};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::Instant;
-use utoipa::openapi::RefOr;
 use utoipa::openapi::schema::{Schema, Type};
 use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityScheme};
+use utoipa::openapi::{PathItem, RefOr};
 use utoipa::{Modify, OpenApi};
 
 use crate::auth::{self, Access};
@@ -36,12 +40,14 @@ use crate::entrance;
 use crate::extract::Routes;
 use crate::page;
 use crate::problem::{Fault, Problem};
+use crate::rules::Rule;
 
 static DOCUMENT: LazyLock<String> = LazyLock::new(|| {
     let mut document = documented().into_openapi();
     if let Some(components) = &mut document.components {
         components.schemas.values_mut().for_each(say_what_flags_are);
     }
+    document.paths.paths.iter_mut().for_each(|(path, item)| say_rights(path, item));
     document.to_pretty_json().expect("a document of plain maps and strings is JSON") + "\n"
 });
 
@@ -59,6 +65,19 @@ fn say_what_flags_are(schema: &mut RefOr<Schema>) {
             && !object.required.contains(name)
         {
             flag.default.get_or_insert(false.into());
+        }
+    }
+}
+
+/// Documents the right that each operation needs, as `x-shoal-right`.
+fn say_rights(path: &str, item: &mut PathItem) {
+    let PathItem { get, put, post, delete, .. } = item;
+    for (method, operation) in
+        [(Method::GET, get), (Method::PUT, put), (Method::POST, post), (Method::DELETE, delete)]
+    {
+        if let (Some(operation), Some(rule)) = (operation, Rule::of(&method, path)) {
+            let extensions = operation.extensions.get_or_insert_default();
+            extensions.insert("x-shoal-right".to_owned(), rule.describe().into());
         }
     }
 }
@@ -86,7 +105,10 @@ pub(crate) fn router(manager: Manager, access: watch::Receiver<Access>) -> Route
             are written to the mesh's log, and take effect on all nodes. Errors are sent as \
             problem details (RFC 9457)."
     ),
-    components(schemas(Problem, CachePolicy, OriginRequestPolicy, ResponseHeadersPolicy)),
+    components(schemas(
+        Problem, CachePolicy, OriginRequestPolicy, ResponseHeadersPolicy, model::AddressSet,
+        model::RedirectList
+    )),
     modifiers(&Bearer),
     security((), ("token" = []))
 )]
@@ -97,7 +119,8 @@ struct Bearer;
 impl Modify for Bearer {
     fn modify(&self, document: &mut utoipa::openapi::OpenApi) {
         let mut bearer = Http::new(HttpAuthScheme::Bearer);
-        let described = "The content of admin.token_file, if the node has one.";
+        let described = "A token of the mesh, or the content of admin.token_file, if the node has \
+            one. `x-shoal-right` of each operation names the right that a token of the mesh needs.";
         bearer.description = Some(described.into());
         let components = document.components.get_or_insert_default();
         components.add_security_scheme("token", SecurityScheme::Http(bearer));
@@ -107,11 +130,15 @@ impl Modify for Bearer {
 fn documented() -> Routes {
     Routes::with_openapi(Document::openapi())
         .merge(resources::routes())
+        .merge(history::routes())
+        .merge(tokens::routes())
+        .merge(backups::routes())
         .merge(distributions::routes())
         .merge(invalidations::routes())
         .merge(mesh::routes())
         .merge(certificates::routes())
         .merge(functions::routes())
+        .merge(addresses::routes())
         .merge(caches::routes())
         .merge(traffic::routes())
         .merge(probes::routes())

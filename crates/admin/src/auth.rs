@@ -1,5 +1,6 @@
-//! Access control: if there is a token, every request needs it. Without one, only programs on this
-//! machine have access, and no web pages.
+//! Access control. A token of the mesh has its own rights on every node. Other requests need the
+//! node's token, if it has one. Without one, only programs on this machine have access, and no web
+//! pages.
 //!
 //! A browser sends requests to loopback for any page. Such a request is recognized by the `Host`
 //! from which the page was loaded (DNS rebinding), or by the `Origin` that browsers add to requests
@@ -8,22 +9,23 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use axum::extract::{Request, State};
+use axum::extract::{ConnectInfo, MatchedPath, Request, State};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use http::header::{AUTHORIZATION, FORWARDED, HOST, HeaderName, ORIGIN, VIA};
 use http::uri::Authority;
 use http::{HeaderMap, Method};
 use manage::{Caller, Manager};
+use model::{Right, TokenSecret};
 use tokio::sync::watch;
 
 use crate::error::AdminError;
-use crate::page;
 use crate::problem::{Fault, Problem};
+use crate::rules::Rule;
 use crate::token::Token;
+use crate::{entrance, page};
 
-/// Paths that need no token: load balancers have none, and these reveal no secrets.
-const OPEN: [&str; 2] = ["/healthz", "/readyz"];
+const WRONG: &str = "the token is wrong";
 
 /// Header fields that only proxies add.
 const PROXIED: [HeaderName; 5] = [
@@ -34,9 +36,9 @@ const PROXIED: [HeaderName; 5] = [
     HeaderName::from_static("x-forwarded-host"),
 ];
 
-/// Whether `path` is open to everybody.
+/// Whether `path` needs no token: load balancers have none, and probes reveal no secrets.
 pub(crate) fn is_open(path: &str) -> bool {
-    OPEN.contains(&path)
+    Rule::of(&Method::GET, path) == Some(Rule::Open)
 }
 
 /// The rule for access.
@@ -59,46 +61,76 @@ impl Access {
     }
 
     fn admit(&self, method: &Method, headers: &HeaderMap) -> Result<Caller, Problem> {
-        match self {
-            Access::Bearer(token) => match page::session(headers) {
-                // A browser that has signed in may look, and change nothing.
-                Some(shown) if method.is_safe() && token.has_session(shown) => {
-                    Ok(Caller::AdminToken)
-                }
-                _ => check_token(token, headers).map(|()| Caller::AdminToken),
-            },
-            Access::Loopback => check_page(method, headers).map(|()| Caller::Loopback),
+        let shown = only(headers, &AUTHORIZATION).and_then(bearer);
+        let unauthorized = |detail| Problem::new(Fault::Unauthorized, detail);
+        match (self, shown) {
+            (Access::Bearer(token), Some(shown)) if token.is(shown.as_bytes()) => {
+                Ok(Caller::AdminToken)
+            }
+            (_, Some(shown)) if TokenSecret::resembles(shown) => {
+                TokenSecret::parse(shown).map(Caller::Token).ok_or_else(|| unauthorized(WRONG))
+            }
+            // A browser that has signed in may look, and change nothing.
+            (Access::Bearer(token), _)
+                if method.is_safe()
+                    && page::session(headers).is_some_and(|it| token.has_session(it)) =>
+            {
+                Ok(Caller::Browser)
+            }
+            (Access::Bearer(_), Some(_)) => Err(unauthorized(WRONG)),
+            (Access::Bearer(_), None) => Err(unauthorized(
+                "expected Authorization: Bearer and the text of this node's admin.token_file, or a \
+                 token of the mesh",
+            )),
+            (Access::Loopback, _) => check_page(method, headers).map(|()| Caller::Loopback),
         }
     }
 }
 
-/// Passes a request on with its caller's session, or refuses it.
+/// Passes a request on with its caller's session, or refuses it. Records every refusal for lack of
+/// a token or a right.
 pub(crate) async fn guard(
     State((manager, access)): State<(Manager, watch::Receiver<Access>)>,
     mut request: Request,
     next: Next,
 ) -> Response {
-    let path = request.uri().path();
-    let open = is_open(path) || page::has(path);
-    let admitted = access.borrow().admit(request.method(), request.headers());
-    match admitted {
-        Ok(caller) => drop(request.extensions_mut().insert(manager.authorize(caller))),
-        Err(problem) if !open => return problem.into_response(),
-        Err(_) => {}
+    let (method, path) = (request.method().clone(), request.uri().path().to_owned());
+    let connection = request.extensions().get::<ConnectInfo<entrance::Caller>>();
+    let address = connection.map(|ConnectInfo(connection)| connection.address());
+    let mut actor = None;
+    let mut authorize = || {
+        let caller = access.borrow().admit(&method, request.headers())?;
+        let session = manager.authorize(caller, address)?;
+        actor = Some(session.name().to_owned());
+        // A path that does not exist gets its 404. A route without a rule is for administrators.
+        let route = request.extensions().get::<MatchedPath>();
+        let rule = route.map(|route| Rule::of(&method, route.as_str()));
+        rule.map_or(Rule::AnyToken, |rule| rule.unwrap_or(Rule::Mesh(Right::Admin)))
+            .check(&session)?;
+        request.extensions_mut().insert(session);
+        Ok::<(), Problem>(())
+    };
+    let authorized = if is_open(&path) || page::has(&path) { Ok(()) } else { authorize() };
+    let response = match authorized {
+        Ok(()) => next.run(request).await,
+        Err(problem) => problem.into_response(),
+    };
+    if let Some(problem) = response.extensions().get::<Problem>().filter(|it| it.is_denial()) {
+        manager.record_denial(
+            actor,
+            address,
+            format!("{method} {}", loggable(&path)),
+            problem.detail.clone(),
+        );
     }
-    next.run(request).await
+    response
 }
 
-fn check_token(token: &Token, headers: &HeaderMap) -> Result<(), Problem> {
-    let shown = only(headers, &AUTHORIZATION).and_then(bearer);
-    if shown.is_some_and(|shown| token.is(shown.as_bytes())) {
-        return Ok(());
-    }
-    let detail = match shown {
-        Some(_) => "the token is wrong",
-        None => "expected Authorization: Bearer and the text of this node's admin.token_file",
-    };
-    Err(Problem::new(Fault::Unauthorized, detail))
+/// Somebody may have pasted a token in place of its name.
+fn loggable(path: &str) -> String {
+    let segments =
+        path.split('/').map(|it| if TokenSecret::resembles(it) { "(not shown)" } else { it });
+    segments.collect::<Vec<_>>().join("/")
 }
 
 fn bearer(field: &str) -> Option<&str> {

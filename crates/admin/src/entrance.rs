@@ -7,7 +7,7 @@
 //! Other machines must use TLS, unless the operator has said otherwise. Only probes may do without.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::task::{Context, Poll, ready};
@@ -176,15 +176,20 @@ impl Drop for Guest {
 
 /// Lets a request mark its connection as busy.
 #[derive(Clone)]
-pub(crate) struct Caller(Arc<Seat>);
+pub(crate) struct Caller(Arc<Seat>, IpAddr);
 
 impl Connected<IncomingStream<'_, Entrance>> for Caller {
     fn connect_info(stream: IncomingStream<'_, Entrance>) -> Caller {
-        Caller(Arc::clone(&stream.io().seat))
+        Caller(Arc::clone(&stream.io().seat), stream.remote_addr().ip().to_canonical())
     }
 }
 
 impl Caller {
+    /// The address of the other end.
+    pub(crate) fn address(&self) -> IpAddr {
+        self.1
+    }
+
     /// Whether the connection is encrypted.
     pub(crate) fn is_encrypted(&self) -> bool {
         self.0.cover.get() == Some(&Cover::Encrypted)
@@ -199,7 +204,7 @@ impl Caller {
 struct Answering(Arc<Seat>);
 
 impl Answering {
-    fn on(Caller(seat): &Caller) -> Answering {
+    fn on(Caller(seat, _): &Caller) -> Answering {
         *lock(&seat.doing) = Doing::Answering;
         Answering(Arc::clone(seat))
     }
@@ -352,7 +357,7 @@ mod tests {
             inside.push((caller, entrance.accept().await.0));
             tokio::time::advance(Duration::from_millis(1)).await;
         }
-        let busy = |guest: &Guest| Answering::on(&Caller(Arc::clone(&guest.seat)));
+        let busy = |guest: &Guest| Answering::on(&Caller(Arc::clone(&guest.seat), address.ip()));
         let first = busy(&inside[0].1);
         let _caller = TcpStream::connect(address).await.unwrap();
         let (newcomer, _) = entrance.accept().await;

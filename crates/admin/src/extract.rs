@@ -8,7 +8,7 @@ use std::str::FromStr;
 
 use axum::body::Bytes;
 use axum::extract::rejection::BytesRejection;
-use axum::extract::{FromRequest, FromRequestParts, Path, Query, Request};
+use axum::extract::{DefaultBodyLimit, FromRequest, FromRequestParts, Path, Query, Request};
 use axum::{Extension, Json};
 use http::header::CONTENT_TYPE;
 use http::request::Parts;
@@ -16,6 +16,7 @@ use http::{HeaderMap, StatusCode};
 use manage::{Manager, Session};
 use model::Invalid;
 use model::limits::COMMAND_BYTES_MAX;
+use model::limits::management::BULK_BYTES_MAX;
 use model::resource::Key;
 use serde::de::DeserializeOwned;
 use utoipa_axum::router::OpenApiRouter;
@@ -32,6 +33,9 @@ pub(crate) type Authorized = Extension<Session>;
 /// The JSON body.
 pub(crate) struct Given<T>(pub(crate) T);
 
+/// A JSON body that may be larger than one command.
+pub(crate) struct Bulk<T>(pub(crate) T);
+
 /// The query.
 pub(crate) struct Asked<T>(pub(crate) T);
 
@@ -45,17 +49,15 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Given<T> {
     type Rejection = Problem;
 
     async fn from_request(request: Request, state: &S) -> Result<Self, Problem> {
-        if !is_json(request.headers()) {
-            let detail = "expected a body with Content-Type: application/json";
-            return Err(Problem::new(Fault::WrongContentType, detail));
-        }
-        let body = Bytes::from_request(request, state).await.map_err(unread)?;
-        // serde would accept an array as the fields of a struct in their order.
-        if !body.trim_ascii_start().starts_with(b"{") {
-            return Err(Problem::new(Fault::Malformed, "body: expected a JSON object"));
-        }
-        let parsed = Json::from_bytes(&body);
-        parsed.map(|Json(given)| Given(given)).map_err(|rejection| malformed("body", &rejection))
+        read_json(request, state, COMMAND_BYTES_MAX).await.map(Given)
+    }
+}
+
+impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Bulk<T> {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, state: &S) -> Result<Self, Problem> {
+        read_json(request, state, BULK_BYTES_MAX).await.map(Bulk)
     }
 }
 
@@ -92,16 +94,35 @@ impl<S: Send + Sync> FromRequestParts<S> for Keyed {
     }
 }
 
+async fn read_json<T: DeserializeOwned, S: Send + Sync>(
+    mut request: Request,
+    state: &S,
+    bytes_max: usize,
+) -> Result<T, Problem> {
+    if !is_json(request.headers()) {
+        let detail = "expected a body with Content-Type: application/json";
+        return Err(Problem::new(Fault::WrongContentType, detail));
+    }
+    DefaultBodyLimit::max(bytes_max).apply(&mut request);
+    let body = Bytes::from_request(request, state).await.map_err(|it| unread(it, bytes_max))?;
+    // serde would accept an array as the fields of a struct in their order.
+    if !body.trim_ascii_start().starts_with(b"{") {
+        return Err(Problem::new(Fault::Malformed, "body: expected a JSON object"));
+    }
+    let parsed = Json::from_bytes(&body);
+    parsed.map(|Json(given)| given).map_err(|rejection| malformed("body", &rejection))
+}
+
 fn is_json(headers: &HeaderMap) -> bool {
     let given = headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let essence = given.split(';').next().unwrap_or_default();
     essence.trim().eq_ignore_ascii_case("application/json")
 }
 
-fn unread(rejection: BytesRejection) -> Problem {
+fn unread(rejection: BytesRejection, bytes_max: usize) -> Problem {
     match rejection.status() {
         StatusCode::PAYLOAD_TOO_LARGE => {
-            let detail = format!("the body may have {COMMAND_BYTES_MAX} bytes");
+            let detail = format!("the body may have {bytes_max} bytes");
             Problem::new(Fault::TooLarge, detail)
         }
         _ => malformed("body", &rejection),

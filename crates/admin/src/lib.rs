@@ -7,6 +7,7 @@ mod door;
 mod entrance;
 mod line;
 mod auth;
+mod rules;
 mod token;
 mod page;
 mod problem;

@@ -45,6 +45,11 @@ impl Problem {
         self.kind.strip_prefix(URN).unwrap_or(&self.kind)
     }
 
+    /// Whether the caller lacks a token or a right, or this node cannot tell.
+    pub(crate) fn is_denial(&self) -> bool {
+        matches!(self.status, 401 | 403) || self.code() == "no-lease"
+    }
+
     pub(crate) fn new(fault: Fault, detail: impl Into<String>) -> Problem {
         Problem::of(fault.terms(), detail.into())
     }
@@ -67,6 +72,8 @@ pub(crate) enum Fault {
     Unacceptable,
     /// No token, or the wrong one.
     Unauthorized,
+    /// The token lacks a right.
+    Forbidden,
     /// The `Host` is not this node's: the request may come from a web page (DNS rebinding).
     ForeignHost,
     /// A web page of another origin wants to change something.
@@ -101,6 +108,7 @@ impl Fault {
                 (400, "unacceptable", "The command cannot be written to the log")
             }
             Fault::Unauthorized => (401, "unauthorized", "The request needs the admin token"),
+            Fault::Forbidden => (403, "forbidden", "The token does not allow this"),
             Fault::ForeignHost => (403, "foreign-host", "The Host header is not accepted"),
             Fault::ForeignOrigin => {
                 (403, "foreign-origin", "The request comes from another web page")
@@ -133,6 +141,14 @@ impl From<Error> for Problem {
     fn from(error: Error) -> Problem {
         let terms = match &error {
             Error::Invalid(_) => Fault::Malformed.terms(),
+            Error::Token(_) => Fault::Unauthorized.terms(),
+            Error::NoLease => (503, "no-lease", "This node cannot check tokens at the moment"),
+            Error::Forbidden(_) => Fault::Forbidden.terms(),
+            Error::Exists(_) => (409, "exists", "The name is in use"),
+            Error::NoSuchVersion(_) => (404, "no-such-version", "There is no such version"),
+            Error::KeysUnavailable(_) => {
+                (409, "keys-unavailable", "Private keys cannot be exported")
+            }
             Error::Unacceptable(_) => Fault::Unacceptable.terms(),
             Error::Refused(refusal) => refusal_terms(refusal),
             Error::OutcomeUnknown { .. } => (503, "outcome-unknown", "The outcome is unknown"),
@@ -194,7 +210,10 @@ fn refusal_terms(refusal: &Refusal) -> Terms {
         | Refusal::Scopes { .. }
         | Refusal::Lease { .. }
         | Refusal::Recheck { .. } => Fault::Malformed.terms(),
+        Refusal::TokenRevoked => Fault::Unauthorized.terms(),
+        Refusal::Forbidden(_) => Fault::Forbidden.terms(),
         Refusal::NoSuchInvite
+        | Refusal::PartsMissing
         | Refusal::InviteUsed
         | Refusal::NoEdge(_)
         | Refusal::VaultClosed(_)
@@ -208,7 +227,8 @@ fn refusal_terms(refusal: &Refusal) -> Terms {
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
         let status = StatusCode::from_u16(self.status).expect("every fault's status is one");
-        let mut response = (status, Json(self)).into_response();
+        let mut response = (status, Json(&self)).into_response();
+        response.extensions_mut().insert(self);
         let headers = response.headers_mut();
         headers.insert(CONTENT_TYPE, HeaderValue::from_static(PROBLEM_TYPE));
         if status == StatusCode::SERVICE_UNAVAILABLE {

@@ -13,7 +13,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use control::{Command, CommandId, Envelope, Fingerprint, Refusal, State, Times};
 use follow::nodes::Nodes;
-use follow::{Found, Peer, Progressed, Purpose, Receipt, Setting, SubmitError};
+use follow::{
+    Credentials, Denials, Found, Peer, Progressed, Purpose, Receipt, Setting, SubmitError,
+};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use manage::view::{self, CertificateRequest, FunctionTrial, FunctionTried, Reloaded, Verified};
@@ -83,6 +85,7 @@ pub(crate) struct FakeBackend {
     pub(crate) is_alone: Mutex<bool>,
     /// The purges that caches were searched for.
     pub(crate) searched: Mutex<Vec<(Invalidation, Purpose)>>,
+    denials: Denials,
 }
 
 impl FakeBackend {
@@ -99,6 +102,7 @@ impl FakeBackend {
             asked: Mutex::default(),
             is_alone: Mutex::default(),
             searched: Mutex::default(),
+            denials: Denials::default(),
         };
         let mesh = "reef".to_owned();
         let founder = member("alpha", 1);
@@ -151,9 +155,13 @@ impl FakeBackend {
     }
 
     fn apply(&self, id: CommandId, command: Command) -> Result<LogPosition, SubmitError> {
+        self.append(Envelope::new(id, command))
+    }
+
+    fn append(&self, envelope: Envelope) -> Result<LogPosition, SubmitError> {
         let mut state = self.state.lock().unwrap();
         let next = LogPosition::new(0, state.applied().index() + 1);
-        let entry = (Envelope { id, command }, Fingerprint::default());
+        let entry = (envelope, Fingerprint::default());
         let outcome = state.apply(next, &[entry]).pop().expect("one command has one outcome");
         outcome.verdict.map(|()| outcome.position).map_err(SubmitError::Refused)
     }
@@ -163,6 +171,7 @@ impl manage::Log for FakeBackend {
     fn submit(
         &self,
         id: Option<CommandId>,
+        caller: Credentials,
         command: Command,
         level: Level,
         patience: Duration,
@@ -178,7 +187,7 @@ impl manage::Log for FakeBackend {
         }
         let id = id.unwrap_or(drawn);
         let level = level.min(*self.reaches.lock().unwrap());
-        let position = self.apply(id, command);
+        let position = self.append(Envelope { id, actor: Some(caller.actor), command });
         let receipt =
             position.map(|position| Receipt { id, progressed: progressed(position, level) });
         async { receipt }.boxed()
@@ -202,6 +211,14 @@ impl manage::Log for FakeBackend {
 
     fn state(&self) -> Arc<State> {
         Arc::new(self.state.lock().unwrap().clone())
+    }
+
+    fn leased_state(&self) -> Option<Arc<State>> {
+        (!*self.is_alone.lock().unwrap()).then(|| self.state())
+    }
+
+    fn denials(&self) -> &Denials {
+        &self.denials
     }
 
     fn head(&self) -> LogPosition {
@@ -269,6 +286,10 @@ impl manage::Keys for FakeBackend {
 
     fn enrolment(&self) -> BoxFuture<'_, Option<(Short, Vec<SocketAddr>)>> {
         ready(Some((Short([1; 16]), Vec::new()))).boxed()
+    }
+
+    fn authority(&self) -> Option<wire::enrol::SigningKey> {
+        None
     }
 
     fn read_certificate(&self, _: &CertificateRequest) -> Result<(Certificate, Vec<u8>), Error> {

@@ -88,7 +88,7 @@ pub fn encoding(
     head: &Head,
     length: Option<u64>,
 ) -> Encoding {
-    match check(head, length) {
+    match encodable(head.status, &head.headers, length) {
         Err(why) => Encoding::Never(why),
         // A range of content that is encoded on the fly would be ambiguous.
         Ok(()) if request.contains_key(RANGE) => Encoding::Plain,
@@ -96,11 +96,15 @@ pub fn encoding(
     }
 }
 
-fn check(head: &Head, length: Option<u64>) -> Result<(), Unencodable> {
+/// Whether any viewer gets a response with this status, these headers and this length encoded.
+pub fn encodable(
+    status: StatusCode,
+    headers: &HeaderMap,
+    length: Option<u64>,
+) -> Result<(), Unencodable> {
     const WORTH_IT: std::ops::RangeInclusive<u64> = ENCODED_BYTES_MIN..=ENCODED_BYTES_MAX;
-    let Head { status, headers, .. } = head;
     let has_content =
-        matches!(*status, StatusCode::OK | StatusCode::FORBIDDEN | StatusCode::NOT_FOUND);
+        matches!(status, StatusCode::OK | StatusCode::FORBIDDEN | StatusCode::NOT_FOUND);
     if !has_content {
         return Err(Unencodable::Status);
     }

@@ -61,8 +61,9 @@ pub fn set_length(headers: &mut HeaderMap, bytes: u64) {
     }
 }
 
-/// Removes the fields that `Connection` lists and those that end at this hop anyway.
-pub fn strip_hop_by_hop(headers: &mut HeaderMap) {
+/// Removes the fields that `Connection` lists and those that end at this hop anyway. Returns the
+/// listed names.
+pub fn strip_hop_by_hop(headers: &mut HeaderMap) -> Vec<HeaderName> {
     let listed: Vec<HeaderName> = field::all_members(headers, &CONNECTION)
         .filter_map(|option| HeaderName::from_bytes(option).ok())
         .filter(|name| !is_end_to_end(name))
@@ -73,6 +74,7 @@ pub fn strip_hop_by_hop(headers: &mut HeaderMap) {
     for name in listed.iter().chain(&ending) {
         headers.remove(name);
     }
+    listed
 }
 
 #[cfg(test)]

@@ -22,6 +22,7 @@ pub mod multipart;
 pub mod slice;
 mod rest;
 pub mod encode;
+mod downstream;
 pub mod status;
 pub mod hop;
 
@@ -31,9 +32,10 @@ mod field;
 mod testing;
 
 pub use directive::{CacheControl, RequestDirectives, Seconds};
+pub use downstream::{set_assembled, set_browser_ttl};
 pub use encode::{
-    Coding, Encoding, Unencodable, add_vary, encode_fields, encoded_key, encoding, negotiate,
-    varies_by_coding,
+    Coding, Encoding, Unencodable, add_vary, encodable, encode_fields, encoded_key, encoding,
+    negotiate, varies_by_coding,
 };
 pub use forward::{CDN_LOOP, Expectation, Passage, Reach, count_forward, meet_expectation};
 pub use freshness::{ensure_date, initial_age, said_age, states_lifetime};

@@ -48,6 +48,18 @@ impl Terms {
         whole(self.lifetime.saturating_sub(age)) - whole(age.saturating_sub(self.lifetime))
     }
 
+    /// The same terms, under which nothing older than `limit` is served.
+    pub fn capped(self, limit: Duration) -> Terms {
+        let lifetime = self.lifetime.min(limit);
+        let cap = |window: Duration| window.min(limit.saturating_sub(lifetime));
+        Terms {
+            lifetime,
+            stale_while_revalidate: self.stale_while_revalidate.map(cap),
+            stale_if_error: self.stale_if_error.map(cap),
+            ..self
+        }
+    }
+
     fn new(control: &CacheControl, lifetime: Duration, policy: &CachePolicy) -> Terms {
         // RFC 9111 §5.2.2.10: s-maxage implies proxy-revalidate, and so forbids stale responses
         // (§4.2.4), whatever the policy says. A window that the origin states with s-maxage is an

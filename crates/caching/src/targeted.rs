@@ -3,7 +3,7 @@
 //! A targeted field is a structured field, parsed strictly. It is ignored if it is malformed,
 //! empty, or gives a known directive a value of another type. The first field of the target list
 //! that is not ignored replaces `Cache-Control` and `Expires` for this cache. All fields are still
-//! passed on, for downstream caches.
+//! passed on, for downstream caches. `Surrogate-Control` counts only with `max-age` or `no-store`.
 
 use http::HeaderMap;
 use http::header::HeaderName;
@@ -32,7 +32,9 @@ pub(crate) fn control(response: &HeaderMap, targets: &[FieldName]) -> Option<Cac
             };
             read(&mut control, directive.as_str(), value)?;
         }
-        Some(control)
+        // That header also announces ESI and BigPipe, which must not hide a `private`.
+        let is_policy = control.max_age.is_some() || control.no_store;
+        (is_policy || name.as_str() != "surrogate-control").then_some(control)
     })
 }
 

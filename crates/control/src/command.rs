@@ -1,6 +1,7 @@
 //! Commands: every change of the replicated state, and the outcomes of applying one.
 
 mod batch;
+mod envelope;
 mod id;
 mod refusal;
 mod released;
@@ -21,18 +22,10 @@ use crate::invites::{Digest, Invitation};
 use crate::times::Times;
 use crate::vault::NewVault;
 
-pub use batch::{Batch, Change, Condition};
+pub use batch::{Batch, Change, Condition, Restore};
+pub use envelope::{Actor, Envelope};
 pub use id::{CommandId, Fingerprint};
 pub use refusal::Refusal;
-
-/// A command with its id. A log entry holds one or more of them.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Envelope {
-    /// By which a repeated command is recognised.
-    pub id: CommandId,
-    /// What to do.
-    pub command: Command,
-}
 
 /// A change of the replicated state. Add new kinds at the end, since bincode stores a kind as its
 /// index. Never change an existing kind; only documents such as [`Distribution`] can get new keys.
@@ -197,6 +190,18 @@ pub enum Command {
     Functions(functions::Change),
     /// Resources change. Since protocol 4, it replaces the commands for single kinds.
     Apply(Batch),
+    /// Stores the next part of a batch that is too large for one command. It has no effect yet.
+    Stage {
+        /// The id of the [`Command::Commit`] that will follow.
+        batch: CommandId,
+        /// The part.
+        part: Batch,
+    },
+    /// Applies the parts that were staged for this command's id, as one batch.
+    Commit {
+        /// How many there must be.
+        parts: u32,
+    },
 }
 
 /// Distributions, and definitions to which they may refer.

@@ -63,11 +63,25 @@ impl<T: Document> Document for Arc<T> {
 
 /// Why a document is refused.
 #[derive(Debug, thiserror::Error)]
-enum Unreadable {
+pub enum Unreadable {
+    /// A later program has written it.
     #[error("a {noun} of version {given}, and this program knows versions 1 to {newest}")]
-    Version { noun: &'static str, given: u16, newest: u16 },
+    Version {
+        /// Its kind.
+        noun: &'static str,
+        /// Its version.
+        given: u16,
+        /// The newest version that this program reads.
+        newest: u16,
+    },
+    /// It has an unknown key, or is no valid document.
     #[error("a {noun} that this program does not understand: {}", shortened(.source))]
-    Content { noun: &'static str, source: serde_json::Error },
+    Content {
+        /// Its kind.
+        noun: &'static str,
+        /// The parser's error.
+        source: serde_json::Error,
+    },
 }
 
 /// A parser's message without the list of everything that it would have accepted.

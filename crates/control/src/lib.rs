@@ -18,22 +18,30 @@ pub mod invites;
 pub mod times;
 pub mod vault;
 pub mod acme;
+pub mod addresses;
 pub mod functions;
+pub mod history;
+pub mod audit;
 pub mod state;
 pub mod tentative;
 
 pub use changes::Changed;
 pub use command::{
-    Batch, Change, Command, CommandId, Condition, Envelope, Fingerprint, Outcome, Record, Refusal,
-    Site,
+    Actor, Batch, Change, Command, CommandId, Condition, Envelope, Fingerprint, Outcome, Record,
+    Refusal, Restore, Site,
 };
+pub use document::Unreadable;
+pub use document::any::VersionedDocument;
 pub use epochs::{Epochs, Names, Purged, Standing};
 pub use invites::{Digest, Invitation, Invited};
 pub use lease::{Holder, Holders, Known, Lease, Office, Token};
 pub use processes::Processes;
 pub use quota::{Flush, FlushReason, PurgeQuota};
 pub use receipt::{Progress, Timeline};
-pub use state::{Admission, CacheShares, DowngradeError, Held, State, check_together};
+pub use state::{
+    Admission, CacheShares, Denial, DowngradeError, Held, State, TokenError, check_together,
+    require_mesh, require_right,
+};
 pub use tentative::Tentative;
 pub use times::Times;
 pub use vault::{Drawn, Duty, NewVault, Trust, Vault};

@@ -6,16 +6,23 @@
 
 mod acme;
 mod admission;
+mod authorize;
 mod certificates;
 mod downgrade;
+mod events;
 mod functions;
 mod distributions;
 mod outcomes;
 mod purges;
 mod shields;
+mod roster;
 mod routing;
+mod rules;
+mod scope;
 mod snapshot;
+mod staging;
 mod table;
+mod tokens;
 mod validate;
 mod viewer_certificates;
 mod write;
@@ -24,13 +31,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use imbl::{OrdMap, Vector};
-use model::limits::MEMBERS_MAX;
 use model::{
     CertificateName, DefinitionName, Distribution, DistributionName, Host, Instance, LogPosition,
-    Member, NodeName, Region, Secret, SignedKey, Tier, Zone,
+    Member, NodeName, Region, Secret, Zone,
 };
 
 use crate::acme::Acme;
+use crate::addresses::Entries;
+use crate::audit::Trail;
 use crate::changes::Changes;
 use crate::command::{
     Change, Command, CommandId, Condition, Envelope, Fingerprint, Outcome, Record, Refusal,
@@ -44,11 +52,14 @@ use crate::times::Times;
 use crate::vault::Vault;
 
 pub use admission::Admission;
+pub use authorize::{Denial, require_mesh, require_right};
 pub use distributions::CacheShares;
 use distributions::Distributions;
 pub use downgrade::DowngradeError;
 use outcomes::Outcomes;
+use staging::Staged;
 use table::Table;
+pub use tokens::TokenError;
 pub use viewer_certificates::Held;
 
 /// Everything the mesh agrees on, as of one position of the log.
@@ -69,8 +80,10 @@ pub struct State {
     processes: Processes,
     /// What operators configure. The fields for single kinds are its indexes.
     table: Table,
-    /// Whether the log has had a [`Command::Apply`].
+    /// Whether the log has had a batch or an actor, which came with protocol 4.
     has_batches: bool,
+    staged: OrdMap<CommandId, Staged>,
+    audit: Trail,
     distributions: Distributions,
     epochs: OrdMap<DistributionName, Epochs>,
     epochs_total: usize,
@@ -90,6 +103,9 @@ pub struct State {
     distrusted: OrdMap<Digest, Vec<u8>>,
     functions: OrdMap<DefinitionName, Stages>,
     stores: OrdMap<DefinitionName, Arc<Values>>,
+    /// By the names of their address sets.
+    addresses: OrdMap<String, Arc<Entries>>,
+    has_blocked: bool,
     zone: Option<Zone>,
     /// The nodes to which no new viewers are sent, and since when.
     draining: OrdMap<NodeName, LogPosition>,
@@ -255,18 +271,42 @@ impl State {
         if self.mesh.is_none() {
             return Err(Refusal::NotFormed);
         }
-        match &entry.command {
+        self.has_batches |= entry.actor.is_some() || matches!(entry.command, Command::Apply(_));
+        entry.actor.iter().for_each(|actor| self.expire_parts(actor.time));
+        self.token_of(entry.actor.as_ref())?;
+        let mut assembled = None;
+        if matches!(entry.command, Command::Commit { .. }) {
+            assembled = Some(self.assemble(entry)?);
+            self.staged.remove(&entry.id);
+        }
+        let command = assembled.as_ref().unwrap_or(&entry.command);
+        self.execute(position, entry, command)?;
+        self.record(position, entry, command);
+        Ok(())
+    }
+
+    /// Carries out `command`, which `entry` stands for.
+    fn execute(
+        &mut self,
+        position: LogPosition,
+        entry: &Envelope,
+        command: &Command,
+    ) -> Result<(), Refusal> {
+        let actor = entry.actor.as_ref();
+        match command {
             Command::Form { .. } => Err(Refusal::AlreadyFormed),
             Command::Join { member, replaces } => self.join(position, member, *replaces),
             Command::Leave { name, instance } => self.leave(position, name, *instance),
-            Command::Apply(batch) => self.apply_batch(position, batch),
+            Command::Apply(batch) => self.apply_batch(position, entry, batch),
+            Command::Stage { batch, part } => self.stage(*batch, part, actor),
+            Command::Commit { .. } => Err(Refusal::PartsMissing),
             Command::PutDistribution(_)
             | Command::PutDistributions { .. }
             | Command::PutSite { .. }
             | Command::PutCertificate { .. }
             | Command::DeleteDistribution(_)
             | Command::DeleteDefinition(_)
-            | Command::DeleteCertificate(_) => self.write(position, &entry.command.changes()),
+            | Command::DeleteCertificate(_) => self.write(position, &command.changes()),
             Command::Invalidate(purge) => self.invalidate(position, entry.id, purge),
             Command::Change(changed) => {
                 changed.iter().for_each(|changed| self.note_change(position, changed));
@@ -305,93 +345,6 @@ impl State {
             Command::ServeZone(zone) => self.serve_zone(zone),
             Command::Functions(change) => self.change_functions(position, change),
         }
-    }
-
-    fn form(
-        &mut self,
-        at: LogPosition,
-        mesh: &str,
-        founder: &Member,
-        times: Times,
-    ) -> Result<(), Refusal> {
-        if self.mesh.is_some() {
-            return Err(Refusal::AlreadyFormed);
-        }
-        times.check()?;
-        self.mesh = Some(mesh.to_owned());
-        self.times = times;
-        self.join(at, founder, None)
-    }
-
-    fn join(
-        &mut self,
-        at: LogPosition,
-        member: &Member,
-        replaces: Option<Instance>,
-    ) -> Result<(), Refusal> {
-        let holder = self.roster.get(&member.name);
-        let foreign = holder.filter(|holder| {
-            holder.instance != member.instance && Some(holder.instance) != replaces
-        });
-        if let Some(foreign) = foreign {
-            let (name, holder) = (foreign.name.clone(), foreign.instance);
-            return Err(Refusal::NameTaken { name, holder });
-        }
-        if holder.is_none() && self.roster.len() >= MEMBERS_MAX {
-            return Err(Refusal::RosterFull(MEMBERS_MAX as u64));
-        }
-        let is_other = holder.is_some_and(|holder| holder.instance != member.instance);
-        if is_other {
-            self.processes.lose(&member.name, at);
-        }
-        if is_other || !member.tiers.contains(Tier::Edge) {
-            self.vault.lose(at, &member.name);
-        }
-        if holder != Some(member) {
-            self.roster.insert(member.name.clone(), member.clone());
-            self.roster_version = at;
-        }
-        Ok(())
-    }
-
-    fn leave(
-        &mut self,
-        at: LogPosition,
-        name: &NodeName,
-        instance: Instance,
-    ) -> Result<(), Refusal> {
-        self.check_member(name, instance)?;
-        self.remove(at, name);
-        Ok(())
-    }
-
-    fn remove(&mut self, at: LogPosition, name: &NodeName) {
-        self.roster.remove(name);
-        self.processes.lose(name, at);
-        self.vault.lose(at, name);
-        self.draining.remove(name);
-        self.roster_version = at;
-    }
-
-    fn announce(
-        &mut self,
-        at: LogPosition,
-        name: &NodeName,
-        instance: Instance,
-        key: &SignedKey,
-    ) -> Result<(), Refusal> {
-        self.check_member(name, instance)?;
-        let is_edge = self.member(name).is_some_and(|member| member.tiers.contains(Tier::Edge));
-        if is_edge {
-            self.vault.announce(at, name, key)
-        } else {
-            Err(Refusal::NoEdge(name.clone()))
-        }
-    }
-
-    fn check_member(&self, name: &NodeName, instance: Instance) -> Result<(), Refusal> {
-        let holds = self.roster.get(name).is_some_and(|member| member.instance == instance);
-        if holds { Ok(()) } else { Err(Refusal::NoSuchNode(name.clone())) }
     }
 }
 

@@ -232,7 +232,7 @@ fn commands() -> Vec<Envelope> {
         Command::DeleteDistribution("gone".parse().expect("a name")),
     ];
     let ids = (1..).map(CommandId);
-    ids.zip(commands).map(|(id, command)| Envelope { id, command }).collect()
+    ids.zip(commands).map(|(id, command)| Envelope::new(id, command)).collect()
 }
 
 /// The kinds that came later; `apply` accepts them after the first ones.
@@ -246,7 +246,7 @@ fn later_commands() -> Vec<Envelope> {
         Command::Renew { node: node.name, instance: node.instance, now: 1_800_000_090 },
     ];
     let ids = (101..).map(CommandId);
-    ids.zip(commands).map(|(id, command)| Envelope { id, command }).collect()
+    ids.zip(commands).map(|(id, command)| Envelope::new(id, command)).collect()
 }
 
 fn all_commands() -> Vec<Envelope> {
@@ -258,7 +258,7 @@ fn latest_commands() -> Vec<Envelope> {
     let distributions = || [elaborate(), plain()].map(distribution).into();
     let command =
         Command::PutDistributions { distributions: distributions(), known: distributions() };
-    vec![Envelope { id: CommandId(201), command }]
+    vec![Envelope::new(CommandId(201), command)]
 }
 
 /// `commands`, whose distributions are as the first version of documents had them: without later
@@ -342,6 +342,27 @@ fn viewer_cache_control_is_read_and_written_as_it_was() {
 }
 
 #[test]
+fn settings_for_applications_are_read_and_written_as_they_were() {
+    let mut site = plain();
+    site["index_file"] = json!("index.html");
+    site["origins"][0]["rewrite_location"] = json!(true);
+    site["purging"] =
+        json!({ "allow_from": ["::1"], "tag_headers": [{ "name": "xkey" }], "get_prefix": "/p" });
+    site["origin_responses"] = json!([
+        { "sets_cookie": "a", "set_headers": [{ "name": "b", "value": "c" }] },
+        { "path_pattern": "/d", "content_types": ["text/*"], "remove_headers": ["e"] },
+        { "status_codes": [404], "max_ttl_seconds": 1, "browser_ttl_seconds": 0 },
+    ]);
+    let behavior = &mut site["default_cache_behavior"];
+    behavior["bypass"] =
+        json!({ "paths": ["/a"], "cookies": ["b*"], "headers": ["c"], "query_strings": ["d"] });
+    behavior["cache_policy"] = json!({ "normalize_accept": true });
+    (behavior["esi"], behavior["esi_content_types"]) = (json!(true), json!(["text/html"]));
+    (behavior["fallback_page"], behavior["prefetch_segments"]) = (json!("/a"), json!(true));
+    check("applications-1", &Command::PutDistribution(distribution(site)));
+}
+
+#[test]
 fn cache_shares_are_read_and_written_as_they_were() {
     let mut site = plain();
     site["cache_share"] = json!({ "memory_min_percent": 10, "disk_max_percent": 40 });
@@ -384,7 +405,7 @@ fn secrets() -> Vec<Envelope> {
         Command::DeleteCertificate("gone".parse().expect("a name")),
     ];
     let ids = (301..).map(CommandId);
-    ids.zip(commands).map(|(id, command)| Envelope { id, command }).collect()
+    ids.zip(commands).map(|(id, command)| Envelope::new(id, command)).collect()
 }
 
 #[test]
@@ -459,7 +480,7 @@ fn orders() -> Vec<Envelope> {
     let commands = [Command::PutDistribution(distribution(automatic))].into_iter();
     let commands = commands.chain(changes.map(Command::Acme));
     let ids = (401..).map(CommandId);
-    ids.zip(commands).map(|(id, command)| Envelope { id, command }).collect()
+    ids.zip(commands).map(|(id, command)| Envelope::new(id, command)).collect()
 }
 
 #[test]
@@ -478,7 +499,7 @@ fn the_region_of_an_origin_is_read_and_written_as_it_was() {
         [Command::PutDistribution(distribution(site)), Command::PlaceShields { server, region }];
     let ids = (501..).map(CommandId);
     let commands: Vec<Envelope> =
-        ids.zip(commands).map(|(id, command)| Envelope { id, command }).collect();
+        ids.zip(commands).map(|(id, command)| Envelope::new(id, command)).collect();
     check("nearest-1", &commands);
     let all = [all_commands(), commands].concat();
     check("nearest-1-snapshot", &state(all, fingerprint));
@@ -508,7 +529,7 @@ fn restricted() -> Vec<Envelope> {
     let commands =
         [Command::PutSite { given, known: Site::default() }, Command::DeleteDefinition(unused)];
     let ids = (601..).map(CommandId);
-    ids.zip(commands).map(|(id, command)| Envelope { id, command }).collect()
+    ids.zip(commands).map(|(id, command)| Envelope::new(id, command)).collect()
 }
 
 #[test]
@@ -551,7 +572,7 @@ fn the_way_of_viewers_is_read_and_written_as_it_was() {
         Command::PutDistribution(distribution(cheap)),
     ];
     let ids = (601..).map(CommandId);
-    let commands = ids.zip(commands).map(|(id, command)| Envelope { id, command });
+    let commands = ids.zip(commands).map(|(id, command)| Envelope::new(id, command));
     let commands: Vec<Envelope> = commands.collect();
     check("routing-1", &commands);
     check("routing-1-snapshot", &state([all_commands(), commands].concat(), fingerprint));
@@ -577,7 +598,7 @@ fn functions_are_read_and_written_as_they_were() {
         Command::PutDistribution(distribution(site)),
     ];
     let ids = (701..).map(CommandId);
-    let commands = ids.zip(commands).map(|(id, command)| Envelope { id, command });
+    let commands = ids.zip(commands).map(|(id, command)| Envelope::new(id, command));
     let commands: Vec<Envelope> = commands.collect();
     check("functions-1", &commands);
     check("functions-1-snapshot", &state([all_commands(), commands].concat(), fingerprint));
@@ -597,7 +618,7 @@ fn distrust() -> Vec<Envelope> {
         Command::Acme(Change::Revoked { certificate: Digest::of(b"another") }),
     ];
     let ids = (501..).map(CommandId);
-    ids.zip(commands).map(|(id, command)| Envelope { id, command }).collect()
+    ids.zip(commands).map(|(id, command)| Envelope::new(id, command)).collect()
 }
 
 #[test]

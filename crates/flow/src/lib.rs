@@ -19,6 +19,8 @@ pub mod quota;
 mod reloads;
 mod nearest;
 pub mod health;
+pub mod rate_limit;
+pub mod origin_budget;
 
 pub use addresses::Addresses;
 pub use backoff::backoff;

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use arc_swap::{ArcSwap, Guard};
 use bytes::Bytes;
-use control::{Command, Envelope, Fingerprint, Outcome, Refusal, State};
+use control::{Envelope, Fingerprint, Outcome, Refusal, State};
 use model::LogPosition;
 use model::limits::{COMMAND_BYTES_MAX, SNAPSHOT_BYTES_MAX};
 use model::position::Watermark;
@@ -253,7 +253,7 @@ impl Replica {
     }
 
     fn note_settings(&self, commands: &[(Envelope, Fingerprint)], outcomes: &[Outcome]) {
-        for ((Envelope { id, command }, _), outcome) in commands.iter().zip(outcomes) {
+        for ((Envelope { id, command, .. }, _), outcome) in commands.iter().zip(outcomes) {
             let changed = id.drawn_at().zip(command.settings());
             let Some((at, what)) = changed.filter(|_| outcome.verdict.is_ok()) else { continue };
             let mut settings = self.settings.lock().unwrap_or_else(PoisonError::into_inner);
@@ -322,7 +322,7 @@ fn apply_one(
     let commands = Entry::decode(entry)?.0;
     let read = |command: Bytes| {
         let envelope: Envelope = codec::decode(&command, COMMAND_BYTES_MAX)?;
-        let fingerprint = fingerprint(&envelope.command, &command);
+        let fingerprint = fingerprint(&envelope, &command);
         Ok((envelope, fingerprint))
     };
     let commands: Vec<_> = commands.into_iter().map(read).collect::<Result<_, Malformed>>()?;
@@ -330,11 +330,13 @@ fn apply_one(
     Ok((commands, outcomes))
 }
 
-/// That of a batch leaves out its last fields, author and time, in which a retry may differ.
-fn fingerprint(command: &Command, encoded: &[u8]) -> Fingerprint {
-    let Command::Apply(batch) = command else { return Fingerprint::of(encoded) };
-    let ignored = codec::encode(&(&batch.author, batch.time)).len();
-    Fingerprint::of(&encoded[..encoded.len().saturating_sub(ignored)])
+/// That of the same envelope without its actor, in which a retry differs.
+pub(crate) fn fingerprint(envelope: &Envelope, encoded: &[u8]) -> Fingerprint {
+    let Some(actor) = &envelope.actor else { return Fingerprint::of(encoded) };
+    let id = codec::encode(&envelope.id);
+    // A variant index of four bytes precedes the actor.
+    let command_at = codec::encode(&(envelope.id, 0_u32, actor)).len();
+    Fingerprint::of(&[&id, encoded.get(command_at..).unwrap_or_default()].concat())
 }
 
 /// Splits the encoded outcomes of one entry into one for each command.
@@ -420,7 +422,7 @@ mod tests {
             times: Times::default(),
             secret: Secret::default(),
         };
-        Entry(vec![codec::encode(&Envelope { id: CommandId(id), command })]).encode()
+        Entry(vec![codec::encode(&Envelope::new(CommandId(id), command))]).encode()
     }
 
     #[test]

@@ -9,14 +9,15 @@ use std::iter::once;
 use std::time::Duration;
 
 use bytes::Bytes;
-use control::{Admission, Command, CommandId, Envelope, Fingerprint, Outcome};
+use control::{Admission, Command, CommandId, Envelope, Outcome, Refusal};
 use model::limits::{COMMAND_BYTES_MAX, COMMANDS_PER_ENTRY_MAX};
 use model::{LogPosition, Moment};
 use wire::codec;
 use wire::log::Entry;
 
 use crate::Follow;
-use crate::apply::split_outcomes;
+use crate::apply::{fingerprint, split_outcomes};
+use crate::denials::Denied;
 use crate::ports::ProposeError;
 use crate::queue::{Queue, Unanswered, Waiting};
 
@@ -95,26 +96,45 @@ fn admit(node: &Follow, waiting: Vec<Waiting<Bytes, Proposed>>) -> Vec<Admitted>
         envelopes.extend(envelope);
     }
     let state = node.replica.state();
-    let mut admissions = state.admit(&envelopes, node.purge_quota()).into_iter();
+    let mut admissions = state.admit(&envelopes, node.purge_quota()).into_iter().zip(envelopes);
     let mut admitted = Vec::with_capacity(waiting.len());
     for (one, is_readable) in waiting.into_iter().zip(readable) {
         match is_readable.then(|| admissions.next()).flatten() {
             None => admitted.push((one.work.clone(), Some(one))),
-            Some(Admission::Accept(flushes)) => {
+            Some((Admission::Accept(flushes), _)) => {
                 admitted.push((one.work.clone(), Some(one)));
                 admitted.extend(flushes.into_iter().map(|flush| {
                     let id = CommandId::of_change(node.host.dice());
-                    (codec::encode(&Envelope { id, command: Command::Invalidate(flush) }), None)
+                    (codec::encode(&Envelope::new(id, Command::Invalidate(flush))), None)
                 }));
             }
-            Some(Admission::Refuse(refusal)) => {
-                let (position, fingerprint) = (state.applied(), Fingerprint::of(&one.work));
-                let outcome = Outcome { position, verdict: Err(refusal), fingerprint };
+            Some((Admission::Refuse(refusal), envelope)) => {
+                let (position, outcome) =
+                    (state.applied(), refuse(node, &envelope, &one.work, refusal));
                 node.batch.answer(once((one, Ok((position, codec::encode(&outcome))))));
             }
         }
     }
     admitted
+}
+
+/// The outcome of a command that does not enter the log. A retry still gets that of the first
+/// attempt, which may have revoked its own token.
+fn refuse(node: &Follow, envelope: &Envelope, encoded: &[u8], refusal: Refusal) -> Outcome {
+    let (state, fingerprint) = (node.replica.state(), fingerprint(envelope, encoded));
+    if let Some(first) = state.outcome(&envelope.id).filter(|it| it.fingerprint == fingerprint) {
+        return first.clone();
+    }
+    if let Some(actor) = envelope.actor.as_ref().filter(|actor| actor.node != node.name) {
+        node.denials.record(Denied {
+            time: actor.time,
+            actor: Some(actor.name.to_string()),
+            address: actor.address,
+            request: format!("a command through {}", actor.node),
+            reason: refusal.to_string(),
+        });
+    }
+    Outcome { position: state.applied(), verdict: Err(refusal), fingerprint }
 }
 
 /// Proposes `commands` as one entry, and answers their callers.

@@ -57,9 +57,9 @@ async fn try_to_enter(node: &Follow) -> bool {
     let (name, instance, incarnation) = (node.name.clone(), node.instance, node.incarnation);
     let command = Command::Start { node: name, instance, incarnation };
     let id = CommandId(node.host.dice());
-    let command = codec::encode(&Envelope { id, command });
+    let command = codec::encode(&Envelope::new(id, command));
     let deadline: Moment = node.host.now().plus(PATIENCE);
-    let fate = carry_once(node, &command, Level::Committed, deadline, HOPS_MAX).await;
+    let fate = carry_once(node, &command.into(), Level::Committed, deadline, HOPS_MAX).await;
     matches!(fate, Fate::Committed { .. })
 }
 

@@ -361,7 +361,7 @@ mod tests {
     impl Log {
         fn say(&mut self, command: Command) {
             let next = self.0.applied().index() + 1;
-            let envelope = Envelope { id: CommandId(next.into()), command };
+            let envelope = Envelope::new(CommandId(next.into()), command);
             let outcomes = self.0.apply(at(next), &[(envelope, Fingerprint::default())]);
             assert_eq!(outcomes[0].verdict, Ok(()));
         }

@@ -5,18 +5,20 @@
 //! another instance.
 //!
 //! Members may forward operators' commands. Pure edges, which often run on untrusted sites, may not
-//! decide who belongs to the mesh: a stolen one cannot remove the others.
+//! decide who belongs to the mesh: a stolen one cannot remove the others. If the mesh
+//! requires tokens, they may change nothing else either, unless they show their caller's token.
 
 use std::fmt::Display;
 
 use control::acme::Change;
-use control::{Command, Envelope};
+use control::{Command, Envelope, State};
 use model::limits::COMMAND_BYTES_MAX;
-use model::{Instance, Member, NodeName, Region, Tiers};
+use model::token::RESERVED_NAMES;
+use model::{Instance, Member, NodeName, Region, Tiers, TokenSecret};
 use wire::codec;
 use wire::log::Submission;
 
-use crate::Follow;
+use crate::{Denied, Follow};
 
 /// The node that sends a submission, according to its certificate.
 #[derive(Clone, Debug)]
@@ -31,15 +33,117 @@ pub struct Speaker {
     pub tiers: Tiers,
 }
 
-/// Checks a submission from `speaker`. If a node joins under the name of a dead one, this adds
-/// which instance it replaces, since only a member can confirm that.
-pub fn vet(node: &Follow, speaker: &Speaker, submission: Submission) -> Result<Submission, String> {
+/// Why a node does not take a submission.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Rejection {
+    /// No node would, for this reason.
+    Refused(String),
+    /// Another node may, or this one later.
+    AskAnother,
+}
+
+/// Checks a submission from `speaker` at `date`, in seconds since 1970.
+pub fn vet(
+    node: &Follow,
+    speaker: &Speaker,
+    submission: Submission,
+    date: u64,
+) -> Result<Submission, Rejection> {
     let entry: Envelope = codec::decode(&submission.command, COMMAND_BYTES_MAX).map_err(|_| {
-        format!(
-            "the version of shoal on {} does not know this command: upgrade it first",
-            node.name
-        )
+        let name = &node.name;
+        Rejection::Refused(format!(
+            "the version of shoal on {name} does not know this command: upgrade it first"
+        ))
     })?;
+    let token = submission.token;
+    let submission =
+        check_membership(node, speaker, &entry, submission).map_err(Rejection::Refused)?;
+    if speaker.tiers.may_vote() {
+        return Ok(submission);
+    }
+    let is_own = is_own_business(speaker, &entry.command);
+    // Only a node with a lease surely knows the setting, and which tokens are revoked.
+    let state = match node.leased_state() {
+        Some(state) => state,
+        None if is_own && token.is_none() => return Ok(submission),
+        None => return Err(Rejection::AskAnother),
+    };
+    match &entry.command {
+        _ if !state.mesh_settings().require_tokens => Ok(submission),
+        // The new node then asks a regional or shield itself.
+        Command::Join { .. } if !is_own => Err(Rejection::AskAnother),
+        _ => check_caller(&state, speaker, &entry, token, date).map(|()| submission).map_err(
+            |reason| {
+                let (actor, request) = (Some(speaker.name.to_string()), entry.command.settings());
+                let request = request.unwrap_or_else(|| "a command".to_owned());
+                node.denials.record(Denied {
+                    time: date,
+                    actor,
+                    address: None,
+                    request,
+                    reason: reason.clone(),
+                });
+                Rejection::Refused(reason)
+            },
+        ),
+    }
+}
+
+/// Whether an edge needs no token for `command`: it concerns its membership, certificate orders
+/// or cached content.
+fn is_own_business(speaker: &Speaker, command: &Command) -> bool {
+    match command {
+        Command::Join { member, .. } => member.name == speaker.name,
+        Command::Drain(name) | Command::Undrain(name) => *name == speaker.name,
+        Command::Acme(change) => !matches!(change, Change::Use { .. } | Change::Stop),
+        // `hand_on` has checked that these concern the speaker.
+        Command::Leave { .. }
+        | Command::Start { .. }
+        | Command::Stop { .. }
+        | Command::Announce { .. }
+        | Command::DrawVault(_) => true,
+        Command::ShareVault { .. } | Command::Invalidate(_) | Command::Change(_) => true,
+        _ => false,
+    }
+}
+
+/// Checks that an edge has the token which the command names, or needs none. The leader checks the
+/// rights of that token.
+fn check_caller(
+    state: &State,
+    speaker: &Speaker,
+    entry: &Envelope,
+    token: Option<TokenSecret>,
+    date: u64,
+) -> Result<(), String> {
+    let (name, actor) = (&speaker.name, entry.actor.as_ref());
+    if actor.is_some_and(|actor| actor.node != *name) {
+        return Err(format!("{name} is an edge, and cannot send the commands of other nodes"));
+    }
+    let is_allowed = match (actor, token) {
+        (Some(actor), Some(secret)) => {
+            state.authenticate(secret, date).map_err(|error| error.to_string())?.digest
+                == actor.token
+        }
+        (Some(actor), None) if !RESERVED_NAMES.contains(&actor.name.as_str()) => false,
+        _ => is_own_business(speaker, &entry.command),
+    };
+    is_allowed.then_some(()).ok_or_else(|| {
+        format!(
+            "{name} is an edge, and this mesh requires tokens: use a token from `shoal token \
+             create`, or send this to a regional or shield"
+        )
+    })
+}
+
+/// If a node joins under the name of a dead one, this adds which instance it replaces, since only a
+/// member can confirm that.
+fn check_membership(
+    node: &Follow,
+    speaker: &Speaker,
+    entry: &Envelope,
+    submission: Submission,
+) -> Result<Submission, String> {
     match &entry.command {
         Command::Join { member, replaces } if member.name == speaker.name => {
             if member.region != speaker.region || member.tiers != speaker.tiers {
@@ -50,7 +154,7 @@ pub fn vet(node: &Follow, speaker: &Speaker, submission: Submission) -> Result<S
             }
             let Some(holder) = dead_holder(node, member) else { return Ok(submission) };
             let command = Command::Join { member: member.clone(), replaces: Some(holder) };
-            let command = codec::encode(&Envelope { id: entry.id, command });
+            let command = codec::encode(&Envelope::new(entry.id, command));
             Ok(Submission { command, ..submission })
         }
         command => hand_on(node, speaker, command).map(|()| submission),
@@ -99,7 +203,9 @@ fn hand_on(node: &Follow, speaker: &Speaker, command: &Command) -> Result<(), St
         | Command::Undrain(_)
         | Command::ServeZone(_)
         | Command::Functions(_)
-        | Command::Apply(_) => None,
+        | Command::Apply(_)
+        | Command::Stage { .. }
+        | Command::Commit { .. } => None,
     };
     match concerns.filter(|other| *other != name) {
         None => Ok(()),
@@ -121,95 +227,4 @@ fn dead_holder(node: &Follow, member: &Member) -> Option<Instance> {
 }
 
 #[cfg(test)]
-mod tests {
-    use bytes::Bytes;
-    use control::{CommandId, Times};
-    use model::{Level, LogPosition, PublicKey, Secret, SignedKey};
-    use wire::log::Entry;
-
-    use super::*;
-    use crate::tests::quiet;
-
-    fn member(name: &str, instance: u64, tiers: &str) -> Member {
-        Member {
-            name: name.parse().unwrap(),
-            instance: Instance(instance),
-            region: "eu".parse().unwrap(),
-            tiers: tiers.parse().unwrap(),
-            capacity: 100,
-            address: "127.0.0.1:7000".parse().unwrap(),
-        }
-    }
-
-    fn encoded(command: Command) -> Bytes {
-        codec::encode(&Envelope { id: CommandId(7), command })
-    }
-
-    #[test]
-    fn who_may_say_what_depends_on_the_roster_and_on_its_tiers() {
-        let node = quiet();
-        let founder = member("mid", 1, "regional");
-        let secret = Secret::default();
-        let form = Command::Form { mesh: "m".into(), founder, times: Times::default(), secret };
-        let edge = Command::Join { member: member("edge", 2, "edge"), replaces: None };
-        for (index, command) in [(1, form.clone()), (2, edge.clone())] {
-            let command = codec::encode(&Envelope { id: CommandId(index.into()), command });
-            node.replica
-                .apply(LogPosition::new(0, index), &[Entry(vec![command]).encode()])
-                .unwrap();
-        }
-        let join = |name| Command::Join { member: member(name, 9, "edge"), replaces: None };
-        let delete = || Command::DeleteDistribution("shop".parse().unwrap());
-        let leave = |name: &str, instance| Command::Leave {
-            name: name.parse().unwrap(),
-            instance: Instance(instance),
-        };
-        let stop = |name: &str| Command::Stop { node: name.parse().unwrap(), incarnation: 1 };
-        let revoke = || Command::Revoke { name: "mid".parse().unwrap(), issued_before: 1 };
-        let renew = |name: &str| Command::Renew {
-            node: name.parse().unwrap(),
-            instance: Instance(2),
-            now: 1,
-        };
-        let key = SignedKey { key: PublicKey([1; 32]), certificate: vec![], signature: vec![] };
-        let announce = |name: &str| Command::Announce {
-            node: name.parse().unwrap(),
-            instance: Instance(2),
-            key: key.clone(),
-        };
-        for (speaker, command, expect) in [
-            (member("mid", 1, "regional"), delete(), ""),
-            (member("mid", 1, "regional"), leave("edge", 2), ""),
-            (member("mid", 1, "regional"), revoke(), ""),
-            (member("mid", 8, "regional"), delete(), "not in the roster"),
-            (member("edge", 2, "edge"), delete(), ""),
-            (member("edge", 2, "edge"), Command::Change(Vec::new()), ""),
-            (member("edge", 2, "edge"), join("new"), ""),
-            (member("edge", 2, "edge"), leave("edge", 2), ""),
-            (member("edge", 2, "edge"), leave("mid", 1), "is an edge"),
-            (member("edge", 2, "edge"), stop("edge"), ""),
-            (member("edge", 2, "edge"), stop("mid"), "is an edge"),
-            (member("edge", 2, "edge"), revoke(), "is an edge"),
-            (member("edge", 2, "edge"), form, "is an edge"),
-            (member("edge", 2, "edge"), renew("edge"), "is an edge"),
-            (member("edge", 2, "edge"), announce("edge"), ""),
-            (member("edge", 2, "edge"), announce("mid"), "is an edge"),
-            (member("mid", 1, "regional"), renew("edge"), ""),
-            (member("new", 9, "edge"), join("new"), ""),
-            (member("new", 9, "regional"), join("new"), "is not what its certificate says"),
-            (member("new", 9, "edge"), join("other"), "not in the roster"),
-            (member("new", 9, "edge"), delete(), "not in the roster"),
-            (member("new", 9, "edge"), Command::Change(Vec::new()), "not in the roster"),
-        ] {
-            let Member { name, instance, region, tiers, .. } = speaker;
-            let speaker = Speaker { name, instance, region, tiers };
-            let level = Level::Committed;
-            let command = encoded(command);
-            let submission = Submission { command, level, patience_ms: 1, hops: 1 };
-            let vetted = vet(&node, &speaker, submission).map(drop);
-            let words = vetted.err().unwrap_or_default();
-            assert_eq!(words.is_empty(), expect.is_empty(), "{speaker:?}: {words}");
-            assert!(words.contains(expect), "{speaker:?}: {words}");
-        }
-    }
-}
+mod tests;

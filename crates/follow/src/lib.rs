@@ -19,6 +19,7 @@ mod submit;
 mod run_while;
 mod batch;
 mod downgrade;
+mod staging;
 mod gather;
 mod early_purge;
 mod spread;
@@ -36,6 +37,7 @@ mod query;
 mod search;
 pub mod nodes;
 mod join;
+mod denials;
 mod enlist;
 mod orders;
 #[cfg(test)]
@@ -54,10 +56,11 @@ use wire::log::News;
 
 pub use apply::{ApplyError, Barrier, Needs, Replica, Setting, read_outcome};
 pub use confirm::{Confirm, confirm};
+pub use denials::{Denials, Denied};
 pub use enlist::leave;
 pub use flushes::Flushes;
 pub use gather::{Noted, Queued, Ticket, change};
-pub use join::{Speaker, vet};
+pub use join::{Rejection, Speaker, vet};
 pub use orders::{AcmeClient, change_orders, order_certificates};
 pub use ports::{
     Cache, Channel, Disconnected, Group, Host, Members, Peer, Peers, ProposeError, Role, Shelf,
@@ -66,7 +69,7 @@ pub use query::{answer, reach};
 pub use search::{Pages, Purpose, search};
 pub use signal::Signal;
 pub use spread::feed;
-pub use submit::{Receipt, SubmitError, accept, submit};
+pub use submit::{Credentials, Receipt, SubmitError, accept, submit, submit_as};
 pub use wire::caches::Found;
 pub use wire::log::Progressed;
 
@@ -93,6 +96,8 @@ pub struct Follow {
     pub replica: Arc<Replica>,
     /// What is known about the end of the log.
     pub confirm: Confirm,
+    /// What this node has refused for lack of rights.
+    pub denials: Denials,
     instance: Instance,
     incarnation: u64,
     /// Whether the log, as applied here, lists this process.
@@ -160,6 +165,7 @@ impl Follow {
             cache,
             replica,
             confirm: Confirm::default(),
+            denials: Denials::default(),
             fence: Fence::default(),
             batch: batch::Batch::default(),
             purge_quota: OnceLock::new(),
@@ -211,6 +217,12 @@ impl Follow {
         let stands = !self.replica.is_halted() && !self.replica.is_outranked();
         let counts = stands && self.is_listed.load(Ordering::Acquire);
         self.fence.valid_until().filter(|_| counts)
+    }
+
+    /// The state, if this node holds a lease. Then it has every command that is fenced.
+    pub fn leased_state(&self) -> Option<Arc<State>> {
+        let is_valid = self.valid_until().is_some_and(|until| self.host.now() < until);
+        is_valid.then(|| Arc::clone(&self.replica.state()))
     }
 
     /// The age of this node's lease, if the log lists this process: otherwise the lease does not

@@ -6,17 +6,17 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use control::{Command, CommandId, Refusal};
+use control::{Actor, Command, CommandId, Refusal};
 use futures_util::future::{Either, select};
 use model::limits::COMMAND_BYTES_MAX;
-use model::{DistributionName, Level, Moment, NodeName, WhenFenced};
+use model::{DistributionName, Level, Moment, NodeName, TokenSecret, WhenFenced};
 use wire::log::{Fate, Progressed, Submission};
 
 use crate::apply::read_outcome;
 use crate::early_purge::Origin;
 use crate::ports::ProposeError;
 use crate::receipt::Began;
-use crate::{Follow, batch, downgrade, early_purge, receipt};
+use crate::{Follow, batch, downgrade, early_purge, receipt, staging};
 
 /// The number of nodes that may forward a command before it must reach the leader.
 pub(crate) const HOPS_MAX: u8 = 2;
@@ -53,10 +53,69 @@ pub enum SubmitError {
     },
 }
 
-/// Submits `command` from this node under `id`, and waits until it has reached `level`.
+/// Who sends a command.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Credentials {
+    /// What the log records.
+    pub actor: Actor,
+    /// The token, if the actor has used one of the mesh.
+    pub token: Option<TokenSecret>,
+}
+
+/// An encoded command on its way to the leader.
+#[derive(Clone)]
+pub(crate) struct Outgoing {
+    command: Bytes,
+    token: Option<TokenSecret>,
+}
+
+impl From<Bytes> for Outgoing {
+    fn from(command: Bytes) -> Outgoing {
+        Outgoing { command, token: None }
+    }
+}
+
+/// Submits a command of this node itself under `id`, and waits until it has reached `level`.
 pub async fn submit(
     node: &Follow,
     id: CommandId,
+    command: Command,
+    level: Level,
+    patience: Duration,
+) -> Result<Receipt, SubmitError> {
+    submit_one(node, (id, None), command, level, patience).await
+}
+
+/// The same for a caller. Each part of a large batch may take `timeout`.
+pub async fn submit_as(
+    node: &Follow,
+    (id, caller): (CommandId, &Credentials),
+    mut command: Command,
+    level: Level,
+    timeout: Duration,
+) -> Result<Receipt, SubmitError> {
+    if let Command::Apply(batch) = &command
+        && let Some(parts) = staging::split(batch)
+    {
+        command = Command::Commit { parts: parts.len() as u32 };
+        for (number, part) in parts.into_iter().enumerate() {
+            let (of_part, stage) = (id.of_part(number), Command::Stage { batch: id, part });
+            match submit_one(node, (of_part, Some(caller)), stage, Level::Committed, timeout).await
+            {
+                Ok(_) => {}
+                Err(SubmitError::Unknown { reason, .. }) => {
+                    return Err(SubmitError::Unknown { id, reason });
+                }
+                Err(refused) => return Err(refused),
+            }
+        }
+    }
+    submit_one(node, (id, Some(caller)), command, level, timeout).await
+}
+
+async fn submit_one(
+    node: &Follow,
+    (id, caller): (CommandId, Option<&Credentials>),
     command: Command,
     level: Level,
     patience: Duration,
@@ -71,14 +130,19 @@ pub async fn submit(
         return Err(SubmitError::Unacceptable(sentence));
     }
     let deadline = node.host.now().plus(patience);
-    let command = downgrade::encode(node, id, &command, deadline).await?;
+    let is_purge = matches!(command, Command::Invalidate(_));
+    let actor = caller.map(|caller| &caller.actor);
+    let command = downgrade::encode(node, (id, actor), &command, deadline).await?;
     if command.len() > COMMAND_BYTES_MAX {
         let sentence =
             format!("the command has {} bytes, at most {COMMAND_BYTES_MAX} fit", command.len());
         return Err(SubmitError::Unacceptable(sentence));
     }
-    early_purge::hear_one(node, command.clone(), Origin::Below);
-    let fate = carry(node, command, level, deadline, HOPS_MAX).await;
+    if is_purge {
+        early_purge::hear_one(node, command.clone(), Origin::Below);
+    }
+    let outgoing = Outgoing { command, token: caller.and_then(|caller| caller.token) };
+    let fate = carry(node, outgoing, level, deadline, HOPS_MAX).await;
     read_fate(id, fate)
 }
 
@@ -93,11 +157,12 @@ fn never_fenced(node: &Follow, command: &Command) -> Option<DistributionName> {
 
 /// Takes a command from a peer: commits it as the leader, or forwards it.
 pub async fn accept(node: &Follow, submission: Submission) -> Fate {
-    let Submission { command, level, patience_ms, hops } = submission;
+    // `vet` has checked the token, and it goes no further.
+    let Submission { command, level, patience_ms, hops, token: _ } = submission;
     let deadline = node.host.now().plus(Duration::from_millis(patience_ms));
     match hops.checked_sub(1) {
         _ if node.group.role().leads => lead(node, &command, level, deadline).await,
-        Some(hops) => carry_once(node, &command, level, deadline, hops).await,
+        Some(hops) => carry_once(node, &command.into(), level, deadline, hops).await,
         None => Fate::NoLeader,
     }
 }
@@ -118,7 +183,7 @@ fn read_fate(id: CommandId, fate: Fate) -> Result<Receipt, SubmitError> {
 
 /// Tries again until the command has reached `level`, or the deadline passes. A leader that is
 /// deposed reports how far the command had come. Then the next leader is asked, under the same id.
-async fn carry(node: &Follow, command: Bytes, level: Level, deadline: Moment, hops: u8) -> Fate {
+async fn carry(node: &Follow, command: Outgoing, level: Level, deadline: Moment, hops: u8) -> Fate {
     let mut last = Fate::NoLeader;
     while node.left_until(deadline) > Duration::ZERO {
         match carry_once(node, &command, level, deadline, hops).await {
@@ -143,7 +208,7 @@ fn has_come(fate: &Fate, level: Level) -> bool {
 /// Tries once to reach a leader, and returns its answer.
 pub(crate) async fn carry_once(
     node: &Follow,
-    command: &Bytes,
+    Outgoing { command, token }: &Outgoing,
     level: Level,
     deadline: Moment,
     hops: u8,
@@ -151,10 +216,19 @@ pub(crate) async fn carry_once(
     if node.group.role().leads {
         return lead(node, command, level, deadline).await;
     }
-    for target in toward_leader(node) {
+    let (mut targets, mut shown) = (toward_leader(node), None);
+    if node.replica.state().mesh_settings().require_tokens {
+        let state = node.replica.state();
+        let may_vote = |name: &NodeName| state.member(name).is_some_and(|it| it.tiers.may_vote());
+        // An edge could not pass the command on, and must not learn the token.
+        targets.retain(may_vote);
+        shown = token.filter(|_| !may_vote(&node.name));
+    }
+    for target in targets {
         let left = node.left_until(deadline);
         let patience_ms = u64::try_from(left.as_millis()).unwrap_or(u64::MAX);
-        let submission = Submission { command: command.clone(), level, patience_ms, hops };
+        let submission =
+            Submission { command: command.clone(), level, patience_ms, hops, token: shown };
         let answer = node.peers.submit(&target, submission);
         // Slightly longer than the peer waits, so that its answer can arrive.
         let timeout = node.host.sleep(left + RETRY * 4);

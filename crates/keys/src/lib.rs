@@ -2,11 +2,15 @@
 //! forms with the public halves; `shoal sign` and `shoal decrypt` use the private ones, which no
 //! mesh knows.
 //!
-//! All cryptography is that of aws-lc-rs.
+//! That cryptography is aws-lc-rs's. Backups are [`encrypted`] with age. Rules check the
+//! [`password`] or the [`jwt`] of a viewer.
 
 mod verify;
 mod private;
 mod message;
+pub mod encrypted;
+pub mod jwt;
+pub mod password;
 
 pub use private::{NoKey, PrivateKey};
 pub use verify::SiteKeys;

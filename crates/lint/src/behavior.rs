@@ -10,6 +10,11 @@ pub(crate) fn check(at: &str, site: &Distribution, given: &CacheBehavior, warnin
     if let Some(fixed) = &given.fixed_response {
         return fixed_response(at, given, fixed, warnings);
     }
+    if !given.esi && !given.esi_content_types.is_empty() {
+        warnings.add(format!("{at}.esi_content_types"), "has no effect without esi = true");
+    }
+    let keys = [("prefetch_segments", given.prefetch_segments && given.cache_policy.is_disabled())];
+    warnings.add_each(at, &keys, "has no effect, since this behavior caches nothing: remove it");
     if given.field_level_encryption.is_some() && site.methods_of(given) != Methods::All {
         let message = "has no effect, since forms are sent with POST, which gets 405 here: list \
             all seven methods in allowed_methods";
@@ -57,6 +62,10 @@ fn fixed_response(at: &str, given: &CacheBehavior, fixed: &FixedResponse, warnin
         ("cache_policy", given.cache_policy != CachePolicy::default()),
         ("origin_request_policy", given.origin_request_policy != OriginRequestPolicy::default()),
         ("compress", given.compress),
+        ("bypass", !given.bypass.is_empty()),
+        ("fallback_page", given.fallback_page.is_some()),
+        ("esi", given.esi),
+        ("prefetch_segments", given.prefetch_segments),
         ("field_level_encryption", given.field_level_encryption.is_some()),
     ];
     let message = "has no effect, since fixed_response uses neither cache nor origin: remove it";

@@ -13,6 +13,7 @@ mod names;
 mod response_headers;
 mod origins;
 mod site;
+mod site_rules;
 #[cfg(test)]
 mod tests;
 
@@ -112,6 +113,7 @@ fn rules(site: &Distribution, warnings: &mut Warnings) {
     precedence::check(site, warnings);
     site::check(site, warnings);
     origins::check(site, warnings);
+    site_rules::check(site, warnings);
     for (at, behavior) in site.behaviors() {
         behavior::check(&at, site, behavior, warnings);
         cache_policy::check(&at, &behavior.cache_policy, warnings);

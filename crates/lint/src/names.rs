@@ -82,7 +82,8 @@ fn headers(names: &[FieldName]) -> Vec<&str> {
 
 /// Why nothing in a request is called `name`.
 fn unmatched(name: &str, separators: &str) -> Option<String> {
-    let advice = if name.contains('*') {
+    // Only lists of headers have no separators.
+    let advice = if name.contains('*') && separators.is_empty() {
         "* is no wildcard here: list each name".to_owned()
     } else if name.is_empty() || name.contains(|letter| separators.contains(letter)) {
         "it is not a single name: list each name by itself, without a value".to_owned()

@@ -93,6 +93,9 @@ fn misspelled(site: &Distribution, given: &str) -> Option<(&'static str, String)
         Some(("paths are compared without dot segments", without_dot_segments(given)))
     } else if let Some(root) = site.default_root_object.as_ref().filter(|_| given == "/") {
         Some(("default_root_object replaces that path first", root.path().to_string()))
+    } else if let Some(index) = site.index_file.as_ref().filter(|_| given.ends_with('/')) {
+        let file = &index.path().as_str()[1..];
+        Some(("index_file is added to that path first", format!("{given}{file}")))
     } else if site.merge_slashes && given.contains("//") {
         let mut meant = given.to_owned();
         while meant.contains("//") {

@@ -202,8 +202,9 @@ async fn act(scene: Arc<Scene>, request: Request) -> Response {
         // Fails only if the origin is gone.
         let _ = gate.changed().await;
     }
-    let line = line(path, version);
-    let bytes = manner.bytes.unwrap_or(line.len()).min(BODY_BYTES_MAX);
+    let line = manner.template.clone().unwrap_or_else(|| line(path, version));
+    let bytes = manner.bytes.filter(|_| manner.template.is_none());
+    let bytes = bytes.unwrap_or(line.len()).min(BODY_BYTES_MAX);
     let mut headers = head(&manner, version, bytes);
     let known = request.headers.get(header::IF_NONE_MATCH);
     if known.is_some() && known == headers.get(header::ETAG) {
@@ -252,6 +253,10 @@ fn head(manner: &Manner, version: u64, bytes: usize) -> HeaderMap {
         (header::AGE, manner.age.map(|age| age.as_secs().to_string())),
         (HeaderName::from_static("surrogate-key"), text(&manner.surrogate_keys.join(" "))),
         (HeaderName::from_static("cache-tag"), text(&manner.cache_tags.join(","))),
+        (
+            HeaderName::from_static("surrogate-control"),
+            manner.template.as_ref().map(|_| "content=\"ESI/1.0\"".to_owned()),
+        ),
     ];
     let mut headers = HeaderMap::new();
     for (name, value) in fields {

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use control::acme::{self, Account};
-use control::{Change, Command, Refusal};
+use control::{Batch, Change, Command, Refusal};
 use model::resource::Key;
 use model::{CertificateName, Host, NamedCertificate, SecretName};
 
@@ -30,7 +30,9 @@ impl Session {
         let certificate = NamedCertificate { name: name.clone(), certificate: certificate.into() };
         let change = Change::put(certificate);
         let secret = SecretName::of_certificate(&name);
-        let receipt = self.commit_sealed(change, &secret, &key, &options).await?;
+        let sealed =
+            || Ok(vec![change.clone().with_secret(Some(self.keys.seal(&secret, &key)?))].into());
+        let receipt = self.commit_sealed(sealed, &options).await?;
         let certificate = self.certificates().into_iter().find(|one| one.name == name.as_str());
         Ok(CertificateReceipt { certificate, receipt })
     }
@@ -69,17 +71,16 @@ impl Session {
         self.commit(vec![Change::delete(Key::acme())], &WriteOptions::of(query)?).await
     }
 
-    async fn commit_sealed(
+    /// Commits a batch with secrets, which `sealed` seals again if the vault has changed.
+    pub(crate) async fn commit_sealed(
         &self,
-        change: Change,
-        name: &SecretName,
-        secret: &[u8],
+        sealed: impl Fn() -> Result<Batch, Error>,
         options: &WriteOptions,
     ) -> Result<Receipt, Error> {
         let mut last = Error::Refused(Refusal::VaultChanged);
         for _ in 0..ATTEMPTS {
-            match self.keys.seal(name, secret).map(|it| change.clone().with_secret(Some(it))) {
-                Ok(change) => match self.commit(vec![change], options).await {
+            match sealed() {
+                Ok(batch) => match self.commit(batch, options).await {
                     // The log remembers the refusal under a caller's id, who has to take a new one.
                     Err(Error::Refused(Refusal::VaultChanged)) if options.id.is_none() => {}
                     outcome => return outcome,

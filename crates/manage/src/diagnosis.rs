@@ -137,8 +137,8 @@ impl fmt::Display for Trouble {
             Trouble::Certificate(error) => error.fmt(f),
             Trouble::NoCountries { edges, distributions } => write!(
                 f,
-                "the geo restriction of {} refuses all viewers on {}: set http.countries_file \
-                 there",
+                "viewers of {} have no country on {}, so a geo restriction refuses all of them \
+                 and no rule matches a country: set http.countries_file there",
                 few(distributions),
                 few(edges)
             ),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use control::{Change, Refusal, Site};
 use model::resource::{self, Document, Kind};
-use model::{Definition, Distribution, DistributionName, Level};
+use model::{Definition, Distribution, DistributionName, Level, Right};
 
 use crate::error::Error;
 use crate::options::WriteOptions;
@@ -22,7 +22,8 @@ impl Session {
         names: Option<&str>,
         secrets: bool,
     ) -> Result<Distributions, Error> {
-        let state = self.log.state();
+        self.require(if secrets { Right::Write } else { Right::Read })?;
+        let state = self.state();
         let found: Vec<_> = match names {
             None => state.documents(Kind::Distribution).collect(),
             Some(names) => parse_names(names, str::parse::<DistributionName>)?
@@ -36,7 +37,7 @@ impl Session {
 
     /// The first `limit` names.
     pub fn distribution_names(&self, limit: Option<usize>) -> DistributionNames {
-        let state = self.log.state();
+        let state = self.state();
         let listed = state.distributions().take(limit.unwrap_or(usize::MAX));
         let names = listed.map(|one| one.name.clone()).collect();
         DistributionNames { names, total: state.distribution_count() }
@@ -48,7 +49,8 @@ impl Session {
         name: DistributionName,
         secrets: bool,
     ) -> Result<Arc<Distribution>, Error> {
-        let state = self.log.state();
+        self.require(if secrets { Right::Write } else { Right::Read })?;
+        let state = self.state();
         let found = state.document(Kind::Distribution, name.as_str());
         Ok(found.and_then(|one| shown(one, secrets)).ok_or(Refusal::NoSuchDistribution(name))?)
     }
@@ -66,8 +68,8 @@ impl Session {
         let changes = Site { definitions, distributions }.changes(&known);
         let paths: Vec<_> = resource::paths(changes.iter().map(|one| one.key().kind())).collect();
         let changes = paths.into_iter().map(|path| path + ".").zip(changes).collect();
-        let ResourcesReceipt { changes, warnings, receipt } =
-            self.apply(changes, query.dry_run, &options).await?;
+        let ResourcesReceipt { changes, warnings, receipt, .. } =
+            self.apply(changes, &[], query.dry_run, &options).await?;
         let changes = changes.into_iter().filter(|one| one.kind == Kind::Distribution);
         let changes = changes.map(|one| (one.name, one.change)).collect();
         Ok(DistributionsReceipt { changes, warnings, receipt })
@@ -81,8 +83,8 @@ impl Session {
     ) -> Result<DistributionReceipt, Error> {
         let options = WriteOptions::of(query.wait())?;
         let changes = vec![(String::new(), Change::put(distribution))];
-        let ResourcesReceipt { changes, warnings, receipt } =
-            self.apply(changes, query.dry_run, &options).await?;
+        let ResourcesReceipt { changes, warnings, receipt, .. } =
+            self.apply(changes, &[], query.dry_run, &options).await?;
         Ok(DistributionReceipt { change: changes[0].change, warnings, receipt })
     }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use control::{CommandId, Refusal};
+use control::{CommandId, Denial, Refusal, TokenError};
 use follow::SubmitError;
 use model::distribution::Misfit;
 use model::{Invalid, LogPosition, NodeName};
@@ -13,6 +13,27 @@ pub enum Error {
     /// The request has a mistake; the text names the key and what was expected.
     #[error("{0}")]
     Invalid(String),
+    /// The caller's token is not accepted.
+    #[error("{0}")]
+    Token(TokenError),
+    /// This node cannot know whether a token was revoked.
+    #[error(
+        "this node has no lease, so it accepts no token of the mesh: ask another node, or use this \
+         node's admin.token_file"
+    )]
+    NoLease,
+    /// The caller may not do this.
+    #[error("{0}")]
+    Forbidden(#[from] Denial),
+    /// Something of this name exists already.
+    #[error("{0}")]
+    Exists(String),
+    /// The history does not have the version.
+    #[error("{0}")]
+    NoSuchVersion(String),
+    /// No node hands out private keys that a backup needs.
+    #[error("{0}")]
+    KeysUnavailable(String),
     /// The command cannot enter the log.
     #[error("{0}")]
     Unacceptable(String),

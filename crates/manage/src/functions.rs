@@ -1,13 +1,14 @@
 //! Writes and publishes functions, and reads and changes their key-value stores.
 
-use control::{Change, Command, Condition, Refusal, functions};
+use control::{Batch, Change, Condition, Refusal};
 use model::{Definition, DefinitionName, FunctionCode, FunctionStages};
 
 use crate::error::Error;
 use crate::options::WriteOptions;
 use crate::session::Session;
 use crate::view::{
-    FunctionRequest, Receipt, StoreContent, StoreRequest, StoreStatus, Stores, WaitQuery,
+    FunctionRequest, FunctionTrial, FunctionTried, Receipt, StoreContent, StoreRequest,
+    StoreStatus, Stores, WaitQuery,
 };
 
 impl Session {
@@ -30,7 +31,7 @@ impl Session {
         name: DefinitionName,
         query: WaitQuery,
     ) -> Result<Receipt, Error> {
-        let known = self.log.state().function(&name).map(|stages| stages.document().development);
+        let known = self.state().function(&name).map(|stages| stages.document().development);
         let code = known.ok_or(Refusal::NoSuchDefinition(Definition::Function(name.clone())))?;
         // An earlier version may have stored it unchecked.
         self.check_function(&name, &code.code, code.store.is_some()).await?;
@@ -42,7 +43,7 @@ impl Session {
 
     /// The sizes of all stores.
     pub fn stores(&self) -> Stores {
-        let state = self.log.state();
+        let state = self.state();
         let stores = state.stores().map(|(name, values)| StoreStatus {
             name: name.to_string(),
             keys: values.len(),
@@ -53,7 +54,7 @@ impl Session {
 
     /// The content of a store.
     pub fn store(&self, name: DefinitionName) -> Result<StoreContent, Error> {
-        let state = self.log.state();
+        let state = self.state();
         let values =
             state.store(&name).ok_or(Refusal::NoSuchDefinition(Definition::Store(name)))?;
         let values = values.iter().map(|(key, value)| (key.to_owned(), value.to_owned()));
@@ -67,9 +68,18 @@ impl Session {
         request: StoreRequest,
         query: WaitQuery,
     ) -> Result<Receipt, Error> {
-        let (values, date) = (request.values.into_iter().collect(), self.process.date().as_secs());
-        let change = functions::Change::Store { store, values, date };
-        self.submit(Command::Functions(change), &WriteOptions::of(query)?).await
+        let values = [(store, request.values.into_iter().collect())].into();
+        self.commit(Batch { values, ..Batch::default() }, &WriteOptions::of(query)?).await
+    }
+
+    /// Calls a function once, without storing it.
+    pub async fn try_function(&self, trial: FunctionTrial) -> Result<FunctionTried, Error> {
+        let is_hidden =
+            |name: &&DefinitionName| self.is_scoped() && self.state().store(name).is_none();
+        if let Some(name) = trial.store.as_ref().filter(is_hidden) {
+            return Err(Refusal::NoSuchDefinition(Definition::Store(name.clone())).into());
+        }
+        Ok(self.process.try_function(trial).await)
     }
 
     async fn check_function(

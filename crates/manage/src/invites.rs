@@ -35,7 +35,7 @@ impl Session {
                 CA: issue the new node's certificate with `shoal ca issue` where the key is";
             Error::Unacceptable(reason.into())
         })?;
-        let (secret, id) = derive(self.log.state().secret(), &key, &wanted);
+        let (secret, id) = derive(self.state().secret(), &key, &wanted);
         let (digest, made) = (Digest::of(&secret.0), self.process.date().as_secs());
         let invitation = Invitation {
             secret: digest,
@@ -46,7 +46,7 @@ impl Session {
             expires: made + lasts_seconds,
         };
         self.submit_invitation(id, invitation).await.map_err(|it| Error::of(it, Some(key)))?;
-        let invited = self.log.state().invited(&digest).cloned();
+        let invited = self.state().invited(&digest).cloned();
         let invited = invited.filter(|invited| invited.expires > made).ok_or_else(|| {
             let reason =
                 "the invitation has expired or was revoked: make another one with a new key";
@@ -64,14 +64,14 @@ impl Session {
         invitation: Invitation,
     ) -> Result<(), SubmitError> {
         // Any node may be asked about the token next.
-        match self.log.submit(Some(id), Command::Invite(invitation), Level::Applied, SUBMIT).await {
+        match self.send(Some(id), Command::Invite(invitation), Level::Applied, SUBMIT).await {
             // A retry has another date.
             Ok(_) | Err(SubmitError::Refused(Refusal::KeyReused)) => {}
             Err(error) => return Err(error),
         }
         let deadline = self.host.now().plus(SUBMIT);
         while self.host.now() < deadline {
-            if let Some(outcome) = self.log.state().outcome(&id) {
+            if let Some(outcome) = self.state().outcome(&id) {
                 return outcome.verdict.clone().map_err(SubmitError::Refused);
             }
             self.host.sleep(POLL_INTERVAL).await;

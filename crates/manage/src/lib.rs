@@ -7,16 +7,24 @@
 
 mod ports;
 mod session;
+mod scope;
 mod error;
 mod options;
 mod resources;
 mod distributions;
 mod certificates;
 mod functions;
+mod addresses;
 mod purges;
 mod members;
 mod invites;
+mod tokens;
+mod history;
+mod audit;
+mod backup;
+mod restore;
 mod report;
+pub mod difference;
 pub mod diagnosis;
 pub mod view;
 

@@ -18,7 +18,7 @@ impl Session {
         query: WaitQuery,
     ) -> Result<Receipt, Error> {
         let options = WriteOptions::of(query)?;
-        let instance = self.log.state().member(&name).map(|member| member.instance);
+        let instance = self.state().member(&name).map(|member| member.instance);
         let instance = instance.ok_or_else(|| Error::NoSuchNode(name.clone()))?;
         if !force && self.members.peers().iter().any(|peer| peer.name == name && peer.alive) {
             return Err(Error::NodeAlive(name));
@@ -29,7 +29,7 @@ impl Session {
     /// Revokes all certificates that `name` has had. The receipt lists the private keys that the
     /// node could read; if it has left already, that may be all.
     pub async fn revoke_node(&self, name: NodeName, query: WaitQuery) -> Result<Receipt, Error> {
-        let state = self.log.state();
+        let state = self.state();
         let could_read = state.vault().key_for(&name).is_some() || state.member(&name).is_none();
         let exposed = |origin| {
             let held = state.certificates().filter(|(_, held)| held.certificate.origin == origin);
@@ -52,7 +52,7 @@ impl Session {
     /// Sends viewers to a node again.
     pub async fn undrain(&self, name: NodeName, query: WaitQuery) -> Result<Receipt, Error> {
         let options = WriteOptions::of(query)?;
-        if self.log.state().member(&name).is_none() {
+        if self.state().member(&name).is_none() {
             return Err(Error::NoSuchNode(name));
         }
         self.submit(Command::Undrain(name), &options).await

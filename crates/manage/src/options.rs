@@ -47,14 +47,14 @@ impl WriteOptions {
 }
 
 /// The command id in a path: as in receipts, or as the idempotency key chosen for it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct KnownId(pub(crate) CommandId);
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KnownId(pub(crate) CommandId, pub(crate) String);
 
 impl FromStr for KnownId {
     type Err = Invalid;
 
     fn from_str(given: &str) -> Result<KnownId, Invalid> {
-        command_id(given).map(KnownId)
+        Ok(KnownId(command_id(given)?, given.to_owned()))
     }
 }
 
@@ -70,14 +70,17 @@ fn command_id(key: &str) -> Result<CommandId, Invalid> {
     if chars == 0 || chars > IDEMPOTENCY_KEY_CHARS_MAX {
         return Err(Invalid::new("idempotency_key", key, "1 to 64 characters"));
     }
-    let is_printed_id = key.len() == 32 && key.bytes().all(|byte| byte.is_ascii_hexdigit());
-    if let (true, Ok(id)) = (is_printed_id, u128::from_str_radix(key, 16)) {
+    if let (true, Ok(id)) = (is_printed_id(key), u128::from_str_radix(key, 16)) {
         return Ok(CommandId(id));
     }
     Ok(hashed_id(key))
 }
 
-fn hashed_id(key: &str) -> CommandId {
+pub(crate) fn is_printed_id(key: &str) -> bool {
+    key.len() == 32 && key.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
+pub(crate) fn hashed_id(key: &str) -> CommandId {
     let mut id = [0; 16];
     blake3::Hasher::new().update(key.as_bytes()).finalize_xof().fill(&mut id);
     CommandId(u128::from_be_bytes(id))

@@ -1,20 +1,22 @@
 //! What the management layer needs from the node that it runs on.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
 use control::{Command, CommandId, State};
 use follow::nodes::Nodes;
-use follow::{Host, Members, Peer, Progressed, Receipt, Setting, SubmitError};
+use follow::{
+    Credentials, Denials, Host, Members, Peer, Progressed, Receipt, Setting, SubmitError,
+};
 use futures_util::future::BoxFuture;
 use model::evidence::Evidence;
 use model::{
     Certificate, Level, LogPosition, Member, NodeName, Origin, Path, Sealed, SecretName, Url,
 };
 use wire::caches::Urls;
-use wire::enrol::Short;
+use wire::enrol::{Short, SigningKey};
 use wire::gossip::Facts;
 
 use crate::error::Error;
@@ -42,12 +44,17 @@ pub struct Ports {
 pub trait Log: Send + Sync {
     /// The state that this node has applied.
     fn state(&self) -> Arc<State>;
+    /// The same, if this node holds a lease.
+    fn leased_state(&self) -> Option<Arc<State>>;
+    /// What this node has refused for lack of rights.
+    fn denials(&self) -> &Denials;
     /// The highest position that this node has heard of.
     fn head(&self) -> LogPosition;
-    /// [`follow::submit`], under a new id if none is given.
+    /// [`follow::submit_as`], under a new id if none is given.
     fn submit(
         &self,
         id: Option<CommandId>,
+        caller: Credentials,
         command: Command,
         level: Level,
         timeout: Duration,
@@ -72,6 +79,8 @@ pub trait Keys: Send + Sync {
     /// The CA's fingerprint and the addresses for a join token; `None` if no node can issue
     /// certificates.
     fn enrolment(&self) -> BoxFuture<'_, Option<(Short, Vec<SocketAddr>)>>;
+    /// The mesh's CA with its key, if this node holds it.
+    fn authority(&self) -> Option<SigningKey>;
     /// Checks a chain against its private key, and returns that in DER.
     fn read_certificate(&self, pem: &CertificateRequest) -> Result<(Certificate, Vec<u8>), Error>;
     /// Decodes the key of an ACME external account binding.
@@ -100,6 +109,10 @@ pub trait Process: Send + Sync {
     fn verify_disk(&self, disk: u64, part: u64) -> BoxFuture<'_, Result<Verified, Error>>;
     /// The URL under which caches store the response for `path`.
     fn stored_as(&self, host: &model::Host, path: Path) -> Urls;
+    /// The country of `address`, if this node has a table with it.
+    fn country(&self, _address: IpAddr) -> Option<model::Country> {
+        None
+    }
     /// The shields that ask `origin`: `all`, `off`, or a region.
     fn shields_before(&self, origin: &Origin) -> String;
     /// Requests `url` as a viewer, under a trace id. Returns the status and the body's length.

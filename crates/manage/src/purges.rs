@@ -4,13 +4,14 @@
 mod scopes;
 mod expansion;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use control::{Command, CommandId, Refusal};
+use control::{Change, Command, CommandId, Refusal, State};
 use follow::nodes::Responses;
 use follow::{Found, Progressed};
-use model::limits::{INVALIDATIONS_LISTED_MAX, PURGE_WAIT, SUBMIT};
-use model::{Distribution, Invalidation, Level, LogPosition, WhenFenced};
+use model::limits::{INVALIDATIONS_LISTED_MAX, PURGE_WAIT, SCOPES_MAX, SUBMIT};
+use model::{Distribution, Effect, Invalidation, Level, LogPosition, Scope, WhenFenced};
 use wire::caches::{CountPurge, PlanPurge};
 use wire::query::Query;
 
@@ -32,14 +33,15 @@ const LISTING: Duration = Duration::from_secs(1);
 impl Session {
     /// Purges content of one distribution, or only counts it.
     pub async fn purge(&self, request: InvalidationRequest) -> Result<Answer, Error> {
-        let state = self.log.state();
+        let state = self.state();
         let purge = scopes::read(&state, &request)?;
+        state.authorize(&self.token, &Command::Invalidate(purge.clone()))?;
         let known = state.distribution(&purge.distribution);
         let InvalidationRequest { wait, timeout_ms, idempotency_key, plan, count, .. } = request;
         let query = WaitQuery { wait, timeout_ms, idempotency_key };
         let options = WriteOptions::of_purge(query, furthest(known.map(AsRef::as_ref)))?;
         let summary = Summary::of(&purge);
-        let expansion = Expansion::of(purge);
+        let expansion = Expansion::of(purge, known.map(AsRef::as_ref));
         if plan {
             known.ok_or(Refusal::NoSuchDistribution(expansion.main.distribution.clone()))?;
             return Ok(Answer::Plan(Plan::of(summary, self.search(&expansion, PlanPurge).await)));
@@ -57,7 +59,7 @@ impl Session {
     pub async fn purges(&self, limit: Option<usize>) -> Result<Invalidations, Error> {
         let limit = limit.unwrap_or(LISTED);
         check_range("limit", limit as u64, INVALIDATIONS_LISTED_MAX as u64)?;
-        let state = self.log.state();
+        let state = self.state();
         let progressed = self.progress(state.invalidations().take(limit)).await;
         let invalidations = (0..).zip(state.invalidations().take(limit)).map(|(at, record)| {
             let progressed = progressed.get(at).or(progressed.last());
@@ -73,12 +75,13 @@ impl Session {
     /// The receipt of a recent command, once it has reached `wait`.
     pub async fn receipt(
         &self,
-        KnownId(id): KnownId,
+        KnownId(id, key): KnownId,
         wait: Option<Level>,
         timeout_ms: Option<u64>,
     ) -> Result<Receipt, Error> {
         let timeout = timeout(timeout_ms, if wait.is_some() { PURGE_WAIT } else { SUBMIT })?;
-        let (position, invalidation) = self.find(id)?;
+        let id = self.own_id(id, Some(&key));
+        let (position, invalidation) = self.find(id).map_err(|error| self.redact(error))?;
         let progressed = self.log.reach(position, wait.unwrap_or(Level::Committed), timeout).await;
         let progressed = progressed.ok_or(Error::NoLeader(position, timeout))?;
         let wanted = wait.unwrap_or(progressed.level);
@@ -138,7 +141,7 @@ impl Session {
 
     /// The log position of a command, and what it purged, if that is still known.
     fn find(&self, id: CommandId) -> Result<(LogPosition, Option<Summary>), Error> {
-        let state = self.log.state();
+        let state = self.state();
         if let Some(record) = state.invalidations().find(|record| record.id == id) {
             let applied_at = self.log.applied_at(record.position);
             return Ok((record.position, Some(Summary::of_record(record, applied_at))));
@@ -149,8 +152,39 @@ impl Session {
     }
 }
 
+/// The purges of `paths` in each distribution that is among `changes` and stays, or uses a resource
+/// that is.
+pub(crate) fn of_changes(
+    state: &State,
+    changes: &[Change],
+    paths: &[String],
+) -> Result<Vec<Invalidation>, Error> {
+    if paths.is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut scopes = Vec::new();
+    scopes::read_all("purge", paths, Scope::parse, &mut scopes)?;
+    let implied: Vec<_> = scopes.iter().flat_map(Scope::implied).collect();
+    scopes.extend(implied);
+    let deletions = changes.iter().filter(|change| change.document().is_none());
+    let deleted: BTreeSet<_> = deletions.map(Change::key).collect();
+    let changed = changes.iter().map(Change::key).collect();
+    let sites = state.users_of(&changed).filter(|site| !deleted.contains(&site.key()));
+    let names: Vec<_> =
+        sites.filter_map(|site| Some(site.as_distribution()?.name.clone())).collect();
+    if names.len() * scopes.iter().filter(|scope| **scope != Scope::All).count() > SCOPES_MAX {
+        return Err(Error::Invalid(format!(
+            "purge: these paths in {} distributions are more than {SCOPES_MAX}: purge /* instead",
+            names.len()
+        )));
+    }
+    let purge =
+        |distribution| Invalidation { distribution, scopes: scopes.clone(), effect: Effect::Hard };
+    Ok(names.into_iter().map(purge).collect())
+}
+
 /// The highest level that a purge can reach.
-fn furthest(distribution: Option<&Distribution>) -> Level {
+pub(crate) fn furthest(distribution: Option<&Distribution>) -> Level {
     match distribution.map(|known| known.purging.when_fenced) {
         Some(WhenFenced::StaleOk) => Level::Applied,
         Some(WhenFenced::Revalidate | WhenFenced::Refuse) | None => Level::Fenced,

@@ -10,23 +10,28 @@ use serde_json::Value;
 
 use crate::error::Error;
 use crate::options::WriteOptions;
+use crate::purges;
 use crate::session::Session;
 use crate::view::{
     self, ChangeQuery, ChangedResource, Receipt, Resource, ResourceChange, Resources,
-    ResourcesReceipt,
+    ResourcesReceipt, ResourcesRequest,
 };
 
 impl Session {
     /// All resources, without their documents.
     pub fn all_resources(&self) -> Resources {
-        let state = self.log.state();
-        let all = Kind::ALL.iter().flat_map(|kind| state.resources(*kind));
+        let state = self.state();
+        let all = Kind::ALL
+            .iter()
+            .filter(|kind| self.may_list(**kind))
+            .flat_map(|kind| state.resources(*kind));
         Resources { resources: all.map(Resource::summary).collect() }
     }
 
     /// The resources of a kind, or those that exist of the comma-separated `names`.
     pub fn resources(&self, kind: Kind, names: Option<&str>) -> Result<Resources, Error> {
-        let state = self.log.state();
+        self.require_kind(kind)?;
+        let state = self.state();
         let resources = match names {
             None => state.resources(kind).map(Resource::of).collect(),
             Some(names) => {
@@ -39,22 +44,25 @@ impl Session {
 
     /// One resource.
     pub fn resource(&self, key: Key) -> Result<Resource, Error> {
-        let found = self.log.state().resource(&key);
+        self.require_kind(key.kind())?;
+        let found = self.state().resource(&key);
         Ok(Resource::of(found.ok_or_else(|| Refusal::missing(key))?))
     }
 
     /// Makes all changes or none. `path` says where in the request each one stands.
     pub async fn change_resources(
         &self,
-        changes: Vec<ResourceChange>,
+        ResourcesRequest { changes, purge }: ResourcesRequest,
         path: fn(usize) -> String,
         query: ChangeQuery,
     ) -> Result<ResourcesReceipt, Error> {
         if changes.is_empty() {
             return Err(Error::Invalid("changes: none given, expected at least one".into()));
         }
-        let revokes = changes.iter().any(|change| change.delete && change.kind == Kind::PublicKey);
-        let options = match revokes {
+        let revokes = changes.iter().any(|change| {
+            change.delete && (change.kind == Kind::PublicKey || change.kind.controls_access())
+        });
+        let options = match revokes || !purge.is_empty() {
             true => WriteOptions::of_purge(query.wait(), Level::Fenced)?,
             false => WriteOptions::of(query.wait())?,
         };
@@ -62,39 +70,46 @@ impl Session {
             let change = parse(change).map_err(|error| within(&path(at), error))?;
             Ok((format!("{}document.", path(at)), change))
         });
-        self.apply(parsed.collect::<Result<_, Error>>()?, query.dry_run, &options).await
+        self.apply(parsed.collect::<Result<_, Error>>()?, &purge, query.dry_run, &options).await
     }
 
     /// Validates the changes, and submits them unless it is a dry run. Each comes with the prefix
-    /// for its keys in errors and warnings.
+    /// for its keys in errors and warnings. The paths in `purge` are purged in every distribution
+    /// that the changes affect.
     pub(crate) async fn apply(
         &self,
-        mut changes: Vec<(String, Change)>,
+        changes: Vec<(String, Change)>,
+        purge: &[String],
         dry_run: bool,
         options: &WriteOptions,
     ) -> Result<ResourcesReceipt, Error> {
         let state = self.log.state();
-        let mut result = ResourcesReceipt::default();
-        for (path, change) in &mut changes {
+        let (paths, changes): (Vec<_>, Vec<_>) = changes.into_iter().unzip();
+        let purges = purges::of_changes(&state, &changes, purge)?;
+        let mut batch = Batch { changes, purges, ..Batch::default() };
+        // First, since errors and warnings tell something about the resources.
+        state.authorize_batch(&self.token, &batch)?;
+        let purged = batch.purges.iter().map(|purge| purge.distribution.clone()).collect();
+        let mut result = ResourcesReceipt { purged, ..ResourcesReceipt::default() };
+        for (path, change) in paths.iter().zip(&mut batch.changes) {
             let warnings = prepare(&state, change).map_err(|error| within(path, error))?;
             result.warnings.extend(warnings.iter().map(|warning| format!("{path}{warning}")));
             result.changes.push(effect(&state, change));
         }
-        let changes: Vec<Change> = changes.into_iter().map(|(_, change)| change).collect();
-        let has_policies = changes.iter().filter_map(Change::document).any(|document| {
+        let has_policies = batch.changes.iter().filter_map(Change::document).any(|document| {
             Kind::POLICIES.contains(&document.kind())
                 || document.as_distribution().is_some_and(|one| one.names_policies())
         });
         if dry_run || has_policies {
-            match state.preview(&self.batch(changes.clone())) {
+            match state.preview(&batch) {
                 Ok(after) => check_resolved(&state, &after)?,
-                Err(refusal) if dry_run => return Err(refusal.into()),
+                Err(refusal) if dry_run => return Err(self.redact(refusal.into())),
                 // The log decides: this may be the retry of a write that has taken effect.
                 Err(_) => {}
             }
         }
         if !dry_run {
-            result.receipt = Some(self.commit(changes, options).await?);
+            result.receipt = Some(self.commit(batch, options).await?);
         }
         Ok(result)
     }
@@ -102,18 +117,22 @@ impl Session {
     /// Submits changes that need no preparation.
     pub(crate) async fn commit(
         &self,
-        changes: Vec<Change>,
+        batch: impl Into<Batch>,
         options: &WriteOptions,
     ) -> Result<Receipt, Error> {
-        self.check_price_classes(&changes)?;
-        let highest = highest_level(&self.log.state(), &changes);
-        let receipt = self.submit(Command::Apply(self.batch(changes)), options).await?;
+        let batch = batch.into();
+        self.check_price_classes(&batch.changes)?;
+        let state = self.log.state();
+        let purged = batch.purges.iter().map(|purge| state.distribution(&purge.distribution));
+        let purged = purged.map(|known| purges::furthest(known.map(AsRef::as_ref)));
+        let highest = purged.fold(highest_level(&state, &batch.changes), Level::min);
+        let receipt = self.submit(Command::Apply(batch), options).await?;
         let (level, wanted) = (receipt.level.min(highest), receipt.wanted.min(highest));
         Ok(Receipt { level, wanted, ..receipt })
     }
 
-    fn batch(&self, changes: Vec<Change>) -> Batch {
-        Batch { changes, author: self.author.to_owned(), time: self.process.date().as_secs() }
+    pub(crate) fn require_kind(&self, kind: Kind) -> Result<(), Error> {
+        if self.may_list(kind) { Ok(()) } else { self.require(model::Right::Admin) }
     }
 
     /// Refuses distributions in whose price class there is no edge. Edges of which nothing is known
@@ -208,7 +227,7 @@ fn check_resolved(before: &State, after: &State) -> Result<(), Error> {
     Ok(())
 }
 
-fn effect(state: &State, change: &Change) -> ChangedResource {
+pub(crate) fn effect(state: &State, change: &Change) -> ChangedResource {
     let key = change.key();
     let change = match (change, state.resource(&key)) {
         (Change::Delete { .. }, _) => view::Change::Deleted,

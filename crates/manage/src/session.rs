@@ -1,9 +1,13 @@
-//! Authorization, and the one way from a command to its receipt.
+//! Who a caller is, and the one way from a command to its receipt.
 
+use std::net::IpAddr;
 use std::ops::Deref;
 use std::sync::Arc;
 
-use control::Command;
+use control::{Actor, Command, CommandId};
+use follow::{Credentials, Denied, SubmitError};
+use model::token::{LOOPBACK, TOKEN_FILE};
+use model::{Right, Token, TokenSecret};
 
 use crate::error::Error;
 use crate::options::WriteOptions;
@@ -15,8 +19,12 @@ use crate::view::Receipt;
 pub enum Caller {
     /// Holds the node's admin token.
     AdminToken,
+    /// A browser that has signed in with the node's admin token, and may only read.
+    Browser,
     /// A program on the machine of a node without a token.
     Loopback,
+    /// Shows what may be a token of the mesh.
+    Token(TokenSecret),
 }
 
 /// The management layer of one node.
@@ -27,8 +35,10 @@ pub struct Manager(Arc<Ports>);
 #[derive(Clone)]
 pub struct Session {
     ports: Arc<Ports>,
-    /// Stored with each resource that the caller writes.
-    pub(crate) author: &'static str,
+    /// A token of the mesh, or one that stands for the rights of another caller.
+    pub(crate) token: Arc<Token>,
+    secret: Option<TokenSecret>,
+    address: Option<IpAddr>,
 }
 
 impl Manager {
@@ -37,13 +47,35 @@ impl Manager {
         Manager(Arc::new(ports))
     }
 
-    /// Decides what `caller` may do: both kinds may do everything.
-    pub fn authorize(&self, caller: Caller) -> Session {
-        let author = match caller {
-            Caller::AdminToken => "token",
-            Caller::Loopback => "loopback",
+    /// Decides what `caller` at `address` may do.
+    pub fn authorize(&self, caller: Caller, address: Option<IpAddr>) -> Result<Session, Error> {
+        let local = |name: &str, right| {
+            let (name, can) = (name.parse().expect("it is a name"), [right].into());
+            (Arc::new(Token { name, can, distributions: None, expires: None, digest: None }), None)
         };
-        Session { ports: self.0.clone(), author }
+        let (token, secret) = match caller {
+            Caller::AdminToken => local(TOKEN_FILE, Right::Admin),
+            Caller::Browser => local(TOKEN_FILE, Right::Read),
+            Caller::Loopback => local(LOOPBACK, Right::Admin),
+            Caller::Token(secret) => {
+                let state = self.0.log.leased_state().ok_or(Error::NoLease)?;
+                let found = state.authenticate(secret, self.0.process.date().as_secs());
+                (found.map_err(Error::Token)?.clone(), Some(secret))
+            }
+        };
+        Ok(Session { ports: self.0.clone(), token, secret, address })
+    }
+
+    /// Records on this node that a request was refused for lack of a token or a right.
+    pub fn record_denial(
+        &self,
+        actor: Option<String>,
+        address: Option<IpAddr>,
+        request: String,
+        reason: String,
+    ) {
+        let time = self.0.process.date().as_secs();
+        self.0.log.denials().record(Denied { time, actor, address, request, reason });
     }
 
     /// Open to everybody, since load balancers have no credentials.
@@ -53,15 +85,51 @@ impl Manager {
 }
 
 impl Session {
+    /// The caller's name in the audit trail.
+    pub fn name(&self) -> &str {
+        self.token.name.as_str()
+    }
+
+    /// Checks that the caller has `right`, at least for some distributions.
+    pub fn require(&self, right: Right) -> Result<(), Error> {
+        Ok(control::require_right(&self.token, right)?)
+    }
+
+    /// Checks that the caller has `right` for the whole mesh.
+    pub fn require_mesh(&self, right: Right) -> Result<(), Error> {
+        Ok(control::require_mesh(&self.token, right)?)
+    }
+
     pub(crate) async fn submit(
         &self,
         command: Command,
         options: &WriteOptions,
     ) -> Result<Receipt, Error> {
+        self.log.state().authorize(&self.token, &command)?;
         let WriteOptions { key, id, level, timeout } = options.clone();
-        let submitted = self.log.submit(id, command, level, timeout).await;
-        let receipt = submitted.map_err(|error| Error::of(error, key.clone()))?;
+        let id = id.map(|id| self.own_id(id, key.as_deref()));
+        let submitted = self.send(id, command, level, timeout).await;
+        let receipt = submitted.map_err(|error| self.redact(Error::of(error, key.clone())))?;
         Ok(Receipt::of(receipt, key, level))
+    }
+
+    /// Submits a command in the caller's name. The leader checks the rights of a token.
+    pub(crate) async fn send(
+        &self,
+        id: Option<CommandId>,
+        command: Command,
+        level: model::Level,
+        timeout: std::time::Duration,
+    ) -> Result<follow::Receipt, SubmitError> {
+        let actor = Actor {
+            name: self.token.name.clone(),
+            token: self.token.digest,
+            address: self.address,
+            node: self.me.name.clone(),
+            time: self.process.date().as_secs(),
+        };
+        let caller = Credentials { actor, token: self.secret };
+        self.log.submit(id, caller, command, level, timeout).await
     }
 }
 

@@ -102,7 +102,7 @@ impl Town {
 
     pub(crate) fn log(&self, command: Command) {
         let index = self.replica.applied().index() + 1;
-        let command = codec::encode(&Envelope { id: CommandId(u128::from(index)), command });
+        let command = codec::encode(&Envelope::new(CommandId(u128::from(index)), command));
         let entry = Entry(vec![command]).encode();
         self.replica.apply(LogPosition::new(0, index), &[entry]).unwrap();
     }

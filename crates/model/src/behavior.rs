@@ -2,6 +2,7 @@
 //! to them. Names and most defaults are CloudFront's. A behavior without further keys allows every
 //! method, caches what the origin allows to be cached, and passes everything else through.
 
+mod bypass;
 mod fixed_response;
 
 use http::Method;
@@ -10,10 +11,13 @@ use serde::{Deserialize, Serialize};
 use crate::definitions::DefinitionName;
 use crate::function::EdgeFunctions;
 use crate::limits::PATTERN_CHARS_MAX;
+use crate::media_type::MediaType;
 use crate::name::{Invalid, checked_text};
 use crate::origin::{ORIGIN_ID, origin_id};
 use crate::policy::{CachePolicy, OriginRequestPolicy, ResponseHeadersPolicy, managed, named};
+use crate::url::Path;
 
+pub use bypass::Bypass;
 pub use fixed_response::FixedResponse;
 
 /// A cache behavior: how requests are handled whose path matches a pattern.
@@ -79,6 +83,23 @@ pub struct CacheBehavior {
     /// The functions that edges run for these requests.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub functions: Option<EdgeFunctions>,
+    /// Requests for which the cache is not used.
+    #[serde(default, skip_serializing_if = "Bypass::is_empty")]
+    pub bypass: Bypass,
+    /// The page that is sent with 200 if the origin answers 403 or 404 to a request that accepts
+    /// `text/html`: for single-page applications.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fallback_page: Option<Path>,
+    /// Whether the edge processes ESI in responses that have `Surrogate-Control: content="ESI/1.0"`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub esi: bool,
+    /// With `esi`, responses of these types are processed without that header too.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub esi_content_types: Vec<MediaType>,
+    /// Whether the edge fetches the next numbered media segment after a miss, and after a hit on a
+    /// prefetched one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub prefetch_segments: bool,
 }
 
 impl CacheBehavior {
@@ -99,6 +120,11 @@ impl CacheBehavior {
             field_level_encryption: None,
             real_time_log_config: None,
             functions: None,
+            bypass: Bypass::default(),
+            fallback_page: None,
+            esi: false,
+            esi_content_types: Vec::new(),
+            prefetch_segments: false,
         }
     }
 

@@ -15,8 +15,10 @@ use crate::logging::Logging;
 use crate::name::{DistributionName, Invalid};
 use crate::name_pattern::NamePattern;
 use crate::origin::{self, Origin, OriginGroup};
+use crate::origin_response::OriginResponseRule;
 use crate::price_class::PriceClass;
 use crate::purging::Purging;
+use crate::rule::{Beyond, ChallengeSettings, Conditions, Crawler, Mode, OriginBudget, RuleList};
 use crate::url::{Host, Path};
 use crate::viewer_certificate::{CertificateChoice, HttpVersion, ViewerCertificate};
 
@@ -59,6 +61,27 @@ pub struct Distribution {
     /// The file that a request for exactly `/` gets, such as `index.html`.
     #[serde(default)]
     pub default_root_object: Option<RootObject>,
+    /// The file that a request for any path that ends with `/` gets, such as `index.html`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub index_file: Option<RootObject>,
+    /// Rules that change the origin's responses before they are cached.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "schema", schema(max_items = 100))]
+    pub origin_responses: Vec<OriginResponseRule>,
+    /// What edges do with a request before the cache is searched, in this order.
+    #[serde(default, skip_serializing_if = "RuleList::is_empty")]
+    #[cfg_attr(feature = "schema", schema(value_type = Vec<crate::Rule>, max_items = 100))]
+    pub rules: RuleList,
+    /// A limit for the requests of the whole mesh to the origins. By default, there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub origin_budget: Option<OriginBudget>,
+    /// How viewers are challenged, if a rule or the budget does that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub challenge: Option<ChallengeSettings>,
+    /// Crawlers that get no challenge, and go first within the origin's budget.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "schema", schema(max_items = 100))]
+    pub crawlers: Vec<Crawler>,
     /// Whether `/a//b` is treated as `/a/b`: at the origin, in the cache key, in behaviors and in
     /// purges.
     #[serde(default)]
@@ -117,7 +140,7 @@ pub struct RequestLimits {
     pub header_fields_max: u32,
 }
 
-/// The path of the default root object, without its leading slash.
+/// The path of the default root object or of an index file, without its leading slash.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema), schema(value_type = String))]
 #[serde(try_from = "String", into = "String")]
@@ -191,6 +214,12 @@ impl Distribution {
             cache_behaviors: Vec::new(),
             custom_error_responses: Vec::new(),
             default_root_object: None,
+            index_file: None,
+            origin_responses: Vec::new(),
+            rules: RuleList::default(),
+            origin_budget: None,
+            challenge: None,
+            crawlers: Vec::new(),
             merge_slashes: false,
             ignore_cookies: cookies::usual(),
             ignore_headers: headers::usual(),
@@ -214,6 +243,28 @@ impl Distribution {
     /// Whether edges log the requests of viewers.
     pub fn is_logged(&self) -> bool {
         self.logging.as_ref().is_some_and(|logging| logging.enabled)
+    }
+
+    /// Whether it has rules or a budget.
+    #[inline]
+    pub fn has_rules(&self) -> bool {
+        !self.rules.is_empty() || self.origin_budget.is_some()
+    }
+
+    /// Whether a viewer can get a challenge.
+    pub fn has_challenge(&self) -> bool {
+        self.origin_budget.is_some_and(|budget| budget.beyond == Beyond::Challenge)
+            || self.rules.iter().any(|rule| rule.challenge && rule.mode == Mode::Enforce)
+    }
+
+    /// Whether edges must know the countries of its viewers.
+    pub fn needs_countries(&self) -> bool {
+        self.geo_restriction.is_some() || self.conditions().any(|it| !it.country.is_empty())
+    }
+
+    /// The conditions of all rules, also the negated ones.
+    pub fn conditions(&self) -> impl Iterator<Item = &Conditions> {
+        self.rules.iter().flat_map(|rule| rule.when.and_negated())
     }
 
     /// All behaviors, with their keys.

@@ -40,6 +40,18 @@ impl FieldName {
 
 checked_text!(FieldName);
 
+impl Ord for FieldName {
+    fn cmp(&self, other: &FieldName) -> std::cmp::Ordering {
+        self.as_str().cmp(other.as_str())
+    }
+}
+
+impl PartialOrd for FieldName {
+    fn partial_cmp(&self, other: &FieldName) -> Option<std::cmp::Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
 /// A field value: visible ASCII, spaces inside it allowed.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema), schema(value_type = String))]

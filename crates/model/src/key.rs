@@ -51,6 +51,10 @@ pub enum Place {
     Detour = 10,
     Port = 20,
     RawQuery = 21,
+    ImageFormats = 22,
+    TagHeader = 23,
+    Esi = 24,
+    RuleHeaders = 25,
 }
 
 /// Makes a key from parts, each written as its place, its length and its bytes. Two different lists

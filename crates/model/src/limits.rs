@@ -2,12 +2,15 @@
 //! over input from peers and viewers, is bounded by one of these.
 
 pub mod access;
+pub mod esi;
 pub mod functions;
 mod liveness;
+pub mod management;
 pub mod orders;
 pub mod origins;
 pub mod output;
 pub mod routing;
+pub mod rules;
 pub mod streams;
 pub mod websockets;
 pub mod secrets;

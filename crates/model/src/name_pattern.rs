@@ -6,8 +6,8 @@ use crate::limits::NAME_PATTERN_BYTES_MAX;
 use crate::name::{Invalid, checked_text};
 use crate::wildcard::Wildcard;
 
-/// The name of a cookie, a header or a form's field. One `*` in it stands for any characters. Case
-/// matters, except for headers.
+/// The name of a cookie, a header, a query parameter or a form's field. One `*` in it stands for
+/// any characters. Case matters, except for headers.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema), schema(value_type = String))]
 #[cfg_attr(feature = "schema", schema(examples("_ga_*")))]

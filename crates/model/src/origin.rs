@@ -21,6 +21,7 @@ mod streams;
 
 pub use access::{AccessKind, Credentials, OriginAccess, Plus};
 pub use group::{FAILOVER_CODES, OriginGroup};
+pub(crate) use header::NOT_SHOWN;
 pub use header::{OriginHeader, SecretValue};
 pub use health_check::HealthCheck;
 pub use host_header::HostHeader;
@@ -68,6 +69,10 @@ pub struct Origin {
     /// A prefix for the path of every request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin_path: Option<OriginPath>,
+    /// Whether a `Location` that leads to the origin is rewritten to the viewer's URL: without
+    /// `origin_path`, and without the origin's own name and port.
+    #[serde(default, skip_serializing_if = "is_not")]
+    pub rewrite_location: bool,
     /// The `Host` header for the origin: `viewer` (the default), `origin`, or a name with an
     /// optional port. `host_header` means the same.
     #[serde(default, alias = "host_header")]
@@ -182,6 +187,7 @@ impl Origin {
             http_version: OriginHttpVersion::default(),
             roots: None,
             origin_path: None,
+            rewrite_location: false,
             host: None,
             sni: None,
             custom_headers: Vec::new(),

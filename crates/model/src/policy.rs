@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::definitions::DefinitionName;
 use crate::field::FieldName;
+use crate::wildcard::Wildcard;
 
 pub(crate) mod managed;
 pub(crate) mod named;
@@ -75,6 +76,9 @@ pub struct CachePolicy {
     pub enable_accept_encoding_brotli: bool,
     /// Like `enable_accept_encoding_gzip`, for `zstd`.
     pub enable_accept_encoding_zstd: bool,
+    /// Whether `Accept` is reduced to AVIF, WebP or neither, in the cache key and for the origin.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub normalize_accept: bool,
     /// Whether responses with `private` or `no-store` are cached nevertheless, and shared by all
     /// viewers. If that is wrong for a page, one viewer gets the page of another.
     pub dangerously_cache_private: bool,
@@ -135,7 +139,8 @@ fn is_default_collapse_timeout(milliseconds: &u32) -> bool {
     *milliseconds == COLLAPSE_TIMEOUT_MS
 }
 
-/// Which query strings or cookies a policy selects, by name. Case matters.
+/// Which query strings or cookies a policy selects, by name. Case matters, and `*` stands for any
+/// characters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "camelCase")]
@@ -153,10 +158,11 @@ pub enum Names {
 impl Names {
     /// Whether the one called `name` is selected.
     pub fn has(&self, name: &str) -> bool {
+        let matches = |pattern: &String| Wildcard::Star.matches(pattern, name);
         match self {
             Names::None => false,
-            Names::Whitelist(listed) => listed.iter().any(|listed| listed == name),
-            Names::AllExcept(listed) => !listed.iter().any(|listed| listed == name),
+            Names::Whitelist(listed) => listed.iter().any(matches),
+            Names::AllExcept(listed) => !listed.iter().any(matches),
             Names::All => true,
         }
     }
@@ -275,6 +281,7 @@ impl Default for CachePolicy {
             enable_accept_encoding_gzip: false,
             enable_accept_encoding_brotli: false,
             enable_accept_encoding_zstd: false,
+            normalize_accept: false,
             dangerously_cache_private: false,
             set_cookie: SetCookie::default(),
             collapse_timeout_ms: COLLAPSE_TIMEOUT_MS,

@@ -8,10 +8,10 @@ use std::net::IpAddr;
 use std::ops::RangeInclusive;
 
 use ipnet::IpNet;
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// Addresses that begin with the same bits.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(try_from = "String")]
 pub struct Prefix(IpNet);
 
@@ -47,9 +47,32 @@ impl Prefix {
         Ok(Prefix(net))
     }
 
+    /// The same, or a single address without a length.
+    pub fn parse_or_address(given: &str) -> Result<Prefix, NoPrefix> {
+        match given.trim().parse::<IpAddr>() {
+            Ok(address) => Ok(Prefix(address.to_canonical().into())),
+            Err(_) => Prefix::parse(given),
+        }
+    }
+
     /// Whether it is an IPv4 prefix.
     pub fn is_ipv4(self) -> bool {
         self.0.addr().is_ipv4()
+    }
+
+    /// The prefix of `address` with `length` bits, or with all that it has.
+    pub fn around(address: IpAddr, length: u8) -> Prefix {
+        Prefix(IpNet::new(address, length).map_or_else(|_| address.into(), |net| net.trunc()))
+    }
+
+    /// Its first address.
+    pub fn address(self) -> IpAddr {
+        self.0.addr()
+    }
+
+    /// The number of its bits.
+    pub fn length(self) -> u8 {
+        self.0.prefix_len()
     }
 
     /// Its addresses as numbers.
@@ -68,6 +91,28 @@ impl TryFrom<String> for Prefix {
     fn try_from(given: String) -> Result<Prefix, NoPrefix> {
         Prefix::parse(&given)
     }
+}
+
+impl Serialize for Prefix {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+/// Reads a list of prefixes and single addresses.
+pub(crate) fn list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Prefix>, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(try_from = "String")]
+    struct Item(Prefix);
+
+    impl TryFrom<String> for Item {
+        type Error = NoPrefix;
+        fn try_from(given: String) -> Result<Item, NoPrefix> {
+            Prefix::parse_or_address(&given).map(Item)
+        }
+    }
+
+    Ok(Vec::<Item>::deserialize(deserializer)?.into_iter().map(|item| item.0).collect())
 }
 
 impl fmt::Display for Prefix {

@@ -3,6 +3,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::field::FieldName;
+use crate::prefix::{self, Prefix};
+use crate::url::Path;
+
 /// How purges act on a distribution's content.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema), schema(default))]
@@ -19,16 +23,58 @@ pub struct Purging {
     /// no contact with the log for too long.
     #[serde(default = "yes")]
     pub stop_in_flight: bool,
-    /// Whether viewers see `Surrogate-Key` and `Cache-Tag`.
+    /// Whether viewers see `Surrogate-Key`, `Cache-Tag` and the `tag_headers`.
     #[serde(default)]
     pub expose_tags: bool,
     /// Whether a successful `POST`, `PUT`, `PATCH` or `DELETE` invalidates its URL on all nodes.
     #[serde(default)]
     pub unsafe_methods: UnsafeMethods,
-    /// SHA-256, in hex, of the token that allows the method `PURGE` on the viewer port; without
-    /// one, `PURGE` is off.
+    /// SHA-256, in hex, of the token that allows purges on the viewer port. They are off without
+    /// this and `allow_from`.
     #[serde(default)]
     pub viewer_token_sha256: Option<Digest>,
+    /// Addresses and prefixes that may purge on the viewer port without a token.
+    #[serde(default, deserialize_with = "prefix::list", skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "schema", schema(value_type = Vec<String>, max_items = 100))]
+    pub allow_from: Vec<Prefix>,
+    /// Response headers with tags, besides `Surrogate-Key` and `Cache-Tag`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "schema", schema(max_items = 100))]
+    pub tag_headers: Vec<TagHeader>,
+    /// With `/purge`, `GET /purge/a` purges `/a`, as with nginx's purge module.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub get_prefix: Option<Path>,
+}
+
+impl Purging {
+    /// Whether anybody may purge on the viewer port.
+    pub fn has_senders(&self) -> bool {
+        self.viewer_token_sha256.is_some() || !self.allow_from.is_empty()
+    }
+}
+
+/// A response header in which an origin lists tags.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct TagHeader {
+    /// Its name.
+    pub name: FieldName,
+    /// The characters between its tags. Spaces and tabs always separate.
+    #[serde(default = "comma")]
+    #[cfg_attr(feature = "schema", schema(default = comma))]
+    pub separators: String,
+}
+
+impl TagHeader {
+    /// Whether `byte` separates tags.
+    pub fn separates(&self, byte: u8) -> bool {
+        byte.is_ascii_whitespace() || self.separators.as_bytes().contains(&byte)
+    }
+}
+
+fn comma() -> String {
+    ",".to_owned()
 }
 
 // Rule R22.
@@ -88,6 +134,9 @@ impl Default for Purging {
             expose_tags: false,
             unsafe_methods: UnsafeMethods::default(),
             viewer_token_sha256: None,
+            allow_from: Vec::new(),
+            tag_headers: Vec::new(),
+            get_prefix: None,
         }
     }
 }

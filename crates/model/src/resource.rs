@@ -15,6 +15,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize};
 
+use crate::address_set::AddressSet;
 use crate::certificate::{CertificateName, NamedCertificate};
 use crate::certificate_authority::CertificateAuthority;
 use crate::definitions::{DefinitionName, FieldLevelEncryption, KeyGroup, NamedKey};
@@ -22,15 +23,20 @@ use crate::distribution::{Distribution, Misfit};
 use crate::function::{FunctionStages, Store};
 use crate::limits::access::{KEY_GROUPS_MAX, PUBLIC_KEYS_MAX};
 use crate::limits::functions::{FUNCTIONS_MAX, STORES_MAX};
+use crate::limits::management::TOKENS_MAX;
+use crate::limits::rules::{ADDRESS_SETS_MAX, REDIRECT_LISTS_MAX};
 use crate::limits::secrets::CERTIFICATES_MAX;
 use crate::limits::{DISTRIBUTIONS_MAX, POLICIES_MAX};
+use crate::mesh_settings::MeshSettings;
 use crate::name::{DistributionName, Invalid};
 use crate::policy::{CachePolicy, Named, OriginRequestPolicy, ResponseHeadersPolicy};
 use crate::real_time_log::RealTimeLogConfig;
+use crate::redirect_list::RedirectList;
+use crate::token::Token;
 
 pub use key::Key;
-pub use row::{AUTHOR_BYTES_MAX, Resource, ResourceTags, TAGS_MAX, Version, check_tags};
-pub use spec::{ACME_NAME, Reference};
+pub use row::{Resource, ResourceTags, TAGS_MAX, Version, check_tags};
+pub use spec::{Reference, SINGLETON_NAME};
 
 pub(crate) use spec::Spec;
 
@@ -138,6 +144,14 @@ kinds! {
     ResponseHeadersPolicy(Named<ResponseHeadersPolicy>, DefinitionName)
         "response_headers_policy" "response_headers_policies" "response headers policy"
         POLICIES_MAX,
+    Token(Token, DefinitionName)
+        "token" "tokens" "token" TOKENS_MAX,
+    MeshSettings(MeshSettings, DefinitionName)
+        "mesh_settings" "mesh_settings" "mesh configuration" 1,
+    AddressSet(AddressSet, DefinitionName)
+        "address_set" "address_sets" "address set" ADDRESS_SETS_MAX,
+    RedirectList(RedirectList, DefinitionName)
+        "redirect_list" "redirect_lists" "redirect list" REDIRECT_LISTS_MAX,
 }
 
 impl Kind {
@@ -145,6 +159,12 @@ impl Kind {
     /// compiled, filled or sealed by commands of their own.
     pub fn is_declarative(self) -> bool {
         !matches!(self, Kind::Function | Kind::Store | Kind::Certificate | Kind::Acme)
+            && !self.controls_access()
+    }
+
+    /// Whether it decides who may change the mesh, so that only administrators may see or write it.
+    pub fn controls_access(self) -> bool {
+        matches!(self, Kind::Token | Kind::MeshSettings)
     }
 
     /// Whether nodes of protocol 3 have commands and a snapshot section for it.
@@ -194,7 +214,11 @@ impl Document {
 
     /// The same with placeholders for its secrets.
     pub fn without_secrets(&self) -> Document {
-        self.as_distribution().map_or_else(|| self.clone(), |one| one.without_secrets().into())
+        match self {
+            Document::Distribution(site) => site.without_secrets().into(),
+            Document::Token(token) => Token { digest: None, ..Token::clone(token) }.into(),
+            _ => self.clone(),
+        }
     }
 
     /// Replaces placeholders by the secrets in `known`, the present document of this resource.

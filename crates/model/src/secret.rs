@@ -29,6 +29,16 @@ impl Secret {
         SipHasher13::new_with_keys(one, other).hash(text.as_bytes())
     }
 
+    /// A MAC of `parts` that may be shown to viewers. Each `purpose` has its own key.
+    pub fn mac(&self, purpose: &str, parts: &[&[u8]]) -> [u8; 16] {
+        let key = blake3::derive_key(purpose, self.0.map(u64::to_le_bytes).as_flattened());
+        let mut hasher = blake3::Hasher::new_keyed(&key);
+        for part in parts {
+            hasher.update(&(part.len() as u64).to_le_bytes()).update(part);
+        }
+        hasher.finalize().as_bytes().as_chunks().0[0]
+    }
+
     /// Starts a mark that is computed piece by piece, so that prefixes of a text are marked in one
     /// pass.
     pub fn marker(&self) -> Marker {

@@ -117,6 +117,20 @@ pub struct RefusalCause {
     pub detail: String,
 }
 
+/// The requests that one rule has matched.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub struct RuleCounts {
+    /// Its distribution.
+    pub distribution: String,
+    /// Its name.
+    pub rule: String,
+    /// Requests that met its conditions.
+    pub matches: u64,
+    /// Those that it refused or challenged; in the mode `count`, would have.
+    pub refusals: u64,
+}
+
 /// By what URLs are ranked.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use consensus::Group;
 use control::{Command, CommandId, State};
-use follow::{Progressed, Receipt, Setting, SubmitError};
+use follow::{Credentials, Denials, Progressed, Receipt, Setting, SubmitError};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
 use gateway::Pair;
@@ -25,7 +25,7 @@ use model::{
 use tokio::sync::oneshot;
 use tokio::task::spawn_blocking;
 use wire::caches::Urls;
-use wire::enrol::Short;
+use wire::enrol::{Short, SigningKey};
 use wire::gossip::{Canary, Facts};
 
 use crate::control::Control;
@@ -76,6 +76,14 @@ impl manage::Log for Backend {
         Arc::clone(&self.services.follow.replica.state())
     }
 
+    fn leased_state(&self) -> Option<Arc<State>> {
+        self.services.follow.leased_state()
+    }
+
+    fn denials(&self) -> &Denials {
+        &self.services.follow.denials
+    }
+
     fn head(&self) -> LogPosition {
         self.services.follow.confirm.head()
     }
@@ -83,18 +91,21 @@ impl manage::Log for Backend {
     fn submit(
         &self,
         id: Option<CommandId>,
+        caller: Credentials,
         command: Command,
         level: Level,
         timeout: Duration,
     ) -> BoxFuture<'_, Result<Receipt, SubmitError>> {
         let id = id.unwrap_or_else(|| Machine.new_id());
         let is_purge = matches!(command, Command::Invalidate(_));
-        let submitted = follow::submit(&self.services.follow, id, command, level, timeout);
-        Box::pin(submitted.inspect(move |outcome| {
+        Box::pin(async move {
+            let follow = &self.services.follow;
+            let outcome = follow::submit_as(follow, (id, &caller), command, level, timeout).await;
             if is_purge {
-                self.services.metrics.purged(level, outcome);
+                self.services.metrics.purged(level, &outcome);
             }
-        }))
+            outcome
+        })
     }
 
     fn reach(
@@ -127,6 +138,10 @@ impl manage::Keys for Backend {
         Box::pin(async {
             certifier.can_issue().await.then(|| (self.papers.authority(), certifier.seeds()))
         })
+    }
+
+    fn authority(&self) -> Option<SigningKey> {
+        Some(self.services.certifier.keyring.authority()?.to_send())
     }
 
     fn read_certificate(&self, pem: &CertificateRequest) -> Result<(Certificate, Vec<u8>), Error> {
@@ -171,6 +186,10 @@ impl manage::Process for Backend {
 
     fn metrics(&self) -> String {
         metrics::encode(self)
+    }
+
+    fn country(&self, address: std::net::IpAddr) -> Option<model::Country> {
+        self.services.world.countries.of(address)
     }
 
     fn describe(&self) -> view::Process {

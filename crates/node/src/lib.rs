@@ -5,6 +5,8 @@
 
 mod run;
 mod admin_backend;
+mod audit_file;
+mod authenticator;
 pub mod advertise;
 mod allocator;
 mod background;

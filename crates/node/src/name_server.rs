@@ -66,6 +66,7 @@ impl NameServer {
 /// Puts the zone into the log, so that edges know the names in it. It does so once: another node
 /// may have another zone.
 async fn tell(follow: Arc<Follow>, zone: model::Zone) {
+    let mut has_warned = false;
     loop {
         let known = follow.replica.state().zone().cloned();
         if known.as_ref() == Some(&zone) {
@@ -80,6 +81,14 @@ async fn tell(follow: Arc<Follow>, zone: model::Zone) {
                     );
                 }
                 return;
+            }
+            Err(error) if follow.replica.state().mesh_settings().require_tokens && !has_warned => {
+                has_warned = true;
+                tracing::warn!(
+                    %error, zone = %zone.name,
+                    "the zone is not in the log: an edge cannot set it while the mesh requires \
+                     tokens. Run `shoal token require --off` until it has"
+                );
             }
             Err(error) => tracing::debug!(%error, "the zone is not in the log yet"),
         }

@@ -1,6 +1,7 @@
 //! The handlers of all queries, from peers and from this node, with one file for each topic.
 
 pub(crate) mod caches;
+mod keys;
 mod origins;
 mod traffic;
 
@@ -11,10 +12,12 @@ use follow::nodes::Handlers;
 use serve::World;
 use storage::Store;
 use tokio::sync::Mutex;
+use wire::limits::LimitMessage;
 use wire::routing::{GetDistances, GetRoute};
 
 use crate::journal::Journal;
 use crate::routing::Routing;
+use crate::vault::Vault;
 
 /// What the handlers read.
 pub(crate) struct Sources {
@@ -23,6 +26,8 @@ pub(crate) struct Sources {
     pub(crate) store: Arc<Store>,
     pub(crate) journal: Arc<Journal>,
     pub(crate) routing: Routing,
+    /// The vault, if this node may export its secrets.
+    pub(crate) exportable: Option<Arc<Vault>>,
     /// Held while the disks are read for a purge, so that only one count reads them.
     pub(crate) counting: Arc<Mutex<()>>,
 }
@@ -30,8 +35,12 @@ pub(crate) struct Sources {
 pub(crate) fn handlers(sources: Sources) -> Handlers {
     let (mut handlers, node) = (Handlers::default(), Arc::new(sources));
     caches::register(&mut handlers, &node);
+    keys::register(&mut handlers, &node);
     origins::register(&mut handlers, &node);
     traffic::register(&mut handlers, &node.journal);
+    handlers.add(&node, |node, message: LimitMessage| async move {
+        Ok(serve::receive_limits(&node.world, message))
+    });
     handlers.add(&node, |node, GetDistances { since, paths }| async move {
         Ok(node.routing.measurements.distances(since, paths))
     });

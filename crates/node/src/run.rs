@@ -13,6 +13,7 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio_util::sync::CancellationToken;
 
 use crate::admin_backend;
+use crate::audit_file::AuditFile;
 use crate::certificates::{Sources, Supply};
 use crate::check::Files;
 use crate::config::Config;
@@ -87,6 +88,9 @@ async fn start(
     let closing = CancellationToken::new();
     let connections = Shutdown::from(closing.clone());
     tasks.spawn(leaving::keep(services.follow.clone(), connections.clone()).map(Ok));
+    if let Some(path) = &config.admin.audit_file {
+        tasks.spawn(AuditFile::open(path, &config.data_dir)?.run(services.follow.clone()).map(Ok));
+    }
     let services = Arc::new(services);
     let manager = admin_backend::manager(&foundation, services.clone(), control.clone());
     let protection = protection(&config, &foundation)?;

@@ -23,6 +23,7 @@ use storage::{Memory, Store, Surroundings};
 use tokio::sync::watch;
 use wire::gossip::Delivery;
 
+use crate::authenticator::Authenticator;
 use crate::canary::{Canary, Samples};
 use crate::certificate_wait::CertificateWait;
 use crate::certify::Certifier;
@@ -142,6 +143,9 @@ impl Services {
             countries: countries.clone(),
             site_keys: Arc::new(keys::SiteKeys),
             signatures: Signatures::default(),
+            authenticator: Some(Arc::new(Authenticator::default())),
+            key_sets: Default::default(),
+            limiter: Default::default(),
             encoders: Some(Arc::new(encoding::Codecs)),
             functions: Some(journal.functions.clone()),
         });
@@ -166,17 +170,19 @@ impl Services {
             certificate_wait: Arc::default(),
             viewer_settings: watch::Sender::new(viewers),
         };
-        foundation.dispatcher.parts.get_or_init(|| Arc::new(services.for_peers()));
+        foundation.dispatcher.parts.get_or_init(|| Arc::new(services.for_peers(config)));
         Ok(services)
     }
 
-    fn for_peers(&self) -> Parts {
+    fn for_peers(&self, config: &Config) -> Parts {
         let sources = Sources {
             world: self.world.clone(),
             follow: self.follow.clone(),
             store: self.store.clone(),
             journal: self.journal.clone(),
             routing: self.routing.clone(),
+            exportable: (config.admin.allows_key_export && self.vault.is_for_edge())
+                .then(|| self.vault.clone()),
             counting: Arc::default(),
         };
         Parts {

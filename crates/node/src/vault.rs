@@ -119,7 +119,7 @@ impl Vault {
     }
 
     /// Opens a secret as `state` has it.
-    fn open_in(&self, state: &State, name: &SecretName) -> Result<Vec<u8>, VaultError> {
+    pub(crate) fn open_in(&self, state: &State, name: &SecretName) -> Result<Vec<u8>, VaultError> {
         let sealed = state.vault().secret(name).ok_or(VaultError::NoSecret)?;
         let (vault, key) = self.key(state).ok_or(VaultError::Closed)?;
         key.open(&vault.name_of_secret(name), sealed).map_err(|_| VaultError::NotOpened)

@@ -71,7 +71,7 @@ pub fn guards<'a>(
     {
         return Vec::new();
     }
-    let others = readings(path);
+    let others = readings(&crate::url::resource(distribution, path));
     let others = others.iter().map(|path| distribution.behavior_at(place(distribution, path)));
     let all = std::iter::once(behavior).chain(others);
     all.filter(|behavior| !is_open(behavior)).collect()

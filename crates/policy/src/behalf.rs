@@ -20,6 +20,7 @@ use model::{CacheBehavior, CacheKey, Distribution, Path};
 
 use crate::context::{self, CONTEXT};
 use crate::forward::forwarded_target;
+use crate::rules;
 
 /// On whose behalf an origin is asked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,7 +43,7 @@ impl Behalf {
 }
 
 /// Fields that may be sent on everybody's behalf without being in the cache key.
-static FOR_EVERYBODY: [HeaderName; 22] = [
+static FOR_EVERYBODY: [HeaderName; 24] = [
     // Negotiation (RFC 9110 §12.5, §10.1.5).
     header::ACCEPT,
     header::ACCEPT_CHARSET,
@@ -71,11 +72,15 @@ static FOR_EVERYBODY: [HeaderName; 22] = [
     // Numbers that connect requests (W3C Trace Context).
     HeaderName::from_static("traceparent"),
     HeaderName::from_static("tracestate"),
+    // The first is in the key, and no origin gets the second.
+    rules::headers::PACKED,
+    rules::headers::UNKNOWN_VIEWER,
 ];
 
 /// Headers that differ between equal requests: they describe the way that a request has taken, or
 /// the asker's own copy, which the origin is not told about.
-static INCIDENTAL: [HeaderName; 6] = [
+static INCIDENTAL: [HeaderName; 7] = [
+    rules::headers::UNKNOWN_VIEWER,
     header::VIA,
     HeaderName::from_static("x-forwarded-for"),
     HeaderName::from_static("traceparent"),
@@ -97,7 +102,7 @@ static ABOUT_CONTENT: [HeaderName; 7] = [
 
 /// Headers that make an origin answer for another URL or method, and those that mean nothing in a
 /// `GET` without content.
-static WITHHELD: [HeaderName; 11] = [
+static WITHHELD: [HeaderName; 12] = [
     HeaderName::from_static("x-host"),
     HeaderName::from_static("x-original-host"),
     HeaderName::from_static("x-original-uri"),
@@ -109,6 +114,7 @@ static WITHHELD: [HeaderName; 11] = [
     header::CONTENT_LENGTH,
     header::MAX_FORWARDS,
     CONTEXT,
+    crate::prefetch::PREFETCH,
 ];
 
 /// A request whose response may be shared, with the settings that apply to it.
@@ -183,7 +189,9 @@ impl SharedRequest<'_> {
     /// Whether it may identify its viewer: by a cookie, `Authorization`, or a header such as an API
     /// key.
     pub fn has_credentials(&self) -> bool {
-        let is_own = |name: &HeaderName| name != ORIGIN && self.role(name) == Role::Selecting;
+        // ffmpeg and the players that are built on it send `Icy-MetaData: 1` with every request.
+        let is_anonymous = |name: &HeaderName| name == ORIGIN || name == "icy-metadata";
+        let is_own = |name: &HeaderName| !is_anonymous(name) && self.role(name) == Role::Selecting;
         context::has_credentials(self.headers) || self.headers.keys().any(is_own)
     }
 

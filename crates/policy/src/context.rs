@@ -43,9 +43,11 @@ pub(crate) fn is_part(name: &HeaderName) -> bool {
     name == REFERER || name.as_str().starts_with("sec-")
 }
 
-/// Whether a request has `Authorization` or a cookie.
+/// Whether a request has `Authorization` or a cookie, or a rule has authenticated it.
 pub(crate) fn has_credentials(headers: &HeaderMap) -> bool {
-    headers.contains_key(COOKIE) || headers.contains_key(AUTHORIZATION)
+    headers.contains_key(COOKIE)
+        || headers.contains_key(AUTHORIZATION)
+        || crate::rules::headers::has_credentials(headers)
 }
 
 /// Whether a request is for a subresource. Browsers only say so over HTTPS, and not for what a

@@ -9,6 +9,7 @@ use model::{CacheBehavior, Distribution};
 
 use crate::access::is_signed_cookie;
 use crate::behalf::Behalf;
+use crate::rules::challenge;
 
 /// One cookie, as sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,6 +28,19 @@ pub(crate) fn all(headers: &HeaderMap) -> impl Iterator<Item = Cookie<'_>> {
         let (name, value) = whole.split_at(end);
         Cookie { name, value, whole }
     })
+}
+
+/// The values of the cookies called `name`.
+pub(crate) fn values<'a>(headers: &'a HeaderMap, name: &str) -> impl Iterator<Item = &'a [u8]> {
+    let named = all(headers).filter(move |cookie| cookie.name.trim_ascii() == name.as_bytes());
+    named.map(|cookie| cookie.value.get(1..).unwrap_or_default().trim_ascii())
+}
+
+/// Removes the cookies called `name`. Without any, the lines stay as they were sent.
+pub(crate) fn remove(headers: &mut HeaderMap, name: &str) {
+    if values(headers, name).next().is_some() {
+        retain(headers, |cookie| cookie.name.trim_ascii() != name.as_bytes());
+    }
 }
 
 /// Whether `names` selects `cookie`.
@@ -58,7 +72,7 @@ pub fn ignore(
     };
     let is_ignored = |cookie: &Cookie<'_>| {
         let mut ignored = distribution.ignore_cookies.iter();
-        let is_ours = is_signed_cookie(cookie.name);
+        let is_ours = is_signed_cookie(cookie.name) || cookie.name == challenge::COOKIE.as_bytes();
         is_ours || ignored.any(|pattern| pattern.matches(cookie.name)) && !is_listed(cookie)
     };
     if !all(headers).any(|cookie| is_ignored(&cookie)) {

@@ -4,7 +4,7 @@
 //! The best coding comes first; one with `q=0` is not accepted (RFC 9110 §12.5.3).
 
 use http::header::ACCEPT_ENCODING;
-use http::{HeaderMap, HeaderValue};
+use http::{HeaderMap, HeaderName, HeaderValue};
 use model::CachePolicy;
 
 /// A viewer's `Accept-Encoding` after normalisation.
@@ -51,15 +51,24 @@ pub fn normalise(policy: &CachePolicy, headers: &mut HeaderMap) {
 }
 
 fn accepts(headers: &HeaderMap, coding: &str) -> bool {
-    let lines = headers.get_all(ACCEPT_ENCODING).iter().filter_map(|line| line.to_str().ok());
-    let mut members = lines.flat_map(|line| line.split(','));
-    let named = |name: &str| {
-        name.eq_ignore_ascii_case(coding) || coding == "gzip" && name.eq_ignore_ascii_case("x-gzip")
-    };
-    members.any(|member| {
+    let has = |name| weight_of(headers, &ACCEPT_ENCODING, name) == Some(true);
+    has(coding) || coding == "gzip" && has("x-gzip")
+}
+
+/// Whether the list in `field` has `name` with a weight above zero; `None` if it does not have it.
+pub(crate) fn weight_of(headers: &HeaderMap, field: &HeaderName, name: &str) -> Option<bool> {
+    let lines = headers.get_all(field).iter().filter_map(|line| line.to_str().ok());
+    let mut found = None;
+    for member in lines.flat_map(|line| line.split(',')) {
         let mut parts = member.split(';').map(str::trim);
-        parts.next().is_some_and(named) && !parts.any(is_zero)
-    })
+        if parts.next().is_some_and(|first| first.eq_ignore_ascii_case(name)) {
+            if !parts.any(is_zero) {
+                return Some(true);
+            }
+            found = Some(false);
+        }
+    }
+    found
 }
 
 /// Whether a parameter is a weight of zero.

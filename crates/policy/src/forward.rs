@@ -17,11 +17,11 @@ use model::policy::origin_request::{ForwardedHeaders, ForwardedQueries};
 use model::{CacheBehavior, FieldName, Path};
 
 use crate::behalf::Behalf;
-use crate::{cookies, encoding, query};
+use crate::{accept, cookies, encoding, query, rules};
 
 /// Fields that HTTP itself needs: about the body, the viewer's copy, caching and the path of the
 /// request.
-static NEEDED: [HeaderName; 26] = [
+static NEEDED: [HeaderName; 28] = [
     header::CACHE_CONTROL,
     header::PRAGMA,
     header::CONTENT_LENGTH,
@@ -50,6 +50,8 @@ static NEEDED: [HeaderName; 26] = [
     // W3C Trace Context.
     HeaderName::from_static("traceparent"),
     HeaderName::from_static("tracestate"),
+    rules::headers::PACKED,
+    rules::headers::UNKNOWN_VIEWER,
 ];
 
 /// Fields that belong to the handshake of a WebSocket (RFC 6455 §4.1). Servers refuse pages of
@@ -64,6 +66,7 @@ const US: HeaderValue = HeaderValue::from_static("Shoal");
 pub fn forwarded_headers(behavior: &CacheBehavior, headers: &mut HeaderMap) {
     let (key, origin) = (&behavior.cache_policy, &behavior.origin_request_policy);
     encoding::normalise(key, headers);
+    accept::normalize(key, headers);
     cookies::keep(headers, &key.cookies, &origin.cookies);
     let lists = |listed: &[FieldName], name: &HeaderName| {
         listed.iter().any(|listed| listed.as_header() == name)
@@ -77,8 +80,9 @@ pub fn forwarded_headers(behavior: &CacheBehavior, headers: &mut HeaderMap) {
         ForwardedHeaders::AllExcept(listed) => &|name| !lists(listed, name),
     };
     let is_sent = |name: &HeaderName| {
-        let is_settled =
-            *name == COOKIE || *name == header::ACCEPT_ENCODING && key.normalises_accept_encoding();
+        let is_settled = *name == COOKIE
+            || *name == header::ACCEPT_ENCODING && key.normalises_accept_encoding()
+            || *name == header::ACCEPT && key.normalize_accept;
         is_settled || NEEDED.contains(name) || lists(key.headers.listed(), name) || by_policy(name)
     };
     let dropped: Vec<HeaderName> = headers.keys().filter(|name| !is_sent(name)).cloned().collect();
@@ -138,6 +142,9 @@ pub fn beyond_the_key<'a>(behavior: &CacheBehavior, headers: &'a HeaderMap) -> C
         && cookies::all(headers).all(|cookie| cookies::is_selected(&policy.cookies, &cookie))
     {
         left.to_mut().remove(COOKIE);
+    }
+    if rules::headers::has_credentials(headers) {
+        left.to_mut().insert(header::AUTHORIZATION, HeaderValue::from_static("rule"));
     }
     left
 }

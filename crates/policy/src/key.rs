@@ -13,13 +13,13 @@ use model::evidence::KeyPart;
 use model::key::{KeyHasher, Place};
 use model::policy::Names;
 use model::url::{RAW_QUERY, VIEWER_PORT};
-use model::{Attributes, CacheBehavior, CacheKey, CachePolicy, FieldName, Path};
+use model::{Attributes, CacheBehavior, CacheKey, CachePolicy, Distribution, FieldName, Path};
 
 use crate::cookies::{self, Cookie};
 use crate::encoding::{self, Accepted};
 use crate::proxies::came_with_tls;
-use crate::query;
 use crate::verdict::Scheme;
+use crate::{accept, query};
 
 /// The key of the resource `kept` for a request with these `headers`.
 pub fn key(behavior: &CacheBehavior, kept: &Attributes, headers: &HeaderMap) -> CacheKey {
@@ -44,6 +44,9 @@ pub fn key(behavior: &CacheBehavior, kept: &Attributes, headers: &HeaderMap) -> 
         Accepted::These("identity") | Accepted::AsSent | Accepted::Absent => {}
         Accepted::These(codings) => hasher.part(Place::Codings, codings.as_bytes()),
     }
+    if let Some(formats) = accept::reduced(policy, headers) {
+        hasher.part(Place::ImageFormats, formats.as_bytes());
+    }
     // An origin may depend on the scheme, for example to redirect to https.
     if came_with_tls(headers) {
         hasher.part(Place::Scheme, Scheme::Https.as_str().as_bytes());
@@ -54,6 +57,28 @@ pub fn key(behavior: &CacheBehavior, kept: &Attributes, headers: &HeaderMap) -> 
     }
     if kept.path.as_str().contains('%') && headers.contains_key(&RAW_QUERY) {
         hasher.part(Place::RawQuery, b"");
+    }
+    hasher.finish()
+}
+
+/// `key` with the settings by which a response is read when it arrives. Without them, a copy from
+/// before a change would escape purges of its tags, or show its ESI markup.
+pub fn salted(distribution: &Distribution, behavior: &CacheBehavior, key: CacheKey) -> CacheKey {
+    let tag_headers = &distribution.purging.tag_headers;
+    if tag_headers.is_empty() && !behavior.esi {
+        return key;
+    }
+    let mut hasher = KeyHasher::default();
+    hasher.part(Place::Path, key.as_bytes());
+    for header in tag_headers {
+        hasher.part(Place::TagHeader, header.name.as_str().as_bytes());
+        hasher.part(Place::TagHeader, header.separators.as_bytes());
+    }
+    if behavior.esi {
+        hasher.part(Place::Esi, b"");
+        for content_type in &behavior.esi_content_types {
+            hasher.part(Place::Esi, content_type.as_str().as_bytes());
+        }
     }
     hasher.finish()
 }
@@ -102,7 +127,9 @@ pub fn parts<'a>(
         Accepted::These(codings) => Some((KeyPart::Rest, codings.as_bytes())),
         Accepted::AsSent | Accepted::Absent => None,
     };
-    queries.chain(fields).chain(cookies).chain(codings).collect()
+    let formats = accept::reduced(policy, headers);
+    let formats = formats.map(|it| (KeyPart::named(KeyPart::Vary, b"accept"), it.as_bytes()));
+    queries.chain(fields).chain(cookies).chain(formats).chain(codings).collect()
 }
 
 /// The path of an object in the cache, with only those query strings that are in the key; none if
@@ -121,7 +148,8 @@ pub fn kept_path(policy: &CachePolicy, path: &Path) -> Option<Path> {
 pub fn is_by_url_alone(behavior: &CacheBehavior) -> bool {
     let policy = &behavior.cache_policy;
     let no_cookies = policy.cookies == Names::None;
-    no_cookies && policy.headers.listed().is_empty() && !policy.normalises_accept_encoding()
+    let negotiates = policy.normalises_accept_encoding() || policy.normalize_accept;
+    no_cookies && policy.headers.listed().is_empty() && !negotiates
 }
 
 #[cfg(test)]

@@ -15,6 +15,7 @@ pub mod access;
 pub mod encryption;
 pub mod sigv4;
 pub mod encoding;
+pub mod accept;
 pub mod cookies;
 pub mod query;
 pub mod key;
@@ -26,6 +27,13 @@ pub mod headers;
 pub mod timing;
 pub mod error_page;
 pub mod function;
+pub mod bypass;
+pub mod origin_response;
+pub mod location;
+pub mod purge;
+pub mod esi;
+pub mod prefetch;
+pub mod rules;
 
 #[cfg(test)]
 mod testing;
@@ -45,7 +53,7 @@ pub use forward::{
     withhold_cookies,
 };
 pub use headers::{Dressing, dress};
-pub use key::{is_by_url_alone, kept_path, key, parts};
+pub use key::{is_by_url_alone, kept_path, key, parts, salted};
 pub use proxies::{Arrival, arrival, came_with_tls, tell_arrival};
 pub use timing::{CacheDetail, Timing, is_told, upstream};
 pub use tls::{TlsTerms, http3_offer, is_misdirected, tls_terms, uncovered};

@@ -71,6 +71,14 @@ pub fn arrival<'a>(
     arrival
 }
 
+/// Whether `X-Forwarded-For` has `viewer` first, and only other addresses after it. Then trusted
+/// proxies have written all of it, since [`arrival`] has read it to its start.
+pub(crate) fn begins_with(headers: &HeaderMap, viewer: Viewer) -> bool {
+    let mut members = from_the_right(headers, &FOR).map(|member| address(member).map(Viewer::at));
+    members.find(|member| member.is_none_or(|it| it == viewer)) == Some(Some(viewer))
+        && members.next().is_none()
+}
+
 /// Sets the fields that tell the next hop the viewer's scheme, the `port` that it named unless that
 /// is the scheme's default, and its address if it asks itself.
 pub fn tell_arrival(

@@ -2,7 +2,7 @@
 //! all use it.
 //!
 //! [`Path::parse`] has already normalised percent-encoding and dot segments. Here slashes are
-//! merged if the distribution says so, and `/` becomes the default root object. Every node does
+//! merged if the distribution says so, and a directory becomes its index file. Every node does
 //! both before it selects a behavior and computes a key.
 
 use model::{Distribution, Path};
@@ -15,12 +15,16 @@ pub fn asked(distribution: &Distribution, path: Path) -> Path {
     }
 }
 
-/// The path of the resource to serve: the default root object for `/`, if there is one, or else the
-/// requested path.
+/// The path of the resource to serve: the default root object for `/`, the index file for a
+/// directory, or else the requested path.
 pub fn resource(distribution: &Distribution, asked: &Path) -> Path {
-    match &distribution.default_root_object {
-        Some(root) if asked.without_query() == "/" => root.path().with_query(asked.query()),
-        Some(_) | None => asked.clone(),
+    match (&distribution.default_root_object, &distribution.index_file) {
+        (Some(root), _) if asked.without_query() == "/" => root.path().with_query(asked.query()),
+        (_, Some(index)) if let Some(directory) = asked.without_query().strip_suffix('/') => {
+            let file = Path::parse(&[directory, index.path().as_str()].concat());
+            file.map_or_else(|_| asked.clone(), |file| file.with_query(asked.query()))
+        }
+        _ => asked.clone(),
     }
 }
 

@@ -1,6 +1,7 @@
 //! The account of one request: what happened to it. It is recorded once, when the last byte of the
 //! response was sent, or when the response has ended early.
 
+mod rules;
 mod said;
 pub(crate) mod clue;
 
@@ -17,6 +18,7 @@ use crate::resolved::Resolved;
 pub use crate::resolved::Target;
 pub use clue::Clue;
 pub(crate) use clue::Reading;
+pub use rules::RuleMatches;
 pub use said::{Said, TOLD};
 
 /// How this node obtained the response.
@@ -169,6 +171,8 @@ pub struct Account {
     pub trace: Option<Trace>,
     /// What advice on settings is made from; none if the URL is not in the sample.
     pub clue: Option<Box<Clue>>,
+    /// The rules that it has met, if any.
+    pub rules: Option<Box<RuleMatches>>,
     /// The cache behavior, once known.
     pub target: Option<Target>,
     /// The host, once parsed.
@@ -215,6 +219,7 @@ impl Account {
             said: None,
             trace: None,
             clue: None,
+            rules: None,
             target: None,
             host: None,
             path: None,
@@ -240,6 +245,11 @@ impl Account {
         self.distribution = Some(attributes.distribution.clone());
         self.host = Some(attributes.host.clone());
         self.path = Some(attributes.path.clone());
+    }
+
+    /// Notes that the rule at `index` has refused the request, or would have.
+    pub(crate) fn note_refusal(&mut self, index: usize) {
+        self.rules.iter_mut().for_each(|rules| rules.add_refusal(index));
     }
 
     /// Removes the signature from the URL of restricted content.

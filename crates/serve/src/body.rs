@@ -88,6 +88,22 @@ impl Body {
         }
     }
 
+    /// The whole content in one piece; `None` if `reserve` refuses the size of a chunk.
+    pub(crate) async fn collect(
+        self,
+        mut reserve: impl FnMut(usize) -> bool,
+    ) -> Result<Option<Bytes>, BodyError> {
+        let (mut stream, mut chunks) = (self.into_stream(), Vec::new());
+        while let Some(chunk) = stream.next().await {
+            match chunk? {
+                Chunk::Data(data) if reserve(data.len()) => chunks.push(data),
+                Chunk::Data(_) => return Ok(None),
+                Chunk::Trailers(_) => {}
+            }
+        }
+        Ok(Some(joined(chunks)))
+    }
+
     /// The bytes `range` of the body.
     pub fn slice(self, range: ByteRange) -> Body {
         let bytes = range.bytes();
@@ -119,6 +135,14 @@ impl Body {
                 Body::Stream { stream: pieces.into_stream(), bytes: Some(bytes) }
             }
         }
+    }
+}
+
+/// `chunks` in one piece. A single one is not copied.
+pub(crate) fn joined(mut chunks: Vec<Bytes>) -> Bytes {
+    match chunks.len() {
+        1 => chunks.swap_remove(0),
+        _ => chunks.concat().into(),
     }
 }
 

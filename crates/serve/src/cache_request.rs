@@ -13,10 +13,12 @@ use model::{
     Attributes, CacheBehavior, CacheKey, DistributionName, LogPosition, Moment, Party, Tags, Tier,
 };
 use policy::SharedRequest;
+use policy::rules::headers::UNKNOWN_VIEWER;
 use wire::exchange::Mode;
 
 use crate::ports::Interim;
 use crate::resolved::Resolved;
+use crate::ruled::MissLimits;
 
 /// A request for one object, by a viewer or by a peer.
 #[derive(Clone)]
@@ -71,6 +73,8 @@ pub(crate) struct CacheRequest {
     pub(crate) occasion: Occasion,
     /// The coding that the viewer prefers, of those that the policy enables.
     pub(crate) coding: Option<Coding>,
+    /// The viewer's rate limits that apply if the cache has no answer.
+    pub(crate) miss_limits: Option<Arc<MissLimits>>,
 }
 
 /// How a node knows that it has missed no purge.
@@ -155,6 +159,11 @@ impl CacheRequest {
         CacheRequest { settles_for: Some(self.since), bypass, ..self.clone() }
     }
 
+    /// Whether it is refused beyond the origin's budget.
+    pub(crate) fn is_of_unknown_viewer(&self) -> bool {
+        self.headers.contains_key(UNKNOWN_VIEWER)
+    }
+
     /// The name of its distribution.
     pub(crate) fn site(&self) -> &DistributionName {
         &self.resolved.distribution.name
@@ -231,7 +240,23 @@ impl CacheRequest {
             StatusCode::PARTIAL_CONTENT => StatusCode::OK,
             status => status,
         };
-        caching::storable(&self.method(), asked, status, response, &self.rules(status))
+        if self.is_failed_prefetch(status) {
+            return Err(Unstorable::Status);
+        }
+        let terms =
+            caching::storable(&self.method(), asked, status, response, &self.rules(status))?;
+        Ok(self.capped(terms, status, response))
+    }
+
+    /// `terms` within the limit that the distribution has for such a response.
+    pub(crate) fn capped(&self, terms: Terms, status: StatusCode, response: &HeaderMap) -> Terms {
+        let limit = self.resolved.origin_rules().max_ttl(status, response);
+        limit.map_or(terms, |limit| terms.capped(limit))
+    }
+
+    /// Whether it is a prefetch, and `status` an error.
+    pub(crate) fn is_failed_prefetch(&self, status: StatusCode) -> bool {
+        policy::prefetch::has_failed(self.behavior(), &self.headers, status)
     }
 
     /// The request, for the rules about which of its headers an origin gets.
@@ -278,9 +303,12 @@ impl CacheRequest {
     }
 
     /// The request for more of a shared response with the fields `response`, or for a newer version
-    /// of it. It has no header that could change that response without selecting it.
+    /// of it. It has no header that could change that response without selecting it. It waits
+    /// for the origin's budget, so that no download breaks off.
     pub(crate) fn for_copy(&self, response: &HeaderMap) -> CacheRequest {
-        self.selecting_only(&caching::selectors(response).into_fields())
+        let mut request = self.selecting_only(&caching::selectors(response).into_fields());
+        Arc::make_mut(&mut request.headers).remove(UNKNOWN_VIEWER);
+        request
     }
 
     /// The request without conditions, ranges, and the headers that select a copy, except `kept`.

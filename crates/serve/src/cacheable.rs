@@ -21,7 +21,7 @@ use crate::representation::Representation;
 use crate::respond::{self, canary};
 use crate::visit::Visit;
 use crate::world::World;
-use crate::{pass, rewrite};
+use crate::{pass, prefetch, rewrite};
 
 /// The request, with what its response depends on.
 pub(crate) struct Cacheable {
@@ -61,7 +61,12 @@ impl Cacheable {
         account: &mut Account,
     ) -> Either<Response, Box<Cacheable>> {
         match obtain::at_hand(world, &self.request, account) {
-            Some(representation) => Either::Left(self.respond(world, representation, account)),
+            Some(representation) => {
+                if self.request.behavior().prefetch_segments {
+                    prefetch::after_hit(world, &self.request);
+                }
+                Either::Left(self.respond(world, representation, account))
+            }
             None => Either::Right(self),
         }
     }
@@ -74,8 +79,16 @@ impl Cacheable {
         account: &mut Account,
     ) -> Result<Response, Refusal> {
         pending::catch_up(world, &mut self.request).await;
+        let prefetches = self.request.behavior().prefetch_segments;
+        // With credentials, it is not known yet whether segments may be shared.
+        if prefetches && !self.request.shared().has_credentials() {
+            prefetch::next(world, &self.request);
+        }
         let answered = match obtain::bring(world, &self.request, account).await {
             Ok(representation) if respond::partial::suffices(&self.request, &representation) => {
+                if prefetches && representation.is_shared() {
+                    prefetch::next(world, &self.request);
+                }
                 Ok(self.respond(world, representation, account))
             }
             Ok(useless) => {

@@ -37,6 +37,11 @@ impl Delivery {
         Delivery { recall, traffic: None, end: None, open: None }
     }
 
+    /// Takes what can stop the response, for a page that it becomes a part of.
+    pub(crate) fn take_recall(&mut self) -> Recall {
+        std::mem::take(&mut self.recall)
+    }
+
     /// The delivery of what an origin sends through a WebSocket.
     pub(crate) fn through(traffic: Arc<Traffic>) -> Delivery {
         let mut delivery = Delivery::default();

@@ -6,8 +6,10 @@
 pub(crate) mod signed;
 
 use caching::{CDN_LOOP, Expectation};
-use model::Distribution;
+use control::State;
+use model::address_set::BLOCKED;
 use model::distribution::RequestLimits;
+use model::{Distribution, Viewer};
 
 use crate::origin;
 use crate::parse::Parsed;
@@ -54,6 +56,12 @@ pub(crate) fn limits(
         Expectation::Unknown => Err(Refusal::Expectation),
         Expectation::Met => Ok(()),
     }
+}
+
+/// Rejects the addresses that `shoal block` has named.
+pub(crate) fn blocked(world: &World, state: &State, viewer: Viewer) -> Result<(), Refusal> {
+    let found = state.find_address(BLOCKED, viewer.address(), world.date());
+    found.map_or(Ok(()), |_| Err(Refusal::Blocked))
 }
 
 /// Checks whether viewers in this country get content. A node without a table cannot tell, and then

@@ -1,7 +1,7 @@
 //! Finish: the last steps of a response at the viewer's own edge: an error page in place of an
-//! error, then the response headers policy.
+//! error, then ESI, then the response headers policy.
 //!
-//! The tiers above do neither, and pass errors on unchanged. If the page cannot be loaded, the
+//! The tiers above do none of this, and pass errors on unchanged. If the page cannot be loaded, the
 //! error is sent as it is. Of the requests that this node itself refuses, only those get an error
 //! page whose viewers may not have the content.
 
@@ -10,7 +10,8 @@ use std::sync::Arc;
 
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either};
-use http::{HeaderMap, Method, StatusCode, Version};
+use http::header::VARY;
+use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
 use model::fields::Common;
 use model::{Attributes, CacheKey, Path, Tier};
 use policy::{Asked, CacheDetail, Dressing, ErrorPage, Scheme, Timing};
@@ -26,7 +27,7 @@ use crate::resolved::Resolved;
 use crate::respond::cache_status::{CACHE_STATUS, X_CACHE};
 use crate::visit::{self, Visit};
 use crate::world::World;
-use crate::{respond, rewrite};
+use crate::{esi, respond, rewrite};
 
 const ALT_SVC: Common = Common::named("alt-svc");
 
@@ -40,13 +41,19 @@ pub(crate) struct Finish {
     is_for_websocket: bool,
     tells_timing: bool,
     offers_http3: bool,
+    /// Whether the behavior has a fallback page, and whether the viewer wants a page.
+    fallback: Option<bool>,
+    esi: Option<Box<esi::Context>>,
+    fetch: esi::Fetch,
     function: Option<Box<Watching>>,
 }
 
 impl Finish {
     /// Copies these parts from the visit.
-    pub(crate) fn of(world: &World, visit: &Visit, account: &Account) -> Finish {
-        let timing = visit.resolved.behavior().response_headers_policy.server_timing.as_ref();
+    pub(crate) fn of(world: &World, visit: &Visit, account: &Account, fetch: esi::Fetch) -> Finish {
+        let behavior = visit.resolved.behavior();
+        let timing = behavior.response_headers_policy.server_timing.as_ref();
+        let has_fallback = behavior.fallback_page.is_some() && visit.is_cacheable_method();
         Finish {
             resolved: visit.resolved.clone(),
             method: visit.method.clone(),
@@ -58,6 +65,9 @@ impl Finish {
                 && policy::is_told(timing, &visit.headers, draw(visit, account)),
             offers_http3: visit.has_tls
                 && policy::tls_terms(&visit.resolved.distribution).http.has_http3(),
+            fallback: has_fallback.then(|| policy::accept::wants_page(&visit.headers)),
+            esi: visit.viewer.filter(|_| behavior.esi).map(|it| esi::Context::of(visit, it, fetch)),
+            fetch,
             function: Watching::of(world, visit),
         }
     }
@@ -77,23 +87,39 @@ impl Finish {
         // A page means nothing to a program that waits for a WebSocket.
         let may_have_page = !self.is_for_websocket
             && match &answered {
-                Ok(_) | Err(Refusal::Failed(_) | Refusal::Country | Refusal::NoAccess(_)) => true,
+                Ok(_)
+                | Err(
+                    Refusal::Failed(_)
+                    | Refusal::Country
+                    | Refusal::NoAccess(_)
+                    | Refusal::BlockedByRule,
+                ) => true,
                 Err(_) => false,
             };
+        self.fallback = self.fallback.filter(|_| is_missing(&answered, account));
         let response = match answered {
             Ok(response) => response,
             Err(refusal) => respond::refuse(world, &refusal, account),
         };
         self.function = self.function.filter(|_| Watching::concerns(&response, account));
-        let has_page = may_have_page
-            && policy::error_page(&self.resolved.distribution, response.status).is_some();
-        match has_page || self.function.is_some() {
+        self.esi = self.esi.filter(|_| esi::is_template(&response));
+        let has_page = may_have_page && self.error_page(response.status).is_some();
+        match has_page || self.esi.is_some() || self.function.is_some() {
             true => Either::Right(self.change(world, response, has_page, account).boxed()),
             false => Either::Left(self.dressed(world, response, account)),
         }
     }
 
-    /// Puts the error page in place of an error, and passes the response to the function.
+    /// The page in place of a response with `status`.
+    fn error_page(&self, status: StatusCode) -> Option<ErrorPage<'_>> {
+        match (&self.resolved.behavior().fallback_page, self.fallback) {
+            (Some(path), Some(true)) => Some(ErrorPage { path, status: StatusCode::OK }),
+            _ => policy::error_page(&self.resolved.distribution, status),
+        }
+    }
+
+    /// Puts the error page in place of an error, assembles a template, and passes the response to
+    /// the function.
     async fn change(
         mut self,
         world: &Arc<World>,
@@ -102,10 +128,13 @@ impl Finish {
         account: &mut Account,
     ) -> Response {
         if has_page
-            && let Some(page) = policy::error_page(&self.resolved.distribution, response.status)
+            && let Some(page) = self.error_page(response.status)
             && let Some(shown) = self.page(world, &page, response.headers.unpacked(), account).await
         {
             response = shown;
+        } else if let Some(esi) = self.esi.take() {
+            let page = esi.assemble(world, response, account).await;
+            response = page.unwrap_or_else(|refusal| respond::refuse(world, &refusal, account));
         }
         let function = self.function.take();
         let response = self.dressed(world, response, account);
@@ -117,6 +146,9 @@ impl Finish {
 
     /// The response with the fields that the distribution and this edge add.
     fn dressed(&self, world: &World, mut response: Response, account: &Account) -> Response {
+        if self.fallback.is_some() {
+            response.headers.unpacked().append(VARY, HeaderValue::from_static("Accept"));
+        }
         if self.offers_http3 {
             response.headers.replace(ALT_SVC, policy::http3_offer(world.https_port));
         }
@@ -149,7 +181,8 @@ impl Finish {
             _ => Method::GET,
         };
         let mut own = Account::open(account.began, Tier::Edge, method.clone());
-        let mut request = self.page_request(world, page.path, account).await;
+        let mut visit = self.page_visit(page.path);
+        let mut request = page_request(world, &mut visit, account).await;
         request.asked = method.clone();
         let mut shown = match &request.behavior().fixed_response {
             Some(fixed) => respond::fixed::answer(world, fixed, &mut own),
@@ -162,6 +195,10 @@ impl Finish {
                 respond::to_viewer(world, &method, &request, representation, &mut own)
             }
         };
+        if request.behavior().esi && esi::is_template(&shown) {
+            let esi = esi::Context::of(&visit, account.viewer?, self.fetch);
+            shown = esi.assemble(world, shown, account).await.ok()?;
+        }
         shown.status = page.status;
         let headers = shown.headers.unpacked();
         for name in [CACHE_STATUS, X_CACHE] {
@@ -173,16 +210,25 @@ impl Finish {
         Some(shown)
     }
 
-    async fn page_request(&self, world: &World, path: &Path, account: &Account) -> CacheRequest {
+    fn page_visit(&self, path: &Path) -> Visit {
         let path = policy::asked(&self.resolved.distribution, path.clone());
         let asked = Attributes { path, ..self.resolved.asked.as_ref().clone() };
-        let mut visit =
-            Visit::for_page(&self.resolved.distribution, asked, (self.scheme, self.port));
-        rewrite::fields(world, &mut visit);
-        let consistency = visit::consistency(world, &visit.resolved).await;
-        let headers = mem::take(&mut visit.headers);
-        visit.cache_request(world, headers, account.began, consistency)
+        Visit::for_page(&self.resolved.distribution, asked, (self.scheme, self.port))
     }
+}
+
+async fn page_request(world: &World, visit: &mut Visit, account: &Account) -> CacheRequest {
+    rewrite::fields(world, visit);
+    let consistency = visit::consistency(world, &visit.resolved).await;
+    let headers = mem::take(&mut visit.headers);
+    visit.cache_request(world, headers, account.began, consistency)
+}
+
+/// Whether the origin says that it has no such file. S3 says so with a 403.
+fn is_missing(answered: &Result<Response, Refusal>, account: &Account) -> bool {
+    let status = answered.as_ref().map(|response| response.status);
+    matches!(status, Ok(StatusCode::FORBIDDEN | StatusCode::NOT_FOUND))
+        && account.verdict != Verdict::None
 }
 
 /// A number that viewers cannot choose. It decides which responses contain their timing.

@@ -19,6 +19,7 @@ mod entry;
 mod ports;
 mod refusal;
 mod race;
+mod ruled;
 mod cache_request;
 mod lend;
 mod manifest;
@@ -40,8 +41,10 @@ mod resolve;
 mod trace;
 mod access_log;
 mod visit;
+mod limits;
 mod origin;
 mod enforce;
+mod rules;
 mod rewrite;
 mod legacy;
 mod fetch;
@@ -49,9 +52,11 @@ mod slice;
 mod obtain;
 mod respond;
 mod functions;
+mod esi;
 mod finish;
 mod clue;
 mod pass;
+mod prefetch;
 mod cacheable;
 mod purge;
 mod warm;
@@ -62,6 +67,7 @@ use std::sync::Arc;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either};
 use model::Tier;
+use policy::rules::Match;
 
 pub use account::{Account, Said, Trace};
 pub use body::{Body, BodyError, BodyStream, Chunk};
@@ -72,16 +78,17 @@ pub use connection::{Channel, ViewerConnection, authenticates_connection, contin
 pub use delivery::Delivery;
 pub use entry::{CachedResponse, Entry, HITS_MAX, Selectors};
 pub use health::HEALTH_HOST;
+pub use limits::receive_limits;
 pub use message::{Headers, Request, Response};
 pub use origin::check::tend;
 pub use origin::nearest::{keep_nearest, time};
 pub use origin::shields::shields_before;
 pub use policy::{Scheme, TlsTerms};
 pub use ports::{
-    Countries, Encoder, Encoders, FunctionCall, FunctionFault, Functions, Host, Interim, Journal,
-    Knowledge, Ledger, Members, Mesh, Mirrored, NoCountries, Noted, OriginAnswer, OriginError,
-    OriginReport, OriginRequest, Origins, Outline, PeerAnswer, PeerError, Peers, Purged, SiteKeys,
-    Store,
+    Authenticator, Countries, Encoder, Encoders, FunctionCall, FunctionFault, Functions, Host,
+    Interim, Journal, JwtKey, Knowledge, Ledger, Members, Mesh, Mirrored, NoCountries, Noted,
+    OriginAnswer, OriginError, OriginReport, OriginRequest, Origins, Outline, PeerAnswer,
+    PeerError, Peers, Purged, Purger, SiteKeys, Store,
 };
 pub use resolve::tls_terms;
 pub use respond::guard::stop_old;
@@ -90,6 +97,8 @@ pub use world::World;
 pub use world::changes::Changes;
 pub use world::fills::Fills;
 pub use world::flights::Flights;
+pub use world::key_sets::KeySets;
+pub use world::limiter::Limiter;
 pub use world::signatures::Signatures;
 pub use world::standing::{Mark, Sight, Standings};
 pub use world::websockets::WebSockets;
@@ -97,6 +106,7 @@ pub use world::websockets::WebSockets;
 use cacheable::Cacheable;
 use finish::Finish;
 use refusal::Refusal;
+use rules::Rules;
 use visit::Visit;
 
 /// Answers one viewer. Every request gets a response: errors become a status and a sentence.
@@ -159,26 +169,88 @@ fn begin(
     if let Some(answer) = challenge::answer(world, &parsed, account) {
         return Err(Early::Answer(Box::new(answer)));
     }
-    let resolved = resolve::url(&world.ledger.state(), &parsed.host, parsed.path.clone(), account)?;
+    let state = world.ledger.state();
+    let resolved = resolve::url(&state, &parsed.host, parsed.path.clone(), account)?;
     account.trace = trace::begin(world, &mut parsed.headers, trace);
     account.said = Said::of(world, &parsed, &resolved);
+    if state.has_blocked() {
+        enforce::blocked(world, &state, parsed.viewer)?;
+    }
     enforce::connection(world, &resolved, &parsed)?;
     enforce::limits(world, &resolved.distribution, &parsed)?;
     Ok(Box::new(Visit::new(parsed, resolved)))
 }
 
 async fn exchange(world: &Arc<World>, visit: Box<Visit>, account: &mut Account) -> Response {
-    if visit.method.as_str() == purge::PURGE {
-        let taken = Box::pin(purge::take(world, *visit, account)).await;
+    if let Some(dialect) = purge::dialect(&visit) {
+        let taken = Box::pin(purge::take(world, *visit, dialect, account)).await;
         return taken.unwrap_or_else(|refusal| respond::refuse(world, &refusal, account));
     }
-    let finish = Finish::of(world, &visit, account);
+    if visit.resolved.distribution.has_rules()
+        && let Some(matches) = rules::find(world, &visit)
+    {
+        return Box::pin(exchange_with_rules(world, visit, matches, account)).await;
+    }
+    let finish = Finish::of(world, &visit, account, fragment);
     let answered = answer(world, visit, account).await;
     let rest = match finish.answer(world, answered, account) {
         Either::Left(response) => return response,
         Either::Right(rest) => rest,
     };
     rest.await
+}
+
+async fn exchange_with_rules(
+    world: &Arc<World>,
+    mut visit: Box<Visit>,
+    matches: Vec<Match>,
+    account: &mut Account,
+) -> Response {
+    let mut rules = Rules::of(&visit, false);
+    let verdict = rules.apply(world, &mut visit, matches, account).await;
+    let finish = Finish::of(world, &visit, account, fragment);
+    let answered = match verdict {
+        Ok(()) => answer(world, visit, account).await,
+        Err(refusal) => Err(refusal),
+    };
+    let answered = answered.map_err(|refusal| rules.refusal(world, refusal));
+    let response = match finish.answer(world, answered, account) {
+        Either::Left(response) => response,
+        Either::Right(rest) => rest.await,
+    };
+    rules.finish(world, response)
+}
+
+/// Answers the request for an ESI fragment: a viewer's request, without the steps of [`Finish`].
+fn fragment<'a>(
+    world: &'a Arc<World>,
+    request: Request,
+    account: &'a mut Account,
+) -> BoxFuture<'a, Response> {
+    account.protocol = Some(request.version);
+    let respond = async move {
+        let answered = match begin(world, request, None, account) {
+            Ok(visit) if visit.resolved.distribution.has_rules() => {
+                Box::pin(fragment_with_rules(world, visit, account)).await
+            }
+            Ok(visit) => answer(world, visit, account).await,
+            Err(Early::Answer(answer)) => Ok(*answer),
+            Err(Early::Refusal(refusal)) => Err(refusal),
+        };
+        answered.unwrap_or_else(|refusal| respond::refuse(world, &refusal, account))
+    };
+    respond.boxed()
+}
+
+async fn fragment_with_rules(
+    world: &Arc<World>,
+    mut visit: Box<Visit>,
+    account: &mut Account,
+) -> Result<Response, Refusal> {
+    if let Some(matches) = rules::find(world, &visit) {
+        Rules::of(&visit, true).apply(world, &mut visit, matches, account).await?;
+    }
+    answer(world, visit, account).await
 }
 
 async fn answer(
@@ -193,17 +265,24 @@ async fn answer(
         return Ok(respond::fixed::answer(world, fixed, account));
     }
     rewrite::fields(world, &mut visit);
+    rules::change_headers(&mut visit);
     if visit.resolved.behavior().functions.is_some()
         && let Some(written) = Box::pin(functions::on_request(world, &mut visit, account)).await?
     {
         return Ok(written);
     }
+    rules::pack_headers(&mut visit);
     enforce::origin_method(&visit)?;
     if let Some(sent) = visit.websocket.take() {
+        limits::check_miss(world, visit.miss_limits(), account)?;
         return Box::pin(pass::websocket::open(world, *visit, sent, account)).await;
     }
     if !visit.is_plain_read() || authenticates_connection(&visit.headers) {
+        limits::check_miss(world, visit.miss_limits(), account)?;
         return Box::pin(pass::through(world, *visit, account)).await;
+    }
+    if let Some(reason) = pass::bypass::reason(&visit) {
+        return Box::pin(pass::bypass::send(world, visit, reason, account)).await;
     }
     let consistency = visit::consistency(world, &visit.resolved).await;
     let lookup = Cacheable::of(world, &mut visit, account.began, consistency)?;

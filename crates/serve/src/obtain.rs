@@ -17,6 +17,7 @@ use crate::cache_request::{Asker, CacheBypass, CacheRequest};
 use crate::fetch::collapse::{self, Coalescing, Turn};
 use crate::fetch::outcome::{self, FetchOutcome};
 use crate::fetch::{refresh, share, uncacheable};
+use crate::limits;
 use crate::race::within;
 use crate::refusal::Refusal;
 use crate::representation::Representation;
@@ -147,6 +148,12 @@ pub(crate) async fn find_or_fetch(
             // The viewer address that started the fetch has used up its share of connections. This
             // request may have joined it from another address, so it tries again.
             FetchOutcome::Failed(Failure::Crowded) if request.asker == Asker::Viewer => {}
+            // The fetch that it joined may have been that of an unknown viewer.
+            FetchOutcome::Failed(Failure::OverBudget)
+                if account.collapsed && !request.is_of_unknown_viewer() =>
+            {
+                (progress.coalescing, account.collapsed) = (Coalescing::Alone, false);
+            }
             FetchOutcome::Failed(failure) => return Err(Refusal::Failed(failure).into()),
         }
     }
@@ -240,6 +247,7 @@ async fn fetch(
     if request.mode == Mode::Cached && !slice::is_available(world, request, found) {
         return Err(Refusal::OnlyIfCached.into());
     }
+    limits::check_miss(world, request.miss_limits.as_ref(), account)?;
     if uncacheable::is_known(world, request, found.key) {
         if request.may_pass {
             return Err(Miss::Pass);

@@ -4,6 +4,7 @@
 
 mod outgoing;
 pub(crate) mod shields;
+mod adjust;
 mod exchange;
 mod choose;
 pub(crate) mod check;
@@ -202,5 +203,6 @@ pub(crate) fn failure_of(error: OriginError) -> Failure {
         OriginError::Overloaded | OriginError::NotEntitled => Failure::Overloaded,
         OriginError::LargeHead(_) => Failure::LargeHead,
         OriginError::Crowded => Failure::Crowded,
+        OriginError::OverBudget => Failure::OverBudget,
     }
 }

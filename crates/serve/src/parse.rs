@@ -32,6 +32,8 @@ pub(crate) struct Parsed {
     pub(crate) url: SentUrl,
     /// The number of header fields as sent, and their size in bytes.
     pub(crate) sent: (usize, usize),
+    /// Whether its `Connection` has removed a header that proxies add.
+    pub(crate) hides_forwarding: bool,
     /// What the viewer's `Expect` field asks for.
     pub(crate) expectation: Expectation,
     /// End-to-end header fields.
@@ -67,7 +69,8 @@ pub(crate) fn request(request: Request) -> Result<Parsed, Refusal> {
     let path = Path::parse(target).map_err(|_| Refusal::Target)?;
     let bytes = headers.iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
     let sent = (headers.len(), bytes);
-    caching::strip_hop_by_hop(&mut headers);
+    let listed = caching::strip_hop_by_hop(&mut headers);
+    let hides_forwarding = listed.iter().any(policy::purge::is_forwarding_header);
     headers.remove(HOST);
     if is_about_us {
         // RFC 9110 §9.3.7: `*` asks about the server itself, which for viewers is this node.
@@ -84,6 +87,7 @@ pub(crate) fn request(request: Request) -> Result<Parsed, Refusal> {
         channel,
         url,
         sent,
+        hides_forwarding,
         expectation,
         headers,
         body,

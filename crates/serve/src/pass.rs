@@ -5,6 +5,7 @@
 //! queued for the log before the viewer gets it, and also if the viewer has left.
 
 pub(crate) mod read;
+pub(crate) mod bypass;
 mod change;
 mod invalidate;
 pub(crate) mod post;

@@ -113,6 +113,7 @@ fn cache_request(
         missing: None,
         occasion: Occasion::Wish,
         coding: None,
+        miss_limits: None,
     }))
 }
 
@@ -124,7 +125,8 @@ fn failure_of(refusal: &Refusal) -> Failure {
         Refusal::Host
         | Refusal::Target
         | Refusal::Token
-        | Refusal::Purge
+        | Refusal::Purge(_)
+        | Refusal::Esi(_)
         | Refusal::Method
         | Refusal::Loop
         | Refusal::Expectation
@@ -132,6 +134,9 @@ fn failure_of(refusal: &Refusal) -> Failure {
         | Refusal::Body
         | Refusal::Denied(_)
         | Refusal::Country
+        | Refusal::Blocked
+        | Refusal::BlockedByRule
+        | Refusal::Rule(_)
         | Refusal::NoAccess(_)
         | Refusal::Unencryptable(_)
         | Refusal::Function(_)

@@ -3,7 +3,9 @@
 //!
 //! Time, tasks, storage, peers, origins, gossip and the log are only reached through them.
 
+mod authenticator;
 mod function;
+mod origins;
 mod store;
 
 use std::io;
@@ -15,22 +17,24 @@ use arc_swap::Guard;
 use bytes::Bytes;
 use caching::Coding;
 use control::{State, Tentative};
-use flow::{Change, Fault};
+use flow::Change;
 use futures_util::future::BoxFuture;
-use http::{HeaderMap, Method, StatusCode};
+use http::StatusCode;
 use model::{
-    Attributes, Authority, Country, DistributionName, FieldLevelEncryption, Invalidation, Level,
-    LogPosition, Moment, NodeName, Origin, Party, Region, SiteKey, Tags,
+    Attributes, Country, DistributionName, FieldLevelEncryption, Invalidation, Level, LogPosition,
+    Moment, NodeName, Region, SiteKey, Tags,
 };
 use placement::{Seat, View};
 use policy::access::Claim;
 use wire::exchange::{Answer, Question, Sample};
+use wire::limits::{Grant, LimitMessage};
 
 use crate::account::Account;
-use crate::body::{Body, BodyStream};
-use crate::connection::ViewerConnection;
+use crate::body::BodyStream;
 
+pub use authenticator::{Authenticator, JwtKey};
 pub use function::{FunctionCall, FunctionFault, Functions};
+pub use origins::{Interim, OriginAnswer, OriginError, OriginRequest, Origins};
 pub use store::{Mirrored, Outline, Store};
 
 /// The clock, randomness and tasks of the process.
@@ -102,97 +106,15 @@ pub trait Peers: Send + Sync {
     ) -> BoxFuture<'static, Option<Duration>> {
         Box::pin(std::future::ready(None))
     }
-}
-
-/// Called with every interim response for the viewer (RFC 9110 §15.2).
-pub type Interim = Arc<dyn Fn(StatusCode, HeaderMap) + Send + Sync>;
-
-/// A request to an origin.
-pub struct OriginRequest {
-    /// The method.
-    pub method: Method,
-    /// Whether it is sent with TLS.
-    pub tls: bool,
-    /// The `Host` to send.
-    pub host: Authority,
-    /// The host that the viewer asked for, if the origin gets another one: `X-Forwarded-Host`.
-    pub forwarded_host: Option<Authority>,
-    /// Path and query.
-    pub target: String,
-    /// End-to-end header fields.
-    pub headers: HeaderMap,
-    /// The body.
-    pub body: Body,
-    /// What the origin gets through the WebSocket that it is asked for, if it is. Then it answers
-    /// 101, and the body of that answer is what it sends itself; or it answers otherwise.
-    pub websocket: Option<BodyStream>,
-    /// Receives interim responses, if anybody wants them.
-    pub interim: Option<Interim>,
-    /// The client that the request is counted for.
-    pub party: Party,
-    /// The viewer's connection, if the request may use a connection that the origin has
-    /// authenticated for it. Without it, an authenticated connection is closed after the response.
-    pub connection: Option<ViewerConnection>,
-}
-
-/// An origin's response: the final head, then the body as a stream.
-pub struct OriginAnswer {
-    /// Final status.
-    pub status: StatusCode,
-    /// Header fields as received, hop-by-hop ones included.
-    pub headers: HeaderMap,
-    /// The size of the body in bytes, if the head states it.
-    pub body_bytes: Option<u64>,
-    /// The body.
-    pub body: BodyStream,
-}
-
-/// Why an origin did not respond.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum OriginError {
-    /// There was no connection.
-    #[error("the origin cannot be reached: {0}")]
-    Unreachable(String),
-    /// The connection ended before the head was complete, or the head was not HTTP.
-    #[error("the origin cannot be reached: {0}")]
-    Unusable(String),
-    /// The head of the response was beyond the limits.
-    #[error("the response headers are too large: {0}")]
-    LargeHead(String),
-    /// There was no connection in time.
-    #[error("the connection to the origin timed out: {0}")]
-    Unconnected(String),
-    /// There was no TLS connection for the host that a viewer asked for, who may have made it up.
-    #[error("the origin cannot be reached by this name: {0}")]
-    Misnamed(String),
-    /// There was no head in time.
-    #[error("the origin timed out: {0}")]
-    TimedOut(String),
-    /// It was not asked, since other requests have just failed for this reason.
-    #[error("the origin is not asked for a moment: {0}")]
-    Avoided(Fault),
-    /// The limit on connections or requests to this origin is reached.
-    #[error("too many requests to the origin at once")]
-    Overloaded,
-    /// This node may send no requests to this origin, whose limit is divided among other nodes.
-    #[error("this node has no share of the requests that the origin takes")]
-    NotEntitled,
-    /// The limit on connections to this origin for one viewer address is reached.
-    #[error("too many requests to the origin at once for one address")]
-    Crowded,
-    /// The body of the request ended early, which is not the origin's fault.
-    #[error("the body of the request broke off: {0}")]
-    Unsent(String),
-}
-
-/// The origin servers.
-pub trait Origins: Send + Sync {
-    /// Sends `request` to `origin`, within the timeouts it names.
-    fn fetch(
+    /// Sends `message` to `to`, which passes it to [`crate::receive_limits`]. `None` if no answer
+    /// arrives within a second.
+    fn send_limits(
         &self,
-        origin: &Origin,
-        request: OriginRequest,
-    ) -> BoxFuture<'static, Result<OriginAnswer, OriginError>>;
+        _to: &NodeName,
+        _message: LimitMessage,
+    ) -> BoxFuture<'static, Option<Option<Grant>>> {
+        Box::pin(std::future::ready(None))
+    }
 }
 
 /// A table of the countries of addresses.
@@ -293,6 +215,15 @@ pub struct Noted {
     pub is_alone: bool,
 }
 
+/// Who has sent a purge to the port for viewers, for the audit trail.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Purger {
+    /// The sender.
+    pub viewer: Option<model::Viewer>,
+    /// When the request arrived.
+    pub date: SystemTime,
+}
+
 /// The result of a purge.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Purged {
@@ -324,6 +255,7 @@ pub trait Ledger: Send + Sync {
     fn purge(
         &self,
         purge: Invalidation,
+        sender: Purger,
         level: Level,
         patience: Duration,
     ) -> BoxFuture<'static, Purged>;

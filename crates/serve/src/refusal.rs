@@ -1,11 +1,16 @@
 //! Refusals: why this node itself responds, instead of the origin. Such responses are never cached.
 
+mod rule;
+
 use http::{HeaderValue, StatusCode};
+use policy::purge::PurgeError;
 use policy::{Denied, NoAccess, Unencryptable};
 use wire::exchange::Failure;
 
 use crate::account::{Account, Fault};
 use crate::ports::FunctionFault;
+
+pub(crate) use rule::RuleAnswer;
 
 /// The methods that this node accepts.
 pub(crate) const ALLOWED: HeaderValue =
@@ -66,8 +71,11 @@ pub(crate) enum Refusal {
     /// responses then (rule R23).
     #[error("this node has lost touch with the mesh and cannot tell what was purged")]
     Fenced,
-    /// A `PURGE` without the distribution's token.
-    #[error("this purge does not show the token of its distribution")]
+    /// A purge without the distribution's token, from an address that is not trusted.
+    #[error(
+        "this purge has no valid token, and does not come from an address in purging.allow_from, \
+         directly or through trusted proxies"
+    )]
     Token,
     /// More WebSockets than this node has room for, or than one viewer address may have.
     #[error("too many WebSockets are open here, or for this address: try again later")]
@@ -78,15 +86,33 @@ pub(crate) enum Refusal {
     /// The answer to a request for a WebSocket would look like one to the viewer.
     #[error("the origin did not open a WebSocket")]
     NoWebSocket,
-    /// A `PURGE` without a valid URL, pattern or tag.
-    #[error("this purge names no URL, pattern or tag")]
-    Purge,
+    /// A purge that is not understood.
+    #[error("{0}")]
+    Purge(Box<PurgeError>),
+    /// A page cannot be assembled.
+    #[error("ESI: {0}")]
+    Esi(Box<str>),
+    /// The viewer's address is in the set `blocked`.
+    #[error("your address is blocked")]
+    Blocked,
+    /// A rule blocks the request.
+    #[error("this request is blocked")]
+    BlockedByRule,
+    /// A rule has made another response.
+    #[error("a rule has answered")]
+    Rule(Box<RuleAnswer>),
     /// The origin failed.
     #[error("{}", sentence(*.0))]
     Failed(Failure),
     /// A function of the site has no result.
     #[error("{}", defect(*.0))]
     Function(FunctionFault),
+}
+
+impl From<PurgeError> for Refusal {
+    fn from(error: PurgeError) -> Refusal {
+        Refusal::Purge(Box::new(error))
+    }
 }
 
 fn reason(denied: Denied) -> &'static str {
@@ -129,6 +155,7 @@ fn sentence(failure: Failure) -> &'static str {
         Failure::TimedOut => "the origin timed out",
         Failure::Misdirected => "the distribution names no origin",
         Failure::Overloaded => "too many requests to the origin at once",
+        Failure::OverBudget => "the origin gets too many requests: try again later",
         Failure::Crowded => "too many requests to the origin at once for one address",
         Failure::Overtaken => "the content kept changing while it was fetched",
     }
@@ -138,10 +165,15 @@ impl Refusal {
     /// The status to send.
     pub(crate) fn status(&self) -> StatusCode {
         match self {
-            Refusal::Host | Refusal::Target | Refusal::Purge | Refusal::Unencryptable(_) => {
+            Refusal::Host | Refusal::Target | Refusal::Purge(_) | Refusal::Unencryptable(_) => {
                 StatusCode::BAD_REQUEST
             }
-            Refusal::Token | Refusal::Country | Refusal::NoAccess(_) => StatusCode::FORBIDDEN,
+            Refusal::Token
+            | Refusal::Country
+            | Refusal::NoAccess(_)
+            | Refusal::Blocked
+            | Refusal::BlockedByRule => StatusCode::FORBIDDEN,
+            Refusal::Rule(answer) => answer.status,
             Refusal::Method => StatusCode::METHOD_NOT_ALLOWED,
             Refusal::Loop => StatusCode::LOOP_DETECTED,
             Refusal::Streams => StatusCode::TOO_MANY_REQUESTS,
@@ -163,7 +195,7 @@ impl Refusal {
             | Refusal::Function(FunctionFault::Failed | FunctionFault::Busy) => {
                 StatusCode::SERVICE_UNAVAILABLE
             }
-            Refusal::NoWebSocket | Refusal::Function(FunctionFault::Invalid) => {
+            Refusal::NoWebSocket | Refusal::Esi(_) | Refusal::Function(FunctionFault::Invalid) => {
                 StatusCode::BAD_GATEWAY
             }
             Refusal::Failed(failure) => match failure {
@@ -173,6 +205,7 @@ impl Refusal {
                 | Failure::Overloaded
                 | Failure::Overtaken
                 | Failure::ServerError
+                | Failure::OverBudget
                 | Failure::Crowded => StatusCode::SERVICE_UNAVAILABLE,
             },
         }
@@ -181,13 +214,18 @@ impl Refusal {
     /// Notes in `account` that there is no response but this.
     pub(crate) fn record(&self, account: &mut Account) {
         account.detail = Some(self.detail());
-        account.fault = Some(self.fault());
+        let is_redirect = matches!(self, Refusal::Rule(answer) if answer.status.is_redirection());
+        account.fault = (!is_redirect).then(|| self.fault());
     }
 
     /// Whose fault it is.
     fn fault(&self) -> Fault {
         match self {
+            Refusal::Rule(answer) if answer.status.is_server_error() => Fault::Ours,
             Refusal::Host
+            | Refusal::Blocked
+            | Refusal::BlockedByRule
+            | Refusal::Rule(_)
             | Refusal::Target
             | Refusal::Headers
             | Refusal::Body
@@ -203,13 +241,14 @@ impl Refusal {
             | Refusal::UnknownHost
             | Refusal::OnlyIfCached
             | Refusal::Token
-            | Refusal::Purge
+            | Refusal::Purge(_)
             | Refusal::WebSockets
             | Refusal::Streams
             | Refusal::Failed(Failure::Crowded) => Fault::Request,
             Refusal::Restarted
             | Refusal::Fenced
             | Refusal::NoWebSocket
+            | Refusal::Esi(_)
             | Refusal::Failed(_)
             | Refusal::Function(_) => Fault::Ours,
         }
@@ -241,7 +280,11 @@ impl Refusal {
                 Unencryptable::ManyFields => "FieldNumberLimitClientError",
                 Unencryptable::Failed => "ServerError",
             },
-            Refusal::Purge => "bad-purge",
+            Refusal::Esi(_) => "esi",
+            Refusal::Blocked => "blocked",
+            Refusal::BlockedByRule => "rule-block",
+            Refusal::Rule(answer) => answer.detail,
+            Refusal::Purge(_) => "bad-purge",
             Refusal::WebSockets => "too-many-websockets",
             Refusal::Streams => "too-many-streams",
             Refusal::NoWebSocket => "no-websocket",
@@ -265,6 +308,7 @@ impl Refusal {
                 Failure::Overloaded => "origin-overloaded",
                 Failure::Overtaken => "purged-meanwhile",
                 Failure::Crowded => "viewer-share",
+                Failure::OverBudget => "origin-budget",
             },
         }
     }

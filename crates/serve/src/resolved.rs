@@ -5,8 +5,9 @@ mod detour;
 use std::sync::Arc;
 
 use http::HeaderMap;
-use model::{Attributes, CacheBehavior, CacheKey, Distribution, Origin};
+use model::{Attributes, CacheBehavior, CacheKey, Distribution, Origin, Path};
 use policy::function::Flaw;
+use policy::origin_response::Rules;
 
 pub(crate) use detour::Detour;
 
@@ -69,8 +70,30 @@ impl Resolved {
 
     /// The key of the resource in the cache.
     pub(crate) fn key(&self, headers: &HeaderMap) -> CacheKey {
-        let key = policy::key(self.behavior(), &self.kept, headers);
+        let behavior = self.behavior();
+        let key = policy::key(behavior, &self.kept, headers);
+        let key = policy::salted(&self.distribution, behavior, key);
+        let has_rules = !self.distribution.rules.is_empty();
+        let key = if has_rules { policy::rules::headers::keyed(key, headers) } else { key };
         self.detour.as_ref().map_or(key, |detour| detour.key(&key))
+    }
+
+    /// Another path of the same host, if it has the same behavior and origin.
+    pub(crate) fn beside(&self, path: Path) -> Option<Resolved> {
+        let distribution = self.distribution.clone();
+        let asked = Arc::new(Attributes { path, ..self.asked.as_ref().clone() });
+        match self.detour {
+            Some(_) => {
+                let resolved = Resolved::in_place(distribution, asked, self.place);
+                Some(Resolved { detour: self.detour.clone(), ..resolved })
+            }
+            None => Some(Resolved::of(distribution, asked)).filter(|it| it.place == self.place),
+        }
+    }
+
+    /// The distribution's rules for the origin's responses to this URL.
+    pub(crate) fn origin_rules(&self) -> Rules<'_> {
+        Rules { all: &self.distribution.origin_responses, path: &self.kept.path }
     }
 
     /// What the next tier has to know besides the URL.

@@ -11,7 +11,7 @@ mod steady;
 pub(crate) mod partial;
 pub(crate) mod passed;
 mod peer;
-mod encode;
+pub(crate) mod encode;
 pub(crate) mod fixed;
 pub(crate) mod canary;
 
@@ -69,7 +69,8 @@ fn evaluated(
 ) -> Response {
     let now = world.host.now();
     let status = representation.head().status;
-    let encoding = encode::decide(world, request, &representation);
+    let is_template = policy::esi::is_template(request.behavior(), &representation.head().headers);
+    let encoding = encode::decide(world, request, &representation).filter(|_| !is_template);
     let narrowed = partial::narrow(request, &representation);
     let is_private = representation.permit().is_private();
     let mut headers = match encoding {
@@ -82,7 +83,17 @@ fn evaluated(
     if !is_private {
         headers.insert(AGE, HeaderValue::from(representation.head().age_at(now).as_secs()));
     }
+    if let Some(seconds) = request.resolved.origin_rules().browser_ttl(status, &headers)
+        && representation.is_shared()
+    {
+        caching::set_browser_ttl(&mut headers, seconds);
+    }
     let trail = cache_status::trail(world, request, &representation, account, now);
+    if is_template {
+        // Conditions, ranges and codings are about its page.
+        cache_status::add_to(world, &mut headers, account, status, &trail);
+        return sending(status, headers, whole(world, method, request, representation));
+    }
     let coding = negotiated(encoding, &mut headers);
     // What the origin has done for this request alone, such as a 201, is not replaced by a 304.
     let is_final = is_private && !matches!(status, StatusCode::OK | StatusCode::PARTIAL_CONTENT);
@@ -310,11 +321,19 @@ pub(crate) fn refuse(world: &World, refusal: &Refusal, account: &mut Account) ->
     refusal.record(account);
     let mut headers = HeaderMap::new();
     let (content_type, text) = match refusal {
-        Refusal::NoAccess(reason) => ("text/xml", no_access(*reason)),
-        refusal => ("text/plain; charset=utf-8", format!("{} {refusal}\n", status.as_u16())),
+        Refusal::NoAccess(reason) => ("text/xml", no_access(*reason).into()),
+        Refusal::Rule(answer) => ("text/plain", answer.body.clone()),
+        refusal => ("text/plain; charset=utf-8", format!("{} {refusal}\n", status.as_u16()).into()),
     };
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(content_type));
-    if matches!(refusal, Refusal::Fenced | Refusal::Failed(Failure::Overloaded)) {
+    if let Some(own) = refusal.rule_headers() {
+        headers.extend(own);
+        account.hide_signature();
+    }
+    if matches!(
+        refusal,
+        Refusal::Fenced | Refusal::Failed(Failure::Overloaded | Failure::OverBudget)
+    ) {
         headers.insert(RETRY_AFTER, HeaderValue::from_static("1"));
     }
     if *refusal == Refusal::Method {
@@ -330,7 +349,7 @@ pub(crate) fn refuse(world: &World, refusal: &Refusal, account: &mut Account) ->
     }
     let body = match account.method {
         Method::HEAD => Body::Empty,
-        _ => Body::from_bytes(text.into()),
+        _ => Body::from_bytes(text),
     };
     Response::new(status, headers, body)
 }

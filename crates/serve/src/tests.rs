@@ -59,3 +59,7 @@ mod groups;
 mod shields;
 mod viewer_port;
 mod signed_origins;
+mod applications;
+mod esi;
+mod prefetch;
+mod rules;

@@ -17,6 +17,7 @@ use crate::connection::{Channel, ViewerConnection, authenticates_connection};
 use crate::parse::{Parsed, SentUrl};
 use crate::ports::Interim;
 use crate::resolved::Resolved;
+use crate::ruled::{MissLimits, Ruled};
 use crate::world::World;
 
 /// A viewer's request with its distribution and behavior.
@@ -33,6 +34,8 @@ pub(crate) struct Visit {
     pub(crate) channel: Channel,
     /// The viewer; `None` if this node itself requests an error page.
     pub(crate) viewer: Option<Viewer>,
+    /// Whether its `Connection` has removed a header that proxies add.
+    pub(crate) hides_forwarding: bool,
     /// The URL as the viewer sent it.
     pub(crate) sent: SentUrl,
     /// The requested URL, with its distribution and behavior.
@@ -45,13 +48,15 @@ pub(crate) struct Visit {
     pub(crate) websocket: Option<BodyStream>,
     /// Sends interim responses to the viewer.
     pub(crate) interim: Option<Interim>,
+    /// What rules do with it, if anything.
+    pub(crate) ruled: Option<Box<Ruled>>,
 }
 
 impl Visit {
     /// Combines a parsed request with its distribution and behavior.
     pub(crate) fn new(parsed: Parsed, resolved: Resolved) -> Visit {
         let Parsed { method, scheme, secured_for, viewer, headers, body, .. } = parsed;
-        let Parsed { websocket, interim, url: sent, channel, .. } = parsed;
+        let Parsed { websocket, interim, url: sent, channel, hides_forwarding, .. } = parsed;
         let (has_tls, viewer) = (secured_for.is_some(), Some(viewer));
         let port = Authority::port_in(&sent.host);
         Visit {
@@ -61,12 +66,14 @@ impl Visit {
             has_tls,
             channel,
             viewer,
+            hides_forwarding,
             sent,
             resolved,
             headers,
             body,
             websocket,
             interim,
+            ruled: None,
         }
     }
 
@@ -84,12 +91,14 @@ impl Visit {
             has_tls: false,
             channel: Channel::default(),
             viewer: None,
+            hides_forwarding: false,
             sent: SentUrl::default(),
             resolved: Resolved::of(distribution.clone(), Arc::new(asked)),
             headers: HeaderMap::new(),
             body: Body::Empty,
             websocket: None,
             interim: None,
+            ruled: None,
         }
     }
 
@@ -107,6 +116,11 @@ impl Visit {
             return None;
         }
         Some(ViewerConnection { id: self.channel.id?.get(), viewer: self.viewer? })
+    }
+
+    /// Its rate limits that apply if the cache has no answer.
+    pub(crate) fn miss_limits(&self) -> Option<&Arc<MissLimits>> {
+        self.ruled.as_ref()?.miss_limits.as_ref()
     }
 
     /// Whether a cache may answer the method (RFC 9110 §9.2.3, as far as caches implement it).
@@ -132,6 +146,9 @@ impl Visit {
         // The viewer's own preferences decide; requests to the next tier only name the codings.
         let coding = caching::negotiate(&headers, &behavior.cache_policy);
         policy::forwarded_headers(behavior, &mut headers);
+        if behavior.prefetch_segments {
+            headers.remove(policy::prefetch::PREFETCH);
+        }
         CacheRequest {
             mode: Mode::Collapse,
             may_pass: false,
@@ -158,6 +175,7 @@ impl Visit {
             occasion: Occasion::Wish,
             slice: slice.filter(|number| *number < SLICED_BYTES_MAX / SLICE_BYTES),
             coding,
+            miss_limits: self.miss_limits().cloned(),
         }
     }
 }

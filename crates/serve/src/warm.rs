@@ -48,7 +48,8 @@ pub async fn warm(world: &Arc<World>, scheme: Scheme, host: &str, target: &str) 
     };
     let was_cached = says("x-cache", "Hit");
     let overloaded = Refusal::Failed(Failure::Overloaded).detail();
-    let is_early = says("cache-status", overloaded);
+    let is_early = says("cache-status", overloaded)
+        || says("cache-status", Refusal::Failed(Failure::OverBudget).detail());
     let (bytes, is_whole) = read(response).await;
     let again = crate::visit(world, request(Method::HEAD, Some("only-if-cached"))).await;
     let is_cached = again.status == status;

@@ -10,8 +10,11 @@ pub(crate) mod websockets;
 pub(crate) mod flights;
 pub(crate) mod signatures;
 pub(crate) mod standing;
+pub(crate) mod limiter;
+pub(crate) mod key_sets;
 
 use std::sync::Arc;
+use std::time::UNIX_EPOCH;
 
 use futures_util::future::BoxFuture;
 use model::{CacheKey, NodeName, Origin, Region, Tiers};
@@ -20,12 +23,14 @@ use wire::exchange::{Answer, Question};
 use crate::body::Body;
 use crate::manifest::Manifest;
 use crate::ports::{
-    Countries, Encoders, Functions, Host, Interim, Journal, Ledger, Members, Origins, Peers,
-    SiteKeys, Store,
+    Authenticator, Countries, Encoders, Functions, Host, Interim, Journal, Ledger, Members,
+    Origins, Peers, SiteKeys, Store,
 };
 use crate::world::changes::Changes;
 use crate::world::fills::Fills;
 use crate::world::flights::Flights;
+use crate::world::key_sets::KeySets;
+use crate::world::limiter::Limiter;
 use crate::world::load::Load;
 use crate::world::signatures::Signatures;
 use crate::world::standing::Standings;
@@ -63,6 +68,12 @@ pub struct World {
     pub site_keys: Arc<dyn SiteKeys>,
     /// Signatures of viewers that were correct.
     pub signatures: Signatures,
+    /// Checks passwords and tokens for rules, if this node does.
+    pub authenticator: Option<Arc<dyn Authenticator>>,
+    /// The keys of issuers of tokens.
+    pub key_sets: KeySets,
+    /// Counts requests for rate limits and budgets.
+    pub limiter: Limiter,
     /// Makes encoders, if this node compresses.
     pub encoders: Option<Arc<dyn Encoders>>,
     /// Runs the functions of sites, if this node does.
@@ -84,6 +95,11 @@ pub struct World {
 }
 
 impl World {
+    /// Seconds since 1970.
+    pub(crate) fn date(&self) -> u64 {
+        self.host.wall().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
+    }
+
     /// The read that loads the entry under `key` into memory; `None` if it is not on disk.
     pub(crate) fn load(&self, key: &CacheKey) -> Option<Load> {
         Some(self.fills.loads.begin(&*self.host, *key, self.store.load(key)?))

@@ -26,10 +26,12 @@ use tokio::net::lookup_host;
 
 pub(crate) use refused::{Refused, fact};
 pub(crate) use unfinished::{Stage, Unfinished};
-pub(crate) use writer::{Change, Identity, Retry, Writer, Written};
+pub(crate) use writer::{Change, Identity, LARGE_TIMEOUT, Retry, Writer, Written};
 
 /// The port of the admin API, if an address has none.
 const PORT: u16 = 7480;
+/// It has no flag, since other users can read a command line.
+const TOKEN_VARIABLE: &str = "SHOAL_ADMIN_TOKEN";
 
 /// The flags that may stand anywhere, before or after the command.
 #[derive(clap::Args, Default)]
@@ -72,7 +74,8 @@ pub(crate) struct Admin {
         global = true
     )]
     url: Address,
-    /// File with the admin token, if the node requires one.
+    /// File with a token of the mesh, or with the node's admin token. Without it, the variable
+    /// SHOAL_ADMIN_TOKEN may have the token itself.
     // `shoal node` has a flag with the same id, which takes its place there.
     #[arg(
         id = "admin_token_file",
@@ -121,7 +124,7 @@ impl Admin {
         deadline: Duration,
     ) -> anyhow::Result<Answer> {
         let host = self.url.host.as_str();
-        let token = self.token_file.as_deref().map(bearer).transpose()?;
+        let token = self.bearer()?;
         let mut headers = vec![("content-type", "application/json")];
         headers.extend(token.as_deref().map(|token| ("authorization", token)));
         let unknown = || format!("--admin {}: no address is known for this host", self.url);
@@ -148,6 +151,31 @@ impl Admin {
                 format!("no node answers at {} (choose one with --admin or SHOAL_ADMIN)", self.url)
             }),
         }
+    }
+
+    /// Where the token comes from, if there is one.
+    fn token_source(&self) -> Option<String> {
+        let file = self.token_file.as_ref().map(|file| file.display().to_string());
+        file.or_else(|| token_variable().map(|_| TOKEN_VARIABLE.to_owned()))
+    }
+
+    /// The value of `Authorization`, if there is a token.
+    fn bearer(&self) -> anyhow::Result<Option<String>> {
+        let (content, source) = match (&self.token_file, token_variable()) {
+            (Some(file), _) => {
+                let content = text::read(file, text::SECRET_BYTES_MAX)
+                    .map_err(|error| anyhow::anyhow!("--admin-token-file {error}"))?;
+                (content, format!("--admin-token-file {}", file.display()))
+            }
+            (None, Some(content)) => (content, TOKEN_VARIABLE.to_owned()),
+            (None, None) => return Ok(None),
+        };
+        let token = content.trim();
+        anyhow::ensure!(
+            token.bytes().all(|byte| byte.is_ascii_graphic()),
+            "{source}: expected only the token, as one word of ASCII characters"
+        );
+        Ok(Some(format!("Bearer {token}")))
     }
 
     /// Connects with TLS.
@@ -191,6 +219,17 @@ impl Admin {
         deadline: Duration,
     ) -> anyhow::Result<T> {
         Ok(self.read(&self.expect(Method::GET, target, Bytes::new(), deadline).await?)?)
+    }
+
+    /// Posts `request` as JSON, and reads the JSON of the answer. Changes go through a [`Writer`].
+    pub(crate) async fn post<T: DeserializeOwned>(
+        &self,
+        target: &str,
+        request: &impl Serialize,
+        deadline: Duration,
+    ) -> anyhow::Result<T> {
+        let body = serde_json::to_vec(request)?.into();
+        Ok(self.read(&self.expect(Method::POST, target, body, deadline).await?)?)
     }
 
     /// Reads the JSON in an answer.
@@ -245,17 +284,9 @@ impl fmt::Display for Address {
     }
 }
 
-/// The value of `Authorization` for the token in `file`.
-fn bearer(file: &Path) -> anyhow::Result<String> {
-    let content = text::read(file, text::SECRET_BYTES_MAX)
-        .map_err(|error| anyhow::anyhow!("--admin-token-file {error}"))?;
-    let token = content.trim();
-    anyhow::ensure!(
-        token.bytes().all(|byte| byte.is_ascii_graphic()),
-        "--admin-token-file {}: expected only the token, as one word of ASCII characters",
-        file.display()
-    );
-    Ok(format!("Bearer {token}"))
+fn token_variable() -> Option<String> {
+    let value = std::env::var_os(TOKEN_VARIABLE).filter(|value| !value.is_empty());
+    value.map(|value| value.to_string_lossy().into_owned())
 }
 
 #[cfg(test)]

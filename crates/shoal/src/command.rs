@@ -1,9 +1,12 @@
 //! The commands, with one file for each, and what several of them share: how to parse waiting
 //! times, and how to print receipts.
 
+pub(crate) mod addresses;
 pub(crate) mod advise;
 pub(crate) mod announce;
 pub(crate) mod apply;
+pub(crate) mod audit;
+pub(crate) mod backup;
 pub(crate) mod ca;
 pub(crate) mod cache;
 pub(crate) mod completions;
@@ -13,6 +16,7 @@ pub(crate) mod drain;
 pub(crate) mod explain;
 pub(crate) mod get;
 pub(crate) mod function;
+pub(crate) mod history;
 pub(crate) mod kv;
 pub(crate) mod import;
 pub(crate) mod invalidations;
@@ -27,12 +31,14 @@ pub(crate) mod recover;
 pub(crate) mod reload;
 pub(crate) mod renew;
 pub(crate) mod restart;
+pub(crate) mod restore;
 pub(crate) mod route;
 pub(crate) mod run_node;
 pub(crate) mod serve;
 pub(crate) mod sign;
 pub(crate) mod status;
 pub(crate) mod tail;
+pub(crate) mod token;
 pub(crate) mod top;
 pub(crate) mod trace;
 pub(crate) mod warm;

@@ -6,6 +6,8 @@
 mod cli;
 mod client;
 mod command;
+mod preset;
 mod written;
 
 pub use cli::{definition, main};
+pub use preset::names as preset_names;

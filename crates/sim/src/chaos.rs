@@ -36,10 +36,16 @@ pub(crate) async fn reign(stage: Arc<Stage>, mut dice: Dice, until: Duration) {
         Profile::Damage | Profile::Addresses => {
             return returns::reign(&stage, &mut dice, until).await;
         }
-        Profile::Restarts => return restarts::reign(&stage, &mut dice, until).await,
-        Profile::Ordinary | Profile::Outages | Profile::Moves | Profile::Writes => {
-            (800, 3_000, strike)
+        Profile::Limits => {
+            let until = stage.setting.now() + crate::limits::PARTITIONED;
+            return strikes(stage.clone(), dice, until, (2_000..=12_000, partition)).await;
         }
+        Profile::Restarts => return restarts::reign(&stage, &mut dice, until).await,
+        Profile::Ordinary
+        | Profile::Outages
+        | Profile::Moves
+        | Profile::Writes
+        | Profile::Management => (800, 3_000, strike),
         Profile::Orders | Profile::Keys => (2_000, 9_000, strike_edge),
         Profile::Heavy => (100, 900, strike),
         Profile::Correlated => (2_000, 4_000, strike_region),
@@ -99,6 +105,12 @@ async fn come_back(stage: &Arc<Stage>, dice: &mut Dice, until: Duration) {
             clock.sleep(pause.min(together.saturating_sub(stage.setting.now()))).await;
         }
     }
+}
+
+/// Splits the mesh, for a moment or for longer than connections last.
+fn partition(stage: &Arc<Stage>, dice: &mut Dice, left: Duration) {
+    let longest = *dice.pick(&[1_500, 30_000]);
+    split(stage, &part(stage, dice), dice.millis(100..=longest).min(left));
 }
 
 /// The maximum duration of a fault in milliseconds.

@@ -21,6 +21,9 @@ pub(crate) mod recorded;
 pub(crate) mod own_writes;
 pub(crate) mod identity;
 pub(crate) mod roster;
+pub(crate) mod tokens;
+pub(crate) mod conditions;
+pub(crate) mod rate_limit;
 mod places;
 
 use std::fmt;
@@ -76,11 +79,17 @@ pub enum Promise {
     Identity,
     /// Once faults stop, every roster has the present instance and address of every node.
     Roster,
+    /// No node accepts a token whose revocation is fenced, and no command with it takes effect.
+    Tokens,
+    /// Of the conditional writes for one version of a resource, at most one succeeds.
+    Conditions,
+    /// A rate limit holds over the mesh, and refuses nobody below it.
+    RateLimit,
 }
 
 impl Promise {
     /// All promises.
-    pub const ALL: [Promise; 20] = [
+    pub const ALL: [Promise; 23] = [
         Promise::Fenced,
         Promise::Stops,
         Promise::Monotonic,
@@ -101,6 +110,9 @@ impl Promise {
         Promise::OwnWrites,
         Promise::Identity,
         Promise::Roster,
+        Promise::Tokens,
+        Promise::Conditions,
+        Promise::RateLimit,
     ];
 
     /// The checker's name.
@@ -126,6 +138,9 @@ impl Promise {
             Promise::OwnWrites => "own_writes",
             Promise::Identity => "identity",
             Promise::Roster => "roster",
+            Promise::Tokens => "tokens",
+            Promise::Conditions => "conditions",
+            Promise::RateLimit => "rate_limit",
         }
     }
 
@@ -151,6 +166,9 @@ impl Promise {
             Promise::OwnWrites => own_writes::check(case),
             Promise::Identity => identity::check(case),
             Promise::Roster => roster::check(case),
+            Promise::Tokens => tokens::check(case),
+            Promise::Conditions => conditions::check(case),
+            Promise::RateLimit => rate_limit::check(case),
         }
     }
 }

@@ -94,7 +94,7 @@ mod tests {
         let at = |index| LogPosition::new(0, index);
         let purge = |id| {
             let command = Command::DeleteDistribution("shop".parse().unwrap());
-            Entry(vec![codec::encode(&Envelope { id: CommandId(id), command })]).encode()
+            Entry(vec![codec::encode(&Envelope::new(CommandId(id), command))]).encode()
         };
         let (disk, old) = (Disk::default(), Replica::default());
         old.apply(at(1), &[purge(1)]).unwrap();

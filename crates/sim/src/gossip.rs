@@ -8,10 +8,12 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use membership::{Gossip, Options};
+use wire::protocol::Protocols;
 
 use crate::host::WALL_START;
 use crate::network::Way;
 use crate::raft::Station;
+use crate::scenario::Profile;
 
 /// Starts gossip for a new process.
 pub(crate) fn start(station: &Station) -> Arc<Gossip> {
@@ -27,6 +29,11 @@ pub(crate) fn start(station: &Station) -> Arc<Gossip> {
         interval: Gossip::INTERVAL,
     };
     Arc::new(Gossip::start(options, Arc::new(Datagrams(station.clone())), replica.clone()))
+}
+
+/// The protocol that nodes announce. Only batches need it, and only one profile sends those.
+pub(crate) fn protocol(profile: Profile) -> Option<u16> {
+    (profile == Profile::Management).then(|| Protocols::ALL.newest())
 }
 
 /// The simulated network for chitchat.

@@ -4,6 +4,9 @@
 //! It is recorded outside of the mesh, by these and by the simulation itself. Nothing in it relies
 //! on what nodes claim, except receipts, which are promises themselves.
 
+pub(crate) mod limited;
+pub(crate) mod management;
+
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -303,6 +306,10 @@ pub(crate) struct Records {
     pub(crate) steps: Vec<Step>,
     /// Signatures that nodes have accepted.
     pub(crate) uses: Vec<Use>,
+    /// Requests under a rate limit.
+    pub(crate) limited: Vec<limited::Limited>,
+    /// Tokens and conditional writes.
+    pub(crate) management: management::Management,
     /// The requests in progress at the preferred origin.
     pub(crate) crowd: Crowd,
     /// The instances whose log was damaged.

@@ -31,6 +31,8 @@ mod orders;
 mod keys;
 mod sites;
 mod writes;
+mod management;
+mod limits;
 mod chaos;
 mod checker;
 mod tree;
@@ -43,6 +45,7 @@ use std::time::Duration;
 pub use bandwidth::{ACK_BYTES, Direction, PACKET_OVERHEAD_BYTES, Size, Usage, Weighed, weigh};
 pub use checker::{Promise, Violation};
 pub use executor::Stuck;
+pub use history::management::ManagementTally;
 pub use mutants::{Mutant, SEEDS_MAX};
 pub use network::{Flow, Traffic, Volume};
 pub use routing::{Guidance, Misled, guide};
@@ -126,6 +129,10 @@ pub struct Tally {
     pub halts: usize,
     /// How long after the last fault some node had no lease.
     pub recovered: Duration,
+    /// Tokens and conditional writes.
+    pub management: ManagementTally,
+    /// The most requests that the whole mesh admitted in a minute, of 3,000 with a limit of 600.
+    pub admitted_max: u32,
 }
 
 impl Report {
@@ -199,6 +206,12 @@ async fn play(stage: Arc<Stage>, mut dice: Dice) {
     if stage.setting.scenario.profile == Profile::Writes {
         stage.setting.clock.spawn(Owner::WORLD, writes::work(stage.clone(), dice.fork(), until));
     }
+    if stage.setting.scenario.profile == Profile::Management {
+        management::spawn(&stage, dice.fork(), until);
+    }
+    if stage.setting.scenario.profile == Profile::Limits {
+        limits::spawn(&stage, &mut dice, until);
+    }
     stage.setting.clock.spawn(Owner::WORLD, heal(stage.clone(), last, until));
     operators::work(stage.clone(), work, until).await;
     stage.setting.clock.sleep(stage.setting.scenario.rest).await;
@@ -260,6 +273,8 @@ impl Tally {
             kills: records.kills,
             cuts: records.cuts,
             halts: records.halts,
+            admitted_max: checker::rate_limit::most_while_whole(records, 0).0,
+            management: ManagementTally::of(records),
             recovered: match (records.healed, records.without_lease.last()) {
                 (Some(healed), Some((at, _))) => at.saturating_sub(healed),
                 (Some(_) | None, _) => Duration::ZERO,

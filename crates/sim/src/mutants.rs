@@ -9,7 +9,9 @@ mod memory;
 mod knowledge;
 mod leaders;
 mod origins;
+mod limits;
 mod dress;
+pub(crate) mod management;
 
 use crate::checker::Promise;
 use crate::scenario::{Level, Profile};
@@ -110,6 +112,16 @@ pub enum Mutant {
     RaftByName,
     /// Nodes are only ever dialled at their address in the roster.
     RosterAddress,
+    /// A node authenticates tokens against its replica although it has no lease.
+    UnleasedAuth,
+    /// A command does not name the token that it was sent with.
+    TokenlessActor,
+    /// Only the node that receives a write checks its condition.
+    LocalCondition,
+    /// The owner of a rate limit's key tells no edge that it is refused.
+    LostRefusals,
+    /// An edge reports each request to that owner twice.
+    DoubleCounts,
 }
 
 /// The description of a mutant.
@@ -133,7 +145,7 @@ const fn about(
 
 impl Mutant {
     /// All mutants.
-    pub const ALL: [Mutant; 43] = [
+    pub const ALL: [Mutant; 48] = [
         Mutant::EarlyAnswer,
         Mutant::Restamp,
         Mutant::JoinAny,
@@ -177,13 +189,18 @@ impl Mutant {
         Mutant::KeptInstance,
         Mutant::RaftByName,
         Mutant::RosterAddress,
+        Mutant::UnleasedAuth,
+        Mutant::TokenlessActor,
+        Mutant::LocalCondition,
+        Mutant::LostRefusals,
+        Mutant::DoubleCounts,
     ];
 
     const fn about(self) -> About {
         use Level::{L0, L1};
         use Profile::{
-            Calm, Comeback, Heavy, Keys, Orders, Ordinary, Outages, Recovery, Restarts, Sites,
-            Writes,
+            Calm, Comeback, Heavy, Keys, Limits, Management, Orders, Ordinary, Outages, Recovery,
+            Restarts, Sites, Writes,
         };
         match self {
             Mutant::EarlyAnswer => about("early-answer", "R1", Promise::Fenced, (L0, Ordinary)),
@@ -236,6 +253,15 @@ impl Mutant {
             }
             Mutant::RosterAddress => {
                 about("roster-address", "", Promise::Roster, (L1, Profile::Addresses))
+            }
+            Mutant::UnleasedAuth => about("unleased-auth", "", Promise::Tokens, (L0, Management)),
+            Mutant::TokenlessActor => {
+                about("tokenless-actor", "", Promise::Tokens, (L0, Management))
+            }
+            Mutant::LostRefusals => about("lost-refusals", "", Promise::RateLimit, (L0, Limits)),
+            Mutant::DoubleCounts => about("double-counts", "", Promise::RateLimit, (L0, Limits)),
+            Mutant::LocalCondition => {
+                about("local-condition", "", Promise::Conditions, (L0, Management))
             }
         }
     }

@@ -95,6 +95,8 @@ enum Call {
     Submit,
     /// A small question.
     Ask,
+    /// A message about rate limits.
+    Limits,
     Follow,
     /// A Raft message of this instance.
     Raft(Instance),

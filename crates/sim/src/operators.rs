@@ -102,7 +102,7 @@ pub(crate) fn founding(scenario: &Scenario) -> Vec<Bytes> {
     let commands = commands.chain(sites.map(Command::PutDistribution)).chain(ordering).chain(keys);
     let envelopes = (1..)
         .zip(commands)
-        .map(|(id, command)| codec::encode(&Envelope { id: CommandId(id), command }));
+        .map(|(id, command)| codec::encode(&Envelope::new(CommandId(id), command)));
     vec![Entry(envelopes.collect()).encode()]
 }
 
@@ -128,7 +128,8 @@ async fn settle(stage: &Arc<Stage>, node: usize, command: Command) {
 
 fn distributions(scenario: &Scenario) -> impl Iterator<Item = Distribution> {
     let limit = scenario.has_limit().then(|| requests_max(scenario.members.len()));
-    scenario.site.distributions().into_iter().map(move |(name, aliases)| {
+    let limited = (scenario.profile == crate::Profile::Limits).then(crate::limits::distribution);
+    let sites = scenario.site.distributions().into_iter().map(move |(name, aliases)| {
         let is_covered = limit.is_some() && name.as_str() == COVERED;
         let mut site = distribution(name, aliases);
         site.origins[0].requests_max = limit;
@@ -137,7 +138,8 @@ fn distributions(scenario: &Scenario) -> impl Iterator<Item = Distribution> {
         // the origin answers within this timeout.
         site.default_cache_behavior.cache_policy.collapse_timeout_ms = 30_000;
         site
-    })
+    });
+    sites.chain(limited)
 }
 
 /// The site with a second origin, which answers when the first one fails.

@@ -8,7 +8,7 @@ pub(crate) mod tree;
 
 use std::io::{self, Write};
 
-use sim::{Profile, Promise, Report, Setup, Tally};
+use sim::{ManagementTally, Profile, Promise, Report, Setup, Tally};
 
 use crate::children::{Counts, Errand, News};
 
@@ -36,6 +36,13 @@ pub(crate) fn report(out: &mut impl Write, report: &Report) -> io::Result<()> {
     writeln!(out, "  viewers  {visits} requests, {broken} responses broken off visibly")?;
     writeln!(out, "  origin   {fetches} requests, {whole} complete bodies")?;
     writeln!(out, "  purges   {purges} sent, {fenced} fenced")?;
+    if profile == Profile::Limits {
+        let most = report.tally.admitted_max;
+        writeln!(out, "  of 3000 requests a minute with a limit of 600, at most {most} passed")?;
+    }
+    if profile == Profile::Management {
+        management(out, report.tally.management)?;
+    }
     writeln!(out, "  time     {lasted} s")?;
     writeln!(out, "  healed   every node had a lease again {recovered:?} after the last fault")?;
     writeln!(out, "  trace    {:016x}", report.hash)?;
@@ -46,6 +53,16 @@ pub(crate) fn report(out: &mut impl Write, report: &Report) -> io::Result<()> {
         writeln!(out, "  again    {} --trace", replay(&Errand { seed, level, profile, mutant }))?;
     }
     Ok(())
+}
+
+fn management(out: &mut impl Write, tally: ManagementTally) -> io::Result<()> {
+    let ManagementTally { revocations, accepted, refused, without_lease, .. } = tally;
+    let ManagementTally { commands_applied, commands_after_revocation: late, .. } = tally;
+    let ManagementTally { writes_applied, conflicts, .. } = tally;
+    write!(out, "  tokens   {revocations} revoked; {accepted} probes accepted before that, ")?;
+    writeln!(out, "{refused} refused after it, {without_lease} found no lease")?;
+    writeln!(out, "  commands {commands_applied} applied with a token, {late} sent too late")?;
+    writeln!(out, "  writes   {writes_applied} conditional ones applied, {conflicts} conflicts")
 }
 
 /// Prints the head of the table of many seeds.

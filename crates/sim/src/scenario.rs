@@ -129,9 +129,11 @@ impl Scenario {
     pub(crate) fn draw(level: Level, profile: Profile, dice: &mut Dice) -> Scenario {
         let regions = dice.within(1..=REGIONS.len());
         let stumbles = match profile {
-            Profile::Calm | Profile::Sites | Profile::Outages | Profile::Moves => {
-                Stumbles { refused: 0, cut: 0 }
-            }
+            Profile::Calm
+            | Profile::Sites
+            | Profile::Limits
+            | Profile::Outages
+            | Profile::Moves => Stumbles { refused: 0, cut: 0 },
             Profile::Ordinary
             | Profile::Correlated
             | Profile::Comeback
@@ -141,12 +143,13 @@ impl Scenario {
             | Profile::Writes
             | Profile::Damage
             | Profile::Addresses
+            | Profile::Management
             | Profile::Keys => Stumbles { refused: 1, cut: 3 },
             Profile::Heavy => Stumbles { refused: 3, cut: 8 },
         };
         let roomy = profile.is_calm() || dice.chance(50);
         let members = match level {
-            Level::L0 => tree(regions, dice),
+            Level::L0 => tree(regions, profile, dice),
             Level::L1 => members(regions, dice),
         };
         let lease_ms = match level {
@@ -154,9 +157,11 @@ impl Scenario {
             Level::L1 => *dice.pick(&[1_000, 2_000, 3_000, 5_000]),
         };
         let (open_for, rest) = match (level, profile) {
+            (_, Profile::Limits) => (220, 40),
             (Level::L0, _) => (860, 40),
             (Level::L1, Profile::Recovery) => (90, 20),
             (Level::L1, Profile::Damage | Profile::Addresses) => (135, 20),
+            (Level::L1, Profile::Management) => (20, 20),
             (Level::L1, _) => (12, 20),
         };
         Scenario {
@@ -255,8 +260,9 @@ fn delays(dice: &mut Dice) -> Vec<Vec<Duration>> {
 }
 
 /// Three voters, up to six regionals, and up to 24 edges; usually only a few.
-fn tree(regions: usize, dice: &mut Dice) -> Vec<Member> {
+fn tree(regions: usize, profile: Profile, dice: &mut Dice) -> Vec<Member> {
     let (regionals, edges) = match dice.below(20) {
+        _ if profile == Profile::Limits => (0, 9),
         0 => (6, 24),
         1..=5 => (dice.within(2..=4), dice.within(5..=10)),
         _ => (dice.within(0..=2), dice.within(2..=5)),
@@ -275,7 +281,7 @@ fn tree(regions: usize, dice: &mut Dice) -> Vec<Member> {
 /// The rate of a clock: wrong by up to a tenth, which all promises allow for.
 fn rate(profile: Profile, dice: &mut Dice) -> f64 {
     match profile {
-        Profile::Calm | Profile::Sites => 1.0,
+        Profile::Calm | Profile::Sites | Profile::Limits => 1.0,
         Profile::Ordinary
         | Profile::Heavy
         | Profile::Correlated
@@ -288,6 +294,7 @@ fn rate(profile: Profile, dice: &mut Dice) -> f64 {
         | Profile::Writes
         | Profile::Damage
         | Profile::Addresses
+        | Profile::Management
         | Profile::Keys => dice.within(900..=1_100) as f64 / 1_000.0,
     }
 }

@@ -101,7 +101,8 @@ pub(crate) struct Stage {
     pub(crate) network: Arc<Network>,
     /// The origin.
     pub(crate) origin: Arc<Origin>,
-    mutant: Option<Mutant>,
+    /// The mutant, if this run has one.
+    pub(crate) mutant: Option<Mutant>,
     disks: Vec<Disks>,
     fakes: Option<Fakes>,
     processes: Mutex<Vec<Option<Process>>>,
@@ -226,7 +227,9 @@ impl Stage {
         match real {
             Some(Real { raft, gossip, neighbours }) => {
                 let node = Node { group: raft.group.clone(), gossip, neighbours, follow };
-                let upkeep = adapters::upkeep(&node, Rules::default(), |_| {});
+                let protocol = gossip::protocol(scenario.profile);
+                let upkeep =
+                    adapters::upkeep(&node, Rules::default(), move |it| it.protocol = protocol);
                 upkeep.into_iter().for_each(|task| clock.spawn(owner, task));
             }
             None => clock.spawn(owner, async move { follow::run(&follow).await }),
@@ -301,6 +304,9 @@ impl Stage {
             countries: Arc::new(NoCountries),
             site_keys: Arc::new(Lenient),
             signatures: Signatures::default(),
+            authenticator: None,
+            key_sets: Default::default(),
+            limiter: Default::default(),
             encoders: None,
             functions: None,
         });

@@ -57,6 +57,7 @@ impl Line<'_> {
         let Account { fault, verdict, status, detail, collapsed, .. } = self.account;
         match (fault, verdict) {
             (Some(_), _) if *detail == Some("to-https") => "Redirect",
+            (None, Verdict::None) if *detail == Some("rule-redirect") => "Redirect",
             (Some(Fault::Request), _) if *status == StatusCode::TOO_MANY_REQUESTS => {
                 "LimitExceeded"
             }

@@ -9,12 +9,14 @@ mod functions;
 mod labels;
 mod origins;
 mod readings;
+mod rules;
 mod timings;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use follow::{Receipt, SubmitError};
+use model::traffic::RuleCounts;
 use model::{Level, Tier};
 use prometheus_client::encoding::text;
 use prometheus_client::metrics::counter::Counter;
@@ -26,6 +28,7 @@ use functions::Functions;
 use labels::{Class, ClassLabels, Outcome, OutcomeLabels, TierLabels, VerdictLabels};
 use origins::Origins;
 use readings::Gauges;
+use rules::Rules;
 use timings::Timings;
 
 pub use origins::{Answers, OriginReading};
@@ -43,6 +46,7 @@ pub struct Metrics {
     origin_fetches: [Counter; Tier::ALL.len()],
     origins: Arc<Origins>,
     functions: Functions,
+    rules: Rules,
     purges: [[Counter; Outcome::ALL.len()]; LEVELS.len()],
     time_to_fenced: Timings,
     gauges: Gauges,
@@ -67,6 +71,7 @@ impl Metrics {
             responses: responses(&mut registry),
             origins,
             functions: Functions::register(&mut registry),
+            rules: Rules::register(&mut registry),
             origin_fetches: origin_fetches(&mut registry),
             purges: purges(&mut registry),
             time_to_fenced: time_to_fenced(&mut registry),
@@ -110,6 +115,11 @@ impl Metrics {
     /// Sets the numbers of all calls of `function`, and of those that failed.
     pub fn observe_function(&self, function: &str, calls: u64, failures: u64) {
         self.functions.set(function, calls, failures);
+    }
+
+    /// Sets the numbers of all matches of rules.
+    pub fn observe_rules(&self, totals: Vec<RuleCounts>) {
+        totals.into_iter().for_each(|counts| self.rules.set(counts));
     }
 
     /// All metrics as OpenMetrics text.

@@ -5,17 +5,19 @@
 
 mod span;
 mod refusals;
+mod rules;
 mod watches;
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use model::traffic::{Counts, Rank, Refusals};
+use model::traffic::{Counts, Rank, Refusals, RuleCounts};
 use serve::account::Source;
 use serve::{Account, Trace};
 use wire::traffic::{Ended, Figures, Hop, Wanted};
 
+use rules::Rules;
 use span::Span;
 use watches::Watches;
 
@@ -37,6 +39,7 @@ pub struct Traffic(Mutex<Inside>);
 #[derive(Default)]
 struct Inside {
     total: Counts,
+    rules: Rules,
     /// Oldest first.
     spans: Vec<Span>,
     watches: Watches,
@@ -62,6 +65,18 @@ impl Traffic {
             distributions: distributions.map(|(name, counts)| (name, counts.requests)).collect(),
             causes: inside.recent(2).flat_map(|span| span.refusals.counts()).collect(),
         }
+    }
+
+    /// The matches of each rule in the last minutes.
+    pub fn rules(&self, minutes: u32) -> Vec<RuleCounts> {
+        let mut all = Rules::default();
+        self.lock().recent(minutes).for_each(|span| all.join(&span.rules));
+        all.counts()
+    }
+
+    /// The same since the node was started.
+    pub fn rules_total(&self) -> Vec<RuleCounts> {
+        self.lock().rules.counts()
     }
 
     /// Requests of the last minutes that came too fast to be counted.
@@ -140,6 +155,7 @@ impl Inside {
                 counts.miss_times.add(account.time_to_head);
             }
             self.watches.show(account, ended);
+            self.rules.add(account);
         }
         self.total.add(&counts);
         self.span(ended).add(account, &counts, weight);

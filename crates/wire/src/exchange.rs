@@ -64,10 +64,12 @@ pub enum Failure {
     /// The origin answered a fetch that the request had joined with a 5xx that is not for this
     /// request. Since protocol 4.
     ServerError,
+    /// The budget of the origin is used up. Since protocol 4.
+    OverBudget,
 }
 
 impl Failure {
-    const ALL: [Failure; 8] = [
+    const ALL: [Failure; 9] = [
         Failure::Unreachable,
         Failure::TimedOut,
         Failure::Misdirected,
@@ -76,6 +78,7 @@ impl Failure {
         Failure::Crowded,
         Failure::LargeHead,
         Failure::ServerError,
+        Failure::OverBudget,
     ];
 }
 
@@ -211,7 +214,7 @@ impl Answer {
             Answer::Failed(Failure::LargeHead) if protocol < 4 => {
                 Answer::Failed(Failure::Unreachable)
             }
-            Answer::Failed(Failure::ServerError) if protocol < 4 => {
+            Answer::Failed(Failure::ServerError | Failure::OverBudget) if protocol < 4 => {
                 Answer::Failed(Failure::Overloaded)
             }
             answer => answer,

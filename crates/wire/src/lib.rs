@@ -17,4 +17,6 @@ pub mod protocol;
 pub mod log;
 pub mod query;
 pub mod origins;
+pub mod backup;
 pub mod caches;
+pub mod limits;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use model::limits::{COMMAND_BYTES_MAX, COMMANDS_PER_ENTRY_MAX, FRAME_BYTES_MAX, MEMBERS_MAX};
-use model::{Level, LogPosition, NodeName};
+use model::{Level, LogPosition, NodeName, TokenSecret};
 use serde::{Deserialize, Serialize};
 
 use crate::codec::{self, Malformed, message};
@@ -24,6 +24,10 @@ pub struct Submission {
     pub patience_ms: u64,
     /// How many more nodes may forward it.
     pub hops: u8,
+    /// The token of the command's actor, if the mesh requires that of an edge. It follows the
+    /// released fields, and never enters the log.
+    #[serde(skip)]
+    pub token: Option<TokenSecret>,
 }
 
 /// The answer to a submission.
@@ -228,7 +232,6 @@ pub enum Up {
     Tentative(Bytes),
 }
 
-message!(Submission, COMMAND_BYTES_MAX + 1024);
 message!(Fate, COMMAND_BYTES_MAX);
 message!(Subscribe, 1024);
 message!(Down, FRAME_BYTES_MAX);
@@ -238,6 +241,26 @@ message!(Told, COMMAND_BYTES_MAX);
 
 const _: () =
     assert!(MEMBERS_MAX * 128 < COMMAND_BYTES_MAX, "the news of all members fits into one frame");
+
+impl Submission {
+    const BYTES_MAX: usize = COMMAND_BYTES_MAX + 1024;
+
+    /// Encodes the message.
+    pub fn encode(&self) -> Bytes {
+        match &self.token {
+            None => codec::encode(self),
+            Some(token) => codec::encode(&(self, token)),
+        }
+    }
+
+    /// Decodes a peer's message.
+    pub fn decode(bytes: &[u8]) -> Result<Submission, Malformed> {
+        codec::decode(bytes, Submission::BYTES_MAX).or_else(|_| {
+            let (submission, token) = codec::decode(bytes, Submission::BYTES_MAX)?;
+            Ok(Submission { token: Some(token), ..submission })
+        })
+    }
+}
 
 impl Entry {
     /// Encodes the entry as it is stored in the log.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use model::behavior::PathPattern;
 use model::evidence::Evidence;
-use model::traffic::{Counts, Period, Rank, Refusals};
+use model::traffic::{Counts, Period, Rank, Refusals, RuleCounts};
 use serde::{Deserialize, Serialize};
 
 use crate::query::{Limits, query};
@@ -52,6 +52,14 @@ query!("traffic.ended", GetEnded => (Vec<Ended>, u64), LIMITS);
 #[derive(Serialize, Deserialize)]
 pub struct GetHops(pub u128);
 query!("traffic.hops", GetHops => Vec<Hop>, LIMITS);
+
+/// The matches of each rule in the last minutes.
+#[derive(Serialize, Deserialize)]
+pub struct GetRuleMatches {
+    /// How many minutes.
+    pub minutes: u32,
+}
+query!("traffic.rules", GetRuleMatches => Vec<RuleCounts>, LIMITS);
 
 /// The calls of each function.
 #[derive(Serialize, Deserialize)]
@@ -156,6 +164,10 @@ pub struct Ended {
     pub took: Duration,
     /// How the node came by the response, as in metrics.
     pub outcome: String,
-    /// Why it was not stored, or why the request failed.
+    /// Why it was not stored, or why the request failed. [`RULES_MARK`] may follow.
     pub detail: String,
 }
+
+/// In [`Ended::detail`], it stands before the names of the rules that matched, which commas
+/// separate.
+pub const RULES_MARK: &str = " rules=";

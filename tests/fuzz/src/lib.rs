@@ -5,8 +5,11 @@
 //! in `inputs`: seeds, and inputs that once failed.
 
 pub mod disk;
+pub mod esi;
 pub mod http1;
 pub mod http3;
+pub mod purge;
+pub mod rules;
 pub mod signed;
 pub mod url;
 pub mod wire;
@@ -47,6 +50,11 @@ mod tests {
     }
 
     #[test]
+    fn esi_inputs_pass() {
+        replay("esi", crate::esi::check);
+    }
+
+    #[test]
     fn http1_inputs_pass() {
         replay("http1", crate::http1::check);
     }
@@ -54,6 +62,16 @@ mod tests {
     #[test]
     fn http3_inputs_pass() {
         replay("http3", crate::http3::check);
+    }
+
+    #[test]
+    fn purge_inputs_pass() {
+        replay("purge", crate::purge::check);
+    }
+
+    #[test]
+    fn rules_inputs_pass() {
+        replay("rules", crate::rules::check);
     }
 
     #[test]

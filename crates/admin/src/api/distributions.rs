@@ -15,7 +15,7 @@ use utoipa::IntoParams;
 use utoipa_axum::routes;
 
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::extract::{Asked, Authorized, Given, Named, Reply, Routes};
+use crate::extract::{Asked, Authorized, Bulk, Given, Named, Reply, Routes};
 use crate::problem::{Fault, Problem};
 
 pub(super) fn routes() -> Routes {
@@ -108,7 +108,7 @@ async fn list_distribution_names(
 async fn put_distributions(
     session: Authorized,
     Asked(query): Asked<ChangeQuery>,
-    Given(request): Given<DistributionsRequest>,
+    Bulk(request): Bulk<DistributionsRequest>,
 ) -> Reply<DistributionsReceipt> {
     Ok(Json(session.put_site(request, query).await?))
 }
@@ -190,7 +190,7 @@ async fn delete_distribution(
     )
 )]
 async fn list_definitions(session: Authorized) -> Json<Definitions> {
-    Json(session.log.state().definitions())
+    Json(session.state().definitions())
 }
 
 /// Delete a public key, a key group or a field-level encryption

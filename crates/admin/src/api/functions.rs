@@ -9,7 +9,7 @@ use model::DefinitionName;
 use utoipa_axum::routes;
 
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::extract::{Asked, Authorized, Given, Named, Reply, Routes};
+use crate::extract::{Asked, Authorized, Bulk, Given, Named, Reply, Routes};
 
 pub(super) fn routes() -> Routes {
     Routes::new()
@@ -80,8 +80,8 @@ async fn publish_function(
 async fn try_function(
     session: Authorized,
     Given(request): Given<FunctionTrial>,
-) -> Json<FunctionTried> {
-    Json(session.process.try_function(request).await)
+) -> Reply<FunctionTried> {
+    Ok(Json(session.try_function(request).await?))
 }
 
 /// All key-value stores
@@ -123,7 +123,7 @@ async fn change_store(
     session: Authorized,
     Named(name): Named<DefinitionName>,
     Asked(query): Asked<WaitQuery>,
-    Given(request): Given<StoreRequest>,
+    Bulk(request): Bulk<StoreRequest>,
 ) -> Reply<Receipt> {
     Ok(Json(session.change_store(name, request, query).await?))
 }

@@ -74,7 +74,7 @@ async fn probe_readiness(State(manager): State<Manager>) -> (StatusCode, String)
     )
 )]
 async fn read_metrics(session: Authorized) -> impl IntoResponse {
-    ([(CONTENT_TYPE, METRICS_TYPE)], session.process.metrics())
+    ([(CONTENT_TYPE, METRICS_TYPE)], session.metrics())
 }
 
 /// This document

@@ -15,7 +15,7 @@ use utoipa::IntoParams;
 use utoipa_axum::routes;
 
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::extract::{Asked, Authorized, Given, Keyed, Named, Reply, Routes};
+use crate::extract::{Asked, Authorized, Bulk, Given, Keyed, Named, Reply, Routes};
 use crate::problem::{Fault, Problem};
 
 pub(super) fn routes() -> Routes {
@@ -62,10 +62,10 @@ async fn list_all_resources(session: Authorized) -> Json<Resources> {
 async fn change_resources(
     session: Authorized,
     Asked(query): Asked<ChangeQuery>,
-    Given(request): Given<ResourcesRequest>,
+    Bulk(request): Bulk<ResourcesRequest>,
 ) -> Reply<ResourcesReceipt> {
     let path = |at| format!("changes[{at}].");
-    Ok(Json(session.change_resources(request.changes, path, query).await.map_err(conditional)?))
+    Ok(Json(session.change_resources(request, path, query).await.map_err(conditional)?))
 }
 
 /// The resources of one kind
@@ -182,12 +182,12 @@ async fn change_one(
         return Err(malformed("If-None-Match: expected *"));
     }
     change.if_absent = headers.contains_key(IF_NONE_MATCH);
-    let result = session.change_resources(vec![change], |_| String::new(), query).await;
+    let result = session.change_resources(vec![change].into(), |_| String::new(), query).await;
     Ok(Json(result.map_err(conditional)?))
 }
 
 /// Here a failed condition is a 412 for every kind, while the routes of single kinds answer 409.
-fn conditional(error: manage::Error) -> Problem {
+pub(super) fn conditional(error: manage::Error) -> Problem {
     let problem = Problem::from(error);
     match problem.code() {
         "distribution-changed" | "definition-changed" => {

@@ -12,3 +12,4 @@ mod invalidations;
 mod mesh;
 mod invites;
 mod refusals;
+mod rights;

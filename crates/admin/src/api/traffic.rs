@@ -1,5 +1,6 @@
 //! What viewers ask for on all nodes, how it is handled, and what would let caches answer more.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use axum::Json;
@@ -121,6 +122,11 @@ struct RequestQuery {
     #[serde(default)]
     #[param(example = "Cookie: session=1")]
     fields: String,
+    /// Its method; by default `GET`.
+    method: Option<String>,
+    /// The viewer's address, for rules.
+    #[param(value_type = Option<String>, example = "203.0.113.7")]
+    address: Option<IpAddr>,
 }
 
 /// How requests for a URL are handled
@@ -145,7 +151,9 @@ async fn read_handling(
         let name = HeaderName::try_from(name.trim()).map_err(|_| expected())?;
         fields.append(name, HeaderValue::try_from(value.trim()).map_err(|_| expected())?);
     }
-    Ok(Json(session.handling(&request.url, &fields).await?))
+    let method = request.method.as_deref().unwrap_or("GET").to_ascii_uppercase().parse();
+    let method = method.map_err(|_| malformed("method: expected one such as POST".into()))?;
+    Ok(Json(session.handling((&method, &request.url), &fields, request.address).await?))
 }
 
 /// The pattern for the path, if a whole URL was given.

@@ -1,20 +1,36 @@
 //! The command that changes resources: any number of them, all or nothing.
 
-use model::Sealed;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
 use model::resource::{Document, Key, Kind, ResourceTags, Version};
+use model::{DefinitionName, Invalidation, Sealed};
 use serde::{Deserialize, Serialize};
 
+use crate::acme::Account;
+use crate::addresses::AddressChange;
 use crate::document;
 
 /// Changes that take effect together, in any order: one may refer to what a later one creates.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Batch {
     /// At most one for each resource.
     pub changes: Vec<Change>,
-    /// Who asked for them.
-    pub author: String,
-    /// When, in seconds since 1970, by the clock of the node that received the request.
-    pub time: u64,
+    /// New values of key-value stores, which are created if they do not exist. None removes a key.
+    pub values: BTreeMap<DefinitionName, Vec<(String, Option<String>)>>,
+    /// Changes of the entries of address sets, which are created if they do not exist.
+    pub addresses: BTreeMap<DefinitionName, Vec<AddressChange>>,
+    /// Purges at the same position as the changes.
+    pub purges: Vec<Invalidation>,
+    /// Present if the batch restores a backup. Then certificates may lack their private keys.
+    pub restore: Option<Restore>,
+}
+
+/// What only a restore writes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Restore {
+    /// The account with the ACME directory in the batch, and its sealed private key.
+    pub account: Option<(Account, Sealed)>,
 }
 
 /// A change of one resource.
@@ -52,6 +68,38 @@ pub enum Condition {
     Version(Version),
     /// It has this document.
     Equals(#[serde(with = "document::any")] Document),
+}
+
+impl Batch {
+    /// Adds the next part of the same batch. A long redirect list continues in it.
+    pub(crate) fn extend(&mut self, part: Batch) {
+        let Batch { changes, values, addresses, purges, restore } = part;
+        for change in changes {
+            match (self.changes.last_mut(), change.document()) {
+                (
+                    Some(Change::Put { document: Document::RedirectList(list), .. }),
+                    Some(Document::RedirectList(more)),
+                ) if list.name == more.name => {
+                    Arc::make_mut(list).redirects.extend_from_slice(&more.redirects);
+                }
+                _ => self.changes.push(change),
+            }
+        }
+        for (set, changes) in addresses {
+            self.addresses.entry(set).or_default().extend(changes);
+        }
+        for (store, values) in values {
+            self.values.entry(store).or_default().extend(values);
+        }
+        self.purges.extend(purges);
+        self.restore = self.restore.take().or(restore);
+    }
+}
+
+impl From<Vec<Change>> for Batch {
+    fn from(changes: Vec<Change>) -> Batch {
+        Batch { changes, ..Batch::default() }
+    }
 }
 
 impl Change {

@@ -22,6 +22,11 @@ impl CommandId {
         CommandId(OF_CHANGE << 64 | u128::from(random as u64))
     }
 
+    /// The id of the part `number` of the command with this id.
+    pub fn of_part(self, number: usize) -> CommandId {
+        CommandId(Fingerprint::of(format!("{self} part {number}").as_bytes()).0)
+    }
+
     /// Whether viewers' changes caused the command, and no operator.
     pub fn is_of_change(self) -> bool {
         self.0 >> 64 == OF_CHANGE

@@ -176,6 +176,15 @@ pub enum Refusal {
         /// What refers to it.
         user: String,
     },
+    /// The command's token was revoked while the command was on its way.
+    #[error("the token is unknown or was revoked: create another one with `shoal token create`")]
+    TokenRevoked,
+    /// The command's token lacks a right. Only the leader says so; it is never in the log.
+    #[error("{0}")]
+    Forbidden(String),
+    /// Some parts of a large batch have made room for those of others, or are somebody else's.
+    #[error("parts of this large change are missing: send it again with a new idempotency key")]
+    PartsMissing,
 }
 
 /// Kinds that have a refusal of their own keep it, since older nodes store the same outcomes.

@@ -22,6 +22,11 @@ impl Command {
             Command::Leave { name, .. } | Command::Revoke { name, .. } => {
                 Some(format!("{name} removed"))
             }
+            Command::Commit { .. } => Some("many resources or values".to_owned()),
+            Command::Apply(batch) if batch.changes.is_empty() => {
+                let store = batch.values.keys().map(|store| format!("key-value store {store}"));
+                store.chain(batch.addresses.keys().map(|set| format!("address set {set}"))).next()
+            }
             _ => {
                 let changed: Vec<_> = self.changes().iter().filter_map(setting).collect();
                 (!changed.is_empty()).then(|| changed.join(", "))
@@ -33,6 +38,7 @@ impl Command {
 /// Nothing for a change that viewers cannot notice.
 fn setting(change: &Change) -> Option<String> {
     match (change.document(), change.condition()) {
+        _ if change.kind().controls_access() => None,
         (None, _) => Some(format!("{} deleted", change.key())),
         (Some(Document::Function(function)), _) if function.live.is_none() => None,
         (Some(given), Condition::Equals(known)) if given == known => None,

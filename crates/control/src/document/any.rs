@@ -5,7 +5,6 @@ use std::sync::Arc;
 use model::resource::{Document, Kind};
 use model::{Distribution, NamedCertificate};
 use serde::de::Error as _;
-use serde::ser::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Unreadable, canonical, newest, read};
@@ -13,40 +12,64 @@ use super::{Unreadable, canonical, newest, read};
 /// The version of all kinds but distributions, which have steps between theirs.
 const VERSION: u16 = 1;
 
+/// A document as text, in a form that all later versions read.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VersionedDocument {
+    /// The kind of resource.
+    pub kind: Kind,
+    /// The version of that kind's keys and defaults.
+    pub version: u16,
+    /// JSON.
+    pub text: String,
+}
+
+impl VersionedDocument {
+    /// The stored form of `document`.
+    pub fn of(document: &Document) -> VersionedDocument {
+        let kind = document.kind();
+        let (version, store): (_, fn(&mut _)) = match kind {
+            Kind::Distribution => {
+                (newest::<Distribution>(), <Distribution as super::Document>::STORE)
+            }
+            _ => (VERSION, |_| {}),
+        };
+        let text = canonical(document, store).expect("the keys of documents are strings");
+        VersionedDocument { kind, version, text }
+    }
+
+    /// Parses it. That fails for a version or a key that this program does not know.
+    pub fn parse(&self) -> Result<Document, Unreadable> {
+        let (kind, noun) = (self.kind, self.kind.noun());
+        match (kind, self.version) {
+            (Kind::Distribution, version) => {
+                read::<Arc<Distribution>>(version, &self.text).map(Document::Distribution)
+            }
+            (_, VERSION) => serde_json::from_str::<serde_json::Value>(&self.text)
+                .and_then(|json| Document::deserialize_as(kind, json))
+                .map_err(|source| Unreadable::Content { noun, source }),
+            (_, given) => Err(Unreadable::Version { noun, given, newest: VERSION }),
+        }
+    }
+}
+
 #[derive(Serialize, Deserialize)]
 enum Stored {
-    /// Its kind, version and text.
-    Json(Kind, u16, String),
+    Json(VersionedDocument),
     /// DER would take four times the space in JSON.
     Certificate(Arc<NamedCertificate>),
 }
 
 pub(crate) fn serialize<S: Serializer>(document: &Document, to: S) -> Result<S::Ok, S::Error> {
-    if let Document::Certificate(certificate) = document {
-        return Stored::Certificate(certificate.clone()).serialize(to);
+    match document {
+        Document::Certificate(certificate) => Stored::Certificate(certificate.clone()),
+        _ => Stored::Json(VersionedDocument::of(document)),
     }
-    let (version, store): (_, fn(&mut _)) = match document.kind() {
-        Kind::Distribution => (newest::<Distribution>(), <Distribution as super::Document>::STORE),
-        _ => (VERSION, |_| {}),
-    };
-    let text = canonical(document, store).map_err(S::Error::custom)?;
-    Stored::Json(document.kind(), version, text).serialize(to)
+    .serialize(to)
 }
 
 pub(crate) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Document, D::Error> {
-    let (kind, version, text) = match Stored::deserialize(from)? {
-        Stored::Json(kind, version, text) => (kind, version, text),
-        Stored::Certificate(certificate) => return Ok(Document::Certificate(certificate)),
-    };
-    let noun = kind.noun();
-    let document = match (kind, version) {
-        (Kind::Distribution, _) => {
-            read::<Arc<Distribution>>(version, &text).map(Document::Distribution)
-        }
-        (_, VERSION) => serde_json::from_str::<serde_json::Value>(&text)
-            .and_then(|json| Document::deserialize_as(kind, json))
-            .map_err(|source| Unreadable::Content { noun, source }),
-        (_, given) => Err(Unreadable::Version { noun, given, newest: VERSION }),
-    };
-    document.map_err(D::Error::custom)
+    match Stored::deserialize(from)? {
+        Stored::Json(stored) => stored.parse().map_err(D::Error::custom),
+        Stored::Certificate(certificate) => Ok(Document::Certificate(certificate)),
+    }
 }

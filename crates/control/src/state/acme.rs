@@ -143,6 +143,18 @@ impl State {
         Ok(())
     }
 
+    /// Takes the account of a backup, in place of one that the mesh has registered meanwhile.
+    pub(super) fn restore_account(
+        &mut self,
+        at: LogPosition,
+        account: &Account,
+        key: &Sealed,
+    ) -> Result<(), Refusal> {
+        let directory = self.acme.authority.as_ref().map(|one| one.directory.clone());
+        self.forget_account(at);
+        self.register(at, &directory.unwrap_or_default(), (account, key), &None)
+    }
+
     /// An order that was refused is over. Otherwise the next claimant continues it.
     fn fail(
         &mut self,

@@ -25,19 +25,27 @@ pub enum Admission {
 impl State {
     /// Decides on each of the commands that are to follow this state, in their order.
     pub fn admit(&self, commands: &[Envelope], quota: PurgeQuota) -> Vec<Admission> {
-        let (mut scopes, mut has_join) = (0, false);
-        for Envelope { command, .. } in commands {
-            has_join |= matches!(command, Command::Join { .. });
-            if let Command::Invalidate(purge) = command {
-                scopes += purge.scopes.len();
-            }
-        }
-        if !has_join && !quota.applies_at(self.epochs_total + scopes) {
-            return vec![Admission::Accept(Vec::new()); commands.len()];
-        }
+        let has_join = commands.iter().any(|one| matches!(one.command, Command::Join { .. }));
+        let purges = commands.iter().flat_map(|one| self.purges_of(one));
+        let scopes: usize = purges.map(|purge| purge.scopes.len()).sum();
         let at = LogPosition::new(self.applied.epoch(), self.applied.index() + 1);
-        let mut preview = self.clone();
-        commands.iter().map(|command| preview.admit_one(at, command, quota)).collect()
+        let needs_preview = has_join || quota.applies_at(self.epochs_total + scopes);
+        let mut preview = needs_preview.then(|| self.clone());
+        let admit = |envelope| match (self.check_rights(envelope), &mut preview) {
+            (Err(refusal), _) => Admission::Refuse(refusal),
+            (Ok(()), Some(preview)) => preview.admit_one(at, envelope, quota),
+            (Ok(()), None) => Admission::Accept(Vec::new()),
+        };
+        commands.iter().map(admit).collect()
+    }
+
+    fn check_rights(&self, envelope: &Envelope) -> Result<(), Refusal> {
+        let Some(token) = self.token_of(envelope.actor.as_ref())? else { return Ok(()) };
+        let verdict = match &envelope.command {
+            Command::Commit { .. } => self.authorize(token, &self.assemble(envelope)?),
+            command => self.authorize(token, command),
+        };
+        verdict.map_err(|denial| Refusal::Forbidden(denial.to_string()))
     }
 
     fn admit_one(&mut self, at: LogPosition, envelope: &Envelope, quota: PurgeQuota) -> Admission {
@@ -49,9 +57,11 @@ impl State {
         {
             return Admission::Refuse(refusal);
         }
-        Admission::Accept(match (self.change(at, envelope), &envelope.command) {
-            (Ok(()), Command::Invalidate(purge)) => self.enforce(quota, at, &purge.distribution),
-            (_, _) => Vec::new(),
+        let purges = self.purges_of(envelope);
+        let purged: Vec<_> = purges.iter().map(|purge| purge.distribution.clone()).collect();
+        Admission::Accept(match self.change(at, envelope) {
+            Ok(()) => purged.iter().flat_map(|name| self.enforce(quota, at, name)).collect(),
+            Err(_) => Vec::new(),
         })
     }
 

@@ -19,16 +19,30 @@ pub enum DowngradeError {
 }
 
 impl State {
-    /// Whether the log has had a batch, so that every node that follows it can read them.
+    /// Whether the log has had a batch or an actor, so that every node that follows it can read them.
     pub fn has_batches(&self) -> bool {
         self.has_batches
     }
 
-    /// The released command with the effect of `batch`, apart from its author and time.
-    pub fn downgrade(&self, batch: &Batch) -> Result<Command, DowngradeError> {
+    /// The released command with the effect of `batch`, which was sent at `date`.
+    pub fn downgrade(&self, batch: &Batch, date: u64) -> Result<Command, DowngradeError> {
+        let unsupported = |what: &str| Err(DowngradeError::Unsupported(what.to_owned()));
+        if batch.restore.is_some() {
+            return unsupported("a restore");
+        } else if !batch.addresses.is_empty() {
+            return unsupported("address sets");
+        } else if !batch.purges.is_empty() {
+            return unsupported("a change together with a purge");
+        } else if let Some((store, values)) = batch.values.first_key_value() {
+            if batch.values.len() > 1 || !batch.changes.is_empty() {
+                return unsupported("values of a store beside other changes");
+            }
+            let (store, values) = (store.clone(), values.clone());
+            return Ok(Command::Functions(functions::Change::Store { store, values, date }));
+        }
         batch.changes.iter().try_for_each(check_released)?;
         if let [change] = batch.changes.as_slice()
-            && let Some(command) = self.publication(change)?.or_else(|| single(change, batch.time))
+            && let Some(command) = self.publication(change)?.or_else(|| single(change, date))
         {
             return Ok(command);
         }

@@ -8,6 +8,7 @@ use model::{Definition, DefinitionName, FunctionCode, FunctionStages, LogPositio
 use crate::command::{self, Refusal};
 use crate::functions::{Change, Function, Stages, Values};
 use crate::state::State;
+use crate::state::table::Source;
 
 impl State {
     /// All functions, by name.
@@ -57,34 +58,55 @@ impl State {
             }
             Change::Store { store, values, date } => {
                 let mut next = self.clone();
-                if self.store(store).is_none() {
-                    next.write(at, &[command::Change::put(Store { name: store.clone() })])?;
-                }
-                let values = next.stores[store].with(values, *date)?;
-                next.stores.insert(store.clone(), Arc::new(values));
-                if next.stores.values().map(|one| one.bytes).sum::<u64>() > STORES_BYTES_MAX as u64
-                {
-                    let problem = "all stores together would have more than 64 MB";
-                    return Err(Refusal::misfit("store", problem));
-                }
+                let by = Source { at, batch: None, actor: None };
+                next.write_values([(store, values.as_slice())], *date, by)?;
                 *self = next;
                 Ok(())
             }
         }
     }
 
+    /// Sets values, in stores that are created if necessary. After an error, the state is unusable.
+    pub(super) fn write_values<'a>(
+        &mut self,
+        stores: impl IntoIterator<Item = (&'a DefinitionName, &'a [(String, Option<String>)])>,
+        date: u64,
+        by: Source<'_>,
+    ) -> Result<(), Refusal> {
+        for (store, values) in stores {
+            if self.store(store).is_none() {
+                *self = self.written(&[command::Change::put(Store { name: store.clone() })], by)?;
+            }
+            let values = self.stores[store].with(values, date)?;
+            self.stores.insert(store.clone(), Arc::new(values));
+        }
+        if self.stores.values().map(|one| one.bytes).sum::<u64>() > STORES_BYTES_MAX as u64 {
+            return Err(Refusal::misfit("store", "all stores together would have more than 64 MB"));
+        }
+        Ok(())
+    }
+
     /// Gives new code the version `at`. Publishing leaves the version as it is.
     pub(super) fn index_function(&mut self, at: LogPosition, given: &FunctionStages) {
         let known = self.function(&given.name);
-        let stage = |code: &FunctionCode| {
-            let same = known.map(|known| &known.development).filter(|known| known.code() == *code);
-            same.filter(|_| given.live.is_some()).cloned().unwrap_or_else(|| {
-                let FunctionCode { code, store } = code.clone();
-                Arc::new(Function { name: given.name.clone(), code, store, version: at })
-            })
+        let new = |code: &FunctionCode| {
+            let FunctionCode { code, store } = code.clone();
+            Arc::new(Function { name: given.name.clone(), code, store, version: at })
         };
-        let live = given.live.as_ref().map(stage).or_else(|| known?.live.clone());
-        let stages = Stages { development: stage(&given.development), live };
+        let known_live = known.and_then(|known| known.live.clone());
+        // Edges tell code by its version, and after a rollback two stages may have the same.
+        let is_unique = |stage: &Arc<Function>| {
+            known_live.as_ref().is_none_or(|live| live.version != stage.version || live == stage)
+        };
+        let kept = known.map(|known| known.development.clone()).filter(is_unique);
+        let kept = kept.filter(|kept| given.live.is_some() && kept.code() == given.development);
+        let development = kept.unwrap_or_else(|| new(&given.development));
+        let live = match &given.live {
+            None => known_live,
+            Some(live) if *live == given.development => Some(development.clone()),
+            Some(live) => known_live.filter(|it| it.code() == *live).or_else(|| Some(new(live))),
+        };
+        let stages = Stages { development, live };
         self.functions.insert(given.name.clone(), stages);
     }
 

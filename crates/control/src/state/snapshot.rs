@@ -22,16 +22,20 @@ use serde::ser::SerializeMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::acme::Acme;
+use crate::addresses::Entries;
+use crate::audit::Trail;
 use crate::changes::Changes;
-use crate::command::Record;
+use crate::command::{CommandId, Record};
 use crate::document;
 use crate::epochs::Epochs;
 use crate::functions::{Stages, Values};
+use crate::history::History;
 use crate::invites::{Digest, Invited};
 use crate::processes::Processes;
 use crate::state::State;
 use crate::state::distributions::Distributions;
 use crate::state::outcomes::Outcomes;
+use crate::state::staging::Staged;
 use crate::state::table::Metadata;
 use crate::state::viewer_certificates::Held;
 use crate::times::Times;
@@ -113,6 +117,10 @@ sections! {
     "has_batches" 1 state.has_batches: bool,
     "documents" 1 documents: Vec<AnyDocument>,
     "metadata" 1 state.table.metadata: BTreeMap<Key, Arc<Metadata>>,
+    "history" 1 state.table.history: History,
+    "audit" 1 state.audit: Trail,
+    "staged" 1 state.staged: BTreeMap<CommandId, Staged>,
+    "addresses" 1 state.addresses: BTreeMap<String, Arc<Entries>>,
 }
 
 /// The state, and the documents of its table that no index has.
@@ -151,6 +159,7 @@ impl<'de> Deserialize<'de> for State {
             state.table.insert(document);
         }
         state.resolve_all_policies();
+        state.index_blocked();
         state.epochs_total = state.epochs.values().map(Epochs::len).sum();
         state.changes_total = state.changes.values().map(Changes::len).sum();
         Ok(state)

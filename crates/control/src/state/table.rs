@@ -13,8 +13,10 @@ use model::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::command::{Batch, Condition};
+use crate::command::{Actor, Batch, Condition};
 use crate::document;
+use crate::document::any::VersionedDocument;
+use crate::history::{History, Revision};
 use crate::state::State;
 
 /// All resources.
@@ -24,6 +26,7 @@ pub(super) struct Table {
     documents: [OrdMap<Arc<str>, Document>; Kind::ALL.len()],
     /// Only where it is not the default.
     pub(super) metadata: OrdMap<Key, Arc<Metadata>>,
+    pub(super) history: History,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -33,6 +36,8 @@ pub(super) struct Metadata {
     tags: ResourceTags,
     author: Option<String>,
     time: Option<u64>,
+    /// How many versions came before this one, as far as the history has counted.
+    earlier: u64,
 }
 
 /// The position of a write, and its batch unless it comes from a released command.
@@ -40,6 +45,14 @@ pub(super) struct Metadata {
 pub(super) struct Source<'a> {
     pub(super) at: LogPosition,
     pub(super) batch: Option<&'a Batch>,
+    pub(super) actor: Option<&'a Actor>,
+}
+
+impl Source<'_> {
+    /// In seconds since 1970; zero if it is unknown.
+    pub(super) fn time(self) -> u64 {
+        self.actor.map_or(0, |actor| actor.time)
+    }
 }
 
 impl State {
@@ -51,6 +64,12 @@ impl State {
     /// The resources of a kind with their metadata, by name.
     pub fn resources(&self, kind: Kind) -> impl Iterator<Item = Resource> {
         self.documents(kind).map(|document| self.row(document))
+    }
+
+    /// The versions of a resource that are still known, oldest first, and with the current one.
+    pub fn revisions(&self, key: &Key) -> Vec<Arc<Revision>> {
+        let earlier = self.table.history.of(key).iter().cloned();
+        earlier.chain(self.table.revision(key).map(Arc::new)).collect()
     }
 
     /// The document of one resource, as it was written.
@@ -118,7 +137,7 @@ impl State {
     fn row(&self, document: &Document) -> Resource {
         let (kind, name) = (document.kind(), document.name().to_owned());
         let metadata = self.table.metadata.get(&document.key()).cloned().unwrap_or_default();
-        let Metadata { created, tags, author, time } = Arc::unwrap_or_clone(metadata);
+        let Metadata { created, tags, author, time, .. } = Arc::unwrap_or_clone(metadata);
         let id = format!("{:016X}", self.secret.mark(&format!("id {kind} {name} {created}")));
         let text = document::canonical(&(comparable(document), &tags), |_| {});
         let version = Version(self.secret.mark(&text.expect("the keys of documents are strings")));
@@ -158,24 +177,71 @@ impl Table {
         self.documents[document.kind() as usize].insert(document.name().into(), document)
     }
 
-    /// Stores a document with who wrote it, and `tags` if there are any.
-    pub(super) fn put(&mut self, document: &Document, tags: Option<&ResourceTags>, by: Source<'_>) {
-        let key = document.key();
-        let is_new = self.insert(completed(document, self.get(&key))).is_none();
-        let known = self.metadata.remove(&key).unwrap_or_default();
-        let metadata = Metadata {
-            created: if is_new && by.batch.is_some() { by.at } else { known.created },
-            tags: tags.unwrap_or(&known.tags).clone(),
-            author: by.batch.map(|batch| batch.author.clone()),
-            time: by.batch.map(|batch| batch.time),
-        };
-        if metadata != Metadata::default() {
-            self.metadata.insert(key, Arc::new(metadata));
-        }
+    /// The number of the current version of a resource.
+    pub(super) fn number(&self, key: &Key) -> u64 {
+        self.metadata.get(key).map_or(0, |metadata| metadata.earlier) + 1
     }
 
-    pub(super) fn remove(&mut self, key: &Key) {
+    /// Stores a document with who wrote it, and `tags` if there are any. The same content again is
+    /// no new version.
+    pub(super) fn put(
+        &mut self,
+        document: &Document,
+        tags: Option<&ResourceTags>,
+        by: Source<'_>,
+        keeps_history: bool,
+    ) {
+        let key = document.key();
+        let document = completed(document, self.get(&key));
+        let known = self.metadata.get(&key).cloned().unwrap_or_default();
+        let tags = tags.unwrap_or(&known.tags).clone();
+        if self.get(&key) == Some(&document) && tags == known.tags {
+            return;
+        }
+        let earlier = if keeps_history { self.retire(&key) } else { 0 };
+        let is_new = self.insert(document).is_none();
+        let metadata = Metadata {
+            created: if is_new && by.batch.is_some() { by.at } else { known.created },
+            tags,
+            author: by.actor.map(|actor| actor.name.to_string()),
+            time: by.actor.map(|actor| actor.time),
+            earlier,
+        };
+        match metadata == Metadata::default() {
+            true => self.metadata.remove(&key),
+            false => self.metadata.insert(key, Arc::new(metadata)),
+        };
+    }
+
+    pub(super) fn remove(&mut self, key: &Key, by: Source<'_>, keeps_history: bool) {
+        if keeps_history && self.get(key).is_some() {
+            let deletion = Revision {
+                number: self.retire(key) + 1,
+                author: by.actor.map(|actor| actor.name.to_string()),
+                time: by.actor.map(|actor| actor.time),
+                document: None,
+                tags: ResourceTags::new(),
+            };
+            self.history.push(key, deletion);
+        }
         self.documents[key.kind() as usize].remove(key.name());
         self.metadata.remove(key);
+    }
+
+    /// Moves the current version to the history. Returns the highest number that was used.
+    fn retire(&mut self, key: &Key) -> u64 {
+        let Some(current) = self.revision(key) else {
+            return self.history.of(key).last().map_or(0, |deletion| deletion.number);
+        };
+        let number = current.number;
+        self.history.push(key, current);
+        number
+    }
+
+    fn revision(&self, key: &Key) -> Option<Revision> {
+        let document = Some(VersionedDocument::of(self.get(key)?));
+        let metadata = self.metadata.get(key).cloned().unwrap_or_default();
+        let Metadata { tags, author, time, earlier, .. } = Arc::unwrap_or_clone(metadata);
+        Some(Revision { number: earlier + 1, author, time, document, tags })
     }
 }

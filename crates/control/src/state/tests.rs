@@ -2,6 +2,9 @@
 
 mod admission;
 mod batches;
+mod history;
+mod staging;
+mod tokens;
 mod roster;
 mod shields;
 mod routing;
@@ -73,10 +76,13 @@ impl Log {
     }
 
     fn say(&mut self, command: Command) -> Result<(), Refusal> {
+        self.send(Envelope::new(CommandId(self.next.into()), command))
+    }
+
+    fn send(&mut self, envelope: Envelope) -> Result<(), Refusal> {
         let position = at(self.next);
-        let id = CommandId(self.next.into());
         self.next += 1;
-        let entry = (Envelope { id, command }, Fingerprint::default());
+        let entry = (envelope, Fingerprint::default());
         self.state.apply(position, &[entry]).remove(0).verdict
     }
 }
@@ -123,7 +129,7 @@ fn nothing_happens_before_the_mesh_is_formed_and_it_is_formed_once() {
 fn a_command_sent_twice_is_applied_once_with_one_outcome() {
     let mut log = Log::formed();
     log.say(Command::PutDistribution(distribution("shop", &["shop.example"]))).unwrap();
-    let entry = Envelope { id: CommandId(99), command: purge("/a") };
+    let entry = Envelope::new(CommandId(99), purge("/a"));
     let entry = [(entry, Fingerprint::default())];
     let first = log.state.apply(at(10), &entry);
     let again = log.state.apply(at(12), &entry);
@@ -135,9 +141,9 @@ fn a_command_sent_twice_is_applied_once_with_one_outcome() {
 fn another_command_under_a_used_id_is_refused_and_not_taken_for_the_first() {
     let mut log = Log::formed();
     log.say(Command::PutDistribution(distribution("shop", &["shop.example"]))).unwrap();
-    let first = Envelope { id: CommandId(99), command: purge("/a") };
+    let first = Envelope::new(CommandId(99), purge("/a"));
     log.state.apply(at(10), &[(first, Fingerprint::of(b"first"))]);
-    let other = Envelope { id: CommandId(99), command: purge("/b") };
+    let other = Envelope::new(CommandId(99), purge("/b"));
     let outcomes = log.state.apply(at(11), &[(other, Fingerprint::of(b"other"))]);
     assert_eq!(outcomes[0].verdict, Err(Refusal::KeyReused));
     assert!(!log.is_old("/b", at(10)));
@@ -149,6 +155,7 @@ fn an_entry_applied_before_changes_nothing() {
     let before = log.state.clone();
     let late = Envelope {
         id: CommandId(7),
+        actor: None,
         command: Command::Leave { name: "a".parse().unwrap(), instance: Instance(1) },
     };
     log.state.apply(at(1), &[(late, Fingerprint::default())]);
@@ -205,9 +212,8 @@ fn remembered_outcomes_are_bounded() {
 fn commands_of_one_entry_share_its_position_and_each_hears_its_own_outcome() {
     let mut log = Log::formed();
     log.say(Command::PutDistribution(distribution("shop", &["shop.example"]))).unwrap();
-    let command = |id, scope| {
-        (Envelope { id: CommandId(id), command: purge(scope) }, Fingerprint::of(scope.as_bytes()))
-    };
+    let command =
+        |id, scope| (Envelope::new(CommandId(id), purge(scope)), Fingerprint::of(scope.as_bytes()));
     let entry = [command(50, "/a"), command(51, "/b"), command(50, "/a"), command(50, "/c")];
     let outcomes = log.state.apply(at(10), &entry);
     let verdicts: Vec<_> = outcomes.iter().map(|outcome| outcome.verdict.clone()).collect();

@@ -20,6 +20,7 @@ pub(super) struct Validation<'a> {
     after: &'a State,
     distributions: Vec<Item<'a>>,
     others: Vec<Item<'a>>,
+    is_restore: bool,
 }
 
 /// A change, and its place among the others.
@@ -42,7 +43,8 @@ impl<'a> Validation<'a> {
             items(changes).partition(|item| item.key.kind() == Kind::Distribution);
         // Of two definitions with one name, released commands take the later one.
         others.iter_mut().for_each(|item| item.is_repeated &= by.batch.is_some());
-        Validation { before, after, distributions, others }
+        let is_restore = by.batch.is_some_and(|batch| batch.restore.is_some());
+        Validation { before, after, distributions, others, is_restore }
     }
 
     /// Everything but what [`replace_distributions`] checks.
@@ -74,15 +76,11 @@ impl<'a> Validation<'a> {
                 {
                     return Err(Refusal::CertificateImported(given.name.clone()));
                 }
-                (secret.is_none() && known != Some(document))
-                    .then_some("its private key is missing")
+                let may_lack_key = known.map_or(self.is_restore, |known| known == document);
+                (secret.is_none() && !may_lack_key).then_some("its private key is missing")
             }
             Document::Acme(_) => None,
             _ if secret.is_some() => Some("this kind has no secret"),
-            Document::Function(given) => {
-                let is_other = given.live.as_ref().is_some_and(|live| *live != given.development);
-                is_other.then_some("only the development stage can be published")
-            }
             _ => None,
         };
         problem.map_or(Ok(()), |problem| Err(Refusal::misfit(document.key(), problem)))
@@ -198,7 +196,7 @@ fn check_limit(kind: Kind, count: usize) -> Result<(), Refusal> {
         _ if count <= max => return Ok(()),
         Kind::Distribution => Refusal::DistributionsFull(max as u64),
         Kind::Certificate => Refusal::CertificatesFull(max as u64),
-        Kind::Function | Kind::Store => {
+        Kind::Function | Kind::Store | Kind::Token => {
             Refusal::misfit(kind, format!("the mesh has {max}, the limit"))
         }
         _ => Refusal::misfit(kind, format!("the mesh would have {count}, expected at most {max}")),

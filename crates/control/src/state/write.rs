@@ -3,10 +3,10 @@
 
 use std::sync::Arc;
 
-use model::resource::{AUTHOR_BYTES_MAX, Document, Key, Kind};
+use model::resource::{Document, Key, Kind};
 use model::{DefinitionName, KeyGroup, LogPosition, SecretName};
 
-use crate::command::{Batch, Change, Refusal};
+use crate::command::{Batch, Change, Envelope, Refusal};
 use crate::state::table::Source;
 use crate::state::validate::{self, Validation};
 use crate::state::{Held, State};
@@ -15,33 +15,36 @@ impl State {
     /// The state that `batch` would give now, for a dry run.
     pub fn preview(&self, batch: &Batch) -> Result<State, Refusal> {
         self.mesh.as_ref().ok_or(Refusal::NotFormed)?;
-        self.written(&batch.changes, Source { at: self.applied, batch: Some(batch) })
+        self.written(&batch.changes, Source { at: self.applied, batch: Some(batch), actor: None })
     }
 
-    pub(super) fn apply_batch(&mut self, at: LogPosition, batch: &Batch) -> Result<(), Refusal> {
-        self.has_batches = true;
-        if batch.author.len() > AUTHOR_BYTES_MAX || batch.author.contains(char::is_control) {
-            let problem = format!("expected at most {AUTHOR_BYTES_MAX} bytes of printable text");
-            return Err(Refusal::misfit("author", problem));
-        }
-        *self = self.written(&batch.changes, Source { at, batch: Some(batch) })?;
+    pub(super) fn apply_batch(
+        &mut self,
+        at: LogPosition,
+        envelope: &Envelope,
+        batch: &Batch,
+    ) -> Result<(), Refusal> {
+        let by = Source { at, batch: Some(batch), actor: envelope.actor.as_ref() };
+        let mut next = self.written(&batch.changes, by)?;
+        batch.purges.iter().try_for_each(|purge| next.invalidate(at, envelope.id, purge))?;
+        *self = next;
         Ok(())
     }
 
     /// Makes the changes that a released command stands for.
     pub(super) fn write(&mut self, at: LogPosition, changes: &[Change]) -> Result<(), Refusal> {
-        *self = self.written(changes, Source { at, batch: None })?;
+        *self = self.written(changes, Source { at, batch: None, actor: None })?;
         Ok(())
     }
 
-    fn written(&self, changes: &[Change], by: Source<'_>) -> Result<State, Refusal> {
+    pub(super) fn written(&self, changes: &[Change], by: Source<'_>) -> Result<State, Refusal> {
         let mut next = self.clone();
         for change in changes {
             match change {
                 Change::Put { document, tags, .. } => {
-                    next.table.put(document, tags.as_ref(), by);
+                    next.table.put(document, tags.as_ref(), by, self.has_batches);
                 }
-                Change::Delete { key, .. } => next.table.remove(key),
+                Change::Delete { key, .. } => next.table.remove(key, by, self.has_batches),
             }
         }
         next.drop_deleted_keys(changes, by);
@@ -53,7 +56,21 @@ impl State {
             true => next.resolve_all_policies(),
             false => next.resolve_policies(changes.iter().filter_map(Change::document)),
         }
+        by.batch.into_iter().try_for_each(|batch| next.write_contents(batch, by))?;
         Ok(next)
+    }
+
+    /// Writes what a batch has beside documents and purges.
+    fn write_contents(&mut self, batch: &Batch, by: Source<'_>) -> Result<(), Refusal> {
+        if !batch.values.is_empty() {
+            let values = batch.values.iter().map(|(store, values)| (store, values.as_slice()));
+            self.write_values(values, by.time(), Source { batch: None, ..by })?;
+        }
+        for (name, changes) in &batch.addresses {
+            self.write_addresses(name, changes, by)?;
+        }
+        let account = batch.restore.as_ref().and_then(|restore| restore.account.as_ref());
+        account.map_or(Ok(()), |(account, key)| self.restore_account(by.at, account, key))
     }
 
     pub(super) fn resolve_all_policies(&mut self) {
@@ -85,14 +102,19 @@ impl State {
             let mut keys = group.keys.clone();
             keys.retain(|key| self.document(Kind::PublicKey, key.as_str()).is_some());
             if keys != group.keys && changes.iter().all(|one| one.document() != Some(document)) {
-                self.table.put(&KeyGroup { name: group.name.clone(), keys }.into(), None, by);
+                self.table.put(
+                    &KeyGroup { name: group.name.clone(), keys }.into(),
+                    None,
+                    by,
+                    self.has_batches,
+                );
             }
         }
     }
 
     /// Updates what the state keeps beside the table for one resource.
     fn index(&mut self, change: &Change, by: Source<'_>) -> Result<(), Refusal> {
-        let Source { at, batch } = by;
+        let at = by.at;
         let (document, secret) = match change {
             Change::Put { document, secret, .. } => (document, secret.as_ref()),
             Change::Delete { key, .. } => {
@@ -102,13 +124,17 @@ impl State {
         };
         match (document, secret) {
             (Document::Function(function), _) => self.index_function(at, function),
-            (Document::Store(store), _) => {
-                self.index_store(&store.name, batch.map_or(0, |batch| batch.time));
-            }
+            (Document::AddressSet(_), _) => self.index_blocked(),
+            (Document::RedirectList(_), _) => self.check_redirect_lists()?,
+            (Document::Store(store), _) => self.index_store(&store.name, by.time()),
             (Document::Certificate(named), Some(key)) => {
                 self.vault.put(at, &SecretName::of_certificate(&named.name), key)?;
                 let held = Held { since: at, certificate: Arc::clone(&named.certificate) };
                 self.certificates.insert(named.name.clone(), held);
+            }
+            (Document::Certificate(named), None) => {
+                let held = Held { since: at, certificate: Arc::clone(&named.certificate) };
+                self.certificates.entry(named.name.clone()).or_insert(held);
             }
             (Document::Acme(authority), eab_key) => self.use_authority(at, authority, eab_key)?,
             _ => {}
@@ -127,6 +153,9 @@ impl State {
         } else if let (Kind::Certificate, Ok(name)) = (kind, name.parse()) {
             self.vault.remove(at, &SecretName::of_certificate(&name));
             self.certificates.remove(&name);
+        } else if kind == Kind::AddressSet {
+            self.addresses.remove(name);
+            self.index_blocked();
         } else if kind == Kind::Acme {
             self.acme.authority = None;
             self.forget_account(at);

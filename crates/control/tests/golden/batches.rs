@@ -1,13 +1,21 @@
 //! Batches, which protocol 4 added.
 
-use control::{Batch, Change, Condition};
+use control::addresses::AddressChange::{Add, Remove};
+use control::{Actor, Batch, Change, Condition};
+use model::Prefix;
 use model::resource::{Document, Kind, Version};
 
 use super::{Command, CommandId, Envelope, all_commands, check, fingerprint, json, plain, state};
 
 fn envelope(id: u128, changes: Vec<Change>) -> Envelope {
-    let batch = Batch { changes, author: "token".into(), time: 1_800_000_000 };
-    Envelope { id: CommandId(id), command: Command::Apply(batch) }
+    signed(id, Command::Apply(changes.into()))
+}
+
+fn signed(id: u128, command: Command) -> Envelope {
+    let (name, node) = ("token".parse().expect("a name"), "eu-1".parse().expect("a name"));
+    let address = Some([192, 0, 2, 1].into());
+    let actor = Some(Actor { name, token: None, address, node, time: 1_800_000_000 });
+    Envelope { id: CommandId(id), actor, command }
 }
 
 fn document(kind: Kind, written: serde_json::Value) -> Document {
@@ -66,4 +74,70 @@ fn named_policies_are_read_and_written_as_they_were() {
     let commands = vec![envelope(911, changes)];
     check("policies-1", &commands);
     check("policies-1-snapshot", &state([all_commands(), commands].concat(), fingerprint));
+}
+
+#[test]
+fn tokens_parts_history_and_audit_trail_are_read_and_written_as_they_were() {
+    let digest = model::TokenSecret::new([1, 2]).digest();
+    let token = json!({ "name": "ops", "can": ["purge"], "expires": 9, "digest": digest });
+    let settings = document(Kind::MeshSettings, json!({ "require_tokens": true }));
+    let access = vec![Change::put(document(Kind::Token, token)), Change::put(settings.clone())];
+    let values = [("moved".parse().unwrap(), vec![("/a".into(), Some("/b".into()))])].into();
+    let part = Batch { values, restore: Some(control::Restore { account: None }), ..access.into() };
+    let stage =
+        |id, batch| signed(id, Command::Stage { batch: CommandId(batch), part: part.clone() });
+    let commands = vec![
+        stage(921, 922),
+        signed(922, Command::Commit { parts: 1 }),
+        envelope(923, vec![Change::delete(settings.key())]),
+        stage(924, 925),
+    ];
+    check("tokens-1", &commands);
+    check("tokens-1-snapshot", &state([all_commands(), commands].concat(), fingerprint));
+}
+
+#[test]
+fn rules_lists_and_addresses_are_read_and_written_as_they_were() {
+    let mut site = plain();
+    let when = json!({
+        "host": "*.example", "path": "/a/*", "method": "GET", "query": { "a": "*" },
+        "header": { "a": "*" }, "cookie": { "a": "*" }, "address": "192.0.2.0/24",
+        "address_set": "office", "country": "CH", "verified_crawler": false,
+        "not": { "path_regex": "^/a/b$" },
+    });
+    let (users, url) = (json!({ "a": "{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g=" }), "http://a.example/b");
+    site["rules"] = json!([
+        { "name": "all", "mode": "count", "when": when, "block": true },
+        { "when": { "path": "/b" }, "allow": true },
+        { "when": { "path": "/c/*" }, "redirect": { "to": "/d/$1", "status": 308 } },
+        { "redirect_list": "moved" },
+        { "when": { "path": "/e" }, "rewrite": "/f" },
+        { "request_headers": { "set": { "x-a": "1" } } },
+        { "response_headers": { "remove": ["x-a"] } },
+        { "bypass_cache": true },
+        { "rate_limit": { "requests": 10, "per": "1m", "statuses": [401] } },
+        { "basic_auth": { "users": users, "shared": true } },
+        { "jwt": { "algorithm": "RS256", "jwks_url": url, "audience": "a" } },
+        { "forward_auth": { "url": url, "copy_headers": ["x-user"] } },
+        { "challenge": true },
+    ]);
+    site["origin_budget"] = json!({ "requests_per_second": 50 });
+    site["challenge"] = json!({ "difficulty_bits": 12 });
+    site["crawlers"] = json!([{ "user_agent": "bot", "address_set": "office" }]);
+    let list = json!({ "name": "moved", "redirects": [{ "from": "/a", "to": "/b" }] });
+    let changes = [
+        document(Kind::AddressSet, json!({ "name": "office", "addresses": ["192.0.2.0/24"] })),
+        document(Kind::RedirectList, list),
+        document(Kind::Distribution, site),
+    ];
+    let [one, other] = ["203.0.113.0/24", "2001:db8::/32"].map(|it| Prefix::parse(it).unwrap());
+    let entries = vec![Remove(one), Add(one, None), Add(other, Some(1_900_000_000))];
+    let addresses = [("office".parse().unwrap(), entries)].into();
+    let batch = Batch { addresses, ..Vec::from(changes.map(Change::put)).into() };
+    let commands = vec![signed(931, Command::Apply(batch))];
+    check("rules-1", &commands);
+    let state = state([all_commands(), commands].concat(), fingerprint);
+    assert_eq!(state.find_address("office", other.address(), 1_800_000_000), Some(other));
+    assert_eq!(state.find_address("office", other.address(), 1_900_000_000), None);
+    check("rules-1-snapshot", &state);
 }

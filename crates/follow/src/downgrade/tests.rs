@@ -1,6 +1,6 @@
 //! Which form a batch takes in meshes of old and new nodes.
 
-use control::{Batch, Change, Envelope, Refusal, Times};
+use control::{Change, Refusal, Times};
 use model::limits::COMMAND_BYTES_MAX;
 use model::{Distribution, Instance, LogPosition, Member, Secret, Tiers};
 use wire::log::Entry;
@@ -20,7 +20,7 @@ fn formed() -> Replica {
     let (times, secret) = (Times::default(), Secret::default());
     let command = Command::Form { mesh: "m".into(), founder, times, secret };
     let replica = Replica::default();
-    append(&replica, codec::encode(&Envelope { id: CommandId(1), command })).unwrap();
+    append(&replica, codec::encode(&Envelope::new(CommandId(1), command))).unwrap();
     replica
 }
 
@@ -51,8 +51,10 @@ fn encode_with(
         protocol: *protocol,
     };
     let members = || (0..).zip(protocols).map(peer).collect();
-    let batch = Batch { changes: vec![change], author: "ops".into(), time };
-    encode_for(&replica.state(), members, CommandId(id), &Command::Apply(batch))
+    let (name, node) = ("ops".parse().unwrap(), "node-0".parse().unwrap());
+    let actor = Actor { name, token: None, address: None, node, time };
+    let command = Command::Apply(vec![change].into());
+    encode_for(&replica.state(), members, (CommandId(id), Some(&actor)), &command)
 }
 
 fn is_batch(command: &Bytes) -> bool {

@@ -104,7 +104,7 @@ impl Edge {
         });
         let form = Command::Form { mesh: "lab".into(), founder, times, secret };
         let commands = (1..).zip([form].into_iter().chain(sites));
-        let encode = |(id, command)| codec::encode(&Envelope { id: CommandId(id), command });
+        let encode = |(id, command)| codec::encode(&Envelope::new(CommandId(id), command));
         voters.commit(Entry(commands.map(encode).collect()).encode());
         let node = in_group(clock.clone(), voters.clone());
         let own = node.clone();

@@ -48,8 +48,7 @@ where
     F: Future<Output = Result<Bytes, QueryError>>,
 {
     let Request { name, body, limits } = request;
-    let command =
-        |purge| codec::encode(&Envelope { id: CommandId(0), command: Command::Invalidate(purge) });
+    let command = |purge| codec::encode(&Envelope::new(CommandId(0), Command::Invalidate(purge)));
     let count = match *name {
         PlanPurge::NAME => Ask::Plan(command(codec::decode(body, limits.request_bytes)?)),
         CountPurge::NAME => {

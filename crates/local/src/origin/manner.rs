@@ -26,6 +26,8 @@ pub struct Manner {
     pub etag: Etag,
     /// How it handles a `Range`.
     pub ranges: Ranges,
+    /// An ESI template to send in place of the usual body.
+    pub template: Option<String>,
 }
 
 /// How an origin handles a `Range`.
@@ -50,6 +52,7 @@ impl Default for Manner {
             cache_tags: Vec::new(),
             etag: Etag::Strong,
             ranges: Ranges::Ignored,
+            template: None,
         }
     }
 }

@@ -12,6 +12,10 @@ use super::{Figures, ONE_IN, REQUESTS_MIN, Trouble};
 /// The `detail` of a response that a geo restriction refuses.
 const GEO_BLOCKED: &str = "ClientGeoBlocked";
 
+/// The `detail` of a purge that is not understood. One is enough to leave old pages online, and
+/// most purge clients do not report it.
+const BAD_PURGE: &str = "bad-purge";
+
 /// Many requests that were refused for one cause.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refused {
@@ -40,7 +44,10 @@ pub(super) fn many(nodes: &[Figures<'_>], known: &[Trouble]) -> Vec<Refused> {
         Refused { cause: cause.clone(), count, requests: requests.max(count) }
     });
     let mut many: Vec<_> = refused
-        .filter(|one| one.count >= REQUESTS_MIN && one.count * ONE_IN > one.requests)
+        .filter(|one| {
+            let are_many = one.count >= REQUESTS_MIN && one.count * ONE_IN > one.requests;
+            are_many || one.cause.detail == BAD_PURGE
+        })
         .filter(|one| !known.iter().any(|trouble| explains(trouble, &one.cause)))
         .collect();
     many.sort_by_key(|one| Reverse(one.count));

@@ -172,7 +172,8 @@ fn refusals_that_follow_from_another_trouble_are_not_named() {
     setup.geo_restricted = vec!["shop".into()];
     assert_eq!(
         of_lone_node(&refusals(403, "ClientGeoBlocked", 99, 99), &[], &setup),
-        ["the geo restriction of shop refuses all viewers on n: set http.countries_file there"]
+        ["viewers of shop have no country on n, so a geo restriction refuses all of them and no \
+          rule matches a country: set http.countries_file there"]
     );
 }
 
@@ -189,7 +190,7 @@ fn long_lists_of_troubles_say_how_many_are_left_out() {
         of_lone_node(&Refusals::default(), &[], &setup)
     };
     let (all, cut) = (said(NAMED_MAX), said(NAMED_MAX + 1));
-    assert!(all[0].contains("s3, s4 refuses") && cut[0].contains("s4 and 1 more refuses"));
+    assert!(all[0].contains("s3, s4 have") && cut[0].contains("s4 and 1 more have"));
     assert_eq!(all[NAMED_MAX..], ["the certificate order for s4 fails: no proof"]);
     assert_eq!(cut[NAMED_MAX + 1..], ["and 1 more in `shoal get certificates`"]);
 }

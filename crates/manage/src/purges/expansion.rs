@@ -1,4 +1,4 @@
-//! Adds the scopes that a purge implies ([`Scope::implied`]), and splits it into log entries.
+//! Adds the scopes that a purge implies, and splits it into log entries.
 //!
 //! Nodes of every version refuse an entry with more than [`SCOPES_MAX`] scopes. Implied scopes that
 //! do not fit get entries of their own. These are committed first, so the level that the purge
@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use model::limits::{COMMAND_BYTES_MAX, SCOPES_MAX};
-use model::{Invalidation, Scope};
+use model::{Distribution, Invalidation, Scope};
 
 /// The size up to which an entry is filled with implied scopes.
 const ENTRY_BYTES_MAX: usize = COMMAND_BYTES_MAX / 2;
@@ -22,9 +22,9 @@ pub(crate) struct Expansion {
 
 impl Expansion {
     /// The same purge always gives the same entries, so that it can be retried with its key.
-    pub(crate) fn of(purge: Invalidation) -> Expansion {
+    pub(crate) fn of(purge: Invalidation, site: Option<&Distribution>) -> Expansion {
         let given: BTreeSet<&Scope> = purge.scopes.iter().collect();
-        let implied = given.iter().flat_map(|scope| scope.implied());
+        let implied = given.iter().flat_map(|scope| policy::rules::purges::implied(site, scope));
         let implied: BTreeSet<Scope> = implied.filter(|scope| !given.contains(scope)).collect();
         let mut bytes: usize = purge.scopes.iter().map(size).sum();
         let mut expansion = Expansion { overflow: Vec::new(), main: purge };
@@ -57,7 +57,7 @@ mod tests {
         let scopes = (0..count).map(|at| Scope::parse(&format!("/{at:04}{name}")).unwrap());
         let (distribution, effect) = ("shop".parse().unwrap(), Effect::Soft);
         let purge = Invalidation { distribution, scopes: scopes.collect(), effect };
-        let expansion = Expansion::of(purge.clone());
+        let expansion = Expansion::of(purge.clone(), None);
         assert!(expansion.main.scopes.starts_with(&purge.scopes));
         assert!(expansion.overflow.iter().all(|entry| entry.effect == effect));
         expansion.overflow.iter().chain([&expansion.main]).map(|entry| entry.scopes.len()).collect()

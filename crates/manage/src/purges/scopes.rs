@@ -48,7 +48,7 @@ fn listed(request: &InvalidationRequest) -> Result<Vec<Scope>, Error> {
     Ok(scopes)
 }
 
-fn read_all(
+pub(super) fn read_all(
     key: &str,
     given: &[String],
     parse: impl Fn(&str) -> Result<Scope, Invalid>,

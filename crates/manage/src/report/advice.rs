@@ -1,5 +1,7 @@
 //! Collects what all nodes remember of their viewers' requests, and has it judged.
 
+use std::collections::BTreeSet;
+
 use advice::{Advice, Change, Gain, Purge, Repetition, Report};
 use control::State;
 use model::evidence::{Evidence, Room};
@@ -18,7 +20,7 @@ const SAMPLES_OF_NODE_MIN: usize = 1_000;
 impl Session {
     /// Settings that would raise the hit ratio.
     pub async fn advice(&self) -> AdviceReport {
-        let state = self.log.state();
+        let state = self.state();
         let (report, room, silent) = self.replay().await;
         let Report { requests, hit_ratio, advice, is_truncated: truncated } = report;
         let advice = advice.iter().filter_map(|advice| advised(&state, room, advice)).collect();
@@ -30,7 +32,12 @@ impl Session {
         let max = (SAMPLES_MAX / self.nodes.members().len().max(1)).max(SAMPLES_OF_NODE_MIN);
         let responses = self.nodes.for_each(|node| self.evidence(node, max)).await;
         let silent = silent(&responses);
-        let nodes: Vec<Evidence> = responses.into_values().flatten().collect();
+        let mut nodes: Vec<Evidence> = responses.into_values().flatten().collect();
+        for node in nodes.iter_mut().filter(|_| self.is_scoped()) {
+            node.areas.retain(|(_, area)| self.token.covers(area.distribution.as_str()));
+            let own: BTreeSet<u32> = node.areas.iter().map(|(number, _)| *number).collect();
+            node.samples.retain(|sample| own.contains(&sample.area));
+        }
         let room = nodes.iter().map(|node| node.room).max_by_key(|room| room.memory_bytes);
         (self.process.advise(nodes).await, room.unwrap_or_default(), silent)
     }

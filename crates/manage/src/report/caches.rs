@@ -14,7 +14,8 @@ use wire::query::QueryError;
 use crate::error::Error;
 use crate::session::Session;
 use crate::view::{
-    Cache, CachedEntries, CachedEntry, Caches, Erased, ErasedOnNode, EvictedEntry, silent,
+    Cache, CacheUsage, CachedEntries, CachedEntry, Caches, Erased, ErasedOnNode, EvictedEntry,
+    silent,
 };
 
 /// How many entries one node lists. It is asked for one more, which shows that the list is cut.
@@ -31,8 +32,8 @@ impl Session {
             let Stat { entries, bytes, bytes_max, disks } = stat.unwrap_or_default();
             let disks = disks.into_iter().map(Into::into).collect();
             let hits = hits.remove(&node).and_then(Result::ok);
-            let shares =
-                usage.remove(&node).into_iter().flatten().flatten().map(Into::into).collect();
+            let shares = usage.remove(&node).into_iter().flatten().flatten().map(CacheUsage::from);
+            let shares = shares.filter(|share| self.token.covers(&share.distribution)).collect();
             Cache { node: node.into(), answered, entries, bytes, bytes_max, disks, hits, shares }
         });
         Caches { nodes: nodes.collect() }
@@ -63,7 +64,8 @@ impl Session {
             }
             all.truncated.extend((found.len() > LISTED_MAX).then(|| node.to_string()));
             let listed = found.into_iter().take(LISTED_MAX);
-            all.entries.extend(listed.map(|one| CachedEntry::of(node.as_str(), one)));
+            let listed = listed.map(|one| CachedEntry::of(node.as_str(), one));
+            all.entries.extend(listed.filter(|entry| self.may_see(&entry.url)));
         }
         Ok(all)
     }
@@ -71,6 +73,7 @@ impl Session {
     /// Overwrites what all disks have of `url`, in every spelling that a purge covers.
     pub async fn erase(&self, url: &str) -> Result<Erased, Error> {
         let Url { authority, path, .. } = Url::parse(url)?;
+        self.require_host(&authority.host)?;
         let scope = Scope::Url { host: None, path };
         let all = scope.implied().into_iter().chain([scope]).filter_map(|scope| match scope {
             Scope::Url { path, .. } => Some(self.process.stored_as(&authority.host, path)),
@@ -108,6 +111,7 @@ impl Session {
             return Ok(vec![Urls { host: None, path: String::new(), is_prefix }]);
         }
         let Url { authority, path, target, .. } = Url::parse(url)?;
+        self.require_host(&authority.host)?;
         // At the end of a prefix, a dot starts a name.
         let dot = if url.ends_with("/.") && path.query().is_none() { "." } else { "" };
         let mut all = Vec::from([Path::parse(&target)?, path].map(|path| match is_prefix {

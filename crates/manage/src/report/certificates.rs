@@ -15,7 +15,7 @@ const KEY_LOST: &str = "no edge has its private key any more: import it again";
 impl Session {
     /// The certificates by name, each with the live edges that lack it.
     pub fn certificates(&self) -> Vec<CertificateStatus> {
-        let (state, facts) = (self.log.state(), self.process.facts());
+        let (state, facts) = (self.state(), self.process.facts());
         let alive = self.members.peers().into_iter().filter(|peer| peer.alive);
         let delivered = alive.filter_map(|peer| {
             let said = facts.get(&peer.name).and_then(|(said, _)| said.certificates.clone());

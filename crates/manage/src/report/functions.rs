@@ -13,7 +13,7 @@ use crate::view::{FunctionStatus, Functions, silent};
 impl Session {
     /// All functions, with their calls.
     pub async fn functions(&self) -> Functions {
-        let (state, responses) = (self.log.state(), self.nodes.ask_all(&GetFunctionCalls).await);
+        let (state, responses) = (self.state(), self.nodes.ask_all(&GetFunctionCalls).await);
         let mut sums = BTreeMap::<&str, Calls>::new();
         for (name, Calls { calls, failures, micros }) in responses.values().flatten().flatten() {
             let sum = sums.entry(name).or_default();
@@ -40,7 +40,7 @@ fn status(state: &State, Stages { development, live }: &Stages, calls: Calls) ->
         code: development.code.clone(),
         store: development.store.as_ref().map(ToString::to_string),
         is_published: live.is_some(),
-        is_up_to_date: live.as_ref().is_some_and(|live| live.version == development.version),
+        is_up_to_date: live.as_ref().is_some_and(|live| live == development),
         used_by: used_by.map(|distribution| distribution.name.to_string()).collect(),
         calls: calls.calls,
         failures: calls.failures,

@@ -1,18 +1,51 @@
 //! Says how requests for a URL are handled, without asking the origin.
 
-use control::State;
-use http::HeaderMap;
-use model::evidence::{self, Area, KeyPart};
-use model::{Attributes, Host, Path, Url};
+use std::net::{IpAddr, Ipv4Addr};
 
+use http::{HeaderMap, Method};
+use model::address_set::BLOCKED;
+use model::evidence::{self, Area, KeyPart};
+use model::{Attributes, Distribution, Host, Path, Url, Viewer};
+use policy::Scheme;
+use policy::rules::Request;
+
+use super::rules::{self, Known};
 use crate::error::Error;
 use crate::session::Session;
 use crate::view::Handling;
 
+/// Stands for a viewer who is in no list (RFC 5737).
+const ANYBODY: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 0));
+
 impl Session {
-    /// The behavior and the cache key of a request, and the advice that covers it.
-    pub async fn handling(&self, url: &str, fields: &HeaderMap) -> Result<Handling, Error> {
-        let (area, handling) = judge(&self.log.state(), &Url::parse(url)?, fields)?;
+    /// The rules, the behavior and the cache key of a request, and the advice that covers it.
+    pub async fn handling(
+        &self,
+        (method, url): (&Method, &str),
+        headers: &HeaderMap,
+        address: Option<IpAddr>,
+    ) -> Result<Handling, Error> {
+        let (url, state) = (Url::parse(url)?, self.state());
+        let host = &url.authority.host;
+        self.require_host(host)?;
+        let distribution = state.distribution_for(host);
+        let distribution =
+            distribution.ok_or_else(|| Error::Invalid(format!("no distribution is for {host}")))?;
+        let path = &policy::asked(distribution, Path::parse(&url.target)?);
+        let scheme = if url.is_https == Some(false) { Scheme::Http } else { Scheme::Https };
+        let (port, viewer) = (url.authority.port, Viewer::at(address.unwrap_or(ANYBODY)));
+        let request = Request { distribution, method, scheme, host, port, path, headers, viewer };
+        let (rules, rewritten) = rules::explain(&request, &Known(&state, &*self.process));
+        let (area, handling) =
+            judge(distribution, host.clone(), rewritten.as_ref().unwrap_or(path), headers);
+        let (whole, now) = (self.log.state(), self.process.date().as_secs());
+        let blocked_by = address.and_then(|_| whole.find_address(BLOCKED, viewer.address(), now));
+        let handling = Handling {
+            blocked_by: blocked_by.map(|prefix| prefix.to_string()),
+            rules,
+            rewritten_url: rewritten.map(|path| request.origin() + path.as_str()),
+            ..handling
+        };
         let (report, ..) = self.replay().await;
         let covering = report
             .advice
@@ -23,12 +56,13 @@ impl Session {
     }
 }
 
-fn judge(state: &State, url: &Url, fields: &HeaderMap) -> Result<(Area, Handling), Error> {
-    let (host, path) = (Host::parse(&url.authority.to_string())?, Path::parse(&url.target)?);
-    let distribution = state.distribution_for(&host);
-    let distribution =
-        distribution.ok_or_else(|| Error::Invalid(format!("no distribution is for {host}")))?;
-    let path = policy::asked(distribution, path);
+fn judge(
+    distribution: &Distribution,
+    host: Host,
+    path: &Path,
+    fields: &HeaderMap,
+) -> (Area, Handling) {
+    let path = policy::asked(distribution, path.clone());
     let resource = policy::resource(distribution, &path);
     let behavior = distribution.behavior_at(policy::place(distribution, &resource));
     let pattern = behavior.path_pattern.clone();
@@ -48,8 +82,8 @@ fn judge(state: &State, url: &Url, fields: &HeaderMap) -> Result<(Area, Handling
         distribution: distribution.name.to_string(),
         behavior: pattern.as_ref().map_or("*", |pattern| pattern.as_str()).to_owned(),
         key,
-        advice: Vec::new(),
+        ..Handling::default()
     };
     let directory = evidence::directory(&path).to_owned();
-    Ok((Area { distribution: distribution.name.clone(), pattern, directory }, handling))
+    (Area { distribution: distribution.name.clone(), pattern, directory }, handling)
 }

@@ -10,7 +10,7 @@ use crate::view::{OriginStatus, Origins, WarmRequest, Warmed};
 impl Session {
     /// The origins of all distributions.
     pub async fn origins(&self) -> Origins {
-        let (state, responses) = (self.log.state(), self.nodes.ask_all(&GetOrigins).await);
+        let (state, responses) = (self.state(), self.nodes.ask_all(&GetOrigins).await);
         let all = state.distributions().map(|one| one.origins.len()).sum();
         Origins::of(&responses, all, |seen| {
             let distribution = state.distribution(&seen.distribution.parse().ok()?)?;
@@ -28,8 +28,10 @@ impl Session {
 
     /// Has an edge of the region request a URL.
     pub async fn warm(&self, WarmRequest { url, region }: WarmRequest) -> Result<Warmed, Error> {
+        let url = Url::parse(&url)?;
+        self.require_host(&url.authority.host)?;
         // In the form that edges of earlier versions read too.
-        let url = Url::parse(&url)?.to_string();
+        let url = url.to_string();
         let edge = self.edge_for(&url, &region)?;
         let Ok(warmed) = self.nodes.ask(&edge, &Warm(url)).await else {
             let problem = Some(format!("{edge} did not answer"));

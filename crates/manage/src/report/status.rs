@@ -12,12 +12,15 @@ use crate::view::{Canary, LogStatus, NodeRole, NodeStatus, Served, ServedByTier,
 impl Session {
     /// The mesh as this node sees it.
     pub fn status(&self) -> Status {
-        let (state, peers, facts) = (self.log.state(), self.members.peers(), self.process.facts());
+        let (state, peers, facts) = (self.state(), self.members.peers(), self.process.facts());
         let applied = state.applied();
         let head = facts.values().map(|(facts, _)| facts.applied).max().unwrap_or_default();
         let head = head.max(applied).max(self.log.head());
         let nodes = peers.iter().filter_map(|peer| {
-            let said = facts.get(&peer.name).map(|(said, _)| said.clone()).unwrap_or_default();
+            let mut said = facts.get(&peer.name).map(|(said, _)| said.clone()).unwrap_or_default();
+            if self.is_scoped() {
+                (said.served, said.load) = Default::default();
+            }
             let member = state.member(&peer.name)?;
             let node = describe(member, peer.alive, &said, head.index(), state.lease());
             Some(NodeStatus { draining: state.draining_since(&peer.name).is_some(), ..node })

@@ -1,11 +1,14 @@
 //! The requests of all viewers: figures, single requests, and the edge that a viewer is sent to.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures_util::future::join;
+use futures_util::future::join3;
+use model::traffic::RuleCounts;
 use model::{CertificateOrigin, NodeName, Tier, Url};
 use wire::routing::GetRoute;
-use wire::traffic::{GetEnded, GetFigures, GetHealth, GetHops, Wanted};
+use wire::traffic::{GetEnded, GetFigures, GetHealth, GetHops, GetRuleMatches, Wanted};
 
 use crate::diagnosis::{CertificateError, Setup};
 use crate::error::{Error, check_range};
@@ -26,8 +29,14 @@ impl Session {
     ) -> Result<Traffic, Error> {
         check_range("minutes", minutes.into(), 60)?;
         let (figures, health) = (GetFigures { minutes, by }, GetHealth { minutes });
-        let (figures, health) =
-            join(self.nodes.ask_all(&figures), self.nodes.ask_all(&health)).await;
+        let (mut figures, mut health, rules) =
+            join3(self.nodes.ask_all(&figures), self.nodes.ask_all(&health), self.rules(minutes))
+                .await;
+        if self.is_scoped() {
+            let state = self.state();
+            figures.values_mut().flatten().for_each(|it| self.restrict_figures(it, &state));
+            health.values_mut().flatten().for_each(|it| self.restrict_health(it));
+        }
         let lacking =
             health.iter().filter(|(_, it)| it.as_ref().is_ok_and(|it| it.lacks_countries));
         let setup = self.setup(lacking.map(|(name, _)| name.to_string()).collect());
@@ -39,7 +48,11 @@ impl Session {
         let health = health.into_iter().filter_map(|(name, it)| Some((name, it.ok()?))).collect();
         let now = self.process.date();
         let mut traffic = Traffic::of(figures.collect(), (&health, &setup), minutes, now);
+        traffic.rules = rules;
         traffic.troubles.splice(0..0, self.log_faults());
+        if self.is_scoped() {
+            return Ok(traffic);
+        }
         let (settings, changes_truncated) = self.log.settings(now.saturating_sub(HOUR));
         let recent = settings.into_iter().filter(|setting| setting.at + HOUR > now);
         let changes = recent.map(|it| SettingChange { at: it.at.as_secs(), what: it.what });
@@ -48,7 +61,14 @@ impl Session {
 
     /// The requests that have ended since the last call for `watch`.
     pub async fn requests(&self, watch: u64, wanted: Wanted) -> Requests {
-        Requests::of(self.nodes.ask_all(&GetEnded { watch, wanted }).await)
+        if !self.is_scoped() {
+            return Requests::of(self.nodes.ask_all(&GetEnded { watch, wanted }).await);
+        }
+        // Or it could take the requests out of somebody else's watch.
+        let watch = self.log.state().secret().mark(&format!("watch {} {watch}", self.name()));
+        let mut all = Requests::of(self.nodes.ask_all(&GetEnded { watch, wanted }).await);
+        all.requests.retain(|request| self.may_see(&request.url));
+        Requests { missed: 0, ..all }
     }
 
     /// Requests a URL at this edge, and asks all nodes what they did for it.
@@ -58,7 +78,9 @@ impl Session {
             return Err(Error::Invalid(problem));
         }
         let id = self.host.dice().max(1);
-        let (status, bytes) = self.process.request(Url::parse(url)?, id).await;
+        let url = Url::parse(url)?;
+        self.require_host(&url.authority.host)?;
+        let (status, bytes) = self.process.request(url, id).await;
         let mut traced = Traced::default();
         // Nodes record a request once its response has ended, which upper tiers notice later.
         for pause in PAUSES_MS {
@@ -86,6 +108,22 @@ impl Session {
         Ok(route.map_err(Error::Invalid)?.into())
     }
 
+    /// The matches of each rule on all nodes.
+    async fn rules(&self, minutes: u32) -> Vec<RuleCounts> {
+        let (mut sums, all) =
+            (BTreeMap::new(), self.nodes.ask_all(&GetRuleMatches { minutes }).await);
+        for one in
+            all.into_values().flatten().flatten().filter(|it| self.token.covers(&it.distribution))
+        {
+            let none = RuleCounts { matches: 0, refusals: 0, ..one.clone() };
+            let sum = sums.entry((one.distribution, one.rule)).or_insert(none);
+            (sum.matches, sum.refusals) = (sum.matches + one.matches, sum.refusals + one.refusals);
+        }
+        let mut rules: Vec<_> = sums.into_values().collect();
+        rules.sort_by_key(|rule| Reverse(rule.matches));
+        rules
+    }
+
     /// The live nodes that do not write their log.
     fn log_faults(&self) -> Vec<Trouble> {
         let live = self.process.facts().into_iter().filter(|(_, (_, is_alive))| *is_alive);
@@ -98,13 +136,13 @@ impl Session {
 
     /// What the log says about certificates and geo restrictions.
     fn setup(&self, edges_without_countries: Vec<String>) -> Setup {
-        let state = self.log.state();
+        let state = self.state();
         let certificates = self.certificates().into_iter();
         let certificates = certificates.filter_map(|status| {
             let is_ordered = status.origin == CertificateOrigin::Ordered.as_str();
             Some(CertificateError { name: status.name, is_ordered, error: status.last_error? })
         });
-        let restricted = state.distributions().filter(|one| one.geo_restriction.is_some());
+        let restricted = state.distributions().filter(|one| one.needs_countries());
         Setup {
             certificates: certificates.collect(),
             geo_restricted: restricted.map(|one| one.name.to_string()).collect(),

@@ -67,6 +67,30 @@ pub struct Handling {
     pub key: Vec<String>,
     /// Settings that would raise the hit ratio of these requests.
     pub advice: Vec<String>,
+    /// The prefix by which the viewer's address is in the set `blocked`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub blocked_by: Option<String>,
+    /// The rules that the request meets, in their order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rules: Vec<MatchedRule>,
+    /// The URL that is served, if a rule rewrites it. Behavior and key are those of this one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rewritten_url: Option<String>,
+}
+
+/// A rule that a request meets.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct MatchedRule {
+    /// Its name.
+    pub name: String,
+    /// The key of its action.
+    #[schema(examples("rate_limit"))]
+    pub action: String,
+    /// What it does with this request.
+    #[schema(examples("allows 10 requests per 1m for 203.0.113.7"))]
+    pub effect: String,
+    /// Whether that takes effect, or is only counted.
+    pub is_enforced: bool,
 }
 
 /// Purges that could be fewer.

@@ -87,3 +87,15 @@ pub enum Change {
     /// It was deleted.
     Deleted,
 }
+
+impl Change {
+    /// Its name in JSON.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Change::Created => "created",
+            Change::Changed => "changed",
+            Change::Unchanged => "unchanged",
+            Change::Deleted => "deleted",
+        }
+    }
+}

@@ -1,5 +1,8 @@
 //! Resources of any kind, and changes to them.
 
+use std::collections::BTreeSet;
+
+use model::DistributionName;
 use model::resource::{self, Key, Kind, ResourceTags, Version};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -53,11 +56,16 @@ pub struct ResourceRequest {
 }
 
 /// Changes to make together.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ResourcesRequest {
     /// All are made, or none.
     pub changes: Vec<ResourceChange>,
+    /// Paths to purge in the same log entry, in every distribution that is changed or uses a
+    /// changed resource. The answer then waits for `fenced` by default.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(examples("/*"))]
+    pub purge: Vec<String>,
 }
 
 /// A change of one resource, with either `document` or `delete`.
@@ -93,6 +101,10 @@ pub struct ResourceChange {
 pub struct ResourcesReceipt {
     /// In the order of the request.
     pub changes: Vec<ChangedResource>,
+    /// The distributions in which `purge` was purged.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    #[schema(value_type = Vec<String>)]
+    pub purged: BTreeSet<DistributionName>,
     /// Settings that do not do what they say, each with its key, the reason and what to write.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
@@ -130,5 +142,11 @@ impl ResourceChange {
         let (kind, name, delete) = (key.kind(), key.name().to_owned(), request.is_none());
         let (document, tags) = request.map_or((None, None), |it| (Some(it.document), it.tags));
         ResourceChange { kind, name, document, delete, tags, if_version: None, if_absent: false }
+    }
+}
+
+impl From<Vec<ResourceChange>> for ResourcesRequest {
+    fn from(changes: Vec<ResourceChange>) -> ResourcesRequest {
+        ResourcesRequest { changes, purge: Vec::new() }
     }
 }

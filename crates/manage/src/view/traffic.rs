@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use follow::nodes::Responses;
-use model::traffic::{Counts, Rank};
+use model::traffic::{Counts, Rank, RuleCounts};
 use model::{NodeName, Region};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 use wire::query::QueryError;
-use wire::traffic::{Ended, Figures, Health};
+use wire::traffic::{Ended, Figures, Health, RULES_MARK};
 
 use crate::diagnosis::{self, Figures as Node, Outage, Setup, diagnose};
 
@@ -60,6 +60,9 @@ pub struct Traffic {
     pub totals: Vec<Volume>,
     /// The heaviest URLs of these minutes.
     pub urls: Vec<HeavyUrl>,
+    /// The rules that have matched in these minutes, the busiest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rules: Vec<RuleCounts>,
     /// Whether there were more URLs than these.
     #[serde(default)]
     pub urls_truncated: bool,
@@ -172,6 +175,9 @@ pub struct EndedRequest {
     /// Why it was not stored, or why the request failed.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub detail: String,
+    /// The rules that it has met.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rules: Vec<String>,
 }
 
 impl Traffic {
@@ -223,6 +229,7 @@ impl Traffic {
             totals,
             urls_truncated: urls.len() > URLS_MAX,
             urls: heaviest(urls),
+            rules: Vec::new(),
             uncounted_requests: health.values().map(|node| node.uncounted).sum(),
             silent,
         }
@@ -307,6 +314,21 @@ impl EndedRequest {
         let Ended { at_ms, viewer, method, url, status, bytes, took, outcome, detail } = ended;
         let took_ms = took.as_micros() as f64 / 1_000.0;
         let node = node.to_string();
-        EndedRequest { at_ms, node, viewer, method, url, status, bytes, took_ms, outcome, detail }
+        let (detail, rules) = detail.split_once(RULES_MARK).unwrap_or((&detail, ""));
+        let (detail, rules) =
+            (detail.into(), rules.split_terminator(',').map(Into::into).collect());
+        EndedRequest {
+            at_ms,
+            node,
+            viewer,
+            method,
+            url,
+            status,
+            bytes,
+            took_ms,
+            outcome,
+            detail,
+            rules,
+        }
     }
 }

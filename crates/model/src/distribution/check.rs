@@ -16,7 +16,9 @@ use crate::policy::response_headers::ResponseHeadersPolicy;
 use crate::policy::{CachePolicy, DERIVED_HEADERS, KeyHeaders, Names};
 use crate::url::Host;
 
+mod applications;
 mod origins;
+mod rules;
 
 /// Fields that a response headers policy cannot remove, set or replace: without the origin's or our
 /// own value, the message would be broken, or a viewer could not tell what happened.
@@ -86,6 +88,8 @@ pub(super) fn distribution(given: &Distribution) -> Result<(), Misfit> {
     within("limits.header_bytes_max", given.limits.header_bytes_max, 1_024, bytes)?;
     within("limits.header_fields_max", given.limits.header_fields_max, 8, fields)?;
     given.cache_share.check_beside([])?;
+    applications::all(given)?;
+    rules::all(given)?;
     count("ignore_headers", given.ignore_headers.len(), POLICY_NAMES_MAX)?;
     count("ignore_cookies", given.ignore_cookies.len(), POLICY_NAMES_MAX)
 }

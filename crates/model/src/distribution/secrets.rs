@@ -1,10 +1,12 @@
-//! Distributions without the secrets in them: the values of header fields for origins.
+//! Distributions without the secrets in them: the values of header fields for origins, and
+//! what rules authenticate with.
 //!
 //! People read distributions, change them, and send them back. A value that was not shown then
 //! means the one that the mesh has.
 
 use crate::distribution::{Distribution, Misfit};
 use crate::origin::SecretValue;
+use crate::rule::{PasswordHash, Rule};
 
 impl Distribution {
     /// The same without secrets.
@@ -12,6 +14,7 @@ impl Distribution {
         let mut shown = self.clone();
         let headers = shown.origins.iter_mut().flat_map(|origin| &mut origin.custom_headers);
         headers.for_each(|header| header.value = SecretValue::not_shown());
+        shown.rules.edit(|rules| rules.iter_mut().for_each(hide));
         shown
     }
 
@@ -33,8 +36,44 @@ impl Distribution {
                 header.value = stored.value.clone();
             }
         }
-        Ok(())
+        let known = known.map_or(&[][..], |known| &known.rules[..]);
+        let complete = |(at, rule): (usize, &mut Rule)| {
+            complete_rule(rule, known).ok_or_else(|| Misfit {
+                key: format!("rules[{at}]"),
+                problem: "has a secret that is not shown, and the mesh has none for a rule with \
+                    this name, or these conditions: write the secret itself"
+                    .into(),
+            })
+        };
+        self.rules.edit(|rules| rules.iter_mut().enumerate().try_for_each(complete))
     }
+}
+
+fn hide(rule: &mut Rule) {
+    let hashes = rule.basic_auth.iter_mut().flat_map(|basic| basic.users.values_mut());
+    hashes.for_each(|hash| *hash = PasswordHash::not_shown());
+    let secrets = rule.jwt.iter_mut().flat_map(|jwt| &mut jwt.secret);
+    secrets.for_each(|secret| *secret = SecretValue::not_shown());
+}
+
+/// A rule is recognized by its name, or else by its conditions, since rules may have moved.
+fn complete_rule(rule: &mut Rule, known: &[Rule]) -> Option<()> {
+    let has_secret = |it: &&Rule| {
+        (it.basic_auth.is_some(), it.jwt.is_some())
+            == (rule.basic_auth.is_some(), rule.jwt.is_some())
+    };
+    let mut candidates = known.iter().filter(has_secret);
+    let named = candidates.clone().find(|it| it.name.is_some() && it.name == rule.name);
+    let stored = named.or_else(|| candidates.find(|it| it.when == rule.when));
+    let users = rule.basic_auth.iter_mut().flat_map(|basic| &mut basic.users);
+    for (name, hash) in users.filter(|(_, hash)| !hash.is_shown()) {
+        *hash = stored?.basic_auth.as_ref()?.users.get(name)?.clone();
+    }
+    let secrets = rule.jwt.iter_mut().flat_map(|jwt| &mut jwt.secret);
+    for secret in secrets.filter(|secret| !secret.is_shown()) {
+        *secret = stored?.jwt.as_ref()?.secret.clone()?;
+    }
+    Some(())
 }
 
 #[cfg(test)]

@@ -69,3 +69,7 @@ pub const WAITERS_PER_RETRY: usize = 10;
 pub const RELOADS_MAX: usize = 10;
 /// The window in which reloads are counted.
 pub const RELOAD_WINDOW: Duration = Duration::from_secs(1);
+/// Bytes of the largest segment that is prefetched: ten seconds at 25 Mbit/s.
+pub const PREFETCH_BYTES_MAX: u64 = 32 * 1024 * 1024;
+/// How long an edge remembers that it has prefetched a segment: longer than any segment plays.
+pub const PREFETCH_MEMORY: Duration = Duration::from_secs(120);

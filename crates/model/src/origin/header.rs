@@ -24,7 +24,7 @@ pub struct OriginHeader {
 pub struct SecretValue(FieldValue);
 
 /// Stands for a value in distributions that people read.
-const NOT_SHOWN: &str = "(not shown)";
+pub(crate) const NOT_SHOWN: &str = "(not shown)";
 
 impl SecretValue {
     /// Stands for a value that is not shown.

@@ -42,7 +42,7 @@ impl Default for OriginRequestPolicy {
     }
 }
 
-/// Which query strings the origin gets, by name. Case matters.
+/// Which query strings the origin gets, by name. Case matters, and `*` stands for any characters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "camelCase")]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{ACME_NAME, Document, Kind};
+use super::{Document, Kind, SINGLETON_NAME};
 use crate::certificate::CertificateName;
 use crate::name::{DistributionName, Invalid};
 
@@ -17,15 +17,20 @@ pub struct Key(pub(super) Kind, pub(super) Arc<str>);
 impl Key {
     /// Checks `name` by the rules of `kind`.
     pub fn new(kind: Kind, name: &str) -> Result<Key, Invalid> {
-        if kind == Kind::Acme && name != ACME_NAME {
-            return Err(Invalid::new("name", name, ACME_NAME));
+        if kind.limit() == 1 && name != SINGLETON_NAME {
+            return Err(Invalid::new("name", name, SINGLETON_NAME));
         }
         kind.check_name(name).map(|()| Key(kind, name.into()))
     }
 
     /// The only resource of [`Kind::Acme`].
     pub fn acme() -> Key {
-        Key(Kind::Acme, ACME_NAME.into())
+        Key(Kind::Acme, SINGLETON_NAME.into())
+    }
+
+    /// The address set that every distribution refuses.
+    pub fn blocked() -> Key {
+        Key(Kind::AddressSet, crate::address_set::BLOCKED.into())
     }
 
     /// The kind of the resource.

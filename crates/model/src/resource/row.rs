@@ -16,8 +16,6 @@ pub const TAGS_MAX: usize = 50;
 const TAG_KEY_BYTES_MAX: usize = 128;
 /// Bytes of a tag's value, as in CloudFront.
 const TAG_VALUE_BYTES_MAX: usize = 256;
-/// Bytes of an author, which is stored with each resource that it writes.
-pub const AUTHOR_BYTES_MAX: usize = 256;
 
 /// Labels that operators give a resource. They have no effect on requests.
 pub type ResourceTags = BTreeMap<String, String>;

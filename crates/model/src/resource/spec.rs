@@ -2,6 +2,7 @@
 //! what it refers to.
 
 use super::{Key, Kind};
+use crate::address_set::AddressSet;
 use crate::certificate::NamedCertificate;
 use crate::certificate_authority::CertificateAuthority;
 use crate::definitions::{DefinitionName, FieldLevelEncryption, KeyGroup, NamedKey};
@@ -9,11 +10,15 @@ use crate::distribution::{Distribution, Misfit};
 use crate::function::{EdgeFunctions, FunctionStages, Store};
 use crate::limits::access::{ENCRYPTED_PATTERNS_MAX, KEYS_IN_GROUP_MAX, PROVIDER_BYTES_MAX};
 use crate::limits::functions::CODE_BYTES_MAX;
+use crate::limits::rules::FIXED_ADDRESSES_MAX;
 use crate::limits::secrets::CERTIFICATE_BYTES_MAX;
+use crate::mesh_settings::MeshSettings;
 use crate::real_time_log::RealTimeLogConfig;
+use crate::redirect_list::RedirectList;
+use crate::token::Token;
 
-/// The name of the only resource of [`Kind::Acme`].
-pub const ACME_NAME: &str = "default";
+/// The name of the only resource of [`Kind::Acme`], and of [`Kind::MeshSettings`].
+pub const SINGLETON_NAME: &str = "default";
 
 /// A place where a document names another resource.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -64,7 +69,49 @@ impl Spec for Distribution {
                 add(kind.name(), kind, &mut [name].into_iter());
             }
         }
+        for (at, rule) in self.rules.iter().enumerate() {
+            for name in rule.when.and_negated().flat_map(|when| &when.address_set) {
+                all.push(reference(&format!("rules[{at}].when"), Kind::AddressSet, name));
+            }
+            if let Some(name) = &rule.redirect_list {
+                all.push(reference(
+                    &format!("rules[{at}].redirect_list"),
+                    Kind::RedirectList,
+                    name,
+                ));
+            }
+        }
+        for (at, crawler) in self.crawlers.iter().enumerate() {
+            let key = format!("crawlers[{at}].address_set");
+            all.push(reference(&key, Kind::AddressSet, &crawler.address_set));
+        }
         all
+    }
+}
+
+impl Spec for AddressSet {
+    fn name(&self) -> &str {
+        self.name.as_str()
+    }
+
+    fn check(&self) -> Result<(), Misfit> {
+        match self.addresses.len() {
+            ..=FIXED_ADDRESSES_MAX => Ok(()),
+            given => {
+                let how = "add more with `shoal addresses import`";
+                misfit("addresses", format!("{given} given, expected at most 100: {how}"))
+            }
+        }
+    }
+}
+
+impl Spec for RedirectList {
+    fn name(&self) -> &str {
+        self.name.as_str()
+    }
+
+    fn check(&self) -> Result<(), Misfit> {
+        RedirectList::check(self)
     }
 }
 
@@ -125,7 +172,8 @@ impl Spec for FunctionStages {
     }
 
     fn check(&self) -> Result<(), Misfit> {
-        let bytes = self.development.code.len();
+        let live = self.live.as_ref().map_or(0, |live| live.code.len());
+        let bytes = self.development.code.len().max(live);
         if bytes > CODE_BYTES_MAX {
             let problem = format!("{bytes} bytes of code, expected at most 10,240");
             return misfit(&format!("function {}", self.name), problem);
@@ -164,11 +212,27 @@ impl Spec for NamedCertificate {
 
 impl Spec for CertificateAuthority {
     fn name(&self) -> &str {
-        ACME_NAME
+        SINGLETON_NAME
     }
 
     fn check(&self) -> Result<(), Misfit> {
         CertificateAuthority::check(self)
+    }
+}
+
+impl Spec for Token {
+    fn name(&self) -> &str {
+        self.name.as_str()
+    }
+
+    fn check(&self) -> Result<(), Misfit> {
+        Token::check(self)
+    }
+}
+
+impl Spec for MeshSettings {
+    fn name(&self) -> &str {
+        SINGLETON_NAME
     }
 }
 

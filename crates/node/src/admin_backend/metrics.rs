@@ -52,6 +52,7 @@ pub(super) fn encode(node: &Backend) -> String {
     for (name, Calls { calls, failures, .. }) in journal.function_calls() {
         metrics.observe_function(&name, calls, failures);
     }
+    metrics.observe_rules(journal.access_logs.traffic().rules_total());
     metrics.observe_origins(journal.origins.readings(world, Machine.now()));
     metrics.encode()
 }

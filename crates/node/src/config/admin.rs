@@ -30,6 +30,15 @@ pub(super) struct AdminTable {
     #[serde(default)]
     #[schema(default = false)]
     allow_http: bool,
+    /// Whether this node, if it is an edge with HTTPS, hands the private keys of certificates to
+    /// `shoal backup`.
+    #[serde(default)]
+    #[schema(default = false)]
+    allow_key_export: bool,
+    /// File to which the audit trail is appended as JSON lines, with the attempts that this node
+    /// has refused. It may be rotated at any time.
+    #[schema(value_type = Option<String>)]
+    audit_file: Option<PathBuf>,
 }
 
 /// How operators reach a node.
@@ -43,6 +52,10 @@ pub struct AdminSettings {
     pub(crate) certificate: Option<CertificateFile>,
     /// Whether other machines may do without HTTPS.
     pub(crate) allows_http: bool,
+    /// Whether backups get the private keys of certificates from this node.
+    pub(crate) allows_key_export: bool,
+    /// Where the audit trail is written.
+    pub(crate) audit_file: Option<PathBuf>,
 }
 
 impl AdminTable {
@@ -53,6 +66,8 @@ impl AdminTable {
             token_file: flags.admin_token_file.clone().or(self.token_file),
             certificate: pair("admin", ["certificate", "key"], self.certificate, self.key)?,
             allows_http: self.allow_http,
+            allows_key_export: self.allow_key_export,
+            audit_file: self.audit_file,
         })
     }
 }

@@ -88,6 +88,7 @@ impl Origins {
             // None is the origin's fault, and it may not even have been asked.
             Err(
                 OriginError::Crowded
+                | OriginError::OverBudget
                 | OriginError::Unsent(_)
                 | OriginError::Avoided(_)
                 | OriginError::NotEntitled,

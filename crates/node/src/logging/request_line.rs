@@ -3,7 +3,8 @@
 //! As text it has columns: time, viewer, method, URL, status, bytes, duration, outcome,
 //! distribution, and sometimes a detail: why the request failed, or why its response was not
 //! stored. Of a WebSocket, it says who ended it, and is followed by the bytes that the viewer sent.
-//! A missing value is a `-`. As JSON the same values are fields.
+//! Last are the rules that it has met. A missing value is a `-`. As JSON the same values are
+//! fields.
 
 use std::fmt::{self, Debug};
 use std::time::Duration;
@@ -37,6 +38,7 @@ pub(crate) fn log(account: &Account) {
         distribution = account.distribution.as_ref().map(display),
         detail = account.detail.map(display),
         received_bytes = account.received_bytes,
+        rules = account.rules.as_ref().map(|rules| display(rules.names())),
     );
 }
 

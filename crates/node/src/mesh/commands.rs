@@ -4,13 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use follow::{Disconnected, Follow};
+use follow::{Disconnected, Follow, Rejection};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt, TryStreamExt, sink};
 use model::NodeName;
 use transport::{Channel, LinkError, Links, PeerIdentity, Refused, Sender, Target};
 use wire::hello::Kind;
 use wire::log::{Ask, Fate, Submission, Subscribe, Told};
+
+use crate::host::Machine;
 
 /// The additional time for an answer to arrive, after the longest time that the peer may wait.
 const GRACE: Duration = Duration::from_secs(1);
@@ -92,8 +94,11 @@ pub(crate) async fn accept(
     let submission = Submission::decode(&request).map_err(|e| Refused(e.to_string()))?;
     let PeerIdentity { name, instance, region, tiers, .. } = from;
     let speaker = follow::Speaker { name, instance, region, tiers };
-    let submission = follow::vet(node, &speaker, submission).map_err(Refused)?;
-    Ok(follow::accept(node, submission).await.encode())
+    match follow::vet(node, &speaker, submission, Machine.since_1970().as_secs()) {
+        Ok(submission) => Ok(follow::accept(node, submission).await.encode()),
+        Err(Rejection::Refused(reason)) => Err(Refused(reason)),
+        Err(Rejection::AskAnother) => Ok(Fate::NoLeader.encode()),
+    }
 }
 
 /// Answers a small question from a peer.

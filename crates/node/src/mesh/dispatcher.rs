@@ -15,10 +15,11 @@ use model::{Instance, NodeName, Tier};
 use serve::World;
 use tracing::Instrument;
 use transport::{Channel, JoinRequest, JoinResponse, JoinSecret, PeerIdentity, Refused, Service};
+use wire::backup::ExportKeys;
 use wire::codec;
 use wire::enrol::{Enrolment, Issued};
 use wire::hello::Kind;
-use wire::query::Request;
+use wire::query::{Query, Request};
 
 use crate::certify::{Certifier, enrolment};
 use crate::mesh::directory::Directory;
@@ -123,6 +124,9 @@ impl Service for Dispatcher {
             },
             Kind::Query => async move {
                 let (name, body) = Request::decode(&request).map_err(|e| Refused(e.to_string()))?;
+                if name == ExportKeys::NAME && !from.tiers.may_vote() {
+                    return Err(Refused("only regionals and shields may ask for this".into()));
+                }
                 Ok(codec::encode(&parts?.handlers.answer(name, body).await))
             }
             .boxed(),

@@ -18,6 +18,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use transport::{Channel, LinkError, Links, Receiver, Sender, Target};
 use wire::exchange::{Answer, Hint, Opening, Question};
 use wire::hello::Kind;
+use wire::limits::{Grant, LimitMessage};
 use wire::origins::TimeOrigin;
 
 /// How long a peer may take to send its question after opening a stream.
@@ -51,6 +52,15 @@ impl serve::Peers for Exchange {
         let (nodes, to) = (self.nodes.clone(), to.clone());
         let query = TimeOrigin { distribution: distribution.clone(), origin: origin.to_owned() };
         async move { nodes.ask(&to, &query).await.ok()? }.boxed()
+    }
+
+    fn send_limits(
+        &self,
+        to: &NodeName,
+        message: LimitMessage,
+    ) -> BoxFuture<'static, Option<Option<Grant>>> {
+        let (nodes, to) = (self.nodes.clone(), to.clone());
+        async move { nodes.ask(&to, &message).await.ok() }.boxed()
     }
 }
 

@@ -46,7 +46,7 @@ pub(super) fn convert_entry(bytes: &[u8], secret: Secret) -> anyhow::Result<Byte
                 let start = placeholder(id, &founder);
                 let times = times(lease_ms);
                 let command = control::Command::Form { mesh, founder, times, secret };
-                commands.extend([codec::encode(&Envelope { id, command }), start]);
+                commands.extend([codec::encode(&Envelope::new(id, command)), start]);
             }
             Ok((id, Command::Join(member, _))) => {
                 commands.extend([encoded, placeholder(id, &member)]);
@@ -103,7 +103,7 @@ fn read(command: &[u8]) -> Result<(CommandId, Command), Malformed> {
 fn placeholder(join: CommandId, member: &Member) -> Bytes {
     let (node, instance) = (member.name.clone(), member.instance);
     let command = control::Command::Start { node, instance, incarnation: PLACEHOLDER };
-    codec::encode(&Envelope { id: CommandId(!join.0), command })
+    codec::encode(&Envelope::new(CommandId(!join.0), command))
 }
 
 fn times(lease_ms: u32) -> Times {

@@ -6,7 +6,8 @@ use std::sync::atomic::Ordering;
 use follow::nodes::Handlers;
 use wire::query::QueryError;
 use wire::traffic::{
-    GetEnded, GetEvidence, GetFigures, GetFunctionCalls, GetHealth, GetHops, Health, SAMPLES_MAX,
+    GetEnded, GetEvidence, GetFigures, GetFunctionCalls, GetHealth, GetHops, GetRuleMatches,
+    Health, SAMPLES_MAX,
 };
 
 use crate::host::Machine;
@@ -30,6 +31,9 @@ pub(super) fn register(handlers: &mut Handlers, journal: &Arc<Journal>) {
     handlers.add(journal, |journal, GetEnded { watch, wanted }| async move {
         let ended = journal.access_logs.traffic().ended(watch, wanted, Machine.since_1970());
         ended.ok_or(QueryError::Busy)
+    });
+    handlers.add(journal, |journal, GetRuleMatches { minutes }| async move {
+        Ok(journal.access_logs.traffic().rules(minutes))
     });
     handlers.add(journal, |journal, GetHops(trace)| async move {
         Ok(journal.access_logs.traffic().hops(trace))

@@ -2,7 +2,7 @@
 
 use std::mem;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 
 use futures_util::task::AtomicWaker;
@@ -27,6 +27,28 @@ pub(crate) enum Watched {
     Later(Departure),
     /// It is registered.
     Now(Watch),
+    /// It is assembled from others.
+    Parts(Parts),
+}
+
+/// The recalls of a page's template and fragments. Each of them stops the whole page.
+#[derive(Clone, Default)]
+pub(crate) struct Parts(Arc<Mutex<Vec<Recall>>>);
+
+impl Parts {
+    pub(crate) fn add(&self, recall: Recall) {
+        self.lock().push(recall);
+    }
+
+    /// Ready once one of them is.
+    pub(crate) fn poll(&self, context: &mut Context<'_>) -> Poll<()> {
+        let is_stopped = self.lock().iter_mut().any(|part| part.poll(context).is_ready());
+        if is_stopped { Poll::Ready(()) } else { Poll::Pending }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Vec<Recall>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 impl Recall {
@@ -35,6 +57,7 @@ impl Recall {
         match &self.0 {
             Watched::Nothing | Watched::Later(_) => false,
             Watched::Now(watch) => watch.is_cut(),
+            Watched::Parts(parts) => parts.lock().iter().any(Recall::is_cut),
         }
     }
 
@@ -42,8 +65,11 @@ impl Recall {
     pub(super) fn poll(&mut self, context: &mut Context<'_>) -> Poll<()> {
         self.0 = match mem::take(&mut self.0) {
             Watched::Later(departure) => Watched::Now(departure.board()),
-            watched @ (Watched::Nothing | Watched::Now(_)) => watched,
+            watched @ (Watched::Nothing | Watched::Now(_) | Watched::Parts(_)) => watched,
         };
+        if let Watched::Parts(parts) = &self.0 {
+            return parts.poll(context);
+        }
         let Watched::Now(watch) = &mut self.0 else { return Poll::Pending };
         watch.boarded.flight.waker.register(context.waker());
         watch.objection().map_or(Poll::Pending, |_| Poll::Ready(()))

@@ -32,7 +32,8 @@ pub(crate) fn begin(
 pub(crate) fn later(world: &Arc<World>, request: &CacheRequest, found: &Found) {
     let Ok(share) = share::spare(world, request) else { return };
     let Some(copy) = found.copy() else { return };
-    let request = &request.for_copy(&copy.object.head.headers.unpack());
+    let selectors = caching::selectors(&copy.object.head.headers.unpack()).into_fields();
+    let request = &request.selecting_only(&selectors);
     match collapse::join(world, request, found, &Coalescing::Allowed, None) {
         Turn::Follow(_) | Turn::Await(_) | Turn::LookAgain | Turn::Duplicate | Turn::Denied => {}
         Turn::Lead(lead) => {

@@ -209,6 +209,7 @@ fn verdict(
             | Failure::Overtaken
             | Failure::LargeHead
             | Failure::ServerError
+            | Failure::OverBudget
             | Failure::Crowded),
         ) => Some(Err(failure)),
         Answer::Response(said) => {

@@ -45,6 +45,7 @@ pub(super) fn note(
     // A failing origin must not get all requests at once. The others are about one request.
     let says_nothing = status.is_server_error()
         || matches!(status.as_u16(), 304 | 412 | 416)
+        || request.is_failed_prefetch(status)
         || RequestDirectives::of(&request.headers).no_store;
     match terms {
         Ok(_) | Err(Unstorable::Partial) => world.fills.shard(&key).uncacheable.clear(&mark),

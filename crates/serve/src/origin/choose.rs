@@ -14,8 +14,11 @@ use http::HeaderMap;
 use model::limits::PEER_FIRST_BYTE;
 use model::limits::origins::PEER_MARGIN;
 use model::{Origin, OriginGroup};
+use policy::rules::headers::UNKNOWN_VIEWER;
+use wire::limits::Claim;
 
 use crate::cache_request::Occasion;
+use crate::limits::budget;
 use crate::origin::exchange::{self, Purpose};
 use crate::origin::outgoing::Outgoing;
 use crate::ports::{OriginAnswer, OriginError};
@@ -32,6 +35,13 @@ pub(crate) async fn send(world: &World, resolved: &Resolved, outgoing: Outgoing)
     let Some(first) = distribution.origin_of(behavior) else {
         return Err(OriginError::Unreachable("the distribution has no such origin".into()));
     };
+    if let Some(budget) = distribution.origin_budget {
+        let is_unknown =
+            outgoing.occasion == Occasion::Wish && outgoing.headers.contains_key(UNKNOWN_VIEWER);
+        let claim = if is_unknown { Claim::Unknown } else { Claim::Known };
+        Box::pin(budget::take(world, &distribution.name, budget.requests_per_second, claim))
+            .await?;
+    }
     let line = Line { world, resolved };
     let Some(again) = outgoing.again() else {
         line.admitted(first, &outgoing)?;
@@ -188,6 +198,11 @@ fn fails_over(group: &OriginGroup, answered: &Answered) -> bool {
             | OriginError::NotEntitled,
         ) => group.fails_over(503),
         Err(OriginError::TimedOut(_)) => group.fails_over(504),
-        Err(OriginError::Crowded | OriginError::LargeHead(_) | OriginError::Unsent(_)) => false,
+        Err(
+            OriginError::Crowded
+            | OriginError::OverBudget
+            | OriginError::LargeHead(_)
+            | OriginError::Unsent(_),
+        ) => false,
     }
 }

@@ -8,6 +8,7 @@ use http::StatusCode;
 use model::Origin;
 
 use crate::body::BodyStream;
+use crate::origin::adjust::Adjustment;
 use crate::origin::outgoing::Outgoing;
 use crate::ports::{Host, Journal, OriginAnswer, OriginError, OriginReport};
 use crate::resolved::Resolved;
@@ -39,6 +40,7 @@ pub(crate) async fn with(
         None => None,
     };
     let occasion = outgoing.occasion;
+    let adjustment = Adjustment::of(&outgoing, origin, resolved);
     let request = outgoing.address(world, origin, resolved);
     let standing = world.standings.of(origin, request.tls);
     let sent = standing.send(world.host.now(), occasion).ok_or(OriginError::Overloaded)?;
@@ -59,7 +61,8 @@ pub(crate) async fn with(
         let change = sent.ended(world.host.now(), result, world.host.dice() as u64);
         tell(&*world.journal, &standing.server, change);
     }
-    answered.map(|answer| {
+    answered.map(|mut answer| {
+        adjustment.apply((origin, resolved), answer.status, &mut answer.headers);
         let (host, journal) = (world.host.clone(), world.journal.clone());
         let watch = Watch { host, journal, under_way, _place: place };
         OriginAnswer { body: watch.over(answer.body), ..answer }

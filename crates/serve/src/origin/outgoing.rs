@@ -82,6 +82,13 @@ impl Outgoing {
         Authority::set_port(&mut headers, None);
         let is_raw = headers.remove(&RAW_QUERY).is_some();
         headers.append(&CDN_LOOP, passage(world, distribution).field_value());
+        if resolved.behavior().esi {
+            policy::esi::announce(&mut headers);
+        }
+        if resolved.behavior().prefetch_segments {
+            headers.remove(policy::prefetch::PREFETCH);
+        }
+        policy::rules::headers::unpack(distribution, &mut headers);
         for custom in &origin.custom_headers {
             headers.insert(custom.name.as_header(), custom.value.reveal().as_header().clone());
         }

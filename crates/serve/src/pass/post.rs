@@ -67,7 +67,7 @@ impl Posted {
         let rules = request.rules(status);
         let terms =
             caching::storable_post(&request.resolved.asked, &asked, status, &headers, &rules);
-        let terms = terms.ok()?;
+        let terms = request.capped(terms.ok()?, status, &headers);
         let secret = *world.ledger.state().secret();
         let tags = caching::tags(&secret, &request.resolved.asked.host, &headers).ok()?;
         let received_at = world.host.now();

@@ -162,7 +162,7 @@ struct Encode {
 
 /// Compresses `plain`. The output is flushed after every chunk, so that it does not wait for the
 /// next.
-pub(super) fn stream(world: &World, plain: BodyStream, coding: Coding) -> BodyStream {
+pub(crate) fn stream(world: &World, plain: BodyStream, coding: Coding) -> BodyStream {
     let encoder = world.encoders.as_ref().and_then(|encoders| encoders.begin(coding).ok());
     if encoder.is_none() {
         return stream::iter([Err(BodyError::Broken("there is no encoder".into()))]).boxed();

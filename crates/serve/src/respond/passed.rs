@@ -26,7 +26,8 @@ pub(crate) fn to_viewer(
         Method::HEAD => caching::stated_length(&head.headers),
         _ => body_bytes,
     };
-    let encoding: Option<Encoding> = encode::is_enabled(world, request)
+    let is_template = policy::esi::is_template(request.behavior(), &head.headers);
+    let encoding: Option<Encoding> = (encode::is_enabled(world, request) && !is_template)
         .then(|| caching::encoding(&request.headers, request.coding, &head, length));
     let coding = respond::negotiated(encoding, &mut head.headers);
     respond::hide_tags(&request.resolved.distribution, &mut head.headers);

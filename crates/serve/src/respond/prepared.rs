@@ -69,12 +69,15 @@ fn is_plain(request: &CacheRequest, account: &Account) -> bool {
         && behavior.response_headers_policy.changes_nothing()
         && behavior.functions.is_none()
         && !request.speaks_of_a_copy()
+        && !request.resolved.origin_rules().has_browser_ttl()
 }
 
 fn prepare(head: &Head, body_bytes: u64) -> Preparation {
     let Head { status, headers, .. } = head;
     let is_complete = headers.contains_key(DATE) && !headers.keys().any(caching::is_hop_by_hop);
-    if *status != StatusCode::OK || !is_complete || headers.contains_key(&caching::IMPLICIT_VARY) {
+    let has_mark = headers.contains_key(&caching::IMPLICIT_VARY)
+        || headers.contains_key(policy::esi::TEMPLATE);
+    if *status != StatusCode::OK || !is_complete || has_mark {
         return Preparation::Unfit;
     }
     match caching::encoding(&HeaderMap::new(), None, head, Some(body_bytes)) {

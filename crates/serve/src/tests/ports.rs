@@ -301,7 +301,13 @@ impl crate::Ledger for Facts {
         .boxed()
     }
 
-    fn purge(&self, purge: Invalidation, level: Level, _: Duration) -> BoxFuture<'static, Purged> {
+    fn purge(
+        &self,
+        purge: Invalidation,
+        _: crate::Purger,
+        level: Level,
+        _: Duration,
+    ) -> BoxFuture<'static, Purged> {
         self.purged.lock().unwrap().push(purge);
         ready(Purged::Reached { id: "7".into(), level }).boxed()
     }

@@ -132,6 +132,9 @@ impl Lab {
             countries: Arc::new(Atlas),
             site_keys: Arc::new(Stamps),
             signatures: Signatures::default(),
+            authenticator: None,
+            key_sets: Default::default(),
+            limiter: Default::default(),
             encoders: Some(Arc::new(Capitals)),
             functions: None,
         };
@@ -225,7 +228,7 @@ impl Lab {
     pub(super) fn log(&self, command: Command) -> LogPosition {
         let mut log = self.log.borrow_mut();
         let id = CommandId(log.len() as u128);
-        log.push(Envelope { id, command });
+        log.push(Envelope::new(id, command));
         LogPosition::new(0, log.len() as u64)
     }
 

@@ -38,6 +38,8 @@ pub(crate) struct Shard {
     pub(crate) comparisons: Marks<CacheKey, Comparison>,
     /// The `hedge_id`s of the requests that the origin was asked for.
     pub(crate) hedged: Marks<u64>,
+    /// The segments that were prefetched, and that no viewer has had from the cache yet.
+    pub(crate) prefetched: Marks<CacheKey>,
     /// By tier, since one reload may pass this node twice.
     reloads: Marks<(CacheKey, Tier), Reloads>,
     unsliceable: Marks<CacheKey>,

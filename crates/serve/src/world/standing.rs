@@ -266,10 +266,11 @@ pub(crate) fn fault_of(error: &OriginError) -> Option<Fault> {
         | OriginError::Overloaded
         | OriginError::NotEntitled
         | OriginError::Crowded
+        | OriginError::OverBudget
         | OriginError::Unsent(_) => None,
     }
 }
 
-pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

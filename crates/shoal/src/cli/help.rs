@@ -7,7 +7,7 @@ use clap::{Args, Command};
 use crate::client::Admin;
 
 /// Every command, in groups, in the order in which people need them.
-const GROUPS: [(&str, &[&str]); 5] = [
+const GROUPS: [(&str, &[&str]); 7] = [
     ("Run a mesh", &["serve", "invite", "demo", "node", "reload", "restart", "ca", "recover"]),
     (
         "Serve sites",
@@ -17,6 +17,8 @@ const GROUPS: [(&str, &[&str]); 5] = [
         "Purge and watch",
         &["purge", "invalidations", "status", "top", "tail", "trace", "cache", "explain", "advise"],
     ),
+    ("Protect sites", &["block", "unblock", "addresses"]),
+    ("Work as a team", &["token", "history", "diff", "rollback", "audit", "backup", "restore"]),
     ("Route viewers to edges", &["route", "drain", "undrain", "announce"]),
     ("Shell", &["completions", "man"]),
 ];

@@ -7,7 +7,6 @@ use std::fmt;
 
 use admin::Problem;
 use http_client::Answer;
-use model::limits::COMMAND_BYTES_MAX;
 use serde_json::json;
 
 use super::Admin;
@@ -65,7 +64,7 @@ impl Refused {
 
 fn worded(admin: &Admin, problem: &Problem) -> String {
     let (url, detail) = (&admin.url, &problem.detail);
-    match (problem.code(), &admin.token_file) {
+    match (problem.code(), admin.token_source()) {
         ("node-alive", _) => {
             let fact = detail.split_once(", or ").map_or(detail.as_str(), |(fact, _)| fact);
             format!("{fact}, or add --force")
@@ -74,9 +73,12 @@ fn worded(admin: &Admin, problem: &Problem) -> String {
         ("unauthorized", None) => {
             format!("the node at {url} requires its admin token: add --admin-token-file FILE")
         }
-        ("unauthorized", Some(file)) => {
-            format!("the node at {url} does not accept the token in {}", file.display())
+        ("unauthorized", Some(source)) => {
+            let reason =
+                if detail.ends_with("is wrong") { String::new() } else { format!(": {detail}") };
+            format!("the node at {url} does not accept the token in {source}{reason}")
         }
+        ("keys-unavailable", _) => format!("{detail}, or leave the keys out with --without-keys"),
         ("foreign-host", _) => format!(
             "the node at {url} has no admin token, so it only answers on its own machine: use \
              --admin http://127.0.0.1:PORT there"
@@ -92,10 +94,7 @@ fn worded(admin: &Admin, problem: &Problem) -> String {
             "{}. The command may or may not take effect: run it again to be sure",
             fact(problem)
         ),
-        ("too-large", _) => format!(
-            "too much for one command, which has room for {} MiB: split it",
-            COMMAND_BYTES_MAX / (1024 * 1024)
-        ),
+        ("too-large", _) => format!("too much for one command ({detail}): split it"),
         _ => detail.clone(),
     }
 }

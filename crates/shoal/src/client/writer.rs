@@ -13,16 +13,19 @@ use bytes::Bytes;
 use http::Method;
 use http_client::Answer;
 use manage::view::Receipt;
-use model::limits::IDEMPOTENCY_KEY_CHARS_MAX;
+use model::limits::{ADMIN_WAIT_MAX, IDEMPOTENCY_KEY_CHARS_MAX};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use terminal::output;
+use terminal::{output, units};
 
 use super::unfinished::{Stage, Unfinished};
 use super::{Admin, NoAnswer, Refused, fact};
 
 /// Longer than a node waits for any level by default.
 const TIMEOUT: Duration = Duration::from_secs(35);
+/// The same for a large change, which enters the log in many parts.
+pub(crate) const LARGE_TIMEOUT: Duration = Duration::from_secs(600);
+const LARGE_BYTES: usize = 1 << 20;
 /// How often and with which pause a node is asked for an outcome that its leader already has.
 const LOOKUPS_MAX: u32 = 50;
 const LOOKUP_PAUSE: Duration = Duration::from_millis(100);
@@ -136,6 +139,40 @@ impl Writer<'_> {
         self.conclude(written)
     }
 
+    /// The same for a change that must be fenced before the command succeeds. `risk` is what some
+    /// nodes may do until then.
+    pub(crate) async fn send_fenced(
+        &mut self,
+        change: &Change,
+        risk: &str,
+    ) -> anyhow::Result<Written> {
+        match self.send(change).await? {
+            Written { is_earlier: true, .. } => self.fence_earlier(change.identity, risk).await,
+            written => self.require_level(written, risk),
+        }
+    }
+
+    /// Waits until the change that an earlier run has made is fenced.
+    pub(crate) async fn fence_earlier(
+        &self,
+        identity: Identity,
+        risk: &str,
+    ) -> anyhow::Result<Written> {
+        let target = format!("/v1/invalidations/{}?wait=fenced", self.id(identity));
+        let answer = self.exchange(Method::GET, &target, Bytes::new()).await;
+        let answer = answer.map_err(|error| self.failed(error))?;
+        self.require_level(Written { answer, is_earlier: true }, risk)
+    }
+
+    fn require_level(&self, written: Written, risk: &str) -> anyhow::Result<Written> {
+        let Receipt { level, wanted, .. } = written.receipt()?;
+        if level < wanted {
+            let reason = format!("the change is {level}, but some nodes may still {risk}");
+            return Err(self.unfinished(Stage::Committed(written.answer), reason));
+        }
+        Ok(written)
+    }
+
     /// The change that an earlier run with this key made, as far as the node knows.
     pub(crate) async fn earlier(&mut self, identity: Identity) -> anyhow::Result<Option<Written>> {
         let found = if self.is_retry { self.look_up(identity).await.transpose() } else { None };
@@ -154,7 +191,11 @@ impl Writer<'_> {
     async fn request(&mut self, change: &Change) -> anyhow::Result<Written> {
         let Change { method, target, body, identity } = change;
         let separator = if target.contains('?') { '&' } else { '?' };
-        let keyed = format!("{target}{separator}idempotency_key={}", self.id(*identity));
+        let mut keyed = format!("{target}{separator}idempotency_key={}", self.id(*identity));
+        if body.len() > LARGE_BYTES {
+            keyed += &format!("&timeout_ms={}", ADMIN_WAIT_MAX.as_millis());
+            output::note(format!("sending {}", units::size(body.len() as u64)));
+        }
         let mut answer = self.exchange(method.clone(), &keyed, body.clone()).await;
         let is_too_old =
             |error: &anyhow::Error| error.to_string().contains("unknown field `idempotency_key`");
@@ -202,7 +243,8 @@ impl Writer<'_> {
 
     async fn exchange(&self, method: Method, target: &str, body: Bytes) -> anyhow::Result<Value> {
         let unknown = |reason| self.unfinished(Stage::Unknown, reason);
-        match self.admin.call(method, target, body, TIMEOUT).await {
+        let timeout = if body.len() > LARGE_BYTES { LARGE_TIMEOUT } else { TIMEOUT };
+        match self.admin.call(method, target, body, timeout).await {
             Ok(answer) if answer.status.is_success() => Ok(self.admin.read(&answer)?),
             Ok(answer) => {
                 Err(doubt(&answer).map_or_else(|| self.admin.refused(&answer).into(), unknown))
@@ -253,7 +295,7 @@ fn doubt(answer: &Answer) -> Option<String> {
         Ok(problem) if problem.code() == "no-leader" => {
             Some("the change is in the log, but no leader can say which nodes have it".to_owned())
         }
-        Ok(problem) if problem.status >= 500 && problem.code() != "busy" => {
+        Ok(problem) if problem.status >= 500 && !matches!(problem.code(), "busy" | "no-lease") => {
             Some(fact(&problem).trim_start_matches("unknown: ").to_owned())
         }
         Ok(_) => None,

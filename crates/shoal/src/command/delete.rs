@@ -57,6 +57,8 @@ impl KindArguments for Target {
         let about = match kind {
             Kind::Distribution => "Delete a distribution, and everything cached for it".into(),
             Kind::Certificate => "Delete a certificate with its private key".into(),
+            Kind::Token => "Revoke a token, as `shoal token revoke` does".into(),
+            Kind::MeshSettings => "Reset the settings of the mesh, which are called default".into(),
             Kind::PublicKey => {
                 "Delete a public key: nothing that its owner has signed is accepted any more".into()
             }
@@ -78,6 +80,10 @@ impl KindArguments for Target {
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     let mut writer = arguments.retry.writer(&globals.admin);
     let (done, text) = match arguments.what {
+        What::Resource(PerKind(Kind::Token, target)) => {
+            let done = writer.send_fenced(&deletion(&target)?, "accept the token").await?.answer;
+            (done, format!("{} revoked\n", target.name))
+        }
         What::Resource(PerKind(kind, target)) => {
             let done = writer.send(&deletion(&target)?).await?.answer;
             let reach = if kind == Kind::PublicKey { reach(&done) } else { String::new() };
@@ -104,7 +110,7 @@ fn deletion(Target { name: key, if_version }: &Target) -> anyhow::Result<Change>
     if if_version.is_some() {
         let changes =
             vec![ResourceChange { if_version: *if_version, ..ResourceChange::new(key, None) }];
-        return Change::new(Method::POST, "/v1/resources").json(&ResourcesRequest { changes });
+        return Change::new(Method::POST, "/v1/resources").json(&ResourcesRequest::from(changes));
     }
     let target = match kind {
         Kind::Distribution | Kind::Certificate => format!("/v1/{}/{name}", kind.plural()),

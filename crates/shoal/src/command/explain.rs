@@ -2,9 +2,10 @@
 //! will be served.
 
 use std::fmt::{self, Display};
+use std::net::IpAddr;
 use std::time::Duration;
 
-use manage::view::{CachedEntries, CachedEntry, EvictedEntry, Handling};
+use manage::view::{CachedEntries, CachedEntry, EvictedEntry, Handling, MatchedRule};
 use model::percent;
 use serde::Serialize;
 use serve::HITS_MAX;
@@ -15,7 +16,7 @@ use crate::client::Globals;
 
 const DEADLINE: Duration = Duration::from_secs(90);
 
-/// Show what the caches of all nodes have of a URL, and whether it will be served.
+/// Show which rules a URL meets, and what the caches of all nodes have of it.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     /// The URL, as viewers use it.
@@ -23,15 +24,23 @@ pub(crate) struct Arguments {
     /// A request header, such as `Cookie: session=1`. Some may be in the cache key.
     #[arg(short = 'H', value_name = "HEADER")]
     header: Vec<String>,
+    /// The method, for rules [default: GET]
+    #[arg(short = 'X', long)]
+    method: Option<String>,
+    /// The viewer's address, for rules.
+    #[arg(long)]
+    address: Option<IpAddr>,
 }
 
 /// Runs the command.
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     let (url, fields) = (&arguments.url, arguments.header.join("\n"));
     let (url_value, fields) = (percent::component(url), percent::component(&fields));
-    let target = format!("/v1/handling?url={url_value}&fields={fields}");
+    let mut target = format!("/v1/handling?url={url_value}&fields={fields}");
+    target.extend(arguments.method.map(|it| format!("&method={}", percent::component(it))));
+    target.extend(arguments.address.map(|address| format!("&address={address}")));
     let handling: Handling = globals.admin.get(&target, DEADLINE).await?;
-    let found = ask(url, false, globals).await?;
+    let found = ask(handling.rewritten_url.as_ref().unwrap_or(url), false, globals).await?;
     let explained = Explained { handling: &handling, found: &found };
     globals.show(&explained, || &explained)
 }
@@ -56,10 +65,21 @@ struct Explained<'a> {
 
 impl Display for Explained<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Handling { distribution, behavior, key, advice } = self.handling;
+        let Handling { distribution, behavior, key, advice, blocked_by, rules, .. } = self.handling;
         let CachedEntries { entries, evicted, .. } = self.found;
         let [site, covered, hashed] = ["site", "behavior", "key"].map(|word| paint(DIM, word));
         writeln!(f, "{site} {distribution}  {covered} {behavior}  {hashed} {}", key.join(", "))?;
+        if let Some(prefix) = blocked_by {
+            writeln!(
+                f,
+                "{}",
+                paint(BAD, format!("refused with 403 before any rule: {prefix} is blocked"))
+            )?;
+        }
+        for MatchedRule { name, effect, is_enforced, .. } in rules {
+            let mode = if *is_enforced { "" } else { " (only counted)" };
+            writeln!(f, "{} {name}: {effect}{mode}", paint(DIM, "rule"))?;
+        }
         advice.iter().try_for_each(|advice| writeln!(f, "{}  {advice}", paint(DIM, "advice")))?;
         if entries.is_empty() {
             writeln!(f, "not cached on any node")?;

@@ -86,11 +86,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
             let findings = functions::check(&trial.code);
             let tried = match on_node {
                 false => trial::run(trial, None),
-                true => {
-                    let body = serde_json::to_vec(&trial)?.into();
-                    let target = "/v1/functions/trial";
-                    admin.read(&admin.expect(Method::POST, target, body, DEADLINE).await?)?
-                }
+                true => admin.post("/v1/functions/trial", &trial, DEADLINE).await?,
             };
             globals.show(&tried, || Shown(&tried))?;
             portable(&file, &findings);

@@ -8,6 +8,7 @@ mod setup;
 mod node_file;
 mod flags;
 mod record;
+mod application;
 mod site;
 mod https;
 
@@ -16,11 +17,12 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use anyhow::bail;
-use model::Region;
+use model::{Prefix, Region};
 use terminal::output;
 
 use crate::client::Globals;
 use crate::command::run_node;
+use crate::preset::Preset;
 use node::advertise::Advertise;
 use node::config::Config;
 use node::logging::{self, LogLevel};
@@ -38,6 +40,13 @@ pub(crate) struct Arguments {
     /// The web server to cache, such as http://127.0.0.1:3000 or https://www.example.org.
     #[arg(long, value_name = "URL", conflicts_with = "join")]
     origin: Option<String>,
+    /// The application at the origin, whose settings the site gets.
+    #[arg(long, value_enum, ignore_case = true, conflicts_with = "join")]
+    preset: Option<Preset>,
+    /// An address or prefix that may purge on the viewer port without a token; may be repeated.
+    #[arg(long, value_name = "PREFIX", value_delimiter = ',', conflicts_with = "join")]
+    #[arg(value_parser = Prefix::parse_or_address)]
+    purge_from: Vec<Prefix>,
     /// Join a mesh: the token that `shoal invite` printed, a file that has it, or - for standard
     /// input.
     #[arg(long, value_name = "TOKEN")]
@@ -77,6 +86,7 @@ pub(crate) struct Arguments {
 const EXAMPLES: &str = "\
 Examples:
   shoal serve --origin http://127.0.0.1:3000            caches the site on port 3000
+  shoal serve --preset drupal --purge-from 127.0.0.1    the same, for Drupal on this machine
   shoal serve --http 0.0.0.0:80                         the same node again, for everybody
   shoal invite                                          on any node: prints a token
   shoal serve --join TOKEN                              on another machine: joins the mesh
@@ -91,6 +101,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     let data_dir = arguments.data_dir.clone();
     let last = record::Record::read(&data_dir)?;
     site::record(arguments.origin.as_deref(), &data_dir)?;
+    application::record(arguments.preset, &arguments.purge_from, &data_dir)?;
     let given = node_arguments(&arguments, globals);
     let saved =
         flags::save(given, &data_dir).or_else(|error| last.restore(&data_dir).and(Err(error)))?;

@@ -71,6 +71,13 @@ impl Display for Line<'_> {
         let status = paint(if *status < 500 { GOOD } else { BAD }, status);
         let (bytes, took) = (size(self.0.bytes), self.0.took_ms);
         write!(f, "{time} {node} {viewer} {method} {url} {status} {bytes} {took:.1} ms {outcome}")?;
-        if detail.is_empty() { Ok(()) } else { write!(f, " {detail}") }
+        if !detail.is_empty() {
+            write!(f, " {detail}")?;
+        }
+        if self.0.rules.is_empty() {
+            Ok(())
+        } else {
+            write!(f, " rules={}", self.0.rules.join(","))
+        }
     }
 }

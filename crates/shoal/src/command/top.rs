@@ -21,6 +21,7 @@ const CLEAR: &str = "\x1b[H\x1b[2J";
 const ROOM: (usize, usize) = (40, 100);
 /// Regions that are shown; the others are in the first line.
 const REGIONS_MAX: usize = 8;
+const RULES_MAX: usize = 8;
 /// The width of names.
 const NAME: usize = 16;
 const COLUMNS: [(&str, Column); 8] = [
@@ -134,7 +135,8 @@ impl Display for Screen<'_> {
         let mut ranking = Table::new([(&*self.by.name().to_uppercase(), Right(11)), ("URL", Fit)]);
         // The lines above, those about more URLs and silent nodes, and the one where the cursor is.
         let used = troubles.len().max(1) + changes.len().min(1) + shown.len() + gaps.len() + 8;
-        let room = lines.saturating_sub(used).max(3);
+        let rules = self.rules();
+        let room = lines.saturating_sub(used + rules.lines().count()).max(3);
         for url in urls.iter().take(room) {
             let count = match self.by {
                 By::Bytes => size(url.count),
@@ -145,12 +147,26 @@ impl Display for Screen<'_> {
         if urls.len() > room || self.traffic.urls_truncated {
             ranking.row([String::new(), paint(DIM, "more URLs are not shown")]);
         }
-        write!(f, "\n{table}\n{ranking}")?;
+        write!(f, "\n{table}{rules}\n{ranking}")?;
         explain::write_silent(f, silent)
     }
 }
 
 impl Screen<'_> {
+    /// The table of the busiest rules; nothing if none has matched.
+    fn rules(&self) -> String {
+        let all = &self.traffic.rules;
+        let mut table = Table::new([("MATCHES", Right(11)), ("REFUSED", Right(11)), ("RULE", Fit)]);
+        for one in all.iter().take(RULES_MAX) {
+            let name = format!("{} of {}", one.rule, one.distribution);
+            table.row([grouped(one.matches), grouped(one.refusals), name]);
+        }
+        if all.len() > RULES_MAX {
+            table.line(paint(DIM, "more rules are not shown: --json has all"));
+        }
+        if all.is_empty() { String::new() } else { format!("\n{table}") }
+    }
+
     /// What the table of regions leaves out, a line each.
     fn gaps(&self) -> Vec<String> {
         let regions = self.traffic.regions.len().saturating_sub(REGIONS_MAX) as u64;

@@ -4,7 +4,6 @@ use std::fmt::{self, Display};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use http::Method;
 use manage::view::{TraceRequest, Traced, TracedHop};
 use model::Url;
 use terminal::output::{BAD, BOLD, DIM, paint};
@@ -30,9 +29,8 @@ pub(crate) struct Arguments {
 
 /// Runs the command.
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
-    let request = serde_json::to_vec(&TraceRequest { url: arguments.url.to_string() })?;
-    let answer = globals.admin.expect(Method::POST, "/v1/trace", request.into(), DEADLINE).await?;
-    let traced: Traced = globals.admin.read(&answer)?;
+    let request = TraceRequest { url: arguments.url.to_string() };
+    let traced: Traced = globals.admin.post("/v1/trace", &request, DEADLINE).await?;
     globals.show(&traced, || Way(&traced))?;
     Ok(if traced.status < 500 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

@@ -42,6 +42,10 @@ impl Dress {
             peers::blame_origin
         } else if self.is(Mutant::YoungProof) {
             peers::young_proof
+        } else if self.is(Mutant::LostRefusals) {
+            return Arc::new(super::limits::Changed(inner, super::limits::drop_refusals));
+        } else if self.is(Mutant::DoubleCounts) {
+            return Arc::new(super::limits::Changed(inner, super::limits::double_counts));
         } else {
             return inner;
         };

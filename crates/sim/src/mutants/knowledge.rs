@@ -110,10 +110,11 @@ impl serve::Ledger for Believer {
     fn purge(
         &self,
         purge: Invalidation,
+        sender: serve::Purger,
         level: Level,
         patience: Duration,
     ) -> BoxFuture<'static, Purged> {
-        self.honest.purge(purge, level, patience)
+        self.honest.purge(purge, sender, level, patience)
     }
 
     fn change(&self, purge: Invalidation, patience: Duration) -> BoxFuture<'static, Option<Noted>> {

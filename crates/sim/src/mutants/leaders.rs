@@ -46,7 +46,7 @@ impl Editor {
     fn edit(&self, command: &Bytes) -> Option<Bytes> {
         let read: Envelope = codec::decode(command, COMMAND_BYTES_MAX).ok()?;
         let (id, command) = (read.id, (self.edit)(&self.replica, read)?);
-        Some(codec::encode(&Envelope { id, command }))
+        Some(codec::encode(&Envelope::new(id, command)))
     }
 }
 

@@ -8,6 +8,7 @@ use follow::{Channel, Disconnected};
 use futures_util::{SinkExt, StreamExt, sink};
 use model::{Instance, NodeName};
 use serve::{BodyError, Chunk};
+use wire::codec;
 use wire::exchange::Question;
 use wire::log::{Ask, Submission};
 
@@ -20,6 +21,7 @@ pub(super) async fn take(listener: Listener, caller: NodeName, call: Call, line:
     match call {
         Call::Exchange => question(&listener, line).await.unwrap_or_default(),
         Call::Ask => ask(&listener, line).await.unwrap_or_default(),
+        Call::Limits => limits(&listener, line).await.unwrap_or_default(),
         Call::Submit => submission(&listener, line).await.unwrap_or_default(),
         Call::Follow => {
             let mut channel = line.into_channel();
@@ -67,6 +69,14 @@ async fn ask(listener: &Listener, mut line: Line) -> Option<()> {
     let frame = line.back.next().await?.ok()?;
     let told = follow::answer(&listener.follow, Ask::decode(&frame).ok()?).await;
     line.out.send(told.encode()).await.ok()?;
+    line.out.finish();
+    Some(())
+}
+
+async fn limits(listener: &Listener, mut line: Line) -> Option<()> {
+    let frame = line.back.next().await?.ok()?;
+    let grant = serve::receive_limits(&listener.world, codec::decode(&frame, frame.len()).ok()?);
+    line.out.send(codec::encode(&grant)).await.ok()?;
     line.out.finish();
     Some(())
 }

@@ -12,8 +12,11 @@ use futures_util::future::{BoxFuture, Either, select};
 use futures_util::{FutureExt, SinkExt, StreamExt, future, stream};
 use model::{NodeName, Path, Tier};
 use serve::{BodyError, Chunk, PeerAnswer, PeerError};
+use wire::codec;
 use wire::exchange::{Answer, Question};
+use wire::limits::{Grant, LimitMessage};
 use wire::log::{Ask, Down, Fate, Submission, Subscribe, Told, Up};
+use wire::query::Query;
 
 use super::pipe::Broken;
 use super::{Call, Line, Network, Way};
@@ -61,6 +64,23 @@ impl serve::Peers for Caller {
             answered
         }
         .boxed()
+    }
+
+    fn send_limits(
+        &self,
+        to: &NodeName,
+        message: LimitMessage,
+    ) -> BoxFuture<'static, Option<Option<Grant>>> {
+        let (network, way) = (self.network.clone(), self.way(to));
+        let timeout = network.setting.clock.sleep(LimitMessage::LIMITS.timeout);
+        let call = async move {
+            let Line { out, mut back } = dial(&network, way, Call::Limits).await.ok()?;
+            out.send(codec::encode(&message)).await.ok()?;
+            out.finish();
+            let frame = back.next().await?.ok()?;
+            codec::decode(&frame, frame.len()).ok()
+        };
+        select(call.boxed(), timeout.map(|()| None)).map(|first| first.factor_first().0).boxed()
     }
 }
 

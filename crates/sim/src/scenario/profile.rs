@@ -39,6 +39,10 @@ pub enum Profile {
     Damage,
     /// Directed: some nodes or all voters come back at new addresses.
     Addresses,
+    /// Directed: tokens are revoked and conditional writes race, among ordinary faults.
+    Management,
+    /// Directed: clients send requests under rate limits to nine edges, which are partitioned.
+    Limits,
 }
 
 impl Profile {
@@ -46,7 +50,7 @@ impl Profile {
     pub const ALL: [Profile; 4] =
         [Profile::Calm, Profile::Ordinary, Profile::Heavy, Profile::Correlated];
     /// The profiles with one fixed course of events, which random faults would cause too rarely.
-    pub const DIRECTED: [Profile; 11] = [
+    pub const DIRECTED: [Profile; 13] = [
         Profile::Comeback,
         Profile::Recovery,
         Profile::Restarts,
@@ -58,6 +62,8 @@ impl Profile {
         Profile::Writes,
         Profile::Damage,
         Profile::Addresses,
+        Profile::Management,
+        Profile::Limits,
     ];
 
     /// Whether nodes come back as other instances or at other addresses. That needs the real Raft
@@ -89,6 +95,8 @@ impl Profile {
             Profile::Writes => "writes",
             Profile::Damage => "damage",
             Profile::Addresses => "addresses",
+            Profile::Management => "management",
+            Profile::Limits => "limits",
         }
     }
 }

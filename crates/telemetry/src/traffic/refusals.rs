@@ -10,10 +10,24 @@ use serve::account::Fault;
 use super::span::DISTRIBUTIONS_MAX;
 
 /// What viewers or the site asked for, although no content is sent.
-const WANTED: [&str; 2] = ["to-https", "only-if-cached"];
+const WANTED: [&str; 7] = [
+    "to-https",
+    "only-if-cached",
+    "blocked",
+    "rule-block",
+    "rate-limit",
+    "unauthenticated",
+    "challenge",
+];
 /// The failures that this node decides. The others are those of origins and functions.
-const DECIDED_HERE: [&str; 4] =
-    ["fenced", "origin-overloaded", "no-origin", "FunctionThrottledError"];
+const DECIDED_HERE: [&str; 6] = [
+    "fenced",
+    "origin-budget",
+    "auth-unavailable",
+    "origin-overloaded",
+    "no-origin",
+    "FunctionThrottledError",
+];
 
 /// The numbers of refusals by distribution, status and detail.
 #[derive(Default)]

@@ -9,6 +9,7 @@ use model::traffic::{Counts, Period, Rank};
 use serve::Account;
 
 use super::refusals::Causes;
+use super::rules::Rules;
 
 /// Places for URLs in a sketch: three quarters of them are used.
 const PLACES: usize = 1_024;
@@ -40,6 +41,7 @@ pub(super) struct Span {
     distributions: Distributions,
     /// Of its first minute only.
     pub(super) refusals: Causes,
+    pub(super) rules: Rules,
     /// Requests that came too fast to be counted.
     pub(super) uncounted: u64,
     /// One for each [`Rank`].
@@ -60,6 +62,7 @@ impl Span {
             counts,
             distributions,
             refusals,
+            rules: Rules::default(),
             uncounted: 0,
             urls,
             needed,
@@ -81,6 +84,7 @@ impl Span {
             self.distributions.add(name, counts);
         }
         self.refusals.add(account);
+        self.rules.add(account);
         let is_rare = counts.errors + counts.times.slow() > 0;
         if weight == 0 && !is_rare {
             return;
@@ -110,6 +114,7 @@ impl Span {
         self.counts.add(&later.counts);
         self.load(later.needed, later.had);
         self.distributions.join(&later.distributions);
+        self.rules.join(&later.rules);
         self.uncounted += later.uncounted;
         self.urls.iter_mut().zip(&later.urls).for_each(|(urls, more)| urls.merge(more));
     }

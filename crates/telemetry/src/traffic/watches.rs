@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serve::Account;
 use serve::account::Url;
-use wire::traffic::{Ended, Wanted};
+use wire::traffic::{Ended, RULES_MARK, Wanted};
 
 /// Concurrent `shoal tail` sessions on one node.
 pub(super) const WATCHES_MAX: usize = 16;
@@ -69,6 +69,7 @@ fn is_wanted(wanted: &Wanted, account: &Account) -> bool {
 }
 
 fn ended(account: &Account, at: Duration) -> Ended {
+    let rules = account.rules.as_ref().map(|rules| RULES_MARK.to_owned() + &rules.names());
     Ended {
         at_ms: at.as_millis() as u64,
         viewer: account.viewer.map_or_else(String::new, |viewer| viewer.to_string()),
@@ -78,6 +79,6 @@ fn ended(account: &Account, at: Duration) -> Ended {
         bytes: account.sent_bytes,
         took: account.took,
         outcome: account.outcome().as_str().to_owned(),
-        detail: account.detail.unwrap_or_default().to_owned(),
+        detail: account.detail.unwrap_or_default().to_owned() + &rules.unwrap_or_default(),
     }
 }

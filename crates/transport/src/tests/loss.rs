@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use quinn::ConnectionError;
-use tokio::runtime::Runtime;
+use tokio::runtime::{Builder, Runtime};
 use tokio::time::{Instant, timeout};
 use wire::hello::Kind;
 
@@ -35,9 +35,10 @@ async fn come_back(mesh: &Mesh, instance: u64, address: SocketAddr) -> Node {
     }
 }
 
-/// The node "two" on a runtime of its own.
+/// The node "two" on a runtime of its own. With a second worker, a connection could still send the
+/// resets of the streams that the first one drops as it shuts down.
 fn mortal(mesh: &Mesh) -> (Runtime, Node) {
-    let theirs = Runtime::new().unwrap();
+    let theirs = Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     let inside = theirs.enter();
     let node = mesh.node("two");
     drop(inside);

@@ -9,6 +9,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use crate::api::openapi;
+use crate::rules::RULES;
 use crate::testing::{Caller, FakeBackend, distribution};
 
 fn document() -> Value {
@@ -37,7 +38,7 @@ async fn the_document_is_served() {
 }
 
 #[test]
-fn every_route_is_documented() {
+fn every_route_is_documented_and_has_a_rule() {
     let paths = document()["paths"].clone();
     let mut found = BTreeSet::new();
     for (path, item) in paths.as_object().unwrap() {
@@ -46,64 +47,10 @@ fn every_route_is_documented() {
             found.insert(format!("{method} {path}"));
         }
     }
-    let expected = [
-        "delete /v1/caches/entries",
-        "delete /v1/certificate-authority",
-        "delete /v1/certificates/{name}",
-        "delete /v1/definitions/{table}/{name}",
-        "delete /v1/distributions/{name}",
-        "delete /v1/nodes/{name}",
-        "delete /v1/nodes/{name}/drain",
-        "delete /v1/resources/{kind}/{name}",
-        "get /healthz",
-        "get /metrics",
-        "get /openapi.json",
-        "get /readyz",
-        "get /v1/advice",
-        "get /v1/caches",
-        "get /v1/caches/entries",
-        "get /v1/certificate-authority",
-        "get /v1/certificates",
-        "get /v1/definitions",
-        "get /v1/distribution-names",
-        "get /v1/distributions",
-        "get /v1/distributions/{name}",
-        "get /v1/functions",
-        "get /v1/handling",
-        "get /v1/invalidations",
-        "get /v1/invalidations/{id}",
-        "get /v1/origins",
-        "get /v1/process",
-        "get /v1/requests",
-        "get /v1/resources",
-        "get /v1/resources/{kind}",
-        "get /v1/resources/{kind}/{name}",
-        "get /v1/route",
-        "get /v1/status",
-        "get /v1/stores",
-        "get /v1/stores/{name}",
-        "get /v1/traffic",
-        "post /v1/caches/verify",
-        "post /v1/certificates/{name}/renewal",
-        "post /v1/distributions",
-        "post /v1/functions/trial",
-        "post /v1/functions/{name}/publication",
-        "post /v1/invalidations",
-        "post /v1/invites",
-        "post /v1/reload",
-        "post /v1/resources",
-        "post /v1/restart",
-        "post /v1/stores/{name}",
-        "post /v1/trace",
-        "post /v1/warm",
-        "put /v1/certificate-authority",
-        "put /v1/certificates/{name}",
-        "put /v1/distributions/{name}",
-        "put /v1/functions/{name}",
-        "put /v1/nodes/{name}/drain",
-        "put /v1/resources/{kind}/{name}",
-    ];
-    assert_eq!(found.iter().map(String::as_str).collect::<Vec<_>>(), expected);
+    let ruled = RULES.iter().flat_map(|(methods, path, _)| {
+        methods.split(' ').map(move |method| format!("{} {path}", method.to_lowercase()))
+    });
+    assert_eq!(found, ruled.collect(), "every route needs a rule, and every rule a route");
 }
 
 #[test]
@@ -167,13 +114,38 @@ fn elaborate() -> Value {
     written["default_cache_behavior"]["cache_policy"]["set_cookie"] = json!("strip");
     written["default_cache_behavior"]["cache_policy"]["collapse_timeout_ms"] = json!(250);
     written["default_cache_behavior"]["cache_policy"]["viewer_cache_control"] = json!("ignore");
+    written["index_file"] = json!("index.html");
+    written["origin_responses"] = json!([{ "max_ttl_seconds": 1 }]);
+    written["purging"] = json!({
+        "allow_from": ["192.0.2.1"], "tag_headers": [{ "name": "xkey" }], "get_prefix": "/purge",
+    });
+    for (key, value) in [
+        ("bypass", json!({ "cookies": ["login"] })),
+        ("esi", json!(true)),
+        ("esi_content_types", json!(["text/html"])),
+        ("fallback_page", json!("/index.html")),
+        ("prefetch_segments", json!(true)),
+    ] {
+        written["default_cache_behavior"][key] = value;
+    }
+    written["default_cache_behavior"]["cache_policy"]["normalize_accept"] = json!(true);
+    written["origins"][1]["rewrite_location"] = json!(true);
+    written["rules"] = json!([{ "challenge": true }]);
+    written["origin_budget"] = json!({ "requests_per_second": 50 });
+    written["challenge"] = json!({});
+    written["crawlers"] = json!([{ "user_agent": "Googlebot", "address_set": "google" }]);
     written["price_class"] = json!("PriceClass_100");
     written["cache_share"] = json!({ "disk_min_percent": 5, "disk_max_percent": 40 });
     written["default_cache_behavior"]["trusted_key_groups"] = json!(["players"]);
     written["default_cache_behavior"]["field_level_encryption"] = json!("payment");
     written["default_cache_behavior"]["real_time_log_config"] = json!("live");
     written["default_cache_behavior"]["functions"] = json!({ "viewer_request": "rewrite" });
-    written["default_cache_behavior"]["response_headers_policy"] = json!({
+    written["default_cache_behavior"]["response_headers_policy"] = elaborate_response_headers();
+    written
+}
+
+fn elaborate_response_headers() -> Value {
+    json!({
         "cors": { "allow_origins": ["*"] },
         "custom_headers": [{ "header": "x-shop", "value": "1" }],
         "server_timing": { "sampling_rate": 12.5 },
@@ -185,8 +157,7 @@ fn elaborate() -> Value {
             "content_security_policy": { "content_security_policy": "default-src 'self'" },
             "xss_protection": { "protection": true },
         },
-    });
-    written
+    })
 }
 
 #[test]

@@ -16,7 +16,10 @@ async fn the_status_reads_back_into_the_type_that_wrote_it() {
     let answer = Caller::of(&backend).get("/v1/status").await;
     assert_eq!(answer.status, 200);
     let status: Status = serde_json::from_str(&answer.text).unwrap();
-    assert_eq!(status, backend.manager().authorize(manage::Caller::Loopback).status());
+    assert_eq!(
+        status,
+        backend.manager().authorize(manage::Caller::Loopback, None).unwrap().status()
+    );
     let node = &answer.json()["nodes"][0];
     assert_eq!(node["role"], "leader");
     assert_eq!(node["tiers"], json!(["edge", "regional", "shield"]));

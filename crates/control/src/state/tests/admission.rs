@@ -2,6 +2,8 @@
 
 use model::limits::{EPOCHS_MAX, EPOCHS_TOTAL_MAX};
 
+use model::limits::MEMBERS_MAX;
+
 use super::*;
 use crate::quota::{FlushReason, PurgeQuota};
 
@@ -27,7 +29,7 @@ fn everything(site: &str, effect: Effect) -> Invalidation {
 impl Log {
     fn admit(&self, commands: &[Command]) -> Vec<Admission> {
         let ids = (1_000_000..).map(CommandId);
-        let envelope = |(id, command): (_, &Command)| Envelope { id, command: command.clone() };
+        let envelope = |(id, command): (_, &Command)| Envelope::new(id, command.clone());
         let commands: Vec<_> = ids.zip(commands).map(envelope).collect();
         self.state.admit(&commands, PurgeQuota::new(THRESHOLD).unwrap())
     }
@@ -43,7 +45,8 @@ impl Log {
         for flush in flushes {
             let (id, command) =
                 (CommandId::of_change(self.next.into()), Command::Invalidate(flush));
-            self.state.apply(at(self.next), &[(Envelope { id, command }, Fingerprint::default())]);
+            self.state
+                .apply(at(self.next), &[(Envelope::new(id, command), Fingerprint::default())]);
             self.next += 1;
             flushed.extend(self.flushed());
         }
@@ -90,7 +93,7 @@ fn a_repeated_or_refused_purge_flushes_nothing() {
     for from in (0..12_000).step_by(3_000) {
         log.say(urls("shop", from..from + 3_000, Effect::Hard)).unwrap();
     }
-    let repeated = Envelope { id: CommandId((log.next - 1).into()), command: purge("/a") };
+    let repeated = Envelope::new(CommandId((log.next - 1).into()), purge("/a"));
     let quota = PurgeQuota::new(THRESHOLD).unwrap();
     assert_eq!(log.state.admit(&[repeated], quota), [Admission::Accept(Vec::new())]);
     let admitted = log.admit(&[urls("shop", 0..0, Effect::Hard), purge("/a")]);

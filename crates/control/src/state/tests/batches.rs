@@ -6,42 +6,44 @@ use serde_json::json;
 
 use super::definitions::KEY;
 use super::*;
-use crate::command::Batch;
+use crate::command::{Actor, Batch};
 
 pub(super) fn document(kind: Kind, json: serde_json::Value) -> Document {
     Document::deserialize_as(kind, json).unwrap()
 }
 
-fn batch(changes: Vec<Change>) -> Batch {
-    Batch { changes, author: "ops".into(), time: 7 }
+pub(super) fn actor(name: &str) -> Actor {
+    let (name, node) = (name.parse().unwrap(), "a".parse().unwrap());
+    Actor { name, token: None, address: None, node, time: 7 }
 }
 
-fn site(name: &str, alias: &str) -> Change {
+pub(super) fn site(name: &str, alias: &str) -> Change {
     Change::put(distribution(name, &[alias]))
 }
 
-fn public_key(name: &str) -> Change {
+pub(super) fn public_key(name: &str) -> Change {
     Change::put(document(Kind::PublicKey, json!({ "name": name, "pem": KEY })))
 }
 
-fn group(name: &str, key: &str) -> Change {
+pub(super) fn group(name: &str, key: &str) -> Change {
     Change::put(KeyGroup { name: name.parse().unwrap(), keys: vec![key.parse().unwrap()] })
 }
 
-fn function(code: &str, store: Option<&str>) -> FunctionStages {
+pub(super) fn function(code: &str, store: Option<&str>) -> FunctionStages {
     let development =
         FunctionCode { code: code.into(), store: store.map(|it| it.parse().unwrap()) };
     FunctionStages { name: "f".parse().unwrap(), development, live: None }
 }
 
-fn publish(function: FunctionStages) -> Change {
+pub(super) fn publish(function: FunctionStages) -> Change {
     Change::put(function.clone().published()).only_if(Condition::Equals(function.into()))
 }
 
 impl Log {
-    /// Applies `changes`, and checks that a snapshot has the result.
-    pub(super) fn apply(&mut self, changes: Vec<Change>) -> Result<(), Refusal> {
-        let verdict = self.say(Command::Apply(batch(changes)));
+    /// Applies `batch`, and checks that a snapshot has the result.
+    pub(super) fn apply(&mut self, batch: impl Into<Batch>) -> Result<(), Refusal> {
+        let (id, command) = (CommandId(self.next.into()), Command::Apply(batch.into()));
+        let verdict = self.send(Envelope { id, actor: Some(actor("ops")), command });
         let loaded: State = codec::decode(&codec::encode(&self.state), SNAPSHOT_BYTES_MAX).unwrap();
         assert_eq!(loaded, self.state);
         verdict
@@ -94,7 +96,7 @@ fn references_are_checked_after_all_changes() {
     let refusal = log.apply(delete[..2].to_vec()).unwrap_err().to_string();
     assert_eq!(refusal, "the distribution shop uses the key group g: change that first");
     log.apply(delete).unwrap();
-    assert_eq!(log.state.table, Table::default());
+    assert!(Kind::ALL.iter().all(|kind| log.state.count(*kind) == 0));
 }
 
 #[test]
@@ -170,7 +172,7 @@ fn downgraded_batch_has_the_same_effect() {
         let mut changes: Vec<_> =
             random[1..=1 + usize::from(random[0] % 2)].iter().map(pick).collect();
         changes.dedup_by_key(|change| change.key());
-        let released = match old.state.downgrade(&batch(changes.clone())) {
+        let released = match old.state.downgrade(&changes.clone().into(), 7) {
             Ok(command) => old.say(command),
             Err(DowngradeError::Refused(refusal)) => Err(refusal),
             Err(DowngradeError::Unsupported(_)) => continue,
@@ -178,6 +180,7 @@ fn downgraded_batch_has_the_same_effect() {
         assert_eq!(new.apply(changes.clone()), released, "step {step}: {changes:?}");
         assert_eq!(documents(&new), documents(&old), "step {step}: {changes:?}");
         assert!(old.state.table.metadata.is_empty() && !old.state.has_batches());
+        assert!(old.state.table.history == Default::default() && old.state.audit(at(0)).is_empty());
         accepted += usize::from(released.is_ok());
     }
     assert!(accepted > 200, "{accepted}");

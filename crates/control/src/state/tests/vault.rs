@@ -256,7 +256,7 @@ fn the_largest_vault_fits_into_one_command() {
     let secrets = vec![secret; SECRETS_BYTES_MAX / (13 + 1 + 100)];
     let keys = vec![(name(&longest), sealed(vault, 48)); MEMBERS_MAX];
     let command = Command::DrawVault(NewVault { known: at(1), drawn, keys, secrets });
-    assert!(codec::encode(&Envelope { id: CommandId(1), command }).len() < COMMAND_BYTES_MAX);
+    assert!(codec::encode(&Envelope::new(CommandId(1), command)).len() < COMMAND_BYTES_MAX);
 }
 
 #[test]

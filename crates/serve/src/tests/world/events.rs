@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use control::{Command, Tentative};
 use model::{CachePolicy, Effect, Invalidation, LogPosition, Purging, Scope, Tag};
+use serde_json::Value;
 
 use super::super::origin::Gate;
 use super::super::ports::Granted;
@@ -23,6 +24,17 @@ impl Lab {
     pub(in crate::tests) fn purging(&self, purging: Purging) {
         self.log(Command::PutDistribution(distribution(purging)));
         self.catch_up_all();
+    }
+
+    /// Gives the lab's distribution these keys, and its default behavior those.
+    pub(in crate::tests) fn with_keys(site: Value, behavior: Value) -> Lab {
+        let mut keys = serde_json::to_value(distribution(Purging::default())).unwrap();
+        keys.as_object_mut().unwrap().extend(site.as_object().unwrap().clone());
+        let default = keys["default_cache_behavior"].as_object_mut().unwrap();
+        default.extend(behavior.as_object().unwrap().clone());
+        let lab = Lab::three_tiers();
+        lab.configure(|shop| *shop = serde_json::from_value(keys).unwrap());
+        lab
     }
 
     /// Turns on compression at the edge, with the codings that this cache policy enables.

@@ -9,7 +9,7 @@ use model::CertificateAuthority;
 use model::distribution::Misfit;
 use serde::{Deserialize, Serialize};
 
-use super::DEADLINE;
+use super::{DEADLINE, secrets};
 use crate::client::{self, Globals, Writer};
 
 /// The table. Files are relative to the one that it stands in.
@@ -21,6 +21,7 @@ pub(crate) struct Acme {
     profile: Option<String>,
     eab_key_id: Option<String>,
     eab_key_file: Option<PathBuf>,
+    eab_key_env: Option<String>,
     ca_file: Option<PathBuf>,
     certificates_per_domain_per_week: Option<NonZeroU32>,
 }
@@ -40,7 +41,12 @@ impl Acme {
 
     /// Checks the table without reading its files.
     pub(super) fn check(&self) -> Result<(), Misfit> {
-        if self.eab_key_id.is_some() != self.eab_key_file.is_some() {
+        if self.eab_key_file.is_some() && self.eab_key_env.is_some() {
+            let problem = "write either eab_key_file or eab_key_env".into();
+            return Err(Misfit { key: "acme".into(), problem });
+        }
+        if self.eab_key_id.is_some() != (self.eab_key_file.is_some() || self.eab_key_env.is_some())
+        {
             let problem = "eab_key_id and eab_key_file belong together: give both or none".into();
             return Err(Misfit { key: "acme".into(), problem });
         }
@@ -52,7 +58,10 @@ impl Acme {
         let path = |file: &PathBuf| beside.parent().unwrap_or(Path::new("")).join(file);
         let read_key = |file| text::read(path(file), text::SECRET_BYTES_MAX);
         let eab_key = self.eab_key_file.as_ref().map(read_key).transpose()?;
-        let eab_key = eab_key.map(|key| key.trim().to_owned());
+        let from_variable = self.eab_key_env.as_deref().map(secrets::from_variable).transpose();
+        let from_variable =
+            from_variable.map_err(|it| anyhow::anyhow!("acme.eab_key_env: {it}"))?;
+        let eab_key = eab_key.or(from_variable).map(|key| key.trim().to_owned());
         let roots = self.ca_file.as_ref().map(path).map(text::pem::read).transpose()?;
         if roots.as_ref().is_some_and(|roots| !roots.contains("-----BEGIN CERTIFICATE-----")) {
             anyhow::bail!("acme.ca_file: the file has no certificate in PEM");

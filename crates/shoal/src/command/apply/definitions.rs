@@ -13,6 +13,7 @@ use serde_json::Value;
 
 use super::DEADLINE;
 use super::present::{NAMES_PER_REQUEST, Present};
+use super::prune::Pruned;
 use super::site::Site;
 use crate::client::Admin;
 
@@ -26,9 +27,10 @@ pub(super) struct Known {
 
 impl Known {
     /// Asks the mesh. Call it before the distributions are read, so that a change in between fails
-    /// the condition of the write.
-    pub(super) async fn read(site: &Site, admin: &Admin) -> anyhow::Result<Known> {
-        if site.definitions.iter().all(|one| Definitions::KINDS.contains(&one.kind())) {
+    /// the condition of the write. Deletions and purges need `versions`.
+    pub(super) async fn read(site: &Site, versions: bool, admin: &Admin) -> anyhow::Result<Known> {
+        if !versions && site.definitions.iter().all(|one| Definitions::KINDS.contains(&one.kind()))
+        {
             let all: Definitions = admin.get("/v1/definitions", DEADLINE).await?;
             let documents = all.documents().map(|one| (one.key(), one)).collect();
             return Ok(Known { documents, versions: None });
@@ -57,6 +59,7 @@ impl Known {
         definitions: &[Document],
         distributions: Vec<Distribution>,
         present: &Present,
+        (pruned, purge): (&Pruned, &[String]),
     ) -> serde_json::Result<(&'static str, Value)> {
         let Some(versions) = &self.versions else {
             let known = distributions.iter().filter_map(|one| present.known.get(&one.name));
@@ -77,7 +80,11 @@ impl Known {
             let change = ResourceChange::new(&document.key(), Some(request));
             Ok(ResourceChange { if_version: version, if_absent: version.is_none(), ..change })
         };
-        let changes = documents.map(put).collect::<serde_json::Result<_>>()?;
-        Ok(("/v1/resources", serde_json::to_value(ResourcesRequest { changes })?))
+        let deletions = pruned.deleted.iter().map(|(key, version)| {
+            Ok(ResourceChange { if_version: Some(*version), ..ResourceChange::new(key, None) })
+        });
+        let changes = documents.map(put).chain(deletions).collect::<serde_json::Result<_>>()?;
+        let request = ResourcesRequest { changes, purge: purge.to_vec() };
+        Ok(("/v1/resources", serde_json::to_value(request)?))
     }
 }

@@ -12,7 +12,8 @@ use model::resource::{self, Document};
 use serde::Serialize;
 
 use super::authority::Acme;
-use super::{aliases, contents, spelling};
+use super::{aliases, contents, rule_files, secrets, spelling};
+use crate::preset::{self, Expansion};
 use crate::written::{self, Mistake};
 
 /// Bytes of a file. Only what differs from the mesh is sent, so it may be larger than a command.
@@ -48,11 +49,14 @@ impl Site {
     /// Parses `text`, and checks it as the mesh would. The files that it names are relative to the
     /// directory `beside`.
     pub(super) fn parse_beside(text: &str, beside: &Path) -> Result<Site, Mistake> {
-        let mut warnings = Vec::new();
+        let (mut warnings, mut presets) = (Vec::new(), Expansion::default());
         let mut site: Site = written::read(text, |root| {
             let mistake = |bad: contents::Unusable| Mistake::at(text, bad.key, bad.problem);
             spelling::correct(root);
+            presets = preset::expand(root, text)?;
             warnings = aliases::reduce(root).map_err(mistake)?;
+            secrets::read(root, beside).map_err(mistake)?;
+            rule_files::read(root, beside).map_err(mistake)?;
             contents::read(root, beside).map_err(mistake)
         })?;
         if site.distribution.is_empty() && site.acme.is_none() && site.definitions.is_empty() {
@@ -69,6 +73,8 @@ impl Site {
                 .map_err(|misfit| Mistake::at(text, within(&misfit.key), misfit.problem))?;
             warnings.extend(found.into_iter().map(|it| (within(&it.key), it.message)));
         }
+        warnings.retain(|(key, _)| !presets.has_added(key));
+        warnings.append(&mut presets.warnings);
         match control::check_together(&site.distribution) {
             Ok(()) => Ok(Site { warnings: Mistake::all_at(text, warnings), ..site }),
             Err(refusal) => Err(site.mistake(text, refusal)),
@@ -126,7 +132,7 @@ impl Site {
     }
 }
 
-fn name_of(file: &Path) -> String {
+pub(super) fn name_of(file: &Path) -> String {
     if file == Path::new("-") { text::STDIN.to_owned() } else { file.display().to_string() }
 }
 

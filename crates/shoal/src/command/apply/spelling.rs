@@ -66,6 +66,8 @@ pub(super) fn correct(root: &mut DeTable<'_>) {
 /// `value` is that of `key` in the table `parent`, or an item of it.
 fn visit(parent: &str, key: &str, value: &mut DeValue<'_>) {
     match value {
+        // Their tables have the names of headers and parameters as keys.
+        _ if (parent, key) == ("distribution", "rules") => {}
         DeValue::String(text) => {
             if let Some(stored) = spelling(parent, key, text) {
                 *text = Cow::Owned(stored);

@@ -3,11 +3,23 @@
 //!
 //! Nothing here knows a default: a key is left out if the rest is read as the same document.
 
+use model::Distribution;
 use model::resource::Document;
 use toml::{Table, Value};
 
 /// The shortest form of `document`.
 pub(super) fn brief(document: &Document) -> anyhow::Result<Value> {
+    // Rules and redirects are short already, and too many to try without each of their keys.
+    match document {
+        Document::RedirectList(_) => return Ok(Value::try_from(document)?),
+        Document::Distribution(site) if !site.rules.is_empty() => {
+            let rest = Distribution { rules: Default::default(), ..Distribution::clone(site) };
+            let mut table: Table = brief(&rest.into())?.try_into()?;
+            table.insert("rules".into(), Value::try_from(&site.rules)?);
+            return Ok(table.into());
+        }
+        _ => {}
+    }
     let is_same = |short: Value| {
         Document::deserialize_as(document.kind(), short).is_ok_and(|read| read == *document)
     };

@@ -1,4 +1,4 @@
-//! The file of `shoal kv import`, checked as a whole, since a large one takes several commands.
+//! The file of `shoal kv import`, checked as a whole before anything is sent.
 
 use std::collections::BTreeMap;
 use std::path::Path;

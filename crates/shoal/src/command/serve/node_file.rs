@@ -40,6 +40,8 @@ pub(super) fn create(data_dir: &Path, name: &NodeName, entrance: &str) -> anyhow
          listen = \"127.0.0.1:8080\"   # 0.0.0.0:80 serves everybody\n\n\
          [https]\n\
          listen = \"127.0.0.1:8443\"   # 0.0.0.0:443 serves everybody\n\n\
+         [admin]\n\
+         allow_key_export = true     # `shoal backup` includes the keys of certificates\n\n\
          [log]\n\
          level = \"warn\"              # info says more, requests has a line for each\n"
     );

@@ -8,6 +8,7 @@ use std::path::Path;
 use anyhow::Context;
 use serde::{Deserialize, Serialize};
 
+use super::application::Application;
 use super::flags::Flags;
 use node::directory;
 
@@ -23,6 +24,9 @@ pub(super) struct Record {
     pub(super) origin: Option<String>,
     /// Whether that origin still has to be written to the mesh.
     pub(super) is_origin_pending: bool,
+    /// The last `--preset` and `--purge-from`.
+    #[serde(skip_serializing_if = "Application::is_unused")]
+    pub(super) application: Application,
     /// Whether the mesh has had its certificate for `localhost`.
     pub(super) is_certified: bool,
 }

@@ -4,6 +4,7 @@
 //! Each new `--origin` is written once. After that the site belongs to the operator, who may change
 //! or delete it while a service still passes the flag.
 
+use std::mem;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -89,20 +90,21 @@ impl Guide {
         self.greet(site.as_ref());
     }
 
-    /// Writes a new origin. Returns the site if it has the last `--origin`.
+    /// Writes what new flags say. Returns the site if it has the last `--origin`.
     async fn write(&self) -> anyhow::Result<Option<Distribution>> {
-        let Record { origin, is_origin_pending, .. } = Record::read(&self.data_dir)?;
-        let Some(url) = origin else { return Ok(None) };
-        let wanted = read(&url)?;
-        let mut site = self.present().await?;
-        if is_origin_pending {
-            if site.as_ref().is_none_or(|site| is_untouched(site, &wanted)) {
-                let body = serde_json::to_vec(&wanted)?.into();
-                self.client.expect(Method::PUT, TARGET, body, DEADLINE).await?;
-                site = Some(wanted.clone());
-            }
-            Record::update(&self.data_dir, |record| record.is_origin_pending = false)?;
+        let mut record = Record::read(&self.data_dir)?;
+        let Some(url) = record.origin.clone() else {
+            let is_unused = record.application.is_unused();
+            ensure!(is_unused, "--preset and --purge-from need the --origin of this node's site");
+            return Ok(None);
+        };
+        let (wanted, present) = (read(&url)?, self.present().await?);
+        let site = updated(present.clone(), &wanted, &mut record)?;
+        if site != present {
+            let body = serde_json::to_vec(&site)?.into();
+            self.client.expect(Method::PUT, TARGET, body, DEADLINE).await?;
         }
+        Record::update(&self.data_dir, |stored| *stored = record)?;
         let origin = |site: &Distribution| site.origins.first().map(asked_at);
         let reason = match site {
             Some(site) if origin(&site) == origin(&wanted) => return Ok(Some(site)),
@@ -159,9 +161,47 @@ impl Guide {
     }
 }
 
-/// Whether the site is still as `shoal serve` wrote it, perhaps for another origin.
+/// `site` after the flags that are pending in `record`. `plain` is what `--origin` alone gives.
+fn updated(
+    mut site: Option<Distribution>,
+    plain: &Distribution,
+    record: &mut Record,
+) -> anyhow::Result<Option<Distribution>> {
+    let application = &mut record.application;
+    let is_origin_new = mem::take(&mut record.is_origin_pending);
+    let preset = application.preset.filter(|_| mem::take(&mut application.is_preset_pending));
+    let is_ours = match &site {
+        Some(site) => is_untouched(site, &application.written(plain.clone())),
+        None => is_origin_new,
+    };
+    if is_ours && (is_origin_new || preset.is_some()) {
+        if let Some(preset) = preset {
+            application.expanded = Some(preset.apply(plain.clone())?);
+        }
+        let mut new = application.written(plain.clone());
+        new.purging.allow_from = site.map(|old| old.purging.allow_from).unwrap_or_default();
+        site = Some(new);
+    } else if preset.is_some() {
+        application.preset = None;
+        output::note(format!(
+            "--preset has no effect: the site `{NAME}` was changed, so write its preset into its \
+             file for `shoal apply`"
+        ));
+    }
+    if mem::take(&mut application.is_purge_from_pending) {
+        match &mut site {
+            Some(site) => site.purging.allow_from.clone_from(&application.purge_from),
+            None => output::note(format!("--purge-from has no effect: there is no site `{NAME}`")),
+        }
+    }
+    Ok(site)
+}
+
+/// Whether the site is still as `shoal serve` wrote it, perhaps for another origin and other purge
+/// senders.
 fn is_untouched(known: &Distribution, wanted: &Distribution) -> bool {
     let mut ours = wanted.clone();
+    ours.purging.allow_from.clone_from(&known.purging.allow_from);
     if let (Some(ours), Some(known)) = (ours.origins.first_mut(), known.origins.first()) {
         // What `--origin` says.
         *ours = Origin {
@@ -227,6 +267,26 @@ mod tests {
         let mut changed = old;
         changed.origins[0].response_timeout_seconds += 1;
         assert!(!is_untouched(&changed, &new));
+    }
+
+    #[test]
+    fn preset_is_expanded_once_and_outlasts_another_origin() {
+        let [first, second] = ["http://a", "http://b"].map(|url| read(url).unwrap());
+        let mut record = Record { is_origin_pending: true, ..Record::default() };
+        record.application.preset = Some(crate::preset::Preset::Wordpress);
+        record.application.purge_from = vec![model::Prefix::parse("192.0.2.0/24").unwrap()];
+        (record.application.is_preset_pending, record.application.is_purge_from_pending) =
+            (true, true);
+        let mut site = updated(None, &first, &mut record).unwrap().unwrap();
+        assert!(site.purging.has_senders() && !site.default_cache_behavior.bypass.is_empty());
+        // As if an earlier release had another value in the preset.
+        for old in [&mut site, record.application.expanded.as_mut().unwrap()] {
+            old.default_cache_behavior.cache_policy.default_ttl_seconds = 1;
+        }
+        assert_eq!(updated(Some(site.clone()), &first, &mut record).unwrap().unwrap(), site);
+        record.is_origin_pending = true;
+        let moved = updated(Some(site.clone()), &second, &mut record).unwrap().unwrap();
+        assert_eq!(moved, Distribution { origins: second.origins, ..site });
     }
 
     #[test]

@@ -1,46 +1,87 @@
 //! The difference between two versions of a document: one line for each key, with its old and
 //! new value.
 
-use model::Distribution;
-use serde::Serialize;
-use toml::Value;
+use std::collections::BTreeMap;
+
+use model::redirect_list::{ListedRedirect, RedirectList};
+use model::resource::Document;
+use serde_json::Value;
 
 /// Characters of the longest value that is shown whole.
 const SHOWN_CHARS_MAX: usize = 100;
 
+const REDIRECTS_SHOWN_MAX: usize = 20;
 /// Keys by which the tables of a list are told apart.
 const NAMES: [&str; 4] = ["id", "path_pattern", "error_code", "header"];
 
-/// The same without secrets: if only these differ, that is all it says.
-pub(super) fn shown(old: &Distribution, new: &Distribution) -> anyhow::Result<Vec<String>> {
-    let mut lines = between(&old.without_secrets(), &new.without_secrets())?;
-    if lines.is_empty() {
-        lines.push("a value of custom_headers, which is not shown".to_owned());
+/// What differs between `old` and `new`. Of secrets, it only says that they do.
+pub fn between(old: &Document, new: &Document) -> Vec<String> {
+    if let (Document::RedirectList(old), Document::RedirectList(new)) = (old, new) {
+        return redirects(old, new);
     }
-    Ok(lines)
+    let [before, after] =
+        [old, new].map(|document| serde_json::to_value(document.without_secrets()).ok());
+    let mut lines = Vec::new();
+    compare("", before.as_ref(), after.as_ref(), &mut lines);
+    let mut with_old_secrets = new.without_secrets();
+    let has_new_secrets = with_old_secrets.complete_from(Some(old)).is_ok()
+        && with_old_secrets.as_distribution() != new.as_distribution();
+    if has_new_secrets {
+        let origins = |it: &Document| it.as_distribution().map(|site| site.origins.clone());
+        lines.push(match origins(&with_old_secrets) == origins(new) {
+            true => "a password or secret in rules, which is not shown".to_owned(),
+            false => "a value of custom_headers, which is not shown".to_owned(),
+        });
+    }
+    lines
 }
 
-/// What differs between `old` and `new`.
-pub(super) fn between<T: Serialize>(old: &T, new: &T) -> anyhow::Result<Vec<String>> {
-    let (old, new) = (Value::try_from(old)?, Value::try_from(new)?);
-    let mut lines = Vec::new();
-    compare("", Some(&old), Some(&new), &mut lines);
-    Ok(lines)
+/// A list is long, so only its first changes are shown.
+fn redirects(old: &RedirectList, new: &RedirectList) -> Vec<String> {
+    let mut both = BTreeMap::<_, [Option<_>; 2]>::new();
+    for (side, list) in [old, new].into_iter().enumerate() {
+        list.redirects.iter().for_each(|it| both.entry(&it.from).or_default()[side] = Some(it));
+    }
+    both.retain(|_, [old, new]| old != new);
+    let shown = |it: Option<&ListedRedirect>| {
+        it.map_or("none".into(), |it| format!("{} {}", it.status, it.to))
+    };
+    let line =
+        |(from, [old, new]): (_, &[_; 2])| format!("{from}: {} -> {}", shown(*old), shown(*new));
+    let more = both.len().checked_sub(REDIRECTS_SHOWN_MAX).filter(|more| *more > 0);
+    let lines = both.iter().take(REDIRECTS_SHOWN_MAX).map(line);
+    lines.chain(more.map(|more| format!("and {more} more"))).collect()
 }
 
 fn compare(key: &str, old: Option<&Value>, new: Option<&Value>, lines: &mut Vec<String>) {
-    match (old, new) {
+    match (old.filter(|it| !it.is_null()), new.filter(|it| !it.is_null())) {
         (old, new) if old == new => {}
-        (Some(Value::Table(old)), Some(Value::Table(new))) => {
+        (Some(Value::Object(old)), Some(Value::Object(new))) => {
             let added = new.keys().filter(|name| !old.contains_key(*name));
             for name in old.keys().chain(added) {
                 let key = if key.is_empty() { name.clone() } else { format!("{key}.{name}") };
                 compare(&key, old.get(name), new.get(name), lines);
             }
         }
+        (Some(Value::Array(old)), Some(Value::Array(new)))
+            if key == "rules" && old.len() == new.len() =>
+        {
+            for (at, (old, new)) in old.iter().zip(new).enumerate() {
+                compare(&format!("rules[{at}]"), Some(old), Some(new), lines);
+            }
+        }
         (Some(Value::Array(old)), Some(Value::Array(new))) => lists(key, old, new, lines),
-        (None, Some(Value::Table(_))) => lines.push(format!("{key}: added")),
-        (Some(Value::Table(_)), None) => lines.push(format!("{key}: removed")),
+        (Some(Value::String(old)), Some(Value::String(new))) if old.contains('\n') => {
+            let same = old.lines().zip(new.lines()).take_while(|(old, new)| old == new).count();
+            let [old, new] =
+                [old, new].map(|it| printed(&it.lines().nth(same).unwrap_or("").into()));
+            lines.push(format!("{key}, from line {}: {old} -> {new}", same + 1));
+        }
+        (Some(Value::Object(_)), Some(name @ Value::String(_))) => {
+            lines.push(format!("{key}: its own table -> {}", printed(name)));
+        }
+        (None, Some(Value::Object(_))) => lines.push(format!("{key}: added")),
+        (Some(Value::Object(_)), None) => lines.push(format!("{key}: removed")),
         (old, new) => {
             let [old, new] = [old, new].map(|value| value.map_or("not set".into(), printed));
             lines.push(format!("{key}: {old} -> {new}"));
@@ -79,16 +120,14 @@ fn lists(key: &str, old: &[Value], new: &[Value], lines: &mut Vec<String>) {
 
 /// The names of the tables in `list`, if all have one.
 fn names(list: &[Value]) -> Option<Vec<String>> {
-    let name = |value: &Value| NAMES.iter().find_map(|key| value.get(key)).map(printed);
+    let name = |value: &Value| {
+        NAMES.iter().find_map(|key| value.get(key).filter(|it| !it.is_null())).map(printed)
+    };
     list.iter().map(name).collect()
 }
 
 fn printed(value: &Value) -> String {
-    let whole = match value {
-        // TOML would print some of them in several lines.
-        Value::String(text) => format!("{text:?}"),
-        other => other.to_string(),
-    };
+    let whole = value.to_string();
     match whole.char_indices().nth(SHOWN_CHARS_MAX) {
         Some((end, _)) => format!("{}…", &whole[..end]),
         None => whole,
@@ -97,7 +136,7 @@ fn printed(value: &Value) -> String {
 
 #[cfg(test)]
 mod tests {
-    use crate::command::apply::site::Site;
+    use model::Distribution;
 
     use super::*;
 
@@ -105,10 +144,11 @@ mod tests {
     #[track_caller]
     fn check(old: &str, new: &str, expect: &[&str]) {
         let read = |keys: &str| {
-            let text = format!("[[distribution]]\nname = \"shop\"\n{keys}");
-            Site::parse(&text).unwrap().distribution.remove(0)
+            Document::from(
+                toml::from_str::<Distribution>(&format!("name = \"shop\"\n{keys}")).unwrap(),
+            )
         };
-        assert_eq!(between(&read(old), &read(new)).unwrap(), expect, "{old} {new}");
+        assert_eq!(between(&read(old), &read(new)), expect, "{old} {new}");
     }
 
     #[test]
@@ -124,6 +164,20 @@ mod tests {
         ] {
             check(&with(old), &with(new), &[expect]);
         }
+    }
+
+    #[test]
+    fn changed_secret_is_named_but_not_shown() {
+        let site = |port: u16, value: &str| {
+            format!(
+                "origins = [{{ domain_name = 'a', http_port = {port}, \
+                 custom_headers = [{{ name = 'X-Key', value = '{value}' }}] }}]"
+            )
+        };
+        let port = "origins[\"origin\"].http_port: 80 -> 81";
+        check(&site(80, "one"), &site(81, "one"), &[port]);
+        let secret = "a value of custom_headers, which is not shown";
+        check(&site(80, "one"), &site(81, "two"), &[port, secret]);
     }
 
     #[test]

@@ -1,0 +1,59 @@
+//! What browsers and other caches after this one are told, where that is not what the origin said.
+
+use http::header::{ACCEPT_RANGES, AGE, CACHE_CONTROL, CONTENT_LENGTH, ETAG, EXPIRES};
+use http::header::{LAST_MODIFIED, PRAGMA};
+use http::{HeaderMap, HeaderName, HeaderValue};
+use model::CachePolicy;
+
+use crate::directive::CacheControl;
+use crate::field;
+use crate::targeted::CDN_CACHE_CONTROL;
+
+/// Headers that describe the bytes or the lifetime of a template, and not of its page.
+static OF_A_TEMPLATE: [HeaderName; 10] = [
+    ACCEPT_RANGES,
+    CONTENT_LENGTH,
+    ETAG,
+    EXPIRES,
+    LAST_MODIFIED,
+    HeaderName::from_static("content-digest"),
+    HeaderName::from_static("content-md5"),
+    HeaderName::from_static("digest"),
+    HeaderName::from_static("repr-digest"),
+    HeaderName::from_static("surrogate-control"),
+];
+
+/// Gives a response a lifetime of `seconds` from now; with 0, it must be revalidated. `private` and
+/// `no-transform` stay.
+pub fn set_browser_ttl(headers: &mut HeaderMap, seconds: u32) {
+    let lifetime = match seconds {
+        0 => "no-cache".to_owned(),
+        seconds => format!("max-age={seconds}"),
+    };
+    let kept = ["private", "no-transform"].into_iter().filter(|word| has(headers, word));
+    let value = kept.chain([lifetime.as_str()]).collect::<Vec<_>>().join(", ");
+    headers.insert(CACHE_CONTROL, HeaderValue::try_from(value).expect("directives are printable"));
+    // Browsers subtract `Age` from the lifetime.
+    [AGE, EXPIRES, PRAGMA].iter().for_each(|name| drop(headers.remove(name)));
+}
+
+/// Turns the headers of an ESI template into those of its page. They are sent before it is known
+/// whether a fragment is private, and no validator covers the fragments.
+pub fn set_assembled(headers: &mut HeaderMap, policy: &CachePolicy) {
+    let value = match (CacheControl::of(headers, &[]).no_store, has(headers, "no-transform")) {
+        (false, false) => "private, no-cache",
+        (false, true) => "private, no-cache, no-transform",
+        (true, false) => "private, no-store",
+        (true, true) => "private, no-store, no-transform",
+    };
+    headers.insert(CACHE_CONTROL, HeaderValue::from_static(value));
+    let targets = policy.cache_control_targets.iter().map(|name| name.as_header());
+    for name in OF_A_TEMPLATE.iter().chain([&CDN_CACHE_CONTROL]).chain(targets) {
+        headers.remove(name);
+    }
+}
+
+fn has(headers: &HeaderMap, directive: &str) -> bool {
+    field::all_members(headers, &CACHE_CONTROL)
+        .any(|it| it.eq_ignore_ascii_case(directive.as_bytes()))
+}

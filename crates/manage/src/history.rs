@@ -1,0 +1,138 @@
+//! Lists and compares the versions of a resource, and writes an earlier one again.
+
+use std::sync::Arc;
+
+use control::history::Revision;
+use control::{Change, Condition, Refusal, State};
+use model::Level;
+use model::resource::{Document, Key, Kind};
+
+use crate::difference;
+use crate::error::Error;
+use crate::options::WriteOptions;
+use crate::session::Session;
+use crate::view::{
+    self, ChangeQuery, Difference, DifferenceQuery, History, HistoryVersion, Rollback,
+    RollbackRequest,
+};
+
+/// The known versions of one resource, oldest first: at least one.
+struct Versions {
+    key: Key,
+    all: Vec<Arc<Revision>>,
+}
+
+impl Session {
+    /// The versions of a resource, also of a deleted one.
+    pub fn history(&self, key: Key) -> Result<History, Error> {
+        let Versions { all, .. } = self.versions(&self.log.state(), key)?;
+        let befores = [None].into_iter().chain(all.iter().map(Some));
+        let versions = all.iter().zip(befores).map(|(revision, before)| {
+            let (change, differences) = match before {
+                _ if revision.document.is_none() => (view::Change::Deleted, Vec::new()),
+                Some(before) if before.document.is_some() => {
+                    (view::Change::Changed, compare(before, revision)?)
+                }
+                None if revision.number > 1 => (view::Change::Changed, Vec::new()),
+                _ => (view::Change::Created, Vec::new()),
+            };
+            let (version, time, author) = (revision.number, revision.time, revision.author.clone());
+            Ok(HistoryVersion { version, time, author, change, differences })
+        });
+        Ok(History { versions: versions.collect::<Result<_, Error>>()? })
+    }
+
+    /// What differs between two versions of a resource.
+    pub fn difference(&self, key: Key, query: DifferenceQuery) -> Result<Difference, Error> {
+        let versions = self.versions(&self.log.state(), key)?;
+        let to = query.to.map_or(Ok(versions.current()), |number| versions.get(number))?;
+        let from = query.from.map_or_else(|| versions.before(to), |number| versions.get(number))?;
+        Ok(Difference { from: from.number, to: to.number, differences: compare(from, to)? })
+    }
+
+    /// Writes the content of an earlier version, with its secrets and tags, as a new version.
+    pub async fn rollback(
+        &self,
+        key: Key,
+        RollbackRequest { to, purge }: RollbackRequest,
+        query: ChangeQuery,
+    ) -> Result<Rollback, Error> {
+        if !key.kind().is_declarative() && key.kind() != Kind::Function {
+            return Err(Error::Invalid(format!(
+                "the {key} cannot be rolled back, since the history has no private keys, tokens or \
+                 values of stores: write it again, or restore a backup"
+            )));
+        }
+        let state = self.log.state();
+        let versions = self.versions(&state, key.clone())?;
+        let current = versions.current();
+        let target = to.map_or_else(|| versions.before(current), |number| versions.get(number))?;
+        let document = parse(target)?.ok_or_else(|| {
+            let number = target.number;
+            Error::Invalid(format!("to: version {number} is a deletion: use `shoal delete`"))
+        })?;
+        let condition =
+            state.resource(&key).map_or(Condition::Absent, |it| Condition::Version(it.version));
+        let change = Change::put(document).with_tags(Some(target.tags.clone())).only_if(condition);
+        let options = match purge.is_empty() {
+            true => WriteOptions::of(query.wait())?,
+            false => WriteOptions::of_purge(query.wait(), Level::Fenced)?,
+        };
+        let (from, to, differences) = (current.number, target.number, compare(current, target)?);
+        let result =
+            self.apply(vec![(String::new(), change)], &purge, query.dry_run, &options).await?;
+        Ok(Rollback { difference: Difference { from, to, differences }, result })
+    }
+
+    fn versions(&self, state: &State, key: Key) -> Result<Versions, Error> {
+        self.require_kind(key.kind())?;
+        let is_visible = !self.is_scoped() || state.visible_to(&self.token).contains(&key);
+        match state.revisions(&key) {
+            all if is_visible && !all.is_empty() => Ok(Versions { key, all }),
+            _ => Err(Refusal::missing(key).into()),
+        }
+    }
+}
+
+impl Versions {
+    fn current(&self) -> &Revision {
+        &self.all[self.all.len() - 1]
+    }
+
+    fn get(&self, number: u64) -> Result<&Revision, Error> {
+        let found = self.all.iter().find(|revision| revision.number == number);
+        found.map(Arc::as_ref).ok_or_else(|| {
+            let (key, first, last) = (&self.key, self.all[0].number, self.current().number);
+            Error::NoSuchVersion(format!(
+                "the history of the {key} has no version {number}: expected {first} to {last}"
+            ))
+        })
+    }
+
+    /// The last version before `later` that is no deletion.
+    fn before(&self, later: &Revision) -> Result<&Revision, Error> {
+        let mut earlier = self.all.iter().rev().filter(|it| it.number < later.number);
+        earlier.find(|it| it.document.is_some()).map(Arc::as_ref).ok_or_else(|| {
+            let (key, number) = (&self.key, later.number);
+            Error::NoSuchVersion(format!("the history of the {key} has no version before {number}"))
+        })
+    }
+}
+
+fn parse(revision: &Revision) -> Result<Option<Document>, Error> {
+    let parsed = revision.document.as_ref().map(|stored| stored.parse()).transpose();
+    parsed.map_err(|error| Error::Unacceptable(format!("{error}: ask an upgraded node")))
+}
+
+fn compare(old: &Revision, new: &Revision) -> Result<Vec<String>, Error> {
+    let mut lines = match (parse(old)?, parse(new)?) {
+        (Some(old), Some(new)) => difference::between(&old, &new),
+        (None, None) => Vec::new(),
+        (None, Some(_)) => return Ok(vec!["created".to_owned()]),
+        (Some(_), None) => return Ok(vec!["deleted".to_owned()]),
+    };
+    if old.tags != new.tags {
+        lines.push(format!("tags: {:?} -> {:?}", old.tags, new.tags));
+    }
+    Ok(lines)
+}

@@ -1,0 +1,75 @@
+//! The versions of a resource.
+
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+use super::{Change, ResourcesReceipt};
+
+/// The versions of a resource that the mesh still has.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct History {
+    /// Oldest first; the last one is the current one.
+    pub versions: Vec<HistoryVersion>,
+}
+
+/// One version of a resource.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct HistoryVersion {
+    /// Its number, counted from 1.
+    pub version: u64,
+    /// When it was written, in seconds since 1970, if that is known.
+    pub time: Option<u64>,
+    /// Who wrote it, if that is known.
+    pub author: Option<String>,
+    /// What happened to the resource.
+    pub change: Change,
+    /// One line for each key that differs from the version before, if the mesh still has that.
+    pub differences: Vec<String>,
+}
+
+/// Which two versions are compared.
+#[derive(Clone, Copy, Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct DifferenceQuery {
+    /// By default, the version before `to`.
+    pub from: Option<u64>,
+    /// By default, the current version.
+    pub to: Option<u64>,
+}
+
+/// What differs between two versions.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Difference {
+    /// The first version.
+    pub from: u64,
+    /// The second version.
+    pub to: u64,
+    /// One line for each key, without secrets.
+    #[schema(examples("merge_slashes: false -> true"))]
+    pub differences: Vec<String>,
+}
+
+/// A return to an earlier version.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RollbackRequest {
+    /// The version. By default, the last one before the current one that is no deletion.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub to: Option<u64>,
+    /// Paths to purge in the same log entry, in every distribution that the rollback affects.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(examples("/*"))]
+    pub purge: Vec<String>,
+}
+
+/// What a rollback did, or would do.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Rollback {
+    /// From the current version to the one whose content is written again.
+    #[serde(flatten)]
+    pub difference: Difference,
+    /// The write.
+    #[serde(flatten)]
+    pub result: ResourcesReceipt,
+}

@@ -1,0 +1,69 @@
+//! Tokens of the mesh.
+
+use std::collections::BTreeSet;
+
+use model::{DefinitionName, DistributionName, Right};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::Receipt;
+
+/// A token to create.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct TokenRequest {
+    /// The name under which its changes are recorded.
+    pub name: DefinitionName,
+    /// Its rights.
+    pub can: BTreeSet<Right>,
+    /// The distributions that it is limited to. By default it is for the whole mesh.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Vec<String>>)]
+    pub distributions: Option<BTreeSet<DistributionName>>,
+    /// How long it is valid. By default, as long as the token that creates it, or forever.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lasts_seconds: Option<u64>,
+}
+
+/// A token without its secret.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct TokenStatus {
+    /// The name under which its changes are recorded.
+    pub name: String,
+    /// Its rights.
+    pub can: BTreeSet<Right>,
+    /// The distributions that it is limited to; null for the whole mesh.
+    #[schema(value_type = Option<Vec<String>>)]
+    pub distributions: Option<BTreeSet<DistributionName>>,
+    /// When it expires, in seconds since 1970; null for never.
+    pub expires: Option<u64>,
+    /// Whether it has, by the clock of this node.
+    pub expired: bool,
+    /// Who created it.
+    pub author: Option<String>,
+    /// When that was, in seconds since 1970.
+    pub created: Option<u64>,
+}
+
+/// A new token.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct CreatedToken {
+    /// The secret for `Authorization: Bearer`. No node keeps it.
+    pub secret: String,
+    /// What it may do.
+    pub token: TokenStatus,
+    /// What may be a mistake.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
+    /// The command's receipt.
+    pub receipt: Receipt,
+}
+
+/// The tokens that the caller may manage.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Tokens {
+    /// Sorted by name.
+    pub tokens: Vec<TokenStatus>,
+    /// Whether nodes that are only edges need one for changes.
+    pub require_tokens: bool,
+}

@@ -1,0 +1,234 @@
+//! Rules: what edges do with a viewer's request before the cache is searched.
+
+mod auth;
+mod challenge;
+mod conditions;
+mod list;
+mod password;
+mod path;
+mod rate_limit;
+mod target;
+mod values;
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::ops::Not;
+
+use serde::{Deserialize, Serialize};
+
+use crate::definitions::DefinitionName;
+use crate::field::{FieldName, FieldValue};
+use crate::url::Authority;
+
+pub use auth::{Auth, BasicAuth, ForwardAuth, Jwt, JwtAlgorithm, ServiceUrl};
+pub use challenge::{Beyond, ChallengeSettings, Crawler, OriginBudget};
+pub use conditions::{Conditions, MethodName, Patterns};
+pub use list::RuleList;
+pub use password::{HashScheme, PasswordHash};
+pub use path::{PathRegex, PathWildcard};
+pub use rate_limit::{Client, Period, RateLimit};
+pub use target::Target;
+
+/// Conditions, and one action for the requests that meet all of them. Rules apply in their order,
+/// until one answers the request.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(default, deny_unknown_fields)]
+pub struct Rule {
+    /// Its name in metrics and logs. The third rule is `rule-3` by default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub name: Option<DefinitionName>,
+    /// `count` only records what the rule would do.
+    #[serde(skip_serializing_if = "Mode::is_enforce")]
+    #[cfg_attr(feature = "schema", schema(default = "enforce"))]
+    pub mode: Mode,
+    /// Its conditions. Without any, it applies to every request.
+    pub when: Conditions,
+    /// Action: later rules do not block, limit or challenge the request, and it goes first within
+    /// the origin's budget.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub allow: bool,
+    /// Action: answer with 403.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub block: bool,
+    /// Action: answer with a redirect.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub redirect: Option<Redirect>,
+    /// Action: answer with a redirect if this `[[redirect_list]]` has the URL.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub redirect_list: Option<DefinitionName>,
+    /// Action: serve this path instead. `$1` to `$9` stand for the captures of the condition.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rewrite: Option<Target>,
+    /// Action: change the request's headers. Those that it sets are in the cache key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub request_headers: Option<HeaderChanges>,
+    /// Action: change the headers that the viewer gets.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub response_headers: Option<HeaderChanges>,
+    /// Action: neither read nor fill the cache.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub bypass_cache: bool,
+    /// Action: answer with 429 above a rate, counted over the whole mesh.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rate_limit: Option<RateLimit>,
+    /// Action: ask for a password.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub basic_auth: Option<Box<BasicAuth>>,
+    /// Action: require a JSON Web Token.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub jwt: Option<Box<Jwt>>,
+    /// Action: let another server decide, such as oauth2-proxy or Authelia.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub forward_auth: Option<Box<ForwardAuth>>,
+    /// Action: challenge viewers who have no pass and are no verified crawler.
+    #[serde(skip_serializing_if = "Not::not")]
+    pub challenge: bool,
+}
+
+/// Whether a rule takes effect.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "lowercase")]
+pub enum Mode {
+    /// It does.
+    #[default]
+    Enforce,
+    /// Its matches are only recorded.
+    Count,
+}
+
+/// The action of a rule.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[expect(missing_docs, reason = "each is a key of `Rule`")]
+pub enum Action<'a> {
+    Allow,
+    Block,
+    Redirect(&'a Redirect),
+    RedirectList(&'a DefinitionName),
+    Rewrite(&'a Target),
+    RequestHeaders(&'a HeaderChanges),
+    ResponseHeaders(&'a HeaderChanges),
+    BypassCache,
+    RateLimit(&'a RateLimit),
+    Authenticate(Auth<'a>),
+    Challenge,
+}
+
+/// A redirect to another host or URL. It does not apply to a request for its own target.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct Redirect {
+    /// Redirects to the same scheme, port and path on this host.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schema(value_type = Option<String>))]
+    pub host: Option<Authority>,
+    /// Redirects to this URL or path. `$1` to `$9` stand for the captures of the condition, and
+    /// `$0` for the whole path.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub to: Option<Target>,
+    /// 301, 302, 303, 307 or 308.
+    #[serde(default = "permanent")]
+    #[cfg_attr(feature = "schema", schema(default = 301))]
+    pub status: u16,
+    /// Whether the request's query is appended.
+    #[serde(default = "yes")]
+    #[cfg_attr(feature = "schema", schema(default = true))]
+    pub keep_query: bool,
+}
+
+/// Headers to set and to remove.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(default, deny_unknown_fields)]
+pub struct HeaderChanges {
+    /// Names and values.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    #[cfg_attr(feature = "schema", schema(value_type = BTreeMap<String, String>))]
+    pub set: BTreeMap<FieldName, FieldValue>,
+    /// Names.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub remove: Vec<FieldName>,
+}
+
+/// The statuses that a redirect may have.
+pub const REDIRECT_STATUSES: [u16; 5] = [301, 302, 303, 307, 308];
+
+impl Rule {
+    /// Its name, if it stands at `index` in its list.
+    pub fn label(&self, index: usize) -> Cow<'_, str> {
+        let unnamed = || format!("rule-{}", index + 1).into();
+        self.name.as_ref().map_or_else(unnamed, |name| name.as_str().into())
+    }
+
+    /// Its action. A checked rule has exactly one.
+    pub fn action(&self) -> Option<Action<'_>> {
+        self.actions().next()
+    }
+
+    /// How it authenticates viewers, if it does.
+    #[inline]
+    pub fn auth(&self) -> Option<Auth<'_>> {
+        match (&self.basic_auth, &self.jwt, &self.forward_auth) {
+            (Some(basic), ..) => Some(Auth::Basic(basic)),
+            (_, Some(jwt), _) => Some(Auth::Jwt(jwt)),
+            (.., Some(forward)) => Some(Auth::Forward(forward)),
+            (None, None, None) => None,
+        }
+    }
+
+    pub(crate) fn actions(&self) -> impl Iterator<Item = Action<'_>> {
+        let all = [
+            self.allow.then_some(Action::Allow),
+            self.block.then_some(Action::Block),
+            self.redirect.as_ref().map(Action::Redirect),
+            self.redirect_list.as_ref().map(Action::RedirectList),
+            self.rewrite.as_ref().map(Action::Rewrite),
+            self.request_headers.as_ref().map(Action::RequestHeaders),
+            self.response_headers.as_ref().map(Action::ResponseHeaders),
+            self.bypass_cache.then_some(Action::BypassCache),
+            self.rate_limit.as_ref().map(Action::RateLimit),
+            self.basic_auth.as_deref().map(|it| Action::Authenticate(Auth::Basic(it))),
+            self.jwt.as_deref().map(|it| Action::Authenticate(Auth::Jwt(it))),
+            self.forward_auth.as_deref().map(|it| Action::Authenticate(Auth::Forward(it))),
+            self.challenge.then_some(Action::Challenge),
+        ];
+        all.into_iter().flatten()
+    }
+}
+
+impl Mode {
+    fn is_enforce(&self) -> bool {
+        *self == Mode::Enforce
+    }
+}
+
+impl Action<'_> {
+    /// Its key in a rule.
+    pub const fn key(self) -> &'static str {
+        match self {
+            Action::Allow => "allow",
+            Action::Block => "block",
+            Action::Redirect(_) => "redirect",
+            Action::RedirectList(_) => "redirect_list",
+            Action::Rewrite(_) => "rewrite",
+            Action::RequestHeaders(_) => "request_headers",
+            Action::ResponseHeaders(_) => "response_headers",
+            Action::BypassCache => "bypass_cache",
+            Action::RateLimit(_) => "rate_limit",
+            Action::Authenticate(Auth::Basic(_)) => "basic_auth",
+            Action::Authenticate(Auth::Jwt(_)) => "jwt",
+            Action::Authenticate(Auth::Forward(_)) => "forward_auth",
+            Action::Challenge => "challenge",
+        }
+    }
+}
+
+pub(crate) const fn permanent() -> u16 {
+    301
+}
+
+const fn yes() -> bool {
+    true
+}

@@ -1,0 +1,235 @@
+//! The patterns for paths in rules, compiled when they are read.
+//!
+//! Each can be compared with the canonical path exactly, or loosely with a decoded spelling of it:
+//! then neither case nor a final slash matters, as for many origins.
+
+use std::fmt;
+use std::sync::Arc;
+
+use regex::bytes::{Regex, RegexBuilder};
+use serde::{Serialize, Serializer};
+
+use super::values::Value;
+use crate::limits::GLOB_STARS_MAX;
+use crate::limits::rules::{REGEX_BYTES_MAX, RULE_TEXT_BYTES_MAX};
+use crate::name::Invalid;
+use crate::percent;
+use crate::url::Path;
+use crate::wildcard::Wildcard;
+
+/// A path in which `*` stands for any characters.
+#[derive(Clone, PartialEq, Eq)]
+pub struct PathWildcard {
+    text: Arc<str>,
+    canonical: Arc<str>,
+    /// Decoded, and without a final slash.
+    loose: Arc<[u8]>,
+}
+
+/// A regular expression for paths. Matching takes linear time.
+#[derive(Clone)]
+pub struct PathRegex(Arc<[Regex; 2]>);
+
+impl PathWildcard {
+    /// Whether it matches a canonical `path`.
+    pub fn matches(&self, path: &str) -> bool {
+        Wildcard::Star.matches(&*self.canonical, path)
+    }
+
+    /// Whether it matches a decoded `path` loosely. `/a/*` then matches `/a` too.
+    #[inline]
+    pub fn matches_loosely(&self, path: &[u8]) -> bool {
+        let matches = |pattern: &[u8], path| Wildcard::StarIgnoringCase.matches(pattern, path);
+        let bare = path.strip_suffix(b"/").unwrap_or(path);
+        matches(&self.loose, bare)
+            || bare.len() < path.len() && matches(&self.loose, path)
+            || self.loose.strip_suffix(b"/*").is_some_and(|directory| matches(directory, bare))
+    }
+
+    /// What each star stands for in `path`, if it matches. Earlier stars take as little as they
+    /// can.
+    pub fn captures<'a>(&self, path: &'a str) -> Option<Vec<&'a str>> {
+        let mut parts = self.canonical.split('*');
+        let mut rest = path.strip_prefix(parts.next()?)?;
+        let Some(last) = parts.next_back() else { return rest.is_empty().then(Vec::new) };
+        rest = rest.strip_suffix(last)?;
+        let mut captures = Vec::new();
+        for part in parts {
+            let (capture, after) = rest.split_once(part)?;
+            captures.push(capture);
+            rest = after;
+        }
+        captures.push(rest);
+        Some(captures)
+    }
+
+    /// What every matching path begins with.
+    pub fn start(&self) -> &str {
+        self.canonical.split('*').next().unwrap_or_default()
+    }
+
+    /// What all paths that it matches loosely begin with, in some case.
+    pub(super) fn literal_start(&self) -> &[u8] {
+        let start = self.loose.split(|byte| *byte == b'*').next().unwrap_or_default();
+        start.strip_suffix(b"/").unwrap_or(start)
+    }
+
+    pub(super) fn captures_len(&self) -> usize {
+        self.canonical.matches('*').count()
+    }
+}
+
+impl Value for PathWildcard {
+    type Error = Invalid;
+    fn read(given: &str) -> Result<PathWildcard, Invalid> {
+        let refuse = |expected| Err(Invalid::new("path", given, expected));
+        if !given.starts_with(['/', '*']) {
+            return refuse("a path such as /admin/* or *.php; a regular expression is path_regex");
+        } else if given.contains(['?', '#']) {
+            return refuse(
+                "no ? or #: only * is a wildcard, and `query` is a condition of its own",
+            );
+        } else if given.len() > RULE_TEXT_BYTES_MAX || given.matches('*').count() > GLOB_STARS_MAX {
+            return refuse("at most 2 KiB and 8 stars");
+        }
+        let slash = if given.starts_with('/') { "" } else { "/" };
+        let path = Path::parse(&[slash, &given.replace(' ', "%20")].concat())?;
+        let loose = percent::decode(path.with_slashes_merged().as_str().as_bytes());
+        let loose = loose.strip_suffix(b"/").unwrap_or(&loose).into();
+        Ok(PathWildcard { text: given.into(), canonical: path.as_str().into(), loose })
+    }
+}
+
+impl PathRegex {
+    /// Whether it is found in a canonical `path`.
+    pub fn matches(&self, path: &str) -> bool {
+        self.0[0].is_match(path.as_bytes())
+    }
+
+    /// Whether it is found in a decoded `path` loosely.
+    pub fn matches_loosely(&self, path: &[u8]) -> bool {
+        let [_, loose] = &*self.0;
+        loose.is_match(path) || path.strip_suffix(b"/").is_some_and(|bare| loose.is_match(bare))
+    }
+
+    /// Its groups in `path`, if it is found. One that took no part is empty.
+    pub fn captures<'a>(&self, path: &'a str) -> Option<Vec<&'a str>> {
+        let found = self.0[0].captures(path.as_bytes())?;
+        let groups = found.iter().skip(1);
+        Some(groups.map(|it| it.and_then(|it| path.get(it.range())).unwrap_or_default()).collect())
+    }
+
+    pub(super) fn captures_len(&self) -> usize {
+        self.0[0].captures_len() - 1
+    }
+
+    /// What all paths that it matches begin with, in some case, as far as that is obvious.
+    pub(super) fn literal_start(&self) -> &[u8] {
+        let anchored = self.as_str().strip_prefix('^').filter(|rest| !rest.contains('|'));
+        let rest = anchored.unwrap_or_default().as_bytes();
+        let is_literal = |byte: &&u8| byte.is_ascii_alphanumeric() || b"/-_".contains(byte);
+        let end = rest.iter().take_while(is_literal).count();
+        // Repetitions can be stacked, as in `a+?` or `a+*`.
+        let is_repeated = matches!(rest.get(end), Some(b'?' | b'*' | b'+' | b'{'));
+        &rest[..end.saturating_sub(is_repeated.into())]
+    }
+
+    fn as_str(&self) -> &str {
+        self.0[0].as_str()
+    }
+}
+
+impl Value for PathRegex {
+    type Error = RegexError;
+    fn read(given: &str) -> Result<PathRegex, RegexError> {
+        if given.len() > RULE_TEXT_BYTES_MAX || !given.is_ascii() {
+            return Err(RegexError::Text);
+        }
+        let build = |is_loose| {
+            let mut builder = RegexBuilder::new(given);
+            builder.unicode(false).dot_matches_new_line(true).case_insensitive(is_loose);
+            builder.size_limit(REGEX_BYTES_MAX).dfa_size_limit(REGEX_BYTES_MAX).build()
+        };
+        Ok(PathRegex(Arc::new([build(false)?, build(true)?])))
+    }
+}
+
+/// Why a regular expression is refused.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum RegexError {
+    #[error("expected at most 2 KiB of ASCII: write other characters as in a URL, such as %C3%A9")]
+    Text,
+    #[error("not a regular expression: {}", reason(.0))]
+    Syntax(#[from] regex::Error),
+}
+
+/// The last line of the library's message, which first draws the expression.
+fn reason(error: &regex::Error) -> String {
+    let message = error.to_string();
+    message.lines().last().unwrap_or_default().trim_start_matches("error: ").to_owned()
+}
+
+impl PartialEq for PathRegex {
+    fn eq(&self, other: &PathRegex) -> bool {
+        self.as_str() == other.as_str()
+    }
+}
+
+impl Eq for PathRegex {}
+
+impl Serialize for PathWildcard {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(&self.text)
+    }
+}
+
+impl Serialize for PathRegex {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.as_str())
+    }
+}
+
+impl fmt::Debug for PathWildcard {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+impl fmt::Debug for PathRegex {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn captures_exist_for_every_match_and_rebuild_it(
+            pattern in "/[ab/*]{0,6}",
+            path in "/[ab/]{0,8}",
+        ) {
+            let wildcard = PathWildcard::read(&pattern).unwrap();
+            let captures = wildcard.captures(&path);
+            prop_assert_eq!(captures.is_some(), wildcard.matches(&path));
+            if let Some(captures) = captures {
+                let rebuilt = captures.iter().fold(pattern, |text, it| text.replacen('*', it, 1));
+                prop_assert_eq!(rebuilt, path);
+            }
+        }
+    }
+
+    #[test]
+    fn mistakes_in_patterns_are_named() {
+        for given in ["admin/*", "^/admin", "/a?b=1", "/*/*/*/*/*/*/*/*/*"] {
+            assert!(PathWildcard::read(given).is_err(), "{given}");
+        }
+        let error = PathRegex::read("^/(?!a)").unwrap_err().to_string();
+        assert!(error.contains("look-around") && !error.contains('\n'), "{error}");
+        assert!(PathRegex::read("(a{1000}){1000}").is_err());
+    }
+}

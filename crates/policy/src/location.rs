@@ -1,0 +1,91 @@
+//! Rewrites redirects that lead to an origin, as nginx's `proxy_redirect` does.
+
+use http::header::LOCATION;
+use http::{HeaderMap, HeaderValue};
+use model::{Authority, Origin, url};
+
+/// How a request reached an origin.
+#[derive(Clone, Copy, Debug)]
+pub struct Hop<'a> {
+    /// The origin.
+    pub origin: &'a Origin,
+    /// Whether it was reached with TLS.
+    pub tls: bool,
+    /// The host that the viewer requested.
+    pub requested: &'a Authority,
+}
+
+impl Hop<'_> {
+    /// Makes `Location` lead to the viewer's URL for the same resource.
+    pub fn rewrite(self, headers: &mut HeaderMap) {
+        let location = headers.get(LOCATION).and_then(|value| value.to_str().ok());
+        if let Some(Ok(value)) = location.and_then(|it| self.public(it)).map(HeaderValue::try_from)
+        {
+            headers.insert(LOCATION, value);
+        }
+    }
+
+    fn public(self, location: &str) -> Option<String> {
+        let (start, target) = match url::split(location) {
+            (None, "", target) if !target.starts_with("//") => (String::new(), target),
+            (Some(scheme), authority, target) => (self.start(scheme, authority)?, target),
+            _ => return None,
+        };
+        let below = self.origin.origin_path.as_ref().map_or("", |path| path.as_str());
+        let rest = target.strip_prefix(below)?;
+        let is_whole_segment = rest.is_empty() || rest.starts_with(['/', '?', '#']);
+        // A path that begins with two slashes would be read as a host.
+        let rest = rest.trim_start_matches(['/', '\\']);
+        (is_whole_segment && target.starts_with('/')).then(|| format!("{start}/{rest}"))
+    }
+
+    /// What replaces the scheme and authority of a URL; `None` if it leads elsewhere.
+    fn start(self, scheme: &str, authority: &str) -> Option<String> {
+        let is_https = scheme.eq_ignore_ascii_case("https");
+        let named = Authority::parse(authority).ok()?;
+        let default_port = if is_https { 443 } else { 80 };
+        let port = named.port.unwrap_or(default_port);
+        if named.host == self.requested.host && port == self.requested.port.unwrap_or(default_port)
+        {
+            return Some(format!("{scheme}://{authority}"));
+        }
+        let sent = self.origin.host_for(self.requested);
+        let own_port = if self.tls { self.origin.https_port } else { self.origin.http_port };
+        let is_own_name = named.host.as_str().eq_ignore_ascii_case(&self.origin.domain_name);
+        let is_origin = (named.host == sent.host || is_own_name)
+            && (port == own_port || port == sent.port.unwrap_or(default_port));
+        // With another scheme, the origin wants other connections, which no viewer can give it.
+        (is_origin && is_https == self.tls).then(String::new)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_urls_of_the_origin_below_its_path_are_rewritten() {
+        let origin = Origin::at("http://app:3000/v1").unwrap();
+        let requested = Authority::parse("shop.example").unwrap();
+        for (location, expect) in [
+            ("/v1/docs/", Some("/docs/")),
+            ("/v1", Some("/")),
+            ("/v1?a=/v1#b", Some("/?a=/v1#b")),
+            ("/v1//evil.example", Some("/evil.example")),
+            ("/v1/\\evil.example", Some("/evil.example")),
+            ("http://app:3000/v1/a", Some("/a")),
+            ("http://shop.example:3000/v1/a", Some("/a")),
+            ("https://shop.example/v1/a", Some("https://shop.example/a")),
+            ("/v10/a", None),
+            ("/other", None),
+            ("v1/a", None),
+            ("//other.example/v1/a", None),
+            ("https://app/v1/a", None),
+            ("http://app:3001/v1/a", None),
+            ("https://other.example/v1/a", None),
+        ] {
+            let hop = Hop { origin: &origin, tls: false, requested: &requested };
+            assert_eq!(hop.public(location).as_deref(), expect, "{location}");
+        }
+    }
+}

@@ -1,0 +1,111 @@
+//! What a distribution changes in an origin's response before it is judged: its `origin_responses`
+//! rules, and its tag headers.
+
+use std::time::Duration;
+
+use http::header::SET_COOKIE;
+use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use model::{OriginResponseRule, Path, Purging};
+
+use crate::behavior::matches;
+
+const SURROGATE_KEY: HeaderName = HeaderName::from_static("surrogate-key");
+
+/// The rules of a distribution, for the responses to one path.
+#[derive(Clone, Copy, Debug)]
+pub struct Rules<'a> {
+    /// All of them.
+    pub all: &'a [OriginResponseRule],
+    /// The path of the resource.
+    pub path: &'a Path,
+}
+
+impl<'a> Rules<'a> {
+    /// Sets and removes the headers of a response.
+    pub fn apply(self, status: StatusCode, headers: &mut HeaderMap) {
+        let rules: Vec<_> = self.for_path().filter(|rule| holds(rule, status, headers)).collect();
+        rules.into_iter().rev().for_each(|rule| change(rule, headers));
+    }
+
+    /// The same for a 304 that updates a stored head. It does not show the status or type of that
+    /// head, so it leaves the headers as stored that rules with such conditions change.
+    pub fn apply_to_update(self, headers: &mut HeaderMap) {
+        let rules: Vec<_> = self.for_path().filter(|rule| sets_cookie(rule, headers)).collect();
+        for rule in rules.into_iter().rev() {
+            if rule.status_codes.is_empty() && rule.content_types.is_empty() {
+                change(rule, headers);
+            } else {
+                rule.changed_headers().for_each(|name| drop(headers.remove(name.as_header())));
+            }
+        }
+    }
+
+    /// The longest time for which a copy of a response is served.
+    pub fn max_ttl(self, status: StatusCode, headers: &HeaderMap) -> Option<Duration> {
+        let mut rules = self.for_path().filter(|rule| holds(rule, status, headers));
+        rules.find_map(|rule| rule.max_ttl_seconds).map(|it| Duration::from_secs(it.into()))
+    }
+
+    /// The lifetime of a response for browsers, in seconds.
+    pub fn browser_ttl(self, status: StatusCode, headers: &HeaderMap) -> Option<u32> {
+        let is_content = status.is_success() || matches!(status.as_u16(), 301 | 308);
+        let rules = self.for_path().filter(|rule| is_content || !rule.status_codes.is_empty());
+        rules.filter(|rule| holds(rule, status, headers)).find_map(|rule| rule.browser_ttl_seconds)
+    }
+
+    /// Whether any response may get a lifetime for browsers.
+    pub fn has_browser_ttl(self) -> bool {
+        self.for_path().any(|rule| rule.browser_ttl_seconds.is_some())
+    }
+
+    fn for_path(self) -> impl Iterator<Item = &'a OriginResponseRule> {
+        self.all.iter().filter(move |rule| {
+            rule.path_pattern.as_ref().is_none_or(|it| matches(it, self.path.without_query()))
+        })
+    }
+}
+
+fn holds(rule: &OriginResponseRule, status: StatusCode, headers: &HeaderMap) -> bool {
+    let status = if status == StatusCode::PARTIAL_CONTENT { StatusCode::OK } else { status };
+    (rule.status_codes.is_empty() || rule.status_codes.contains(&status.as_u16()))
+        && (rule.content_types.is_empty()
+            || rule.content_types.iter().any(|it| it.matches(headers)))
+        && sets_cookie(rule, headers)
+}
+
+fn sets_cookie(rule: &OriginResponseRule, headers: &HeaderMap) -> bool {
+    let Some(pattern) = &rule.sets_cookie else { return true };
+    let lines = headers.get_all(SET_COOKIE).iter();
+    let mut names = lines.filter_map(|line| line.as_bytes().split(|byte| *byte == b'=').next());
+    names.any(|name| pattern.matches(name.trim_ascii()))
+}
+
+fn change(rule: &OriginResponseRule, headers: &mut HeaderMap) {
+    rule.changed_headers().for_each(|name| drop(headers.remove(name.as_header())));
+    for header in &rule.set_headers {
+        headers.append(header.name.as_header(), header.value.as_header().clone());
+    }
+}
+
+/// Moves the tags of the distribution's tag headers to `Surrogate-Key`, which every tier reads, and
+/// every edge hides.
+pub fn collect_tags(purging: &Purging, headers: &mut HeaderMap) {
+    let mut tags: Vec<u8> = Vec::new();
+    for header in &purging.tag_headers {
+        let name = header.name.as_header();
+        for line in headers.get_all(name) {
+            let words = line.as_bytes().split(|byte| header.separates(*byte));
+            for word in words.filter(|word| !word.is_empty()) {
+                tags.push(b' ');
+                tags.extend(word);
+            }
+        }
+        if !purging.expose_tags || *name == SURROGATE_KEY {
+            headers.remove(name);
+        }
+    }
+    if let Some(tags) = tags.strip_prefix(b" ") {
+        let value = HeaderValue::from_bytes(tags).expect("it is made of header values");
+        headers.append(SURROGATE_KEY, value);
+    }
+}

@@ -1,0 +1,157 @@
+//! The rules of a distribution: which of them a request meets, and what they would do.
+//!
+//! Counting, hashing and asking other servers are left to the caller.
+
+mod conditions;
+mod target;
+pub mod basic;
+pub mod challenge;
+pub mod forward_auth;
+pub mod headers;
+pub mod jwt;
+pub mod purges;
+pub mod spellings;
+
+use std::net::IpAddr;
+
+use http::header::USER_AGENT;
+use http::{HeaderMap, Method, StatusCode};
+use model::rule::{Action, Client, Mode};
+use model::{Country, DefinitionName, Distribution, Host, Path, RedirectList, Rule, Viewer};
+
+use crate::cookies;
+use crate::verdict::Scheme;
+use conditions::Reading;
+use spellings::Spellings;
+
+/// A viewer's request, as rules see it.
+#[derive(Clone, Copy)]
+pub struct Request<'a> {
+    /// Its distribution.
+    pub distribution: &'a Distribution,
+    /// The method.
+    pub method: &'a Method,
+    /// The scheme.
+    pub scheme: Scheme,
+    /// The host.
+    pub host: &'a Host,
+    /// The port in `Host`, if there is one.
+    pub port: Option<u16>,
+    /// The canonical path with its query.
+    pub path: &'a Path,
+    /// The headers as they were sent.
+    pub headers: &'a HeaderMap,
+    /// Who sent it.
+    pub viewer: Viewer,
+}
+
+/// What rules look up.
+pub trait Lookups {
+    /// Whether the address set `name` has `address`.
+    fn has_address(&self, name: &DefinitionName, address: IpAddr) -> bool;
+    /// The country of `address`, if it is known.
+    fn country(&self, address: IpAddr) -> Option<Country>;
+    /// The redirect list `name`.
+    fn redirect_list(&self, name: &DefinitionName) -> Option<&RedirectList>;
+}
+
+/// A rule that a request meets.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Match {
+    /// Its index among the distribution's rules.
+    pub index: usize,
+    /// Where it sends the request, if it is a redirect or a rewrite.
+    pub destination: Option<Destination>,
+}
+
+/// Where a rule sends one request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Destination {
+    /// To this location.
+    Redirect(StatusCode, String),
+    /// To this path; `None` if the captures would lead out of the target's directory.
+    Rewrite(Option<Path>),
+}
+
+impl Request<'_> {
+    /// The rules that it meets, in their order, up to the first that is sure to answer it. Only the
+    /// first rewrite applies, and the rules after it protect both paths.
+    pub fn matches(&self, lookups: &dyn Lookups) -> Vec<Match> {
+        let (mut matches, mut is_allowed, mut is_rewritten) = (Vec::new(), false, false);
+        let mut paths = Spellings::of(self.distribution, self.path);
+        let (rules, address) = (&self.distribution.rules, self.viewer.address());
+        let mut ahead = rules.candidates(self.host, paths.only(), address).into_iter();
+        while let Some(index) = ahead.next() {
+            let rule = &rules[index];
+            if !conditions::hold(&rule.when, self, &paths, lookups, Reading::of(rule)) {
+                continue;
+            }
+            let destination = match rule.action() {
+                Some(Action::Block | Action::RateLimit(_) | Action::Challenge) if is_allowed => {
+                    continue;
+                }
+                Some(Action::Challenge) if self.is_verified_crawler(lookups) => continue,
+                Some(Action::Rewrite(_)) if is_rewritten => continue,
+                Some(Action::Rewrite(to)) => {
+                    Some(Destination::Rewrite(target::rewrite(self.path, &rule.when, to)))
+                }
+                Some(Action::Redirect(_) | Action::RedirectList(_)) => {
+                    let Some(redirect) = self.redirect(rule, lookups) else { continue };
+                    Some(redirect)
+                }
+                Some(_) | None => None,
+            };
+            matches.push(Match { index, destination: destination.clone() });
+            match destination {
+                _ if rule.mode == Mode::Count => {}
+                Some(Destination::Rewrite(Some(path))) => {
+                    paths.add(self.distribution, &path);
+                    is_rewritten = true;
+                    ahead = Vec::from_iter(index + 1..rules.len()).into_iter();
+                }
+                None if !rule.block => is_allowed |= rule.allow,
+                Some(_) | None => break,
+            }
+        }
+        matches
+    }
+
+    /// Whether it names one of the distribution's crawlers, and comes from its addresses.
+    pub fn is_verified_crawler(&self, lookups: &dyn Lookups) -> bool {
+        let agent = self.headers.get(USER_AGENT).map_or(&[][..], |agent| agent.as_bytes());
+        self.distribution.crawlers.iter().any(|crawler| {
+            let name = crawler.user_agent.as_bytes();
+            agent.windows(name.len().max(1)).any(|part| part.eq_ignore_ascii_case(name))
+                && lookups.has_address(&crawler.address_set, self.viewer.address())
+        })
+    }
+
+    /// What identifies its client for a rate limit. A value cannot pass for an address.
+    pub fn client(&self, by: &Client) -> String {
+        let value = match by {
+            Client::Address => None,
+            Client::Header(name) => self.headers.get(name.as_header()).map(|it| it.as_bytes()),
+            Client::Cookie(name) => cookies::values(self.headers, name).next(),
+        };
+        match value.filter(|value| !value.is_empty()) {
+            Some(value) => format!("={}", value.escape_ascii()),
+            None => self.viewer.subscriber().to_string(),
+        }
+    }
+
+    /// Its scheme, host and port, as a URL begins.
+    pub fn origin(&self) -> String {
+        target::origin(self.scheme, self.host, self.port)
+    }
+
+    fn redirect(&self, rule: &Rule, lookups: &dyn Lookups) -> Option<Destination> {
+        let (status, location) = match &rule.redirect {
+            Some(to) => (to.status, target::redirect(self, &rule.when, to)?),
+            None => target::listed(self, lookups.redirect_list(rule.redirect_list.as_ref()?)?)?,
+        };
+        Some(Destination::Redirect(StatusCode::from_u16(status).ok()?, location))
+    }
+}
+
+#[cfg(test)]
+mod tests;

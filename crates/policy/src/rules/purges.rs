@@ -1,0 +1,43 @@
+//! A rewritten request is cached under its new path. So a purge of the URL that viewers use must
+//! cover that path too.
+
+use std::collections::BTreeSet;
+
+use model::rule::{Conditions, Target};
+use model::{Distribution, Path, Scope};
+
+use super::target;
+
+/// The scopes that `scope` implies in `distribution`: its other spellings, and what rules may
+/// rewrite it to, whatever their other conditions.
+pub fn implied(distribution: Option<&Distribution>, scope: &Scope) -> BTreeSet<Scope> {
+    let mut all = scope.implied();
+    let rules = distribution.iter().flat_map(|distribution| distribution.rules.iter());
+    let rewrites = rules.filter_map(|rule| Some((&rule.when, rule.rewrite.as_ref()?)));
+    let spellings = || [scope].into_iter().chain(&all);
+    let targets =
+        rewrites.flat_map(|(when, to)| spellings().filter_map(move |it| rewritten(it, when, to)));
+    let targets: Vec<Scope> = targets.collect();
+    all.extend(targets);
+    all.remove(scope);
+    all
+}
+
+fn rewritten(scope: &Scope, when: &Conditions, to: &Target) -> Option<Scope> {
+    let (host, pattern) = match scope {
+        Scope::Url { host, path } => {
+            return Some(Scope::Url { host: host.clone(), path: target::rewrite(path, when, to)? });
+        }
+        Scope::Prefix { host, directory } => (host, directory.to_string()),
+        Scope::Glob { host, pattern } => (host, pattern.to_string()),
+        Scope::Tag(_) | Scope::Host(_) | Scope::All => return None,
+    };
+    let start = pattern.split(['*', '?']).next()?;
+    let overlaps = |own: &str| own.starts_with(start) || start.starts_with(own);
+    if !when.path.is_empty() && !when.path.iter().any(|path| overlaps(path.start())) {
+        return None;
+    }
+    let fixed = Path::parse(to.as_str().split(['$', '*']).next()?).ok()?;
+    let host = host.as_ref().map(|host| format!("http://{host}")).unwrap_or_default();
+    Scope::parse(&format!("{host}{fixed}*")).ok()
+}

@@ -1,0 +1,94 @@
+//! Secrets that stand outside a site's file, so that it can be committed: `value_file` or
+//! `value_env` of an origin's custom header becomes its `value`. No error quotes a secret.
+
+use std::borrow::Cow;
+use std::path::Path;
+
+use model::field::FieldValue;
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+use super::contents::{Unusable, tables};
+
+/// Puts the secrets into `root`, the table of a site's file. Files are relative to `beside`.
+pub(super) fn read(root: &mut DeTable<'_>, beside: &Path) -> Result<(), Unusable> {
+    let from_file = |name: &str| {
+        text::read(beside.join(name), text::SECRET_BYTES_MAX).map_err(|error| error.to_string())
+    };
+    for (at, distribution) in tables(root, "distribution") {
+        for (origin_at, origin) in tables(distribution, "origins") {
+            for (header_at, header) in tables(origin, "custom_headers") {
+                let mut replace = |key: &str, source: &dyn Fn(&str) -> Result<String, String>| {
+                    insert(header, key, source).map_err(|problem| {
+                        let table = format!("distribution[{at}].origins[{origin_at}]");
+                        Unusable {
+                            key: format!("{table}.custom_headers[{header_at}].{key}"),
+                            problem,
+                        }
+                    })
+                };
+                replace("value_file", &from_file)?;
+                replace("value_env", &from_variable)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The value of the environment variable `name`.
+pub(super) fn from_variable(name: &str) -> Result<String, String> {
+    let value = std::env::var(name).ok().filter(|value| !value.trim().is_empty());
+    value.ok_or_else(|| format!("the variable {name} is not set, or empty"))
+}
+
+fn insert(
+    header: &mut DeTable<'_>,
+    key: &str,
+    source: &dyn Fn(&str) -> Result<String, String>,
+) -> Result<(), String> {
+    let Some((name, given)) = header.remove_entry(key) else { return Ok(()) };
+    if header.contains_key("value") {
+        return Err("write only one of value, value_file and value_env".to_owned());
+    }
+    let secret = source(given.get_ref().as_str().ok_or("expected a name in quotes")?)?;
+    let secret = secret.trim().to_owned();
+    if secret.is_empty() || FieldValue::try_from(secret.clone()).is_err() {
+        return Err("expected one line of text that can be the value of a header".to_owned());
+    }
+    let value = Spanned::new(given.span(), DeValue::String(Cow::Owned(secret)));
+    header.insert(Spanned::new(name.span(), Cow::Borrowed("value")), value);
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::site::Site;
+
+    #[test]
+    fn secret_is_read_as_people_save_it_and_never_quoted() {
+        let home = tempfile::tempdir().unwrap();
+        let parse = |keys: &str, content: &str| {
+            std::fs::write(home.path().join("secret"), content).unwrap();
+            let text = format!(
+                "[[distribution]]\nname = 'a'\n\
+                 origins = [{{ domain_name = 'app', custom_headers = [{{ name = 'X-Key', {keys} }}] }}]"
+            );
+            let site = Site::parse_beside(&text, home.path()).map_err(|it| it.to_string())?;
+            Ok::<_, String>(site.distribution)
+        };
+        let (file, plain) = ("value_file = 'secret'", parse("value = 's3cret'", "").unwrap());
+        for saved in ["s3cret", "s3cret\n", "\u{feff}s3cret\r\n"] {
+            assert_eq!(parse(file, saved).unwrap(), plain);
+        }
+        for (keys, content, expect) in [
+            (file, "s3cret\nmore", "custom_headers[0].value_file: expected one line"),
+            (file, "\n", "expected one line"),
+            ("value_file = 'missing'", "", "No such file"),
+            ("value_env = 'SHOAL_TEST_UNSET'", "", "SHOAL_TEST_UNSET is not set"),
+            ("value = 'a', value_file = 'secret'", "s3cret", "only one of"),
+        ] {
+            let error = parse(keys, content).unwrap_err();
+            assert!(error.contains(expect) && !error.contains("s3cret"), "{error}");
+        }
+    }
+}

@@ -1,0 +1,52 @@
+//! `--preset` and `--purge-from` of `shoal serve`. Like `--origin`, each new value is written once.
+
+use std::path::Path;
+
+use model::{Distribution, Prefix};
+use serde::{Deserialize, Serialize};
+
+use super::record::Record;
+use crate::preset::Preset;
+
+/// The last values of these flags.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Application {
+    pub(super) preset: Option<Preset>,
+    /// Whether the preset still has to be written to the mesh.
+    pub(super) is_preset_pending: bool,
+    /// What the preset expanded to when it was written, which a later release may not repeat.
+    pub(super) expanded: Option<Distribution>,
+    pub(super) purge_from: Vec<Prefix>,
+    /// Whether those addresses still have to be written to the mesh.
+    pub(super) is_purge_from_pending: bool,
+}
+
+impl Application {
+    /// Whether neither flag was ever given.
+    pub(super) fn is_unused(&self) -> bool {
+        *self == Application::default()
+    }
+
+    /// `plain`, the site of `--origin`, with the preset as it was written.
+    pub(super) fn written(&self, plain: Distribution) -> Distribution {
+        let expanded = self.expanded.clone();
+        expanded.map_or(plain.clone(), |site| Distribution { origins: plain.origins, ..site })
+    }
+}
+
+/// Records the flags, to be written to the mesh if they are not the last ones again.
+pub(super) fn record(
+    preset: Option<Preset>,
+    purge_from: &[Prefix],
+    data_dir: &Path,
+) -> anyhow::Result<()> {
+    Record::update(data_dir, |Record { application: last, .. }| {
+        if preset.is_some() && preset != last.preset {
+            (last.preset, last.is_preset_pending) = (preset, true);
+        }
+        if !purge_from.is_empty() && purge_from != last.purge_from {
+            (last.purge_from, last.is_purge_from_pending) = (purge_from.to_vec(), true);
+        }
+    })
+}

@@ -1,0 +1,95 @@
+//! What presets expand to, and how a site's own keys override them.
+
+use std::path::Path;
+
+use model::Distribution;
+use model::policy::Names;
+
+use super::*;
+use crate::command::apply::site::Site;
+
+fn read(preset: &str, rest: &str) -> (Distribution, Vec<String>) {
+    let text =
+        format!("[[distribution]]\nname = 'a'\norigin = 'http://app'\npreset = '{preset}'\n{rest}");
+    let mut site = Site::parse(&text).unwrap();
+    let warnings = site.warnings_in(Path::new("site.toml"));
+    (site.distribution.remove(0), warnings)
+}
+
+#[test]
+fn presets_are_plain_settings_that_trust_nobody() {
+    for (name, preset) in names().iter().zip(Preset::value_variants()) {
+        let (site, _) = read(&name.to_uppercase(), "");
+        assert_eq!(lint::inspect(&site), [], "{name}");
+        assert!(!site.purging.has_senders(), "{name}");
+        let plain = Distribution::of_origin(site.name.clone(), "http://app").unwrap();
+        assert_eq!(preset.apply(plain).unwrap(), site, "{name}");
+        for (_, behavior) in site.behaviors() {
+            let queries = &behavior.cache_policy.query_strings;
+            let keyed = ["utm_source", "gclid", "CMCD", "_HLS_msn", "p"].map(|it| queries.has(it));
+            assert_eq!(keyed, [false, false, false, true, true], "{name}");
+        }
+    }
+}
+
+#[test]
+fn own_keys_override_and_the_others_stay() {
+    let own = "purging = { allow_from = ['192.0.2.7'], get_prefix = false }\n\
+        [distribution.default_cache_behavior]\ncompress = false\n\
+        cache_policy = { default_ttl_seconds = 5, query_strings.whitelist = ['p'] }";
+    let (site, warnings) = read("wordpress", own);
+    let behavior = &site.default_cache_behavior;
+    assert_eq!((behavior.compress, behavior.cache_policy.default_ttl_seconds), (false, 5));
+    assert_eq!(behavior.cache_policy.query_strings, Names::Whitelist(vec!["p".into()]));
+    assert_eq!(behavior.bypass, read("wordpress", "").0.default_cache_behavior.bypass);
+    assert_eq!((site.purging.allow_from.len(), site.purging.get_prefix), (1, None));
+    assert_eq!(warnings, [""; 0]);
+}
+
+#[test]
+fn behaviors_of_the_site_keep_the_bypass_but_not_the_fallback() {
+    let own = "[[distribution.cache_behaviors]]\npath_pattern = '/x/*'\n\
+        cache_policy.max_ttl_seconds = 0";
+    let (site, warnings) = read("spa", own);
+    assert_eq!(site.cache_behaviors[0].bypass, site.default_cache_behavior.bypass);
+    assert_eq!(site.cache_behaviors[0].fallback_page, None);
+    assert_eq!(warnings, [""; 0], "the preset's default TTL is not the author's mistake");
+}
+
+#[test]
+fn behaviors_of_the_site_inherit_its_own_bypass() {
+    let own = "default_cache_behavior.bypass.cookies = ['mine']\n\
+        [[distribution.cache_behaviors]]\npath_pattern = '/x/*'";
+    let (site, _) = read("spa", own);
+    assert_eq!(site.cache_behaviors[0].bypass.cookies[0].as_str(), "mine");
+    assert_eq!(site.cache_behaviors[0].bypass, site.default_cache_behavior.bypass);
+}
+
+#[test]
+fn behaviors_of_the_preset_keep_the_access_rules_of_the_site() {
+    let own = "default_cache_behavior.trusted_key_groups = ['paid']\n\
+        default_cache_behavior.cache_policy.default_ttl_seconds = 86400\n\
+        [[distribution.cache_behaviors]]\npath_pattern = '*.mpd'";
+    let (site, _) = read("video", own);
+    let [dash, hls] = &site.cache_behaviors[..] else { panic!("two behaviors") };
+    assert_eq!(hls.trusted_key_groups, site.default_cache_behavior.trusted_key_groups);
+    assert_eq!([dash, hls].map(|it| it.cache_policy.default_ttl_seconds), [1, 1]);
+}
+
+#[test]
+fn list_that_drops_login_cookies_gets_a_warning() {
+    let warnings =
+        |list| read("drupal", &format!("default_cache_behavior.bypass.cookies = {list}")).1;
+    let expect = "site.toml:5:41: distribution[0].default_cache_behavior.bypass.cookies: replaces \
+        the preset's list, so requests with SESS*, SSESS* now use the cache: list them too";
+    assert_eq!(warnings("['mine', 'NO_CACHE']"), [expect]);
+    assert_eq!(warnings("[]"), [""; 0]);
+}
+
+#[test]
+fn unknown_preset_is_an_error_that_lists_the_known_ones() {
+    let text = "[[distribution]]\nname = 'a'\norigin = 'http://app'\npreset = 'joomla'";
+    let error = Site::parse(text).unwrap_err().summary("site.toml");
+    let start = "site.toml:4:10: distribution[0].preset: expected one of: wordpress, drupal";
+    assert!(error.starts_with(start), "{error}");
+}

@@ -1,0 +1,59 @@
+//! Applications with their presets, behind three tiers with two edges: they are cached, and their
+//! own purges reach every edge.
+//!
+//! `visit` gets the URLs of the first edge, the origin, and the other edge.
+
+use anyhow::anyhow;
+
+use super::route;
+use super::script::{self, Script};
+use crate::clients::with_all;
+use crate::cluster::stage;
+
+#[test]
+fn wordpress_edit_is_at_every_edge_at_once() {
+    let theme = "/usr/share/wordpress/wp-content/themes/twentytwentythree/style.css";
+    let programs = ["/usr/sbin/nginx", "/usr/sbin/mariadbd", "php-cgi", "setpriv", theme];
+    works("wordpress_purge", "preset = 'wordpress'", &programs);
+}
+
+#[test]
+fn mediawiki_edit_is_at_every_edge_at_once() {
+    works("mediawiki", "preset = 'mediawiki'", &["php", "/usr/share/mediawiki/index.php"]);
+}
+
+#[test]
+fn wagtail_edit_is_at_every_edge_at_once() {
+    let bypass =
+        "default_cache_behavior.bypass = { cookies = ['sessionid'], paths = ['/admin/*'] }";
+    works("wagtail_site", bypass, &[]);
+}
+
+#[test]
+fn symfony_page_has_the_bytes_that_varnish_assembles() {
+    let kernel = "/usr/share/php/Symfony/Component/HttpKernel/autoload.php";
+    works("symfony_esi", "preset = 'symfony'", &["php", "/usr/sbin/varnishd", kernel]);
+}
+
+#[test]
+fn ffmpeg_gets_a_cold_title_from_the_cache_after_its_first_segment() {
+    works("hls_prefetch", "preset = 'video'", &["ffmpeg"]);
+}
+
+/// Uses `apps/NAME.py` behind a site with these `keys`, if `programs` are installed.
+fn works(name: &str, keys: &str, programs: &[&str]) {
+    let python = script::python();
+    with_all(&[programs, &[&python]].concat(), async || {
+        let _turn = stage::turn().await?;
+        let home = tempfile::Builder::new().prefix("shoal-apps-").tempdir()?;
+        let (origin, directory) = (route::free_address()?, home.path());
+        let mut server = Script::start(name, "serve", &[origin.port().to_string()], directory)?;
+        server.listens_on(origin).await?;
+        let (proxy, other) = route::with_site(origin, keys, directory).await?;
+        let urls = [proxy.address, origin, other].map(|address| format!("http://{address}"));
+        let visited = Script::start(name, "visit", &urls, directory)?.succeeds().await;
+        visited.map_err(|error| {
+            anyhow!("{error:#}\nthe application:\n{}\n{}", server.log_tail(), proxy.log_tail())
+        })
+    });
+}

@@ -1,0 +1,103 @@
+"""An origin that says what it was asked, and a mesh as an operator and its viewers use it."""
+
+import http.client
+import json
+import subprocess
+import time
+from dataclasses import dataclass
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+
+import kit
+
+LOG = Path("requests.log")
+
+
+class Origin(BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def do_GET(self):
+        headers = {name.lower(): value for name, value in self.headers.items()}
+        line = json.dumps({"target": self.path, "headers": headers, "at": time.monotonic()})
+        with LOG.open("a") as log:
+            log.write(line + "\n")
+        body = (Path("jwks.json").read_text() if self.path == "/jwks.json" else line).encode()
+        self.send_response(200)
+        self.send_header("Content-Type", "text/plain")
+        self.send_header("Content-Length", str(len(body)))
+        self.send_header("Cache-Control", "max-age=600")
+        self.send_header("X-Powered-By", "Python")
+        self.end_headers()
+        self.wfile.write(body)
+
+    do_POST = do_GET
+
+    def log_message(self, *_):
+        pass
+
+
+def serve(port):
+    LOG.touch()
+    ThreadingHTTPServer.request_queue_size = 256
+    ThreadingHTTPServer(("127.0.0.1", port), Origin).serve_forever()
+
+
+def fetched(start):
+    """The origin's requests for targets that begin with `start`."""
+    requests = map(json.loads, LOG.read_text().splitlines())
+    return [request for request in requests if request["target"].startswith(start)]
+
+
+@dataclass
+class Response:
+    status: int
+    headers: http.client.HTTPMessage
+    text: str
+
+    @property
+    def seen(self):
+        """The request that the origin answered with this."""
+        assert self.status == 200, f"{self.status} {self.headers} {self.text}"
+        return json.loads(self.text)
+
+    @property
+    def is_hit(self):
+        return self.headers["x-cache"] == "Hit from shoal"
+
+
+def request(server, target, headers=None, method="GET", source="127.0.0.1", body=None):
+    """Sends `target` as it is spelled."""
+    connection = http.client.HTTPConnection(server, timeout=kit.TIMEOUT, source_address=(source, 0))
+    try:
+        connection.request(method, target, body, headers or {})
+        response = connection.getresponse()
+        return Response(response.status, response.headers, response.read().decode())
+    finally:
+        connection.close()
+
+
+class Mesh:
+    """Made from the arguments of `visit`: the program, and addresses on loopback."""
+
+    def __init__(self, program, origin, edge, other_edge, unused, *admins):
+        self.program, self.origin, self.unused, self.admins = program, origin, unused, admins
+        self.edges = [edge, other_edge]
+
+    def shoal(self, *arguments, succeeds=True):
+        command = [self.program, "--admin", f"http://{self.admins[0]}", *arguments]
+        done = subprocess.run(command, capture_output=True, text=True, timeout=3 * kit.TIMEOUT)
+        output = done.stdout + ("" if succeeds else done.stderr)
+        print("$ shoal", *arguments, "\n" + (done.stdout + done.stderr)[:1500])
+        assert (done.returncode == 0) == succeeds
+        return output
+
+    def apply(self, keys):
+        site = f"[[distribution]]\nname = 'site'\norigin = 'http://{self.origin}'\n"
+        Path("site.toml").write_text(site + keys)
+        self.shoal("apply", "-f", "site.toml")
+
+    def get(self, target, headers=None, edge=0, **options):
+        """The host is that of the first edge, since its port is in the cache key."""
+        headers = {"Host": self.edges[0]} | (headers or {})
+        return request(self.edges[edge], target, headers, **options)
