@@ -225,8 +225,8 @@ mod tests {
         judge.violations.iter().map(|violation| violation.offence).collect()
     }
 
-    #[test]
-    fn old_content_is_an_offence_only_after_the_promise() {
+    #[tokio::test(start_paused = true)]
+    async fn old_content_is_an_offence_only_after_the_promise() {
         let page = pages().nth(1).unwrap();
         let mut judge = Judge::new();
         let before = Instant::now();
@@ -240,8 +240,8 @@ mod tests {
         assert_eq!((offences(&judge), judge.bound), (vec![Offence::Stale], 2));
     }
 
-    #[test]
-    fn errors_need_a_window_and_broken_transfers_a_purge() {
+    #[tokio::test(start_paused = true)]
+    async fn errors_need_a_window_and_broken_transfers_a_purge() {
         let page = pages().nth(1).unwrap();
         let mut judge = Judge::new();
         let now = Instant::now();
