@@ -47,6 +47,7 @@ fn encrypt(bencher: Bencher) {
     let encryption = FieldLevelEncryption {
         name: name("payment"),
         public_key: name("payments"),
+        key_name: None,
         provider: "shop".into(),
         fields: vec![NamePattern::parse("cvv").expect("letters")],
         content_types: vec![FormType::UrlEncoded],

@@ -6,6 +6,7 @@
 //! beyond loopback. [`differential`] makes the same comparison with generated requests, and
 //! [`presets`] has applications that are cached and purged, [`rules`] those that are protected.
 
+mod cloudfront;
 mod differential;
 mod presets;
 mod route;

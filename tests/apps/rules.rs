@@ -27,6 +27,16 @@ fn crawl_gets_the_budget_while_hits_and_chromium_pass() {
 }
 
 fn works<T>(name: &str, programs: &[&str], turn: impl Future<Output = Result<T>>) {
+    works_with(name, &[], programs, turn);
+}
+
+/// Runs `apps/NAME.py`, whose `visit` gets `arguments` before those of the mesh.
+pub(super) fn works_with<T>(
+    name: &str,
+    arguments: &[&str],
+    programs: &[&str],
+    turn: impl Future<Output = Result<T>>,
+) {
     let python = script::python();
     with_all(&[programs, &[&python]].concat(), async || {
         let _turn = turn.await?;
@@ -37,8 +47,8 @@ fn works<T>(name: &str, programs: &[&str], turn: impl Future<Output = Result<T>>
         let (proxy, other) = route::with_site(origin, "", directory).await?;
         let addresses = [origin, proxy.address, other, route::free_address()?];
         let addresses = addresses.into_iter().chain(proxy.admins()).map(|it| it.to_string());
-        let given: Vec<_> =
-            [env!("CARGO_BIN_EXE_shoal").into()].into_iter().chain(addresses).collect();
+        let words = arguments.iter().copied().chain([env!("CARGO_BIN_EXE_shoal")]);
+        let given: Vec<_> = words.map(String::from).chain(addresses).collect();
         let visited = Script::start(name, "visit", &given, directory)?.succeeds().await;
         visited.map_err(|error| anyhow!("{error:#}\n{}", proxy.log_tail()))
     });

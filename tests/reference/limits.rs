@@ -94,7 +94,9 @@ const SECTIONS: [(&str, &str); 12] = [
         "Tokens, history and audit trail",
         "management::TOKENS_MAX management::TOKEN_DISTRIBUTIONS_MAX management::VERSIONS_MAX
         management::HISTORY_BYTES_MAX management::AUDIT_BYTES_MAX management::AUDIT_DETAIL_BYTES_MAX
-        management::DENIALS_MAX management::DENIALS_PER_MINUTE_MAX",
+        management::DENIALS_MAX management::DENIALS_PER_MINUTE_MAX
+        management::CLOUDFRONT_BODY_BYTES_MAX management::INVALIDATION_BATCHES_MAX
+        management::INVALIDATION_BATCHES_BYTES_MAX",
     ),
 ];
 

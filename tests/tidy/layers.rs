@@ -11,6 +11,7 @@ const LAYERS: &[&[&str]] = &[
     &["caching", "policy", "placement", "flow", "advice", "lint", "control", "wire"],
     &["serve", "follow"],
     &["manage"],
+    &["cloudfront"],
     &["text", "http-core", "http-client", "terminal"],
     &[
         "acme",
@@ -34,7 +35,7 @@ const LAYERS: &[&[&str]] = &[
     &["testbed", "fuzz", "workspace-hack"],
 ];
 /// So many layers at the bottom have no I/O, clock, randomness or runtime.
-const PURE_LAYERS: usize = 4;
+const PURE_LAYERS: usize = 5;
 /// What else runs in the simulator, which replaces the network and the disks of these crates.
 const SIMULATED: [&str; 4] = ["sim", "adapters", "consensus", "membership"];
 /// The only module of the program that may use `local`. The parser needs `local::demo` too.

@@ -25,6 +25,7 @@ const PURE: &[&str] = &[
     "ipnet",
     "memchr",
     "psl",
+    "quick-xml",
     "regex",
     "serde",
     "serde_json",

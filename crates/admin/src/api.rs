@@ -24,6 +24,7 @@ use axum::Router;
 use axum::extract::{DefaultBodyLimit, Request};
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::Response;
+use axum::routing::any;
 use http::{Method, Uri};
 use manage::Manager;
 use model::limits::{ADMIN_ANSWERS_MAX, COMMAND_BYTES_MAX};
@@ -36,6 +37,7 @@ use utoipa::openapi::{PathItem, RefOr};
 use utoipa::{Modify, OpenApi};
 
 use crate::auth::{self, Access};
+use crate::aws;
 use crate::entrance;
 use crate::extract::Routes;
 use crate::page;
@@ -88,12 +90,14 @@ pub(crate) fn router(manager: Manager, access: watch::Receiver<Access>) -> Route
     let turns = Arc::new(Semaphore::new(ADMIN_ANSWERS_MAX));
     routes
         .merge(page::routes(access.clone()))
+        .route(aws::ROUTE, any(aws::answer))
         .fallback(nothing_here)
         .method_not_allowed_fallback(not_so)
         .with_state(manager.clone())
         .layer(DefaultBodyLimit::max(COMMAND_BYTES_MAX))
-        .layer(from_fn_with_state((manager, access), auth::guard))
+        .layer(from_fn_with_state((manager.clone(), access), auth::guard))
         .layer(from_fn_with_state(turns, entrance::attend))
+        .layer(from_fn_with_state(manager, aws::as_xml))
         .layer(from_fn(log))
 }
 

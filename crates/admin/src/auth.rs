@@ -16,6 +16,7 @@ use http::header::{AUTHORIZATION, FORWARDED, HOST, HeaderName, ORIGIN, VIA};
 use http::uri::Authority;
 use http::{HeaderMap, Method};
 use manage::{Caller, Manager};
+use model::token::ACCESS_KEY_PREFIX;
 use model::{Right, TokenSecret};
 use tokio::sync::watch;
 
@@ -60,6 +61,15 @@ impl Access {
         }
     }
 
+    /// Whether a request for CloudFront's API is admitted by its signature alone. Without a token
+    /// file, a key that is not Shoal's is like none: AWS clients always sign.
+    fn goes_by_signature(&self, path: &str, headers: &HeaderMap) -> bool {
+        let shown = only(headers, &AUTHORIZATION).and_then(|it| it.strip_prefix("AWS4-"));
+        let is_ours = |it: &str| it.contains(&format!("Credential={ACCESS_KEY_PREFIX}"));
+        path.starts_with(cloudfront::PREFIX)
+            && shown.is_some_and(|it| matches!(self, Access::Bearer(_)) || is_ours(it))
+    }
+
     fn admit(&self, method: &Method, headers: &HeaderMap) -> Result<Caller, Problem> {
         let shown = only(headers, &AUTHORIZATION).and_then(bearer);
         let unauthorized = |detail| Problem::new(Fault::Unauthorized, detail);
@@ -97,20 +107,24 @@ pub(crate) async fn guard(
     let (method, path) = (request.method().clone(), request.uri().path().to_owned());
     let connection = request.extensions().get::<ConnectInfo<entrance::Caller>>();
     let address = connection.map(|ConnectInfo(connection)| connection.address());
+    let is_signed = access.borrow().goes_by_signature(&path, request.headers());
     let mut actor = None;
     let mut authorize = || {
         let caller = access.borrow().admit(&method, request.headers())?;
         let session = manager.authorize(caller, address)?;
         actor = Some(session.name().to_owned());
         // A path that does not exist gets its 404. A route without a rule is for administrators.
+        // CloudFront's API checks the right of each operation.
         let route = request.extensions().get::<MatchedPath>();
+        let route = route.filter(|_| !path.starts_with(cloudfront::PREFIX));
         let rule = route.map(|route| Rule::of(&method, route.as_str()));
         rule.map_or(Rule::AnyToken, |rule| rule.unwrap_or(Rule::Mesh(Right::Admin)))
             .check(&session)?;
         request.extensions_mut().insert(session);
         Ok::<(), Problem>(())
     };
-    let authorized = if is_open(&path) || page::has(&path) { Ok(()) } else { authorize() };
+    let authorized =
+        if is_open(&path) || page::has(&path) || is_signed { Ok(()) } else { authorize() };
     let response = match authorized {
         Ok(()) => next.run(request).await,
         Err(problem) => problem.into_response(),

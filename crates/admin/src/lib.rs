@@ -11,6 +11,7 @@ mod rules;
 mod token;
 mod page;
 mod problem;
+mod aws;
 mod api;
 mod extract;
 mod error;

@@ -174,8 +174,12 @@ fn refusal_terms(refusal: &Refusal) -> Terms {
     match refusal {
         Refusal::AlreadyFormed => (409, "already-formed", "The mesh is already formed"),
         Refusal::NotFormed => (409, "not-formed", "The mesh is not formed yet"),
-        Refusal::KeyReused => (409, "key-reused", "The idempotency key belongs to another command"),
-        Refusal::NameTaken { .. } => (409, "name-taken", "The name is taken"),
+        Refusal::KeyReused | Refusal::CallerReferenceUsed => {
+            (409, "key-reused", "The idempotency key belongs to another command")
+        }
+        Refusal::NameTaken { .. } | Refusal::RecordTaken(_) => {
+            (409, "name-taken", "The name is taken")
+        }
         Refusal::NoSuchNode(_) => Fault::NoSuchNode.terms(),
         Refusal::RosterFull(_)
         | Refusal::DistributionsFull(_)

@@ -44,7 +44,8 @@ pub use invalidate::{invalidated, is_safe};
 pub use multipart::Multipart;
 pub use plan::{Plan, Stored, Validity, Why, is_failure, is_reload, may_serve_on_error, plan};
 pub use range::{
-    ByteRange, Ranged, content_range, first_byte, resolve, unsatisfied_range, widened_range,
+    ByteRange, Ranged, content_range, first_byte, has_ordered_ranges, resolve, unsatisfied_range,
+    widened_range,
 };
 pub use rest::Missing;
 pub use revalidate::{

@@ -80,6 +80,16 @@ pub fn first_byte(method: &Method, request: &HeaderMap) -> Option<u64> {
     })
 }
 
+/// Whether the ranges of a request ascend without overlapping, as far as that is known without the
+/// length.
+pub fn has_ordered_ranges(request: &HeaderMap) -> bool {
+    asked(request).unwrap_or_default().windows(2).all(|pair| match *pair {
+        [Spec::From { last, .. }, Spec::From { first, .. }] => last < first,
+        [Spec::From { last, .. }, Spec::Suffix(_)] => last != u64::MAX,
+        _ => false,
+    })
+}
+
 /// One range that has all slices which the ranges of a request touch, before the length is known;
 /// none if the ranges are so far apart that it would cost much more than they do.
 pub fn widened_range(request: &HeaderMap) -> Option<HeaderValue> {

@@ -186,7 +186,9 @@ pub fn storable(
     }
     let explicit = freshness::explicit_lifetime(&control, response);
     let is_public = control.public && !is_about_the_request(status);
-    let is_wanted = is_public || error_min_ttl.is_some_and(|time| !time.is_zero());
+    let is_wanted = is_public
+        || error_min_ttl.is_some_and(|time| !time.is_zero())
+        || policy.cache_temporary_redirects && matches!(status.as_u16(), 302 | 303 | 307);
     if explicit.is_none() && !is_wanted && !is_cacheable_by_default(status) {
         return Err(Unstorable::Status);
     }
@@ -199,7 +201,8 @@ pub fn storable(
     }
     // The response may depend on the request's cookie, so it is only shared if the origin gives a
     // lifetime.
-    if explicit.is_none() && request.contains_key(COOKIE) {
+    let is_overridden = policy.min_ttl_overrides_no_cache && !reuse_asked;
+    if (explicit.is_none() || is_overridden) && request.contains_key(COOKIE) {
         return Err(Unstorable::Cookie);
     }
     let heuristic = match explicit {
@@ -207,7 +210,10 @@ pub fn storable(
         None => freshness::heuristic_lifetime(response),
     };
     let lifetime = freshness::lifetime(explicit, heuristic, status, rules);
-    let terms = Terms::new(&control, lifetime, policy);
+    let mut terms = Terms::new(&control, lifetime, policy);
+    if terms.no_cache && policy.min_ttl_overrides_no_cache && status < StatusCode::BAD_REQUEST {
+        terms = Terms { lifetime: policy.min_ttl(), no_cache: false, ..terms };
+    }
     if !terms.serves_unvalidated() && Validators::of(response).is_none() {
         return Err(Unstorable::NeverFresh);
     }

@@ -7,6 +7,7 @@ mod refusal;
 mod released;
 mod settings;
 
+use model::cloudfront::InvalidationBatch;
 use model::{
     Certificate, CertificateName, Definition, Definitions, Distribution, DistributionName, Effect,
     Instance, Invalidation, LogPosition, Member, NodeName, PublicKey, Region, Scope, Sealed,
@@ -202,6 +203,24 @@ pub enum Command {
         /// How many there must be.
         parts: u32,
     },
+    /// A purge through CloudFront's API, which is kept as it was sent. If the distribution has one
+    /// with this caller reference and these paths, nothing happens.
+    CreateInvalidation {
+        /// What is purged.
+        purge: Invalidation,
+        /// What the client sent.
+        batch: InvalidationBatch,
+    },
+}
+
+impl Command {
+    /// What it purges, if it does nothing else.
+    pub fn as_purge(&self) -> Option<&Invalidation> {
+        match self {
+            Command::Invalidate(purge) | Command::CreateInvalidation { purge, .. } => Some(purge),
+            _ => None,
+        }
+    }
 }
 
 /// Distributions, and definitions to which they may refer.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 use model::limits::management::{HISTORY_BYTES_MAX, VERSIONS_MAX};
-use model::resource::{Key, ResourceTags};
+use model::resource::{Key, Record, ResourceTags};
 use serde::{Deserialize, Serialize};
 
 use crate::document::any::VersionedDocument;
@@ -27,6 +27,8 @@ pub struct Revision {
     pub document: Option<VersionedDocument>,
     /// Its tags.
     pub tags: ResourceTags,
+    /// How it was written through CloudFront's API, if it was.
+    pub record: Option<Arc<Record>>,
 }
 
 type Revisions = Vec<Arc<Revision>>;
@@ -78,7 +80,8 @@ impl History {
 fn size(revisions: &Revisions) -> usize {
     let of_one = |revision: &Arc<Revision>| {
         let tags: usize = revision.tags.iter().map(|(key, value)| key.len() + value.len()).sum();
-        OVERHEAD_BYTES + tags + revision.document.as_ref().map_or(0, |it| it.text.len())
+        let record = revision.record.as_ref().map_or(0, |record| record.config.len());
+        OVERHEAD_BYTES + tags + record + revision.document.as_ref().map_or(0, |it| it.text.len())
     };
     revisions.iter().map(of_one).sum()
 }
@@ -105,7 +108,14 @@ mod tests {
 
     fn revision(number: u64, bytes: usize) -> Revision {
         let document = VersionedDocument { kind: Kind::Store, version: 1, text: "x".repeat(bytes) };
-        Revision { number, author: None, time: None, document: Some(document), tags: [].into() }
+        Revision {
+            number,
+            author: None,
+            time: None,
+            document: Some(document),
+            tags: [].into(),
+            record: None,
+        }
     }
 
     #[test]

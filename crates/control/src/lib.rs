@@ -22,6 +22,7 @@ pub mod addresses;
 pub mod functions;
 pub mod history;
 pub mod audit;
+pub mod invalidation_batches;
 pub mod state;
 pub mod tentative;
 

@@ -8,6 +8,7 @@ mod acme;
 mod admission;
 mod authorize;
 mod certificates;
+mod cloudfront;
 mod downgrade;
 mod events;
 mod functions;
@@ -45,6 +46,7 @@ use crate::command::{
 };
 use crate::epochs::Epochs;
 use crate::functions::{Stages, Values};
+use crate::invalidation_batches::InvalidationBatches;
 use crate::invites::{Digest, Invited};
 use crate::processes::Processes;
 use crate::quota::Flush;
@@ -93,6 +95,7 @@ pub struct State {
     flushes: Vec<Flush>,
     outcomes: Outcomes,
     invalidations: Vector<Record>,
+    invalidation_batches: InvalidationBatches,
     vault: Vault,
     certificates: OrdMap<CertificateName, Held>,
     acme: Acme,
@@ -308,6 +311,9 @@ impl State {
             | Command::DeleteDefinition(_)
             | Command::DeleteCertificate(_) => self.write(position, &command.changes()),
             Command::Invalidate(purge) => self.invalidate(position, entry.id, purge),
+            Command::CreateInvalidation { purge, batch } => {
+                self.create_invalidation(position, entry, (purge, batch))
+            }
             Command::Change(changed) => {
                 changed.iter().for_each(|changed| self.note_change(position, changed));
                 Ok(())

@@ -59,6 +59,9 @@ fn encode_for(
         Command::Stage { .. } | Command::Commit { .. } => {
             Err(DowngradeError::Unsupported("a change of more than 4 MiB".to_owned()))
         }
+        Command::CreateInvalidation { .. } => {
+            Err(DowngradeError::Unsupported("CloudFront's API".to_owned()))
+        }
         _ => Ok(plain(command)),
     };
     // A retry must have the bytes of the first attempt, even if the upgrade has ended since.

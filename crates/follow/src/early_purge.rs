@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use arc_swap::{ArcSwap, Guard};
 use bytes::Bytes;
-use control::{Command, CommandId, Envelope, Tentative};
+use control::{CommandId, Envelope, Tentative};
 use futures_util::future::{Either, select};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
@@ -143,7 +143,7 @@ pub(crate) fn hear(node: &Follow, entry: &[u8], origin: Origin) {
 /// Notes one encoded command, if it is a new purge.
 pub(crate) fn hear_one(node: &Follow, command: Bytes, origin: Origin) {
     let Ok(read) = codec::decode::<Envelope>(&command, COMMAND_BYTES_MAX) else { return };
-    let Command::Invalidate(purge) = read.command else { return };
+    let Some(purge) = read.command.as_purge().cloned() else { return };
     if read.id.is_of_change() {
         // These come all the time, and every hit would have to look at them.
         return;

@@ -198,6 +198,7 @@ fn hand_on(node: &Follow, speaker: &Speaker, command: &Command) -> Result<(), St
         | Command::PutDistributions { .. }
         | Command::DeleteDistribution(_)
         | Command::Invalidate(_)
+        | Command::CreateInvalidation { .. }
         | Command::Change(_)
         | Command::Drain(_)
         | Command::Undrain(_)

@@ -43,7 +43,7 @@ pub(crate) fn split(batch: &Batch) -> Option<Vec<Batch>> {
 /// `change`, or several with a piece of its redirect list each, which the log joins again.
 fn pieces(change: &Change) -> Vec<Change> {
     match change {
-        Change::Put { document: Document::RedirectList(list), tags, secret, condition }
+        Change::Put { document: Document::RedirectList(list), tags, secret, record, condition }
             if list.redirects.len() > CHUNK_ITEMS =>
         {
             let piece = |redirects: &[_]| Change::Put {
@@ -51,6 +51,7 @@ fn pieces(change: &Change) -> Vec<Change> {
                     .into(),
                 tags: tags.clone(),
                 secret: secret.clone(),
+                record: record.clone(),
                 condition: condition.clone(),
             };
             list.redirects.chunks(CHUNK_ITEMS).map(piece).collect()

@@ -130,7 +130,7 @@ async fn submit_one(
         return Err(SubmitError::Unacceptable(sentence));
     }
     let deadline = node.host.now().plus(patience);
-    let is_purge = matches!(command, Command::Invalidate(_));
+    let is_purge = command.as_purge().is_some();
     let actor = caller.map(|caller| &caller.actor);
     let command = downgrade::encode(node, (id, actor), &command, deadline).await?;
     if command.len() > COMMAND_BYTES_MAX {
@@ -148,7 +148,7 @@ async fn submit_one(
 
 /// The purge's distribution, if its nodes continue to serve copies without a lease.
 fn never_fenced(node: &Follow, command: &Command) -> Option<DistributionName> {
-    let Command::Invalidate(purge) = command else { return None };
+    let purge = command.as_purge()?;
     let state = node.replica.state();
     let distribution = state.distribution(&purge.distribution)?;
     let serves_on = distribution.purging.when_fenced == WhenFenced::StaleOk;

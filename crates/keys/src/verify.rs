@@ -38,7 +38,8 @@ impl serve::SiteKeys for SiteKeys {
             key.encrypt(&OAEP_SHA256_MGF1SHA256, secret, &mut wrapped, None).ok()?;
             Some(wrapped)
         };
-        let names = (encryption.provider.as_str(), encryption.public_key.as_str());
+        let key_name = encryption.key_name.as_ref().unwrap_or(&encryption.public_key);
+        let names = (encryption.provider.as_str(), key_name.as_str());
         message::seal(names, &wrap, text)
     }
 }

@@ -25,6 +25,8 @@ fn disabled(at: &str, policy: &CachePolicy, warnings: &mut Warnings) {
         ("stale_while_revalidate_seconds", policy.stale_while_revalidate_seconds > 0),
         ("stale_if_error_seconds", policy.stale_if_error_seconds > 0),
         ("dangerously_cache_private", policy.dangerously_cache_private),
+        ("min_ttl_overrides_no_cache", policy.min_ttl_overrides_no_cache),
+        ("cache_temporary_redirects", policy.cache_temporary_redirects),
         ("set_cookie", policy.set_cookie != usual.set_cookie),
         ("collapse_timeout_ms", policy.collapse_timeout_ms != usual.collapse_timeout_ms),
         ("viewer_cache_control", policy.viewer_cache_control != usual.viewer_cache_control),
@@ -59,6 +61,8 @@ fn lifetimes(at: &str, policy: &CachePolicy, warnings: &mut Warnings) {
             of them";
         warnings.add(format!("{at}.heuristic_max_ttl_seconds"), message);
     }
+    let keys = [("min_ttl_overrides_no_cache", policy.min_ttl_overrides_no_cache && min == 0)];
+    warnings.add_each(at, &keys, "has no effect without min_ttl_seconds: set that, or remove it");
     if min == max {
         let keys = [
             ("stale_while_revalidate_seconds", policy.stale_while_revalidate_seconds > 0),

@@ -49,8 +49,11 @@ pub(crate) fn check(at: &str, behavior: &CacheBehavior, warnings: &mut Warnings)
     let at = format!("{at}.origin_request_policy");
     excluded_headers(&at, behavior, warnings);
     // Managed policies list headers, and say "none" for the rest without meaning to exclude it.
-    let is_managed = matches!(request.headers, ForwardedHeaders::Whitelist(_))
-        && (&request.query_strings, &request.cookies) == (&ForwardedQueries::None, &Names::None);
+    // So do the policies from CloudFront's API, which all have `vary_by_headers`.
+    let is_managed = request.vary_by_headers
+        || matches!(request.headers, ForwardedHeaders::Whitelist(_))
+            && (&request.query_strings, &request.cookies)
+                == (&ForwardedQueries::None, &Names::None);
     let queries = match &request.query_strings {
         ForwardedQueries::Safe | ForwardedQueries::All => Names::All,
         ForwardedQueries::None => Names::None,

@@ -3,7 +3,6 @@
 use std::net::IpAddr;
 
 use model::error_page::ERROR_CACHING_MIN_TTL_SECONDS;
-use model::policy::origin_request::ForwardedHeaders;
 use model::{CacheBehavior, Distribution, LogFormat};
 
 use crate::Warnings;
@@ -70,7 +69,7 @@ fn ignored(site: &Distribution, warnings: &mut Warnings) {
         }
     }
     let Ok(usual) = Distribution::of_origin(site.name.clone(), "http://origin") else { return };
-    let is_safe = |one: &CacheBehavior| one.origin_request_policy.headers == ForwardedHeaders::Safe;
+    let is_safe = |one: &CacheBehavior| one.origin_request_policy.headers_select();
     let has_own = !site.ignore_headers.is_empty() && site.ignore_headers != usual.ignore_headers;
     if has_own && !caching(site).any(is_safe) {
         let message = "has no effect, since no behavior that caches has \

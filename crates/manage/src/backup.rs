@@ -120,5 +120,5 @@ impl Session {
 fn saved(row: Resource) -> BackupResource {
     let VersionedDocument { kind, version, text } = VersionedDocument::of(&row.document);
     let document = RawValue::from_string(text).expect("a stored document is JSON");
-    BackupResource { kind, format: version, tags: row.tags, document }
+    BackupResource { kind, format: version, tags: row.tags, document, record: row.record }
 }

@@ -32,7 +32,11 @@ impl Session {
                 .collect(),
         };
         let distributions = found.iter().filter_map(|one| shown(one, secrets)).collect();
-        Ok(Distributions { distributions })
+        let warnings = found.iter().filter_map(|one| {
+            let warnings = &state.record_of(&one.key())?.warnings;
+            (!warnings.is_empty()).then(|| (one.name().to_owned(), warnings.clone()))
+        });
+        Ok(Distributions { distributions, warnings: warnings.collect() })
     }
 
     /// The first `limit` names.

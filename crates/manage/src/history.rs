@@ -5,7 +5,7 @@ use std::sync::Arc;
 use control::history::Revision;
 use control::{Change, Condition, Refusal, State};
 use model::Level;
-use model::resource::{Document, Key, Kind};
+use model::resource::{Document, Key, Kind, Record};
 
 use crate::difference;
 use crate::error::Error;
@@ -57,7 +57,8 @@ impl Session {
         RollbackRequest { to, purge }: RollbackRequest,
         query: ChangeQuery,
     ) -> Result<Rollback, Error> {
-        if !key.kind().is_declarative() && key.kind() != Kind::Function {
+        let is_whole = matches!(key.kind(), Kind::Function | Kind::OriginAccessControl);
+        if !key.kind().is_declarative() && !is_whole {
             return Err(Error::Invalid(format!(
                 "the {key} cannot be rolled back, since the history has no private keys, tokens or \
                  values of stores: write it again, or restore a backup"
@@ -74,6 +75,11 @@ impl Session {
         let condition =
             state.resource(&key).map_or(Condition::Absent, |it| Condition::Version(it.version));
         let change = Change::put(document).with_tags(Some(target.tags.clone())).only_if(condition);
+        // Clients of CloudFront's API expect a new ETag from every write.
+        let revision = state.record_of(&key).map_or(0, |record| record.revision + 1);
+        let record = target.record.as_deref().map(|it| Record { revision, ..it.clone() });
+        let is_same = state.record_of(&key) == target.record.as_deref();
+        let change = change.with_record(record.filter(|_| !is_same).map(Arc::new));
         let options = match purge.is_empty() {
             true => WriteOptions::of(query.wait())?,
             false => WriteOptions::of_purge(query.wait(), Level::Fenced)?,
@@ -131,6 +137,10 @@ fn compare(old: &Revision, new: &Revision) -> Result<Vec<String>, Error> {
         (None, Some(_)) => return Ok(vec!["created".to_owned()]),
         (Some(_), None) => return Ok(vec!["deleted".to_owned()]),
     };
+    let config = |revision: &Revision| revision.record.as_ref().map(|it| it.config.clone());
+    if lines.is_empty() && config(old) != config(new) {
+        lines.push("a value that only CloudFront's API shows, such as a comment".to_owned());
+    }
     if old.tags != new.tags {
         lines.push(format!("tags: {:?} -> {:?}", old.tags, new.tags));
     }

@@ -18,6 +18,7 @@ mod addresses;
 mod purges;
 mod members;
 mod invites;
+mod access_keys;
 mod tokens;
 mod history;
 mod audit;
@@ -30,5 +31,5 @@ pub mod view;
 
 pub use error::Error;
 pub use options::KnownId;
-pub use ports::{Keys, Log, Ports, Process, Readiness, leader};
+pub use ports::{Keys, Log, Ports, Process, Readiness, leader, voters};
 pub use session::{Caller, Manager, Session};

@@ -12,8 +12,10 @@ use follow::{
 };
 use futures_util::future::BoxFuture;
 use model::evidence::Evidence;
+use model::purging::Digest;
 use model::{
-    Certificate, Level, LogPosition, Member, NodeName, Origin, Path, Sealed, SecretName, Url,
+    Certificate, Level, LogPosition, Member, NodeName, Origin, Path, Sealed, SecretName,
+    TokenSecret, Url,
 };
 use wire::caches::Urls;
 use wire::enrol::{Short, SigningKey};
@@ -81,6 +83,10 @@ pub trait Keys: Send + Sync {
     fn enrolment(&self) -> BoxFuture<'_, Option<(Short, Vec<SocketAddr>)>>;
     /// The mesh's CA with its key, if this node holds it.
     fn authority(&self) -> Option<SigningKey>;
+    /// The secret of the token with this digest, if this node votes and has been given it.
+    fn access_secret(&self, _token: Digest) -> Option<TokenSecret> {
+        None
+    }
     /// Checks a chain against its private key, and returns that in DER.
     fn read_certificate(&self, pem: &CertificateRequest) -> Result<(Certificate, Vec<u8>), Error>;
     /// Decodes the key of an ACME external account binding.
@@ -140,4 +146,9 @@ pub enum Readiness {
 pub fn leader(peers: &[Peer]) -> Option<NodeName> {
     let leading = peers.iter().filter(|peer| peer.alive && peer.leads.is_some());
     leading.max_by_key(|peer| peer.leads).map(|peer| peer.name.clone())
+}
+
+/// The live nodes that say they vote, and whose certificates allow that.
+pub fn voters(peers: Vec<Peer>) -> impl Iterator<Item = Peer> {
+    peers.into_iter().filter(|peer| peer.alive && peer.votes && peer.tiers.may_vote())
 }

@@ -10,6 +10,7 @@ use std::time::Duration;
 use control::{Change, Command, CommandId, Refusal, State};
 use follow::nodes::Responses;
 use follow::{Found, Progressed};
+use model::cloudfront::InvalidationBatch;
 use model::limits::{INVALIDATIONS_LISTED_MAX, PURGE_WAIT, SCOPES_MAX, SUBMIT};
 use model::{Distribution, Effect, Invalidation, Level, LogPosition, Scope, WhenFenced};
 use wire::caches::{CountPurge, PlanPurge};
@@ -46,13 +47,29 @@ impl Session {
             known.ok_or(Refusal::NoSuchDistribution(expansion.main.distribution.clone()))?;
             return Ok(Answer::Plan(Plan::of(summary, self.search(&expansion, PlanPurge).await)));
         }
-        let mut receipt = self.submit_purge(&expansion, options).await?;
+        let mut receipt = self.submit_purge(&expansion, options, Command::Invalidate).await?;
         if count {
             let position = LogPosition::new(receipt.epoch, receipt.log_index);
             let found = self.search(&expansion, |purge| CountPurge { purge, position }).await;
             receipt.removed = Some(Removed::of(found));
         }
         Ok(Answer::Receipt(Receipt { invalidation: Some(summary), ..receipt }))
+    }
+
+    /// Purges for CloudFront's API, which lists `batch` afterwards. Waits for `fenced`, but not as
+    /// long as its clients would.
+    pub async fn create_invalidation(
+        &self,
+        purge: Invalidation,
+        batch: InvalidationBatch,
+    ) -> Result<Level, Error> {
+        let state = self.state();
+        state.authorize(&self.token, &Command::Invalidate(purge.clone()))?;
+        let known = state.distribution(&purge.distribution).map(AsRef::as_ref);
+        let options =
+            WriteOptions::of(WaitQuery { wait: Some(Level::Fenced), ..Default::default() })?;
+        let command = |purge| Command::CreateInvalidation { purge, batch };
+        Ok(self.submit_purge(&Expansion::of(purge, known), options, command).await?.level)
     }
 
     /// The last purges, newest first.
@@ -94,13 +111,14 @@ impl Session {
         &self,
         expansion: &Expansion,
         mut options: WriteOptions,
+        command: impl FnOnce(Invalidation) -> Command,
     ) -> Result<Receipt, Error> {
         let deadline = self.host.now().plus(options.timeout);
         for (number, entry) in expansion.overflow.iter().enumerate() {
             self.submit(Command::Invalidate(entry.clone()), &options.of_part(number)).await?;
             options.timeout = deadline.since(self.host.now()).max(Duration::from_millis(1));
         }
-        self.submit(Command::Invalidate(expansion.main.clone()), &options).await
+        self.submit(command(expansion.main.clone()), &options).await
     }
 
     /// Sums up what each node has of all entries of a purge.

@@ -73,6 +73,13 @@ impl Session {
         self.apply(parsed.collect::<Result<_, Error>>()?, &purge, query.dry_run, &options).await
     }
 
+    /// Makes all changes or none, for an API that builds the documents itself.
+    pub async fn write(&self, changes: Vec<Change>) -> Result<(), Error> {
+        let options = WriteOptions::of(view::WaitQuery::default())?;
+        let changes = changes.into_iter().map(|change| (String::new(), change)).collect();
+        self.apply(changes, &[], false, &options).await.map(drop)
+    }
+
     /// Validates the changes, and submits them unless it is a dry run. Each comes with the prefix
     /// for its keys in errors and warnings. The paths in `purge` are purged in every distribution
     /// that the changes affect.
@@ -232,9 +239,10 @@ pub(crate) fn effect(state: &State, change: &Change) -> ChangedResource {
     let change = match (change, state.resource(&key)) {
         (Change::Delete { .. }, _) => view::Change::Deleted,
         (Change::Put { .. }, None) => view::Change::Created,
-        (Change::Put { document, tags, .. }, Some(present)) => {
+        (Change::Put { document, tags, record, .. }, Some(present)) => {
             let keeps_tags = tags.as_ref().is_none_or(|tags| *tags == present.tags);
-            match keeps_tags && *document == present.document {
+            let keeps_record = record.is_none() || *record == present.record;
+            match keeps_tags && keeps_record && *document == present.document {
                 true => view::Change::Unchanged,
                 false => view::Change::Changed,
             }

@@ -82,8 +82,8 @@ fn changes(
     warnings: &mut Vec<String>,
 ) -> Result<Vec<Change>, Error> {
     let (mut changes, mut tokens_left) = (Vec::new(), 0);
-    for (at, BackupResource { kind, format, tags, document }) in backup.resources.iter().enumerate()
-    {
+    for (at, resource) in backup.resources.iter().enumerate() {
+        let BackupResource { kind, format, tags, document, record } = resource;
         let stored =
             VersionedDocument { kind: *kind, version: *format, text: document.get().into() };
         let document = stored.parse().map_err(|error| {
@@ -119,7 +119,8 @@ fn changes(
             }
             _ => {}
         }
-        changes.push(Change::put(document).with_tags(Some(tags.clone())));
+        changes
+            .push(Change::put(document).with_tags(Some(tags.clone())).with_record(record.clone()));
     }
     if tokens_left > 0 {
         warnings.push(format!(

@@ -80,6 +80,9 @@ impl Session {
             Refusal::DefinitionUsed { definition, .. } => {
                 Refusal::DefinitionUsed { definition, user }
             }
+            Refusal::RecordTaken(_) => {
+                return Error::Exists("another resource has this Name or CallerReference".into());
+            }
             Refusal::ResourceUsed { key, .. } => Refusal::ResourceUsed { key, user },
             other => other,
         })

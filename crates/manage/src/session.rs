@@ -29,7 +29,7 @@ pub enum Caller {
 
 /// The management layer of one node.
 #[derive(Clone)]
-pub struct Manager(Arc<Ports>);
+pub struct Manager(pub(crate) Arc<Ports>);
 
 /// The rights of one caller. There is no other way to the ports.
 #[derive(Clone)]
@@ -51,7 +51,8 @@ impl Manager {
     pub fn authorize(&self, caller: Caller, address: Option<IpAddr>) -> Result<Session, Error> {
         let local = |name: &str, right| {
             let (name, can) = (name.parse().expect("it is a name"), [right].into());
-            (Arc::new(Token { name, can, distributions: None, expires: None, digest: None }), None)
+            let (distributions, expires, digest, access_key_id) = Default::default();
+            (Arc::new(Token { name, can, distributions, expires, digest, access_key_id }), None)
         };
         let (token, secret) = match caller {
             Caller::AdminToken => local(TOKEN_FILE, Right::Admin),

@@ -27,7 +27,7 @@ impl Session {
     /// Creates a token. Its secret is in this answer only: the log gets a digest.
     pub async fn create_token(
         &self,
-        TokenRequest { name, can, distributions, lasts_seconds }: TokenRequest,
+        TokenRequest { name, can, distributions, lasts_seconds, aws }: TokenRequest,
         query: WaitQuery,
     ) -> Result<CreatedToken, Error> {
         let (state, date) = (self.state(), self.process.date().as_secs());
@@ -40,7 +40,8 @@ impl Session {
             .try_for_each(|it| check_range("lasts_seconds", *it, LASTS_SECONDS_MAX))?;
         let expires = lasts_seconds.map(|seconds| date + seconds).or(self.token.expires);
         let secret = TokenSecret::new([self.host.dice(), self.host.dice()]);
-        let token = Token { name, can, distributions, expires, digest: Some(secret.digest()) };
+        let (digest, access_key_id) = (Some(secret.digest()), aws.then(|| secret.access_key_id()));
+        let token = Token { name, can, distributions, expires, digest, access_key_id };
         Document::from(token.clone()).check()?;
         let missing =
             token.distributions.iter().flatten().filter(|it| state.distribution(it).is_none());
@@ -50,7 +51,11 @@ impl Session {
         let status = TokenStatus { author, created, ..self.describe(&token) };
         let change = Change::put(token).only_if(Condition::Absent);
         let receipt = self.commit(vec![change], &WriteOptions::of(query)?).await?;
-        Ok(CreatedToken { secret: secret.expose(), token: status, warnings, receipt })
+        if aws {
+            self.deposit(secret).await?;
+        }
+        let (secret, access_key_id) = (secret.expose(), status.access_key_id.clone());
+        Ok(CreatedToken { secret, access_key_id, token: status, warnings, receipt })
     }
 
     /// Deletes a token, and by default waits until no node accepts it.
@@ -80,6 +85,7 @@ impl Session {
             distributions: token.distributions.clone(),
             expires: token.expires,
             expired: token.is_expired_at(self.process.date().as_secs()),
+            access_key_id: token.access_key_id.clone(),
             author: None,
             created: None,
         }

@@ -107,6 +107,10 @@ pub struct FieldLevelEncryption {
     pub name: DefinitionName,
     /// The name of an RSA key. Readers need the private half.
     pub public_key: DefinitionName,
+    /// The key's name in encrypted values, by which the reader finds it. The default is
+    /// `public_key`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key_name: Option<DefinitionName>,
     /// The provider id of the reader's master key (AWS Encryption SDK).
     #[cfg_attr(feature = "schema", schema(max_length = 128))]
     pub provider: String,
@@ -117,6 +121,14 @@ pub struct FieldLevelEncryption {
     #[serde(default = "urlencoded")]
     #[cfg_attr(feature = "schema", schema(default = urlencoded))]
     pub content_types: Vec<FormType>,
+}
+
+/// An origin access control. The origins that name it in CloudFront's API get `access`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OriginAccessControl {
+    /// Its id.
+    pub name: DefinitionName,
 }
 
 /// How a body with fields is written.
@@ -207,6 +219,7 @@ mod tests {
             let encryption = FieldLevelEncryption {
                 name: name(),
                 public_key: name(),
+                key_name: None,
                 provider: "shop".into(),
                 fields: vec![NamePattern::parse("cvv").unwrap(); fields],
                 content_types,

@@ -25,6 +25,7 @@ use crate::viewer_certificate::{CertificateChoice, HttpVersion, ViewerCertificat
 mod check;
 mod cookies;
 mod headers;
+mod hosts;
 mod methods;
 mod secrets;
 
@@ -35,6 +36,10 @@ mod secrets;
 pub struct Distribution {
     /// The name that commands and purges use for it.
     pub name: DistributionName,
+    /// If `false`, every viewer gets a 403, and the cache is kept.
+    #[serde(default = "yes", skip_serializing_if = "Clone::clone")]
+    #[cfg_attr(feature = "schema", schema(default = true))]
+    pub enabled: bool,
     /// Host names. `*.example.com` covers every name below `example.com`; `*` covers every host
     /// that no other distribution names, and is the default.
     #[serde(default = "any_host")]
@@ -124,6 +129,18 @@ pub struct Distribution {
     /// How much of each node's memory and disks is reserved for it, and how much it may take.
     #[serde(default, skip_serializing_if = "CacheShare::is_default")]
     pub cache_share: CacheShare,
+    /// Whether all aliases share the copies from origins that do not get the viewer's `Host`. Those
+    /// get no `X-Forwarded-Host` then, and a purge for one host covers all.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub aliases_share_cache: bool,
+    /// Whether `X-Cache`, `Via` and the default `User-Agent` name CloudFront, and viewers and
+    /// origins get `X-Amz-Cf-Id`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub cloudfront_headers: bool,
+    /// Whether a method that is not listed and a `GET` with a body get 403, and ranges that overlap
+    /// or descend get the whole object, as in CloudFront.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub cloudfront_statuses: bool,
 }
 
 /// Limits for the headers of a request, beyond which it gets a 431. The defaults are also the
@@ -207,6 +224,7 @@ impl Distribution {
     pub fn of_origin(name: DistributionName, url: &str) -> Result<Distribution, Invalid> {
         Ok(Distribution {
             name,
+            enabled: true,
             aliases: any_host(),
             origins: vec![Origin::at(url)?],
             origin_groups: Vec::new(),
@@ -231,6 +249,9 @@ impl Distribution {
             logging: None,
             price_class: PriceClass::All,
             cache_share: CacheShare::default(),
+            aliases_share_cache: false,
+            cloudfront_headers: false,
+            cloudfront_statuses: false,
         })
     }
 
@@ -288,6 +309,16 @@ impl Distribution {
         self.origin_called(group.unwrap_or(id))
     }
 
+    /// The origin that `behavior` targets, or both of its group.
+    pub fn origins_of<'a>(
+        &'a self,
+        behavior: &'a CacheBehavior,
+    ) -> impl Iterator<Item = &'a Origin> {
+        let alone = std::slice::from_ref(&behavior.target_origin_id);
+        let ids = self.group_of(behavior).map_or(alone, |group| &group.members);
+        ids.iter().filter_map(|id| self.origin_called(id))
+    }
+
     /// The group that `behavior` targets, if it targets one.
     pub fn group_of(&self, behavior: &CacheBehavior) -> Option<&OriginGroup> {
         self.origin_groups.iter().find(|group| group.id == behavior.target_origin_id)
@@ -315,6 +346,10 @@ impl Distribution {
         self.check()?;
         check::new(self)
     }
+}
+
+fn yes() -> bool {
+    true
 }
 
 fn any_host() -> Vec<Host> {

@@ -117,6 +117,19 @@ impl Scope {
         merged
     }
 
+    /// The same scope on every host.
+    pub fn on_all_hosts(&self) -> Scope {
+        let mut widened = self.clone();
+        match &mut widened {
+            Scope::Url { host, .. } | Scope::Prefix { host, .. } | Scope::Glob { host, .. } => {
+                *host = None;
+            }
+            Scope::Host(_) => return Scope::All,
+            Scope::Tag(_) | Scope::All => {}
+        }
+        widened
+    }
+
     /// The host named, if one was.
     pub fn host(&self) -> Option<&Host> {
         match self {

@@ -42,6 +42,7 @@ pub mod redirect_list;
 pub mod distribution;
 pub mod token;
 pub mod mesh_settings;
+pub mod cloudfront;
 pub mod resource;
 pub mod zone;
 pub mod position;

@@ -19,7 +19,7 @@ pub(crate) mod named;
 pub mod origin_request;
 pub mod response_headers;
 
-pub use managed::names as managed_names;
+pub use managed::{is_reserved_by_any as is_reserved, names as managed_names};
 pub use named::Named;
 pub use origin_request::OriginRequestPolicy;
 pub use response_headers::ResponseHeadersPolicy;
@@ -29,13 +29,16 @@ const CDN_CACHE_CONTROL: HeaderName = HeaderName::from_static("cdn-cache-control
 
 /// Fields about a viewer that we derive ourselves. What the viewer sends under these names is
 /// dropped.
-pub const DERIVED_HEADERS: [&str; 5] = [
+pub const DERIVED_HEADERS: [&str; 6] = [
     "cloudfront-viewer-country",
     "cloudfront-is-mobile-viewer",
     "cloudfront-is-desktop-viewer",
     "cloudfront-is-tablet-viewer",
     "cloudfront-is-smarttv-viewer",
+    FORWARDED_PROTO,
 ];
+/// The derived header with the viewer's scheme. Nodes of protocol 3 refuse policies that list it.
+pub const FORWARDED_PROTO: &str = "cloudfront-forwarded-proto";
 
 /// How long responses are cached, and what is in their key: CloudFront's cache policy.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -93,6 +96,15 @@ pub struct CachePolicy {
     /// Whether `Cache-Control` in a viewer's request can force a revalidation.
     #[serde(skip_serializing_if = "ViewerCacheControl::is_default")]
     pub viewer_cache_control: ViewerCacheControl,
+    /// Whether a response with `no-cache` is served for `min_ttl_seconds` without revalidation.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub min_ttl_overrides_no_cache: bool,
+    /// Whether a 302, 303 or 307 without a TTL gets the default TTL, like a 301.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub cache_temporary_redirects: bool,
+    /// Whether the origin gets the viewer's `Host`, whatever its own `host` says.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub forward_host: bool,
 }
 
 /// What `Cache-Control` in a viewer's request does.
@@ -286,6 +298,9 @@ impl Default for CachePolicy {
             set_cookie: SetCookie::default(),
             collapse_timeout_ms: COLLAPSE_TIMEOUT_MS,
             viewer_cache_control: ViewerCacheControl::default(),
+            min_ttl_overrides_no_cache: false,
+            cache_temporary_redirects: false,
+            forward_host: false,
         }
     }
 }

@@ -64,6 +64,9 @@ pub struct TagHeader {
     #[serde(default = "comma")]
     #[cfg_attr(feature = "schema", schema(default = comma))]
     pub separators: String,
+    /// Whether purges cover its tags in upper and lower case alike.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub ignore_case: bool,
 }
 
 impl TagHeader {

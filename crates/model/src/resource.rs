@@ -5,6 +5,7 @@
 
 mod definitions;
 mod key;
+mod record;
 mod row;
 mod spec;
 
@@ -18,7 +19,9 @@ use serde::{Deserialize, Deserializer, Serialize};
 use crate::address_set::AddressSet;
 use crate::certificate::{CertificateName, NamedCertificate};
 use crate::certificate_authority::CertificateAuthority;
-use crate::definitions::{DefinitionName, FieldLevelEncryption, KeyGroup, NamedKey};
+use crate::definitions::{
+    DefinitionName, FieldLevelEncryption, KeyGroup, NamedKey, OriginAccessControl,
+};
 use crate::distribution::{Distribution, Misfit};
 use crate::function::{FunctionStages, Store};
 use crate::limits::access::{KEY_GROUPS_MAX, PUBLIC_KEYS_MAX};
@@ -35,6 +38,7 @@ use crate::redirect_list::RedirectList;
 use crate::token::Token;
 
 pub use key::Key;
+pub use record::Record;
 pub use row::{Resource, ResourceTags, TAGS_MAX, Version, check_tags};
 pub use spec::{Reference, SINGLETON_NAME};
 
@@ -152,6 +156,8 @@ kinds! {
         "address_set" "address_sets" "address set" ADDRESS_SETS_MAX,
     RedirectList(RedirectList, DefinitionName)
         "redirect_list" "redirect_lists" "redirect list" REDIRECT_LISTS_MAX,
+    OriginAccessControl(OriginAccessControl, DefinitionName)
+        "origin_access_control" "origin_access_controls" "origin access control" POLICIES_MAX,
 }
 
 impl Kind {
@@ -159,6 +165,7 @@ impl Kind {
     /// compiled, filled or sealed by commands of their own.
     pub fn is_declarative(self) -> bool {
         !matches!(self, Kind::Function | Kind::Store | Kind::Certificate | Kind::Acme)
+            && self != Kind::OriginAccessControl
             && !self.controls_access()
     }
 

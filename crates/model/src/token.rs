@@ -21,6 +21,9 @@ pub const VIEWER: &str = "viewer";
 /// Names that no token may have.
 pub const RESERVED_NAMES: [&str; 3] = [TOKEN_FILE, LOOPBACK, VIEWER];
 
+/// Tells the access keys of tokens from those of AWS.
+pub const ACCESS_KEY_PREFIX: &str = "SHOAL";
+
 /// Lets secret scanners, and nodes, recognize a token.
 const PREFIX: &str = "shoal_";
 
@@ -56,6 +59,9 @@ pub struct Token {
     /// [`TokenSecret::digest`]; `None` where it is not shown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub digest: Option<Digest>,
+    /// Its id in AWS signatures, if it may make them. Voters then keep its secret.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub access_key_id: Option<String>,
 }
 
 /// What the holder of a token sends: 256 random bits.
@@ -136,6 +142,12 @@ impl TokenSecret {
     /// What the log has in its place.
     pub fn digest(self) -> Digest {
         Digest(blake3::derive_key("shoal token 1", self.expose().as_bytes()))
+    }
+
+    /// The id under which it signs requests: 20 characters, as in AWS.
+    pub fn access_key_id(self) -> String {
+        let hash = blake3::derive_key("shoal access key id 1", self.expose().as_bytes());
+        format!("{ACCESS_KEY_PREFIX}{}", &hex::encode_upper(hash)[..15])
     }
 
     /// Whether `text` is meant to be a secret, although it may be cut or mistyped.

@@ -68,7 +68,7 @@ impl SecurityPolicy {
 
 /// CloudFront's policies that allow what is broken or outdated: TLS 1.0 and 1.1, CBC, RSA key
 /// exchange.
-const OUTDATED: [&str; 6] =
+pub const OUTDATED: [&str; 6] =
     ["SSLv3", "TLSv1", "TLSv1_2016", "TLSv1.1_2016", "TLSv1.2_2018", "TLSv1.2_2019"];
 
 impl TryFrom<String> for SecurityPolicy {

@@ -97,7 +97,7 @@ impl manage::Log for Backend {
         timeout: Duration,
     ) -> BoxFuture<'_, Result<Receipt, SubmitError>> {
         let id = id.unwrap_or_else(|| Machine.new_id());
-        let is_purge = matches!(command, Command::Invalidate(_));
+        let is_purge = command.as_purge().is_some();
         Box::pin(async move {
             let follow = &self.services.follow;
             let outcome = follow::submit_as(follow, (id, &caller), command, level, timeout).await;
@@ -142,6 +142,10 @@ impl manage::Keys for Backend {
 
     fn authority(&self) -> Option<SigningKey> {
         Some(self.services.certifier.keyring.authority()?.to_send())
+    }
+
+    fn access_secret(&self, token: model::purging::Digest) -> Option<model::TokenSecret> {
+        self.services.access_keys.secret(token)
     }
 
     fn read_certificate(&self, pem: &CertificateRequest) -> Result<(Certificate, Vec<u8>), Error> {

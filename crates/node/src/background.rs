@@ -71,6 +71,7 @@ pub(super) fn start(
     endless(cache_shares::keep(services.store.clone(), replica.clone()).boxed());
     endless(sweep(world.clone()).boxed());
     endless(sweep_disks(world.clone(), services.store.clone()).boxed());
+    endless(crate::access_keys::keep(services.access_keys.clone(), services.nodes.clone()).boxed());
     endless(keyring::keep(certifier.clone()).boxed());
     endless(renewal::keep(papers.clone(), links.clone(), certifier.clone()).boxed());
     if services.vault.is_for_edge() {

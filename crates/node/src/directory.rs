@@ -4,6 +4,7 @@
 use std::fs::{self, DirBuilder, File};
 use std::io::Write;
 use std::os::unix::fs::DirBuilderExt;
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use anyhow::{Context, bail};
@@ -53,10 +54,20 @@ fn check_writable(directory: &Path) -> anyhow::Result<()> {
 /// Writes a file and syncs it before its content is used: a node must never run under an identity
 /// that it could forget.
 pub fn write(directory: &Path, name: &str, text: &str) -> anyhow::Result<()> {
+    write_with_mode(directory, name, text, 0o666)
+}
+
+/// The same for a file that only its owner may read.
+pub(crate) fn write_secret(directory: &Path, name: &str, text: &str) -> anyhow::Result<()> {
+    write_with_mode(directory, name, text, 0o600)
+}
+
+fn write_with_mode(directory: &Path, name: &str, text: &str, mode: u32) -> anyhow::Result<()> {
     let place = directory.display();
     let (draft, path) = (directory.join(format!("{name}.new")), directory.join(name));
     let written = || -> std::io::Result<()> {
-        let mut file = File::create(&draft)?;
+        let mut file =
+            File::options().write(true).create(true).truncate(true).mode(mode).open(&draft)?;
         file.write_all(text.as_bytes())?;
         file.sync_all()?;
         fs::rename(&draft, &path)?;

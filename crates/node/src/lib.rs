@@ -4,6 +4,7 @@
 //! server. The public modules are those that commands use without a running node.
 
 mod run;
+mod access_keys;
 mod admin_backend;
 mod audit_file;
 mod authenticator;

@@ -5,16 +5,21 @@ mod keys;
 mod origins;
 mod traffic;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use follow::Follow;
 use follow::nodes::Handlers;
+use manage::Manager;
 use serve::World;
 use storage::Store;
 use tokio::sync::Mutex;
+use tokio::task::spawn_blocking;
+use wire::cloudfront::{KeepSecrets, SignedRequest};
 use wire::limits::LimitMessage;
+use wire::query::QueryError;
 use wire::routing::{GetDistances, GetRoute};
 
+use crate::access_keys::AccessKeys;
 use crate::journal::Journal;
 use crate::routing::Routing;
 use crate::vault::Vault;
@@ -30,6 +35,8 @@ pub(crate) struct Sources {
     pub(crate) exportable: Option<Arc<Vault>>,
     /// Held while the disks are read for a purge, so that only one count reads them.
     pub(crate) counting: Arc<Mutex<()>>,
+    pub(crate) access_keys: Arc<AccessKeys>,
+    pub(crate) manager: Arc<OnceLock<Manager>>,
 }
 
 pub(crate) fn handlers(sources: Sources) -> Handlers {
@@ -38,6 +45,15 @@ pub(crate) fn handlers(sources: Sources) -> Handlers {
     keys::register(&mut handlers, &node);
     origins::register(&mut handlers, &node);
     traffic::register(&mut handlers, &node.journal);
+    handlers.add(&node, |node, KeepSecrets(secrets)| async move {
+        spawn_blocking(move || node.access_keys.accept(&secrets))
+            .await
+            .map_err(|_| QueryError::Busy)
+    });
+    handlers.add(&node, |node, request: SignedRequest| async move {
+        let Some(manager) = node.manager.get() else { return Ok(None) };
+        Ok(cloudfront::answer_forwarded(manager, request).await)
+    });
     handlers.add(&node, |node, message: LimitMessage| async move {
         Ok(serve::receive_limits(&node.world, message))
     });

@@ -93,6 +93,7 @@ async fn start(
     }
     let services = Arc::new(services);
     let manager = admin_backend::manager(&foundation, services.clone(), control.clone());
+    services.manager.get_or_init(|| manager.clone());
     let protection = protection(&config, &foundation)?;
     let operators =
         tokio::spawn(door.serve(manager, protection, closing.clone().cancelled_owned()));

@@ -3,7 +3,7 @@
 
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, UNIX_EPOCH};
 
 use adapters::{CachePort, Ledger};
@@ -23,6 +23,7 @@ use storage::{Memory, Store, Surroundings};
 use tokio::sync::watch;
 use wire::gossip::Delivery;
 
+use crate::access_keys::AccessKeys;
 use crate::authenticator::Authenticator;
 use crate::canary::{Canary, Samples};
 use crate::certificate_wait::CertificateWait;
@@ -89,6 +90,10 @@ pub(crate) struct Services {
     pub(crate) picked: Mutex<Option<Samples>>,
     /// Issues certificates.
     pub(crate) certifier: Arc<Certifier>,
+    /// The secrets of tokens that sign AWS requests.
+    pub(crate) access_keys: Arc<AccessKeys>,
+    /// Answers such requests for other nodes. It is set once it is built on these services.
+    pub(crate) manager: Arc<OnceLock<manage::Manager>>,
     /// Seals and opens the secrets in the log.
     pub(crate) vault: Arc<Vault>,
     /// Which of the mesh's certificates this node serves, if it has a port for HTTPS.
@@ -152,7 +157,10 @@ impl Services {
         cache_port.connect(&world);
         let routing = routing(config, foundation, &follow, (&gossip, &neighbours), countries);
         let certifier = Arc::new(certifier(config, foundation, &follow, &neighbours)?);
+        let group = foundation.raft.group.clone();
         let services = Services {
+            access_keys: Arc::new(AccessKeys::open(&config.data_dir, follow.clone(), group)?),
+            manager: Arc::default(),
             vault: Arc::new(vault(config, foundation, &follow, &neighbours)?),
             gossip,
             neighbours,
@@ -184,6 +192,8 @@ impl Services {
             exportable: (config.admin.allows_key_export && self.vault.is_for_edge())
                 .then(|| self.vault.clone()),
             counting: Arc::default(),
+            access_keys: self.access_keys.clone(),
+            manager: self.manager.clone(),
         };
         Parts {
             follow: self.follow.clone(),

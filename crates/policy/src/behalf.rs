@@ -20,7 +20,7 @@ use model::{CacheBehavior, CacheKey, Distribution, Path};
 
 use crate::context::{self, CONTEXT};
 use crate::forward::forwarded_target;
-use crate::rules;
+use crate::{cloudfront, rules};
 
 /// On whose behalf an origin is asked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,10 +77,15 @@ static FOR_EVERYBODY: [HeaderName; 24] = [
     rules::headers::UNKNOWN_VIEWER,
 ];
 
+/// Those of them that select a copy if a policy with `vary_by_headers` lists them.
+static NEGOTIATED: [HeaderName; 4] =
+    [header::ACCEPT, header::ACCEPT_CHARSET, header::ACCEPT_LANGUAGE, header::USER_AGENT];
+
 /// Headers that differ between equal requests: they describe the way that a request has taken, or
 /// the asker's own copy, which the origin is not told about.
-static INCIDENTAL: [HeaderName; 7] = [
+static INCIDENTAL: [HeaderName; 8] = [
     rules::headers::UNKNOWN_VIEWER,
+    cloudfront::REQUEST_ID,
     header::VIA,
     HeaderName::from_static("x-forwarded-for"),
     HeaderName::from_static("traceparent"),
@@ -225,14 +230,22 @@ impl SharedRequest<'_> {
     }
 
     fn role(&self, name: &HeaderName) -> Role {
-        if is_shared(self.behavior, name) {
+        let policy = &self.behavior.origin_request_policy;
+        if policy.vary_by_headers
+            && let Some(role) = self.role_by_policy(name)
+        {
+            return role;
+        }
+        if is_shared(self.behavior, name)
+            || self.distribution.cloudfront_headers && name == cloudfront::REQUEST_ID
+        {
             return Role::Shared;
         }
         // S3 sends `Vary: Origin` only if it got an `Origin`, so no setting makes that header safe.
         if name == ORIGIN {
             return Role::Selecting;
         }
-        if self.behavior.origin_request_policy.headers != ForwardedHeaders::Safe {
+        if !policy.headers_select() {
             return Role::Shared;
         }
         let is_withheld = WITHHELD.contains(name)
@@ -240,16 +253,28 @@ impl SharedRequest<'_> {
             || self.distribution.ignore_headers.iter().any(|ignored| ignored.matches_header(name));
         if is_withheld { Role::Withheld } else { Role::Selecting }
     }
+
+    /// A header that the policy lists is sent, whatever the site ignores.
+    fn role_by_policy(&self, name: &HeaderName) -> Option<Role> {
+        let policy = &self.behavior.origin_request_policy.headers;
+        let is_listed = !matches!(policy, ForwardedHeaders::AllExcept(_))
+            && policy.listed().iter().any(|listed| listed.as_header() == name);
+        let is_negotiated = NEGOTIATED.contains(name) && !is_keyed(self.behavior, name);
+        (is_listed && (is_negotiated || !is_shared(self.behavior, name))).then_some(Role::Selecting)
+    }
 }
 
 fn is_shared(behavior: &CacheBehavior, name: &HeaderName) -> bool {
-    let keyed = behavior.cache_policy.headers.listed();
-    FOR_EVERYBODY.contains(name) || keyed.iter().any(|keyed| keyed.as_header() == name)
+    FOR_EVERYBODY.contains(name) || is_keyed(behavior, name)
+}
+
+fn is_keyed(behavior: &CacheBehavior, name: &HeaderName) -> bool {
+    behavior.cache_policy.headers.listed().iter().any(|keyed| keyed.as_header() == name)
 }
 
 /// Removes the `Via` that a viewer may have written, unless the policy names the headers to send.
 pub fn drop_viewer_via(behavior: &CacheBehavior, headers: &mut HeaderMap) {
-    if behavior.origin_request_policy.headers == ForwardedHeaders::Safe {
+    if behavior.origin_request_policy.headers_select() {
         headers.remove(header::VIA);
     }
 }
@@ -257,6 +282,6 @@ pub fn drop_viewer_via(behavior: &CacheBehavior, headers: &mut HeaderMap) {
 /// Whether a request has no fields specific to its viewer except those about its content. If it has
 /// others, its response cannot answer a `GET` of the same URL, whatever the origin says.
 pub fn brings_only_content(behavior: &CacheBehavior, headers: &HeaderMap) -> bool {
-    behavior.origin_request_policy.headers != ForwardedHeaders::Safe
+    !behavior.origin_request_policy.headers_select()
         || headers.keys().all(|name| is_shared(behavior, name) || ABOUT_CONTENT.contains(name))
 }

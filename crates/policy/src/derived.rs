@@ -6,7 +6,10 @@
 
 use http::header::USER_AGENT;
 use http::{HeaderMap, HeaderName, HeaderValue};
+use model::policy::FORWARDED_PROTO;
 use model::{CacheBehavior, Country};
+
+use crate::proxies::came_with_tls;
 
 /// The country of an address that is not in the table.
 const UNKNOWN: &str = "ZZ";
@@ -81,6 +84,8 @@ pub fn derive(
         let device = *known.get_or_insert_with(|| of_viewer(headers));
         let value = match name.as_str() {
             COUNTRY => country(),
+            FORWARDED_PROTO if came_with_tls(headers) => Ok(HeaderValue::from_static("https")),
+            FORWARDED_PROTO => Ok(HeaderValue::from_static("http")),
             "cloudfront-is-mobile-viewer" => said(device.is_mobile),
             "cloudfront-is-tablet-viewer" => said(device.is_tablet),
             "cloudfront-is-smarttv-viewer" => said(device.is_smart_tv),

@@ -116,6 +116,7 @@ mod tests {
         FieldLevelEncryption {
             name: "payment".parse().unwrap(),
             public_key: "payments-2026".parse().unwrap(),
+            key_name: None,
             provider: "shop".into(),
             fields: ["card_*", "cvv"].map(|name| NamePattern::parse(name).unwrap()).into(),
             content_types: FormType::ALL.into(),

@@ -12,11 +12,14 @@ use std::borrow::Cow;
 
 use http::header::{self, COOKIE, USER_AGENT};
 use http::{HeaderMap, HeaderName, HeaderValue};
+use model::origin::OriginProtocolPolicy;
 use model::policy::Names;
 use model::policy::origin_request::{ForwardedHeaders, ForwardedQueries};
-use model::{CacheBehavior, FieldName, Path};
+use model::{CacheBehavior, Distribution, FieldName, Path};
 
 use crate::behalf::Behalf;
+use crate::cloudfront::{REQUEST_ID, US};
+use crate::proxies::PROTO;
 use crate::{accept, cookies, encoding, query, rules};
 
 /// Fields that HTTP itself needs: about the body, the viewer's copy, caching and the path of the
@@ -59,9 +62,6 @@ static NEEDED: [HeaderName; 28] = [
 static HANDSHAKE: [HeaderName; 3] =
     [header::ORIGIN, header::SEC_WEBSOCKET_EXTENSIONS, header::SEC_WEBSOCKET_PROTOCOL];
 
-/// The `User-Agent` that the origin gets if the viewer's is not sent.
-const US: HeaderValue = HeaderValue::from_static("Shoal");
-
 /// Keeps those of a viewer's fields that are sent towards the origin.
 pub fn forwarded_headers(behavior: &CacheBehavior, headers: &mut HeaderMap) {
     let (key, origin) = (&behavior.cache_policy, &behavior.origin_request_policy);
@@ -94,10 +94,24 @@ pub fn forwarded_headers(behavior: &CacheBehavior, headers: &mut HeaderMap) {
     }
 }
 
-/// Keeps those of a viewer's fields that are sent to the origin with a request for a WebSocket.
-pub fn forwarded_handshake(behavior: &CacheBehavior, headers: &mut HeaderMap) {
-    let own = headers.clone();
+/// The same, and keeps the fields that the distribution needs whatever the policies say: the
+/// viewer's scheme for an origin that is reached with it, and the id of the request.
+pub fn forwarded_within(site: &Distribution, behavior: &CacheBehavior, headers: &mut HeaderMap) {
+    if behavior.origin_request_policy.headers == ForwardedHeaders::Safe {
+        return forwarded_headers(behavior, headers);
+    }
+    let mut origins = site.origins_of(behavior);
+    let follows = origins.any(|origin| origin.protocol_policy == OriginProtocolPolicy::MatchViewer);
+    let needed = [follows.then_some(PROTO), site.cloudfront_headers.then_some(REQUEST_ID)];
+    let kept = needed.map(|name| name.and_then(|name| Some((headers.get(&name)?.clone(), name))));
     forwarded_headers(behavior, headers);
+    kept.into_iter().flatten().for_each(|(value, name)| drop(headers.insert(name, value)));
+}
+
+/// Keeps those of a viewer's fields that are sent to the origin with a request for a WebSocket.
+pub fn forwarded_handshake(site: &Distribution, behavior: &CacheBehavior, headers: &mut HeaderMap) {
+    let own = headers.clone();
+    forwarded_within(site, behavior, headers);
     for name in &HANDSHAKE {
         headers.remove(name);
         headers.extend(own.get_all(name).iter().map(|value| (name.clone(), value.clone())));
@@ -242,7 +256,7 @@ mod tests {
             (strict(), "origin:https://a|sec-websocket-protocol:x|sec-websocket-protocol:y"),
         ] {
             let mut headers = fields(sent);
-            forwarded_handshake(&behavior, &mut headers);
+            forwarded_handshake(&crate::testing::distribution(Vec::new()), &behavior, &mut headers);
             assert_eq!(headers, fields(expect));
         }
         sends(&strict(), sent, "");

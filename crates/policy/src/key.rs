@@ -73,6 +73,9 @@ pub fn salted(distribution: &Distribution, behavior: &CacheBehavior, key: CacheK
     for header in tag_headers {
         hasher.part(Place::TagHeader, header.name.as_str().as_bytes());
         hasher.part(Place::TagHeader, header.separators.as_bytes());
+        if header.ignore_case {
+            hasher.part(Place::TagHeader, b"\0");
+        }
     }
     if behavior.esi {
         hasher.part(Place::Esi, b"");

@@ -19,6 +19,7 @@ pub mod accept;
 pub mod cookies;
 pub mod query;
 pub mod key;
+pub mod cloudfront;
 pub mod forward;
 pub mod behalf;
 pub mod context;
@@ -50,7 +51,7 @@ pub use encryption::Unencryptable;
 pub use error_page::{ErrorPage, error_min_ttl, error_page};
 pub use forward::{
     beyond_the_key, drop_credentials, forwarded_handshake, forwarded_headers, forwarded_target,
-    withhold_cookies,
+    forwarded_within, withhold_cookies,
 };
 pub use headers::{Dressing, dress};
 pub use key::{is_by_url_alone, kept_path, key, parts, salted};
@@ -58,4 +59,4 @@ pub use proxies::{Arrival, arrival, came_with_tls, tell_arrival};
 pub use timing::{CacheDetail, Timing, is_told, upstream};
 pub use tls::{TlsTerms, http3_offer, is_misdirected, tls_terms, uncovered};
 pub use url::{asked, resource};
-pub use verdict::{Denied, Scheme, admit, admit_to_origin, https_url};
+pub use verdict::{Denied, Scheme, admit, admit_like_cloudfront, admit_to_origin, https_url};

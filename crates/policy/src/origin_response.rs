@@ -97,7 +97,8 @@ pub fn collect_tags(purging: &Purging, headers: &mut HeaderMap) {
             let words = line.as_bytes().split(|byte| header.separates(*byte));
             for word in words.filter(|word| !word.is_empty()) {
                 tags.push(b' ');
-                tags.extend(word);
+                let fold = if header.ignore_case { u8::to_ascii_lowercase } else { u8::clone };
+                tags.extend(word.iter().map(fold));
             }
         }
         if !purging.expose_tags || *name == SURROGATE_KEY {

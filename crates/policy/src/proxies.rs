@@ -17,7 +17,7 @@ use model::{Prefix, Viewer};
 use crate::verdict::Scheme;
 
 const FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
-const PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
+pub(crate) const PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 const HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 /// The prefix of all these fields.
 const PREFIX: &str = "x-forwarded-";

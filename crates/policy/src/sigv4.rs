@@ -16,7 +16,7 @@ use model::origin::Plus;
 use model::{date, percent};
 use sha2::{Digest, Sha256};
 
-pub use verify::{CLOCK_SKEW_MAX, VerifyError, verify};
+pub use verify::{CLOCK_SKEW_MAX, VerifyError, credential, verify};
 
 const ALGORITHM: &str = "AWS4-HMAC-SHA256";
 const S3: &str = "s3";

@@ -43,6 +43,8 @@ pub enum Denied {
     Redirect(StatusCode),
     /// The behavior requires TLS.
     HttpsOnly,
+    /// CloudFront refuses the method, or a body with it.
+    LikeCloudFront,
 }
 
 /// Whether `behavior` allows a request.
@@ -64,6 +66,16 @@ fn allow(allowed: Methods, method: &Method) -> Result<(), Denied> {
         true => Ok(()),
         false => Err(Denied::Method(allowed)),
     }
+}
+
+/// With `cloudfront_statuses`: whether CloudFront would take the request.
+pub fn admit_like_cloudfront(
+    behavior: &CacheBehavior,
+    method: &Method,
+    has_body: bool,
+) -> Result<(), Denied> {
+    let is_allowed = behavior.allowed_methods.has(method) && !(has_body && method == Method::GET);
+    is_allowed.then_some(()).ok_or(Denied::LikeCloudFront)
 }
 
 /// Whether `behavior` allows `method` for the origin that it targets in the end, after functions.

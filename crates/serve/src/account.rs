@@ -9,7 +9,7 @@ use std::fmt;
 use std::time::Duration;
 
 use caching::Why;
-use http::{Method, StatusCode, Version};
+use http::{HeaderValue, Method, StatusCode, Version};
 use model::{Attributes, DistributionName, Host, Moment, NodeName, Path, Tier, Viewer};
 use policy::Scheme;
 
@@ -169,6 +169,8 @@ pub struct Account {
     pub said: Option<Box<Said>>,
     /// Its place in a trace, if it is traced.
     pub trace: Option<Trace>,
+    /// Its `X-Amz-Cf-Id`, if its distribution has that header.
+    pub request_id: Option<Box<HeaderValue>>,
     /// What advice on settings is made from; none if the URL is not in the sample.
     pub clue: Option<Box<Clue>>,
     /// The rules that it has met, if any.
@@ -218,6 +220,7 @@ impl Account {
             distribution: None,
             said: None,
             trace: None,
+            request_id: None,
             clue: None,
             rules: None,
             target: None,

@@ -141,7 +141,8 @@ impl Cacheable {
             let headers = Arc::make_mut(&mut request.headers);
             headers.remove(COOKIE);
             headers.extend(self.cookies.iter().map(|line| (COOKIE, line.clone())));
-            policy::forwarded_headers(self.request.behavior(), headers);
+            let resolved = &self.request.resolved;
+            policy::forwarded_within(&resolved.distribution, resolved.behavior(), headers);
         }
         if !self.directives.is_empty() {
             // The first value of each name replaces what is there.

@@ -10,6 +10,7 @@ use control::State;
 use model::address_set::BLOCKED;
 use model::distribution::RequestLimits;
 use model::{Distribution, Viewer};
+use policy::Denied;
 
 use crate::origin;
 use crate::parse::Parsed;
@@ -81,7 +82,14 @@ pub(crate) fn country(world: &World, visit: &Visit) -> Result<(), Refusal> {
 /// Checks whether the behavior allows this viewer, scheme and method.
 pub(crate) fn access(visit: &Visit) -> Result<(), Refusal> {
     let admitted = policy::admit(visit.resolved.behavior(), visit.scheme, &visit.method);
-    admitted.map_err(Refusal::Denied)
+    match admitted {
+        Ok(()) | Err(Denied::Method(_)) if visit.resolved.distribution.cloudfront_statuses => {
+            let has_body = visit.body.bytes() != Some(0);
+            policy::admit_like_cloudfront(visit.resolved.behavior(), &visit.method, has_body)
+        }
+        admitted => admitted,
+    }
+    .map_err(Refusal::Denied)
 }
 
 /// Checks the method again once the origin is chosen, since a signed one allows fewer.

@@ -68,7 +68,7 @@ impl Finish {
             fallback: has_fallback.then(|| policy::accept::wants_page(&visit.headers)),
             esi: visit.viewer.filter(|_| behavior.esi).map(|it| esi::Context::of(visit, it, fetch)),
             fetch,
-            function: Watching::of(world, visit),
+            function: Watching::of(world, visit, account),
         }
     }
 
@@ -206,6 +206,9 @@ impl Finish {
             for value in error.get_all(&name) {
                 headers.append(&name, value.clone());
             }
+        }
+        if self.resolved.distribution.cloudfront_headers {
+            headers.insert(X_CACHE, HeaderValue::from_static("Error from shoal"));
         }
         Some(shown)
     }

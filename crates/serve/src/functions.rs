@@ -39,7 +39,7 @@ pub(crate) async fn on_request(
     let Some(name) = functions.and_then(|functions| functions.viewer_request.clone()) else {
         return Ok(None);
     };
-    let watching = Watching::at(visit, &visit.headers, name);
+    let watching = Watching::at(visit, &visit.headers, name, account);
     let (returned, origin, flawed) = watching.call(world, "viewer-request", None).await?;
     match returned {
         Returned::Response(written) => {
@@ -97,26 +97,28 @@ pub(crate) struct Watching {
     request: FunctionRequest,
     resolved: Resolved,
     viewer: String,
+    request_id: Option<String>,
 }
 
 impl Watching {
     /// The function for the response to `visit`, if there is one.
-    pub(crate) fn of(world: &World, visit: &Visit) -> Option<Box<Watching>> {
+    pub(crate) fn of(world: &World, visit: &Visit, account: &Account) -> Option<Box<Watching>> {
         let name = visit.resolved.behavior().functions.as_ref()?.viewer_response.clone()?;
         // A viewer may have made up what it says about itself.
         let mut headers = visit.headers.clone();
         rewrite::describe(world, visit, &mut headers);
         // A WebSocket has no response that could be changed.
-        visit.websocket.is_none().then(|| Box::new(Watching::at(visit, &headers, name)))
+        visit.websocket.is_none().then(|| Box::new(Watching::at(visit, &headers, name, account)))
     }
 
-    fn at(visit: &Visit, headers: &HeaderMap, name: DefinitionName) -> Watching {
+    fn at(visit: &Visit, headers: &HeaderMap, name: DefinitionName, account: &Account) -> Watching {
         let Visit { method, sent, resolved, .. } = visit;
         Watching {
             name,
             request: FunctionRequest::of(method, &sent.host, &resolved.asked.path, headers),
             resolved: resolved.clone(),
             viewer: visit.viewer.map_or(String::new(), |viewer| viewer.address().to_string()),
+            request_id: account.request_id.as_ref().and_then(|id| Some(id.to_str().ok()?.into())),
         }
     }
 
@@ -174,11 +176,16 @@ impl Watching {
         let state = world.ledger.state();
         let function = state.function(&self.name).and_then(|stages| stages.live.clone());
         let function = function.ok_or(failed)?;
+        let (site, new_id) =
+            (&self.resolved.distribution, || format!("{:032x}", world.host.dice()));
         let occasion = Occasion {
             distribution_domain_name: self.resolved.asked.host.to_string(),
-            distribution_id: self.resolved.distribution.name.to_string(),
+            distribution_id: match site.cloudfront_headers {
+                true => model::cloudfront::distribution_id(&site.name),
+                false => site.name.to_string(),
+            },
             event_type,
-            request_id: format!("{:032x}", world.host.dice()),
+            request_id: self.request_id.clone().unwrap_or_else(new_id),
         };
         let call = FunctionCall {
             function: function.clone(),

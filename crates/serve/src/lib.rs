@@ -46,6 +46,7 @@ mod origin;
 mod enforce;
 mod rules;
 mod rewrite;
+mod cloudfront;
 mod legacy;
 mod fetch;
 mod slice;
@@ -130,11 +131,14 @@ fn visit_in(
     let begun = begin(world, request, trace, &mut account);
     let world = world.clone();
     let respond = async move {
-        let response = match begun {
+        let mut response = match begun {
             Ok(visit) => exchange(&world, visit, &mut account).await,
             Err(Early::Answer(answer)) => *answer,
             Err(Early::Refusal(refusal)) => respond::refuse(&world, &refusal, &mut account),
         };
+        if account.request_id.is_some() {
+            cloudfront::finish(&world, &mut response, &account);
+        }
         account.answered(world.host.now(), response.status);
         if let Some(said) = &mut account.said {
             said.answer(response.status, &response.headers);
@@ -173,6 +177,12 @@ fn begin(
     let resolved = resolve::url(&state, &parsed.host, parsed.path.clone(), account)?;
     account.trace = trace::begin(world, &mut parsed.headers, trace);
     account.said = Said::of(world, &parsed, &resolved);
+    if resolved.distribution.cloudfront_headers {
+        cloudfront::begin(world, account);
+    }
+    if !resolved.distribution.enabled {
+        return Err(Refusal::Disabled.into());
+    }
     if state.has_blocked() {
         enforce::blocked(world, &state, parsed.viewer)?;
     }
@@ -272,6 +282,9 @@ async fn answer(
         return Ok(written);
     }
     rules::pack_headers(&mut visit);
+    if account.request_id.is_some() || visit.resolved.distribution.cloudfront_statuses {
+        cloudfront::rewrite(&mut visit, account);
+    }
     enforce::origin_method(&visit)?;
     if let Some(sent) = visit.websocket.take() {
         limits::check_miss(world, visit.miss_limits(), account)?;

@@ -54,7 +54,7 @@ pub(crate) async fn through(
     let posted = Posted::leaving(world, &visit, account.began);
     let connection = visit.connection(posted.is_some());
     let mut headers = visit.headers;
-    policy::forwarded_headers(behavior, &mut headers);
+    policy::forwarded_within(distribution, behavior, &mut headers);
     let bytes_max = behavior.origin_request_policy.body_bytes_max;
     let (body, overrun) = body_limit::at_most(visit.body, bytes_max).ok_or(Refusal::Body)?;
     let body = encrypt::fields(world, &resolved, &mut headers, body, account).await?;

@@ -128,6 +128,7 @@ fn failure_of(refusal: &Refusal) -> Failure {
         | Refusal::Purge(_)
         | Refusal::Esi(_)
         | Refusal::Method
+        | Refusal::Disabled
         | Refusal::Loop
         | Refusal::Expectation
         | Refusal::Headers

@@ -46,6 +46,9 @@ pub(crate) enum Refusal {
     /// A method that a cache must not pass on.
     #[error("this method is not served here")]
     Method,
+    /// The distribution has `enabled = false`.
+    #[error("this distribution is disabled")]
+    Disabled,
     /// The request has been through this mesh before, for the same distribution (RFC 8586).
     #[error("forwarding loop: the origin sent this request back to the CDN")]
     Loop,
@@ -120,6 +123,7 @@ fn reason(denied: Denied) -> &'static str {
         Denied::Method(_) => "this method is not allowed here",
         Denied::Redirect(_) => "ask for the same URL with https",
         Denied::HttpsOnly => "this URL is served over HTTPS only",
+        Denied::LikeCloudFront => "this method is not allowed here, or not with a body",
     }
 }
 
@@ -169,6 +173,7 @@ impl Refusal {
                 StatusCode::BAD_REQUEST
             }
             Refusal::Token
+            | Refusal::Disabled
             | Refusal::Country
             | Refusal::NoAccess(_)
             | Refusal::Blocked
@@ -183,7 +188,7 @@ impl Refusal {
             Refusal::Denied(denied) => match denied {
                 Denied::Method(_) => StatusCode::METHOD_NOT_ALLOWED,
                 Denied::Redirect(status) => *status,
-                Denied::HttpsOnly => StatusCode::FORBIDDEN,
+                Denied::HttpsOnly | Denied::LikeCloudFront => StatusCode::FORBIDDEN,
             },
             Refusal::NotAnEdge | Refusal::UnknownHost | Refusal::Misdirected => {
                 StatusCode::MISDIRECTED_REQUEST
@@ -223,6 +228,7 @@ impl Refusal {
         match self {
             Refusal::Rule(answer) if answer.status.is_server_error() => Fault::Ours,
             Refusal::Host
+            | Refusal::Disabled
             | Refusal::Blocked
             | Refusal::BlockedByRule
             | Refusal::Rule(_)
@@ -266,7 +272,7 @@ impl Refusal {
             Refusal::Headers => "large-head",
             Refusal::Body => "large-body",
             Refusal::Denied(denied) => match denied {
-                Denied::Method(_) => "method",
+                Denied::Method(_) | Denied::LikeCloudFront => "method",
                 Denied::Redirect(_) => "to-https",
                 Denied::HttpsOnly => "https-only",
             },
@@ -280,6 +286,7 @@ impl Refusal {
                 Unencryptable::ManyFields => "FieldNumberLimitClientError",
                 Unencryptable::Failed => "ServerError",
             },
+            Refusal::Disabled => "disabled-distribution",
             Refusal::Esi(_) => "esi",
             Refusal::Blocked => "blocked",
             Refusal::BlockedByRule => "rule-block",

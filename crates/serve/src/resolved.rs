@@ -61,9 +61,12 @@ impl Resolved {
         let resource = policy::resource(&distribution, &asked.path);
         let behavior = distribution.behavior_at(place);
         let path = policy::kept_path(&behavior.cache_policy, &resource).unwrap_or(resource);
-        let kept = match path == asked.path {
-            true => asked.clone(),
-            false => Arc::new(Attributes { path, ..asked.as_ref().clone() }),
+        let kept = match distribution.shared_host(behavior) {
+            Some(host) => {
+                Arc::new(Attributes { host: host.clone(), path, ..asked.as_ref().clone() })
+            }
+            None if path == asked.path => asked.clone(),
+            None => Arc::new(Attributes { path, ..asked.as_ref().clone() }),
         };
         Resolved { distribution, asked, kept, place, detour: None }
     }

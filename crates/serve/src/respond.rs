@@ -377,6 +377,6 @@ fn explain(world: &World, denied: Denied, headers: &mut HeaderMap, account: &Acc
                 headers.insert(http::header::LOCATION, location);
             }
         }
-        (Denied::Redirect(_) | Denied::HttpsOnly, ..) => {}
+        (Denied::Redirect(_) | Denied::HttpsOnly | Denied::LikeCloudFront, ..) => {}
     }
 }

@@ -145,7 +145,7 @@ impl Visit {
         let slice = caching::first_byte(&self.method, &headers).map(caching::slice_of);
         // The viewer's own preferences decide; requests to the next tier only name the codings.
         let coding = caching::negotiate(&headers, &behavior.cache_policy);
-        policy::forwarded_headers(behavior, &mut headers);
+        policy::forwarded_within(&self.resolved.distribution, behavior, &mut headers);
         if behavior.prefetch_segments {
             headers.remove(policy::prefetch::PREFETCH);
         }

@@ -4,6 +4,8 @@
 //! another node, as the error message advises. All commands and answers are recorded with their
 //! times.
 
+mod distributions;
+
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -14,9 +16,8 @@ use control::{Command, CommandId, Envelope};
 use follow::{Progressed, Receipt, Signal, SubmitError};
 use futures_util::future::{Either, join_all, select};
 use model::{
-    Attributes, CacheBehavior, CertificateChoice, Distribution, DistributionName, Effect, Glob,
-    Host, Invalidation, Level, Logging, Member, Origin, OriginGroup, Path, Scope,
-    ViewerCertificate,
+    Attributes, CertificateChoice, Distribution, DistributionName, Effect, Glob, Invalidation,
+    Level, Member, Path, Scope, ViewerCertificate,
 };
 use wire::codec;
 use wire::log::Entry;
@@ -27,10 +28,10 @@ use crate::executor::Owner;
 use crate::history::{Acknowledged, Purge};
 use crate::keys;
 use crate::orders;
-use crate::scenario::outages::{BACKUP, COVERED, requests_max};
 use crate::scenario::{Profile, Scenario};
 use crate::stage::Stage;
 use crate::viewers;
+use distributions::distributions;
 
 /// How often an operator checks whether the node is gone.
 const LOOK: Duration = Duration::from_millis(50);
@@ -124,46 +125,6 @@ async fn settle(stage: &Arc<Stage>, node: usize, command: Command) {
     while !matches!(send(stage, node, order.clone()).await, Some(Ok(_))) {
         stage.setting.clock.sleep(Duration::from_millis(100)).await;
     }
-}
-
-fn distributions(scenario: &Scenario) -> impl Iterator<Item = Distribution> {
-    let limit = scenario.has_limit().then(|| requests_max(scenario.members.len()));
-    let limited = (scenario.profile == crate::Profile::Limits).then(crate::limits::distribution);
-    let sites = scenario.site.distributions().into_iter().map(move |(name, aliases)| {
-        let is_covered = limit.is_some() && name.as_str() == COVERED;
-        let mut site = distribution(name, aliases);
-        site.origins[0].requests_max = limit;
-        let mut site = if is_covered { covered(site) } else { site };
-        // The variant header counts as a credential. One fetch is promised to such requests only if
-        // the origin answers within this timeout.
-        site.default_cache_behavior.cache_policy.collapse_timeout_ms = 30_000;
-        site
-    });
-    sites.chain(limited)
-}
-
-/// The site with a second origin, which answers when the first one fails.
-fn covered(site: Distribution) -> Distribution {
-    let backup = Origin::at("http://backup.example").expect("the URL of an origin");
-    let backup = Origin { id: BACKUP.into(), ..backup };
-    let group = OriginGroup {
-        id: "both".into(),
-        members: vec![site.origins[0].id.clone(), backup.id.clone()],
-        failover_status_codes: vec![500, 502, 503, 504],
-    };
-    Distribution {
-        origins: site.origins.into_iter().chain([backup]).collect(),
-        default_cache_behavior: CacheBehavior::to_origin(&group.id),
-        origin_groups: vec![group],
-        ..site
-    }
-}
-
-fn distribution(name: DistributionName, aliases: Vec<Host>) -> Distribution {
-    let site = Distribution::of_origin(name, "http://origin.example");
-    let (prefix, format) = Default::default();
-    let logging = Some(Logging { enabled: true, include_cookies: false, prefix, format });
-    Distribution { aliases, logging, ..site.expect("the URL of an origin") }
 }
 
 /// The answer to a purge.

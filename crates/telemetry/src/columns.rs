@@ -35,7 +35,10 @@ pub(crate) const STANDARD: [(&str, Write); 33] = [
     ("cs-uri-query", |line, out| escaped(line.query().as_bytes(), out)),
     ("cs(Cookie)", cookies),
     ("x-edge-result-type", |line, out| out.extend(line.result().as_bytes())),
-    ("x-edge-request-id", |line, out| hex(line.id, out)),
+    ("x-edge-request-id", |line, out| match &line.account.request_id {
+        Some(id) => out.extend(id.as_bytes()),
+        None => hex(line.id, out),
+    }),
     ("x-host-header", |line, out| {
         let host = line.account.host.as_ref().map_or("", |host| host.as_str());
         escaped(host.as_bytes(), out);

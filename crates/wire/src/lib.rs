@@ -18,5 +18,6 @@ pub mod log;
 pub mod query;
 pub mod origins;
 pub mod backup;
+pub mod cloudfront;
 pub mod caches;
 pub mod limits;

@@ -49,6 +49,9 @@ addresses = ["192.0.2.0/24"]
 name = "moved"
 redirects = [{ from = "/old", to = "/new" }]
 "#;
+const ACCESS_CONTROL: &str = "<OriginAccessControlConfig><Name>files</Name>\
+    <SigningProtocol>sigv4</SigningProtocol><SigningBehavior>always</SigningBehavior>\
+    <OriginAccessControlOriginType>s3</OriginAccessControlOriginType></OriginAccessControlConfig>";
 /// `age` reads a passphrase only from a terminal.
 const DECRYPT: &str = "script -qec 'age -d -o backup.json backup.age' /dev/null < passphrase";
 
@@ -130,6 +133,9 @@ async fn fill(stage: &Stage, owner: &Operator, pebble: &Pebble) -> Result<String
     );
     owner.write("site.toml", site)?;
     owner.ok("apply -f site.toml").await?;
+    let url = format!("http://{}/2020-05-31/origin-access-control", owner.admin);
+    let created = run("curl", &["-fsS", "-d", ACCESS_CONTROL, &url], &owner.directory).await?;
+    ensure!(created.status.success(), "{created:?}");
     owner.ok("token require").await?;
     owner.token("ops --can admin").await
 }

@@ -4,6 +4,7 @@
 //! property. `tests/fuzz/run` calls them under libFuzzer. The test below calls them with the files
 //! in `inputs`: seeds, and inputs that once failed.
 
+pub mod cloudfront;
 pub mod disk;
 pub mod esi;
 pub mod http1;
@@ -42,6 +43,11 @@ mod tests {
         assert!(!paths.is_empty(), "{target} has no inputs");
         paths.retain(|path| catch_unwind(|| check(&fs::read(path).unwrap())).is_err());
         assert!(paths.is_empty(), "these inputs fail: {paths:#?}");
+    }
+
+    #[test]
+    fn cloudfront_inputs_pass() {
+        replay("cloudfront", crate::cloudfront::check);
     }
 
     #[test]

@@ -199,6 +199,7 @@ fn is_orderable(host: &Host) -> bool {
     let is_letter = |byte: u8| byte.is_ascii_alphanumeric() || b"-.".contains(&byte);
     last.is_some_and(|last| last.bytes().any(|byte| byte.is_ascii_alphabetic()))
         && name.len() <= 253
+        && !model::cloudfront::is_local_name(host)
         && name.bytes().all(is_letter)
 }
 

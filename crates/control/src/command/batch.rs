@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use model::resource::{Document, Key, Kind, ResourceTags, Version};
+use model::resource::{Document, Key, Kind, Record, ResourceTags, Version};
 use model::{DefinitionName, Invalidation, Sealed};
 use serde::{Deserialize, Serialize};
 
@@ -45,6 +45,9 @@ pub enum Change {
         tags: Option<ResourceTags>,
         /// A certificate's private key, or the EAB key for ACME, sealed to the present vault.
         secret: Option<Sealed>,
+        /// How CloudFront's API shows it. None keeps the record that it has, which is outdated if
+        /// the document changes.
+        record: Option<Arc<Record>>,
         /// What it must be before.
         condition: Condition,
     },
@@ -106,7 +109,7 @@ impl Change {
     /// An unconditional put that keeps the tags.
     pub fn put(document: impl Into<Document>) -> Change {
         let document = document.into();
-        Change::Put { document, tags: None, secret: None, condition: Condition::Any }
+        Change::Put { document, tags: None, secret: None, record: None, condition: Condition::Any }
     }
 
     /// An unconditional deletion.
@@ -133,6 +136,14 @@ impl Change {
     pub fn with_tags(mut self, given: Option<ResourceTags>) -> Change {
         if let Change::Put { tags, .. } = &mut self {
             *tags = given;
+        }
+        self
+    }
+
+    /// The same put with a record.
+    pub fn with_record(mut self, given: Option<Arc<Record>>) -> Change {
+        if let Change::Put { record, .. } = &mut self {
+            *record = given;
         }
         self
     }

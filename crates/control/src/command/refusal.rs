@@ -185,6 +185,12 @@ pub enum Refusal {
     /// Some parts of a large batch have made room for those of others, or are somebody else's.
     #[error("parts of this large change are missing: send it again with a new idempotency key")]
     PartsMissing,
+    /// Another resource has the name or the caller reference in the record of a change.
+    #[error("the {0} has this Name or CallerReference already")]
+    RecordTaken(Key),
+    /// An invalidation with other paths has the caller reference.
+    #[error("an invalidation with other paths has this CallerReference: use a new one")]
+    CallerReferenceUsed,
 }
 
 /// Kinds that have a refusal of their own keep it, since older nodes store the same outcomes.

@@ -42,7 +42,9 @@ impl State {
     /// Checks that `token` may send `command`.
     pub fn authorize(&self, token: &Token, command: &Command) -> Result<(), Denial> {
         match command {
-            Command::Invalidate(purge) => authorize_purge(token, purge),
+            Command::Invalidate(purge) | Command::CreateInvalidation { purge, .. } => {
+                authorize_purge(token, purge)
+            }
             Command::Apply(batch) => self.authorize_batch(token, batch),
             // The whole batch is checked when it is committed.
             Command::Stage { .. } => require_right(token, Right::Write),

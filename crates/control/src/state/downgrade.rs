@@ -1,7 +1,8 @@
 //! Writes a batch as a released command, for a mesh in which some node cannot read batches.
 
+use model::policy::FORWARDED_PROTO;
 use model::resource::{Document, Key, Kind};
-use model::{Definitions, FunctionCode};
+use model::{Definitions, Distribution, FunctionCode};
 
 use crate::command::{Batch, Change, Command, Condition, Refusal, Site};
 use crate::state::State;
@@ -102,7 +103,13 @@ impl State {
 fn check_released(change: &Change) -> Result<(), DowngradeError> {
     let unsupported = |what| Err(DowngradeError::Unsupported(what));
     let key = change.key();
-    if let Change::Put { tags, secret, .. } = change {
+    if let Change::Put { document, tags, secret, record, .. } = change {
+        if record.is_some() {
+            return unsupported("CloudFront's API".to_owned());
+        }
+        if document.as_distribution().is_some_and(|site| lists_forwarded_proto(site)) {
+            return unsupported(format!("the header {FORWARDED_PROTO}"));
+        }
         if tags.as_ref().is_some_and(|tags| !tags.is_empty()) {
             return unsupported(format!("the tags of the {key}"));
         }
@@ -116,6 +123,14 @@ fn check_released(change: &Change) -> Result<(), DowngradeError> {
     named
         .find(|key| !key.kind().is_released())
         .map_or(Ok(()), |key| unsupported(format!("the {key}")))
+}
+
+fn lists_forwarded_proto(site: &Distribution) -> bool {
+    site.behaviors().any(|(_, behavior)| {
+        let keyed = behavior.cache_policy.headers.listed().iter();
+        let mut listed = keyed.chain(behavior.origin_request_policy.headers.listed());
+        listed.any(|name| name.as_str() == FORWARDED_PROTO)
+    })
 }
 
 /// The command for one unconditional change, if its kind has one.

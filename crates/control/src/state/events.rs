@@ -35,9 +35,9 @@ impl State {
         let time = actor.as_ref().map(|actor| actor.time).or_else(drawn);
         let time = time.unwrap_or_else(|| self.audit.last_time());
         let entry = Arc::new(Entry { position, time, actor, events });
-        match command {
-            Command::Invalidate(_) => self.audit.purges.push(entry),
-            _ => self.audit.changes.push(entry),
+        match command.as_purge() {
+            Some(_) => self.audit.purges.push(entry),
+            None => self.audit.changes.push(entry),
         }
     }
 
@@ -45,7 +45,7 @@ impl State {
         let of_node = |action, name: &dyn Display| event(action, None, format!("node {name}"));
         vec![match command {
             Command::Apply(batch) => return self.events_of_batch(batch),
-            Command::Invalidate(purge) => purged(purge),
+            Command::Invalidate(purge) | Command::CreateInvalidation { purge, .. } => purged(purge),
             Command::Functions(functions::Change::Store { store, values, .. }) => {
                 stored(store, values)
             }

@@ -129,6 +129,8 @@ impl State {
         self.change_epochs(distribution, |epochs| {
             let floor = epochs.floor(*effect);
             for scope in scopes {
+                let widened = known.aliases_share_cache.then(|| scope.on_all_hosts());
+                let scope = widened.as_ref().unwrap_or(scope);
                 match known.merge_slashes {
                     true => epochs.purge(&secret, &scope.with_slashes_merged(), *effect, at),
                     false => epochs.purge(&secret, scope, *effect, at),
@@ -169,6 +171,7 @@ impl State {
     /// name must not serve its copies.
     pub(super) fn purge_deleted(&mut self, at: LogPosition, name: &DistributionName) {
         self.change_epochs(name, |epochs| epochs.raise_floor(at));
+        self.invalidation_batches.remove(name);
         let forgotten = self.changes.remove(name);
         self.changes_total -= forgotten.map_or(0, |changes| changes.len());
     }

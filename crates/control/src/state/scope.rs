@@ -35,6 +35,8 @@ impl State {
     /// The resources that a token for some distributions may read.
     pub fn visible_to(&self, token: &Token) -> BTreeSet<Key> {
         let mut keys = self.used_by(token, |key| self.table.get(key));
+        let used = keys.iter().filter_map(|key| self.record_of(key)).flat_map(|it| it.uses.clone());
+        keys.extend(used.collect::<Vec<_>>());
         let certificates = self.certificates().filter(|(_, it)| self.owns(token, &it.certificate));
         keys.extend(certificates.map(|(name, _)| Key::from(name)));
         let tokens = self.tokens().filter(|other| token.covers_scope_of(other));
@@ -89,6 +91,7 @@ impl State {
             .extend(whole.table.metadata.get(key).map(|it| (key.clone(), it.clone())));
         match document {
             Document::Distribution(site) => {
+                self.invalidation_batches.copy_from(&whole.invalidation_batches, &site.name);
                 self.distributions
                     .insert(Arc::clone(whole.distribution(&site.name).unwrap_or(site)));
             }

@@ -30,6 +30,7 @@ use crate::document;
 use crate::epochs::Epochs;
 use crate::functions::{Stages, Values};
 use crate::history::History;
+use crate::invalidation_batches::InvalidationBatches;
 use crate::invites::{Digest, Invited};
 use crate::processes::Processes;
 use crate::state::State;
@@ -121,6 +122,7 @@ sections! {
     "audit" 1 state.audit: Trail,
     "staged" 1 state.staged: BTreeMap<CommandId, Staged>,
     "addresses" 1 state.addresses: BTreeMap<String, Arc<Entries>>,
+    "invalidation_batches" 1 state.invalidation_batches: InvalidationBatches,
 }
 
 /// The state, and the documents of its table that no index has.

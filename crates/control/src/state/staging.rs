@@ -61,7 +61,7 @@ impl State {
     /// The purges that the command in `envelope` would make.
     pub(super) fn purges_of<'a>(&'a self, envelope: &'a Envelope) -> Vec<&'a Invalidation> {
         match &envelope.command {
-            Command::Invalidate(purge) => vec![purge],
+            Command::Invalidate(purge) | Command::CreateInvalidation { purge, .. } => vec![purge],
             Command::Apply(batch) => batch.purges.iter().collect(),
             _ => self.parts_for(envelope).into_iter().flatten().flat_map(|it| &it.purges).collect(),
         }

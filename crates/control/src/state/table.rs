@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use imbl::OrdMap;
-use model::resource::{Document, Key, Kind, Resource, ResourceTags, Version};
+use model::resource::{Document, Key, Kind, Record, Resource, ResourceTags, Version};
 use model::{
     DefinitionName, Definitions, FieldLevelEncryption, FunctionStages, LogPosition,
     RealTimeLogConfig, SiteKey,
@@ -38,6 +38,9 @@ pub(super) struct Metadata {
     time: Option<u64>,
     /// How many versions came before this one, as far as the history has counted.
     earlier: u64,
+    /// The position of the batch that wrote it last.
+    changed: LogPosition,
+    pub(super) record: Option<Arc<Record>>,
 }
 
 /// The position of a write, and its batch unless it comes from a released command.
@@ -64,6 +67,11 @@ impl State {
     /// The resources of a kind with their metadata, by name.
     pub fn resources(&self, kind: Kind) -> impl Iterator<Item = Resource> {
         self.documents(kind).map(|document| self.row(document))
+    }
+
+    /// The position of the last change of a resource; zero after a released command.
+    pub fn changed_at(&self, key: &Key) -> LogPosition {
+        self.table.metadata.get(key).map(|metadata| metadata.changed).unwrap_or_default()
     }
 
     /// The versions of a resource that are still known, oldest first, and with the current one.
@@ -137,11 +145,15 @@ impl State {
     fn row(&self, document: &Document) -> Resource {
         let (kind, name) = (document.kind(), document.name().to_owned());
         let metadata = self.table.metadata.get(&document.key()).cloned().unwrap_or_default();
-        let Metadata { created, tags, author, time, .. } = Arc::unwrap_or_clone(metadata);
+        let Metadata { created, tags, author, time, record, .. } = Arc::unwrap_or_clone(metadata);
         let id = format!("{:016X}", self.secret.mark(&format!("id {kind} {name} {created}")));
-        let text = document::canonical(&(comparable(document), &tags), |_| {});
+        let text = match &record {
+            None => document::canonical(&(comparable(document), &tags), |_| {}),
+            Some(record) => document::canonical(&(comparable(document), &tags, record), |_| {}),
+        };
         let version = Version(self.secret.mark(&text.expect("the keys of documents are strings")));
-        Resource { kind, id, name, version, tags, author, time, document: document.clone() }
+        let document = document.clone();
+        Resource { kind, id, name, version, tags, author, time, document, record }
     }
 }
 
@@ -182,12 +194,12 @@ impl Table {
         self.metadata.get(key).map_or(0, |metadata| metadata.earlier) + 1
     }
 
-    /// Stores a document with who wrote it, and `tags` if there are any. The same content again is
-    /// no new version.
+    /// Stores a document with who wrote it, and `tags` and a `record` if there are any. The same
+    /// content again is no new version.
     pub(super) fn put(
         &mut self,
         document: &Document,
-        tags: Option<&ResourceTags>,
+        (tags, record): (Option<&ResourceTags>, Option<&Arc<Record>>),
         by: Source<'_>,
         keeps_history: bool,
     ) {
@@ -195,7 +207,12 @@ impl Table {
         let document = completed(document, self.get(&key));
         let known = self.metadata.get(&key).cloned().unwrap_or_default();
         let tags = tags.unwrap_or(&known.tags).clone();
-        if self.get(&key) == Some(&document) && tags == known.tags {
+        let is_same = self.get(&key) == Some(&document);
+        let record = match (record, &known.record) {
+            (None, Some(known)) if !is_same => Some(Arc::new(known.outdated())),
+            (given, known) => given.or(known.as_ref()).cloned(),
+        };
+        if is_same && tags == known.tags && record == known.record {
             return;
         }
         let earlier = if keeps_history { self.retire(&key) } else { 0 };
@@ -206,6 +223,8 @@ impl Table {
             author: by.actor.map(|actor| actor.name.to_string()),
             time: by.actor.map(|actor| actor.time),
             earlier,
+            changed: by.batch.map(|_| by.at).unwrap_or_default(),
+            record,
         };
         match metadata == Metadata::default() {
             true => self.metadata.remove(&key),
@@ -221,6 +240,7 @@ impl Table {
                 time: by.actor.map(|actor| actor.time),
                 document: None,
                 tags: ResourceTags::new(),
+                record: None,
             };
             self.history.push(key, deletion);
         }
@@ -241,7 +261,7 @@ impl Table {
     fn revision(&self, key: &Key) -> Option<Revision> {
         let document = Some(VersionedDocument::of(self.get(key)?));
         let metadata = self.metadata.get(key).cloned().unwrap_or_default();
-        let Metadata { tags, author, time, earlier, .. } = Arc::unwrap_or_clone(metadata);
-        Some(Revision { number: earlier + 1, author, time, document, tags })
+        let Metadata { tags, author, time, earlier, record, .. } = Arc::unwrap_or_clone(metadata);
+        Some(Revision { number: earlier + 1, author, time, document, tags, record })
     }
 }

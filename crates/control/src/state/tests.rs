@@ -10,6 +10,7 @@ mod shields;
 mod routing;
 mod acme;
 mod certificates;
+mod cloudfront;
 mod definitions;
 mod functions;
 mod distributions;

@@ -56,6 +56,7 @@ impl State {
         };
         let is_open = |alias: &&Host| {
             alias.as_str() != "*"
+                && !model::cloudfront::is_local_name(alias)
                 && !certificate_names(alias.as_str()).any(|name| covered.contains(&*name))
         };
         for distribution in documents.filter_map(Document::as_distribution).filter(relies) {

@@ -41,14 +41,16 @@ impl State {
         let mut next = self.clone();
         for change in changes {
             match change {
-                Change::Put { document, tags, .. } => {
-                    next.table.put(document, tags.as_ref(), by, self.has_batches);
+                Change::Put { document, tags, record, .. } => {
+                    let with = (tags.as_ref(), record.as_ref());
+                    next.table.put(document, with, by, self.has_batches);
                 }
                 Change::Delete { key, .. } => next.table.remove(key, by, self.has_batches),
             }
         }
         next.drop_deleted_keys(changes, by);
         Validation::new(self, &next, changes, by).check()?;
+        next.check_records(self, changes)?;
         validate::replace_distributions(&mut next.distributions, changes)?;
         changes.iter().try_for_each(|change| next.index(change, by))?;
         let is_policy = |change: &Change| Kind::POLICIES.contains(&change.kind());
@@ -104,7 +106,7 @@ impl State {
             if keys != group.keys && changes.iter().all(|one| one.document() != Some(document)) {
                 self.table.put(
                     &KeyGroup { name: group.name.clone(), keys }.into(),
-                    None,
+                    (None, None),
                     by,
                     self.has_batches,
                 );

@@ -3,6 +3,7 @@
 use control::addresses::AddressChange::{Add, Remove};
 use control::{Actor, Batch, Change, Condition};
 use model::Prefix;
+use model::cloudfront::InvalidationBatch;
 use model::resource::{Document, Kind, Version};
 
 use super::{Command, CommandId, Envelope, all_commands, check, fingerprint, json, plain, state};
@@ -140,4 +141,45 @@ fn rules_lists_and_addresses_are_read_and_written_as_they_were() {
     assert_eq!(state.find_address("office", other.address(), 1_800_000_000), Some(other));
     assert_eq!(state.find_address("office", other.address(), 1_900_000_000), None);
     check("rules-1-snapshot", &state);
+}
+
+#[test]
+fn records_and_invalidations_of_cloudfronts_api_are_read_and_written_as_they_were() {
+    let mut site = plain();
+    for key in ["aliases_share_cache", "cloudfront_headers", "cloudfront_statuses"] {
+        site[key] = true.into();
+    }
+    site["enabled"] = false.into();
+    let tag_headers = json!([{ "name": "x-tags", "ignore_case": true }]);
+    site["purging"] = json!({ "unsafe_methods": "ignore", "tag_headers": tag_headers });
+    site["default_cache_behavior"]["cache_policy"] = json!({
+        "forward_host": true, "cache_temporary_redirects": true, "min_ttl_overrides_no_cache": true,
+    });
+    site["default_cache_behavior"]["origin_request_policy"] =
+        json!({ "forward_host": true, "vary_by_headers": true });
+    let site = document(Kind::Distribution, site);
+    let control = document(Kind::OriginAccessControl, json!({ "name": "E1" }));
+    let record = model::resource::Record {
+        shape: "Distribution".into(),
+        config: "{}".into(),
+        name: "name".into(),
+        caller_reference: "first".into(),
+        created: 1_800_000_000,
+        revision: 1,
+        uses: vec![control.key()],
+        warnings: vec!["warning".into()],
+        is_outdated: false,
+    };
+    let (distribution, scopes) = (site.name().parse().unwrap(), vec![model::Scope::All]);
+    let purge = model::Invalidation { distribution, scopes, effect: model::Effect::Hard };
+    let batch = InvalidationBatch { caller_reference: "v1".into(), paths: vec!["/*".into()] };
+    let put = Change::put(site.clone()).with_record(Some(record.into()));
+    let commands = vec![
+        envelope(941, vec![Change::put(control), put]),
+        signed(942, Command::CreateInvalidation { purge, batch }),
+    ];
+    check("cloudfront-1", &commands);
+    let state = state([all_commands(), commands].concat(), fingerprint);
+    check("cloudfront-1-snapshot", &state);
+    check("cloudfront-1-version", &state.resource(&site.key()).unwrap().version);
 }

@@ -100,8 +100,14 @@ fn edge_needs_the_token_that_its_command_names() {
     let (secret, other) = (TokenSecret::new([1, 2]), TokenSecret::new([3, 4]));
     let token = |name: &str, secret: TokenSecret| {
         let (name, can, digest) = (name.parse().unwrap(), [Right::Write].into(), secret.digest());
-        let token =
-            Token { name, can, distributions: None, expires: Some(9), digest: Some(digest) };
+        let token = Token {
+            name,
+            can,
+            distributions: None,
+            expires: Some(9),
+            digest: Some(digest),
+            access_key_id: None,
+        };
         control::Change::put(token)
     };
     let tokens = Command::Apply(vec![token("ops", secret), token("other", other)].into());

@@ -1,9 +1,10 @@
 //! Backups. [`Backup`] is also the content of their files, which all later versions must read.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use model::DefinitionName;
-use model::resource::{Kind, ResourceTags};
+use model::resource::{Kind, Record, ResourceTags};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
@@ -52,6 +53,10 @@ pub struct BackupResource {
     /// As the log has it.
     #[schema(value_type = Object)]
     pub document: Box<RawValue>,
+    /// How it was written through CloudFront's API, if it was.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Object>)]
+    pub record: Option<Arc<Record>>,
 }
 
 /// The CA that issues the certificates of nodes.

@@ -18,6 +18,9 @@ pub struct Distributions {
     /// Sorted by name.
     #[schema(value_type = Vec<model::Distribution>)]
     pub distributions: Vec<Arc<model::Distribution>>,
+    /// By name, where Shoal does otherwise than what was written through CloudFront's API.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub warnings: BTreeMap<String, Vec<String>>,
 }
 
 /// The names of the mesh's distributions.

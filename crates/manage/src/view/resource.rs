@@ -40,6 +40,9 @@ pub struct Resource {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Object>)]
     pub document: Option<Value>,
+    /// Where Shoal does otherwise than what was written through CloudFront's API.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 /// The new content of a resource.
@@ -131,8 +134,9 @@ impl Resource {
     }
 
     pub(crate) fn summary(row: resource::Resource) -> Resource {
-        let resource::Resource { kind, id, name, version, tags, author, time, document: _ } = row;
-        Resource { kind, id, name, version, tags, author, time, document: None }
+        let resource::Resource { kind, id, name, version, tags, author, time, record, .. } = row;
+        let warnings = record.map(|record| record.warnings.clone()).unwrap_or_default();
+        Resource { kind, id, name, version, tags, author, time, document: None, warnings }
     }
 }
 

@@ -23,6 +23,9 @@ pub struct TokenRequest {
     /// How long it is valid. By default, as long as the token that creates it, or forever.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lasts_seconds: Option<u64>,
+    /// Whether it is also an access key for CloudFront's API. Voters then keep its secret.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub aws: bool,
 }
 
 /// A token without its secret.
@@ -39,6 +42,9 @@ pub struct TokenStatus {
     pub expires: Option<u64>,
     /// Whether it has, by the clock of this node.
     pub expired: bool,
+    /// Its id in AWS signatures, if it is an access key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub access_key_id: Option<String>,
     /// Who created it.
     pub author: Option<String>,
     /// When that was, in seconds since 1970.
@@ -48,8 +54,11 @@ pub struct TokenStatus {
 /// A new token.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CreatedToken {
-    /// The secret for `Authorization: Bearer`. No node keeps it.
+    /// The secret for `Authorization: Bearer`, and for AWS signatures. No node shows it again.
     pub secret: String,
+    /// Its id in AWS signatures, if it is an access key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub access_key_id: Option<String>,
     /// What it may do.
     pub token: TokenStatus,
     /// What may be a mistake.

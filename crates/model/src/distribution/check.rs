@@ -14,6 +14,7 @@ use crate::limits::{
 use crate::policy::origin_request::ForwardedHeaders;
 use crate::policy::response_headers::ResponseHeadersPolicy;
 use crate::policy::{CachePolicy, DERIVED_HEADERS, KeyHeaders, Names};
+use crate::purging::UnsafeMethods;
 use crate::url::Host;
 
 mod applications;
@@ -88,6 +89,10 @@ pub(super) fn distribution(given: &Distribution) -> Result<(), Misfit> {
     within("limits.header_bytes_max", given.limits.header_bytes_max, 1_024, bytes)?;
     within("limits.header_fields_max", given.limits.header_fields_max, 8, fields)?;
     given.cache_share.check_beside([])?;
+    if given.aliases_share_cache && given.purging.unsafe_methods != UnsafeMethods::Ignore {
+        let problem = "needs purging.unsafe_methods = \"ignore\", since a POST purges for one host";
+        return misfit("aliases_share_cache", problem);
+    }
     applications::all(given)?;
     rules::all(given)?;
     count("ignore_headers", given.ignore_headers.len(), POLICY_NAMES_MAX)?;

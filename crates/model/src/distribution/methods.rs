@@ -18,9 +18,7 @@ impl Distribution {
 
     /// Whether requests to the origin of `behavior`, or to any in its group, are signed.
     pub fn signs_for(&self, behavior: &CacheBehavior) -> bool {
-        let alone = std::slice::from_ref(&behavior.target_origin_id);
-        let ids = self.group_of(behavior).map_or(alone, |group| &group.members);
-        ids.iter().filter_map(|id| self.origin_called(id)).any(|origin| origin.access.is_some())
+        self.origins_of(behavior).any(|origin| origin.access.is_some())
     }
 
     /// The same as if it listed all methods wherever it lists none, which is how older nodes read

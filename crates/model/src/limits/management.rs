@@ -30,3 +30,9 @@ pub const PARTS_MAX: usize = 96;
 pub const PARTS_KEPT: Duration = Duration::from_secs(60 * 60);
 /// Bytes of the body of a purge on the viewer port: Fastly's 256 tags, each of the greatest length.
 pub const PURGE_BODY_BYTES_MAX: usize = 512 * 1024;
+/// Bytes of the body of a request to CloudFront's API: 3,000 paths of 300 bytes.
+pub const CLOUDFRONT_BODY_BYTES_MAX: usize = 1024 * 1024;
+/// Invalidations of one distribution that CloudFront's API lists.
+pub const INVALIDATION_BATCHES_MAX: usize = 1_000;
+/// Bytes of those of all distributions. Beyond it, the one with the most bytes loses its oldest.
+pub const INVALIDATION_BATCHES_BYTES_MAX: usize = 16 * 1024 * 1024;

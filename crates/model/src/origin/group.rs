@@ -21,6 +21,9 @@ pub struct OriginGroup {
     #[serde(default = "failover_status_codes")]
     #[cfg_attr(feature = "schema", schema(default = failover_status_codes))]
     pub failover_status_codes: Vec<u16>,
+    /// Whether every request tries the first origin and waits for it, also while it keeps failing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub always_try_primary: bool,
 }
 
 impl OriginGroup {

@@ -37,6 +37,11 @@ pub(super) fn is_reserved<P: Managed>(name: &str) -> bool {
     is_id || name.starts_with("managed-") || P::NAMES.iter().any(is_like)
 }
 
+/// The same for any kind of policy.
+pub fn is_reserved_by_any(name: &str) -> bool {
+    is_reserved::<CachePolicy>(name) || is_reserved::<OriginRequestPolicy>(name)
+}
+
 impl Managed for ResponseHeadersPolicy {
     const NAMES: &'static [&'static str] = &[];
 

@@ -18,6 +18,13 @@ use crate::resource::{Document, Kind, Spec};
 #[serde(transparent)]
 pub struct Named<P>(P);
 
+impl<P> Named<P> {
+    /// The policy, with its name.
+    pub fn policy(&self) -> &P {
+        &self.0
+    }
+}
+
 /// What the three kinds of policies have in common.
 pub(crate) trait Policy: Managed + Clone + Default {
     const KIND: Kind;

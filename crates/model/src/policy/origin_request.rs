@@ -28,6 +28,13 @@ pub struct OriginRequestPolicy {
     /// Largest request body in bytes; larger ones get a 413.
     #[cfg_attr(feature = "schema", schema(maximum = 68_719_476_736_u64))]
     pub body_bytes_max: u64,
+    /// Whether the origin gets the viewer's `Host`, whatever its own `host` says.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub forward_host: bool,
+    /// Whether a response is only reused for the same values of the `headers` that are not in the
+    /// cache key, as with `safe`. Otherwise all viewers get the response to the first one's.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub vary_by_headers: bool,
 }
 
 impl Default for OriginRequestPolicy {
@@ -38,7 +45,16 @@ impl Default for OriginRequestPolicy {
             headers: ForwardedHeaders::Safe,
             cookies: Names::All,
             body_bytes_max: REQUEST_BODY_BYTES_MAX,
+            forward_host: false,
+            vary_by_headers: false,
         }
+    }
+}
+
+impl OriginRequestPolicy {
+    /// Whether the headers that the origin gets select the copy.
+    pub fn headers_select(&self) -> bool {
+        self.vary_by_headers || self.headers == ForwardedHeaders::Safe
     }
 }
 

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Document, Kind};
+use super::{Document, Kind, Record};
 use crate::distribution::Misfit;
 use crate::name::Invalid;
 
@@ -39,6 +40,9 @@ pub struct Resource<D = Document> {
     pub time: Option<u64>,
     /// As it was written.
     pub document: D,
+    /// How it was written through CloudFront's API, if it was.
+    #[serde(skip)]
+    pub record: Option<Arc<Record>>,
 }
 
 /// An entity tag: a digest of a resource's document and tags. Unlike a counter, it is the same on

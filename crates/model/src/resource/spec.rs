@@ -5,7 +5,9 @@ use super::{Key, Kind};
 use crate::address_set::AddressSet;
 use crate::certificate::NamedCertificate;
 use crate::certificate_authority::CertificateAuthority;
-use crate::definitions::{DefinitionName, FieldLevelEncryption, KeyGroup, NamedKey};
+use crate::definitions::{
+    DefinitionName, FieldLevelEncryption, KeyGroup, NamedKey, OriginAccessControl,
+};
 use crate::distribution::{Distribution, Misfit};
 use crate::function::{EdgeFunctions, FunctionStages, Store};
 use crate::limits::access::{ENCRYPTED_PATTERNS_MAX, KEYS_IN_GROUP_MAX, PROVIDER_BYTES_MAX};
@@ -185,6 +187,12 @@ impl Spec for FunctionStages {
         let stages = [&self.development].into_iter().chain(&self.live);
         let stores = stages.filter_map(|stage| stage.store.as_ref());
         stores.map(|store| reference("store", Kind::Store, store)).collect()
+    }
+}
+
+impl Spec for OriginAccessControl {
+    fn name(&self) -> &str {
+        self.name.as_str()
     }
 }
 

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use model::rule::{Conditions, Target};
-use model::{Distribution, Path, Scope};
+use model::{Distribution, Path, Scope, Tag};
 
 use super::target;
 
@@ -19,8 +19,15 @@ pub fn implied(distribution: Option<&Distribution>, scope: &Scope) -> BTreeSet<S
         rewrites.flat_map(|(when, to)| spellings().filter_map(move |it| rewritten(it, when, to)));
     let targets: Vec<Scope> = targets.collect();
     all.extend(targets);
+    all.extend(distribution.and_then(|distribution| in_lower_case(distribution, scope)));
     all.remove(scope);
     all
+}
+
+fn in_lower_case(distribution: &Distribution, scope: &Scope) -> Option<Scope> {
+    let Scope::Tag(tag) = scope else { return None };
+    distribution.purging.tag_headers.iter().find(|header| header.ignore_case)?;
+    Tag::parse(&tag.as_str().to_ascii_lowercase()).ok().map(Scope::Tag)
 }
 
 fn rewritten(scope: &Scope, when: &Conditions, to: &Target) -> Option<Scope> {

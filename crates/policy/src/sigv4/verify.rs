@@ -91,6 +91,12 @@ pub fn verify<'k>(
     if has_token { Ok(key) } else { Err(VerifyError::WrongToken) }
 }
 
+/// The access key id and the region that a request names. Nothing is verified.
+pub fn credential(headers: &HeaderMap) -> Result<(&str, &str), VerifyError> {
+    let Authorization { key_id, scope, .. } = Authorization::parse(headers)?;
+    Ok((key_id, scope.split('/').nth(1).ok_or(VerifyError::Malformed)?))
+}
+
 struct Authorization<'a> {
     key_id: &'a str,
     scope: &'a str,

@@ -17,16 +17,17 @@ const PAGE: usize = 1_024;
 /// The URL under which the response to this one is stored.
 pub fn stored_as(world: &World, host: &Host, path: Path) -> Urls {
     let state = world.ledger.state();
-    let path = match state.alias_for(host) {
-        None => path,
+    let (host, path) = match state.alias_for(host) {
+        None => (host.clone(), path),
         Some((_, distribution)) => {
             let path = policy::asked(distribution, path);
             let asked =
                 Attributes { distribution: distribution.name.clone(), host: host.clone(), path };
-            Resolved::of(distribution.clone(), Arc::new(asked)).kept.path.clone()
+            let kept = Resolved::of(distribution.clone(), Arc::new(asked)).kept;
+            (kept.host.clone(), kept.path.clone())
         }
     };
-    Urls { host: Some(host.clone()), path: path.as_str().to_owned(), is_prefix: false }
+    Urls { host: Some(host), path: path.as_str().to_owned(), is_prefix: false }
 }
 
 /// Up to `max` entries in memory whose URL is one of `urls`.

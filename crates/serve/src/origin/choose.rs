@@ -115,6 +115,11 @@ impl Line<'_> {
         [first, second]: [&Origin; 2],
         [outgoing, again]: [Outgoing; 2],
     ) -> Answered {
+        if group.always_try_primary && outgoing.occasion != Occasion::Completion {
+            let answered = self.once(first, outgoing).await;
+            let has_failed = fails_over(group, &answered);
+            return if has_failed { self.hedged(second, again).await } else { answered };
+        }
         let (host, standing) = (&self.world.host, self.standing(first, &outgoing));
         let others = self.standing(second, &outgoing).admission(host.now());
         let fails = |answered: &Answered| fails_over(group, answered);

@@ -88,6 +88,9 @@ impl Outgoing {
         if resolved.behavior().prefetch_segments {
             headers.remove(policy::prefetch::PREFETCH);
         }
+        if distribution.cloudfront_headers {
+            policy::cloudfront::mark_request(&world.name, &mut headers);
+        }
         policy::rules::headers::unpack(distribution, &mut headers);
         for custom in &origin.custom_headers {
             headers.insert(custom.name.as_header(), custom.value.reveal().as_header().clone());
@@ -97,8 +100,9 @@ impl Outgoing {
         let below = origin.origin_path.as_ref().map_or("", |path| path.as_str());
         let target = [below, target.as_str()].concat();
         let target = if is_raw { with_raw_query(target) } else { target };
-        let host = origin.host_for(&requested);
-        let forwarded_host = (host != requested).then_some(requested);
+        let host = resolved.behavior().host_for(origin, &requested);
+        let is_shared = distribution.shared_host(resolved.behavior()).is_some();
+        let forwarded_host = (host != requested && !is_shared).then_some(requested);
         let interim = interim.map(relayed);
         OriginRequest {
             method,

@@ -41,7 +41,7 @@ pub(crate) async fn open(
     if behavior.field_level_encryption.is_some() {
         return Err(Refusal::Unencryptable(Unencryptable::ContentType));
     }
-    policy::forwarded_handshake(behavior, &mut headers);
+    policy::forwarded_handshake(distribution, behavior, &mut headers);
     let (websocket, behalf, occasion) =
         (Some(traffic.of_viewer(sent)), Behalf::OneViewer, Occasion::Wish);
     let (body, connection) = (Body::Empty, None);

@@ -161,3 +161,49 @@ proptest! {
         prop_assert_eq!(next, innocent);
     }
 }
+
+#[test]
+fn listed_header_selects_the_copy_only_with_vary_by_headers() {
+    for (vary_by_headers, expected) in [(false, ["1", "1", "1"]), (true, ["1", "2", "1"])] {
+        let lab = Lab::three_tiers();
+        lab.configure(|shop| {
+            let policy = &mut shop.default_cache_behavior.origin_request_policy;
+            let listed = vec![model::FieldName::parse("accept-language").unwrap()];
+            (policy.headers, policy.vary_by_headers) =
+                (ForwardedHeaders::Whitelist(listed), vary_by_headers);
+        });
+        lab.origin
+            .by("/a", |seen| Reply::new(FRESH, seen.headers["accept-language"].to_str().unwrap()));
+        let ask =
+            |value| lab.ask("e1", Ask::get("/a").with(&format!("accept-language:{value}"))).body();
+        assert_eq!([ask("1"), ask("2"), ask("1")], expected);
+    }
+}
+
+#[test]
+fn minimum_ttl_shares_no_page_with_no_cache_that_was_asked_for_with_a_cookie() {
+    let lab = Lab::three_tiers();
+    lab.configure(|shop| {
+        let policy = &mut shop.default_cache_behavior.cache_policy;
+        (policy.min_ttl_seconds, policy.min_ttl_overrides_no_cache) = (60, true);
+    });
+    for (target, line, fetches) in [("/a", "accept:*/*", 1), ("/b", "cookie:user=1", 3)] {
+        lab.origin.by(target, reflects("cache-control:no-cache, max-age=0"));
+        lab.ask("e1", Ask::get(target).with(line));
+        assert!(!lab.ask("e1", Ask::get(target)).body().contains("user=1"));
+        assert_eq!(lab.origin.count(), fetches);
+    }
+}
+
+#[test]
+fn origin_that_follows_the_viewers_scheme_is_told_it_under_every_policy() {
+    let lab = Lab::three_tiers();
+    lab.configure(|shop| {
+        shop.origins[0].protocol_policy = model::origin::OriginProtocolPolicy::MatchViewer;
+        shop.default_cache_behavior.origin_request_policy.headers = ForwardedHeaders::None;
+    });
+    lab.origin
+        .by("/a", |seen| Reply::new(FRESH, seen.headers["x-forwarded-proto"].to_str().unwrap()));
+    assert_eq!(lab.ask("e1", Ask::get("/a").over_tls()).body(), "https");
+    assert_eq!(lab.ask("e1", Ask::get("/a")).body(), "http");
+}

@@ -24,6 +24,7 @@ fn paying_with_room(bytes: u64) -> Lab {
     let encryption = FieldLevelEncryption {
         name: name("payment"),
         public_key: name("payments"),
+        key_name: None,
         provider: "shop".into(),
         fields: vec![NamePattern::parse("cvv").unwrap()],
         content_types: FormType::ALL.into(),

@@ -22,6 +22,7 @@ fn lab() -> Lab {
             id: "both".into(),
             members: vec!["main".into(), "backup".into()],
             failover_status_codes: vec![404, 500, 503],
+            always_try_primary: false,
         }];
         shop.default_cache_behavior = CacheBehavior::to_origin("both");
     });

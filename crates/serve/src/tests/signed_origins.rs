@@ -19,8 +19,12 @@ fn signed_origin_allows_only_get_and_head_unless_methods_are_listed() {
         let plain = Origin { id: "plain".into(), ..shop.origins[0].clone() };
         shop.origins.extend([Origin { id: "bucket".into(), access, ..plain.clone() }, plain]);
         let members = vec!["plain".into(), "bucket".into()];
-        shop.origin_groups =
-            vec![OriginGroup { id: "both".into(), members, failover_status_codes: vec![503] }];
+        shop.origin_groups = vec![OriginGroup {
+            id: "both".into(),
+            members,
+            failover_status_codes: vec![503],
+            always_try_primary: false,
+        }];
     };
     for (target, methods, may_write) in [
         ("bucket", Methods::Unlisted, false),

@@ -44,7 +44,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         // What is written must be whole.
         false => "/v1/distributions?secrets=true",
     };
-    let Distributions { distributions } = admin.get(target, DEADLINE).await?;
+    let Distributions { distributions, .. } = admin.get(target, DEADLINE).await?;
     if !arguments.apply.is_empty() {
         return follow(&arguments, &report, resolved(distributions, globals).await?, globals).await;
     }

@@ -1,7 +1,7 @@
 //! `shoal get`: prints resources in the format that `shoal apply` reads, their versions, and the
 //! state of certificates and functions.
 
-mod brief;
+pub(super) mod brief;
 mod certificates;
 mod changed;
 mod functions;
@@ -139,11 +139,16 @@ async fn distributions(
     strict: &Strict,
     globals: &Globals,
 ) -> anyhow::Result<()> {
-    let Distributions { distributions: mut shown } = globals.admin.get(target, DEADLINE).await?;
+    let Distributions { distributions: mut shown, warnings } =
+        globals.admin.get(target, DEADLINE).await?;
     retain_named(&mut shown, Kind::Distribution, name.map(|it| it.as_str()), |it| {
         it.name.as_str()
     })?;
-    let found: Vec<_> = shown.iter().flat_map(|one| stored_warnings(one)).collect();
+    let of_site = |site: &Distribution| -> Vec<String> {
+        let recorded = warnings.get(site.name.as_str()).into_iter().flatten();
+        stored_warnings(site).chain(recorded.map(|it| format!("{}: {it}", site.name))).collect()
+    };
+    let found: Vec<_> = shown.iter().flat_map(|one| of_site(one)).collect();
     warn(&found, strict, globals)?;
     if format == Some(Format::Json) {
         output::line(serde_json::to_string_pretty(&shown)?);
@@ -183,7 +188,7 @@ fn retain_named<T>(
 }
 
 /// The site's file with these tables.
-fn file(tables: impl IntoIterator<Item = (Kind, Value)>) -> anyhow::Result<String> {
+pub(super) fn file(tables: impl IntoIterator<Item = (Kind, Value)>) -> anyhow::Result<String> {
     let text = |(kind, table): (Kind, Value)| {
         toml::to_string(&Table::from_iter([(kind.to_string(), vec![table].into())]))
     };

@@ -1,4 +1,7 @@
-//! `shoal import`: gives the mesh a certificate with its private key, which all edges then serve.
+//! `shoal import`: gives the mesh a certificate with its private key, which all edges then serve;
+//! or turns CloudFront's configuration into a site file.
+
+mod exports;
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -27,7 +30,7 @@ Examples:
   shoal import certificate shop --chain fullchain.pem --key privkey.pem
   shoal get certificates                               which edges serve it, and its expiry";
 
-/// Import a certificate for HTTPS, which all edges then serve.
+/// Import a certificate for HTTPS, or distributions from CloudFront.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     #[command(subcommand)]
@@ -53,11 +56,15 @@ enum What {
         #[arg(long, value_name = "FILE")]
         key: PathBuf,
     },
+    Cloudfront(exports::Arguments),
 }
 
 /// Runs the command.
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
-    let What::Certificate { name, chain, key } = arguments.what;
+    let (name, chain, key) = match arguments.what {
+        What::Certificate { name, chain, key } => (name, chain, key),
+        What::Cloudfront(arguments) => return exports::run(&arguments, globals),
+    };
     let mut writer = arguments.retry.writer(&globals.admin);
     let receipt = import(&mut writer, &name, &read(&chain, &key)?).await?.receipt()?;
     let certificate = delivered(globals, &name).await.map_err(|error| writer.failed(error))?;

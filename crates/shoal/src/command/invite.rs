@@ -61,7 +61,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     output::line(format!("shoal serve --join {}", invite.token));
     output::note(format!("\n{}", advice(&invite.addresses)));
     // Only advice is missing if this fails.
-    if let Ok(Distributions { distributions }) =
+    if let Ok(Distributions { distributions, .. }) =
         globals.admin.get("/v1/distributions", DEADLINE).await
     {
         distributions.iter().filter_map(|site| stranded(site)).for_each(output::note);

@@ -60,6 +60,9 @@ struct Create {
     /// How long it is valid, such as 90d. By default, as long as the token that creates it.
     #[arg(long, value_name = "TIME", value_parser = duration::seconds)]
     expires: Option<u64>,
+    /// Print an access key id and a secret, with which AWS clients can use CloudFront's API.
+    #[arg(long)]
+    aws: bool,
     #[command(flatten)]
     retry: Retry,
 }
@@ -96,29 +99,40 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
 }
 
 async fn create(arguments: Create, globals: &Globals) -> anyhow::Result<()> {
-    let Create { name, can, distribution, expires, retry } = arguments;
+    let Create { name, can, distribution, expires, aws, retry } = arguments;
     let request = TokenRequest {
         name: name.clone(),
         can: can.into_iter().collect(),
         distributions: (!distribution.is_empty()).then(|| distribution.into_iter().collect()),
         lasts_seconds: expires,
+        aws,
     };
     let change = Change::new(Method::POST, "/v1/tokens").json(&request)?;
     let written = retry.writer(&globals.admin).send(&change).await?;
     ensure!(
         !written.is_earlier,
-        "no node keeps the secret: run `shoal token revoke {name}`, and create it again"
+        "the secret is shown only once: run `shoal token revoke {name}`, and create it again"
     );
     let created: CreatedToken = serde_json::from_value(written.answer.clone())?;
     if !globals.json {
         warnings::print(&created.warnings);
         let [_, can, scope, expires, _] = row(&created.token);
+        let usage = match aws {
+            true => {
+                "Export both, any AWS_DEFAULT_REGION, and AWS_ENDPOINT_URL_CLOUDFRONT with the URL \
+                 of an admin port."
+            }
+            false => "Use it with --admin-token-file FILE or SHOAL_ADMIN_TOKEN.",
+        };
         output::note(format!(
             "token {name} can {can} (distributions: {scope}; expires: {expires})\n\
-             It is shown only now. Use it with --admin-token-file FILE or SHOAL_ADMIN_TOKEN."
+             It is shown only now. {usage}"
         ));
     }
-    globals.show(&written.answer, || format!("{}\n", created.secret))
+    globals.show(&written.answer, || match &created.access_key_id {
+        Some(id) => format!("AWS_ACCESS_KEY_ID={id}\nAWS_SECRET_ACCESS_KEY={}\n", created.secret),
+        None => format!("{}\n", created.secret),
+    })
 }
 
 fn list(Tokens { tokens, require_tokens }: &Tokens) -> String {

@@ -46,7 +46,14 @@ impl Holder {
         let (stage, name) = (&self.stage, self.name());
         let key = Key::new(Kind::Token, name.as_str()).expect("letters and digits");
         let (can, digest) = ([Right::Write].into(), Some(self.secret.digest()));
-        let change = Change::put(Token { name, can, distributions: None, expires: None, digest });
+        let change = Change::put(Token {
+            name,
+            can,
+            distributions: None,
+            expires: None,
+            digest,
+            access_key_id: None,
+        });
         let create = Request { id: stage.new_id(), change, level: Level::Committed, token: None };
         if !create.send(stage, random_node(stage, &mut rng), &mut rng, self.until).await {
             return;

@@ -105,7 +105,8 @@ fn elaborate() -> Value {
         origin[key] = value;
     }
     let members = [written["origins"][0]["id"].clone(), json!("backup")];
-    written["origin_groups"] = json!([{ "id": "both", "members": members }]);
+    written["origin_groups"] =
+        json!([{ "id": "both", "members": members, "always_try_primary": true }]);
     written["origins"].as_array_mut().unwrap().push(origin);
     written["geo_restriction"] = json!({ "type": "whitelist", "locations": ["CH"] });
     written["logging"] = json!({ "prefix": "shop/" });
@@ -117,8 +118,10 @@ fn elaborate() -> Value {
     written["index_file"] = json!("index.html");
     written["origin_responses"] = json!([{ "max_ttl_seconds": 1 }]);
     written["purging"] = json!({
-        "allow_from": ["192.0.2.1"], "tag_headers": [{ "name": "xkey" }], "get_prefix": "/purge",
+        "allow_from": ["192.0.2.1"], "tag_headers": [{ "name": "xkey", "ignore_case": true }],
+        "get_prefix": "/purge",
     });
+    add_cloudfront_keys(&mut written);
     for (key, value) in [
         ("bypass", json!({ "cookies": ["login"] })),
         ("esi", json!(true)),
@@ -142,6 +145,22 @@ fn elaborate() -> Value {
     written["default_cache_behavior"]["functions"] = json!({ "viewer_request": "rewrite" });
     written["default_cache_behavior"]["response_headers_policy"] = elaborate_response_headers();
     written
+}
+
+fn add_cloudfront_keys(written: &mut Value) {
+    written["enabled"] = json!(false);
+    for key in ["aliases_share_cache", "cloudfront_headers", "cloudfront_statuses"] {
+        written[key] = json!(true);
+    }
+    for (policy, key) in [
+        ("cache_policy", "cache_temporary_redirects"),
+        ("cache_policy", "forward_host"),
+        ("cache_policy", "min_ttl_overrides_no_cache"),
+        ("origin_request_policy", "forward_host"),
+        ("origin_request_policy", "vary_by_headers"),
+    ] {
+        written["default_cache_behavior"][policy][key] = json!(true);
+    }
 }
 
 fn elaborate_response_headers() -> Value {

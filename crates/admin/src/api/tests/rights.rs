@@ -33,7 +33,7 @@ fn mesh_with(right: Right, sites: Option<&str>, expires: Option<u64>) -> Arc<Fak
     let backend = FakeBackend::new();
     let distributions = sites.map(|name| [name.parse().unwrap()].into());
     let (name, can, digest) = ("t".parse().unwrap(), [right].into(), Some(SECRET.digest()));
-    let token = Token { name, can, distributions, expires, digest };
+    let token = Token { name, can, distributions, expires, digest, access_key_id: None };
     backend.say(Command::Apply(vec![Change::put(token)].into()));
     let scopes = vec![model::Scope::parse("/of-blog").unwrap()];
     let (distribution, effect) = ("blog".parse().unwrap(), model::Effect::Hard);

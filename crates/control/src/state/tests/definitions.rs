@@ -84,6 +84,7 @@ fn what_something_refers_to_stays() {
     let encryption = FieldLevelEncryption {
         name: named("payment"),
         public_key: named("a"),
+        key_name: None,
         provider: "shop".into(),
         fields: vec![NamePattern::parse("cvv").unwrap()],
         content_types: vec![model::FormType::Json],

@@ -14,7 +14,14 @@ const SHOP: TokenSecret = TokenSecret::new([1, 2]);
 fn token(name: &str, right: Right, sites: Option<&[&str]>) -> Token {
     let distributions = sites.map(|all| all.iter().map(|it| it.parse().unwrap()).collect());
     let (name, digest) = (name.parse().unwrap(), Some(SHOP.digest()));
-    Token { name, can: [right].into(), distributions, expires: Some(100), digest }
+    Token {
+        name,
+        can: [right].into(),
+        distributions,
+        expires: Some(100),
+        digest,
+        access_key_id: None,
+    }
 }
 
 fn with(name: &str, keys: Value) -> Change {

@@ -8,7 +8,7 @@ use model::resource::Document;
 use toml::{Table, Value};
 
 /// The shortest form of `document`.
-pub(super) fn brief(document: &Document) -> anyhow::Result<Value> {
+pub(in crate::command) fn brief(document: &Document) -> anyhow::Result<Value> {
     // Rules and redirects are short already, and too many to try without each of their keys.
     match document {
         Document::RedirectList(_) => return Ok(Value::try_from(document)?),

@@ -12,7 +12,7 @@ use terminal::table::{Fit, Table};
 use super::{DEADLINE, brief, file};
 use crate::client::Globals;
 use crate::command::per_kind::{KindArguments, hyphenated};
-use crate::command::when;
+use crate::command::{warnings, when};
 
 #[derive(clap::Args)]
 pub(super) struct Filter {
@@ -55,6 +55,12 @@ pub(super) async fn of_kind(kind: Kind, filter: Filter, globals: &Globals) -> an
     if found.resources.is_empty() && !globals.json {
         output::note(format!("the mesh has no {}", kind.noun()));
         return Ok(());
+    }
+    if !globals.json {
+        let of_one = |one: &Resource| -> Vec<String> {
+            one.warnings.iter().map(|warning| format!("{}: {warning}", one.name)).collect()
+        };
+        warnings::print(&found.resources.iter().flat_map(of_one).collect::<Vec<_>>());
     }
     let text = match kind.is_declarative() {
         true => found.resources.iter().map(as_toml).collect::<Result<Vec<_>, _>>()?.join("\n"),

@@ -1,0 +1,47 @@
+//! The distributions of a run.
+
+use model::{CacheBehavior, Distribution, DistributionName, Host, Logging, Origin, OriginGroup};
+
+use crate::scenario::Scenario;
+use crate::scenario::outages::{BACKUP, COVERED, requests_max};
+
+pub(super) fn distributions(scenario: &Scenario) -> impl Iterator<Item = Distribution> {
+    let limit = scenario.has_limit().then(|| requests_max(scenario.members.len()));
+    let limited = (scenario.profile == crate::Profile::Limits).then(crate::limits::distribution);
+    let sites = scenario.site.distributions().into_iter().map(move |(name, aliases)| {
+        let is_covered = limit.is_some() && name.as_str() == COVERED;
+        let mut site = distribution(name, aliases);
+        site.origins[0].requests_max = limit;
+        let mut site = if is_covered { covered(site) } else { site };
+        // The variant header counts as a credential. One fetch is promised to such requests only if
+        // the origin answers within this timeout.
+        site.default_cache_behavior.cache_policy.collapse_timeout_ms = 30_000;
+        site
+    });
+    sites.chain(limited)
+}
+
+/// The site with a second origin, which answers when the first one fails.
+fn covered(site: Distribution) -> Distribution {
+    let backup = Origin::at("http://backup.example").expect("the URL of an origin");
+    let backup = Origin { id: BACKUP.into(), ..backup };
+    let group = OriginGroup {
+        id: "both".into(),
+        members: vec![site.origins[0].id.clone(), backup.id.clone()],
+        failover_status_codes: vec![500, 502, 503, 504],
+        always_try_primary: false,
+    };
+    Distribution {
+        origins: site.origins.into_iter().chain([backup]).collect(),
+        default_cache_behavior: CacheBehavior::to_origin(&group.id),
+        origin_groups: vec![group],
+        ..site
+    }
+}
+
+fn distribution(name: DistributionName, aliases: Vec<Host>) -> Distribution {
+    let site = Distribution::of_origin(name, "http://origin.example");
+    let (prefix, format) = Default::default();
+    let logging = Some(Logging { enabled: true, include_cookies: false, prefix, format });
+    Distribution { aliases, logging, ..site.expect("the URL of an origin") }
+}

@@ -1,0 +1,126 @@
+"""Signatures are verified against tokens, on every node."""
+
+import re
+from pathlib import Path
+
+import cloudfront_configs as configs
+import kit
+from cloudfront_configs import DISTRIBUTION, items
+from cloudfront_kit import Api, check, equal, matches, outcome, refused
+
+DENIED = (403, "AccessDenied")
+
+
+def everywhere(api):
+    """The outcome of a read at each node, which must be the same."""
+    outcomes = [outcome(it.list_invalidations, DistributionId="site") for it in api.clients]
+    equal(outcomes, outcomes[:1] * len(outcomes))
+    return outcomes[0]
+
+
+@check
+def key_works_in_any_region_until_it_is_revoked(mesh):
+    printed = mesh.run("token", "create", "printed", "--can", "read", "--aws").stdout
+    matches(r"AWS_ACCESS_KEY_ID=SHOAL\w+\nAWS_SECRET_ACCESS_KEY=\S+\n", printed)
+    key_id, secret = (line.partition("=")[2] for line in printed.splitlines())
+    api = Api(mesh.admins, key_id, secret, "ap-southeast-2")
+    equal(everywhere(api), None)
+    equal(everywhere(Api(mesh.admins, key_id, mesh.api.secret)), (403, "SignatureDoesNotMatch"))
+    unknown = "SHOAL".ljust(len(key_id), "A")
+    equal(everywhere(Api(mesh.admins, unknown, secret)), (403, "InvalidClientTokenId"))
+    mesh.run("token", "revoke", "printed")
+    equal(everywhere(api), (403, "InvalidClientTokenId"))
+    # The name is free again, but the old key stays revoked.
+    equal(everywhere(mesh.token("printed", "read")), None)
+    equal(everywhere(api), (403, "InvalidClientTokenId"))
+
+
+@check
+def key_expires(mesh):
+    api = mesh.token("brief", "read", "--expires", "1s")
+    kit.until("the key expires", lambda: outcome(api.list_distributions))
+    equal(everywhere(api), (403, "ExpiredToken"))
+
+
+@check
+def each_operation_needs_its_right(mesh):
+    secret = items({"HeaderName": "X-Secret", "HeaderValue": "swordfish"})
+    site = mesh.site(Origins=items(configs.origin(mesh.origin, CustomHeaders=secret)))
+    invalidation = mesh.api.invalidate(site.id, "/a")["Id"]
+    for right in ("read", "purge", "write"):
+        api = mesh.token(f"only-{right}", right)
+        config, etag = site.read()
+        update = {"Id": site.id, "IfMatch": etag, "DistributionConfig": config}
+        tags = {"Resource": site.arn, "Tags": {"Items": [{"Key": "a", "Value": "b"}]}}
+        reads = [outcome(api.list_distributions), outcome(api.get_distribution, Id=site.id)]
+        writes = [
+            outcome(api.update_distribution, **update),
+            outcome(api.tag_resource, **tags),
+            outcome(api.create, configs.CACHE_POLICY, configs.cache_policy()),
+            outcome(api.create_function, **configs.function()),
+        ]
+        equal(reads, [DENIED if right == "purge" else None] * 2, right)
+        equal(writes, [None if right == "write" else DENIED] * 4, right)
+        equal(outcome(api.invalidate, site.id, "/a"), None if right == "purge" else DENIED, right)
+        api.get_invalidation(DistributionId=site.id, Id=invalidation)
+        api.list_invalidations(DistributionId=site.id)
+        if right != "purge":
+            summaries = api.get_paginator("list_distributions").paginate()
+            views = [
+                api.read(DISTRIBUTION, site.id)[0],
+                api.get_distribution(Id=site.id)["Distribution"]["DistributionConfig"],
+                *summaries.search(f"DistributionList.Items[?Id=='{site.id}']"),
+            ]
+            headers = [it["Origins"]["Items"][0]["CustomHeaders"]["Items"][0] for it in views]
+            shown = "swordfish" if right == "write" else "(not shown)"
+            equal([it["HeaderValue"] for it in headers], [shown] * 3)
+
+
+@check
+def key_for_one_distribution_sees_no_other(mesh):
+    own, other = mesh.site(), mesh.site()
+    api = mesh.token("team", "write,purge", "--distribution", own.name)
+    for client in api.clients:
+        equal(
+            [it["Id"] for it in client.list_distributions()["DistributionList"]["Items"]], [own.id]
+        )
+    users = api.list_distributions_by_cache_policy_id(CachePolicyId=configs.CACHING_OPTIMIZED)
+    equal(users["DistributionIdList"]["Items"], [own.id])
+    api.update(DISTRIBUTION, own.id, Comment="ours")
+    api.invalidate(own.id, "/*")
+    config, etag = other.read()
+    update = {"Id": other.id, "IfMatch": etag, "DistributionConfig": config}
+    refused(404, "NoSuchDistribution", api.update_distribution, **update)
+    for id in (other.id, "site"):
+        refused(404, "NoSuchDistribution", api.get_distribution, Id=id)
+        refused(404, "NoSuchDistribution", api.invalidate, id, "/*")
+        refused(404, "NoSuchDistribution", api.list_invalidations, DistributionId=id)
+    refused(*DENIED, api.create, DISTRIBUTION, mesh.config())
+
+
+@check
+def edge_takes_changes_when_tokens_are_required_and_the_audit_names_the_token(mesh):
+    site, key = mesh.site(), mesh.token("pipeline", "write,purge")
+    edge = Api(mesh.admins[-1:], key.key_id, key.secret)
+    mesh.run("token", "require")
+    try:
+        edge.update(DISTRIBUTION, site.id, DefaultRootObject="home.html")
+        edge.invalidate(site.id, "/audited")
+        anonymous = Api(mesh.admins[-1:], "LOCAL", "none")
+        change = {"DefaultRootObject": "other.html"}
+        refused(400, "InvalidArgument", anonymous.update, DISTRIBUTION, site.id, **change)
+    finally:
+        mesh.run("token", "require", "--off")
+    equal(site.read()[0]["DefaultRootObject"], "home.html")
+    audit = mesh.run("audit", "--actor", "pipeline").stdout
+    actions = re.findall(rf" pipeline .* (\w+) +distribution {site.name}\b", audit)
+    equal(actions, ["put", "purge"], audit)
+
+
+@check
+def only_voters_can_verify_signatures(mesh):
+    equal(everywhere(mesh.api), None)
+    nodes = mesh.json("status")["nodes"]
+    voters = [node["name"] for node in nodes if node["role"] in ("leader", "voter")]
+    equal([file.parent.name for file in Path().glob("*/access-keys")], voters)
+    equal(len(voters), 1)
