@@ -251,6 +251,8 @@ pub(crate) fn world(purges: u64) -> (Arc<World>, Arc<Ports>) {
         authenticator: None,
         key_sets: Default::default(),
         limiter: Default::default(),
+        rollouts: Default::default(),
+        rehearsals: Default::default(),
         encoders: None,
         functions: None,
     });

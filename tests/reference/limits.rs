@@ -13,7 +13,7 @@ use super::{compare_page, path, read};
 const MODEL_LIMITS: &str = "crates/model/src/limits";
 
 /// The limits that users meet: `NAME` and `MODULE::NAME` in `model::limits`, or `CRATE/FILE::NAME`.
-const SECTIONS: [(&str, &str); 12] = [
+const SECTIONS: [(&str, &str); 13] = [
     (
         "Requests",
         "URL_BYTES_MAX HEADER_BYTES_MAX HEADER_FIELDS_MAX REQUEST_BODY_BYTES_MAX RANGES_MAX
@@ -97,6 +97,14 @@ const SECTIONS: [(&str, &str); 12] = [
         management::DENIALS_MAX management::DENIALS_PER_MINUTE_MAX
         management::CLOUDFRONT_BODY_BYTES_MAX management::INVALIDATION_BATCHES_MAX
         management::INVALIDATION_BATCHES_BYTES_MAX",
+    ),
+    (
+        "Rehearsals and rollouts",
+        "rollouts::ROLLOUTS_MAX rollouts::DISTRIBUTIONS_MAX rollouts::ENDED_MAX
+        rollouts::REVIEW_INTERVAL rollouts::TRACKED_KEYS_MAX rollouts::PROBE_INTERVAL
+        rollouts::REHEARSALS_MAX rollouts::REHEARSAL_TIMEOUT rollouts::REHEARSED_PER_SECOND
+        rollouts::REHEARSAL_QUEUE_MAX rollouts::FINDINGS_MAX rollouts::EXAMPLES_MAX
+        rollouts::REHEARSAL_SAMPLES_MAX rollouts::HASHED_BYTES_MAX rollouts::SITE_REHEARSALS_MAX",
     ),
 ];
 

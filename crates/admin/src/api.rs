@@ -5,6 +5,7 @@
 
 mod resources;
 mod history;
+mod rollouts;
 mod tokens;
 mod backups;
 mod distributions;
@@ -135,6 +136,7 @@ fn documented() -> Routes {
     Routes::with_openapi(Document::openapi())
         .merge(resources::routes())
         .merge(history::routes())
+        .merge(rollouts::routes())
         .merge(tokens::routes())
         .merge(backups::routes())
         .merge(distributions::routes())

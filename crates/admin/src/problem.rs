@@ -146,6 +146,7 @@ impl From<Error> for Problem {
             Error::Forbidden(_) => Fault::Forbidden.terms(),
             Error::Exists(_) => (409, "exists", "The name is in use"),
             Error::NoSuchVersion(_) => (404, "no-such-version", "There is no such version"),
+            Error::NoSuchRehearsal(_) => (404, "no-such-rehearsal", "There is no such rehearsal"),
             Error::KeysUnavailable(_) => {
                 (409, "keys-unavailable", "Private keys cannot be exported")
             }

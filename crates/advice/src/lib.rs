@@ -17,8 +17,10 @@ mod failures;
 mod purges;
 mod search;
 mod words;
+mod forecast;
 
 pub use change::Change;
+pub use forecast::{Forecast, foretell};
 pub use purges::{Purge, Repetition, repetitions};
 pub use scope::Scope;
 pub use search::{Advice, Gain, Report, advise};

@@ -20,6 +20,7 @@ use crate::changes::Changed;
 use crate::document;
 use crate::functions;
 use crate::invites::{Digest, Invitation};
+use crate::rollouts::Step;
 use crate::times::Times;
 use crate::vault::NewVault;
 
@@ -211,6 +212,8 @@ pub enum Command {
         /// What the client sent.
         batch: InvalidationBatch,
     },
+    /// A rollout starts, moves on or ends.
+    Rollout(Step),
 }
 
 impl Command {

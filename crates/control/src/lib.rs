@@ -23,6 +23,7 @@ pub mod functions;
 pub mod history;
 pub mod audit;
 pub mod invalidation_batches;
+pub mod rollouts;
 pub mod state;
 pub mod tentative;
 

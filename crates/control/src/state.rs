@@ -16,6 +16,7 @@ mod distributions;
 mod outcomes;
 mod purges;
 mod shields;
+mod rollouts;
 mod roster;
 mod routing;
 mod rules;
@@ -50,6 +51,7 @@ use crate::invalidation_batches::InvalidationBatches;
 use crate::invites::{Digest, Invited};
 use crate::processes::Processes;
 use crate::quota::Flush;
+use crate::rollouts::Rollouts;
 use crate::times::Times;
 use crate::vault::Vault;
 
@@ -87,6 +89,7 @@ pub struct State {
     staged: OrdMap<CommandId, Staged>,
     audit: Trail,
     distributions: Distributions,
+    rollouts: Rollouts,
     epochs: OrdMap<DistributionName, Epochs>,
     epochs_total: usize,
     changes: OrdMap<DistributionName, Changes>,
@@ -349,6 +352,7 @@ impl State {
             Command::Drain(node) => self.drain(position, node),
             Command::Undrain(node) => self.undrain(node),
             Command::ServeZone(zone) => self.serve_zone(zone),
+            Command::Rollout(step) => self.change_rollout(position, step, actor),
             Command::Functions(change) => self.change_functions(position, change),
         }
     }

@@ -62,6 +62,7 @@ fn encode_for(
         Command::CreateInvalidation { .. } => {
             Err(DowngradeError::Unsupported("CloudFront's API".to_owned()))
         }
+        Command::Rollout(_) => Err(DowngradeError::Unsupported("a rollout".to_owned())),
         _ => Ok(plain(command)),
     };
     // A retry must have the bytes of the first attempt, even if the upgrade has ended since.

@@ -36,6 +36,7 @@ mod receipt;
 mod query;
 mod search;
 pub mod nodes;
+pub mod rollouts;
 mod join;
 mod denials;
 mod enlist;

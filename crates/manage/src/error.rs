@@ -31,6 +31,9 @@ pub enum Error {
     /// The history does not have the version.
     #[error("{0}")]
     NoSuchVersion(String),
+    /// No edge has the rehearsal.
+    #[error("{0}")]
+    NoSuchRehearsal(String),
     /// No node hands out private keys that a backup needs.
     #[error("{0}")]
     KeysUnavailable(String),

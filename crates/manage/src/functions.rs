@@ -31,14 +31,18 @@ impl Session {
         name: DefinitionName,
         query: WaitQuery,
     ) -> Result<Receipt, Error> {
+        let change = self.publication(name).await?;
+        self.commit(vec![change], &WriteOptions::of(query)?).await
+    }
+
+    /// The change that publishes the present development stage of a function.
+    pub(crate) async fn publication(&self, name: DefinitionName) -> Result<Change, Error> {
         let known = self.state().function(&name).map(|stages| stages.document().development);
         let code = known.ok_or(Refusal::NoSuchDefinition(Definition::Function(name.clone())))?;
         // An earlier version may have stored it unchecked.
         self.check_function(&name, &code.code, code.store.is_some()).await?;
         let checked = FunctionStages { name, development: code, live: None };
-        let change = Change::put(checked.clone().published());
-        let change = change.only_if(Condition::Equals(checked.into()));
-        self.commit(vec![change], &WriteOptions::of(query)?).await
+        Ok(Change::put(checked.clone().published()).only_if(Condition::Equals(checked.into())))
     }
 
     /// The sizes of all stores.

@@ -25,7 +25,8 @@ struct Versions {
 impl Session {
     /// The versions of a resource, also of a deleted one.
     pub fn history(&self, key: Key) -> Result<History, Error> {
-        let Versions { all, .. } = self.versions(&self.log.state(), key)?;
+        let state = self.log.state();
+        let Versions { key, all } = self.versions(&state, key)?;
         let befores = [None].into_iter().chain(all.iter().map(Some));
         let versions = all.iter().zip(befores).map(|(revision, before)| {
             let (change, differences) = match before {
@@ -39,7 +40,9 @@ impl Session {
             let (version, time, author) = (revision.number, revision.time, revision.author.clone());
             Ok(HistoryVersion { version, time, author, change, differences })
         });
-        Ok(History { versions: versions.collect::<Result<_, Error>>()? })
+        let rollouts = self.visible_rollouts(&state).filter(|it| it.resources.contains(&key));
+        let rollouts = rollouts.map(view::Rollout::of).collect();
+        Ok(History { versions: versions.collect::<Result<_, Error>>()?, rollouts })
     }
 
     /// What differs between two versions of a resource.

@@ -168,7 +168,7 @@ pub(crate) fn parse_names<T: Ord>(
     names.map_err(|error| Error::Invalid(format!("names: {error}")))
 }
 
-fn within(path: &str, error: Misfit) -> Error {
+pub(crate) fn within(path: &str, error: Misfit) -> Error {
     Error::Invalid(format!("{path}{error}"))
 }
 
@@ -176,7 +176,7 @@ fn invalid(key: &str, problem: impl ToString) -> Misfit {
     Misfit { key: key.to_owned(), problem: problem.to_string() }
 }
 
-fn parse(change: ResourceChange) -> Result<Change, Misfit> {
+pub(crate) fn parse(change: ResourceChange) -> Result<Change, Misfit> {
     let ResourceChange { kind, name, document, delete, tags, if_version, if_absent } = change;
     let key = Key::new(kind, &name).map_err(|error| invalid("name", error))?;
     let condition = match (if_version, if_absent) {
@@ -213,7 +213,7 @@ fn parse_document(key: &Key, mut json: Value) -> Result<Document, Misfit> {
 }
 
 /// Puts the present secrets where they were not shown, and normalizes the document.
-fn prepare(state: &State, change: &mut Change) -> Result<Vec<lint::Warning>, Misfit> {
+pub(crate) fn prepare(state: &State, change: &mut Change) -> Result<Vec<lint::Warning>, Misfit> {
     let Change::Put { document, condition, .. } = change else { return Ok(Vec::new()) };
     let present = state.document(document.kind(), document.name());
     if let Condition::Equals(known) = condition {
@@ -225,7 +225,7 @@ fn prepare(state: &State, change: &mut Change) -> Result<Vec<lint::Warning>, Mis
 }
 
 /// Refuses named policies that leave protected content open in a distribution that uses them.
-fn check_resolved(before: &State, after: &State) -> Result<(), Error> {
+pub(crate) fn check_resolved(before: &State, after: &State) -> Result<(), Error> {
     let changed = after.distributions().filter(|one| before.distribution(&one.name) != Some(*one));
     for site in changed.filter(|one| one.names_policies()) {
         let path = format!("distribution {}: ", site.name);

@@ -25,6 +25,8 @@ mod history;
 mod audit;
 mod backup;
 mod address;
+mod rollout;
+mod rehearsal;
 
 use follow::nodes::Responses;
 
@@ -43,7 +45,9 @@ pub use invalidation::*;
 pub use invite::*;
 pub use origin::*;
 pub use process::*;
+pub use rehearsal::*;
 pub use resource::*;
+pub use rollout::*;
 pub use route::*;
 pub use status::*;
 pub use token::*;

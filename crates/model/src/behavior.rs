@@ -15,6 +15,7 @@ use crate::media_type::MediaType;
 use crate::name::{Invalid, checked_text};
 use crate::origin::{ORIGIN_ID, origin_id};
 use crate::policy::{CachePolicy, OriginRequestPolicy, ResponseHeadersPolicy, managed, named};
+use crate::rollout::RolloutId;
 use crate::url::Path;
 
 pub use bypass::Bypass;
@@ -100,6 +101,9 @@ pub struct CacheBehavior {
     /// prefetched one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub prefetch_segments: bool,
+    /// The rollout that gave it copies of its own. It is in their keys, and not in the document.
+    #[serde(skip)]
+    pub salt: RolloutId,
 }
 
 impl CacheBehavior {
@@ -125,6 +129,7 @@ impl CacheBehavior {
             esi: false,
             esi_content_types: Vec::new(),
             prefetch_segments: false,
+            salt: RolloutId::default(),
         }
     }
 

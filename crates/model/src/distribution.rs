@@ -18,6 +18,7 @@ use crate::origin::{self, Origin, OriginGroup};
 use crate::origin_response::OriginResponseRule;
 use crate::price_class::PriceClass;
 use crate::purging::Purging;
+use crate::rollout::RolloutId;
 use crate::rule::{Beyond, ChallengeSettings, Conditions, Crawler, Mode, OriginBudget, RuleList};
 use crate::url::{Host, Path};
 use crate::viewer_certificate::{CertificateChoice, HttpVersion, ViewerCertificate};
@@ -141,6 +142,9 @@ pub struct Distribution {
     /// or descend get the whole object, as in CloudFront.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub cloudfront_statuses: bool,
+    /// The rollout from which this version came. It is no part of the document.
+    #[serde(skip)]
+    pub version: RolloutId,
 }
 
 /// Limits for the headers of a request, beyond which it gets a 431. The defaults are also the
@@ -252,6 +256,7 @@ impl Distribution {
             aliases_share_cache: false,
             cloudfront_headers: false,
             cloudfront_statuses: false,
+            version: RolloutId::default(),
         })
     }
 

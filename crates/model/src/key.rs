@@ -55,6 +55,7 @@ pub enum Place {
     TagHeader = 23,
     Esi = 24,
     RuleHeaders = 25,
+    Rollout = 26,
 }
 
 /// Makes a key from parts, each written as its place, its length and its bytes. Two different lists

@@ -44,6 +44,8 @@ pub mod token;
 pub mod mesh_settings;
 pub mod cloudfront;
 pub mod resource;
+pub mod rollout;
+pub mod rehearsal;
 pub mod zone;
 pub mod position;
 pub mod secret;

@@ -9,6 +9,7 @@ pub mod management;
 pub mod orders;
 pub mod origins;
 pub mod output;
+pub mod rollouts;
 pub mod routing;
 pub mod rules;
 pub mod streams;

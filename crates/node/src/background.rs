@@ -8,6 +8,8 @@ use std::time::Duration;
 use adapters::Node;
 use consensus::autopilot::Rules;
 use flow::Fault;
+use follow::Follow;
+use follow::nodes::Nodes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use membership::{Gossip, Neighbours};
@@ -22,6 +24,7 @@ use wire::gossip::Facts;
 use crate::certify::keyring;
 use crate::config::Config;
 use crate::foundation::Foundation;
+use crate::host::Machine;
 use crate::routing::measurements::{self, Bounds};
 use crate::routing::{paths, watch};
 use crate::services::Services;
@@ -79,6 +82,7 @@ pub(super) fn start(
         let hook = config.dns_hook.clone();
         endless(orders::keep(follow.clone(), services.vault.clone(), hook).boxed());
     }
+    endless(supervise_rollouts(follow.clone(), services.nodes.clone()).boxed());
     endless(serve::tend(world.clone()).boxed());
     endless(serve::keep_nearest(world.clone()).boxed());
     endless(hear_of_origins(world.clone(), gossip.clone()).boxed());
@@ -154,6 +158,7 @@ async fn sweep(world: Arc<World>) {
         if applied == swept_at {
             continue;
         }
+        world.rollouts.forget_ended(&world.ledger.state());
         let (mut after, mut copies, mut bytes) = (None, 0, 0);
         loop {
             let swept = serve::sweep(&world, after);
@@ -187,6 +192,10 @@ async fn sweep_disks(world: Arc<World>, store: Arc<Store>) {
         }
         swept_at = applied;
     }
+}
+
+async fn supervise_rollouts(follow: Arc<Follow>, nodes: Arc<dyn Nodes>) {
+    follow::rollouts::supervise(&follow, &*nodes, || Machine.since_1970().as_secs()).await;
 }
 
 /// Takes the hints of other nodes about origins that fail.

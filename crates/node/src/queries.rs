@@ -3,6 +3,7 @@
 pub(crate) mod caches;
 mod keys;
 mod origins;
+mod rollouts;
 mod traffic;
 
 use std::sync::{Arc, OnceLock};
@@ -44,6 +45,7 @@ pub(crate) fn handlers(sources: Sources) -> Handlers {
     caches::register(&mut handlers, &node);
     keys::register(&mut handlers, &node);
     origins::register(&mut handlers, &node);
+    rollouts::register(&mut handlers, &node);
     traffic::register(&mut handlers, &node.journal);
     handlers.add(&node, |node, KeepSecrets(secrets)| async move {
         spawn_blocking(move || node.access_keys.accept(&secrets))

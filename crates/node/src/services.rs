@@ -120,9 +120,8 @@ impl Services {
         let cache_port = Arc::new(CachePort::default());
         let follow = follow(foundation, &neighbours, cache_port.clone());
         follow.set_purge_quota(config.purge_quota);
-        let metrics = Arc::new(telemetry::Metrics::new());
-        let (canary, picked) = Canary::new();
-        let (canary, picked) = (Arc::new(canary), Mutex::new(Some(picked)));
+        let (metrics, (canary, picked)) = (Arc::new(telemetry::Metrics::new()), Canary::new());
+        let canary = Arc::new(canary);
         let origins: Arc<dyn serve::Origins> = Arc::new(origins(config, admin)?);
         let journal = journal(config, &foundation.me, &metrics, &canary, origins.clone())?;
         let store = Arc::new(store(&config.cache, &foundation.replica)?);
@@ -151,6 +150,8 @@ impl Services {
             authenticator: Some(Arc::new(Authenticator::default())),
             key_sets: Default::default(),
             limiter: Default::default(),
+            rollouts: Default::default(),
+            rehearsals: Default::default(),
             encoders: Some(Arc::new(encoding::Codecs)),
             functions: Some(journal.functions.clone()),
         });
@@ -172,7 +173,7 @@ impl Services {
             canary,
             nodes,
             routing,
-            picked,
+            picked: Mutex::new(Some(picked)),
             certifier,
             delivery: Arc::default(),
             certificate_wait: Arc::default(),

@@ -62,10 +62,12 @@ pub fn key(behavior: &CacheBehavior, kept: &Attributes, headers: &HeaderMap) -> 
 }
 
 /// `key` with the settings by which a response is read when it arrives. Without them, a copy from
-/// before a change would escape purges of its tags, or show its ESI markup.
+/// before a change would escape purges of its tags, or show its ESI markup. The salt
+/// of a rollout separates the copies of two versions.
 pub fn salted(distribution: &Distribution, behavior: &CacheBehavior, key: CacheKey) -> CacheKey {
     let tag_headers = &distribution.purging.tag_headers;
-    if tag_headers.is_empty() && !behavior.esi {
+    let has_salt = behavior.salt.0 != 0;
+    if tag_headers.is_empty() && !behavior.esi && !has_salt {
         return key;
     }
     let mut hasher = KeyHasher::default();
@@ -76,6 +78,9 @@ pub fn salted(distribution: &Distribution, behavior: &CacheBehavior, key: CacheK
         if header.ignore_case {
             hasher.part(Place::TagHeader, b"\0");
         }
+    }
+    if has_salt {
+        hasher.part(Place::Rollout, &behavior.salt.0.to_le_bytes());
     }
     if behavior.esi {
         hasher.part(Place::Esi, b"");

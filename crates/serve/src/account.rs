@@ -4,6 +4,7 @@
 mod rules;
 mod said;
 pub(crate) mod clue;
+pub(crate) mod trial;
 
 use std::fmt;
 use std::time::Duration;
@@ -20,6 +21,7 @@ pub use clue::Clue;
 pub(crate) use clue::Reading;
 pub use rules::RuleMatches;
 pub use said::{Said, TOLD};
+pub use trial::{Observation, Staging};
 
 /// How this node obtained the response.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -175,6 +177,10 @@ pub struct Account {
     pub clue: Option<Box<Clue>>,
     /// The rules that it has met, if any.
     pub rules: Option<Box<RuleMatches>>,
+    /// Its part in a rollout, until its response begins.
+    pub staging: Option<Box<Staging>>,
+    /// Its copy for rehearsals, until its response ends.
+    pub observation: Option<Box<Observation>>,
     /// The cache behavior, once known.
     pub target: Option<Target>,
     /// The host, once parsed.
@@ -223,6 +229,8 @@ impl Account {
             request_id: None,
             clue: None,
             rules: None,
+            staging: None,
+            observation: None,
             target: None,
             host: None,
             path: None,

@@ -230,7 +230,8 @@ impl CacheRequest {
         self.terms_for(&HeaderMap::new(), head.status, &head.headers)
     }
 
-    fn terms_for(
+    /// The same for a request with the fields `asked` beyond its key.
+    pub(crate) fn terms_for(
         &self,
         asked: &HeaderMap,
         status: StatusCode,

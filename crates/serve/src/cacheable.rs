@@ -21,7 +21,7 @@ use crate::representation::Representation;
 use crate::respond::{self, canary};
 use crate::visit::Visit;
 use crate::world::World;
-use crate::{pass, prefetch, rewrite};
+use crate::{observe, pass, prefetch, rewrite};
 
 /// The request, with what its response depends on.
 pub(crate) struct Cacheable {
@@ -52,6 +52,11 @@ impl Cacheable {
             return Err(Refusal::Fenced);
         }
         Ok(Box::new(Cacheable { method: visit.method.clone(), request, cookies, directives, clue }))
+    }
+
+    /// What would be looked up.
+    pub(crate) fn into_request(self) -> CacheRequest {
+        self.request
     }
 
     /// The response, if it is at hand and may be served as it is; or else the request.
@@ -162,6 +167,9 @@ impl Cacheable {
         let clue = clue.take();
         account.clue =
             clue.and_then(|clue| clue.complete(world, request, account, Some(&mut representation)));
+        if let Some(observation) = &mut account.observation {
+            observe::cached(world, &mut representation, observation);
+        }
         canary::offer(world, request, &representation);
         respond::to_viewer(world, method, request, representation, account)
     }

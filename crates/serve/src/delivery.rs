@@ -105,6 +105,9 @@ impl Delivery {
             if let Some(traffic) = &self.traffic {
                 traffic.settle(&mut account);
             }
+            if account.observation.is_some() {
+                world.rehearsals.queue(&mut account);
+            }
             world.journal.record(*account);
         }
     }

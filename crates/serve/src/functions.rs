@@ -174,8 +174,8 @@ impl Watching {
         let failed = Refusal::Function(FunctionFault::Failed);
         let runner = world.functions.clone().ok_or_else(|| failed.clone())?;
         let state = world.ledger.state();
-        let function = state.function(&self.name).and_then(|stages| stages.live.clone());
-        let function = function.ok_or(failed)?;
+        let function = state.function_of(&self.resolved.distribution, &self.name);
+        let function = function.cloned().ok_or(failed)?;
         let (site, new_id) =
             (&self.resolved.distribution, || format!("{:032x}", world.host.dice()));
         let occasion = Occasion {

@@ -58,7 +58,11 @@ mod finish;
 mod clue;
 mod pass;
 mod prefetch;
+mod observe;
+mod rollout;
+mod admit;
 mod cacheable;
+mod rehearse;
 mod purge;
 mod warm;
 
@@ -91,6 +95,7 @@ pub use ports::{
     OriginAnswer, OriginError, OriginReport, OriginRequest, Origins, Outline, PeerAnswer,
     PeerError, Peers, Purged, Purger, SiteKeys, Store,
 };
+pub use rehearse::{end_rehearsal, rehearsal_findings, start_rehearsal};
 pub use resolve::tls_terms;
 pub use respond::guard::stop_old;
 pub use warm::{Warmed, trace, warm};
@@ -100,10 +105,13 @@ pub use world::fills::Fills;
 pub use world::flights::Flights;
 pub use world::key_sets::KeySets;
 pub use world::limiter::Limiter;
+pub use world::rehearsals::Rehearsals;
+pub use world::rollouts::RolloutCounts;
 pub use world::signatures::Signatures;
 pub use world::standing::{Mark, Sight, Standings};
 pub use world::websockets::WebSockets;
 
+use admit::{Early, begin};
 use cacheable::Cacheable;
 use finish::Finish;
 use refusal::Refusal;
@@ -140,55 +148,16 @@ fn visit_in(
             cloudfront::finish(&world, &mut response, &account);
         }
         account.answered(world.host.now(), response.status);
+        if account.staging.is_some() || account.observation.is_some() {
+            rollout::count(&world, &mut response, &mut account);
+            observe::passed(&mut response, &mut account);
+        }
         if let Some(said) = &mut account.said {
             said.answer(response.status, &response.headers);
         }
         Response { delivery: response.delivery.on(world, account), ..response }
     };
     respond.boxed()
-}
-
-/// What ends a request before its distribution has a say.
-enum Early {
-    Answer(Box<Response>),
-    Refusal(Refusal),
-}
-
-impl From<Refusal> for Early {
-    fn from(refusal: Refusal) -> Early {
-        Early::Refusal(refusal)
-    }
-}
-
-fn begin(
-    world: &Arc<World>,
-    request: Request,
-    trace: Option<u128>,
-    account: &mut Account,
-) -> Result<Box<Visit>, Early> {
-    if !world.tiers.contains(Tier::Edge) {
-        return Err(Refusal::NotAnEdge.into());
-    }
-    let mut parsed = parse::request(request)?;
-    if let Some(answer) = challenge::answer(world, &parsed, account) {
-        return Err(Early::Answer(Box::new(answer)));
-    }
-    let state = world.ledger.state();
-    let resolved = resolve::url(&state, &parsed.host, parsed.path.clone(), account)?;
-    account.trace = trace::begin(world, &mut parsed.headers, trace);
-    account.said = Said::of(world, &parsed, &resolved);
-    if resolved.distribution.cloudfront_headers {
-        cloudfront::begin(world, account);
-    }
-    if !resolved.distribution.enabled {
-        return Err(Refusal::Disabled.into());
-    }
-    if state.has_blocked() {
-        enforce::blocked(world, &state, parsed.viewer)?;
-    }
-    enforce::connection(world, &resolved, &parsed)?;
-    enforce::limits(world, &resolved.distribution, &parsed)?;
-    Ok(Box::new(Visit::new(parsed, resolved)))
 }
 
 async fn exchange(world: &Arc<World>, visit: Box<Visit>, account: &mut Account) -> Response {
@@ -268,24 +237,15 @@ async fn answer(
     mut visit: Box<Visit>,
     account: &mut Account,
 ) -> Result<Response, Refusal> {
-    enforce::country(world, &visit)?;
-    enforce::access(&visit)?;
-    enforce::signed::check(world, &mut visit, account)?;
-    if let Some(fixed) = &visit.resolved.behavior().fixed_response {
-        return Ok(respond::fixed::answer(world, fixed, account));
+    if let Some(fixed) = admit::before_function(world, &mut visit, account)? {
+        return Ok(*fixed);
     }
-    rewrite::fields(world, &mut visit);
-    rules::change_headers(&mut visit);
     if visit.resolved.behavior().functions.is_some()
         && let Some(written) = Box::pin(functions::on_request(world, &mut visit, account)).await?
     {
         return Ok(written);
     }
-    rules::pack_headers(&mut visit);
-    if account.request_id.is_some() || visit.resolved.distribution.cloudfront_statuses {
-        cloudfront::rewrite(&mut visit, account);
-    }
-    enforce::origin_method(&visit)?;
+    admit::after_function(&mut visit, account)?;
     if let Some(sent) = visit.websocket.take() {
         limits::check_miss(world, visit.miss_limits(), account)?;
         return Box::pin(pass::websocket::open(world, *visit, sent, account)).await;

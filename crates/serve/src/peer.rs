@@ -18,7 +18,7 @@ use crate::delivery::Delivery;
 use crate::obtain::obtain;
 use crate::ports::Interim;
 use crate::refusal::Refusal;
-use crate::resolved::{Detour, Resolved};
+use crate::resolved::{Detour, Resolved, version};
 use crate::world::World;
 use crate::{pass, respond, trace};
 
@@ -83,8 +83,9 @@ fn cache_request(
     mut question: Question,
     interim: Option<Interim>,
 ) -> Option<Box<CacheRequest>> {
-    let distribution =
-        world.ledger.state().distribution(&question.attributes.distribution)?.clone();
+    // If this node no longer has that version, the asker goes on to the next hop, or the origin.
+    let (name, version) = (&question.attributes.distribution, version::take(&mut question.headers));
+    let distribution = world.ledger.state().distribution_in(name, version)?.clone();
     let asked = question.attributes;
     let resolved = match Detour::take(&mut question.headers) {
         Some(detour) => Resolved::by(distribution, asked, detour).ok()?,

@@ -1,6 +1,7 @@
 //! A URL with its distribution and cache behavior, and the URL under which its response is stored.
 
 mod detour;
+pub(crate) mod version;
 
 use std::sync::Arc;
 

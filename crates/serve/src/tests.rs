@@ -62,4 +62,5 @@ mod signed_origins;
 mod applications;
 mod esi;
 mod prefetch;
+mod rehearsals;
 mod rules;

@@ -12,6 +12,8 @@ pub(crate) mod signatures;
 pub(crate) mod standing;
 pub(crate) mod limiter;
 pub(crate) mod key_sets;
+pub(crate) mod rollouts;
+pub(crate) mod rehearsals;
 
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
@@ -32,6 +34,8 @@ use crate::world::flights::Flights;
 use crate::world::key_sets::KeySets;
 use crate::world::limiter::Limiter;
 use crate::world::load::Load;
+use crate::world::rehearsals::Rehearsals;
+use crate::world::rollouts::RolloutCounts;
 use crate::world::signatures::Signatures;
 use crate::world::standing::Standings;
 use crate::world::standing::limit::Limit;
@@ -92,6 +96,10 @@ pub struct World {
     pub websockets: WebSockets,
     /// Responses that are being sent to viewers.
     pub flights: Flights,
+    /// What this edge has counted for running rollouts.
+    pub rollouts: RolloutCounts,
+    /// The rehearsals on this edge.
+    pub rehearsals: Rehearsals,
 }
 
 impl World {

@@ -12,8 +12,8 @@ use crate::client::{Globals, Refused, Unfinished};
 use crate::command::{
     addresses, advise, announce, apply, audit, backup, ca, cache, completions, decrypt, delete,
     drain, explain, function, get, history, import, invalidations, invite, kv, man, purge, recover,
-    reload, renew, restart, restore, route, run_node, serve, sign, status, tail, token, top, trace,
-    warm,
+    reload, renew, restart, restore, rollout, route, run_node, serve, sign, status, tail, token,
+    top, trace, warm,
 };
 use local::demo;
 use terminal::output;
@@ -40,6 +40,7 @@ enum Command {
     Ca(ca::Arguments),
     Recover(recover::Arguments),
     Apply(apply::Arguments),
+    Rollout(rollout::Arguments),
     Import(import::Arguments),
     Renew(renew::Arguments),
     Get(get::Arguments),
@@ -143,6 +144,7 @@ async fn run(command: Command, globals: &Globals) -> anyhow::Result<ExitCode> {
         Command::Demo(arguments) => return demo::run(arguments).await,
         Command::Restart(arguments) => return restart::run(arguments, globals).await,
         Command::Apply(arguments) => return apply::run(arguments, globals).await,
+        Command::Rollout(arguments) => return rollout::run(arguments, globals).await,
         Command::Function(arguments) => return function::run(arguments, globals).await,
         Command::Purge(arguments) => return purge::run(arguments, globals).await,
         Command::Invalidations(arguments) => return invalidations::run(arguments, globals).await,

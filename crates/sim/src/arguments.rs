@@ -28,7 +28,7 @@ network and disks are simulated, and everything follows from one seed.
                             l0: many nodes, a quarter of an hour, simple models of both
   --profile P               how many faults: calm, ordinary, heavy, correlated or all; or one of the
                             special cases comeback, recovery, restarts, orders, outages, keys,
-                            moves, writes, sites, damage, addresses, management, limits
+                            moves, writes, sites, damage, addresses, management, limits, rollouts
                             (default: ordinary for one seed, all for many)
   --from A                  the first seed of many (default: 0)
   --mutant M                breaks this rule; --mutants lists the names
@@ -56,6 +56,7 @@ Guarantees:
   roster     after the last fault, every roster has each node's present instance and address
   tokens     once a revocation is fenced, no node accepts the token, and no command with it succeeds
   conditions of the conditional writes for one version of a resource, at most one succeeds
+  one_version during rollouts, no answer mixes two versions of a distribution
 
 Faults stop when the viewers stop, and each run continues until the mesh has recovered. The special
 cases are for situations that are rare with random faults:
@@ -76,6 +77,7 @@ cases are for situations that are rare with random faults:
   writes     viewers change pages with POST, and read them again through the same edge
   management tokens are revoked while they are in use, and conditional writes race each other
   limits     clients above and below rate limits send to nine edges, which are partitioned at first
+  rollouts   a site is changed by rollouts and purged all the time, among ordinary faults
 
 The full runs (cargo test runs a part of them):
   cargo run --release -p sim -- --level l0 --seeds 2000     500 simulated hours

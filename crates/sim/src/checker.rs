@@ -24,6 +24,7 @@ pub(crate) mod roster;
 pub(crate) mod tokens;
 pub(crate) mod conditions;
 pub(crate) mod rate_limit;
+pub(crate) mod one_version;
 mod places;
 
 use std::fmt;
@@ -85,11 +86,13 @@ pub enum Promise {
     Conditions,
     /// A rate limit holds over the mesh, and refuses nobody below it.
     RateLimit,
+    /// During rollouts, no answer mixes two versions of a distribution.
+    OneVersion,
 }
 
 impl Promise {
     /// All promises.
-    pub const ALL: [Promise; 23] = [
+    pub const ALL: [Promise; 24] = [
         Promise::Fenced,
         Promise::Stops,
         Promise::Monotonic,
@@ -113,6 +116,7 @@ impl Promise {
         Promise::Tokens,
         Promise::Conditions,
         Promise::RateLimit,
+        Promise::OneVersion,
     ];
 
     /// The checker's name.
@@ -141,6 +145,7 @@ impl Promise {
             Promise::Tokens => "tokens",
             Promise::Conditions => "conditions",
             Promise::RateLimit => "rate_limit",
+            Promise::OneVersion => "one_version",
         }
     }
 
@@ -169,6 +174,7 @@ impl Promise {
             Promise::Tokens => tokens::check(case),
             Promise::Conditions => conditions::check(case),
             Promise::RateLimit => rate_limit::check(case),
+            Promise::OneVersion => one_version::check(case),
         }
     }
 }

@@ -4,8 +4,10 @@
 //! It is recorded outside of the mesh, by these and by the simulation itself. Nothing in it relies
 //! on what nodes claim, except receipts, which are promises themselves.
 
+mod crowd;
 pub(crate) mod limited;
 pub(crate) mod management;
+pub(crate) mod staged;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -246,29 +248,6 @@ pub(crate) struct Use {
     pub(crate) revoked_at: Option<Duration>,
 }
 
-/// The requests in progress at an origin.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Crowd {
-    now: usize,
-    /// The most at once, and when.
-    pub(crate) most: (usize, Duration),
-}
-
-impl Crowd {
-    /// Counts one more.
-    pub(crate) fn enter(&mut self, at: Duration) {
-        self.now += 1;
-        if self.now > self.most.0 {
-            self.most = (self.now, at);
-        }
-    }
-
-    /// Counts one less.
-    pub(crate) fn leave(&mut self) {
-        self.now -= 1;
-    }
-}
-
 /// Everything that the checkers read.
 #[derive(Default)]
 pub(crate) struct Records {
@@ -308,10 +287,12 @@ pub(crate) struct Records {
     pub(crate) uses: Vec<Use>,
     /// Requests under a rate limit.
     pub(crate) limited: Vec<limited::Limited>,
+    /// The site that rollouts change.
+    pub(crate) staged: staged::Staged,
     /// Tokens and conditional writes.
     pub(crate) management: management::Management,
     /// The requests in progress at the preferred origin.
-    pub(crate) crowd: Crowd,
+    pub(crate) crowd: crowd::Crowd,
     /// The instances whose log was damaged.
     pub(crate) lost_logs: Vec<model::Instance>,
     /// Answers to Raft messages for those.

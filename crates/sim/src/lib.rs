@@ -33,6 +33,7 @@ mod sites;
 mod writes;
 mod management;
 mod limits;
+mod rollouts;
 mod chaos;
 mod checker;
 mod tree;
@@ -46,6 +47,7 @@ pub use bandwidth::{ACK_BYTES, Direction, PACKET_OVERHEAD_BYTES, Size, Usage, We
 pub use checker::{Promise, Violation};
 pub use executor::Stuck;
 pub use history::management::ManagementTally;
+pub use history::staged::RolloutTally;
 pub use mutants::{Mutant, SEEDS_MAX};
 pub use network::{Flow, Traffic, Volume};
 pub use routing::{Guidance, Misled, guide};
@@ -133,6 +135,8 @@ pub struct Tally {
     pub management: ManagementTally,
     /// The most requests that the whole mesh admitted in a minute, of 3,000 with a limit of 600.
     pub admitted_max: u32,
+    /// Rollouts, by how they have ended.
+    pub rollouts: RolloutTally,
 }
 
 impl Report {
@@ -212,6 +216,9 @@ async fn play(stage: Arc<Stage>, mut dice: Dice) {
     if stage.setting.scenario.profile == Profile::Limits {
         limits::spawn(&stage, &mut dice, until);
     }
+    if stage.setting.scenario.profile == Profile::Rollouts {
+        rollouts::spawn(&stage, &mut dice, until);
+    }
     stage.setting.clock.spawn(Owner::WORLD, heal(stage.clone(), last, until));
     operators::work(stage.clone(), work, until).await;
     stage.setting.clock.sleep(stage.setting.scenario.rest).await;
@@ -275,6 +282,7 @@ impl Tally {
             halts: records.halts,
             admitted_max: checker::rate_limit::most_while_whole(records, 0).0,
             management: ManagementTally::of(records),
+            rollouts: records.staged.tally,
             recovered: match (records.healed, records.without_lease.last()) {
                 (Some(healed), Some((at, _))) => at.saturating_sub(healed),
                 (Some(_) | None, _) => Duration::ZERO,

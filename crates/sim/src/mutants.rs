@@ -10,6 +10,7 @@ mod knowledge;
 mod leaders;
 mod origins;
 mod limits;
+mod rollouts;
 mod dress;
 pub(crate) mod management;
 
@@ -118,6 +119,8 @@ pub enum Mutant {
     TokenlessActor,
     /// Only the node that receives a write checks its condition.
     LocalCondition,
+    /// A node does not tell the next tier which version of a distribution a request has.
+    Versionless,
     /// The owner of a rate limit's key tells no edge that it is refused.
     LostRefusals,
     /// An edge reports each request to that owner twice.
@@ -145,7 +148,7 @@ const fn about(
 
 impl Mutant {
     /// All mutants.
-    pub const ALL: [Mutant; 48] = [
+    pub const ALL: [Mutant; 49] = [
         Mutant::EarlyAnswer,
         Mutant::Restamp,
         Mutant::JoinAny,
@@ -192,6 +195,7 @@ impl Mutant {
         Mutant::UnleasedAuth,
         Mutant::TokenlessActor,
         Mutant::LocalCondition,
+        Mutant::Versionless,
         Mutant::LostRefusals,
         Mutant::DoubleCounts,
     ];
@@ -200,7 +204,7 @@ impl Mutant {
         use Level::{L0, L1};
         use Profile::{
             Calm, Comeback, Heavy, Keys, Limits, Management, Orders, Ordinary, Outages, Recovery,
-            Restarts, Sites, Writes,
+            Restarts, Rollouts, Sites, Writes,
         };
         match self {
             Mutant::EarlyAnswer => about("early-answer", "R1", Promise::Fenced, (L0, Ordinary)),
@@ -260,6 +264,7 @@ impl Mutant {
             }
             Mutant::LostRefusals => about("lost-refusals", "", Promise::RateLimit, (L0, Limits)),
             Mutant::DoubleCounts => about("double-counts", "", Promise::RateLimit, (L0, Limits)),
+            Mutant::Versionless => about("versionless", "", Promise::OneVersion, (L0, Rollouts)),
             Mutant::LocalCondition => {
                 about("local-condition", "", Promise::Conditions, (L0, Management))
             }

@@ -5,6 +5,7 @@
 //! between purges and fetches. Its responses are always correct.
 
 mod presence;
+pub(crate) mod staged;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -220,7 +221,9 @@ impl serve::Origins for Road {
         request: OriginRequest,
     ) -> BoxFuture<'static, Result<OriginAnswer, OriginError>> {
         let (origin, node) = (self.origin.clone(), self.node);
-        if request.method == Method::POST {
+        if request.host.host.as_str() == staged::HOST {
+            return staged::answer(origin, node, to.domain_name.clone()).boxed();
+        } else if request.method == Method::POST {
             let way = origin.distance(node);
             return writes::answer(origin, request, way).map(Ok).boxed();
         }

@@ -144,6 +144,7 @@ impl Scenario {
             | Profile::Damage
             | Profile::Addresses
             | Profile::Management
+            | Profile::Rollouts
             | Profile::Keys => Stumbles { refused: 1, cut: 3 },
             Profile::Heavy => Stumbles { refused: 3, cut: 8 },
         };
@@ -157,7 +158,7 @@ impl Scenario {
             Level::L1 => *dice.pick(&[1_000, 2_000, 3_000, 5_000]),
         };
         let (open_for, rest) = match (level, profile) {
-            (_, Profile::Limits) => (220, 40),
+            (_, Profile::Limits | Profile::Rollouts) => (220, 40),
             (Level::L0, _) => (860, 40),
             (Level::L1, Profile::Recovery) => (90, 20),
             (Level::L1, Profile::Damage | Profile::Addresses) => (135, 20),
@@ -284,6 +285,7 @@ fn rate(profile: Profile, dice: &mut Dice) -> f64 {
         Profile::Calm | Profile::Sites | Profile::Limits => 1.0,
         Profile::Ordinary
         | Profile::Heavy
+        | Profile::Rollouts
         | Profile::Correlated
         | Profile::Comeback
         | Profile::Recovery

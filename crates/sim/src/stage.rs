@@ -307,6 +307,8 @@ impl Stage {
             authenticator: None,
             key_sets: Default::default(),
             limiter: Default::default(),
+            rollouts: Default::default(),
+            rehearsals: Default::default(),
             encoders: None,
             functions: None,
         });

@@ -1,5 +1,6 @@
 //! Cache behaviors.
 
+use model::policy::origin_request::ForwardedHeaders;
 use model::resource::Kind;
 use model::{DefinitionName, Distribution};
 use serde::de::DeserializeOwned;
@@ -41,17 +42,16 @@ pub(super) fn behavior(
         ..CacheBehavior::default()
     };
     let (cache, forwarded) = (&native.cache_policy, &native.origin_request_policy);
-    match policy_id(Kind::CachePolicy, cache, &cache.name, cx) {
-        cache_policy_id @ Some(_) => CacheBehavior {
-            cache_policy_id,
-            origin_request_policy_id: policy_id(
-                Kind::OriginRequestPolicy,
-                forwarded,
-                &forwarded.name,
-                cx,
-            ),
-            ..shown
-        },
+    let origin_request_policy_id =
+        policy_id(Kind::OriginRequestPolicy, forwarded, &forwarded.name, cx);
+    // `ForwardedValues` with the header `*` has the cache policy `CachingDisabled`.
+    let is_legacy = cache.name.is_none()
+        && origin_request_policy_id.is_none()
+        && forwarded.headers == ForwardedHeaders::AllViewer;
+    match policy_id(Kind::CachePolicy, cache, &cache.name, cx).filter(|_| !is_legacy) {
+        cache_policy_id @ Some(_) => {
+            CacheBehavior { cache_policy_id, origin_request_policy_id, ..shown }
+        }
         None => CacheBehavior {
             forwarded_values: Some(forwarded_values(native)),
             min_ttl: Some(cache.min_ttl_seconds.into()),

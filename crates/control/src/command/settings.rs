@@ -5,6 +5,7 @@ use model::resource::Document;
 
 use crate::command::{Change, Command, Condition};
 use crate::functions;
+use crate::rollouts::{Step, Target};
 
 impl Command {
     /// The settings of people that it changes; `None` for purges, and for what nodes do themselves.
@@ -22,6 +23,14 @@ impl Command {
             Command::Leave { name, .. } | Command::Revoke { name, .. } => {
                 Some(format!("{name} removed"))
             }
+            Command::Rollout(Step::Start { changes, .. }) => {
+                let changed: Vec<_> = changes.iter().filter_map(setting).collect();
+                Some(format!("rollout of {}", changed.join(", ")))
+            }
+            Command::Rollout(Step::Move { id, to: Target::Back, .. }) => {
+                Some(format!("rollout {id} rolled back"))
+            }
+            Command::Rollout(Step::Move { id, .. }) => Some(format!("rollout {id} advanced")),
             Command::Commit { .. } => Some("many resources or values".to_owned()),
             Command::Apply(batch) if batch.changes.is_empty() => {
                 let store = batch.values.keys().map(|store| format!("key-value store {store}"));

@@ -13,6 +13,7 @@ use model::{
 
 use crate::acme;
 use crate::command::{Batch, Change, Command};
+use crate::rollouts::Step;
 use crate::state::State;
 
 /// Why a token may not do something.
@@ -46,6 +47,16 @@ impl State {
                 authorize_purge(token, purge)
             }
             Command::Apply(batch) => self.authorize_batch(token, batch),
+            Command::Rollout(Step::Start { changes, .. }) => {
+                self.authorize_batch(token, &changes.clone().into())
+            }
+            Command::Rollout(Step::Move { id, .. }) => {
+                require_right(token, Right::Write)?;
+                let rollout = self.running_rollouts().find(|it| it.id == *id);
+                let mut sites = rollout.iter().flat_map(|it| &it.distributions);
+                let is_own = sites.all(|name| token.covers(name.as_str()));
+                is_own.then_some(()).ok_or(Denial::MeshWide)
+            }
             // The whole batch is checked when it is committed.
             Command::Stage { .. } => require_right(token, Right::Write),
             Command::Acme(acme::Change::Renew { host }) => {

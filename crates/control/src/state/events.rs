@@ -10,6 +10,7 @@ use model::{DefinitionName, Effect, Invalidation, LogPosition, Token};
 use crate::addresses::AddressChange;
 use crate::audit::{Entry, Event};
 use crate::command::{Batch, Change, Command, Envelope};
+use crate::rollouts::Step;
 use crate::state::State;
 use crate::{acme, functions};
 
@@ -45,6 +46,7 @@ impl State {
         let of_node = |action, name: &dyn Display| event(action, None, format!("node {name}"));
         vec![match command {
             Command::Apply(batch) => return self.events_of_batch(batch),
+            Command::Rollout(step) => return self.events_of_rollout(step),
             Command::Invalidate(purge) | Command::CreateInvalidation { purge, .. } => purged(purge),
             Command::Functions(functions::Change::Store { store, values, .. }) => {
                 stored(store, values)
@@ -90,6 +92,19 @@ impl State {
         let addresses = batch.addresses.iter().map(|(set, changes)| listed(set, changes));
         let purges = batch.purges.iter().map(purged);
         restore.chain(changes).chain(values).chain(addresses).chain(purges).collect()
+    }
+
+    fn events_of_rollout(&self, step: &Step) -> Vec<Event> {
+        let id = if let Step::Move { id, .. } = step { *id } else { self.rollouts.last };
+        let Some(rollout) = self.rollouts().remove(&id) else { return Vec::new() };
+        let (action, detail) = match &rollout.end {
+            None => ("rollout", format!("to {}", rollout.audience())),
+            Some(end) if end.is_promoted => ("promote", end.reason.clone()),
+            Some(end) => ("abort", end.reason.clone()),
+        };
+        let detail = list([format!("rollout {id}: {detail}")].into_iter());
+        let of = |key: &Key| event(action, Some(key.clone()), detail.clone());
+        rollout.resources.iter().map(of).collect()
     }
 
     fn put_event(&self, key: Option<Key>) -> Event {

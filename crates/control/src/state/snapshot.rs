@@ -33,6 +33,7 @@ use crate::history::History;
 use crate::invalidation_batches::InvalidationBatches;
 use crate::invites::{Digest, Invited};
 use crate::processes::Processes;
+use crate::rollouts::Rollouts;
 use crate::state::State;
 use crate::state::distributions::Distributions;
 use crate::state::outcomes::Outcomes;
@@ -123,6 +124,7 @@ sections! {
     "staged" 1 state.staged: BTreeMap<CommandId, Staged>,
     "addresses" 1 state.addresses: BTreeMap<String, Arc<Entries>>,
     "invalidation_batches" 1 state.invalidation_batches: InvalidationBatches,
+    "rollouts" 1 state.rollouts: Rollouts,
 }
 
 /// The state, and the documents of its table that no index has.

@@ -5,6 +5,7 @@ mod batches;
 mod history;
 mod staging;
 mod tokens;
+mod rollouts;
 mod roster;
 mod shields;
 mod routing;

@@ -52,6 +52,7 @@ impl State {
         Validation::new(self, &next, changes, by).check()?;
         next.check_records(self, changes)?;
         validate::replace_distributions(&mut next.distributions, changes)?;
+        next.end_outdated_rollouts(self, by);
         changes.iter().try_for_each(|change| next.index(change, by))?;
         let is_policy = |change: &Change| Kind::POLICIES.contains(&change.kind());
         match changes.iter().any(is_policy) {
@@ -80,10 +81,16 @@ impl State {
         self.resolve_policies(all.iter());
     }
 
-    /// Gives the distributions that requests read the values of the policies that they name.
+    /// Gives the distributions that requests read the values of the policies that they name, and
+    /// what their rollouts have left.
     fn resolve_policies<'a>(&mut self, written: impl Iterator<Item = &'a Document>) {
-        for site in written.filter_map(Document::as_distribution).filter(|it| it.names_policies()) {
-            let resolved = site.resolve(|kind, name| self.document(kind, name));
+        for site in written.filter_map(Document::as_distribution) {
+            let rollouts = self.rollouts.sites.get(&site.name);
+            if rollouts.is_none() && !site.names_policies() {
+                continue;
+            }
+            let mut resolved = site.resolve(|kind, name| self.document(kind, name));
+            rollouts.into_iter().for_each(|it| it.lineage.stamp(&mut resolved));
             if self.distribution(&site.name).is_none_or(|known| **known != resolved) {
                 self.distributions.remove(&site.name);
                 self.distributions.insert(Arc::new(resolved));
@@ -148,6 +155,7 @@ impl State {
         let (kind, name) = (key.kind(), key.name());
         if let (Kind::Distribution, Ok(name)) = (kind, name.parse()) {
             self.purge_deleted(at, &name);
+            self.rollouts.sites.remove(&name);
         } else if let (Kind::Function, Ok(name)) = (kind, name.parse::<DefinitionName>()) {
             self.functions.remove(&name);
         } else if let (Kind::Store, Ok(name)) = (kind, name.parse::<DefinitionName>()) {

@@ -1,10 +1,12 @@
 //! Batches, which protocol 4 added.
 
 use control::addresses::AddressChange::{Add, Remove};
+use control::rollouts::{Step, Target};
 use control::{Actor, Batch, Change, Condition};
 use model::Prefix;
 use model::cloudfront::InvalidationBatch;
 use model::resource::{Document, Kind, Version};
+use model::rollout::{Plan, RolloutId, Signal, Stage};
 
 use super::{Command, CommandId, Envelope, all_commands, check, fingerprint, json, plain, state};
 
@@ -182,4 +184,33 @@ fn records_and_invalidations_of_cloudfronts_api_are_read_and_written_as_they_wer
     let state = state([all_commands(), commands].concat(), fingerprint);
     check("cloudfront-1-snapshot", &state);
     check("cloudfront-1-version", &state.resource(&site.key()).unwrap().version);
+}
+
+#[test]
+fn rollouts_are_read_and_written_as_they_were() {
+    let site = |port: u16| {
+        let origin = format!("http://a:{port}");
+        let site = json!({ "name": "staged", "aliases": ["s.example"], "origin": origin });
+        vec![Change::put(document(Kind::Distribution, site))]
+    };
+    let edges = Stage::Edges(["eu-1".parse().unwrap()].into());
+    let (stages, tolerated) = (vec![Stage::Header, edges, Stage::Viewers(25)], Signal::ALL.into());
+    let plan = Plan { stages, stage_seconds: 60, requests_min: 100, tolerated, is_manual: true };
+    let start = |port| Command::Rollout(Step::Start { changes: site(port), plan: plan.clone() });
+    let go = |id, to| {
+        let (id, reason) = (RolloutId(id), "reason".into());
+        Command::Rollout(Step::Move { id, stage: Some(0), to, reason, time: 1_800_000_001 })
+    };
+    let steps = [
+        start(81),
+        go(1, Target::All),
+        start(82),
+        go(2, Target::Back),
+        start(83),
+        go(3, Target::Next),
+    ];
+    let steps = (952..).zip(steps).map(|(id, command)| signed(id, command));
+    let commands: Vec<_> = [envelope(951, site(80))].into_iter().chain(steps).collect();
+    check("rollouts-1", &commands);
+    check("rollouts-1-snapshot", &state([all_commands(), commands].concat(), fingerprint));
 }

@@ -3,13 +3,16 @@
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-use super::{Change, ResourcesReceipt};
+use super::{Change, ResourcesReceipt, Rollout};
 
 /// The versions of a resource that the mesh still has.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct History {
     /// Oldest first; the last one is the current one.
     pub versions: Vec<HistoryVersion>,
+    /// Its rollouts, also those that were rolled back and so made no version.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rollouts: Vec<Rollout>,
 }
 
 /// One version of a resource.

@@ -54,7 +54,12 @@ impl Reading {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).update(piece);
     }
 
-    fn hash(&self) -> [u8; 32] {
+    /// How many bytes it has got.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).count()
+    }
+
+    pub(crate) fn hash(&self) -> [u8; 32] {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).finalize().into()
     }
 }

@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use model::Distribution;
 use model::limits::rules::RULES_MAX;
+use model::{Distribution, Rule};
 
 const _: () = assert!(RULES_MAX <= u128::BITS as usize);
 
@@ -31,6 +31,12 @@ impl RuleMatches {
     /// The names, with commas between them.
     pub fn names(&self) -> String {
         self.iter().map(|(name, _)| name).collect::<Vec<_>>().join(",")
+    }
+
+    /// The last rule that has refused the request, with its name.
+    pub(crate) fn refusing(&self) -> Option<(Cow<'_, str>, &Rule)> {
+        let index = self.refused.checked_ilog2()? as usize;
+        self.distribution.rules.get(index).map(|rule| (rule.label(index), rule))
     }
 
     pub(crate) fn add(&mut self, index: usize) {

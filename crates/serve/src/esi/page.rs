@@ -26,7 +26,8 @@ use crate::world::World;
 
 const CONTENT_ENCODING: Common = Common::named("content-encoding");
 
-/// Answers the request for a fragment, with the steps and checks of a viewer's.
+/// Answers the request for a fragment, with the steps and checks of a viewer's. The account
+/// comes with the target of the page, whose version of the distribution the fragment gets.
 pub(crate) type Fetch =
     for<'a> fn(&'a Arc<World>, Request, &'a mut Account) -> BoxFuture<'a, Response>;
 
@@ -178,6 +179,7 @@ impl Page {
         if sources.len() > DEPTH_MAX || sources.contains(&source) {
             return Err(EsiError::Depth);
         }
+        account.target = Some(self.context.resolved.target());
         let response =
             (self.context.fetch)(&self.world, self.context.request(&source), account).await;
         if !matches!(response.status, StatusCode::OK | StatusCode::NO_CONTENT) {

@@ -23,7 +23,7 @@ use crate::legacy;
 use crate::origin::{self, Answered};
 use crate::ports::{PeerAnswer, PeerError};
 use crate::race::{best, within};
-use crate::resolved::Detour;
+use crate::resolved::{Detour, version};
 use crate::route::{Next, Route};
 use crate::world::World;
 
@@ -187,6 +187,7 @@ pub(crate) fn question(
     mode: Mode,
 ) -> Question {
     Detour::tell(request.resolved.detour(), &mut headers);
+    version::tell(request.resolved.distribution.version, &mut headers);
     let applied = request.applied.max(world.ledger.state().applied());
     let attributes = request.resolved.asked.clone();
     let CacheRequest { since, party, slice, .. } = *request;

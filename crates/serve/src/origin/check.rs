@@ -19,7 +19,7 @@ use http::{HeaderMap, Method};
 use model::limits::origins::CHECKS_MAX;
 use model::{Attributes, CacheKey, Distribution, Host, Moment, Origin, Party, Path};
 use placement::Shields;
-use policy::Behalf;
+use policy::{Behalf, Scheme};
 
 use crate::body::Body;
 use crate::cache_request::Occasion;
@@ -131,9 +131,33 @@ pub(super) async fn ask(
     let resolved = Resolved::of(distribution.clone(), Arc::new(attributes));
     // A check is no long poll.
     let origin = &Origin { long_poll_timeout_seconds: None, ..origin.clone() };
-    let outgoing = Outgoing {
+    let outgoing = own_request(method, HeaderMap::new());
+    let mut answer = exchange::with(world, &resolved, origin, outgoing, purpose).await.ok()?;
+    let took = world.host.now().since(began);
+    while let Some(Ok(_)) = answer.body.next().await {}
+    Some(took)
+}
+
+/// Whether the origin answers a `GET` for `resolved` without a 5xx, for an anonymous viewer with
+/// this scheme and port.
+pub(crate) async fn works(
+    world: &World,
+    resolved: &Resolved,
+    arrival: (Scheme, Option<u16>),
+) -> bool {
+    if resolved.behavior().fixed_response.is_some() {
+        return true;
+    }
+    let mut headers = HeaderMap::new();
+    policy::tell_arrival(None, arrival, &mut headers);
+    let answer = super::send(world, resolved, own_request(Method::GET, headers)).await;
+    answer.is_ok_and(|answer| !answer.status.is_server_error())
+}
+
+fn own_request(method: Method, headers: HeaderMap) -> Outgoing {
+    Outgoing {
         method,
-        headers: HeaderMap::new(),
+        headers,
         body: Body::Empty,
         websocket: None,
         interim: None,
@@ -141,11 +165,7 @@ pub(super) async fn ask(
         connection: None,
         behalf: Behalf::OneViewer,
         occasion: Occasion::Wish,
-    };
-    let mut answer = exchange::with(world, &resolved, origin, outgoing, purpose).await.ok()?;
-    let took = world.host.now().since(began);
-    while let Some(Ok(_)) = answer.body.next().await {}
-    Some(took)
+    }
 }
 
 /// Notes changes of the roster, and lets requests continue whose turn has come by them.

@@ -135,6 +135,8 @@ impl Lab {
             authenticator: None,
             key_sets: Default::default(),
             limiter: Default::default(),
+            rollouts: Default::default(),
+            rehearsals: Default::default(),
             encoders: Some(Arc::new(Capitals)),
             functions: None,
         };

@@ -18,7 +18,10 @@ const GROUPS: [(&str, &[&str]); 7] = [
         &["purge", "invalidations", "status", "top", "tail", "trace", "cache", "explain", "advise"],
     ),
     ("Protect sites", &["block", "unblock", "addresses"]),
-    ("Work as a team", &["token", "history", "diff", "rollback", "audit", "backup", "restore"]),
+    (
+        "Work as a team",
+        &["token", "rollout", "history", "diff", "rollback", "audit", "backup", "restore"],
+    ),
     ("Route viewers to edges", &["route", "drain", "undrain", "announce"]),
     ("Shell", &["completions", "man"]),
 ];

@@ -22,12 +22,13 @@ use std::time::Duration;
 
 use anyhow::Context;
 use http::Method;
-use manage::view::ResourcesReceipt;
+use manage::view::{Candidate, Change, ResourcesReceipt, ResourcesRequest};
 use model::Distribution;
 use model::resource::Key;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::staged::Staged;
 use super::warnings::{self, Strict};
 use crate::client::{self, Globals, Identity, LARGE_TIMEOUT, Retry, Unfinished, Writer, Written};
 use definitions::Known;
@@ -53,16 +54,17 @@ pub(crate) struct Arguments {
     file: Vec<PathBuf>,
     /// Only look for mistakes in the files, without a mesh. The exit status is 0 if there are none.
     #[arg(long, conflicts_with_all = ["dry_run", "idempotency_key", "prune", "purge"])]
+    #[arg(conflicts_with = "staged")]
     check: bool,
     /// Show what would change, but write nothing.
-    #[arg(long, conflicts_with = "idempotency_key")]
+    #[arg(long, conflicts_with_all = ["idempotency_key", "staged"])]
     dry_run: bool,
     /// With --dry-run: exit with 3 if anything would change.
     #[arg(long, requires = "dry_run")]
     exit_code: bool,
     /// Delete the distributions, keys and policies that are not in the files. On a terminal it asks
     /// first.
-    #[arg(long)]
+    #[arg(long, conflicts_with = "rollout")]
     prune: bool,
     /// With --prune: do not ask.
     #[arg(long, short, requires = "prune")]
@@ -70,11 +72,14 @@ pub(crate) struct Arguments {
     /// Purge everything, or this path, of each distribution that changes, in the same step; may be
     /// repeated.
     #[arg(long, value_name = "PATH", num_args = 0..=1, default_missing_value = "/*")]
+    #[arg(conflicts_with = "staged")]
     purge: Vec<String>,
     #[command(flatten)]
     strict: Strict,
     #[command(flatten)]
     retry: Retry,
+    #[command(flatten)]
+    staged: Staged,
 }
 
 /// Runs the command.
@@ -86,6 +91,13 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     }
     let authority = files.authority()?;
     let mut writer = arguments.retry.writer(&globals.admin);
+    if let Some(request) = authority.as_ref().filter(|_| arguments.staged.is_wanted()) {
+        anyhow::ensure!(
+            authority::apply(request, true, &mut writer, globals).await? == Change::Unchanged,
+            "[acme] has no stages and no rehearsal: apply its change first, by itself"
+        );
+    }
+    let authority = authority.filter(|_| !arguments.staged.is_wanted());
     let mut report = apply(files, &arguments, &mut writer, globals).await?;
     if let Some(request) = authority {
         let change = authority::apply(&request, arguments.dry_run, &mut writer, globals).await;
@@ -93,6 +105,9 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         report.authority = Some((request.authority.directory, change));
     }
     globals.show(&report, || &report)?;
+    if let Some(staged) = &report.staged {
+        return Ok(staged.exit_code().into());
+    }
     Ok(if arguments.exit_code && report.has_changes() { WOULD_CHANGE } else { 0 }.into())
 }
 
@@ -103,10 +118,11 @@ async fn apply(
     writer: &mut Writer<'_>,
     globals: &Globals,
 ) -> anyhow::Result<Report> {
-    let Arguments { dry_run, prune, purge, .. } = arguments;
+    let Arguments { dry_run, prune, purge, staged, .. } = arguments;
     let identity =
         Identity::of(&(&files.site.distribution, &files.site.definitions, prune, purge))?;
-    let defined = Known::read(&files.site, *prune || !purge.is_empty(), &globals.admin).await?;
+    let needs_versions = *prune || !purge.is_empty() || staged.is_wanted();
+    let defined = Known::read(&files.site, needs_versions, &globals.admin).await?;
     let pruned =
         if *prune { Pruned::read(&files.site, &globals.admin).await? } else { Pruned::default() };
     let Site { distribution: mut sites, mut definitions, .. } = std::mem::take(&mut files.site);
@@ -136,6 +152,12 @@ async fn apply(
         if !purge.is_empty() {
             writer.fence_earlier(identity, OLD_CONTENT).await?;
         }
+    } else if report.has_changes() && staged.is_wanted() {
+        let (_, request) =
+            defined.request(&definitions, distributions, &present, (&pruned, &[]))?;
+        let ResourcesRequest { changes, .. } = serde_json::from_value(request)?;
+        let candidate = Candidate { changes, ..Candidate::default() };
+        report.staged = Some(staged.run(candidate, writer, globals).await?);
     } else if report.has_changes() {
         if !dry_run {
             pruned.confirm(arguments.yes)?;

@@ -8,11 +8,12 @@ use std::time::Duration;
 use anyhow::{Context, anyhow};
 use clap::Subcommand;
 use http::Method;
-use manage::view::{FunctionRequest, FunctionTrial, FunctionTried};
+use manage::view::{Candidate, FunctionRequest, FunctionTrial, FunctionTried};
 use model::DefinitionName;
 use serde_json::{Value, json};
 use terminal::output::{self, BAD, DIM, paint};
 
+use super::staged::Staged;
 use crate::client::{Change, Globals, Retry};
 use node::trial;
 
@@ -73,6 +74,8 @@ enum What {
         name: DefinitionName,
         #[command(flatten)]
         retry: Retry,
+        #[command(flatten)]
+        staged: Staged,
     },
 }
 
@@ -105,7 +108,13 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
             globals.show(&receipt, || next)?;
             Ok(ExitCode::SUCCESS)
         }
-        What::Publish { name, retry } => {
+        What::Publish { name, retry, staged } if staged.is_wanted() => {
+            let candidate = Candidate { publish: vec![name], ..Candidate::default() };
+            let outcome = staged.run(candidate, &mut retry.writer(admin), globals).await?;
+            globals.show(&outcome, || &outcome)?;
+            Ok(outcome.exit_code().into())
+        }
+        What::Publish { name, retry, .. } => {
             let target = format!("/v1/functions/{name}/publication?wait=applied");
             let receipt =
                 retry.writer(admin).send(&Change::new(Method::POST, &target)).await?.answer;

@@ -8,6 +8,7 @@ use model::resource::{Key, Kind};
 use terminal::table::{Fit, Table};
 
 use crate::client::{Change, Globals, Retry};
+use crate::command::rollout::Shown;
 use crate::command::{warnings, when};
 
 const DEADLINE: Duration = Duration::from_secs(30);
@@ -74,7 +75,10 @@ impl Resource {
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     let (_, path) = arguments.resource.parse()?;
     let history: History = globals.admin.get(&format!("{path}/history"), DEADLINE).await?;
-    globals.show(&history, || table(&history))
+    globals.show(&history, || {
+        let rollouts = history.rollouts.iter().map(|rollout| format!("\n{}", Shown(rollout)));
+        format!("{}{}", table(&history), rollouts.collect::<String>())
+    })
 }
 
 /// Runs `shoal diff`.

@@ -42,6 +42,8 @@ impl Dress {
             peers::blame_origin
         } else if self.is(Mutant::YoungProof) {
             peers::young_proof
+        } else if self.is(Mutant::Versionless) {
+            return Arc::new(super::rollouts::Versionless(inner));
         } else if self.is(Mutant::LostRefusals) {
             return Arc::new(super::limits::Changed(inner, super::limits::drop_refusals));
         } else if self.is(Mutant::DoubleCounts) {

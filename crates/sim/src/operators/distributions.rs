@@ -2,6 +2,7 @@
 
 use model::{CacheBehavior, Distribution, DistributionName, Host, Logging, Origin, OriginGroup};
 
+use crate::origin::staged;
 use crate::scenario::Scenario;
 use crate::scenario::outages::{BACKUP, COVERED, requests_max};
 
@@ -18,7 +19,8 @@ pub(super) fn distributions(scenario: &Scenario) -> impl Iterator<Item = Distrib
         site.default_cache_behavior.cache_policy.collapse_timeout_ms = 30_000;
         site
     });
-    sites.chain(limited)
+    let has_rollouts = scenario.profile == crate::Profile::Rollouts;
+    sites.chain(limited).chain(has_rollouts.then(|| staged::distribution("origin-0", 0)))
 }
 
 /// The site with a second origin, which answers when the first one fails.

@@ -49,8 +49,10 @@ impl Pace {
         match profile.changes_members() {
             // These runs are ten times as long as other short ones.
             true => Pace { viewers_ms: 700, looks: Duration::from_secs(5), ..pace },
-            // Viewers cost CPU time, and matter little to tokens, conditions and limits.
-            false if matches!(profile, Profile::Management | Profile::Limits) => {
+            // Viewers cost CPU time, and matter little to tokens, limits and rollouts.
+            false
+                if matches!(profile, Profile::Management | Profile::Limits | Profile::Rollouts) =>
+            {
                 Pace { viewers_ms: 700, looks: Duration::from_secs(5), ..pace }
             }
             false => pace,

@@ -43,6 +43,8 @@ pub enum Profile {
     Management,
     /// Directed: clients send requests under rate limits to nine edges, which are partitioned.
     Limits,
+    /// Directed: a site is changed by rollouts and purged all the time, among ordinary faults.
+    Rollouts,
 }
 
 impl Profile {
@@ -50,7 +52,7 @@ impl Profile {
     pub const ALL: [Profile; 4] =
         [Profile::Calm, Profile::Ordinary, Profile::Heavy, Profile::Correlated];
     /// The profiles with one fixed course of events, which random faults would cause too rarely.
-    pub const DIRECTED: [Profile; 13] = [
+    pub const DIRECTED: [Profile; 14] = [
         Profile::Comeback,
         Profile::Recovery,
         Profile::Restarts,
@@ -64,6 +66,7 @@ impl Profile {
         Profile::Addresses,
         Profile::Management,
         Profile::Limits,
+        Profile::Rollouts,
     ];
 
     /// Whether nodes come back as other instances or at other addresses. That needs the real Raft
@@ -97,6 +100,7 @@ impl Profile {
             Profile::Addresses => "addresses",
             Profile::Management => "management",
             Profile::Limits => "limits",
+            Profile::Rollouts => "rollouts",
         }
     }
 }

@@ -64,6 +64,7 @@ async fn send(
 ) -> Answer {
     let url = format!("https://{host}/a");
     let document = distribution(site, host);
+    let put = json!({ "kind": "distribution", "name": site, "document": document });
     let (query, body) = match path {
         "/v1/caches/entries" | "/v1/handling" => (format!("?url={url}"), json!({})),
         "/v1/requests" => ("?watch=1".into(), json!({})),
@@ -75,6 +76,8 @@ async fn send(
                 "/v1/resources" => {
                     json!({ "changes": [{ "kind": "distribution", "name": site, "delete": true }] })
                 }
+                "/v1/rehearsals" => json!({ "changes": [put] }),
+                "/v1/rollouts" => json!({ "candidate": { "changes": [put] } }),
                 "/v1/resources/{kind}/{name}" => json!({ "document": document }),
                 "/v1/invalidations" => json!({ "distribution": site, "all": true }),
                 "/v1/trace" => json!({ "url": url }),

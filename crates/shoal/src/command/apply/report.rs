@@ -12,6 +12,7 @@ use terminal::output::{DIM, paint};
 
 use super::present::Present;
 use super::prune::Pruned;
+use crate::command::staged::Outcome;
 
 /// What the file changes, and what it leaves alone.
 #[derive(Default, Serialize)]
@@ -38,6 +39,9 @@ pub(super) struct Report {
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) purged: BTreeSet<DistributionName>,
     dry_run: bool,
+    /// With `--rehearse` or `--rollout`. Then the changes are those of the candidate.
+    #[serde(flatten)]
+    pub(super) staged: Option<Outcome>,
 }
 
 #[derive(Serialize)]
@@ -99,6 +103,11 @@ impl Report {
         all.any(|change| *change != Change::Unchanged)
     }
 
+    fn verb(&self, change: Change) -> String {
+        let is_pending = self.staged.is_some() && change != Change::Unchanged;
+        format!("{}{}", if is_pending { "would be " } else { "" }, change.as_str())
+    }
+
     /// For a retry that writes nothing, whatever others have changed since the first attempt.
     pub(super) fn leave_unchanged(&mut self) {
         self.definitions.values_mut().for_each(|change| *change = Change::Unchanged);
@@ -115,12 +124,12 @@ impl fmt::Display for Report {
             writeln!(f, "certificate authority {directory} {}", change.as_str())?;
         }
         for (definition, change) in &self.definitions {
-            writeln!(f, "{definition} {}", change.as_str())?;
+            writeln!(f, "{definition} {}", self.verb(*change))?;
             let mut differences = self.differences.get(definition).into_iter().flatten();
             differences.try_for_each(|difference| writeln!(f, "  {difference}"))?;
         }
         for (name, Changed { change, differences }) in &self.distributions {
-            writeln!(f, "distribution {name} {}", change.as_str())?;
+            writeln!(f, "distribution {name} {}", self.verb(*change))?;
             differences.iter().try_for_each(|difference| writeln!(f, "  {difference}"))?;
         }
         self.purged.iter().try_for_each(|name| writeln!(f, "distribution {name} purged"))?;
@@ -136,6 +145,7 @@ impl fmt::Display for Report {
             }
             writeln!(f, "{}", paint(DIM, text))?;
         }
+        self.staged.iter().try_for_each(|staged| staged.fmt(f))?;
         match self.dry_run {
             true => writeln!(f, "dry run: nothing was written"),
             false => Ok(()),

@@ -1,0 +1,44 @@
+//! The change of a rehearsal or a rollout, checked like one that is applied.
+
+use control::{Batch, State};
+
+use crate::error::Error;
+use crate::resources::{check_resolved, parse, prepare, within};
+use crate::session::Session;
+use crate::view::Candidate;
+
+/// A change that the caller may make.
+pub(crate) struct Checked {
+    pub(crate) batch: Batch,
+    pub(crate) warnings: Vec<String>,
+}
+
+impl Session {
+    pub(crate) async fn check_candidate(
+        &self,
+        state: &State,
+        Candidate { changes, publish }: Candidate,
+    ) -> Result<Checked, Error> {
+        if changes.is_empty() && publish.is_empty() {
+            return Err(Error::Invalid("changes: none given, expected at least one".into()));
+        }
+        let parsed = changes.into_iter().enumerate().map(|(at, change)| {
+            parse(change).map_err(|error| within(&format!("changes[{at}]."), error))
+        });
+        let mut batch = Batch::from(parsed.collect::<Result<Vec<_>, _>>()?);
+        for name in publish {
+            batch.changes.push(self.publication(name).await?);
+        }
+        state.authorize_batch(&self.token, &batch)?;
+        let mut warnings = Vec::new();
+        for (at, change) in batch.changes.iter_mut().enumerate() {
+            let path = format!("changes[{at}].document.");
+            let found = prepare(state, change).map_err(|error| within(&path, error))?;
+            warnings.extend(found.iter().map(|warning| format!("{path}{warning}")));
+        }
+        if let Ok(after) = state.preview(&batch) {
+            check_resolved(state, &after)?;
+        }
+        Ok(Checked { batch, warnings })
+    }
+}

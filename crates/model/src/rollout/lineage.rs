@@ -1,0 +1,197 @@
+//! Which copies two versions of a distribution share.
+//!
+//! A behavior of a candidate gets a salt for its cache keys if the origin could answer it
+//! differently, or the answer be stored differently. The salt stays when the candidate is promoted,
+//! so that its copies do.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::RolloutId;
+use crate::behavior::CacheBehavior;
+use crate::definitions::DefinitionName;
+use crate::distribution::Distribution;
+use crate::origin::Origin;
+use crate::policy::{CachePolicy, OriginRequestPolicy};
+
+/// What rollouts add to the document of a distribution.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Lineage {
+    /// The rollout from which the version came.
+    pub version: RolloutId,
+    /// By path pattern, which is empty for the default behavior.
+    salts: BTreeMap<String, RolloutId>,
+}
+
+impl Lineage {
+    /// That of `candidate` in rollout `id`. `is_changed` says which functions get other code.
+    pub fn of_candidate(
+        id: RolloutId,
+        (current, candidate): (&Distribution, &Distribution),
+        is_changed: impl Fn(&DefinitionName) -> bool,
+    ) -> Lineage {
+        let (before, after) = (in_order(current), in_order(candidate));
+        let salt_at = |at: usize| {
+            let new = after[at];
+            let precedes = |list: &[&CacheBehavior], other: &CacheBehavior| {
+                list.iter().any(|it| it.path_pattern == other.path_pattern)
+            };
+            // The current behaviors of all paths that `new` may get.
+            let olds = before.iter().enumerate().filter(|(index, old)| {
+                may_overlap(pattern(old), pattern(new))
+                    && !precedes(&after[..at], old)
+                    && !precedes(&before[..*index], new)
+            });
+            let salts = olds.map(|(_, old)| {
+                let is_same = fetches_alike((current, old), (candidate, new))
+                    && !request_function(new).is_some_and(&is_changed);
+                if is_same { old.salt } else { id }
+            });
+            salts.reduce(|one, other| if one == other { one } else { id }).unwrap_or(id)
+        };
+        let salts = (0..after.len()).map(|at| (pattern(after[at]).to_owned(), salt_at(at)));
+        Lineage { version: id, salts: salts.collect() }
+    }
+
+    /// The one that [`Lineage::stamp`] has put into `site`.
+    pub fn of(site: &Distribution) -> Lineage {
+        let salts = in_order(site).into_iter().map(|it| (pattern(it).to_owned(), it.salt));
+        Lineage { version: site.version, salts: salts.collect() }
+    }
+
+    /// Puts it into `site`. A behavior that came later gets the salt of the default one.
+    pub fn stamp(&self, site: &mut Distribution) {
+        site.version = self.version;
+        for behavior in site.cache_behaviors.iter_mut().chain([&mut site.default_cache_behavior]) {
+            let salt = self.salts.get(pattern(behavior)).or(self.salts.get(""));
+            behavior.salt = salt.copied().unwrap_or_default();
+        }
+    }
+}
+
+fn in_order(site: &Distribution) -> Vec<&CacheBehavior> {
+    site.cache_behaviors.iter().chain([&site.default_cache_behavior]).collect()
+}
+
+fn pattern(behavior: &CacheBehavior) -> &str {
+    behavior.path_pattern.as_ref().map_or("", |pattern| pattern.as_str())
+}
+
+fn request_function(behavior: &CacheBehavior) -> Option<&DefinitionName> {
+    behavior.functions.as_ref()?.viewer_request.as_ref()
+}
+
+/// False only if no path matches both patterns, by their literal beginnings and ends.
+fn may_overlap(one: &str, other: &str) -> bool {
+    fn agree(one: impl Iterator<Item = u8>, other: impl Iterator<Item = u8>) -> bool {
+        let literal = one.zip(other).take_while(|(one, other)| *one != b'*' && *other != b'*');
+        literal.into_iter().all(|(one, other)| one == other || one == b'?' || other == b'?')
+    }
+    let [one, other] = [one, other].map(|it| it.strip_prefix('/').unwrap_or(it).bytes());
+    agree(one.clone(), other.clone()) && agree(one.rev(), other.rev())
+}
+
+/// Whether origins get the same requests, and their responses are stored on the same terms.
+fn fetches_alike(
+    one: (&Distribution, &CacheBehavior),
+    other: (&Distribution, &CacheBehavior),
+) -> bool {
+    fn settings<'a>(
+        (site, behavior): (&'a Distribution, &'a CacheBehavior),
+    ) -> impl PartialEq + 'a {
+        let targets: Vec<_> = site.origins_of(behavior).map(addressing).collect();
+        // A function may choose any origin or group by its id.
+        let choices = request_function(behavior).map(|_| {
+            let origins: Vec<_> = site.origins.iter().map(|it| (&it.id, addressing(it))).collect();
+            (origins, &site.origin_groups)
+        });
+        let errors = site.custom_error_responses.iter();
+        let errors: Vec<_> =
+            errors.map(|it| (it.error_code, it.error_caching_min_ttl_seconds)).collect();
+        let policies = (
+            CachePolicy { name: None, ..behavior.cache_policy.clone() },
+            OriginRequestPolicy { name: None, ..behavior.origin_request_policy.clone() },
+        );
+        let failover = site.group_of(behavior).map(|group| &group.failover_status_codes);
+        let ignored = (&site.ignore_cookies, &site.ignore_headers);
+        let rules = (&site.origin_responses, errors, site.cloudfront_headers);
+        (targets, choices, failover, policies, request_function(behavior), ignored, rules)
+    }
+    settings(one) == settings(other)
+}
+
+/// What decides which response an origin sends; not its timeouts and limits.
+fn addressing(origin: &Origin) -> impl PartialEq + '_ {
+    let Origin { domain_name, http_port, https_port, protocol_policy, origin_path, .. } = origin;
+    let Origin { host, sni, roots, custom_headers, access, rewrite_location, .. } = origin;
+    let server = (domain_name, http_port, https_port, protocol_policy, sni, roots);
+    (server, origin_path, host, custom_headers, access, rewrite_location)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::behavior::PathPattern;
+
+    const ID: RolloutId = RolloutId(7);
+
+    /// A site with a behavior for each pattern and default TTL.
+    fn site(behaviors: &[(&str, u32)]) -> Distribution {
+        let mut site = Distribution::of_origin("shop".parse().unwrap(), "http://app").unwrap();
+        for (pattern, ttl) in behaviors {
+            let path_pattern = Some(PathPattern::parse(pattern).unwrap());
+            let mut behavior = CacheBehavior { path_pattern, ..CacheBehavior::default() };
+            behavior.cache_policy.default_ttl_seconds = *ttl;
+            site.cache_behaviors.push(behavior);
+        }
+        site
+    }
+
+    /// The patterns that get copies of their own.
+    fn salted(current: &Distribution, candidate: &Distribution) -> Vec<String> {
+        let salts = Lineage::of_candidate(ID, (current, candidate), |_| false).salts;
+        salts.into_iter().filter(|(_, salt)| *salt == ID).map(|(pattern, _)| pattern).collect()
+    }
+
+    #[test]
+    fn only_behaviors_whose_paths_are_fetched_differently_get_a_salt() {
+        let current = site(&[("/api/*", 1), ("*.png", 2)]);
+        assert_eq!(salted(&current, &site(&[("/api/*", 9), ("*.png", 2)])), ["/api/*"]);
+        assert_eq!(salted(&current, &site(&[("/api/*", 1)])), [""]);
+        assert_eq!(salted(&current, &site(&[("*.png", 2), ("/api/*", 1)])), ["*.png"]);
+        let added = site(&[("/api/*", 1), ("*.png", 2), ("*.css", 3)]);
+        assert_eq!(salted(&current, &added), ["*.css"]);
+    }
+
+    #[test]
+    fn timeouts_and_viewer_settings_share_copies_and_another_origin_does_not() {
+        let (current, mut candidate) = (site(&[]), site(&[]));
+        candidate.origins[0].response_timeout_seconds += 1;
+        candidate.default_cache_behavior.compress = true;
+        assert!(salted(&current, &candidate).is_empty());
+        candidate.origins[0].http_port = 81;
+        assert_eq!(salted(&current, &candidate), [""]);
+    }
+
+    #[test]
+    fn another_target_gets_a_salt_also_behind_a_function() {
+        let mut current = site(&[]);
+        current.origins.push(Origin { id: "new".into(), ..Origin::at("http://new").unwrap() });
+        let viewer_request = Some("route".parse().unwrap());
+        let functions = crate::EdgeFunctions { viewer_request, viewer_response: None };
+        current.default_cache_behavior.functions = Some(functions);
+        let mut candidate = current.clone();
+        candidate.default_cache_behavior.target_origin_id = "new".into();
+        assert_eq!(salted(&current, &candidate), [""]);
+    }
+
+    #[test]
+    fn a_later_candidate_inherits_the_salts() {
+        let mut current = site(&[("/api/*", 9)]);
+        Lineage::of_candidate(ID, (&site(&[("/api/*", 1)]), &current), |_| false)
+            .stamp(&mut current);
+        let next = Lineage::of_candidate(RolloutId(8), (&current, &current), |_| false);
+        assert_eq!(next, Lineage { version: RolloutId(8), ..Lineage::of(&current) });
+    }
+}

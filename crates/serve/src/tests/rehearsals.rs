@@ -1,0 +1,58 @@
+//! Rehearsals, as far as they depend on time and on the cache. The testbed has their findings.
+
+use control::{Batch, Change};
+use model::Distribution;
+use model::policy::Names;
+use model::rehearsal::{FindingKind, RehearsalId};
+
+use super::origin::Reply;
+use super::viewer::Ask;
+use super::world::Lab;
+
+const ID: RehearsalId = RehearsalId(1);
+
+fn rehearse(lab: &Lab, change: impl FnOnce(&mut Distribution)) {
+    let world = lab.world("e1");
+    let mut shop = world.ledger.state().distributions().next().unwrap().as_ref().clone();
+    change(&mut shop);
+    crate::start_rehearsal(world, ID, &Batch::from(vec![Change::put(shop)]), None).unwrap();
+}
+
+#[test]
+fn hits_with_different_content_under_one_key_are_found_without_the_origin() {
+    let lab = Lab::three_tiers();
+    lab.configure(|shop| shop.default_cache_behavior.cache_policy.cookies = Names::All);
+    let page = |seen: &super::origin::Seen| format!("{:?}", seen.headers.get("cookie"));
+    lab.origin.by("/account", move |seen| Reply::new("cache-control:max-age=600", &page(seen)));
+    lab.origin.on("/logo", Reply::new("cache-control:max-age=600", "logo"));
+    let visit = || {
+        for (target, cookie) in [("/account", 1), ("/account", 2), ("/logo", 1), ("/logo", 2)] {
+            lab.ask("e1", Ask::get(target).with(&format!("cookie:session={cookie}")));
+        }
+    };
+    visit();
+    rehearse(&lab, |shop| shop.default_cache_behavior.cache_policy.cookies = Names::None);
+    visit();
+    lab.wait(1);
+    let findings = crate::rehearsal_findings(lab.world("e1"), ID).unwrap();
+    let (group, seen) = findings.groups.first_key_value().unwrap();
+    assert_eq!((group.difference.kind, findings.judged), (FindingKind::SharedKey, 4));
+    assert!(
+        group.difference.detail.ends_with("(cookie `session` is no longer in it)"),
+        "{group:?}"
+    );
+    assert!(seen.examples.iter().all(|url| url.ends_with("/account")), "{seen:?}");
+    assert_eq!(lab.origin.count(), 4);
+}
+
+#[test]
+fn rehearsal_ends_when_nobody_asks_for_it() {
+    let lab = Lab::three_tiers();
+    rehearse(&lab, |shop| shop.enabled = false);
+    for (seconds, is_running) in [(14, true), (14, true), (16, false)] {
+        lab.run();
+        lab.wait(seconds);
+        assert_eq!(crate::rehearsal_findings(lab.world("e1"), ID).is_some(), is_running);
+    }
+    assert!(!lab.world("e1").rehearsals.has_any());
+}
