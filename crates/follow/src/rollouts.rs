@@ -39,7 +39,7 @@ pub async fn supervise(node: &Follow, nodes: &dyn Nodes, date: impl Fn() -> u64)
             let Some((to, reason)) = decide(rollout, &counts, now.since(since)) else { continue };
             let step = Step::Move { id, stage: Some(stage), to, reason, time: date() };
             // If it fails, the next review decides again.
-            let command_id = CommandId(node.host.dice());
+            let command_id = CommandId::drawn(node.host.dice(), Duration::from_secs(date()));
             _ = submit(node, command_id, Command::Rollout(step), Level::Committed, SUBMIT).await;
         }
     }

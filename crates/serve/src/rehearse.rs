@@ -81,6 +81,7 @@ pub fn rehearsal_findings(world: &World, id: RehearsalId) -> Option<Findings> {
 /// Ends the rehearsal, once it has judged the requests that were answered until now.
 pub async fn end_rehearsal(world: &World, id: RehearsalId) -> Option<(Findings, RehearsedSamples)> {
     let rehearsal = world.rehearsals.get(id)?;
+    lock(&rehearsal.progress).is_ending = true;
     for _ in 0..LAST_TICKS {
         world.host.sleep(TICK).await;
         let progress = lock(&rehearsal.progress);

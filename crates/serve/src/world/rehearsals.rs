@@ -33,6 +33,8 @@ pub(crate) struct Rehearsal {
 pub(crate) struct Progress {
     /// When its caller was last heard of.
     pub(crate) asked_at: Moment,
+    /// Whether it takes no more requests.
+    pub(crate) is_ending: bool,
     pub(crate) queue: VecDeque<Job>,
     /// The weight of the jobs that have left the queue, and are not judged yet.
     pub(crate) taken: u64,
@@ -108,6 +110,9 @@ impl Rehearsals {
         for &(id, weight) in &observation.weights {
             let Some(rehearsal) = self.get(id) else { continue };
             let mut progress = lock(&rehearsal.progress);
+            if progress.is_ending {
+                continue;
+            }
             let lookups_before = progress.lookups;
             let Progress { findings, lookups, queue, .. } = &mut *progress;
             findings.requests += 1;
