@@ -34,6 +34,7 @@ fn hits_with_different_content_under_one_key_are_found_without_the_origin() {
     rehearse(&lab, |shop| shop.default_cache_behavior.cache_policy.cookies = Names::None);
     visit();
     lab.wait(1);
+    lab.run();
     let findings = crate::rehearsal_findings(lab.world("e1"), ID).unwrap();
     let (group, seen) = findings.groups.first_key_value().unwrap();
     assert_eq!((group.difference.kind, findings.judged), (FindingKind::SharedKey, 4));
@@ -49,9 +50,10 @@ fn hits_with_different_content_under_one_key_are_found_without_the_origin() {
 fn rehearsal_ends_when_nobody_asks_for_it() {
     let lab = Lab::three_tiers();
     rehearse(&lab, |shop| shop.enabled = false);
+    lab.run();
     for (seconds, is_running) in [(14, true), (14, true), (16, false)] {
-        lab.run();
         lab.wait(seconds);
+        lab.run();
         assert_eq!(crate::rehearsal_findings(lab.world("e1"), ID).is_some(), is_running);
     }
     assert!(!lab.world("e1").rehearsals.has_any());
