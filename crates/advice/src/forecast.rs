@@ -59,7 +59,12 @@ pub fn foretell(edges: Vec<(Evidence, Vec<RehearsedSample>)>) -> Forecast {
         (seen.values, seen.shelf_life) = (values, shelf_life);
     }
     let after = mesh.replay(&trace, &[]).hits;
-    Forecast { points: trace.points(after - before), refetched: refetched.round() as u64 }
+    let all: f64 =
+        trace.requests.iter().map(|it| it.weight * f64::from(1 + it.seen.repeated)).sum();
+    Forecast {
+        points: 100.0 * (after - before) / all.max(1.0),
+        refetched: refetched.round() as u64,
+    }
 }
 
 fn is_cached(sample: &Sample) -> bool {
