@@ -1,7 +1,10 @@
 //! ESI: pages are assembled at the edge, from fragments that are ordinary requests.
 
+use control::rollouts::Step;
+use control::{Change, Command};
 use http::Method;
 use model::limits::esi::{DEPTH_MAX, FRAGMENT_TIMEOUT, INCLUDES_MAX, PAGE_BYTES_MAX};
+use model::rollout::{Plan, RolloutId, Stage};
 use serde_json::json;
 
 use super::origin::{Gate, Reply};
@@ -233,4 +236,23 @@ fn compressed_template_is_an_error_and_not_sent_with_its_markup() {
     let lab = with_page("");
     lab.origin.on("/page", Reply::new(&format!("{TEMPLATE}|content-encoding:gzip"), "x"));
     assert_eq!(lab.get("e1", "/page").status(), 502);
+}
+
+#[test]
+fn fragments_get_the_version_of_their_page() {
+    let lab = with_page(&include("/a"));
+    lab.origin.on("/v2/page", Reply::new(TEMPLATE, &format!("new {}", include("/a"))));
+    lab.origin.on("/v2/a", Reply::new(FRESH, "A2"));
+    let state = lab.world("e1").ledger.state().clone();
+    let mut candidate = state.distributions().next().unwrap().as_ref().clone();
+    candidate.origins[0].origin_path = Some(model::origin::OriginPath::parse("/v2").unwrap());
+    let (stages, tolerated) = (vec![Stage::Header], [].into());
+    let plan = Plan { stages, stage_seconds: 1, requests_min: 1, tolerated, is_manual: true };
+    lab.log(Command::Rollout(Step::Start { changes: vec![Change::put(candidate)], plan }));
+    lab.catch_up_all();
+    let secret = format!("shoal-rollout:{}", state.rollout_secret(RolloutId(1)));
+    for _ in 0..2 {
+        assert_eq!(page(&lab), Some("A".into()));
+        assert_eq!(lab.ask("e1", Ask::get("/page").with(&secret)).body(), "new A2");
+    }
 }
