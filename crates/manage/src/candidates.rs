@@ -1,6 +1,6 @@
 //! The change of a rehearsal or a rollout, checked like one that is applied.
 
-use control::{Batch, State};
+use control::{Batch, Refusal, State};
 
 use crate::error::Error;
 use crate::resources::{check_resolved, parse, prepare, within};
@@ -11,6 +11,8 @@ use crate::view::Candidate;
 pub(crate) struct Checked {
     pub(crate) batch: Batch,
     pub(crate) warnings: Vec<String>,
+    /// The state that it would give. A refusal may be that of a retry, which the log recognizes.
+    pub(crate) after: Result<State, Refusal>,
 }
 
 impl Session {
@@ -36,9 +38,10 @@ impl Session {
             let found = prepare(state, change).map_err(|error| within(&path, error))?;
             warnings.extend(found.iter().map(|warning| format!("{path}{warning}")));
         }
-        if let Ok(after) = state.preview(&batch) {
-            check_resolved(state, &after)?;
+        let after = state.preview(&batch);
+        if let Ok(after) = &after {
+            check_resolved(state, after)?;
         }
-        Ok(Checked { batch, warnings })
+        Ok(Checked { batch, warnings, after })
     }
 }

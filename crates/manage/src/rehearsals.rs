@@ -26,8 +26,9 @@ impl Session {
     /// Has all edges rehearse a change.
     pub async fn start_rehearsal(&self, candidate: Candidate) -> Result<Rehearsal, Error> {
         let state = self.log.state();
-        let Checked { batch, mut warnings } = self.check_candidate(&state, candidate).await?;
-        let after = state.preview(&batch).map_err(|refusal| self.redact(refusal.into()))?;
+        let Checked { batch, mut warnings, after } =
+            self.check_candidate(&state, candidate).await?;
+        let after = after.map_err(|refusal| self.redact(refusal.into()))?;
         let not_rehearsed = blind_spots::of(&state, &after, &batch.changes);
         let (id, batch) = (RehearsalId(self.host.dice()), codec::encode(&batch));
         if batch.len() > COMMAND_BYTES_MAX {

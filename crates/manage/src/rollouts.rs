@@ -38,7 +38,7 @@ impl Session {
         query: WaitQuery,
     ) -> Result<RolloutReceipt, Error> {
         let (state, options) = (self.log.state(), WriteOptions::of(query)?);
-        let Checked { batch, warnings } = self.check_candidate(&state, candidate).await?;
+        let Checked { batch, warnings, .. } = self.check_candidate(&state, candidate).await?;
         let keys: Vec<_> = batch.changes.iter().map(control::Change::key).collect();
         let step = Step::Start { changes: batch.changes, plan: self.plan(plan)? };
         let receipt = self.submit(Command::Rollout(step), &options).await?;
