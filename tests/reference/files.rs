@@ -106,7 +106,7 @@ fn add_file_keys(objects: &mut Value) -> Result<()> {
     }
     let description = "An application whose settings the site gets. Its own keys override them.";
     objects["Distribution"]["properties"]["preset"] =
-        json!({ "type": "string", "enum": shoal::preset_names(), "description": description });
+        json!({ "type": "string", "enum": sitefile::preset_names(), "description": description });
     for (object, keys) in [
         ("BasicAuth", &["htpasswd_file", "users"][..]),
         ("Distribution", &["origin", "origins"]),

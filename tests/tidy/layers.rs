@@ -13,6 +13,7 @@ const LAYERS: &[&[&str]] = &[
     &["manage"],
     &["cloudfront"],
     &["text", "http-core", "http-client", "terminal"],
+    &["sitefile"],
     &[
         "acme",
         "admin",

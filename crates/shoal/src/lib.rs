@@ -6,8 +6,5 @@
 mod cli;
 mod client;
 mod command;
-mod preset;
-mod written;
 
 pub use cli::{definition, main};
-pub use preset::names as preset_names;

@@ -1,20 +1,12 @@
 //! `shoal apply`: creates or replaces the distributions in files, as one change of the mesh.
 
-pub(crate) mod site;
-mod aliases;
 mod authority;
-mod contents;
 mod definitions;
 mod files;
 mod limits;
 mod present;
 mod prune;
 mod report;
-mod rule_files;
-mod secrets;
-mod spelling;
-#[cfg(test)]
-mod mistakes;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -27,6 +19,7 @@ use model::Distribution;
 use model::resource::Key;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use sitefile::Site;
 
 use super::staged::Staged;
 use super::warnings::{self, Strict};
@@ -35,7 +28,6 @@ use definitions::Known;
 use files::Files;
 use prune::Pruned;
 use report::Report;
-use site::Site;
 
 const DEADLINE: Duration = Duration::from_secs(30);
 /// With `--exit-code`. 1 and 2 are failures.

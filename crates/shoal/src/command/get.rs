@@ -1,7 +1,6 @@
 //! `shoal get`: prints resources in the format that `shoal apply` reads, their versions, and the
 //! state of certificates and functions.
 
-pub(super) mod brief;
 mod certificates;
 mod changed;
 mod functions;
@@ -14,8 +13,9 @@ use clap::{Subcommand, ValueEnum};
 use manage::view::Distributions;
 use model::resource::{Document, Kind};
 use model::{Definitions, Distribution, DistributionName};
+use sitefile::{brief, file};
 use terminal::output;
-use toml::{Table, Value};
+use toml::Value;
 
 use super::warnings::{self, Strict};
 use crate::client::Globals;
@@ -167,7 +167,7 @@ async fn distributions(
     }
     let form = |one: Document| match all || format.is_some() {
         true => Ok((one.kind(), Value::try_from(one)?)),
-        false => Ok((one.kind(), brief::brief(&one)?)),
+        false => Ok((one.kind(), brief(&one)?)),
     };
     let tables = shown.into_iter().map(Document::Distribution).map(form);
     output::text(file(tables.collect::<anyhow::Result<Vec<_>>>()?)?);
@@ -185,12 +185,4 @@ fn retain_named<T>(
     all.retain(|one| name(one) == wanted);
     ensure!(!all.is_empty(), "no {} is called {wanted}", kind.noun());
     Ok(())
-}
-
-/// The site's file with these tables.
-pub(super) fn file(tables: impl IntoIterator<Item = (Kind, Value)>) -> anyhow::Result<String> {
-    let text = |(kind, table): (Kind, Value)| {
-        toml::to_string(&Table::from_iter([(kind.to_string(), vec![table].into())]))
-    };
-    Ok(tables.into_iter().map(text).collect::<Result<Vec<_>, _>>()?.join("\n"))
 }

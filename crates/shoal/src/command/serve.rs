@@ -18,11 +18,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::bail;
 use model::{Prefix, Region};
+use sitefile::Preset;
 use terminal::output;
 
 use crate::client::Globals;
 use crate::command::run_node;
-use crate::preset::Preset;
 use node::advertise::Advertise;
 use node::config::Config;
 use node::logging::{self, LogLevel};

@@ -1,75 +1,30 @@
-//! The table `[acme]` of the file that `shoal apply` reads: from whom the mesh orders certificates.
+//! Sends the table `[acme]` of the file that `shoal apply` reads to the mesh.
 
-use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 
 use http::Method;
 use manage::view::{Authority, AuthorityRequest, Change};
 use model::CertificateAuthority;
-use model::distribution::Misfit;
-use serde::{Deserialize, Serialize};
+use sitefile::Acme;
 
-use super::{DEADLINE, secrets};
+use super::DEADLINE;
 use crate::client::{self, Globals, Writer};
 
-/// The table. Files are relative to the one that it stands in.
-#[derive(Clone, Debug, Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Acme {
-    pub(crate) directory: String,
-    contact: Option<String>,
-    profile: Option<String>,
-    eab_key_id: Option<String>,
-    eab_key_file: Option<PathBuf>,
-    eab_key_env: Option<String>,
-    ca_file: Option<PathBuf>,
-    certificates_per_domain_per_week: Option<NonZeroU32>,
-}
-
-impl Acme {
-    /// The table without the content of its files.
-    pub(crate) fn authority(&self) -> CertificateAuthority {
-        CertificateAuthority {
-            directory: self.directory.clone(),
-            contact: self.contact.clone(),
-            profile: self.profile.clone(),
-            eab_key_id: self.eab_key_id.clone(),
-            roots: None,
-            certificates_per_domain_per_week: self.certificates_per_domain_per_week,
-        }
+/// What the mesh has to know, with the content of the files. `beside` is the file of the table.
+pub(super) fn request(acme: &Acme, beside: &Path) -> anyhow::Result<AuthorityRequest> {
+    let path = |file: &PathBuf| beside.parent().unwrap_or(Path::new("")).join(file);
+    let read_key = |file| text::read(path(file), text::SECRET_BYTES_MAX);
+    let eab_key = acme.eab_key_file.as_ref().map(read_key).transpose()?;
+    let from_variable = acme.eab_key_env.as_deref().map(sitefile::from_variable).transpose();
+    let from_variable = from_variable.map_err(|it| anyhow::anyhow!("acme.eab_key_env: {it}"))?;
+    let eab_key = eab_key.or(from_variable).map(|key| key.trim().to_owned());
+    let roots = acme.ca_file.as_ref().map(path).map(text::pem::read).transpose()?;
+    if roots.as_ref().is_some_and(|roots| !roots.contains("-----BEGIN CERTIFICATE-----")) {
+        anyhow::bail!("acme.ca_file: the file has no certificate in PEM");
     }
-
-    /// Checks the table without reading its files.
-    pub(super) fn check(&self) -> Result<(), Misfit> {
-        if self.eab_key_file.is_some() && self.eab_key_env.is_some() {
-            let problem = "write either eab_key_file or eab_key_env".into();
-            return Err(Misfit { key: "acme".into(), problem });
-        }
-        if self.eab_key_id.is_some() != (self.eab_key_file.is_some() || self.eab_key_env.is_some())
-        {
-            let problem = "eab_key_id and eab_key_file belong together: give both or none".into();
-            return Err(Misfit { key: "acme".into(), problem });
-        }
-        self.authority().check()
-    }
-
-    /// What the mesh has to know, with the content of the files. `beside` is the file of the table.
-    pub(super) fn request(&self, beside: &Path) -> anyhow::Result<AuthorityRequest> {
-        let path = |file: &PathBuf| beside.parent().unwrap_or(Path::new("")).join(file);
-        let read_key = |file| text::read(path(file), text::SECRET_BYTES_MAX);
-        let eab_key = self.eab_key_file.as_ref().map(read_key).transpose()?;
-        let from_variable = self.eab_key_env.as_deref().map(secrets::from_variable).transpose();
-        let from_variable =
-            from_variable.map_err(|it| anyhow::anyhow!("acme.eab_key_env: {it}"))?;
-        let eab_key = eab_key.or(from_variable).map(|key| key.trim().to_owned());
-        let roots = self.ca_file.as_ref().map(path).map(text::pem::read).transpose()?;
-        if roots.as_ref().is_some_and(|roots| !roots.contains("-----BEGIN CERTIFICATE-----")) {
-            anyhow::bail!("acme.ca_file: the file has no certificate in PEM");
-        }
-        let authority = CertificateAuthority { roots, ..self.authority() };
-        authority.check().map_err(anyhow::Error::msg)?;
-        Ok(AuthorityRequest { authority, eab_key })
-    }
+    let authority = CertificateAuthority { roots, ..acme.authority() };
+    authority.check().map_err(anyhow::Error::msg)?;
+    Ok(AuthorityRequest { authority, eab_key })
 }
 
 /// Tells the mesh, unless it knows it already or this is a dry run.
@@ -113,7 +68,7 @@ mod tests {
         let table = "directory = 'https://ca.test/directory'\n\
                      eab_key_id = 'a'\neab_key_file = 'eab'\nca_file = 'ca.pem'";
         let acme: Acme = toml::from_str(table).unwrap();
-        let request = || acme.request(&directory.path().join("site.toml"));
+        let request = || request(&acme, &directory.path().join("site.toml"));
         let AuthorityRequest { authority, eab_key } = request().unwrap();
         assert_eq!(authority.roots.as_deref(), Some(root));
         assert_eq!(eab_key.as_deref(), Some("c2VjcmV0"));

@@ -10,11 +10,11 @@ use manage::view::{
 use model::resource::{Document, Key, Kind, Version};
 use model::{Definitions, Distribution};
 use serde_json::Value;
+use sitefile::Site;
 
 use super::DEADLINE;
 use super::present::{NAMES_PER_REQUEST, Present};
 use super::prune::Pruned;
-use super::site::Site;
 use crate::client::Admin;
 
 /// What the mesh has of them.

@@ -8,8 +8,7 @@ use anyhow::{Context, bail, ensure};
 use control::Refusal;
 use manage::view::AuthorityRequest;
 use model::resource::{Document, Key};
-
-use super::site::{Site, name_of};
+use sitefile::{Site, name_of};
 
 /// The content of all files.
 #[derive(Default)]
@@ -51,7 +50,7 @@ impl Files {
     /// The table `[acme]` with the content of the files that it names.
     pub(super) fn authority(&self) -> anyhow::Result<Option<AuthorityRequest>> {
         let acme = self.site.acme.as_ref().zip(self.sources.get(&Key::acme()));
-        acme.map(|(acme, file)| acme.request(file)).transpose()
+        acme.map(|(acme, file)| super::authority::request(acme, file)).transpose()
     }
 
     /// The name of the file that has the resource.

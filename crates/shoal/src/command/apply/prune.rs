@@ -6,10 +6,10 @@ use std::io::{IsTerminal, stdin};
 use anyhow::ensure;
 use manage::view::{Resource, Resources};
 use model::resource::{Document, Key, Kind, Version};
+use sitefile::Site;
 use terminal::output;
 
 use super::DEADLINE;
-use super::site::Site;
 use crate::client::Admin;
 
 /// The resources of the kinds that files can have, but that these files do not.

@@ -2,8 +2,7 @@
 
 use model::Distribution;
 use model::resource::Kind;
-
-use super::{brief, file};
+use sitefile::{brief, file};
 
 /// The lines that `new` has and `old` has not, each under the heading of its table.
 pub(in crate::command) fn changed_lines(
@@ -11,7 +10,7 @@ pub(in crate::command) fn changed_lines(
     new: &Distribution,
 ) -> anyhow::Result<String> {
     let [old, new] =
-        [old, new].map(|one| file([(Kind::Distribution, brief::brief(&one.clone().into())?)]));
+        [old, new].map(|one| file([(Kind::Distribution, brief(&one.clone().into())?)]));
     Ok(beyond(&old?, &new?))
 }
 

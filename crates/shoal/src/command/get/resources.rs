@@ -6,10 +6,11 @@ use anyhow::ensure;
 use clap::{Args, Command};
 use manage::view::{Resource, Resources};
 use model::resource::{Document, Key, Kind};
+use sitefile::{brief, file};
 use terminal::output;
 use terminal::table::{Fit, Table};
 
-use super::{DEADLINE, brief, file};
+use super::DEADLINE;
 use crate::client::Globals;
 use crate::command::per_kind::{KindArguments, hyphenated};
 use crate::command::{warnings, when};
@@ -72,7 +73,7 @@ pub(super) async fn of_kind(kind: Kind, filter: Filter, globals: &Globals) -> an
 fn as_toml(resource: &Resource) -> anyhow::Result<String> {
     let json = resource.document.clone().unwrap_or_default();
     let document = Document::deserialize_as(resource.kind, json)?;
-    let tables = file([(resource.kind, brief::brief(&document)?)])?;
+    let tables = file([(resource.kind, brief(&document)?)])?;
     Ok(format!("# version {}\n{tables}", resource.version))
 }
 

@@ -7,10 +7,10 @@ use cloudfront::import::{Imported, import, is_export};
 use model::DistributionName;
 use model::limits::COMMAND_BYTES_MAX;
 use serde_json::{Value, json};
+use sitefile::{brief, file};
 use terminal::output;
 
 use crate::client::Globals;
-use crate::command::get::{brief, file};
 use crate::command::warnings;
 
 const EXAMPLES: &str = "\
@@ -39,7 +39,7 @@ pub(super) fn run(arguments: &Arguments, globals: &Globals) -> anyhow::Result<()
     let Imported { documents, left_out, warnings } = import(&files, arguments.name.as_ref())?;
     let left_out: Vec<_> = left_out.iter().map(|line| printable(line)).collect();
     let warnings: Vec<_> = warnings.iter().map(|line| printable(line)).collect();
-    let tables = documents.iter().map(|document| Ok((document.kind(), brief::brief(document)?)));
+    let tables = documents.iter().map(|document| Ok((document.kind(), brief(document)?)));
     let comments: String =
         left_out.iter().map(|line| format!("# Not carried over: {line}\n")).collect();
     let gap = if comments.is_empty() { "" } else { "\n" };

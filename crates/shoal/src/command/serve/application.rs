@@ -4,9 +4,9 @@ use std::path::Path;
 
 use model::{Distribution, Prefix};
 use serde::{Deserialize, Serialize};
+use sitefile::Preset;
 
 use super::record::Record;
-use crate::preset::Preset;
 
 /// The last values of these flags.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

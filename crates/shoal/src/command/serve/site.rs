@@ -139,7 +139,8 @@ impl Guide {
             (Setup::Joined, None) => format!("joined: serving the mesh's sites at {url}"),
             (Setup::Formed | Setup::Known, None) => format!("serving at {url}"),
         };
-        output::line(format!("\n{what}\n"));
+        let console = paint(BOLD, format!("http://{}/", reached_at(self.admin)));
+        output::line(format!("\n{what}\nconsole at {console}\n"));
         let next = [
             (format!("curl -I {url}"), "Cache-Status says what the cache did"),
             (format!("shoal purge --all{flag}"), "removes the site from all caches"),
@@ -273,7 +274,7 @@ mod tests {
     fn preset_is_expanded_once_and_outlasts_another_origin() {
         let [first, second] = ["http://a", "http://b"].map(|url| read(url).unwrap());
         let mut record = Record { is_origin_pending: true, ..Record::default() };
-        record.application.preset = Some(crate::preset::Preset::Wordpress);
+        record.application.preset = Some(sitefile::Preset::Wordpress);
         record.application.purge_from = vec![model::Prefix::parse("192.0.2.0/24").unwrap()];
         (record.application.is_preset_pending, record.application.is_purge_from_pending) =
             (true, true);

@@ -10,8 +10,8 @@ const QUOTED_CHARS_MAX: usize = 160;
 /// A character of a file. Displayed as `LINE:COLUMN`, both counted from 1.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Place {
-    line: usize,
-    column: usize,
+    pub(super) line: usize,
+    pub(super) column: usize,
     content: String,
 }
 

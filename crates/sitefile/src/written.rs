@@ -2,7 +2,7 @@
 //! its key, and what was expected, in words.
 
 mod place;
-pub(crate) mod words;
+mod words;
 
 use std::fmt;
 
@@ -11,9 +11,23 @@ use toml::de::DeTable;
 
 use place::Place;
 
+/// Why a site's file was not read or written.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// It cannot be opened, or is no text.
+    #[error(transparent)]
+    File(#[from] text::Error),
+    /// The file with this name has a mistake.
+    #[error("{}", .1.in_file(.0))]
+    Mistake(String, Box<Mistake>),
+    /// A document has no form in TOML.
+    #[error(transparent)]
+    Toml(#[from] toml::ser::Error),
+}
+
 /// What is wrong with a file, and where.
 #[derive(Debug)]
-pub(crate) struct Mistake {
+pub struct Mistake {
     place: Option<Place>,
     /// The path of the key: `distribution[0].origins[0].id`. Empty if the file is no TOML.
     key: String,
@@ -68,19 +82,28 @@ impl Mistake {
     }
 
     /// The mistake with the name of the file, in the form that editors and terminals link to.
-    pub(crate) fn in_file(&self, file: &str) -> anyhow::Error {
+    pub(crate) fn in_file(&self, file: &str) -> String {
         let excerpt = self.place.as_ref().map(Place::excerpt).unwrap_or_default();
-        anyhow::anyhow!("{}{excerpt}", self.summary(file))
+        format!("{}{excerpt}", self.summary(file))
     }
 
     /// The same in one line, without the excerpt.
     pub(crate) fn summary(&self, file: &str) -> String {
-        let Mistake { place, key, problem } = self;
-        let key = if key.is_empty() { String::new() } else { format!("{key}: ") };
-        match place {
-            Some(place) => format!("{file}:{place}: {key}{problem}"),
-            None => format!("{file}: {key}{problem}"),
+        match &self.place {
+            Some(place) => format!("{file}:{place}: {}", self.message()),
+            None => format!("{file}: {}", self.message()),
         }
+    }
+
+    /// The key and what is wrong with it.
+    pub fn message(&self) -> String {
+        let Mistake { key, problem, .. } = self;
+        if key.is_empty() { problem.clone() } else { format!("{key}: {problem}") }
+    }
+
+    /// Its line and column, counted from 1.
+    pub fn position(&self) -> Option<(usize, usize)> {
+        self.place.as_ref().map(|place| (place.line, place.column))
     }
 }
 

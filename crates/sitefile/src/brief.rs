@@ -4,17 +4,19 @@
 //! Nothing here knows a default: a key is left out if the rest is read as the same document.
 
 use model::Distribution;
-use model::resource::Document;
+use model::resource::{Document, Kind};
 use toml::{Table, Value};
 
+use crate::written::Error;
+
 /// The shortest form of `document`.
-pub(in crate::command) fn brief(document: &Document) -> anyhow::Result<Value> {
+pub fn brief(document: &Document) -> Result<Value, Error> {
     // Rules and redirects are short already, and too many to try without each of their keys.
     match document {
         Document::RedirectList(_) => return Ok(Value::try_from(document)?),
         Document::Distribution(site) if !site.rules.is_empty() => {
             let rest = Distribution { rules: Default::default(), ..Distribution::clone(site) };
-            let mut table: Table = brief(&rest.into())?.try_into()?;
+            let mut table = Table::try_from(brief(&rest.into())?)?;
             table.insert("rules".into(), Value::try_from(&site.rules)?);
             return Ok(table.into());
         }
@@ -24,6 +26,14 @@ pub(in crate::command) fn brief(document: &Document) -> anyhow::Result<Value> {
         Document::deserialize_as(document.kind(), short).is_ok_and(|read| read == *document)
     };
     Ok(shortened(Value::try_from(document)?, &is_same))
+}
+
+/// The site's file with these tables.
+pub fn file(tables: impl IntoIterator<Item = (Kind, Value)>) -> Result<String, Error> {
+    let text = |(kind, table): (Kind, Value)| {
+        toml::to_string(&Table::from_iter([(kind.to_string(), vec![table].into())]))
+    };
+    Ok(tables.into_iter().map(text).collect::<Result<Vec<_>, _>>()?.join("\n"))
 }
 
 /// `value` without what it does not need. `is_same` says whether the document stays the same
@@ -99,7 +109,7 @@ fn with(table: &Table, key: &str, new_key: &str, value: Value) -> Table {
 mod tests {
     use model::Distribution;
 
-    use crate::command::apply::site::Site;
+    use crate::site::Site;
 
     use super::*;
 
@@ -138,7 +148,7 @@ mod tests {
 
     #[test]
     fn the_reference_of_all_keys_reads_back() {
-        let text = include_str!("../../../../../cluster/site.toml");
+        let text = include_str!("../../../cluster/site.toml");
         for distribution in Site::parse(text).unwrap().distribution {
             let read: Distribution =
                 brief(&distribution.clone().into()).unwrap().try_into().unwrap();

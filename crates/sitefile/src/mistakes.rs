@@ -165,8 +165,8 @@ const MISTAKES: &[(&str, &str)] = &[
 fn typical_mistakes_are_explained() {
     let mut wrong = Vec::new();
     for (text, expect) in MISTAKES {
-        let said = Site::parse(text).map(|_| "no mistake".to_owned());
-        let said = said.unwrap_or_else(|mistake| format!("{:#}", mistake.in_file("site.toml")));
+        let said = Site::parse_beside(text, "".as_ref()).map(|_| "no mistake".to_owned());
+        let said = said.unwrap_or_else(|mistake| mistake.in_file("site.toml"));
         let sentence = said.lines().next().unwrap_or_default();
         if sentence != format!("site.toml:{expect}") {
             wrong.push(format!("{text}\n\nexpected  site.toml:{expect}\nfound     {said}\n"));

@@ -145,8 +145,8 @@ impl<'de> Deserializer<'de> for VariantNames<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::site::Site;
     use super::WORDS;
+    use crate::site::Site;
 
     /// A value for each key of `WORDS`. Letter case is free between `<` and `>`.
     const SITE: &str = r#"

@@ -7,7 +7,6 @@ mod redirects;
 
 use std::borrow::Cow;
 use std::ops::Range;
-use std::path::Path;
 
 use model::FieldValue;
 use model::limits::rules::REDIRECT_LIST_BYTES_MAX;
@@ -15,19 +14,16 @@ use toml::Spanned;
 use toml::de::{DeArray, DeTable, DeValue};
 
 use super::contents::{Unusable, tables};
-use super::secrets::from_variable;
+use super::sources::Sources;
 
 const HTPASSWD_BYTES_MAX: usize = 4 << 20;
 
 /// Where a value stands in the site's file.
 type Span = Range<usize>;
 
-/// Puts the content of these files into `root`, the table of a site's file. Their names are
-/// relative to the directory `beside`.
-pub(super) fn read(root: &mut DeTable<'_>, beside: &Path) -> Result<(), Unusable> {
-    let file = |name: &str, bytes_max| {
-        text::read(beside.join(name), bytes_max).map_err(|it| it.to_string())
-    };
+/// Puts the content of these files into `root`, the table of a site's file.
+pub(super) fn read(root: &mut DeTable<'_>, sources: Sources<'_>) -> Result<(), Unusable> {
+    let file = |name: &str, bytes_max| sources.file(name, bytes_max);
     for (at, distribution) in tables(root, "distribution") {
         for (rule_at, rule) in tables(distribution, "rules") {
             let at = |action| format!("distribution[{at}].rules[{rule_at}].{action}");
@@ -40,13 +36,13 @@ pub(super) fn read(root: &mut DeTable<'_>, beside: &Path) -> Result<(), Unusable
             }
             if let Some(DeValue::Table(jwt)) = rule.get_mut("jwt").map(Spanned::get_mut) {
                 replace(jwt, &at("jwt"), ("key_file", "key"), |name, _| {
-                    text::pem::read(beside.join(name)).map(string).map_err(|it| it.to_string())
+                    text::pem::read(sources.path(name)?).map(string).map_err(|it| it.to_string())
                 })?;
                 replace(jwt, &at("jwt"), ("secret_file", "secret"), |name, _| {
                     secret(&file(name, text::SECRET_BYTES_MAX)?)
                 })?;
                 replace(jwt, &at("jwt"), ("secret_env", "secret"), |name, _| {
-                    secret(&from_variable(name)?)
+                    secret(&sources.variable(name)?)
                 })?;
             }
         }

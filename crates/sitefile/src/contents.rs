@@ -2,11 +2,12 @@
 //! `ca_file` of an origin becomes its `roots`, and `pem_file` of a public key its `pem`.
 
 use std::borrow::Cow;
-use std::path::Path;
 
 use text::pem;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
+
+use crate::sources::Sources;
 
 /// What is wrong with the value of a key.
 pub(super) struct Unusable {
@@ -14,17 +15,16 @@ pub(super) struct Unusable {
     pub(super) problem: String,
 }
 
-/// Puts the content of these files into `root`, the table of a site's file. Their names are
-/// relative to the directory `beside`.
-pub(super) fn read(root: &mut DeTable<'_>, beside: &Path) -> Result<(), Unusable> {
+/// Puts the content of these files into `root`, the table of a site's file.
+pub(super) fn read(root: &mut DeTable<'_>, sources: Sources<'_>) -> Result<(), Unusable> {
     for (at, distribution) in tables(root, "distribution") {
         for (origin_at, origin) in tables(distribution, "origins") {
-            insert(origin, ("ca_file", "roots"), beside, check_roots)
+            insert(origin, ("ca_file", "roots"), sources, check_roots)
                 .map_err(|bad| bad.within(&format!("distribution[{at}].origins[{origin_at}]")))?;
         }
     }
     for (at, key) in tables(root, "public_key") {
-        insert(key, ("pem_file", "pem"), beside, |_| None)
+        insert(key, ("pem_file", "pem"), sources, |_| None)
             .map_err(|bad| bad.within(&format!("public_key[{at}]")))?;
     }
     Ok(())
@@ -51,7 +51,7 @@ fn check_roots(content: &str) -> Option<&'static str> {
 fn insert(
     table: &mut DeTable<'_>,
     (from, to): (&str, &'static str),
-    beside: &Path,
+    sources: Sources<'_>,
     flaw: impl Fn(&str) -> Option<&'static str>,
 ) -> Result<(), Unusable> {
     let Some((name, file)) = table.remove_entry(from) else { return Ok(()) };
@@ -60,7 +60,8 @@ fn insert(
         return Err(unusable(format!("write either {from} or {to}")));
     }
     let path = file.get_ref().as_str();
-    let path = beside.join(path.ok_or_else(|| unusable("expected the name of a file".into()))?);
+    let path = path.ok_or_else(|| unusable("expected the name of a file".into()))?;
+    let path = sources.path(path).map_err(unusable)?;
     let content = text::read(&path, pem::BYTES_MAX).map_err(|error| unusable(error.to_string()))?;
     if let Some(flaw) = flaw(&content) {
         return Err(unusable(flaw.into()));
@@ -90,7 +91,7 @@ pub(super) fn tables<'a, 'i>(
 
 #[cfg(test)]
 mod tests {
-    use super::super::site::Site;
+    use crate::site::Site;
 
     const SITE: &str = "[[distribution]]\nname = \"a\"\n[[distribution.origins]]\n\
         domain_name = \"app\"\nca_file = \"ca.pem\"\n";

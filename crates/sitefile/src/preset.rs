@@ -12,14 +12,15 @@ use model::Distribution;
 use serde::{Deserialize, Serialize};
 use toml::de::{DeTable, DeValue};
 
-use crate::written::{self, Mistake};
+use crate::written::{self, Error, Mistake};
 
 const COMMON: &str = include_str!("preset/common.toml");
 
 /// An application whose settings are built in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Preset {
+#[expect(missing_docs, reason = "clap would show the comments as help, and the names say it all")]
+pub enum Preset {
     Wordpress,
     Drupal,
     Magento,
@@ -32,13 +33,14 @@ pub(crate) enum Preset {
 
 impl Preset {
     /// `site` with the settings of this preset. Its other settings must be the defaults.
-    pub(crate) fn apply(self, site: Distribution) -> anyhow::Result<Distribution> {
+    pub fn apply(self, site: Distribution) -> Result<Distribution, Error> {
         let text = "name = 'site'\norigin = 'http://origin'";
         let expanded = written::read::<Distribution>(text, |table| {
             merge::expand(table, self.table(), 0..0);
             Ok(())
         });
-        let expanded = expanded.map_err(|mistake| mistake.in_file("preset"))?;
+        let expanded =
+            expanded.map_err(|mistake| Error::Mistake("preset".into(), mistake.into()))?;
         let Distribution { name, origins, http_version, .. } = site;
         Ok(Distribution { name, origins, http_version, ..expanded })
     }

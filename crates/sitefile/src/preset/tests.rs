@@ -6,7 +6,7 @@ use model::Distribution;
 use model::policy::Names;
 
 use super::*;
-use crate::command::apply::site::Site;
+use crate::site::Site;
 
 fn read(preset: &str, rest: &str) -> (Distribution, Vec<String>) {
     let text =

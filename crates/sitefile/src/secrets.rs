@@ -2,19 +2,16 @@
 //! `value_env` of an origin's custom header becomes its `value`. No error quotes a secret.
 
 use std::borrow::Cow;
-use std::path::Path;
 
 use model::field::FieldValue;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::contents::{Unusable, tables};
+use super::sources::Sources;
 
-/// Puts the secrets into `root`, the table of a site's file. Files are relative to `beside`.
-pub(super) fn read(root: &mut DeTable<'_>, beside: &Path) -> Result<(), Unusable> {
-    let from_file = |name: &str| {
-        text::read(beside.join(name), text::SECRET_BYTES_MAX).map_err(|error| error.to_string())
-    };
+/// Puts the secrets into `root`, the table of a site's file.
+pub(super) fn read(root: &mut DeTable<'_>, sources: Sources<'_>) -> Result<(), Unusable> {
     for (at, distribution) in tables(root, "distribution") {
         for (origin_at, origin) in tables(distribution, "origins") {
             for (header_at, header) in tables(origin, "custom_headers") {
@@ -27,18 +24,12 @@ pub(super) fn read(root: &mut DeTable<'_>, beside: &Path) -> Result<(), Unusable
                         }
                     })
                 };
-                replace("value_file", &from_file)?;
-                replace("value_env", &from_variable)?;
+                replace("value_file", &|name| sources.file(name, text::SECRET_BYTES_MAX))?;
+                replace("value_env", &|name| sources.variable(name))?;
             }
         }
     }
     Ok(())
-}
-
-/// The value of the environment variable `name`.
-pub(super) fn from_variable(name: &str) -> Result<String, String> {
-    let value = std::env::var(name).ok().filter(|value| !value.trim().is_empty());
-    value.ok_or_else(|| format!("the variable {name} is not set, or empty"))
 }
 
 fn insert(
@@ -62,7 +53,7 @@ fn insert(
 
 #[cfg(test)]
 mod tests {
-    use super::super::site::Site;
+    use crate::site::Site;
 
     #[test]
     fn secret_is_read_as_people_save_it_and_never_quoted() {

@@ -11,53 +11,64 @@ use model::distribution::Misfit;
 use model::resource::{self, Document};
 use serde::Serialize;
 
-use super::authority::Acme;
+use super::acme::Acme;
+use super::sources::Sources;
 use super::{aliases, contents, rule_files, secrets, spelling};
 use crate::preset::{self, Expansion};
-use crate::written::{self, Mistake};
+use crate::written::{self, Error, Mistake};
 
 /// Bytes of a file. Only what differs from the mesh is sent, so it may be larger than a command.
 const FILE_BYTES_MAX: usize = 64 << 20;
 
 /// The file.
 #[derive(Debug, Default, Serialize)]
-pub(crate) struct Site {
+pub struct Site {
     /// From whom the mesh orders certificates.
-    pub(crate) acme: Option<Acme>,
+    pub acme: Option<Acme>,
     /// What distributions may refer to by name: keys, key groups, policies and so on.
-    pub(crate) definitions: Vec<Document>,
+    pub definitions: Vec<Document>,
     /// The distributions.
-    pub(crate) distribution: Vec<Distribution>,
+    pub distribution: Vec<Distribution>,
     /// Its settings that do not do what they say, each with its place.
     #[serde(skip)]
-    pub(crate) warnings: Vec<Mistake>,
+    pub warnings: Vec<Mistake>,
 }
 
 impl Site {
     /// Reads `file`, or standard input if it is `-`. Errors have the place of the mistake.
-    pub(crate) fn read(file: &Path) -> anyhow::Result<Site> {
+    pub fn read(file: &Path) -> Result<Site, Error> {
         let text = text::read_or_stdin(file, FILE_BYTES_MAX)?;
         let beside = file.parent().unwrap_or(Path::new(""));
-        Site::parse_beside(&text, beside).map_err(|mistake| mistake.in_file(&name_of(file)))
+        Site::parse_beside(&text, beside)
+            .map_err(|mistake| Error::Mistake(name_of(file), mistake.into()))
     }
 
     /// Its warnings, one line each, if it was read from `file`.
-    pub(crate) fn warnings_in(&self, file: &Path) -> Vec<String> {
+    pub fn warnings_in(&self, file: &Path) -> Vec<String> {
         self.warnings.iter().map(|warning| warning.summary(&name_of(file))).collect()
     }
 
-    /// Parses `text`, and checks it as the mesh would. The files that it names are relative to the
-    /// directory `beside`.
-    pub(super) fn parse_beside(text: &str, beside: &Path) -> Result<Site, Mistake> {
+    /// Parses `text`, and checks it as the mesh would. It may name no file and no environment
+    /// variable.
+    pub fn parse(text: &str) -> Result<Site, Mistake> {
+        Site::parse_with(text, Sources::None)
+    }
+
+    /// The same, but the files that it names are relative to the directory `beside`.
+    pub(crate) fn parse_beside(text: &str, beside: &Path) -> Result<Site, Mistake> {
+        Site::parse_with(text, Sources::Beside(beside))
+    }
+
+    fn parse_with(text: &str, sources: Sources<'_>) -> Result<Site, Mistake> {
         let (mut warnings, mut presets) = (Vec::new(), Expansion::default());
         let mut site: Site = written::read(text, |root| {
             let mistake = |bad: contents::Unusable| Mistake::at(text, bad.key, bad.problem);
             spelling::correct(root);
             presets = preset::expand(root, text)?;
             warnings = aliases::reduce(root).map_err(mistake)?;
-            secrets::read(root, beside).map_err(mistake)?;
-            rule_files::read(root, beside).map_err(mistake)?;
-            contents::read(root, beside).map_err(mistake)
+            secrets::read(root, sources).map_err(mistake)?;
+            rule_files::read(root, sources).map_err(mistake)?;
+            contents::read(root, sources).map_err(mistake)
         })?;
         if site.distribution.is_empty() && site.acme.is_none() && site.definitions.is_empty() {
             let problem = "no site in it: expected at least one [[distribution]] with a name and \
@@ -81,14 +92,8 @@ impl Site {
         }
     }
 
-    /// The same without a directory.
-    #[cfg(test)]
-    pub(crate) fn parse(text: &str) -> Result<Site, Mistake> {
-        Site::parse_beside(text, Path::new(""))
-    }
-
     /// The names of its distributions.
-    pub(super) fn distribution_names(&self) -> Vec<&str> {
+    pub fn distribution_names(&self) -> Vec<&str> {
         self.distribution.iter().map(|one| one.name.as_str()).collect()
     }
 
@@ -132,7 +137,8 @@ impl Site {
     }
 }
 
-pub(super) fn name_of(file: &Path) -> String {
+/// What messages call `file`.
+pub fn name_of(file: &Path) -> String {
     if file == Path::new("-") { text::STDIN.to_owned() } else { file.display().to_string() }
 }
 
@@ -163,8 +169,29 @@ mod tests {
     }
 
     #[test]
+    fn text_without_a_directory_reads_no_file_and_no_variable() {
+        let site = "[[distribution]]\nname = 'a'\n";
+        let origin = |keys| format!("{site}origins = [{{ domain_name = 'app', {keys} }}]");
+        let rule = |keys| format!("{site}origin = 'http://app'\nrules = [{{ {keys} }}]");
+        for text in [
+            origin("ca_file = 'Cargo.toml'"),
+            origin("custom_headers = [{ name = 'A', value_file = 'Cargo.toml' }]"),
+            origin("custom_headers = [{ name = 'A', value_env = 'PATH' }]"),
+            rule("basic_auth = { htpasswd_file = 'Cargo.toml' }"),
+            rule("jwt = { key_file = 'Cargo.toml' }"),
+            rule("jwt = { secret_file = 'Cargo.toml' }"),
+            rule("jwt = { secret_env = 'PATH' }"),
+            "[[public_key]]\nname = 'a'\npem_file = 'Cargo.toml'".into(),
+            "[[redirect_list]]\nname = 'a'\ncsv_file = 'Cargo.toml'".into(),
+        ] {
+            let message = Site::parse(&text).unwrap_err().message();
+            assert!(message.contains("only `shoal apply` reads files"), "{text}: {message}");
+        }
+    }
+
+    #[test]
     fn the_example_that_we_ship_has_no_warnings() {
-        let site = Site::parse(include_str!("../../../../../cluster/site.toml")).unwrap();
+        let site = Site::parse(include_str!("../../../cluster/site.toml")).unwrap();
         assert_eq!(site.warnings_in(Path::new("site.toml")), [""; 0]);
     }
 

@@ -1,0 +1,28 @@
+//! The TOML files of sites: [`Site`] reads one, and [`brief`] and [`file`] write one.
+//!
+//! `shoal apply` and the console's editor share this, so both accept the same text and report the
+//! same mistakes.
+
+mod site;
+mod written;
+mod spelling;
+mod aliases;
+mod preset;
+mod acme;
+
+mod sources;
+mod contents;
+mod secrets;
+mod rule_files;
+
+mod brief;
+
+#[cfg(test)]
+mod mistakes;
+
+pub use acme::Acme;
+pub use brief::{brief, file};
+pub use preset::{Preset, names as preset_names};
+pub use site::{Site, name_of};
+pub use sources::from_variable;
+pub use written::{Error, Mistake};

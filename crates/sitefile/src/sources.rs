@@ -1,0 +1,41 @@
+//! Where keys such as `value_file` and `value_env` get their content.
+
+use std::path::{Path, PathBuf};
+
+const NOT_AVAILABLE: &str = "only `shoal apply` reads files and environment variables: use it, or \
+    write the value itself";
+
+/// What a site's text may refer to.
+#[derive(Clone, Copy)]
+pub(crate) enum Sources<'a> {
+    /// The environment, and files relative to this directory.
+    Beside(&'a Path),
+    /// Nothing: text from the API must not read the node's files or environment.
+    None,
+}
+
+impl Sources<'_> {
+    pub(crate) fn path(self, name: &str) -> Result<PathBuf, String> {
+        match self {
+            Sources::Beside(directory) => Ok(directory.join(name)),
+            Sources::None => Err(NOT_AVAILABLE.to_owned()),
+        }
+    }
+
+    pub(crate) fn file(self, name: &str, bytes_max: usize) -> Result<String, String> {
+        text::read(self.path(name)?, bytes_max).map_err(|error| error.to_string())
+    }
+
+    pub(crate) fn variable(self, name: &str) -> Result<String, String> {
+        match self {
+            Sources::Beside(_) => from_variable(name),
+            Sources::None => Err(NOT_AVAILABLE.to_owned()),
+        }
+    }
+}
+
+/// The value of the environment variable `name`.
+pub fn from_variable(name: &str) -> Result<String, String> {
+    let value = std::env::var(name).ok().filter(|value| !value.trim().is_empty());
+    value.ok_or_else(|| format!("the variable {name} is not set, or empty"))
+}
