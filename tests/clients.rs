@@ -30,7 +30,6 @@ mod origins;
 pub(crate) mod access;
 mod logs;
 mod traces;
-mod page;
 mod promtool;
 mod dns;
 mod kafka;

@@ -4,6 +4,7 @@
 //! is a [`Problem`], including wrong paths and methods.
 
 mod resources;
+mod site_files;
 mod history;
 mod rollouts;
 mod tokens;
@@ -16,6 +17,7 @@ mod functions;
 mod addresses;
 mod caches;
 mod traffic;
+mod timeline;
 mod probes;
 mod problems;
 
@@ -39,9 +41,9 @@ use utoipa::{Modify, OpenApi};
 
 use crate::auth::{self, Access};
 use crate::aws;
+use crate::console;
 use crate::entrance;
 use crate::extract::Routes;
-use crate::page;
 use crate::problem::{Fault, Problem};
 use crate::rules::Rule;
 
@@ -87,10 +89,11 @@ fn say_rights(path: &str, item: &mut PathItem) {
 
 /// The router for all routes, with access control.
 pub(crate) fn router(manager: Manager, access: watch::Receiver<Access>) -> Router {
-    let (routes, _) = documented().split_for_parts();
+    static ROUTES: LazyLock<Router<Manager>> = LazyLock::new(|| documented().into());
     let turns = Arc::new(Semaphore::new(ADMIN_ANSWERS_MAX));
-    routes
-        .merge(page::routes(access.clone()))
+    ROUTES
+        .clone()
+        .merge(console::routes(access.clone()))
         .route(aws::ROUTE, any(aws::answer))
         .fallback(nothing_here)
         .method_not_allowed_fallback(not_so)
@@ -135,6 +138,7 @@ impl Modify for Bearer {
 fn documented() -> Routes {
     Routes::with_openapi(Document::openapi())
         .merge(resources::routes())
+        .merge(site_files::routes())
         .merge(history::routes())
         .merge(rollouts::routes())
         .merge(tokens::routes())
@@ -147,6 +151,7 @@ fn documented() -> Routes {
         .merge(addresses::routes())
         .merge(caches::routes())
         .merge(traffic::routes())
+        .merge(timeline::routes())
         .merge(probes::routes())
 }
 

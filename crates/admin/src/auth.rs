@@ -24,7 +24,7 @@ use crate::error::AdminError;
 use crate::problem::{Fault, Problem};
 use crate::rules::Rule;
 use crate::token::Token;
-use crate::{entrance, page};
+use crate::{console, entrance};
 
 const WRONG: &str = "the token is wrong";
 
@@ -83,7 +83,7 @@ impl Access {
             // A browser that has signed in may look, and change nothing.
             (Access::Bearer(token), _)
                 if method.is_safe()
-                    && page::session(headers).is_some_and(|it| token.has_session(it)) =>
+                    && console::session(headers).is_some_and(|it| token.has_session(it)) =>
             {
                 Ok(Caller::Browser)
             }
@@ -124,7 +124,7 @@ pub(crate) async fn guard(
         Ok::<(), Problem>(())
     };
     let authorized =
-        if is_open(&path) || page::has(&path) || is_signed { Ok(()) } else { authorize() };
+        if is_open(&path) || console::has(&path) || is_signed { Ok(()) } else { authorize() };
     let response = match authorized {
         Ok(()) => next.run(request).await,
         Err(problem) => problem.into_response(),

@@ -30,7 +30,7 @@ use tokio::time::{Instant, Sleep, sleep};
 use crate::door::Protection;
 use crate::line::{Line, Stream};
 use crate::problem::{Fault, Problem};
-use crate::{auth, page};
+use crate::{auth, console};
 
 /// How often a new connection checks for a free place while all others are busy.
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
@@ -242,7 +242,7 @@ fn insist_on_tls(request: &Request) -> Response {
     let host = request.headers().get(HOST).and_then(|host| host.to_str().ok());
     let host = host.and_then(|host| host.parse::<Authority>().ok());
     match (host, request.uri().path()) {
-        (Some(host), path) if request.method().is_safe() && page::has(path) => {
+        (Some(host), path) if request.method().is_safe() && console::has(path) => {
             Redirect::permanent(&format!("https://{host}{path}")).into_response()
         }
         _ => {

@@ -9,7 +9,7 @@ mod line;
 mod auth;
 mod rules;
 mod token;
-mod page;
+mod console;
 mod problem;
 mod aws;
 mod api;

@@ -2,12 +2,13 @@
 //! how the mesh caches, purges and survives dead nodes.
 //!
 //! With `--check` every step is an assertion. Without it, the mesh runs until Ctrl-C, so that
-//! people can try it.
+//! people can try it and look at its console.
 
 mod https;
 mod load;
 mod stage;
 mod story;
+mod viewers;
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -25,6 +26,9 @@ pub struct Arguments {
     /// Test every step, then exit; the exit code is 1 if one fails.
     #[arg(long)]
     check: bool,
+    /// Send no sample traffic while the mesh stays up.
+    #[arg(long, conflicts_with = "check")]
+    no_traffic: bool,
     /// Print one JSON object for each step.
     #[arg(long)]
     json: bool,
@@ -63,6 +67,8 @@ pub async fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
     }
     if !arguments.check {
         invite(&mesh, &program);
+        let edges: Vec<_> = mesh.edges().iter().map(|edge| edge.http).collect();
+        let _viewers = (!arguments.no_traffic).then(|| viewers::start(&edges, &origin));
         stop.await;
     }
     Ok(ExitCode::SUCCESS)
@@ -76,6 +82,7 @@ fn invite(mesh: &LocalMesh, program: &Path) {
     let [Some(edge), Some(any)] = [mesh.edges().first().copied(), mesh.nodes.last()] else {
         return;
     };
+    output::line(format!("  {:<10} {}", "console", paint(BOLD, format!("http://{}/", any.admin))));
     let program = program.display();
     output::line("Try this in another terminal:");
     let commands = [

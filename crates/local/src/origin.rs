@@ -211,7 +211,7 @@ async fn act(scene: Arc<Scene>, request: Request) -> Response {
         return Response::new(StatusCode::NOT_MODIFIED, headers, Body::Empty);
     }
     let (status, body) = match part(&request, &manner, &mut headers, bytes) {
-        None => (StatusCode::OK, body(&line, bytes)),
+        None => (manner.status, body(&line, bytes)),
         Some(range) => (StatusCode::PARTIAL_CONTENT, body(&line, bytes).slice(range)),
     };
     let body = paced(body, &manner, wishes.hold(), Gates { scene, gate });

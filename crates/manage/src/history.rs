@@ -57,7 +57,7 @@ impl Session {
     pub async fn rollback(
         &self,
         key: Key,
-        RollbackRequest { to, purge }: RollbackRequest,
+        RollbackRequest { to, purge, if_version }: RollbackRequest,
         query: ChangeQuery,
     ) -> Result<Rollback, Error> {
         let is_whole = matches!(key.kind(), Kind::Function | Kind::OriginAccessControl);
@@ -75,8 +75,8 @@ impl Session {
             let number = target.number;
             Error::Invalid(format!("to: version {number} is a deletion: use `shoal delete`"))
         })?;
-        let condition =
-            state.resource(&key).map_or(Condition::Absent, |it| Condition::Version(it.version));
+        let version = if_version.or_else(|| Some(state.resource(&key)?.version));
+        let condition = version.map_or(Condition::Absent, Condition::Version);
         let change = Change::put(document).with_tags(Some(target.tags.clone())).only_if(condition);
         // Clients of CloudFront's API expect a new ETag from every write.
         let revision = state.record_of(&key).map_or(0, |record| record.revision + 1);

@@ -40,12 +40,14 @@ impl Session {
         let known = state.distribution(&purge.distribution);
         let InvalidationRequest { wait, timeout_ms, idempotency_key, plan, count, .. } = request;
         let query = WaitQuery { wait, timeout_ms, idempotency_key };
-        let options = WriteOptions::of_purge(query, furthest(known.map(AsRef::as_ref)))?;
+        let level_max = furthest(known.map(AsRef::as_ref));
+        let options = WriteOptions::of_purge(query, level_max)?;
         let summary = Summary::of(&purge);
         let expansion = Expansion::of(purge, known.map(AsRef::as_ref));
         if plan {
             known.ok_or(Refusal::NoSuchDistribution(expansion.main.distribution.clone()))?;
-            return Ok(Answer::Plan(Plan::of(summary, self.search(&expansion, PlanPurge).await)));
+            let found = self.search(&expansion, PlanPurge).await;
+            return Ok(Answer::Plan(Plan::of(summary, level_max, found)));
         }
         let mut receipt = self.submit_purge(&expansion, options, Command::Invalidate).await?;
         if count {

@@ -6,6 +6,7 @@ mod certificates;
 mod caches;
 mod origins;
 mod traffic;
+mod timeline;
 mod functions;
 mod advice;
 mod handling;

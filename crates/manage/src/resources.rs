@@ -4,18 +4,18 @@ use std::collections::BTreeSet;
 
 use control::{Batch, Change, Command, Condition, Refusal, State};
 use model::distribution::Misfit;
-use model::resource::{Document, Key, Kind};
+use model::resource::{Document, Key, Kind, Version};
 use model::{CacheBehavior, Distribution, Level, PriceClass, WhenFenced};
 use serde_json::Value;
 
 use crate::error::Error;
 use crate::options::WriteOptions;
-use crate::purges;
 use crate::session::Session;
 use crate::view::{
-    self, ChangeQuery, ChangedResource, Receipt, Resource, ResourceChange, Resources,
-    ResourcesReceipt, ResourcesRequest,
+    self, ChangeQuery, ChangedResource, PlannedChange, Receipt, Resource, ResourceChange,
+    Resources, ResourcesReceipt, ResourcesRequest,
 };
+use crate::{difference, purges};
 
 impl Session {
     /// All resources, without their documents.
@@ -47,6 +47,38 @@ impl Session {
         self.require_kind(key.kind())?;
         let found = self.state().resource(&key);
         Ok(Resource::of(found.ok_or_else(|| Refusal::missing(key))?))
+    }
+
+    /// The version of a resource, and its document without secrets.
+    pub fn document(&self, key: Key) -> Result<(Version, Document), Error> {
+        self.require_kind(key.kind())?;
+        let found = self.state().resource(&key).ok_or_else(|| Refusal::missing(key))?;
+        Ok((found.version, found.document.without_secrets()))
+    }
+
+    /// The writes that would make the mesh have `documents`, each with what it changes.
+    pub fn plan_changes(&self, documents: Vec<Document>) -> Vec<PlannedChange> {
+        let state = self.state();
+        let planned = documents.into_iter().filter_map(|document| {
+            let key = document.key();
+            let present = state.resource(&key);
+            let differences = present.as_ref().map(|present| {
+                let mut whole = document.clone();
+                // A secret that is missing is an error of the write, which names its key.
+                drop(whole.complete_from(Some(&present.document)));
+                (whole != present.document).then(|| difference::between(&present.document, &whole))
+            });
+            let differences = differences.unwrap_or(Some(Vec::new()))?;
+            let change = ResourceChange {
+                document: serde_json::to_value(&document).ok(),
+                delete: false,
+                if_absent: present.is_none(),
+                if_version: present.map(|present| present.version),
+                ..ResourceChange::new(&key, None)
+            };
+            Some(PlannedChange { change, differences })
+        });
+        planned.collect()
     }
 
     /// Makes all changes or none. `path` says where in the request each one stands.

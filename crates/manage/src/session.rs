@@ -4,15 +4,15 @@ use std::net::IpAddr;
 use std::ops::Deref;
 use std::sync::Arc;
 
-use control::{Actor, Command, CommandId};
+use control::{Actor, Command, CommandId, Refusal};
 use follow::{Credentials, Denied, SubmitError};
 use model::token::{LOOPBACK, TOKEN_FILE};
-use model::{Right, Token, TokenSecret};
+use model::{DistributionName, Right, Token, TokenSecret};
 
 use crate::error::Error;
 use crate::options::WriteOptions;
 use crate::ports::{Ports, Readiness};
-use crate::view::Receipt;
+use crate::view::{Identity, Receipt};
 
 /// Who sends a request, as an API has authenticated it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -99,6 +99,29 @@ impl Session {
     /// Checks that the caller has `right` for the whole mesh.
     pub fn require_mesh(&self, right: Right) -> Result<(), Error> {
         Ok(control::require_mesh(&self.token, right)?)
+    }
+
+    /// Who the caller is, and what it may do.
+    pub fn identity(&self) -> Identity {
+        let rights = [Right::Read, Right::Purge, Right::Write, Right::Admin].into_iter();
+        Identity {
+            name: self.name().to_owned(),
+            can: rights.filter(|right| self.token.has(*right)).collect(),
+            distributions: self.token.distributions.clone(),
+            expires: self.token.expires,
+            node: self.me.name.to_string(),
+        }
+    }
+
+    /// The session of a caller who sees only the distribution `name`, if one is given.
+    pub(crate) fn narrowed(&self, name: Option<&DistributionName>) -> Result<Session, Error> {
+        let Some(name) = name else { return Ok(self.clone()) };
+        if !self.token.covers(name.as_str()) || self.log.state().distribution(name).is_none() {
+            return Err(Refusal::NoSuchDistribution(name.clone()).into());
+        }
+        let token =
+            Token { distributions: Some([name.clone()].into()), ..Token::clone(&self.token) };
+        Ok(Session { token: Arc::new(token), ..self.clone() })
     }
 
     pub(crate) async fn submit(

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::name::{Invalid, NodeName, Region};
 
 /// A cache tier, in order of rank. From hop to hop, a request only goes to tiers of higher rank.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Tier {
     /// The tier that viewers connect to.
     Edge,

@@ -222,16 +222,7 @@ impl manage::Process for Backend {
     }
 
     fn request(&self, url: Url, trace: u128) -> BoxFuture<'_, (u16, u64)> {
-        Box::pin(async move {
-            let scheme = if url.is_https == Some(false) {
-                serve::Scheme::Http
-            } else {
-                serve::Scheme::Https
-            };
-            let parts = (scheme, &*url.authority.to_string(), &*url.target);
-            let (status, bytes) = serve::trace(&self.services.world, parts, trace).await;
-            (status.as_u16(), bytes)
-        })
+        Box::pin(crate::queries::send_traced(&self.services.world, url, trace))
     }
 
     fn function_error(&self, code: String, has_store: bool) -> BoxFuture<'_, Option<String>> {

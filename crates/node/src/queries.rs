@@ -11,7 +11,8 @@ use std::sync::{Arc, OnceLock};
 use follow::Follow;
 use follow::nodes::Handlers;
 use manage::Manager;
-use serve::World;
+use model::Url;
+use serve::{Scheme, World};
 use storage::Store;
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
@@ -19,6 +20,7 @@ use wire::cloudfront::{KeepSecrets, SignedRequest};
 use wire::limits::LimitMessage;
 use wire::query::QueryError;
 use wire::routing::{GetDistances, GetRoute};
+use wire::traffic::SendTraced;
 
 use crate::access_keys::AccessKeys;
 use crate::journal::Journal;
@@ -56,6 +58,10 @@ pub(crate) fn handlers(sources: Sources) -> Handlers {
         let Some(manager) = node.manager.get() else { return Ok(None) };
         Ok(cloudfront::answer_forwarded(manager, request).await)
     });
+    handlers.add(&node, |node, SendTraced { url, trace }| async move {
+        let url = Url::parse(&url).map_err(|_| QueryError::Malformed)?;
+        Ok(send_traced(&node.world, url, trace).await)
+    });
     handlers.add(&node, |node, message: LimitMessage| async move {
         Ok(serve::receive_limits(&node.world, message))
     });
@@ -66,4 +72,12 @@ pub(crate) fn handlers(sources: Sources) -> Handlers {
         Ok(node.routing.guide.explain(viewer, &distribution))
     });
     handlers
+}
+
+/// Requests `url` as a viewer, under a trace id. Returns the status and the body's length.
+pub(crate) async fn send_traced(world: &Arc<World>, url: Url, trace: u128) -> (u16, u64) {
+    let scheme = if url.is_https == Some(false) { Scheme::Http } else { Scheme::Https };
+    let parts = (scheme, &*url.authority.to_string(), &*url.target);
+    let (status, bytes) = serve::trace(world, parts, trace).await;
+    (status.as_u16(), bytes)
 }

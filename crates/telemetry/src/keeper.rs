@@ -79,7 +79,7 @@ impl Keeper {
 
     /// Counts a request, and has it written down if its distribution has a log. Never waits.
     pub fn record(&self, account: Account) {
-        let is_counted = account.viewer.is_some() || account.source == Source::Origin;
+        let is_counted = account.viewer.is_some() || account.source != Source::Here;
         if is_counted || account.trace.is_some() {
             self.shared.rings.push(account);
         }

@@ -1,24 +1,30 @@
-//! The last hour in figures, and requests for those who watch them.
+//! The last hour in figures, a day in steps, and requests for those who watch them.
 //!
 //! All of it is bounded: a million different URLs take no more memory than some hundred, since only
 //! the frequent ones are counted exactly.
 
 mod span;
+mod timeline;
+mod links;
 mod refusals;
 mod rules;
 mod watches;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use model::DistributionName;
 use model::traffic::{Counts, Rank, Refusals, RuleCounts};
 use serve::account::Source;
 use serve::{Account, Trace};
+use wire::timeline::{Links, Steps};
 use wire::traffic::{Ended, Figures, Hop, Wanted};
 
+use links::LinkWindows;
 use rules::Rules;
 use span::Span;
+use timeline::Timeline;
 use watches::Watches;
 
 /// Traced requests that are remembered.
@@ -42,6 +48,8 @@ struct Inside {
     rules: Rules,
     /// Oldest first.
     spans: Vec<Span>,
+    timeline: Timeline,
+    links: LinkWindows,
     watches: Watches,
     /// The last traced requests, each with the number of its trace.
     hops: VecDeque<(u128, Hop)>,
@@ -51,9 +59,25 @@ impl Traffic {
     /// The figures of the last minutes. `outages` are for the caller to add.
     pub fn figures(&self, minutes: u32, by: Rank) -> Figures {
         let inside = self.lock();
-        let (distributions, urls) = span::together(inside.recent(minutes), by);
+        let distributions = span::distributions(inside.recent(minutes));
+        let urls = span::heaviest(inside.recent(minutes), by, None);
         let periods = inside.spans.iter().map(Span::period).collect();
         Figures { total: inside.total, periods, distributions, urls, ..Figures::default() }
+    }
+
+    /// The heaviest URLs of one distribution in the last minutes.
+    pub fn urls(&self, name: &DistributionName, minutes: u32, by: Rank) -> Vec<(String, u64)> {
+        span::heaviest(self.lock().recent(minutes), by, Some(name))
+    }
+
+    /// The steps of this length, of some distributions or of all.
+    pub fn timeline(&self, step_seconds: u32, names: Option<&BTreeSet<DistributionName>>) -> Steps {
+        self.lock().timeline.steps(step_seconds, names)
+    }
+
+    /// Where requests have lately come from, and gone to.
+    pub fn links(&self, now: Duration) -> Links {
+        self.lock().links.links(now.as_secs())
     }
 
     /// What was refused in this minute and the one before.
@@ -158,6 +182,8 @@ impl Inside {
             self.rules.add(account);
         }
         self.total.add(&counts);
+        self.timeline.add(account, fetches > 0, ended.as_secs());
+        self.links.add(account, ended.as_secs());
         self.span(ended).add(account, &counts, weight);
     }
 
@@ -166,6 +192,7 @@ impl Inside {
         let minute = time.as_secs() / 60;
         if self.spans.last().is_none_or(|last| last.minute < minute) {
             self.fold(minute);
+            self.timeline.expire(time.as_secs());
             self.spans.push(Span::new(minute));
         }
         let last = self.spans.len() - 1;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use model::behavior::PathPattern;
 use model::evidence::Evidence;
+use model::limits::URL_BYTES_MAX;
 use model::traffic::{Counts, Period, Rank, Refusals, RuleCounts};
 use serde::{Deserialize, Serialize};
 
@@ -18,6 +19,9 @@ const LIMITS: Limits = Limits {
     // Under one second, so that a dead node does not stall `shoal top`.
     timeout: Duration::from_millis(900),
 };
+
+const TRACE_LIMITS: Limits =
+    Limits { request_bytes: 2 * URL_BYTES_MAX, timeout: Duration::from_secs(80), ..LIMITS };
 
 /// Figures of the last minutes.
 #[derive(Serialize, Deserialize)]
@@ -52,6 +56,16 @@ query!("traffic.ended", GetEnded => (Vec<Ended>, u64), LIMITS);
 #[derive(Serialize, Deserialize)]
 pub struct GetHops(pub u128);
 query!("traffic.hops", GetHops => Vec<Hop>, LIMITS);
+
+/// Has an edge request a URL as a viewer. It responds with the status and the body's length.
+#[derive(Serialize, Deserialize)]
+pub struct SendTraced {
+    /// The URL.
+    pub url: String,
+    /// The id of the trace.
+    pub trace: u128,
+}
+query!("traffic.trace", SendTraced => (u16, u64), TRACE_LIMITS);
 
 /// The matches of each rule in the last minutes.
 #[derive(Serialize, Deserialize)]

@@ -4,6 +4,7 @@
 //! it has a real log.
 
 mod resources;
+mod console;
 mod distributions;
 mod certificates;
 mod authority;

@@ -1,8 +1,8 @@
-//! `/v1/tokens`, and the `/v1/mesh-settings` that require them of edges.
+//! `/v1/caller`, `/v1/tokens`, and the `/v1/mesh-settings` that require them of edges.
 
 use axum::Json;
 use http::StatusCode;
-use manage::view::{CreatedToken, Receipt, TokenRequest, Tokens, WaitQuery};
+use manage::view::{CreatedToken, Identity, Receipt, TokenRequest, Tokens, WaitQuery};
 use model::{DefinitionName, MeshSettings};
 use utoipa_axum::routes;
 
@@ -12,9 +12,21 @@ use crate::problem::Problem;
 
 pub(super) fn routes() -> Routes {
     Routes::new()
+        .routes(routes!(read_caller))
         .routes(routes!(list_tokens, create_token))
         .routes(routes!(revoke_token))
         .routes(routes!(put_mesh_settings))
+}
+
+/// Who the caller is, and what it may do
+#[utoipa::path(
+    get,
+    path = "/v1/caller",
+    tag = "tokens",
+    responses((status = 200, description = "Name and rights", body = Identity), ReadProblems)
+)]
+async fn read_caller(session: Authorized) -> Json<Identity> {
+    Json(session.identity())
 }
 
 /// The tokens, without their secrets

@@ -84,7 +84,8 @@ async fn watch_requests(session: Authorized, Asked(wanted): Asked<Wanted>) -> Re
 
 /// Request a URL, and follow the request
 ///
-/// The node must be an edge. What it sends is an ordinary request, so the caches are filled.
+/// It begins at this node, or at an edge of its region if this node is no edge. It is an ordinary
+/// request, so the caches are filled.
 #[utoipa::path(
     post,
     path = "/v1/trace",

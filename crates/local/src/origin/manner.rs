@@ -3,9 +3,13 @@
 
 use std::time::Duration;
 
+use http::StatusCode;
+
 /// How the origin answers.
 #[derive(Clone, Debug)]
 pub struct Manner {
+    /// The status of a whole response.
+    pub status: StatusCode,
     /// The delay before the head.
     pub delay: Duration,
     /// Which part of the response waits for [`super::Origin::let_go`].
@@ -42,6 +46,7 @@ pub enum Ranges {
 impl Default for Manner {
     fn default() -> Manner {
         Manner {
+            status: StatusCode::OK,
             delay: Duration::ZERO,
             hold: Hold::Nothing,
             pause: Duration::ZERO,

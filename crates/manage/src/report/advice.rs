@@ -9,6 +9,7 @@ use model::{NodeName, Scope};
 use wire::query::QueryError;
 use wire::traffic::{self, GetEvidence};
 
+use crate::difference;
 use crate::session::Session;
 use crate::view::{AdviceReport, Advised, NodeSettings, RepeatedPurges, silent};
 
@@ -73,6 +74,11 @@ fn advised(state: &State, room: Room, advice: &Advice) -> Option<Advised> {
             Some(changed.without_secrets())
         }
     };
+    let present = scope.and_then(|scope| state.resource(&(&scope.distribution).into()));
+    let differences = present
+        .as_ref()
+        .zip(settings.clone())
+        .map(|(present, changed)| difference::between(&present.document, &changed.into()));
     Some(Advised {
         gain: advice.gain.to_string(),
         hit_ratio_points: match advice.gain {
@@ -85,6 +91,8 @@ fn advised(state: &State, room: Room, advice: &Advice) -> Option<Advised> {
         details: serde_json::to_value(&advice.change).unwrap_or_default(),
         reason: advice.reason(),
         settings,
+        version: present.map(|present| present.version),
+        differences: differences.unwrap_or_default(),
         node_settings: node_settings(room, &advice.change),
     })
 }

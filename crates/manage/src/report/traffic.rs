@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::join3;
-use model::traffic::RuleCounts;
-use model::{CertificateOrigin, NodeName, Tier, Url};
+use model::traffic::{Rank, RuleCounts};
+use model::{CertificateOrigin, DistributionName, NodeName, Tier, Url};
 use wire::routing::GetRoute;
-use wire::traffic::{GetEnded, GetFigures, GetHealth, GetHops, GetRuleMatches, Wanted};
+use wire::timeline::GetUrls;
+use wire::traffic::{GetEnded, GetFigures, GetHealth, GetHops, GetRuleMatches, SendTraced, Wanted};
 
 use crate::diagnosis::{CertificateError, Setup};
 use crate::error::{Error, check_range};
@@ -23,11 +24,18 @@ const HOUR: Duration = Duration::from_secs(3_600);
 
 impl Session {
     /// What viewers ask for, what is wrong, and which settings changed in the last hour.
-    pub async fn traffic(
-        &self,
-        TrafficQuery { minutes, by }: TrafficQuery,
-    ) -> Result<Traffic, Error> {
+    pub async fn traffic(&self, query: TrafficQuery) -> Result<Traffic, Error> {
+        let TrafficQuery { minutes, by, distribution } = query;
         check_range("minutes", minutes.into(), 60)?;
+        self.narrowed(distribution.as_ref())?.figures(minutes, by, distribution).await
+    }
+
+    async fn figures(
+        &self,
+        minutes: u32,
+        by: Rank,
+        distribution: Option<DistributionName>,
+    ) -> Result<Traffic, Error> {
         let (figures, health) = (GetFigures { minutes, by }, GetHealth { minutes });
         let (mut figures, mut health, rules) =
             join3(self.nodes.ask_all(&figures), self.nodes.ask_all(&health), self.rules(minutes))
@@ -36,6 +44,14 @@ impl Session {
             let state = self.state();
             figures.values_mut().flatten().for_each(|it| self.restrict_figures(it, &state));
             health.values_mut().flatten().for_each(|it| self.restrict_health(it));
+        }
+        if let Some(distribution) = distribution {
+            // A small site has no URL among the heaviest of all.
+            for (node, urls) in self.nodes.ask_all(&GetUrls { distribution, minutes, by }).await {
+                if let (Some(Ok(figures)), Ok(urls)) = (figures.get_mut(&node), urls) {
+                    figures.urls = urls;
+                }
+            }
         }
         let lacking =
             health.iter().filter(|(_, it)| it.as_ref().is_ok_and(|it| it.lacks_countries));
@@ -71,16 +87,15 @@ impl Session {
         Requests { missed: 0, ..all }
     }
 
-    /// Requests a URL at this edge, and asks all nodes what they did for it.
+    /// Requests a URL at this edge or another, and asks all nodes what they did for it.
     pub async fn trace(&self, url: &str) -> Result<Traced, Error> {
-        if !self.me.tiers.contains(Tier::Edge) {
-            let problem = format!("{} is no edge: ask one of them (--admin)", self.me.name);
-            return Err(Error::Invalid(problem));
-        }
         let id = self.host.dice().max(1);
         let url = Url::parse(url)?;
         self.require_host(&url.authority.host)?;
-        let (status, bytes) = self.process.request(url, id).await;
+        let (status, bytes) = match self.me.tiers.contains(Tier::Edge) {
+            true => self.process.request(url, id).await,
+            false => self.send_through_edge(&url, id).await?,
+        };
         let mut traced = Traced::default();
         // Nodes record a request once its response has ended, which upper tiers notice later.
         for pause in PAUSES_MS {
@@ -106,6 +121,16 @@ impl Session {
         };
         let route = route.unwrap_or_else(|error| Err(error.to_string()));
         Ok(route.map_err(Error::Invalid)?.into())
+    }
+
+    /// Has a live edge request `url`: one of this region, if there is one.
+    async fn send_through_edge(&self, url: &Url, trace: u128) -> Result<(u16, u64), Error> {
+        let peers = self.members.peers().into_iter();
+        let edges = peers.filter(|peer| peer.alive && peer.tiers.contains(Tier::Edge));
+        let edge = edges.min_by_key(|peer| peer.region != self.me.region).map(|peer| peer.name);
+        let edge = edge.ok_or_else(|| Error::Invalid("no edge is alive: start one".into()))?;
+        let response = self.nodes.ask(&edge, &SendTraced { url: url.to_string(), trace }).await;
+        response.map_err(|error| Error::Invalid(format!("{edge}: {error}: ask an edge (--admin)")))
     }
 
     /// The matches of each rule on all nodes.

@@ -1,6 +1,7 @@
 //! Advice on settings.
 
 use model::Distribution;
+use model::resource::Version;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -43,6 +44,13 @@ pub struct Advised {
     pub reason: String,
     /// The distribution with this change alone, as `PUT` takes it.
     pub settings: Option<Distribution>,
+    /// The version of the distribution that `settings` is made from, for `If-Match`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub version: Option<Version>,
+    /// One line for each key in which `settings` differs from that version.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub differences: Vec<String>,
     /// What nodes need instead.
     pub node_settings: Option<NodeSettings>,
 }

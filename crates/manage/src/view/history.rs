@@ -1,5 +1,6 @@
 //! The versions of a resource.
 
+use model::resource::Version;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -64,6 +65,10 @@ pub struct RollbackRequest {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(examples("/*"))]
     pub purge: Vec<String>,
+    /// Only if the resource still has this `version`, which is its ETag; else the status is 412.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub if_version: Option<Version>,
 }
 
 /// What a rollback did, or would do.

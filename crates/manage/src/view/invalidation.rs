@@ -108,6 +108,9 @@ impl Listed {
 pub struct Plan {
     /// What it would cover.
     pub invalidation: Summary,
+    /// The highest level that it can reach: `applied` with `when_fenced = "stale-ok"`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub level_max: Option<Level>,
     /// Copies on all nodes that answered.
     pub copies: u64,
     /// Bytes of these.
@@ -164,11 +167,19 @@ impl Removed {
 }
 
 impl Plan {
-    pub(crate) fn of(invalidation: Summary, searched: Responses<Found>) -> Plan {
+    pub(crate) fn of(invalidation: Summary, level_max: Level, searched: Responses<Found>) -> Plan {
         let Removed { copies, bytes, nodes, unfinished } = Removed::of(searched);
         let has_answered = |name: &String| nodes.iter().any(|one| one.node == *name);
         let (unfinished, unreachable) = unfinished.into_iter().partition(has_answered);
-        Plan { invalidation, copies, bytes, nodes, unreachable, unfinished }
+        Plan {
+            invalidation,
+            level_max: Some(level_max),
+            copies,
+            bytes,
+            nodes,
+            unreachable,
+            unfinished,
+        }
     }
 }
 

@@ -8,6 +8,24 @@ use utoipa::ToSchema;
 
 use super::Receipt;
 
+/// The caller of a request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Identity {
+    /// Its name in the audit trail: that of its token, `token` for the node's token file, or
+    /// `loopback`.
+    pub name: String,
+    /// Its rights, with those that they include.
+    pub can: Vec<Right>,
+    /// The distributions that it is limited to, if it is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub distributions: Option<BTreeSet<DistributionName>>,
+    /// When its token expires, in seconds since 1970.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires: Option<u64>,
+    /// The node that answers.
+    pub node: String,
+}
+
 /// A token to create.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use follow::nodes::Responses;
 use model::traffic::{Counts, Rank, RuleCounts};
-use model::{NodeName, Region};
+use model::{DistributionName, NodeName, Region};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 use wire::query::QueryError;
@@ -17,7 +17,7 @@ use crate::diagnosis::{self, Figures as Node, Outage, Setup, diagnose};
 const URLS_MAX: usize = 50;
 
 /// Which figures are wanted.
-#[derive(Clone, Copy, Debug, Deserialize, IntoParams)]
+#[derive(Clone, Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct TrafficQuery {
@@ -29,6 +29,9 @@ pub struct TrafficQuery {
     #[serde(default)]
     #[param(inline, default = "requests")]
     pub by: Rank,
+    /// Only this distribution.
+    #[param(value_type = Option<String>)]
+    pub distribution: Option<DistributionName>,
 }
 
 fn five() -> u32 {

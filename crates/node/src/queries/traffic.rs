@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 
 use follow::nodes::Handlers;
 use wire::query::QueryError;
+use wire::timeline::{GetLinks, GetTimeline, GetUrls};
 use wire::traffic::{
     GetEnded, GetEvidence, GetFigures, GetFunctionCalls, GetHealth, GetHops, GetRuleMatches,
     Health, SAMPLES_MAX,
@@ -19,6 +20,15 @@ pub(super) fn register(handlers: &mut Handlers, journal: &Arc<Journal>) {
         figures.outages = journal.origins.outages();
         figures.functions = journal.functions.failing();
         Ok(figures)
+    });
+    handlers.add(journal, |journal, GetUrls { distribution, minutes, by }| async move {
+        Ok(journal.access_logs.traffic().urls(&distribution, minutes, by))
+    });
+    handlers.add(journal, |journal, GetTimeline { step_seconds, distributions }| async move {
+        Ok(journal.access_logs.traffic().timeline(step_seconds, distributions.as_ref()))
+    });
+    handlers.add(journal, |journal, GetLinks| async move {
+        Ok(journal.access_logs.traffic().links(Machine.since_1970()))
     });
     handlers.add(journal, |journal, GetHealth { minutes }| async move {
         let traffic = journal.access_logs.traffic();

@@ -100,7 +100,8 @@ pub(crate) async fn rollback(
 ) -> anyhow::Result<()> {
     let RollbackArguments { resource, to, purge, dry_run, retry } = arguments;
     let (key, path) = resource.parse()?;
-    let (target, request) = (format!("{path}/rollback"), RollbackRequest { to, purge });
+    let (target, request) =
+        (format!("{path}/rollback"), RollbackRequest { to, purge, if_version: None });
     let answer = if dry_run {
         globals.admin.post(&format!("{target}?dry_run=true"), &request, DEADLINE).await?
     } else {

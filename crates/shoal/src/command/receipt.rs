@@ -133,7 +133,7 @@ fn nodes(receipt: &Receipt) -> String {
 
 /// Formats a plan, with a newline after each line.
 pub(crate) fn plan(plan: &Plan) -> String {
-    let Plan { invalidation, copies, bytes, nodes, unreachable, unfinished } = plan;
+    let Plan { invalidation, copies, bytes, nodes, unreachable, unfinished, .. } = plan;
     let least = if unreachable.is_empty() && unfinished.is_empty() { "" } else { "at least " };
     let mut text = format!(
         "{} {least}{}, {} on {} would be purged  ({})\n",
@@ -279,6 +279,7 @@ pub(crate) mod tests {
         let node = |name: &str, copies, bytes| CopiesOfNode { node: name.into(), copies, bytes };
         let plan = Plan {
             invalidation: summary,
+            level_max: None,
             copies: 12_346,
             bytes: 3 * 1024 * 1024 + 1,
             nodes: vec![node("a", 12_345, 3 * 1024 * 1024), node("b", 1, 1)],

@@ -19,7 +19,7 @@ const BAR: f64 = 40.0;
 
 /// Send one request, and show how long each tier took for it.
 ///
-/// The node must be an edge: choose it with --admin.
+/// It begins at the node of --admin, or at an edge of its region if that node is no edge.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     /// The URL, as viewers use it.

@@ -22,7 +22,8 @@ pub(super) const DISTRIBUTIONS_MAX: usize = 1_000;
 /// Stands for all further distributions. None can have this name.
 const OTHERS: &str = "(others)";
 
-/// The weight of URLs. Those that stand out are exact enough, all others are forgotten.
+/// The weight of URLs, each followed by a space and its distribution. Those that stand out are
+/// exact enough, all others are forgotten.
 type Urls = FrequentItemsSketch<String>;
 
 /// The counts of distributions.
@@ -97,7 +98,8 @@ impl Span {
             Rank::Errors => counts.errors,
             Rank::Slow => counts.times.slow(),
         });
-        let url = short(host.as_str(), path.without_query());
+        let name = account.distribution.as_ref().map_or("", DistributionName::as_str);
+        let url = short(host.as_str(), path.without_query()) + " " + name;
         for (urls, weight) in self.urls.iter_mut().zip(weights) {
             urls.update_with_weight_ref(url.as_str(), weight);
         }
@@ -130,16 +132,20 @@ impl Span {
 
 type Named<T> = Vec<(String, T)>;
 
-/// The distributions of several spans, by name, and their heaviest URLs.
-pub(super) fn together<'a>(
+/// The heaviest URLs of several spans: of one distribution, or of all.
+pub(super) fn heaviest<'a>(
     spans: impl Iterator<Item = &'a Span>,
     by: Rank,
-) -> (Named<Counts>, Named<u64>) {
+    of: Option<&DistributionName>,
+) -> Named<u64> {
     let mut all = urls();
-    let distributions = distributions(spans.inspect(|span| all.merge(&span.urls[by as usize])));
+    spans.for_each(|span| all.merge(&span.urls[by as usize]));
     let rows = all.frequent_items_with_threshold(ErrorType::NoFalseNegatives, 0);
-    let urls = rows.iter().take(URLS_MAX).map(|row| (row.item().clone(), row.estimate()));
-    (distributions, urls.collect())
+    let urls = rows.iter().filter_map(|row| {
+        let (url, name) = row.item().rsplit_once(' ')?;
+        of.is_none_or(|it| it.as_str() == name).then(|| (url.to_owned(), row.estimate()))
+    });
+    urls.take(URLS_MAX).collect()
 }
 
 /// The distributions of several spans, by name.

@@ -288,6 +288,7 @@ async fn a_plan_counts_what_would_go_and_nothing_happens() {
         "invalidation": {
             "distribution": "shop", "effect": "hard", "scopes": 2, "first_scope": "/img/*"
         },
+        "level_max": "fenced",
         "copies": 3,
         "bytes": 4096,
         "nodes": [{ "node": "alpha", "copies": 3, "bytes": 4096 }],

@@ -68,6 +68,7 @@ async fn send(
     let (query, body) = match path {
         "/v1/caches/entries" | "/v1/handling" => (format!("?url={url}"), json!({})),
         "/v1/requests" => ("?watch=1".into(), json!({})),
+        "/v1/timeline" | "/v1/traffic" => (format!("?distribution={site}"), json!({})),
         _ => (
             String::new(),
             match path {
@@ -80,6 +81,9 @@ async fn send(
                 "/v1/rollouts" => json!({ "candidate": { "changes": [put] } }),
                 "/v1/resources/{kind}/{name}" => json!({ "document": document }),
                 "/v1/invalidations" => json!({ "distribution": site, "all": true }),
+                "/v1/site-file/check" => {
+                    json!({ "toml": format!("[[distribution]]\nname = '{site}'\norigin = 'http://a'") })
+                }
                 "/v1/trace" => json!({ "url": url }),
                 "/v1/warm" => json!({ "url": url, "region": "eu" }),
                 "/v1/tokens" => json!({ "name": "u", "can": ["read"], "distributions": [site] }),

@@ -1,0 +1,87 @@
+//! Resources as TOML, for editors such as the console's.
+
+use axum::Json;
+use manage::view::{Diagnostic, ResourceToml, SiteFile, SiteFileReport};
+use manage::{Error, Session};
+use model::resource::{Document, Kind};
+use sitefile::{Mistake, Site};
+use tokio::task::spawn_blocking;
+use utoipa_axum::routes;
+
+use crate::api::problems::ReadProblems;
+use crate::extract::{Authorized, Given, Keyed, Reply, Routes};
+
+pub(super) fn routes() -> Routes {
+    Routes::new().routes(routes!(read_toml)).routes(routes!(check_site_file))
+}
+
+/// One resource, as `shoal get` prints it
+#[utoipa::path(
+    get,
+    path = "/v1/resources/{kind}/{name}/toml",
+    tag = "resources",
+    params(
+        ("kind" = Kind, Path, description = "The kind of resource"),
+        ("name" = String, Path, description = "The resource's name")
+    ),
+    responses((status = 200, description = "Without secrets", body = ResourceToml), ReadProblems)
+)]
+async fn read_toml(session: Authorized, Keyed(key): Keyed) -> Reply<ResourceToml> {
+    let kind = key.kind();
+    let (version, document) = session.document(key)?;
+    if !kind.is_declarative() {
+        return Err(Error::Invalid(format!("kind: {kind} cannot stand in a site's file")).into());
+    }
+    let toml = blocking(move || sitefile::file([(kind, sitefile::brief(&document)?)])).await;
+    let toml = toml.map_err(|error| Error::Unacceptable(error.to_string()))?;
+    Ok(Json(ResourceToml { version, toml }))
+}
+
+/// Check a site's file, and compare it with the mesh
+///
+/// Nothing is written. A mistake in the file is part of the answer, with its line.
+#[utoipa::path(
+    post,
+    path = "/v1/site-file/check",
+    tag = "resources",
+    request_body = SiteFile,
+    responses((status = 200, description = "Checked", body = SiteFileReport), ReadProblems)
+)]
+async fn check_site_file(
+    session: Authorized,
+    Given(file): Given<SiteFile>,
+) -> Json<SiteFileReport> {
+    Json(blocking(move || check(&session, &file.toml)).await)
+}
+
+fn check(session: &Session, text: &str) -> SiteFileReport {
+    let failed = |error| SiteFileReport { error: Some(error), ..SiteFileReport::default() };
+    let site = match Site::parse(text.trim_start_matches('\u{feff}')) {
+        Ok(site) => site,
+        Err(mistake) => return failed(diagnostic(&mistake)),
+    };
+    if site.acme.is_some() {
+        let line = text.lines().position(|line| line.contains("[acme]")).unwrap_or(0) + 1;
+        let message = "acme: only `shoal apply` writes this table: remove it".to_owned();
+        return failed(Diagnostic { line, column: 1, message });
+    }
+    let sites = site.distribution.into_iter().map(Document::from);
+    SiteFileReport {
+        error: None,
+        warnings: site.warnings.iter().map(diagnostic).collect(),
+        changes: session.plan_changes(sites.chain(site.definitions).collect()),
+    }
+}
+
+fn diagnostic(mistake: &Mistake) -> Diagnostic {
+    let (line, column) = mistake.position().unwrap_or((1, 1));
+    Diagnostic { line, column, message: mistake.message() }
+}
+
+/// A large site takes long enough to delay the viewers of a thread.
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+    match spawn_blocking(work).await {
+        Ok(result) => result,
+        Err(error) => std::panic::resume_unwind(error.into_panic()),
+    }
+}

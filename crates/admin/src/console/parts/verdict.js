@@ -1,0 +1,39 @@
+// What is wrong, in one sentence, with links to the sites and nodes that it names.
+
+import { h, icon } from "../lib/dom.js";
+import * as format from "../lib/format.js";
+import { nodeLink, siteLink } from "./links.js";
+
+/** `troubles` are the likeliest cause first; `allIsWell` is shown if there are none. */
+export function verdict(page, { troubles, distributions, nodes, silent }, allIsWell) {
+  const sites = new Set(distributions.map(({ name }) => name));
+  const members = new Set([...nodes.map(({ name }) => name), ...silent]);
+  const linked = (word, at, words) => {
+    if (sites.has(word) && ["of", "for"].includes(words[at - 2])) return siteLink(word);
+    if (members.has(word)) return nodeLink(page, word);
+    return at === 0 ? format.capitalized(word) : word;
+  };
+  const sentence = ({ what, since }) => [
+    what
+      .replace("origin origin", "origin")
+      .split(/([ ,:])/)
+      .map(linked),
+    since ? ` since ${format.clock(since)}.` : ".",
+  ];
+  const [first, ...rest] = troubles;
+  const tone = first ? "bad" : "good";
+  return h(
+    "div",
+    { class: `verdict ${tone}` },
+    icon(tone),
+    h(
+      "div",
+      h("strong", first ? sentence(first) : allIsWell),
+      rest.length > 0 &&
+        h(
+          "ul",
+          rest.map((one) => h("li", sentence(one))),
+        ),
+    ),
+  );
+}

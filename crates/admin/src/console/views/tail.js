@@ -1,0 +1,123 @@
+// Viewers' requests on all edges as they end, with filters.
+
+import { get } from "../lib/api.js";
+import { h, patch } from "../lib/dom.js";
+import * as format from "../lib/format.js";
+import { Table } from "../lib/table.js";
+import {
+  button,
+  card,
+  empty,
+  field,
+  form,
+  heading,
+  input,
+  muted,
+  notice,
+  row,
+  silent,
+  submit,
+} from "../lib/widgets.js";
+import { nodeLink, urlLink } from "../parts/links.js";
+import { outcomeBadge, statusBadge } from "../parts/states.js";
+
+const POLL_SECONDS = 0.7;
+const ROWS_MAX = 100;
+/** One for all visits of this tab, since a node has room for only a few watches. */
+const WATCH = crypto.getRandomValues(new Uint32Array(1))[0];
+const FILTERS = [
+  ["status", "Status", "5xx or 404"],
+  ["path", "Path", "/img/*"],
+  ["slower_ms", "Slower than, ms", "500"],
+  ["text", "Contains", "host, viewer, edge, miss"],
+];
+
+const textOf = (one) =>
+  [one.url, one.viewer, one.node, one.outcome, one.method, one.detail, one.rules]
+    .join(" ")
+    .toLowerCase();
+
+export function tail(page) {
+  let [rows, missed, isPaused, isFirst] = [[], 0, false, true];
+  const [notes, counter] = [h("div", { class: "stack" }), muted()];
+  const table = new Table({
+    label: "Requests",
+    pageSize: ROWS_MAX,
+    columns: [
+      { title: "Time", cell: (one) => format.clock(one.at_ms / 1000) },
+      { title: "Status", cell: (one) => statusBadge(one.status) },
+      { title: "Result", cell: (one) => outcomeBadge(one.outcome) },
+      {
+        title: "Request",
+        class: "wrap",
+        cell: (one) => [
+          `${one.method} `,
+          urlLink(one.url),
+          " ",
+          muted([one.detail, ...(one.rules ?? [])].filter(Boolean).join(", ")),
+        ],
+      },
+      { title: "Took", class: "number", cell: (one) => format.milliseconds(one.took_ms) },
+      { title: "Size", class: "number", cell: (one) => format.bytes(one.bytes) },
+      { title: "Edge", cell: (one) => nodeLink(page, one.node) },
+      { title: "Viewer", cell: (one) => one.viewer },
+    ],
+    empty: () =>
+      empty(
+        "Waiting for requests",
+        "Send a request to an edge, or loosen the filters. Only requests from now on appear.",
+      ),
+  });
+  const refresh = page.poll(POLL_SECONDS, async () => {
+    const { text = "", ...wanted } = Object.fromEntries(
+      FILTERS.map(([name]) => [name, page.query.get(name) ?? undefined]),
+    );
+    // What the watch has collected so far was chosen by the filters before.
+    const isStale = isFirst;
+    isFirst = false;
+    const ended = await get("/v1/requests", { ...wanted, watch: WATCH });
+    if (isFirst) return;
+    const fresh = isStale
+      ? []
+      : ended.requests.filter((one) => textOf(one).includes(text.toLowerCase()));
+    rows = [...fresh.reverse(), ...rows].slice(0, ROWS_MAX);
+    missed += isStale ? 0 : ended.missed;
+    patch(
+      notes,
+      silent(ended.silent),
+      ended.busy &&
+        notice("warning", `Too many tails are open on ${format.names(ended.busy)}: close one.`),
+    );
+    // Rows stand still under a pointer or the focus, so that a link can be chosen.
+    const isHeld = isPaused || table.element.querySelector("tbody:hover, tbody:focus-within");
+    patch(
+      counter,
+      isHeld ? "paused" : `the newest ${ROWS_MAX}`,
+      missed > 0 && `; ${format.number(missed)} came too fast`,
+    );
+    if (!isHeld) table.update(rows);
+  });
+  const onsubmit = (values) => {
+    page.setQuery(values);
+    [rows, missed, isFirst] = [[], 0, true];
+    table.update(rows);
+    refresh();
+  };
+  const pause = button("Pause", () => {
+    isPaused = !isPaused;
+    pause.textContent = isPaused ? "Resume" : "Pause";
+  });
+  const inputs = FILTERS.map(([name, label, placeholder]) =>
+    field(label, input({ name, placeholder, value: page.query.get(name) })),
+  );
+  return [
+    heading("Live tail"),
+    h(
+      "div",
+      { class: "card" },
+      form(onsubmit, h("div", { class: "fields" }, inputs, row(submit("Filter")))),
+    ),
+    notes,
+    card(["Requests", counter, pause], table.element),
+  ];
+}

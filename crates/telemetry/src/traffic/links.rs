@@ -1,0 +1,92 @@
+//! Recent requests from viewers, to each peer and to the origins of each distribution.
+
+use std::collections::BTreeMap;
+
+use model::Tier;
+use serve::Account;
+use serve::account::Source;
+use wire::timeline::{End, LinkCounts, Links};
+
+/// Rates are over the last full window and the current one.
+const WINDOW_SECONDS: u64 = 15;
+/// Links in a window: room for 1,000 distributions and as many peers.
+const LINKS_MAX: usize = 2_048;
+
+type Window = BTreeMap<(Tier, End), LinkCounts>;
+
+#[derive(Default)]
+pub(super) struct LinkWindows {
+    /// The number of the current window since 1970.
+    number: u64,
+    previous: Window,
+    current: Window,
+}
+
+impl LinkWindows {
+    /// Counts a request that ended at `now`, in seconds since 1970.
+    pub(super) fn add(&mut self, account: &Account, now: u64) {
+        self.advance(now);
+        if account.viewer.is_some() {
+            self.count(account, End::Viewers);
+        }
+        match (&account.source, &account.distribution) {
+            _ if account.collapsed => {}
+            (Source::Peer(name, tier), _) => self.count(account, End::Peer(name.clone(), *tier)),
+            (Source::Origin, Some(name)) => self.count(account, End::Origin(name.clone())),
+            (Source::Origin | Source::Here, _) => {}
+        }
+    }
+
+    pub(super) fn links(&mut self, now: u64) -> Links {
+        self.advance(now);
+        let mut all = self.previous.clone();
+        for (link, more) in &self.current {
+            let sum = all.entry(link.clone()).or_default();
+            sum.requests += more.requests;
+            sum.errors += more.errors;
+        }
+        Links { seconds: WINDOW_SECONDS + now % WINDOW_SECONDS, links: all.into_iter().collect() }
+    }
+
+    fn advance(&mut self, now: u64) {
+        let number = now / WINDOW_SECONDS;
+        if number > self.number {
+            let ended = std::mem::take(&mut self.current);
+            self.previous = if number == self.number + 1 { ended } else { Window::new() };
+            self.number = number;
+        }
+    }
+
+    fn count(&mut self, account: &Account, end: End) {
+        let link = (account.tier, end);
+        if self.current.len() < LINKS_MAX || self.current.contains_key(&link) {
+            let counts = self.current.entry(link).or_default();
+            counts.requests += 1;
+            counts.errors += u64::from(account.status.is_server_error());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use http::Method;
+    use model::Moment;
+
+    use super::*;
+
+    #[test]
+    fn collapsed_requests_are_not_sent_and_idle_links_expire() {
+        let peer = "shield-1".parse().unwrap();
+        let source = Source::Peer(peer, Tier::Shield);
+        let sent = Account { source, ..Account::open(Moment::START, Tier::Regional, Method::GET) };
+        let mut windows = LinkWindows::default();
+        windows.add(&sent, 150);
+        windows.add(&Account { collapsed: true, ..sent.clone() }, 150);
+        windows.add(&sent, 165);
+        let mut requests = |now| {
+            let Links { seconds, links } = windows.links(now);
+            (seconds, links.iter().map(|(_, counts)| counts.requests).sum::<u64>())
+        };
+        assert_eq!([170, 180, 195].map(&mut requests), [(20, 2), (15, 1), (15, 0)]);
+    }
+}

@@ -1,0 +1,187 @@
+//! A day of traffic in steps, in all and for each distribution.
+//!
+//! Only steps with traffic take memory: up to 33 kB for a distribution, and under 32 MiB for all.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use model::DistributionName;
+use serve::Account;
+use wire::timeline::{RESOLUTIONS, Resolution, Step, Steps, latency_bucket};
+
+use super::span::DISTRIBUTIONS_MAX;
+
+const DAY_SECONDS: u64 = 24 * 3_600;
+
+#[derive(Default)]
+pub(super) struct Timeline {
+    all: Series,
+    distributions: BTreeMap<DistributionName, Series>,
+    /// When a request was last left out of `distributions` for lack of room.
+    overflowed_at: Option<u64>,
+}
+
+#[derive(Default)]
+struct Series {
+    /// The finest step that is being counted. It is not in `closed` yet, so that a request changes
+    /// one step, and not one of each resolution.
+    open: Option<Step>,
+    /// For each of [`RESOLUTIONS`], oldest first.
+    closed: [VecDeque<Step>; RESOLUTIONS.len()],
+}
+
+impl Timeline {
+    /// Counts a request of a viewer or to an origin that ended at `now`, in seconds since 1970.
+    pub(super) fn add(&mut self, account: &Account, is_fetch: bool, now: u64) {
+        if account.viewer.is_none() && !is_fetch {
+            return;
+        }
+        count(self.all.step_at(now), account, is_fetch);
+        let Some(name) = &account.distribution else { return };
+        if let Some(series) = self.distributions.get_mut(name) {
+            count(series.step_at(now), account, is_fetch);
+        } else if self.distributions.len() < DISTRIBUTIONS_MAX {
+            let series = self.distributions.entry(name.clone()).or_default();
+            count(series.step_at(now), account, is_fetch);
+        } else {
+            self.overflowed_at = Some(now);
+        }
+    }
+
+    /// Makes room by dropping the distributions without a request for a day.
+    pub(super) fn expire(&mut self, now: u64) {
+        let is_recent = |time: u64| time + DAY_SECONDS > now;
+        self.distributions.retain(|_, series| series.open.is_some_and(|it| is_recent(it.began)));
+        self.overflowed_at = self.overflowed_at.filter(|time| is_recent(*time));
+    }
+
+    /// The steps of this length, of some distributions or of all.
+    pub(super) fn steps(&self, seconds: u32, names: Option<&BTreeSet<DistributionName>>) -> Steps {
+        let Some(at) = RESOLUTIONS.iter().position(|it| it.seconds == seconds) else {
+            return Steps::default();
+        };
+        let series: Vec<&Series> = match names {
+            None => vec![&self.all],
+            Some(names) => names.iter().filter_map(|name| self.distributions.get(name)).collect(),
+        };
+        let mut sums = BTreeMap::new();
+        for step in series.iter().flat_map(|it| it.closed[at].iter().chain(&it.open)) {
+            let began = RESOLUTIONS[at].step_of(step.began);
+            sums.entry(began).or_insert(Step { began, ..Step::default() }).add(step);
+        }
+        let is_missing = names.is_some_and(|names| names.len() > series.len());
+        let newest = sums.into_values().rev().take(RESOLUTIONS[at].steps as usize + 1);
+        Steps {
+            steps: newest.rev().collect(),
+            is_partial: is_missing && self.overflowed_at.is_some(),
+        }
+    }
+}
+
+impl Series {
+    /// The open step. If the clock was set back, that is still the latest one.
+    fn step_at(&mut self, now: u64) -> &mut Step {
+        let began = RESOLUTIONS[0].step_of(now);
+        if let Some(done) = self.open.take_if(|open| open.began < began) {
+            for (steps, resolution) in self.closed.iter_mut().zip(RESOLUTIONS) {
+                append(steps, resolution, &done);
+            }
+        }
+        self.open.get_or_insert_with(|| Step { began, ..Step::default() })
+    }
+}
+
+fn append(steps: &mut VecDeque<Step>, resolution: Resolution, step: &Step) {
+    let began = resolution.step_of(step.began);
+    if let Some(last) = steps.back_mut().filter(|last| last.began == began) {
+        return last.add(step);
+    }
+    if steps.len() == resolution.steps as usize {
+        steps.pop_front();
+    }
+    // Doubling the capacity would exceed the memory bound.
+    steps.reserve_exact(1);
+    steps.push_back(Step { began, ..*step });
+}
+
+fn count(step: &mut Step, account: &Account, is_fetch: bool) {
+    step.origin_requests += u32::from(is_fetch);
+    if account.viewer.is_some() {
+        let class = usize::from(account.status.as_u16() / 100).clamp(1, step.statuses.len());
+        step.outcomes[account.outcome() as usize] += 1;
+        step.statuses[class - 1] += 1;
+        step.latency[latency_bucket(account.time_to_head)] += 1;
+        step.bytes += account.sent_bytes;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use http::{Method, StatusCode};
+    use model::{Moment, Tier, Viewer};
+
+    use super::*;
+
+    const NOON: u64 = 1_800_000_000;
+
+    fn request(site: &str, status: u16) -> Account {
+        Account {
+            viewer: Some(Viewer::at([192, 0, 2, 1].into())),
+            distribution: Some(site.parse().unwrap()),
+            status: StatusCode::from_u16(status).unwrap(),
+            ..Account::open(Moment::START, Tier::Edge, Method::GET)
+        }
+    }
+
+    fn only(site: &str) -> BTreeSet<DistributionName> {
+        [site.parse().unwrap()].into()
+    }
+
+    #[test]
+    fn every_resolution_counts_each_request_once() {
+        let mut timeline = Timeline::default();
+        for second in 0..200 {
+            timeline.add(&request("shop", 200), false, NOON + second);
+            timeline.add(&request("blog", 404), true, NOON + second);
+        }
+        for (seconds, len) in [(5, 40), (60, 4), (900, 1)] {
+            let sum = |names: Option<&BTreeSet<_>>| {
+                let (steps, mut sum) = (timeline.steps(seconds, names).steps, Step::default());
+                assert_eq!(steps.len(), len);
+                steps.iter().for_each(|step| sum.add(step));
+                (sum.statuses, sum.origin_requests)
+            };
+            assert_eq!(sum(None), ([0, 200, 0, 200, 0], 200));
+            assert_eq!(sum(Some(&only("shop"))), ([0, 200, 0, 0, 0], 0));
+        }
+    }
+
+    #[test]
+    fn two_busy_days_keep_one_day_within_the_memory_bound() {
+        let mut timeline = Timeline::default();
+        for second in (0..2 * DAY_SECONDS).step_by(5) {
+            timeline.add(&request("shop", 200), false, NOON + second);
+        }
+        let day = timeline.steps(900, None).steps;
+        assert_eq!((day.len(), day[0].began), (96, NOON + DAY_SECONDS));
+        assert!(day.iter().all(|step| step.statuses[1] == 180));
+        let steps: usize = timeline.all.closed.iter().map(VecDeque::capacity).sum();
+        let bytes = size_of::<Series>() + steps * size_of::<Step>();
+        assert!(bytes * (DISTRIBUTIONS_MAX + 1) < 32 << 20, "{bytes} for each");
+    }
+
+    #[test]
+    fn distribution_above_the_limit_is_partial_until_idle_ones_expire() {
+        let mut timeline = Timeline::default();
+        for number in 0..DISTRIBUTIONS_MAX {
+            timeline.add(&request(&format!("s{number}"), 200), false, NOON);
+        }
+        assert!(!timeline.steps(5, Some(&only("late"))).is_partial);
+        timeline.add(&request("late", 500), false, NOON);
+        assert!(timeline.steps(5, Some(&only("late"))).is_partial);
+        assert_eq!(timeline.steps(5, None).steps[0].statuses[4], 1);
+        timeline.expire(NOON + DAY_SECONDS);
+        timeline.add(&request("late", 500), false, NOON + DAY_SECONDS);
+        let late = timeline.steps(5, Some(&only("late")));
+        assert_eq!((late.steps.len(), late.is_partial), (1, false));
+    }
+}
