@@ -11,11 +11,13 @@ from xml.etree import ElementTree
 
 import cloudfront_configs as configs
 from botocore.exceptions import ClientError
-from cloudfront_kit import Api, check, equal
+from cloudfront_kit import Api, check, equal, listed
 
 SEED = 50
 # For each valid request. A distribution gets more, since it has most of the members.
 MUTATIONS, DISTRIBUTION_MUTATIONS = 12, 150
+# Small, so that every node is asked for a page, and none is busy for long.
+PAGE_SIZE = 10
 NAMESPACES = {"": "http://cloudfront.amazonaws.com/doc/2020-05-31/"}
 # Clients cannot send the others in a header, or remove them from a path before they sign.
 HEADER_STRINGS = ["0", "-1", "*", "/", "a b", "%", "%00", "<a>&amp;]]>", "\"'\\", "A" * 1100]
@@ -148,14 +150,9 @@ class Generator:
             code, message, id = (root.findtext(part, None, NAMESPACES) for part in parts)
             assert code and message and id and code not in AUTHENTICATION_ERRORS, body
 
-    def finish(self, mesh):
+    def finish(self):
         print("seed", SEED, dict(self.statuses))
         equal(len(self.problems), 0, "problems with the seed", SEED, *self.problems)
-        # What was accepted can be read, in both views, and the nodes still serve.
-        for client in self.api.clients:
-            client.list_distributions()
-        mesh.run("get", "distributions")
-        equal(mesh.get("/alive", {"Host": "unclaimed.example"}).status, 200)
 
 
 def members(shape, value):
@@ -183,7 +180,7 @@ def every_operation_of_the_model(mesh):
         ]:
             request = generator.value(shape, "", is_full, hostility)
             generator.send(operation, generator.aim(operation, request) if is_aimed else request)
-    generator.finish(mesh)
+    generator.finish()
     assert {200, 201, 400, 404} <= set(generator.statuses), generator.statuses
 
 
@@ -211,5 +208,13 @@ def mutations_of_valid_requests(mesh):
         mesh.api.call(operation, **make())
         for _ in range(DISTRIBUTION_MUTATIONS if operation == "CreateDistribution" else MUTATIONS):
             generator.send(operation, generator.mutate(operation, make()))
-    generator.finish(mesh)
+    generator.finish()
     assert {201, 400} <= set(generator.statuses), generator.statuses
+
+
+@check
+def accepted_distributions_are_read_in_both_views_and_nodes_still_serve(mesh):
+    """Needs the checks above."""
+    listed(mesh.api, "ListDistributions", PAGE_SIZE)
+    mesh.run("get", "distributions")
+    equal(mesh.get("/alive", {"Host": "unclaimed.example"}).status, 200)

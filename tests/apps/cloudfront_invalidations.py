@@ -10,7 +10,13 @@ FRESH = {"Cache-Control": "max-age=600"}
 
 def removed_by(site, targets, *paths, **options):
     def invalidate():
-        equal(site.mesh.api.invalidate(site.id, *paths, **options)["Status"], "Completed")
+        api = site.mesh.api
+        created = api.invalidate(site.id, *paths, **options)
+        # A large batch on a busy machine takes longer than CreateInvalidation waits.
+        if created["Status"] != "Completed":
+            api.get_waiter("invalidation_completed").wait(
+                DistributionId=site.id, Id=created["Id"], WaiterConfig={"Delay": 1}
+            )
 
     return removed(site, targets, invalidate)
 

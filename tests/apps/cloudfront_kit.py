@@ -18,6 +18,7 @@ from botocore.exceptions import ClientError
 
 TARGET = Path(__file__).resolve().parents[2] / "target"
 SESSION = boto3.Session()
+THROTTLED = "FunctionThrottledError from cloudfront"
 # By name, in the order of their definition.
 CHECKS = {}
 # The operations that have succeeded.
@@ -154,7 +155,16 @@ class Site:
         self.update = partial(mesh.api.update, configs.DISTRIBUTION, id)
 
     def get(self, target, headers=None, **options):
-        return self.mesh.get(target, {"Host": self.host} | (headers or {}), **options)
+        """Repeats a throttled request, which has reached neither the function nor the cache.
+
+        Functions run at a low priority, so on a busy machine even a lone call can wait too long.
+        """
+
+        def send():
+            response = self.mesh.get(target, {"Host": self.host} | (headers or {}), **options)
+            return response.headers["x-cache"] != THROTTLED and response
+
+        return kit.until(f"the function of {target} is not throttled", send)
 
     def expect(self, result, target, headers=None, status=200, **options):
         """Gets `target`, and checks the status and `X-Cache`."""
@@ -170,6 +180,24 @@ class Site:
     def delete(self):
         self.update(Enabled=False)
         self.mesh.api.delete(configs.DISTRIBUTION, self.id)
+
+
+def listed(api, operation, size=100, **parameters):
+    """The items of all pages."""
+    found, limit = [], size if operation == "ListConflictingAliases" else str(size)
+    while True:
+        response = api.call(operation, MaxItems=limit, **parameters)
+        (page,) = (value for key, value in response.items() if key != "ResponseMetadata")
+        entries, marker = page.get("Items", []), page.get("NextMarker")
+        # Not every kind of list has these two.
+        optional = {"Quantity": len(entries), "IsTruncated": bool(marker)}
+        includes(optional | page, optional | {"MaxItems": size}, operation)
+        assert len(entries) == size if marker else len(entries) <= size, f"{operation}: {page}"
+        found += entries
+        if not marker:
+            return found
+        assert marker != parameters.get("Marker"), f"{operation} repeats the marker {marker}"
+        parameters["Marker"] = marker
 
 
 def removed(site, targets, action):

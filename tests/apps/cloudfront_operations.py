@@ -18,7 +18,17 @@ from cloudfront_configs import (
     REQUEST_POLICY,
     items,
 )
-from cloudfront_kit import CALLED, check, contains, equal, includes, matches, outcome, refused
+from cloudfront_kit import (
+    CALLED,
+    check,
+    contains,
+    equal,
+    includes,
+    listed,
+    matches,
+    outcome,
+    refused,
+)
 
 LISTS = {
     DISTRIBUTION: "ListDistributions",
@@ -69,24 +79,6 @@ EVENT = {
     "viewer": {"ip": "127.0.0.1"},
     "request": {"method": "GET", "uri": "/a", "querystring": {}, "headers": {}, "cookies": {}},
 }
-
-
-def listed(api, operation, size=100, **parameters):
-    """The items of all pages."""
-    found, limit = [], size if operation == "ListConflictingAliases" else str(size)
-    while True:
-        response = api.call(operation, MaxItems=limit, **parameters)
-        (page,) = (value for key, value in response.items() if key != "ResponseMetadata")
-        entries, marker = page.get("Items", []), page.get("NextMarker")
-        # Not every kind of list has these two.
-        optional = {"Quantity": len(entries), "IsTruncated": bool(marker)}
-        includes(optional | page, optional | {"MaxItems": size}, operation)
-        assert len(entries) == size if marker else len(entries) <= size, f"{operation}: {page}"
-        found += entries
-        if not marker:
-            return found
-        assert marker != parameters.get("Marker"), f"{operation} repeats the marker {marker}"
-        parameters["Marker"] = marker
 
 
 def ids(api, kind, size=100, **parameters):
