@@ -49,13 +49,13 @@ def visit(url, _origin, *_other_edges):
     print(report)
     assert checksum == play(f".{PLAYLIST}")[0], "the video differs from the origin's"
     assert [path for path, _ in responses] == [PLAYLIST, *SEGMENTS]
-    _playlist, first, second, *later = (headers for _, headers in responses)
+    _playlist, first, *later = (headers for _, headers in responses)
     assert first["x-cache"] == "Miss from shoal", "the title was not cold"
-    # ffmpeg asks for the second segment as soon as it has the headers of the first. The prefetch
-    # began with that fetch and takes as long, so the request may have to join it.
-    at_edge = second["cache-status"].split(",")[-1]
-    assert second["x-cache"] == "Hit from shoal" or "; collapsed" in at_edge
-    assert all(headers["x-cache"] == "Hit from shoal" for headers in later)
+    # ffmpeg asks for the second segment as soon as it has the headers of the first, and for others
+    # without a pause when it has fallen behind. Such a request joins the prefetch.
+    early = [headers for headers in later if headers["x-cache"] != "Hit from shoal"]
+    assert all("; collapsed" in headers["cache-status"].split(",")[-1] for headers in early)
+    assert len(early) < len(later) / 2, "most prefetches have ended too late"
 
     fetched = Counter(LOG.read_text().split())
     assert fetched.pop(BEYOND_THE_END, 0) <= 1, LOG.read_text()

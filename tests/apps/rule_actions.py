@@ -78,6 +78,7 @@ def visit(*arguments):
     rows = (f"/archive/of/the/old/site/{at}.html,/articles/{at}/" for at in range(REDIRECTS))
     Path("moved.csv").write_text("from,to\n" + "\n".join(rows))
     mesh.apply(SITE)
+    mesh.wait_for_all_nodes()
     assert mesh.get("/tried").status == 200
     for step in [redirects, rewrites, headers, blocks, limits, shows, backs_up]:
         step(mesh)
@@ -136,6 +137,7 @@ def blocks(mesh):
         command = ["addresses", "import", "scanners", "scanners.txt", "--replace", "--json"]
         done = json.loads(mesh.shoal(*command))
         assert [done["added"], done["removed"]] == result
+        mesh.wait_for_all_nodes()
     assert (statuses(addresses[0]), statuses(addresses[-1])) == ([200, 200], [403, 403])
 
 
@@ -147,7 +149,8 @@ def limits(mesh):
     assert 3000 < int(log_in(0, "127.0.0.2").headers["retry-after"]) <= 3600
     # Neither edge reaches the limit by itself.
     assert [log_in(at % 2, "127.0.0.3").status for at in range(10)] == [200] * 10
-    later = (time.sleep(1) or log_in(1, "127.0.0.3").status for _ in range(5))
+    # The edge would refuse a sixth attempt by itself, so the pauses grow instead.
+    later = (time.sleep(pause) or log_in(1, "127.0.0.3").status for pause in (0.5, 1, 3, 10, 30))
     assert 429 in later
 
 
@@ -176,6 +179,7 @@ def backs_up(mesh):
     mesh.shoal("addresses", "remove", "scanners", "127.1.0.2")
     assert mesh.get("/tried", source="127.1.0.2").status == 200
     mesh.shoal("restore", "mesh.age", "--passphrase-file", "passphrase", "--overwrite")
+    mesh.wait_for_all_nodes()
     assert mesh.get("/tried", source="127.1.0.2").status == 403
 
 

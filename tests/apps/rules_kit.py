@@ -97,6 +97,19 @@ class Mesh:
         Path("site.toml").write_text(site + keys)
         self.shoal("apply", "-f", "site.toml")
 
+    def wait_for_all_nodes(self):
+        """For large changes: a node that is busy with one can seem dead, and is not waited for."""
+
+        def status(admin):
+            return json.loads(request(admin, "/v1/status").text)
+
+        def is_current(seen):
+            are_alive = all(node["alive"] for node in seen["nodes"])
+            return are_alive and seen["log"]["applied_index"] >= index
+
+        index = max(status(admin)["log"]["applied_index"] for admin in self.admins)
+        kit.until("all nodes are current", lambda: all(map(is_current, map(status, self.admins))))
+
     def get(self, target, headers=None, edge=0, **options):
         """The host is that of the first edge, since its port is in the cache key."""
         headers = {"Host": self.edges[0]} | (headers or {})
