@@ -7,6 +7,7 @@
 //! [`presets`] has applications that are cached and purged, [`rules`] those that are protected.
 
 mod cloudfront;
+mod console;
 mod differential;
 mod presets;
 mod route;

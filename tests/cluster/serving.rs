@@ -53,7 +53,9 @@ impl Machine {
         self.child = Some(command.spawn()?);
         eventually("it says that it is ready", async || {
             let log = std::fs::read_to_string(self.data.with_extension("log"))?;
-            log.contains("Ctrl-C stops the node").then_some(()).context(log)
+            let has_greeted =
+                log.contains("console at http://") && log.contains("Ctrl-C stops the node");
+            has_greeted.then_some(()).context(log)
         })
         .await
     }

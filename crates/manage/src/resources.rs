@@ -81,6 +81,16 @@ impl Session {
         planned.collect()
     }
 
+    /// Whether the mesh would take `planned` from this caller.
+    pub async fn check_planned(&self, planned: &[PlannedChange]) -> Result<(), Error> {
+        if planned.is_empty() {
+            return Ok(());
+        }
+        let changes: Vec<_> = planned.iter().map(|it| it.change.clone()).collect();
+        let query = ChangeQuery { dry_run: true, ..ChangeQuery::default() };
+        self.change_resources(changes.into(), |_| String::new(), query).await.map(drop)
+    }
+
     /// Makes all changes or none. `path` says where in the request each one stands.
     pub async fn change_resources(
         &self,

@@ -10,6 +10,7 @@ use utoipa_axum::routes;
 
 use crate::api::problems::ReadProblems;
 use crate::extract::{Authorized, Given, Keyed, Reply, Routes};
+use crate::problem::Problem;
 
 pub(super) fn routes() -> Routes {
     Routes::new().routes(routes!(read_toml)).routes(routes!(check_site_file))
@@ -51,11 +52,15 @@ async fn check_site_file(
     session: Authorized,
     Given(file): Given<SiteFile>,
 ) -> Json<SiteFileReport> {
-    Json(blocking(move || check(&session, &file.toml)).await)
+    let (own, text) = (session.clone(), file.toml.clone());
+    let report = blocking(move || check(&own, &text)).await;
+    Json(match session.check_planned(&report.changes).await {
+        Ok(()) => report,
+        Err(refusal) => failed(locate(&file.toml, Problem::from(refusal).detail)),
+    })
 }
 
 fn check(session: &Session, text: &str) -> SiteFileReport {
-    let failed = |error| SiteFileReport { error: Some(error), ..SiteFileReport::default() };
     let site = match Site::parse(text.trim_start_matches('\u{feff}')) {
         Ok(site) => site,
         Err(mistake) => return failed(diagnostic(&mistake)),
@@ -71,6 +76,21 @@ fn check(session: &Session, text: &str) -> SiteFileReport {
         warnings: site.warnings.iter().map(diagnostic).collect(),
         changes: session.plan_changes(sites.chain(site.definitions).collect()),
     }
+}
+
+fn failed(error: Diagnostic) -> SiteFileReport {
+    SiteFileReport { error: Some(error), ..SiteFileReport::default() }
+}
+
+/// The mesh's refusals name a value, such as a host or a policy, and not its place. This finds the
+/// first line that has one of their words in quotes, other than a resource's own name.
+fn locate(text: &str, message: String) -> Diagnostic {
+    let words: Vec<_> = message.split([' ', '"', ':', ',']).filter(|it| !it.is_empty()).collect();
+    let has_one = |line: &str| {
+        let mut values = line.split(['"', '\'']).skip(1).step_by(2);
+        !line.trim_start().starts_with("name") && values.any(|value| words.contains(&value))
+    };
+    Diagnostic { line: text.lines().position(has_one).unwrap_or(0) + 1, column: 1, message }
 }
 
 fn diagnostic(mistake: &Mistake) -> Diagnostic {

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use axum::Json;
 use http::{HeaderMap, HeaderName, HeaderValue};
-use manage::view::{AdviceReport, Handling, Requests, TraceRequest, Traced, Traffic, TrafficQuery};
+use manage::view::{
+    AdviceQuery, AdviceReport, Handling, Requests, TraceRequest, Traced, Traffic, TrafficQuery,
+};
 use model::behavior::PathPattern;
 use model::{Invalid, Url};
 use serde::Deserialize;
@@ -105,10 +107,11 @@ async fn trace(session: Authorized, Given(request): Given<TraceRequest>) -> Repl
     get,
     path = "/v1/advice",
     tag = "traffic",
+    params(AdviceQuery),
     responses((status = 200, description = "What to change", body = AdviceReport), ReadProblems)
 )]
-async fn read_advice(session: Authorized) -> Json<AdviceReport> {
-    Json(session.advice().await)
+async fn read_advice(session: Authorized, Asked(query): Asked<AdviceQuery>) -> Reply<AdviceReport> {
+    Ok(Json(session.advice(query).await?))
 }
 
 /// A request.

@@ -48,7 +48,8 @@ function match(path) {
   const given = path.split("/");
   for (const route of ROUTES) {
     const parts = route.path.split("/");
-    const fits = (part, at) => part === given[at] || (part[0] === ":" && /^\w/.test(given[at]));
+    const fits = (part, at) =>
+      part === given[at] || (part[0] === ":" && /^(?!\.+$)[\w.-]+$/.test(given[at]));
     if (parts.length === given.length && parts.every(fits)) {
       const named = parts.map((part, at) => [part.slice(1), given[at]]);
       return { route, params: Object.fromEntries(named) };
@@ -124,7 +125,14 @@ function refused({ name, right, meshWide }) {
 
 /** Finds out who the caller is. Throws if the node refuses the token, or does not answer. */
 async function start() {
-  caller = await get("/v1/caller");
+  const found = await get("/v1/caller");
+  if (found.name === "loopback" && hasToken()) {
+    setToken(null);
+    throw new Error(
+      "That is no token of the mesh, and this node has no token file. Reload to go on without one.",
+    );
+  }
+  caller = found;
   show();
 }
 

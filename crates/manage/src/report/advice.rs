@@ -10,8 +10,9 @@ use wire::query::QueryError;
 use wire::traffic::{self, GetEvidence};
 
 use crate::difference;
+use crate::error::Error;
 use crate::session::Session;
-use crate::view::{AdviceReport, Advised, NodeSettings, RepeatedPurges, silent};
+use crate::view::{AdviceQuery, AdviceReport, Advised, NodeSettings, RepeatedPurges, silent};
 
 /// Requests of all nodes together. Judging them takes a few megabytes for a moment.
 const SAMPLES_MAX: usize = 32_768;
@@ -20,12 +21,13 @@ const SAMPLES_OF_NODE_MIN: usize = 1_000;
 
 impl Session {
     /// Settings that would raise the hit ratio.
-    pub async fn advice(&self) -> AdviceReport {
-        let state = self.state();
-        let (report, room, silent) = self.replay().await;
+    pub async fn advice(&self, query: AdviceQuery) -> Result<AdviceReport, Error> {
+        let session = self.narrowed(query.distribution.as_ref())?;
+        let state = session.state();
+        let (report, room, silent) = session.replay().await;
         let Report { requests, hit_ratio, advice, is_truncated: truncated } = report;
         let advice = advice.iter().filter_map(|advice| advised(&state, room, advice)).collect();
-        AdviceReport { requests, hit_ratio, advice, truncated, purges: purges(&state), silent }
+        Ok(AdviceReport { requests, hit_ratio, advice, truncated, purges: purges(&state), silent })
     }
 
     /// What the requests of all nodes show, the room of the largest node, and the silent nodes.

@@ -86,8 +86,8 @@ fn describe(Event { action, key, detail }: &Event, kind: MarkKind) -> String {
     match (key, kind) {
         (Some(key), MarkKind::Purge) => format!("{action} of {detail} in {}", key.name()),
         (Some(key), MarkKind::Change) if action == "put" => format!("{key}: {detail}"),
-        (Some(key), MarkKind::Change) if detail.is_empty() => format!("{action} {key}"),
-        (Some(key), MarkKind::Change) => format!("{action} {key}: {detail}"),
+        // The reason for the end of a rollout may name another site.
+        (Some(key), MarkKind::Change) => format!("{action} {key}"),
         (None, _) => format!("{action} {detail}"),
     }
 }

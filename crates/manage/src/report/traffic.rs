@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures_util::future::join3;
 use model::traffic::{Rank, RuleCounts};
 use model::{CertificateOrigin, DistributionName, NodeName, Tier, Url};
+use wire::query::QueryError;
 use wire::routing::GetRoute;
 use wire::timeline::GetUrls;
 use wire::traffic::{GetEnded, GetFigures, GetHealth, GetHops, GetRuleMatches, SendTraced, Wanted};
@@ -126,11 +127,22 @@ impl Session {
     /// Has a live edge request `url`: one of this region, if there is one.
     async fn send_through_edge(&self, url: &Url, trace: u128) -> Result<(u16, u64), Error> {
         let peers = self.members.peers().into_iter();
-        let edges = peers.filter(|peer| peer.alive && peer.tiers.contains(Tier::Edge));
-        let edge = edges.min_by_key(|peer| peer.region != self.me.region).map(|peer| peer.name);
-        let edge = edge.ok_or_else(|| Error::Invalid("no edge is alive: start one".into()))?;
-        let response = self.nodes.ask(&edge, &SendTraced { url: url.to_string(), trace }).await;
-        response.map_err(|error| Error::Invalid(format!("{edge}: {error}: ask an edge (--admin)")))
+        let mut edges: Vec<_> =
+            peers.filter(|it| it.alive && it.tiers.contains(Tier::Edge)).collect();
+        edges.sort_by_key(|edge| edge.region != self.me.region);
+        let mut problem = "no edge is alive".to_owned();
+        for edge in edges {
+            match self.nodes.ask(&edge.name, &SendTraced { url: url.to_string(), trace }).await {
+                Ok(response) => return Ok(response),
+                Err(error) => {
+                    problem = format!("{}: {error}", edge.name);
+                    if error != QueryError::Unsupported {
+                        break;
+                    }
+                }
+            }
+        }
+        Err(Error::Invalid(format!("{problem}: send this to an edge (--admin)")))
     }
 
     /// The matches of each rule on all nodes.

@@ -1,9 +1,19 @@
 //! Advice on settings.
 
-use model::Distribution;
 use model::resource::Version;
+use model::{Distribution, DistributionName};
 use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
+
+/// Whose advice is wanted.
+#[derive(Clone, Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct AdviceQuery {
+    /// Only this distribution.
+    #[param(value_type = Option<String>)]
+    pub distribution: Option<DistributionName>,
+}
 
 /// Settings that would raise the hit ratio.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]

@@ -60,6 +60,7 @@ async fn mistake_has_its_line_and_nothing_of_the_node_is_read() {
     let caller = Caller::of(&FakeBackend::new());
     for (text, line, words) in [
         (TEXT.replace("aliases", "alias"), 3, "aliases"),
+        (TEXT.replace("wiki.example", "blog.example"), 3, "blog"),
         (TEXT.replace("value = 's3cret'", "value_env = 'PATH'"), 6, "only `shoal apply` reads"),
         (format!("{TEXT}[acme]\ndirectory = 'https://ca.example/'"), 7, "only `shoal apply`"),
     ] {

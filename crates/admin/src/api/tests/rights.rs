@@ -68,7 +68,9 @@ async fn send(
     let (query, body) = match path {
         "/v1/caches/entries" | "/v1/handling" => (format!("?url={url}"), json!({})),
         "/v1/requests" => ("?watch=1".into(), json!({})),
-        "/v1/timeline" | "/v1/traffic" => (format!("?distribution={site}"), json!({})),
+        "/v1/advice" | "/v1/timeline" | "/v1/traffic" => {
+            (format!("?distribution={site}"), json!({}))
+        }
         _ => (
             String::new(),
             match path {

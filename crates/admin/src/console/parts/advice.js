@@ -4,7 +4,7 @@ import { get, send } from "../lib/api.js";
 import { confirm } from "../lib/dialog.js";
 import { h, patch } from "../lib/dom.js";
 import { badge, button, card, empty, loading, muted } from "../lib/widgets.js";
-import { differences, explainConflict } from "./resource.js";
+import { differences, explainConflict, rolloutWarning } from "./resource.js";
 
 /** All nodes send their samples for it, so it is asked for rarely. */
 const POLL_SECONDS = 120;
@@ -22,6 +22,7 @@ export function adviceCard(page, name) {
       title: `Apply this advice to ${name}?`,
       body: [
         differences(advice.differences),
+        await rolloutWarning([change]).catch((error) => page.report(error)),
         h(
           "p",
           "If you keep the site in a file, change it there too, or the next ",
@@ -45,7 +46,7 @@ export function adviceCard(page, name) {
       advice.settings && page.can("write") && button("Apply…", () => apply(advice)),
     );
   const refresh = page.poll(POLL_SECONDS, async () => {
-    const report = await get("/v1/advice");
+    const report = await get("/v1/advice", { distribution: name });
     const advice = report.advice.filter((one) => (one.distribution ?? name) === name);
     const purges = report.purges.filter((one) => one.distribution === name);
     const items = [

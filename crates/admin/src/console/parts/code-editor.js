@@ -7,13 +7,13 @@ export class CodeEditor {
   #tones = new Map();
   #area;
 
-  constructor({ label, isReadOnly, oninput }) {
+  constructor({ label, oninput }) {
     this.#area = h("textarea", {
       "aria-label": label,
       wrap: "off",
       spellcheck: "false",
       autocapitalize: "off",
-      readonly: isReadOnly,
+      readonly: true,
       oninput: () => {
         this.#render();
         oninput();
@@ -29,6 +29,10 @@ export class CodeEditor {
   set value(text) {
     this.#area.value = text;
     this.#render();
+  }
+
+  set isLocked(value) {
+    this.#area.readOnly = value;
   }
 
   mark(error, warnings) {

@@ -25,7 +25,7 @@ function render(receipt, levelMax) {
   ].sort(([a], [b]) => a.localeCompare(b));
   const outcome = () => {
     const after =
-      receipt.fenced_ms === undefined ? "" : ` after ${format.milliseconds(receipt.fenced_ms)}`;
+      receipt.fenced_ms === null ? "" : ` after ${format.milliseconds(receipt.fenced_ms)}`;
     const how = receipt.invalidation?.effect === "soft" ? "as fresh" : "any more";
     if (level === "fenced")
       return notice("good", `Fenced${after}: no node serves these copies ${how}.`);
@@ -56,15 +56,25 @@ function render(receipt, levelMax) {
 
 /** Shows `receipt` in `place`, and updates it until it has `levelMax` or `signal` is aborted. */
 export async function followPurge(first, levelMax, place, signal) {
+  // Later receipts count from the commit.
+  const { committed_ms } = first;
+  const fromSending = (later) => ({
+    ...later,
+    committed_ms,
+    fenced_ms: later.fenced_ms === null ? null : later.fenced_ms + committed_ms,
+    applied: later.applied.map(({ node, ms }) => ({ node, ms: ms + committed_ms })),
+  });
   let receipt = first;
   while (!signal.aborted) {
     patch(place, render(receipt, levelMax));
     if (LEVELS.indexOf(receipt.level) >= LEVELS.indexOf(levelMax)) return;
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
-    receipt = await get(segments`/v1/invalidations/${first.id}`).catch((error) => {
-      // During an election, no leader answers.
-      if (error.status >= 500) return receipt;
-      throw error;
-    });
+    receipt = await get(segments`/v1/invalidations/${first.id}`)
+      .then(fromSending)
+      .catch((error) => {
+        // During an election, no leader answers.
+        if (error.status >= 500) return receipt;
+        throw error;
+      });
   }
 }

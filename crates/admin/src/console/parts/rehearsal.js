@@ -39,16 +39,21 @@ export async function rehearse(changes, place, signal) {
   const started = await send("POST", "/v1/rehearsals", { changes });
   const path = segments`/v1/rehearsals/${started.id}`;
   let isRunning = true;
-  const end = button("End and forecast", () => {
+  const end = () => {
     isRunning = false;
-  });
+  };
   const render = (report) => {
     const { judged, hit_ratio: forecast } = report;
     if (signal.aborted) return;
     patch(
       place,
       card(
-        ["Rehearsal", isRunning ? [badge("info", "running"), end] : badge("", "ended")],
+        [
+          "Rehearsal",
+          isRunning
+            ? [badge("info", "running"), button("End and forecast", end)]
+            : badge("", "ended"),
+        ],
         h(
           "p",
           `${format.count(judged, "request")} judged under both versions. Viewers get the current one.`,
@@ -60,6 +65,7 @@ export async function rehearse(changes, place, signal) {
             `Hit ratio ${format.percent(forecast.current)} → ${format.percent(forecast.candidate)}; ${format.count(forecast.refetched, "copy", "copies")} would be fetched again.`,
           ),
         started.not_rehearsed.map((what) => notice("warning", `Not rehearsed: ${what}`)),
+        started.warnings?.map((warning) => notice("warning", warning)),
         silent(report.silent),
       ),
     );

@@ -1,8 +1,8 @@
 // What the views of one resource share: their heading with tabs, and differences between versions.
 
-import { segments, withQuery } from "../lib/api.js";
+import { get, segments, withQuery } from "../lib/api.js";
 import { h } from "../lib/dom.js";
-import { heading } from "../lib/widgets.js";
+import { heading, notice } from "../lib/widgets.js";
 import { resourceUrl, siteUrl } from "./links.js";
 
 export const resourcePath = (kind, name) => segments`/v1/resources/${kind}/${name}`;
@@ -51,4 +51,20 @@ export function differences(lines) {
 export function explainConflict(error, next) {
   if (error.status !== 412) throw error;
   throw new Error(`Somebody else has changed this meanwhile, so nothing was written. ${next}`);
+}
+
+/** A rollout does not change a version, so `if_version` does not protect it from a write. */
+export async function rolloutWarning(changes) {
+  const names = changes.map(({ kind, name }) => `${kind.replaceAll("_", " ")} ${name}`);
+  const { rollouts } = await get("/v1/rollouts");
+  const isEnded = (one) =>
+    one.state === "running" && one.resources.some((it) => names.includes(it));
+  return rollouts
+    .filter(isEnded)
+    .map(({ id, author }) =>
+      notice(
+        "warning",
+        `This ends rollout ${id}${author ? ` of ${author}` : ""}, and drops its change.`,
+      ),
+    );
 }

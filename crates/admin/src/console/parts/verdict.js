@@ -4,6 +4,8 @@ import { h, icon } from "../lib/dom.js";
 import * as format from "../lib/format.js";
 import { nodeLink, siteLink } from "./links.js";
 
+const SHOWN_MAX = 5;
+
 /** `troubles` are the likeliest cause first; `allIsWell` is shown if there are none. */
 export function verdict(page, { troubles, distributions, nodes, silent }, allIsWell) {
   const sites = new Set(distributions.map(({ name }) => name));
@@ -20,7 +22,9 @@ export function verdict(page, { troubles, distributions, nodes, silent }, allIsW
       .map(linked),
     since ? ` since ${format.clock(since)}.` : ".",
   ];
-  const [first, ...rest] = troubles;
+  const [first, ...rest] = troubles.slice(0, SHOWN_MAX);
+  if (troubles.length > SHOWN_MAX)
+    rest.push({ what: `and ${format.number(troubles.length - SHOWN_MAX)} more` });
   const tone = first ? "bad" : "good";
   return h(
     "div",

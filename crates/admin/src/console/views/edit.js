@@ -25,6 +25,7 @@ import {
   noun,
   resourceHeading,
   resourcePath,
+  rolloutWarning,
 } from "../parts/resource.js";
 
 const TEMPLATE = `[[distribution]]
@@ -44,7 +45,7 @@ const STAGE_TIMES = {
   manual: "only when I promote it",
 };
 
-/** Unsaved texts by their URL, each with the version that it began from. */
+/** Unsaved texts by caller and URL, each with the version that it began from. */
 const drafts = new Map();
 addEventListener("beforeunload", (event) => drafts.size > 0 && event.preventDefault());
 
@@ -68,6 +69,7 @@ class Editing {
   review = h("div", { class: "stack", role: "status" });
   actions = row();
   outcome = h("div", { class: "stack" });
+  #draftKey;
   #timer;
   #rehearsal = new AbortController();
 
@@ -75,24 +77,26 @@ class Editing {
     Object.assign(this, { page, kind: page.params.kind ?? "distribution", name: page.params.name });
     this.editor = new CodeEditor({
       label: "TOML",
-      isReadOnly: !page.can("write"),
       oninput: () => this.#edited(),
     });
+    this.#draftKey = `${page.caller.name} ${page.path}`;
     page.signal.addEventListener("abort", () => this.#rehearsal.abort());
   }
 
   async load() {
-    const draft = drafts.get(this.page.path);
+    this.editor.isLocked = true;
+    const draft = drafts.get(this.#draftKey);
     if (this.name)
       this.base = draft?.base ?? (await get(`${resourcePath(this.kind, this.name)}/toml`));
     this.editor.value = draft?.text ?? this.base.toml;
+    this.editor.isLocked = !this.page.can("write");
     if (this.page.can("write")) await this.#check();
   }
 
   #edited() {
     const text = this.editor.value;
-    if (text === this.base.toml) drafts.delete(this.page.path);
-    else drafts.set(this.page.path, { text, base: this.base });
+    if (text === this.base.toml) drafts.delete(this.#draftKey);
+    else drafts.set(this.#draftKey, { text, base: this.base });
     this.report = null;
     this.#rehearsal.abort();
     patch(this.outcome);
@@ -177,13 +181,13 @@ class Editing {
       this.actions,
       action("Apply…", this.#apply, "primary"),
       this.name && [action("Rehearse", this.#rehearse), action("Roll out…", this.#rollOut)],
-      drafts.has(this.page.path) && button("Discard…", () => this.#discard(), "quiet"),
+      drafts.has(this.#draftKey) && button("Discard…", () => this.#discard(), "quiet"),
     );
   }
 
   async #discard() {
     const body = h("p", "Your edit is lost, and the mesh's version is loaded.");
-    const run = async () => drafts.delete(this.page.path) || true;
+    const run = async () => drafts.delete(this.#draftKey) || true;
     if (
       await confirm({
         title: "Discard your edit?",
@@ -198,16 +202,21 @@ class Editing {
 
   #reload(...outcome) {
     this.#rehearsal.abort();
+    this.report = null;
+    this.#renderActions();
     patch(this.outcome, outcome);
+    this.editor.goTo({ line: 1, column: 1 });
     this.page.load(() => this.load());
   }
 
   async #write(path, request) {
+    this.editor.isLocked = true;
     const result = await send("POST", path, request).catch((error) => {
+      this.editor.isLocked = false;
       this.page.load(this.#check);
       explainConflict(error, "Your text is still in the editor.");
     });
-    drafts.delete(this.page.path);
+    drafts.delete(this.#draftKey);
     return result;
   }
 
@@ -216,6 +225,7 @@ class Editing {
       title: "Apply to all viewers?",
       body: [
         describe(planned),
+        await rolloutWarning(changes).catch((error) => this.page.report(error)),
         this.name &&
           this.page.can("purge") &&
           checkbox("purge", "Also purge everything of the sites that change"),
@@ -233,6 +243,7 @@ class Editing {
           "good",
           `Written, and ${result.receipt.level} on ${result.receipt.applied.length} node(s).`,
         ),
+        result.warnings?.map((warning) => notice("warning", warning)),
       );
   }
 

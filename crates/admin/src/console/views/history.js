@@ -15,7 +15,13 @@ import {
   notice,
   time,
 } from "../lib/widgets.js";
-import { differences, explainConflict, resourceHeading, resourcePath } from "../parts/resource.js";
+import {
+  differences,
+  explainConflict,
+  resourceHeading,
+  resourcePath,
+  rolloutWarning,
+} from "../parts/resource.js";
 
 const POLL_SECONDS = 10;
 
@@ -34,6 +40,7 @@ export function history(page) {
         preview.differences.length > 0
           ? differences(preview.differences)
           : h("p", "It is the same as the current version."),
+        await rolloutWarning([{ kind, name }]),
         page.can("purge") && checkbox("purge", "Also purge everything of the sites that change"),
       ],
       action: "Roll back",

@@ -136,15 +136,15 @@ export function inspect(page) {
     page.setQuery({ url, method, address });
     replace(results);
     const handling = await get("/v1/handling", { url, method, address, fields });
-    const traced = action === "trace" && (await send("POST", "/v1/trace", { url }));
+    const trace = () =>
+      send("POST", "/v1/trace", { url }).then(
+        (traced) => waterfall(page, traced),
+        (error) => notice("bad", error.message),
+      );
+    const traced = action === "trace" && (await trace());
     const stored = handling.rewritten_url ?? url;
     const found = await get("/v1/caches/entries", { url: stored });
-    replace(
-      results,
-      traced && waterfall(page, traced),
-      handlingCard(handling),
-      copiesCard(page, stored, found),
-    );
+    replace(results, traced, handlingCard(handling), copiesCard(page, stored, found));
   };
   const value = (name) => ({ name, value: page.query.get(name) });
   const editor = form(

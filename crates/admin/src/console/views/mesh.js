@@ -4,7 +4,7 @@ import { get } from "../lib/api.js";
 import { h, patch } from "../lib/dom.js";
 import * as format from "../lib/format.js";
 import { numeric, Table, text } from "../lib/table.js";
-import { badge, card, command, heading, loading, muted, tile } from "../lib/widgets.js";
+import { badge, card, command, heading, loading, muted, silent, tile } from "../lib/widgets.js";
 import { nodeLink } from "../parts/links.js";
 import { nodeState, originState } from "../parts/states.js";
 import { topology } from "../parts/topology.js";
@@ -88,7 +88,10 @@ export function mesh(page) {
     ],
   });
   const refresh = page.poll(POLL_SECONDS, async () => {
-    const [status, { links }] = await Promise.all([get("/v1/status"), get("/v1/links")]);
+    const [status, { links, silent: unanswered }] = await Promise.all([
+      get("/v1/status"),
+      get("/v1/links"),
+    ]);
     const received = Map.groupBy(
       links.filter(({ end }) => end !== "origin"),
       (link) => link.name ?? link.node,
@@ -97,7 +100,8 @@ export function mesh(page) {
       (received.get(node.name) ?? []).reduce((sum, link) => sum + link.requests_per_second, 0);
     patch(figures, tiles(status, links));
     patch(picture, topology(status, links, details.sites, details.failing));
-    patch(hint, nextStep(status, links));
+    const isAlive = (name) => status.nodes.some((node) => node.name === name && node.alive);
+    patch(hint, silent(unanswered.filter(isAlive)), nextStep(status, links));
     const isWell = (node) => nodeState(node)[0] === "good";
     nodes.update(
       status.nodes

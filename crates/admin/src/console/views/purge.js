@@ -111,7 +111,9 @@ export function purge(page) {
         copies(plan),
         " match ",
         covers(plan),
-        ". The next requests for them go to the origin.",
+        request.effect === "soft"
+          ? ". They are marked stale, and revalidated."
+          : ". The next requests for them go to the origin.",
       ),
       action: "Purge",
       isDestructive: true,
@@ -126,7 +128,10 @@ export function purge(page) {
   };
   const onsubmit = async (values) => {
     const request = requestOf(values);
+    const { signal } = following;
     const plan = await send("POST", "/v1/invalidations", { ...request, plan: true });
+    // The form was changed meanwhile.
+    if (signal.aborted) return;
     show(
       preview(plan, () => run({ ...request, distribution: plan.invalidation.distribution }, plan)),
     );

@@ -11,6 +11,7 @@ export function signIn(start) {
       throw new Error("A token has only ASCII characters, and no spaces.");
     setToken(token.trim());
     await start();
+    document.getElementById("main").focus();
   };
   return h(
     "div",

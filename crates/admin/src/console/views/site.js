@@ -72,7 +72,7 @@ function tables(name) {
   });
   const state = (one) => {
     if (one.last_error) return [badge("bad", "error"), ` ${one.last_error}`];
-    if (one.expires < Date.now() / 1000) return badge("bad", "expired");
+    if (one.expires && one.expires < Date.now() / 1000) return badge("bad", "expired");
     return one.missing_on.length > 0
       ? badge("warning", `missing on ${format.names(one.missing_on, 2)}`)
       : badge(one.expires ? "good" : "info", one.expires ? "valid" : "pending");

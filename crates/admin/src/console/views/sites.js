@@ -21,7 +21,6 @@ const EDITABLE_KINDS = [
   "key_group",
   "field_level_encryption",
   "real_time_log_config",
-  "redirect_list",
 ];
 
 const hosts = ({ aliases }) => aliases.map((alias) => (alias === "*" ? "any host" : alias));

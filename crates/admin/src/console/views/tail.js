@@ -23,8 +23,6 @@ import { outcomeBadge, statusBadge } from "../parts/states.js";
 
 const POLL_SECONDS = 0.7;
 const ROWS_MAX = 100;
-/** One for all visits of this tab, since a node has room for only a few watches. */
-const WATCH = crypto.getRandomValues(new Uint32Array(1))[0];
 const FILTERS = [
   ["status", "Status", "5xx or 404"],
   ["path", "Path", "/img/*"],
@@ -32,13 +30,15 @@ const FILTERS = [
   ["text", "Contains", "host, viewer, edge, miss"],
 ];
 
+const newWatch = () => crypto.getRandomValues(new Uint32Array(1))[0];
+
 const textOf = (one) =>
   [one.url, one.viewer, one.node, one.outcome, one.method, one.detail, one.rules]
     .join(" ")
     .toLowerCase();
 
 export function tail(page) {
-  let [rows, missed, isPaused, isFirst] = [[], 0, false, true];
+  let [rows, missed, isPaused, watch] = [[], 0, false, newWatch()];
   const [notes, counter] = [h("div", { class: "stack" }), muted()];
   const table = new Table({
     label: "Requests",
@@ -72,16 +72,13 @@ export function tail(page) {
     const { text = "", ...wanted } = Object.fromEntries(
       FILTERS.map(([name]) => [name, page.query.get(name) ?? undefined]),
     );
-    // What the watch has collected so far was chosen by the filters before.
-    const isStale = isFirst;
-    isFirst = false;
-    const ended = await get("/v1/requests", { ...wanted, watch: WATCH });
-    if (isFirst) return;
-    const fresh = isStale
-      ? []
-      : ended.requests.filter((one) => textOf(one).includes(text.toLowerCase()));
+    const asked = watch;
+    const ended = await get("/v1/requests", { ...wanted, watch });
+    // The filters were changed meanwhile.
+    if (asked !== watch) return;
+    const fresh = ended.requests.filter((one) => textOf(one).includes(text.toLowerCase()));
     rows = [...fresh.reverse(), ...rows].slice(0, ROWS_MAX);
-    missed += isStale ? 0 : ended.missed;
+    missed += ended.missed;
     patch(
       notes,
       silent(ended.silent),
@@ -99,7 +96,7 @@ export function tail(page) {
   });
   const onsubmit = (values) => {
     page.setQuery(values);
-    [rows, missed, isFirst] = [[], 0, true];
+    [rows, missed, watch] = [[], 0, newWatch()];
     table.update(rows);
     refresh();
   };
