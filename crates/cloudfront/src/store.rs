@@ -282,7 +282,14 @@ async fn put<C: Config>(
     let uses = row.record.as_ref().map_or(&[][..], |record| &record.uses);
     let companions = C::companions(&row.document, uses, &call.state);
     C::CODES.write(call, [vec![change.with_tags(tags)], companions].concat()).await?;
-    Ok(view(call, row))
+    Ok(view(call, dated(call, row)))
+}
+
+/// A `row` that was just written, with the time that the log has for it, which later reads show.
+pub(crate) fn dated(call: &Call<'_>, row: Resource) -> Resource {
+    let stored = call.session.log.state().resource(&row.document.key());
+    let time = stored.filter(|stored| stored.record == row.record).and_then(|stored| stored.time);
+    Resource { time: time.or(row.time), ..row }
 }
 
 fn view<C: Config>(call: &Call<'_>, row: Resource) -> View<C> {

@@ -67,7 +67,7 @@ pub(crate) async fn create(call: &Call<'_>) -> Result<Response> {
     let configs = Configs { development: Some(given.function_config), live: None };
     let (change, row) = change(call, stages, &configs, None, store::next_record(call, None));
     CODES.write(call, vec![change.with_tags(Some(tags::read(&given.tags)?))]).await?;
-    let view = View::of(row, Stage::Development)?;
+    let view = View::of(store::dated(call, row), Stage::Development)?;
     Ok(call.created(&view.row.name, view.answer(call)))
 }
 
@@ -88,7 +88,7 @@ pub(crate) async fn update(call: &Call<'_>, name: &str) -> Result<Response> {
     let record = store::next_record(call, Some(&known.row));
     let (change, row) = change(call, stages, &configs, Some(&known.row), record);
     CODES.write(call, vec![change]).await?;
-    let view = View::of(row, Stage::Development)?;
+    let view = View::of(store::dated(call, row), Stage::Development)?;
     // The service model has this spelling, and SDKs read no other.
     Ok(with_header(view.answer(call), HeaderName::from_static("ettag"), &view.etag(call)))
 }
@@ -104,7 +104,7 @@ pub(crate) async fn publish(call: &Call<'_>, name: &str) -> Result<Response> {
     let record = Record { revision: revision(&row), ..store::next_record(call, Some(&row)) };
     let (change, row) = change(call, (*stages).clone().published(), &configs, Some(&row), record);
     CODES.write(call, vec![change]).await?;
-    Ok(ok("FunctionSummary", &View::of(row, Stage::Live)?.summary(call)))
+    Ok(ok("FunctionSummary", &View::of(store::dated(call, row), Stage::Live)?.summary(call)))
 }
 
 pub(crate) async fn test(call: &Call<'_>, name: &str) -> Result<Response> {
