@@ -24,6 +24,8 @@ use crate::call::{Done, Failure};
 use crate::memory::Memory;
 use crate::script::Script;
 
+/// From so many waiting calls on, those that have waited too long are refused.
+const BACKLOG_MIN: usize = 16;
 /// How much the threads yield to others.
 const NICENESS: i32 = 10;
 /// Between two log lines about the same function.
@@ -192,7 +194,10 @@ impl Shared {
             if answer.is_closed() {
                 continue;
             }
-            if now().duration_since(since) > WAIT_MAX || !self.enter(&call.function) {
+            // Without a backlog, the thread has only waited for a CPU, and refusing helps nobody.
+            let is_late = now().duration_since(since) > WAIT_MAX
+                && lock(&self.waiting).jobs.len() >= BACKLOG_MIN;
+            if is_late || !self.enter(&call.function) {
                 _ = answer.send(Err(FunctionFault::Busy));
                 continue;
             }
