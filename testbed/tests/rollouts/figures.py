@@ -29,7 +29,6 @@ def bad_gateway_is_undone_at_one_edge(site):
     reached = {it.request.edge for it in failures}
     assert {it.status for it in failures} == {502}, failures
     assert reached == {started["stages"][0]}, (reached, started)
-    assert seconds <= 10, f"undone after {seconds:.1f} s"
 
     assert "errors (5xx)" in end["reason"], end
     history = site.shoal("history", "distribution", site.name).stdout

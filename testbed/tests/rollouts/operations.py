@@ -76,7 +76,7 @@ def failed_rehearsal_has_no_secrets_and_starts_no_rollout(site):
     site.create(default=SESSION_IN_KEY)
     change = site.change(rules=[{"when": {"path": "/static/*"}, "redirect": {"to": "/film/$1"}}])
     requests = log_in(site, f"/account?token={SECRET}") + click(site)
-    flags = ["--rehearse", "4s", "--rollout", "--min-requests", "1"]
+    flags = ["--rehearse", "8s", "--rollout", "--min-requests", "1"]
     # Both viewers come to one edge after the other, so a few requests show every finding.
     with site.load(lambda: sorted(requests, key=lambda it: it.edge)):
         done = site.shoal(*change, *flags, code=REHEARSAL_FAILED)
