@@ -61,6 +61,7 @@ mod observing;
 mod troubles;
 mod wall_clock;
 mod advice;
+mod allocator;
 mod origins;
 mod worst;
 mod draining;

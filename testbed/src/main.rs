@@ -29,7 +29,7 @@ mod viewer_host;
 use std::process::ExitCode;
 
 #[global_allocator]
-static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
+static ALLOCATOR: allocator::Jemalloc = allocator::Jemalloc;
 
 fn main() -> ExitCode {
     let name = std::env::args_os().next().map(std::path::PathBuf::from);

@@ -12,7 +12,7 @@ const LAYERS: &[&[&str]] = &[
     &["serve", "follow"],
     &["manage"],
     &["cloudfront"],
-    &["text", "http-core", "http-client", "terminal"],
+    &["allocator", "text", "http-core", "http-client", "terminal"],
     &["sitefile"],
     &[
         "acme",

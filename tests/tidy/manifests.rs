@@ -10,6 +10,8 @@ const DEPENDENCY_TABLES: [&str; 3] = ["dependencies", "dev-dependencies", "build
 /// The simulator replaces two functions of libc, so it denies `unsafe_code` instead of forbidding
 /// it. Cargo cannot override one inherited lint, so it has a copy of all.
 const SIM: &str = "crates/sim/Cargo.toml";
+/// The same, to export jemalloc's settings as a symbol.
+const ALLOCATOR: &str = "crates/allocator/Cargo.toml";
 
 #[test]
 fn crates_inherit_versions_and_lints() {
@@ -30,7 +32,7 @@ fn check(path: &str, manifest: &Table, root: &Table, report: &mut Report) {
         }
     }
     let mut expected = Value::Table(parse("workspace = true"));
-    if path == SIM {
+    if path == SIM || path == ALLOCATOR {
         expected = root["workspace"]["lints"].clone();
         expected["rust"]["unsafe_code"] = "deny".into();
     }
