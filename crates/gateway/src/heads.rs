@@ -40,10 +40,12 @@ pub(crate) fn expects_continue(headers: &HeaderMap) -> Result<bool, Refusal> {
 /// Joins cookies into one field. Both versions allow one field for each, for better compression
 /// (RFC 9113 §8.2.3, RFC 9114 §4.2.1); everything else expects a single one.
 pub(crate) fn join_cookies(headers: &mut HeaderMap) {
-    let lines: Vec<&[u8]> = headers.get_all(COOKIE).iter().map(HeaderValue::as_bytes).collect();
-    if lines.len() > 1
-        && let Ok(joined) = HeaderValue::from_bytes(&lines.join(&b"; "[..]))
-    {
+    let lines = headers.get_all(COOKIE);
+    if lines.iter().nth(1).is_none() {
+        return;
+    }
+    let lines: Vec<&[u8]> = lines.iter().map(HeaderValue::as_bytes).collect();
+    if let Ok(joined) = HeaderValue::from_bytes(&lines.join(&b"; "[..])) {
         headers.insert(COOKIE, joined);
     }
 }

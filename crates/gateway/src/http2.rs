@@ -1,16 +1,17 @@
-//! A viewer's HTTP/2 connection: h2 implements the protocol, one task drives and watches the
-//! connection, and each stream that has to wait gets its own task ([`exchange`]).
+//! A viewer's HTTP/2 connection: h2 implements the protocol, and one task drives the connection and
+//! all of its streams ([`exchange`]), so that their responses leave in one write ([`batched`]).
 //!
 //! h2 refuses attacks, within the limits set here: floods of CONTINUATION frames, large header
 //! lists, rapid resets in both directions, field names in upper case, fields about a connection. We
 //! use h2 without hyper's server, because that cannot send interim responses, which a proxy must
 //! forward (RFC 9110 §15.2).
 
-mod alarm;
 pub(crate) mod aliases;
+mod batched;
 mod body;
 mod connection;
 mod exchange;
+mod exchanges;
 pub(crate) mod frames;
 mod inbound;
 mod intake;
@@ -18,9 +19,13 @@ mod outflow;
 mod pulse;
 mod watched;
 
+use std::future::poll_fn;
+use std::io;
 use std::sync::Arc;
+use std::task::Poll;
 
 use bytes::{Bytes, BytesMut};
+use futures_util::FutureExt;
 use h2::server::{Builder, Handshake};
 use model::limits::streams::{
     VIEWER_CONNECTION_WINDOW, VIEWER_RESETS_MAX, VIEWER_STREAMS_MAX, VIEWER_WINDOW,
@@ -51,9 +56,20 @@ pub(crate) async fn serve<S: Socket>(
     accepted: Instant,
 ) {
     let pulse = Pulse::begin(terms.limits.stall);
-    let socket = Watched::new(stream, input, Arc::clone(&pulse));
-    match time::timeout_at(accepted + terms.limits.head, handshake(socket)).await {
-        Ok(Ok(streams)) => Connection::new(terms, (caller, place), streams, pulse).run().await,
+    let (stream, flusher) = batched::split(stream);
+    let mut handshake = handshake(Watched::new(stream, input, Arc::clone(&pulse)));
+    // A viewer may wait for our SETTINGS before it sends its preface.
+    let handshake = poll_fn(|cx| match handshake.poll_unpin(cx) {
+        Poll::Pending => match flusher.poll_flush(cx) {
+            Poll::Ready(Err(error)) => Poll::Ready(Err(error)),
+            Poll::Ready(Ok(())) | Poll::Pending => Poll::Pending,
+        },
+        Poll::Ready(streams) => Poll::Ready(streams.map_err(io::Error::other)),
+    });
+    match time::timeout_at(accepted + terms.limits.head, handshake).await {
+        Ok(Ok(streams)) => {
+            Connection::new(terms, (caller, place), (streams, flusher), pulse).run().await;
+        }
         Ok(Err(error)) => tracing::debug!(viewer = %caller, %error, "connection broke"),
         Err(_) => tracing::debug!(viewer = %caller, "the HTTP/2 handshake took too long"),
     }

@@ -34,21 +34,42 @@ static NEVER_TRAILERS: [HeaderName; 13] = [
 
 /// The fields of `lines`, each of which ends in CRLF.
 pub fn parse(lines: &Bytes) -> Result<HeaderMap, Flaw> {
-    let (fields, bytes) = read(lines, |name| HeaderName::from_bytes(name).ok())?;
+    let (mut fields, mut bytes) = (HeaderMap::with_capacity(16), 0);
+    for line in split(lines) {
+        let (name, value) = line?;
+        bytes += name.len() + value.len();
+        let name = HeaderName::from_bytes(name).map_err(|_| Flaw::FieldName)?;
+        append(&mut fields, name, lines.slice_ref(value))?;
+    }
     let fits = fields.len() <= HEADER_FIELDS_MAX && bytes <= HEADER_BYTES_MAX;
     if fits { Ok(fields) } else { Err(Flaw::LargeHead) }
 }
 
-/// The same for a response, in which a proxy removes spaces before a colon (RFC 9112 §5.1). In the
-/// fields that delimit the body they stay a flaw: a proxy before us may have ignored such a field.
-pub fn parse_response(lines: &Bytes) -> Result<HeaderMap, Flaw> {
-    let (fields, _) = read(lines, |given| {
-        let end = given.iter().rposition(|byte| !is_blank(*byte))? + 1;
-        let name = HeaderName::from_bytes(&given[..end]).ok()?;
-        let delimits = name == header::CONTENT_LENGTH || name == header::TRANSFER_ENCODING;
-        (end == given.len() || !delimits).then_some(name)
-    })?;
-    if fit_a_response(&fields) { Ok(fields) } else { Err(Flaw::LargeHead) }
+/// Checks the `lines` of a response, and returns only the fields that delimit its body. A proxy
+/// removes spaces before a colon (RFC 9112 §5.1). In these fields they stay a flaw: a proxy before
+/// us may have ignored such a field.
+pub fn framing_of_response(lines: &Bytes) -> Result<HeaderMap, Flaw> {
+    let (mut framing, mut count, mut bytes) = (HeaderMap::new(), 0, 0);
+    for line in split(lines) {
+        let (given, value) = line?;
+        let name = &given[..given.iter().rposition(|it| !is_blank(*it)).map_or(0, |last| last + 1)];
+        (count, bytes) = (count + 1, bytes + name.len() + value.len());
+        let mut delimiters = [header::CONTENT_LENGTH, header::TRANSFER_ENCODING].into_iter();
+        match delimiters.find(|known| name.eq_ignore_ascii_case(known.as_ref())) {
+            Some(known) if name == given => append(&mut framing, known, lines.slice_ref(value))?,
+            Some(_) => return Err(Flaw::FieldName),
+            None if name.is_empty() || !name.iter().all(|byte| is_token(*byte)) => {
+                return Err(Flaw::FieldName);
+            }
+            // Without an early exit, it is vectorized.
+            None if value.iter().fold(false, |any, byte| any | is_control(*byte)) => {
+                return Err(Flaw::FieldValue);
+            }
+            None => {}
+        }
+    }
+    let fits = count <= RESPONSE_FIELDS_MAX && bytes <= RESPONSE_HEADER_BYTES_MAX;
+    if fits { Ok(framing) } else { Err(Flaw::LargeHead) }
 }
 
 /// Whether `fields` are within the limits for a response.
@@ -57,27 +78,32 @@ pub fn fit_a_response(fields: &HeaderMap) -> bool {
     fields.len() <= RESPONSE_FIELDS_MAX && bytes <= RESPONSE_HEADER_BYTES_MAX
 }
 
-/// The fields with the names that `name` accepts, and the bytes of their names and values.
-fn read(
-    lines: &Bytes,
-    name: impl Fn(&[u8]) -> Option<HeaderName>,
-) -> Result<(HeaderMap, usize), Flaw> {
-    let mut fields = HeaderMap::with_capacity(16);
-    let (mut begin, mut bytes) = (0, 0);
-    while begin < lines.len() {
-        let rest = &lines[begin..];
-        let length = rest.iter().position(|byte| *byte == b'\n').ok_or(Flaw::LineEnd)?;
-        let line = rest[..length].strip_suffix(b"\r").ok_or(Flaw::LineEnd)?;
+/// The name and the trimmed value of each line.
+fn split(mut rest: &[u8]) -> impl Iterator<Item = Result<(&[u8], &[u8]), Flaw>> {
+    fn take<'a>(rest: &mut &'a [u8]) -> Result<(&'a [u8], &'a [u8]), Flaw> {
+        let all = std::mem::take(rest);
+        let length = memchr::memchr(b'\n', all).ok_or(Flaw::LineEnd)?;
+        let line = all[..length].strip_suffix(b"\r").ok_or(Flaw::LineEnd)?;
         let colon = colon(line)?;
-        let name = name(&line[..colon]).ok_or(Flaw::FieldName)?;
-        let value = trimmed(line, colon + 1);
-        bytes += name.as_str().len() + value.len();
-        let value = lines.slice(begin + value.start..begin + value.end);
-        let value = HeaderValue::from_maybe_shared(value).map_err(|_| Flaw::FieldValue)?;
-        fields.try_append(name, value).map_err(|_| Flaw::LargeHead)?;
-        begin += length + 1;
+        *rest = &all[length + 1..];
+        Ok((&line[..colon], &line[trimmed(line, colon + 1)]))
     }
-    Ok((fields, bytes))
+    std::iter::from_fn(move || (!rest.is_empty()).then(|| take(&mut rest)))
+}
+
+fn append(fields: &mut HeaderMap, name: HeaderName, value: Bytes) -> Result<(), Flaw> {
+    let value = HeaderValue::from_maybe_shared(value).map_err(|_| Flaw::FieldValue)?;
+    fields.try_append(name, value).map(drop).map_err(|_| Flaw::LargeHead)
+}
+
+/// RFC 9110 §5.6.2.
+fn is_token(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || b"-_!#$%&'*+.^`|~".contains(&byte)
+}
+
+/// RFC 9110 §5.5.
+fn is_control(byte: u8) -> bool {
+    (byte < b' ' && byte != b'\t') || byte == 0x7f
 }
 
 /// Removes fields from `trailers` that must not come after a body.

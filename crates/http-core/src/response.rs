@@ -15,7 +15,7 @@ pub fn check(head: &Bytes) -> Result<Kind, Flaw> {
     let end = head.iter().position(|byte| *byte == b'\n').ok_or(Flaw::LineEnd)? + 1;
     let line = head[..end].strip_suffix(b"\r\n").ok_or(Flaw::LineEnd)?;
     let (version, status) = status_line(line)?;
-    let headers = fields::parse_response(&head.slice(end..head.len() - b"\r\n".len()))?;
+    let headers = fields::framing_of_response(&head.slice(end..head.len() - b"\r\n".len()))?;
     let length = framing::length(&headers, version)?;
     match (status.is_informational(), length) {
         // RFC 9110 §8.6 and RFC 9112 §6.1: interim responses have no body.

@@ -97,7 +97,7 @@ impl Scan {
         let flawed = |flaw| Err(Hopeless::Flawed(flaw));
         loop {
             self.check_start(input)?;
-            let length = input[self.seen..].iter().position(|byte| *byte == b'\n');
+            let length = memchr::memchr(b'\n', &input[self.seen..]);
             let end = length.map(|length| self.seen + length);
             self.seen = end.map_or(input.len(), |end| end + 1);
             self.check_size()?;

@@ -12,6 +12,7 @@ mod names;
 mod tls;
 mod trust;
 mod dial;
+mod driver;
 mod pool;
 mod affinity;
 mod message;

@@ -148,8 +148,7 @@ fn viewer(visit: &Visit) -> u32 {
     if told.is_empty() {
         return 0;
     }
-    let address = visit.viewer.map(|viewer| viewer.to_string()).unwrap_or_default();
-    (hash(&[&told.concat(), address.as_bytes()]) as u32).max(1)
+    evidence::number(&(told, visit.viewer.map(|viewer| viewer.address()))).max(1)
 }
 
 /// How long the response may be served from a cache, where it was `kept` on these terms; if it was

@@ -99,6 +99,8 @@ pub(crate) async fn ask(
     let answer = behalf::ask(world, request, outgoing).await.map_err(failure)?;
     let mut answered = answered(world, request, answer, (as_of, requested_at));
     let head = &mut answered.head;
+    // Copies the fields out of the connection's read buffer, which they would keep in memory.
+    head.headers = Fields::pack(&head.headers).unpack();
     if let (Some(missing), StatusCode::PARTIAL_CONTENT) = (&request.missing, head.status)
         && let Some(whole) = missing.whole(&head.headers)
     {
@@ -140,9 +142,7 @@ pub(crate) fn answered(
     (as_of, requested_at): (LogPosition, Moment),
 ) -> Box<Answered> {
     let received_at = world.host.now();
-    let headers = received(request.behavior(), answer.headers);
-    // Copies the fields out of the connection's read buffer, which they would keep in memory.
-    let mut headers = Fields::pack(&headers).unpack();
+    let mut headers = received(request.behavior(), answer.headers);
     caching::ensure_date(&mut headers, world.host.wall());
     let delay = received_at.since(requested_at);
     let initial_age = caching::initial_age(&headers, world.host.wall(), delay);

@@ -6,6 +6,7 @@
 //! progress (RFC 9113 §6.8).
 
 use std::future::poll_fn;
+use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
@@ -14,19 +15,26 @@ use bytes::Bytes;
 use h2::server::SendResponse;
 use h2::{Ping, PingPong, RecvStream};
 use http::Request;
+use http_core::Alarm;
 use model::limits::streams::{VIEWER_CONNECTION_WINDOW, VIEWER_WINDOW};
 use tokio::time::Instant;
 use tokio_util::sync::WaitForCancellationFutureOwned;
 
 use crate::clock::Clock;
 use crate::connection::Caller;
-use crate::http2::alarm::Alarm;
+use crate::http2::batched::Flusher;
 use crate::http2::exchange;
+use crate::http2::exchanges::Exchanges;
 use crate::http2::pulse::{Exchange, Pulse, Verdict};
 use crate::http2::watched::Watched;
 use crate::places::Place;
 use crate::socket::Socket;
 use crate::terms::Terms;
+
+/// Turns of the exchanges and h2 before other tasks get the thread.
+const TURNS_MAX: usize = 16;
+
+type Accepted = (Request<RecvStream>, SendResponse<Bytes>);
 
 /// A connection after its handshake.
 pub(crate) struct Connection<'a, S> {
@@ -34,7 +42,10 @@ pub(crate) struct Connection<'a, S> {
     caller: Arc<Caller>,
     place: &'a Place,
     streams: h2::server::Connection<Watched<S>, Bytes>,
+    flusher: Flusher<S>,
+    /// h2's waker. It is muted while exchanges run, since h2 is polled right after them.
     alarm: Alarm,
+    exchanges: Exchanges,
     pings: Option<PingPong>,
     pulse: Arc<Pulse>,
     window: u32,
@@ -53,11 +64,9 @@ enum Stage {
 }
 
 /// What happens on a connection.
-#[expect(clippy::large_enum_variant, reason = "it is taken apart at once and kept nowhere")]
 enum Event {
-    Asked(Request<RecvStream>, SendResponse<Bytes>),
     /// The connection has ended, cleanly or with an error.
-    Over(Result<(), h2::Error>),
+    Over(io::Result<()>),
     /// The node is stopping.
     Stopping,
     /// It is time to check the connection.
@@ -68,7 +77,7 @@ impl<'a, S: Socket> Connection<'a, S> {
     pub(crate) fn new(
         terms: &'a Arc<Terms>,
         (caller, place): (Caller, &'a Place),
-        mut streams: h2::server::Connection<Watched<S>, Bytes>,
+        (mut streams, flusher): (h2::server::Connection<Watched<S>, Bytes>, Flusher<S>),
         pulse: Arc<Pulse>,
     ) -> Connection<'a, S> {
         let look = Instant::now();
@@ -76,7 +85,9 @@ impl<'a, S: Socket> Connection<'a, S> {
             terms,
             caller: Arc::new(caller),
             place,
-            alarm: Alarm::new(),
+            flusher,
+            alarm: Alarm::default(),
+            exchanges: Exchanges::default(),
             pings: streams.ping_pong(),
             streams,
             pulse,
@@ -93,7 +104,6 @@ impl<'a, S: Socket> Connection<'a, S> {
         let viewer = Arc::clone(&self.caller);
         loop {
             match poll_fn(|cx| self.poll_event(cx)).await {
-                Event::Asked(request, respond) => self.answer(request, respond),
                 Event::Over(Ok(())) => return,
                 Event::Over(Err(error)) => {
                     return tracing::debug!(%viewer, %error, "connection broke");
@@ -116,22 +126,48 @@ impl<'a, S: Socket> Connection<'a, S> {
     }
 
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
-        let mut asked = self.streams.poll_accept(&mut self.alarm.set(cx));
-        if asked.is_pending() && self.has_fitted_window() {
-            // Polls again, so that the new window is sent.
-            asked = self.streams.poll_accept(&mut self.alarm.set(cx));
+        if let Poll::Ready(end) = self.poll_streams(cx) {
+            return Poll::Ready(Event::Over(end.map_err(io::Error::other)));
         }
-        if let Poll::Ready(asked) = asked {
-            return Poll::Ready(match asked {
-                Some(Ok((request, respond))) => Event::Asked(request, respond),
-                Some(Err(error)) => Event::Over(Err(error)),
-                None => Event::Over(Ok(())),
-            });
+        if let Poll::Ready(Err(error)) = self.flusher.poll_flush(cx) {
+            return Poll::Ready(Event::Over(Err(error)));
         }
         if self.stage == Stage::Open && self.stopping.as_mut().poll(cx).is_ready() {
             return Poll::Ready(Event::Stopping);
         }
         self.clock.poll_due(self.look, cx).map(|()| Event::Look)
+    }
+
+    /// Lets the exchanges and h2 take turns until both wait, or the connection has ended.
+    fn poll_streams(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), h2::Error>> {
+        for _ in 0..TURNS_MAX {
+            self.alarm.mute();
+            self.exchanges.run();
+            let mut has_started = false;
+            while let Poll::Ready(asked) = self.poll_accept(cx) {
+                let Some((request, respond)) = asked.transpose()? else {
+                    return Poll::Ready(Ok(()));
+                };
+                self.alarm.mute();
+                has_started |= self.answer(request, respond);
+            }
+            if !self.exchanges.is_due(cx) && !has_started {
+                return Poll::Pending;
+            }
+        }
+        cx.waker().wake_by_ref();
+        Poll::Pending
+    }
+
+    fn poll_accept(&mut self, cx: &Context<'_>) -> Poll<Option<Result<Accepted, h2::Error>>> {
+        self.alarm.set(cx);
+        match self.streams.poll_accept(&mut self.alarm.context()) {
+            // Polls again, so that the new window is sent.
+            Poll::Pending if self.has_fitted_window() => {
+                self.streams.poll_accept(&mut self.alarm.context())
+            }
+            asked => asked,
+        }
     }
 
     /// Adapts the receive window to the uploads, and returns whether it changed. A second change
@@ -146,22 +182,17 @@ impl<'a, S: Socket> Connection<'a, S> {
         is_due
     }
 
-    /// Answers a request: here if it need not wait, as most hits, and else in a task. h2's limit of
-    /// streams bounds their number.
-    fn answer(&self, request: Request<RecvStream>, respond: SendResponse<Bytes>) {
+    /// Begins to answer a request, and returns whether that has to wait.
+    fn answer(&mut self, request: Request<RecvStream>, respond: SendResponse<Bytes>) -> bool {
         // None if the connection was just closed to make room for another.
-        let Some(busy) = self.place.busy() else { return };
+        let Some(busy) = self.place.busy() else { return false };
         let running = Exchange::begin(&self.pulse);
         let terms = Arc::clone(self.terms);
         let (caller, pulse) = (Arc::clone(&self.caller), Arc::clone(&self.pulse));
-        let mut exchange = Box::pin(async move {
+        self.exchanges.start(Box::pin(async move {
             exchange::run(&terms, &caller, request, respond, &pulse).await;
             drop((running, busy));
-        });
-        self.alarm.mute();
-        if exchange.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending() {
-            self.terms.tasks.execute(exchange);
-        }
+        }))
     }
 
     fn close(&mut self) {

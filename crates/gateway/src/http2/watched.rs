@@ -9,19 +9,20 @@ use std::task::{Context, Poll, ready};
 use bytes::BytesMut;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
+use crate::http2::batched::Batched;
 use crate::http2::frames::Frames;
 use crate::http2::pulse::Pulse;
 use crate::socket::Socket;
 
 /// A viewer's socket.
 pub(crate) struct Watched<S> {
-    stream: S,
+    stream: Batched<S>,
     frames: Frames,
     pulse: Arc<Pulse>,
 }
 
 impl<S: Socket> Watched<S> {
-    pub(crate) fn new(stream: S, first: BytesMut, pulse: Arc<Pulse>) -> Watched<S> {
+    pub(crate) fn new(stream: Batched<S>, first: BytesMut, pulse: Arc<Pulse>) -> Watched<S> {
         Watched { stream, frames: Frames::new(first, &pulse.aliases), pulse }
     }
 }

@@ -171,7 +171,8 @@ impl Line<'_> {
         }
         let standing = self.standing(origin, &outgoing);
         let usual = standing.hedge_after(self.world.host.now());
-        let Some((patience, again)) = usual.zip(outgoing.again()) else {
+        let Some((patience, again)) = usual.and_then(|usual| Some((usual, outgoing.again()?)))
+        else {
             return self.once(origin, outgoing).await;
         };
         match within(&*self.world.host, patience, self.once(origin, outgoing).boxed()).await {

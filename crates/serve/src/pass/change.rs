@@ -26,7 +26,7 @@ pub(crate) struct Change {
 
 /// The origin's response, and the result of the purge that it caused.
 pub(crate) struct Changed {
-    /// The response, with its header fields as received.
+    /// The response, without its hop-by-hop fields.
     pub(crate) answer: OriginAnswer,
     /// The result of the purge.
     pub(crate) spread: Spread,
@@ -58,11 +58,10 @@ async fn settle(
     change: Change,
     exchange: BoxFuture<'static, Result<OriginAnswer, OriginError>>,
 ) -> Result<Changed, OriginError> {
-    let answer = exchange.await?;
+    let mut answer = exchange.await?;
     let Change { method, resolved } = change;
-    let mut headers = answer.headers.clone();
-    caching::strip_hop_by_hop(&mut headers);
-    let scopes = caching::invalidated(&method, answer.status, &headers, &resolved.kept);
+    caching::strip_hop_by_hop(&mut answer.headers);
+    let scopes = caching::invalidated(&method, answer.status, &answer.headers, &resolved.kept);
     let spread = invalidate::everywhere(&world, &resolved, scopes);
     Ok(Changed { answer, spread })
 }

@@ -1,0 +1,182 @@
+//! A socket that collects the frames of many streams for one write.
+//!
+//! h2 writes and flushes each DATA frame by itself, which would cost a TLS record and a system call
+//! for every response. So its flushes are ignored, and the connection's task flushes once h2 has
+//! nothing more to do.
+
+use std::cell::Cell;
+use std::io::{self, IoSlice};
+use std::pin::Pin;
+use std::sync::{Arc, Mutex};
+use std::task::{Context, Poll, ready};
+
+use http_core::lock;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+
+use crate::socket::Socket;
+
+/// Four full TLS records, which is what rustls takes at once.
+const BATCH_BYTES: usize = 64 * 1024;
+
+thread_local! {
+    /// A connection borrows the buffer while it has output, so an idle one has none.
+    static SPARE: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
+}
+
+/// h2's end of the socket.
+pub(crate) struct Batched<S>(Arc<Mutex<Shared<S>>>);
+
+/// The end of the connection's task.
+pub(crate) struct Flusher<S>(Arc<Mutex<Shared<S>>>);
+
+struct Shared<S> {
+    stream: S,
+    batch: Vec<u8>,
+    /// Bytes of `batch` that `stream` has taken.
+    written: usize,
+    is_flushed: bool,
+}
+
+/// Both ends of `stream`.
+pub(crate) fn split<S: Socket>(stream: S) -> (Batched<S>, Flusher<S>) {
+    let shared = Shared { stream, batch: Vec::new(), written: 0, is_flushed: true };
+    let shared = Arc::new(Mutex::new(shared));
+    (Batched(Arc::clone(&shared)), Flusher(shared))
+}
+
+impl<S: Socket> Flusher<S> {
+    /// Sends what h2 has written. It must be polled whenever h2 is pending.
+    pub(crate) fn poll_flush(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        lock(&self.0).poll_flush(cx)
+    }
+}
+
+impl<S: Socket> Shared<S> {
+    fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        if !self.is_flushed {
+            ready!(self.poll_drain(cx))?;
+            SPARE.set(std::mem::take(&mut self.batch));
+            ready!(Pin::new(&mut self.stream).poll_flush(cx))?;
+            self.is_flushed = true;
+        }
+        Poll::Ready(Ok(()))
+    }
+
+    fn poll_drain(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        while self.written < self.batch.len() {
+            match ready!(Pin::new(&mut self.stream).poll_write(cx, &self.batch[self.written..]))? {
+                0 => return Poll::Ready(Err(io::ErrorKind::WriteZero.into())),
+                bytes => self.written += bytes,
+            }
+        }
+        self.batch.clear();
+        self.written = 0;
+        Poll::Ready(Ok(()))
+    }
+}
+
+impl<S: Socket> AsyncRead for Batched<S> {
+    fn poll_read(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        Pin::new(&mut lock(&self.0).stream).poll_read(cx, buffer)
+    }
+}
+
+impl<S: Socket> AsyncWrite for Batched<S> {
+    fn poll_write(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        self.poll_write_vectored(cx, &[IoSlice::new(bytes)])
+    }
+
+    fn poll_write_vectored(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        slices: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        let shared = &mut *lock(&self.0);
+        if shared.batch.len() == BATCH_BYTES {
+            ready!(shared.poll_drain(cx))?;
+        }
+        if shared.batch.capacity() == 0 {
+            shared.batch = SPARE.take();
+            shared.batch.reserve_exact(BATCH_BYTES);
+        }
+        let before = shared.batch.len();
+        for slice in slices {
+            let room = BATCH_BYTES - shared.batch.len();
+            shared.batch.extend_from_slice(&slice[..slice.len().min(room)]);
+        }
+        shared.is_flushed = false;
+        Poll::Ready(Ok(shared.batch.len() - before))
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        true
+    }
+
+    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        let mut shared = lock(&self.0);
+        ready!(shared.poll_flush(cx))?;
+        Pin::new(&mut shared.stream).poll_shutdown(cx)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::poll_fn;
+
+    use futures_util::FutureExt;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::{TcpListener, TcpStream};
+
+    use super::*;
+    use crate::socket::Tcp;
+
+    async fn connected() -> (Batched<Tcp>, Flusher<Tcp>, TcpStream) {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let viewer = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (batched, flusher) = split(Tcp(listener.accept().await.unwrap().0));
+        (batched, flusher, viewer)
+    }
+
+    #[tokio::test]
+    async fn flushed_frames_wait_for_the_connection_and_leave_together() {
+        let (mut batched, flusher, mut viewer) = connected().await;
+        for frame in [b"one", b"two"] {
+            batched.write_all(frame).await.unwrap();
+            batched.flush().await.unwrap();
+        }
+        tokio::task::yield_now().await;
+        let mut received = [0; 16];
+        assert!(viewer.read(&mut received).now_or_never().is_none());
+        poll_fn(|cx| flusher.poll_flush(cx)).await.unwrap();
+        let bytes = viewer.read(&mut received).await.unwrap();
+        assert_eq!(&received[..bytes], b"onetwo");
+        assert_eq!(lock(&flusher.0).batch.capacity(), 0, "an idle connection keeps a buffer");
+    }
+
+    #[tokio::test]
+    async fn more_than_the_socket_holds_arrives_in_order_before_the_end() {
+        let (mut batched, _flusher, mut viewer) = connected().await;
+        let sent: Vec<u8> = (0..=250).cycle().take(200 * BATCH_BYTES + 1).collect();
+        let send = async {
+            for frame in sent.chunks(16_393) {
+                batched.write_all(frame).await.unwrap();
+            }
+            batched.shutdown().await.unwrap();
+        };
+        let mut received = Vec::new();
+        tokio::join!(send, viewer.read_to_end(&mut received)).1.unwrap();
+        assert!(received == sent);
+    }
+}
