@@ -88,11 +88,12 @@ impl serve::Origins for Ports {
     fn fetch(
         &self,
         _: &Origin,
-        _: OriginRequest,
+        request: OriginRequest,
     ) -> BoxFuture<'static, Result<OriginAnswer, OriginError>> {
+        let is_private = request.target == "/account";
         let mut headers = HeaderMap::new();
         for (name, value) in [
-            ("cache-control", "max-age=3600"),
+            ("cache-control", if is_private { "private" } else { "max-age=3600" }),
             ("content-type", "text/css"),
             ("content-length", "1024"),
             ("etag", "\"v1\""),

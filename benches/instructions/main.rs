@@ -13,6 +13,7 @@ mod world;
 mod skip;
 
 mod paths;
+mod browser;
 mod rules;
 
 use std::collections::BTreeMap;
@@ -23,7 +24,7 @@ use std::{env, fs, thread};
 /// Objects that the simulated world has in its cache.
 const OBJECTS: u64 = 10;
 /// How often a path is taken in the two runs that are compared.
-const TURNS: [u64; 2] = [100, 1_100];
+const TURNS: [u64; 2] = [100, 600];
 /// Set for the runs under valgrind: the path and how often to take it.
 const PATH: &str = "COUNTED_PATH";
 const BUDGET: &str = "../../benches/instructions/budget.json";

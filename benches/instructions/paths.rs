@@ -13,12 +13,14 @@ use tokio::net::TcpStream;
 use tokio_util::sync::CancellationToken;
 
 use crate::world::{BODY, distribution, member, request, say, target, world};
-use crate::{OBJECTS, rules};
+use crate::{OBJECTS, browser, rules};
 
 type Take = fn(u64);
 
-pub(crate) const ALL: [(&str, Take); 6] = [
+pub(crate) const ALL: [(&str, Take); 8] = [
     ("hit", hit),
+    ("browser-hit", |turns| browse(&target(0), turns)),
+    ("browser-pass", |turns| browse("/account", turns)),
     ("rules", hit_past_rules),
     ("miss", miss),
     ("key", key),
@@ -54,13 +56,7 @@ fn miss(turns: u64) {
 /// who runs first.
 #[tokio::main(flavor = "current_thread")]
 async fn converse(setup: Vec<Command>, targets: impl Iterator<Item = String>) {
-    let listener = Listener::bind(([127, 0, 0, 1], 0).into()).expect("a free port");
-    let mut viewer = TcpStream::connect(listener.local_addr()).await.expect("a connection");
-    let (world, ports) = world(0);
-    let mut state = State::clone(&ports.state.load());
-    setup.into_iter().for_each(|command| say(&mut state, command));
-    ports.state.store(Arc::new(state));
-    tokio::spawn(listener.serve(Arc::new(world), Limits::default(), CancellationToken::new()));
+    let mut viewer = connect(setup).await;
     let mut answer = Vec::new();
     for target in targets {
         let head = format!("GET {target} HTTP/1.1\r\nHost: shop.example\r\nAccept: */*\r\n\r\n");
@@ -75,6 +71,24 @@ async fn converse(setup: Vec<Command>, targets: impl Iterator<Item = String>) {
             viewer.read_exact(&mut answer).await.expect("a response as long as the first");
         }
     }
+}
+
+/// The same for a browser over HTTP/2. The origin says that `/account` is private.
+#[tokio::main(flavor = "current_thread")]
+async fn browse(target: &str, turns: u64) {
+    browser::request(connect(Vec::new()).await, target, turns).await;
+}
+
+/// Starts a listener, and connects a viewer to it.
+async fn connect(setup: Vec<Command>) -> TcpStream {
+    let listener = Listener::bind(([127, 0, 0, 1], 0).into()).expect("a free port");
+    let viewer = TcpStream::connect(listener.local_addr()).await.expect("a connection");
+    let (world, ports) = world(0);
+    let mut state = State::clone(&ports.state.load());
+    setup.into_iter().for_each(|command| say(&mut state, command));
+    ports.state.store(Arc::new(state));
+    tokio::spawn(listener.serve(Arc::new(world), Limits::default(), CancellationToken::new()));
+    viewer
 }
 
 fn key(turns: u64) {

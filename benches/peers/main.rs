@@ -1,18 +1,17 @@
-//! What requests cost, beside nginx, Varnish and Traffic Server, and beside two servers that do
-//! nothing but send a constant response. All have two workers and write no log.
+//! What tiers, disks, crowds and ESI cost, some of it beside nginx or Varnish. All servers have two
+//! workers and write no log. `benches/browser` has the ordinary requests of browsers.
 //!
 //! The servers take turns for several rounds. A ratio compares two of them in the same round, so
-//! that other work on the machine hardly matters. `work` has the budgets.
+//! that other work on the machine hardly matters.
 //!
-//! `cargo bench -p shoal --bench peers` takes about a quarter of an hour; `-- --help` says how to
-//! run a part. The other programs are unpacked from Debian's packages into `target/`.
+//! `cargo bench -p shoal --bench peers`; `-- --help` says how to run a part. The other programs are
+//! unpacked from Debian's packages into `target/`.
 
 mod work;
 mod esi;
 mod servers;
 mod nodes;
 mod programs;
-mod bare;
 mod viewers;
 mod crowd;
 mod pauses;
@@ -40,7 +39,7 @@ struct Arguments {
     /// How often each server has its turn
     #[arg(long, default_value_t = 11, value_parser = clap::value_parser!(u16).range(1..))]
     rounds: u16,
-    /// Leave out the servers that no budget refers to
+    /// Leave out the servers that no figure refers to
     #[arg(long)]
     brief: bool,
     /// Measure this build of Shoal; a relative path starts at the top of the project
@@ -58,9 +57,6 @@ struct Arguments {
 }
 
 fn main() -> Result<()> {
-    if let Some(bare) = bare::Order::of_this_process()? {
-        return bare.serve();
-    }
     tokio::runtime::Runtime::new()?.block_on(run(&Arguments::parse()))
 }
 
@@ -74,7 +70,8 @@ async fn run(arguments: &Arguments) -> Result<()> {
             outcomes.push(outcome);
         }
     }
-    report::conclude(&outcomes)
+    report::conclude(&outcomes);
+    Ok(())
 }
 
 async fn measure(arguments: &Arguments, work: &'static Work) -> Result<Outcome> {

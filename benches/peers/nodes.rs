@@ -22,14 +22,10 @@ pub(crate) async fn start(
     home: &Path,
 ) -> Result<Server> {
     let has_disk = matches!(setup, Setup::WithDisk | Setup::Busy | Setup::BusyDisk);
-    let mut config = String::from(match has_disk {
+    let config = match has_disk {
         true => "[cache]\nmemory_mib = 64\n[[cache.disk]]\nsize_gib = 2\n",
         false => "[cache]\nmemory_mib = 512\n",
-    });
-    if let Some(pem) = &stage.pem {
-        config += "[https]\nlisten = \"127.0.0.1:0\"\n";
-        config += &format!("[[https.certificate]]\nchain = {pem:?}\nkey = {pem:?}\n");
-    }
+    };
     let file = home.join("node.toml");
     std::fs::write(&file, config)?;
     let flag = format!("--config={}", file.display());
@@ -46,13 +42,12 @@ pub(crate) async fn start(
     command(edge.admin, Method::PUT, "/v1/distributions/demo", &site).await?;
     // Until all nodes know each other to be alive.
     sleep(Duration::from_millis(500) * mesh.nodes.len() as u32).await;
-    let address = if stage.pem.is_some() { edge.https()? } else { edge.http };
+    let address = edge.http;
     Ok(Server { setup, address, running: Running::Shoal(mesh) })
 }
 
 fn specs(stage: &Stage, setup: Setup) -> Vec<Spec> {
-    let workers = Some(if setup == Setup::OneWorker { 1 } else { 2 });
-    let node = |name, tiers| Spec { workers, ..Spec::new(name, "eu", tiers) };
+    let node = |name, tiers| Spec { workers: Some(2), ..Spec::new(name, "eu", tiers) };
     if setup != Setup::Tiers {
         return vec![node("alone", "edge,regional,shield")];
     }

@@ -7,7 +7,7 @@ use std::process::Command;
 use anyhow::{Result, ensure};
 
 use crate::esi;
-use crate::servers::{Setup, Stage};
+use crate::servers::Stage;
 
 /// Unpacks them, unless that is done.
 pub(crate) fn unpack() -> Result<()> {
@@ -35,7 +35,7 @@ pub(crate) fn peers() -> PathBuf {
 pub(crate) fn unpacked(name: &str) -> Command {
     let root = peers().join("root");
     let libraries = ["lib", "usr/lib"].map(|at| root.join(at).join("x86_64-linux-gnu"));
-    let others = ["varnish", "trafficserver"].map(|at| root.join("usr/lib").join(at));
+    let others = [root.join("usr/lib/varnish")];
     let varnish = root.join("usr/lib/x86_64-linux-gnu/varnish");
     let all = libraries.iter().chain(&others).chain([&varnish]);
     let all: Vec<OsString> = all.map(|path| path.clone().into_os_string()).collect();
@@ -49,20 +49,16 @@ pub(crate) fn unpacked(name: &str) -> Command {
 /// nginx with a cache on disk, which the system keeps in memory as well.
 pub(crate) fn nginx(stage: &Stage, home: &Path, port: u16, sendfile: &str) -> Result<Command> {
     let (at, origin) = (home.display(), stage.origin.address);
-    let tls = stage.pem.as_ref().map_or_else(String::new, |pem| {
-        let files = format!("ssl_certificate {pem:?};\nssl_certificate_key {pem:?}");
-        format!(" ssl http2;\nssl_protocols TLSv1.3;\n{files}")
-    });
     let temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"];
     let temporary = temporary.map(|name| format!("{name}_temp_path {at}/{name};\n")).concat();
     let config = format!(
         "daemon off;\nuser root;\nworker_processes 2;\npid {at}/pid;\n\
          events {{ worker_connections 4096; }}\n\
          http {{\naccess_log off;\nsendfile {sendfile};\n{temporary}\
-         keepalive_requests 1000000000;\nproxy_cache_lock on;\n\
+         open_file_cache max=10000;\nkeepalive_requests 1000000000;\nproxy_cache_lock on;\n\
          proxy_cache_path {at}/cache levels=1:2 keys_zone=all:64m max_size=2g use_temp_path=off;\n\
          upstream origin {{ server {origin}; keepalive 64; }}\n\
-         server {{\nlisten 127.0.0.1:{port}{tls};\nlocation / {{\nproxy_pass http://origin;\n\
+         server {{\nlisten 127.0.0.1:{port} reuseport;\nlocation / {{\nproxy_pass http://origin;\n\
          proxy_http_version 1.1;\nproxy_set_header Connection \"\";\nproxy_cache all;\n}}\n}}\n}}\n"
     );
     std::fs::write(home.join("nginx.conf"), config)?;
@@ -79,44 +75,5 @@ pub(crate) fn varnish(stage: &Stage, home: &Path, port: u16) -> Result<Command> 
     let mut command = unpacked("varnishd");
     command.arg("-F").args(["-j", "none", "-s", "malloc,512m"]).arg("-f").arg(config);
     command.arg("-n").arg(home.join("work")).arg("-a").arg(format!("127.0.0.1:{port}"));
-    Ok(command)
-}
-
-/// Traffic Server with a cache on disk.
-pub(crate) fn traffic_server(stage: &Stage, home: &Path, port: u16) -> Result<Command> {
-    let (at, origin) = (home.display(), stage.origin.address);
-    // Where disks are compared, it keeps nearly nothing in memory; else what it does by default.
-    let memory_bytes = if stage.work.ours == Setup::WithDisk { 1 << 20 } else { -1 };
-    let kept = peers().join("root/etc/trafficserver");
-    let copied = Command::new("cp").arg("-r").arg(kept).arg(home.join("etc")).status()?;
-    ensure!(copied.success(), "its settings cannot be copied");
-    for name in ["run", "log", "cache"] {
-        std::fs::create_dir(home.join(name))?;
-    }
-    let places =
-        "prefix exec_prefix bindir sbindir datadir includedir libdir libexecdir localstatedir";
-    let places = places.split(' ').map(|name| format!("{name}: {at}\n")).collect::<String>();
-    let own = format!(
-        "sysconfdir: {at}/etc\nruntimedir: {at}/run\nlogdir: {at}/log\ncachedir: {at}/cache\n"
-    );
-    std::fs::write(home.join("runroot.yaml"), places + &own)?;
-    let records = [
-        format!("http.server_ports STRING {port}:ip-in=127.0.0.1"),
-        "exec_thread.autoconfig INT 0".into(),
-        "exec_thread.limit INT 2".into(),
-        "log.logging_enabled INT 0".into(),
-        format!("cache.ram_cache.size INT {memory_bytes}"),
-        "admin.user_id STRING nobody".into(),
-        format!("body_factory.template_sets_dir STRING {at}/etc/body_factory"),
-    ];
-    let records = records.map(|record| format!("CONFIG proxy.config.{record}\n")).concat();
-    std::fs::write(home.join("etc/records.config"), records)?;
-    std::fs::write(home.join("etc/storage.config"), format!("{at}/cache 512M\n"))?;
-    std::fs::write(home.join("etc/remap.config"), format!("map / http://{origin}/\n"))?;
-    // It never serves as root.
-    let opened = Command::new("chmod").args(["-R", "a+rwX"]).arg(home).status()?;
-    ensure!(opened.success(), "nobody may read its settings");
-    let mut command = unpacked("traffic_server");
-    command.arg(format!("--run-root={at}"));
     Ok(command)
 }

@@ -3,20 +3,18 @@
 use std::fs::Permissions;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Child, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
 use local::cost::{resident, worked};
 use local::{LocalMesh, Origin, Process};
-use rcgen::{CertificateParams, KeyPair};
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
-use crate::bare::{Kind, Order};
 use crate::work::{Load, Work};
 use crate::{esi, nodes, programs};
 
@@ -29,7 +27,6 @@ pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
 pub(crate) enum Setup {
     /// One node of Shoal.
     Node,
-    OneWorker,
     /// An edge, a regional and a shield.
     Tiers,
     /// A node with little memory and a disk.
@@ -44,9 +41,6 @@ pub(crate) enum Setup {
     /// Without `sendfile`.
     NginxCopying,
     Varnish,
-    TrafficServer,
-    Hyper,
-    Epoll,
 }
 
 impl Setup {
@@ -58,16 +52,12 @@ impl Setup {
     pub(crate) fn name(self) -> &'static str {
         match self {
             Setup::Node | Setup::WithDisk => "Shoal",
-            Setup::OneWorker => "Shoal, one worker",
             Setup::Tiers => "Shoal, three tiers",
             Setup::Busy | Setup::BusyDisk => "Shoal, busy",
             Setup::BusyMemory => "Shoal, busy, no disk",
             Setup::Nginx => "nginx",
             Setup::NginxCopying => "nginx, no sendfile",
             Setup::Varnish => "Varnish",
-            Setup::TrafficServer => "Traffic Server",
-            Setup::Hyper => "bare hyper",
-            Setup::Epoll => "bare epoll",
         }
     }
 }
@@ -76,27 +66,19 @@ impl Setup {
 pub(crate) struct Stage {
     pub(crate) work: &'static Work,
     pub(crate) origin: Origin,
-    /// A file with a certificate and its key, if viewers use TLS.
-    pub(crate) pem: Option<PathBuf>,
     pub(crate) directory: TempDir,
 }
 
 impl Stage {
     pub(crate) async fn set(work: &'static Work) -> Result<Stage> {
         let directory = tempfile::tempdir()?;
-        // Traffic Server never runs as root, and must reach its files.
+        // Varnish never runs as root, and must reach its files.
         std::fs::set_permissions(&directory, Permissions::from_mode(0o755))?;
-        let pem = (work.load == Load::Http2).then(|| directory.path().join("site.pem"));
-        if let Some(file) = &pem {
-            let key = KeyPair::generate()?;
-            let certificate = CertificateParams::new([HOST.to_owned()])?.self_signed(&key)?;
-            std::fs::write(file, certificate.pem() + &key.serialize_pem())?;
-        }
         let origin = Origin::start().await?;
         if work.load == Load::Esi {
             esi::prepare(&origin, work);
         }
-        Ok(Stage { work, origin, pem, directory })
+        Ok(Stage { work, origin, directory })
     }
 
     /// Starts a server, and waits until it is ready. Shoal's nodes run `build`.
@@ -104,10 +86,8 @@ impl Stage {
         let port = local::free_port()?;
         let home = self.directory.path().join(port.to_string());
         std::fs::create_dir(&home)?;
-        let (body_bytes, pem) = (self.work.body_bytes, self.pem.clone());
         let mut command = match setup {
             Setup::Node
-            | Setup::OneWorker
             | Setup::Tiers
             | Setup::WithDisk
             | Setup::Busy
@@ -116,9 +96,6 @@ impl Stage {
             Setup::Nginx => programs::nginx(self, &home, port, "on"),
             Setup::NginxCopying => programs::nginx(self, &home, port, "off"),
             Setup::Varnish => programs::varnish(self, &home, port),
-            Setup::TrafficServer => programs::traffic_server(self, &home, port),
-            Setup::Hyper => Order { kind: Kind::Hyper, port, body_bytes, pem }.command(),
-            Setup::Epoll => Order { kind: Kind::Epoll, port, body_bytes, pem }.command(),
         }?;
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
         let (name, address) = (setup.name(), SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
@@ -129,10 +106,6 @@ impl Stage {
             }
         };
         timeout(PATIENCE, accepts).await.with_context(|| format!("{name} does not start"))?;
-        if setup == Setup::TrafficServer {
-            // It refuses requests until its cache is ready.
-            sleep(Duration::from_secs(3)).await;
-        }
         Ok(Server { setup, address, running })
     }
 }

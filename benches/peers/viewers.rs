@@ -1,4 +1,4 @@
-//! The viewers of one round: wrk or h2load, which have one request in progress on each connection.
+//! The viewers of one round: wrk or our own, with one request in progress on each connection.
 
 use anyhow::{Context, Result, bail, ensure};
 use local::client::{self, Call};
@@ -14,8 +14,6 @@ use crate::{crowd, nodes};
 
 /// Connections for the work that keeps a node busy beside the measured one.
 const BUSY_VIEWERS: usize = 16;
-/// Requests of one round over HTTP/2.
-const HTTP2_REQUESTS: usize = 24_000;
 /// Objects of one round from node to node.
 const RELAYED: usize = 16;
 /// Objects of 1 MiB that fill the memory of a node.
@@ -61,7 +59,7 @@ pub(crate) async fn warm(stage: &Stage, server: &Server) -> Result<()> {
         ensure!(page.body.len() == work.body_bytes, "{} sends another page", server.setup.name());
     }
     // A cache is nearly always full, and then uses its memory again. Memory that a virtual machine
-    // has never used costs it many times as much, so budgets in absolute times need full caches.
+    // has never used costs it many times as much, so figures in absolute times need full caches.
     if let Figure::Hop = work.figure {
         crowd::each(server.address, &LARGE, 0..FILLING).await?;
     }
@@ -111,7 +109,6 @@ pub(crate) async fn ask(stage: &Stage, server: &Server, first: usize) -> Result<
             Ok(try_join!(wrk(server, *work), reads, writes)?.0)
         }
         Load::Hits(_) | Load::Misses | Load::Esi => wrk(server, *work).await,
-        Load::Http2 => h2load(server, work).await,
         Load::Crowd => crowd::at_once(stage, server.address, first).await,
         Load::Relayed => crowd::each(server.address, work, first..first + RELAYED).await,
     }
@@ -124,7 +121,7 @@ pub(crate) fn target(work: &Work, number: impl std::fmt::Display) -> String {
 
 async fn wrk(server: &Server, work: Work) -> Result<Seen> {
     let next = match work.load {
-        Load::Hits(1) | Load::Http2 | Load::Crowd | Load::Relayed | Load::Esi => None,
+        Load::Hits(1) | Load::Crowd | Load::Relayed | Load::Esi => None,
         Load::Hits(objects) => Some((format!("(n * 7921 + 13) % {objects}"), String::new())),
         Load::Misses => Some(("n + 1".into(), format!("{}-", rand::random::<u32>()))),
     };
@@ -147,19 +144,4 @@ async fn wrk(server: &Server, work: Work) -> Result<Seen> {
     let [requests, half, most, errors] = numbers[..] else { bail!("{said}") };
     ensure!(errors == 0.0, "{} has answered {errors} requests with errors", server.setup.name());
     Ok(Seen { requests, half_ms: half / 1e3, most_ms: most / 1e3 })
-}
-
-async fn h2load(server: &Server, work: &Work) -> Result<Seen> {
-    let log = NamedTempFile::new()?;
-    let mut h2load = Command::from(unpacked("h2load"));
-    h2load.args([format!("-c{}", work.viewers), format!("-n{HTTP2_REQUESTS}")]);
-    h2load.arg("--log-file").arg(log.path()).arg(format!("--connect-to={}", server.address));
-    h2load.args(["-H", "accept-encoding: identity"]);
-    h2load.arg(format!("https://{HOST}{}", target(work, 0)));
-    let said = String::from_utf8(h2load.output().await.context("h2load")?.stdout)?;
-    let facts = ["TLSv1.3", "protocol: h2", &format!("{HTTP2_REQUESTS} 2xx")];
-    ensure!(facts.iter().all(|fact| said.contains(fact)), "{}: {said}", server.setup.name());
-    let log = std::fs::read_to_string(log)?;
-    let micros = log.lines().filter_map(|line| line.rsplit('\t').next()?.parse::<f64>().ok());
-    Ok(Seen::of(micros.map(|micros| micros / 1e3).collect()))
 }
