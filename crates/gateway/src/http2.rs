@@ -6,6 +6,7 @@
 //! use h2 without hyper's server, because that cannot send interim responses, which a proxy must
 //! forward (RFC 9110 §15.2).
 
+mod alarm;
 pub(crate) mod aliases;
 mod batched;
 mod body;

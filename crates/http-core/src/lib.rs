@@ -11,7 +11,6 @@ pub mod body;
 pub mod websocket;
 pub mod tls;
 mod congestion;
-mod alarm;
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -20,7 +19,6 @@ use std::task::{Context, Poll};
 
 use tokio::io::AsyncWrite;
 
-pub use alarm::Alarm;
 pub use congestion::TcpCongestion;
 
 /// Writes `slices`. rustls and hyper pass a list even for one, which takes the system longer.

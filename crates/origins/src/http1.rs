@@ -6,13 +6,11 @@
 //!
 //! Only if the origin gave no length does the end of the connection complete the body.
 
-use std::future::poll_fn;
-use std::pin::Pin;
-
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use http::{Response, StatusCode};
 use http_body::{Body as _, Frame};
+use http_body_util::BodyExt;
 use http_core::flaw::Flaw;
 use http_core::scan::RESPONSE_MAX;
 use hyper::body::Incoming;
@@ -22,13 +20,13 @@ use model::Host;
 use model::limits::origins::RESPONSE_FIELDS_MAX;
 use serve::{BodyError, BodyStream, Chunk, OriginAnswer, OriginError};
 use tokio::time;
+use tokio_util::task::AbortOnDropHandle;
 
 use super::affinity::Owner;
 use super::replay::Spare;
 use super::wait::{Timeouts, Wait};
 use super::{Fetch, chain, large_head};
 use crate::dial;
-use crate::driver::Driver;
 use crate::message::{Message, Upload, relay_interims, verbatim_start};
 use crate::pool::{Lane, Lease, Link};
 use crate::strict::{Due, Strict, flaw_in};
@@ -86,13 +84,13 @@ pub(super) async fn connect(
         .await
         .map_err(|error| OriginError::Unreachable(format!("{}: {error}", lane.address)))?;
     let address = lane.address.clone();
-    let driver = Driver::new(Box::pin(async move {
+    let driver = tokio::spawn(async move {
         if let Err(error) = connection.with_upgrades().await {
             tracing::debug!(%address, %error, "origin connection ended");
         }
-    }));
+    });
     let host = lane.to.tls.then(|| host.clone());
-    Ok(Link { host, owner: Owner::Shared, sender, due, driver })
+    Ok(Link { host, owner: Owner::Shared, sender, due, _driver: AbortOnDropHandle::new(driver) })
 }
 
 /// Why a connection gave no response.
@@ -157,15 +155,8 @@ pub(super) async fn send(
     link.due.expect(verbatim_start(&mut message).unwrap_or_default());
     let mut sending = std::pin::pin!(link.sender.try_send_request(message));
     loop {
-        let head = poll_fn(|cx| link.driver.poll_with(cx, |cx| sending.as_mut().poll(cx)));
-        match time::timeout_at(wait.due(), head).await {
-            Ok(Ok(response)) => {
-                // An upload must go on even while nobody reads the response.
-                if !upload.is_over() || response.status() == StatusCode::SWITCHING_PROTOCOLS {
-                    link.driver.detach();
-                }
-                return Ok(response);
-            }
+        match time::timeout_at(wait.due(), sending.as_mut()).await {
+            Ok(Ok(response)) => return Ok(response),
             Ok(Err(mut unsent)) => {
                 return Err(match unsent.take_message() {
                     Some(message) => Failure::Unsent(Box::new(message), unsent.into_error()),
@@ -201,10 +192,9 @@ fn receive(lease: Lease, incoming: Incoming, wait: Wait) -> BodyStream {
         return stream::empty().boxed();
     }
     stream::unfold(Some((incoming, lease)), move |state| async move {
-        let (mut incoming, mut lease) = state?;
+        let (mut incoming, lease) = state?;
         let broken = |reason: String| Some((Err(BodyError::Broken(reason)), None));
-        let frame = poll_fn(|cx| lease.poll_with(cx, |cx| Pin::new(&mut incoming).poll_frame(cx)));
-        match time::timeout_at(wait.due(), frame).await {
+        match time::timeout_at(wait.due(), incoming.frame()).await {
             Err(_) => broken(format!("{} {}", lease.address(), wait.complaint())),
             Ok(None) => {
                 lease.give_back();

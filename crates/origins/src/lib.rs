@@ -12,7 +12,6 @@ mod names;
 mod tls;
 mod trust;
 mod dial;
-mod driver;
 mod pool;
 mod affinity;
 mod message;

@@ -14,9 +14,7 @@
 mod slots;
 
 use std::collections::BTreeMap;
-use std::future::poll_fn;
 use std::sync::{Arc, Mutex};
-use std::task::{Context, Poll};
 use std::time::Duration;
 
 use http::HeaderMap;
@@ -27,9 +25,9 @@ use model::{Host, Origin, Party};
 use serve::OriginError;
 use tokio::sync::Semaphore;
 use tokio::time::{self, Instant};
+use tokio_util::task::AbortOnDropHandle;
 
 use crate::affinity::{Affinity, Owner};
-use crate::driver::Driver;
 use crate::message::{Outgoing, Upload};
 use crate::names::Name;
 use crate::pool::slots::{Permit, Slots};
@@ -39,7 +37,7 @@ use crate::ways::Ways;
 
 /// How often expired idle connections are closed.
 const SWEEP: Duration = Duration::from_secs(1);
-/// How long an idle connection may take to be ready: hyper may not yet know that the last
+/// How long an idle connection may take to be ready: its task may not yet know that the last
 /// exchange is over.
 const READY: Duration = Duration::from_millis(10);
 
@@ -189,7 +187,6 @@ impl Lane {
         self.slots.sweep();
         self.streams.sweep();
         let mut idle = lock(&self.idle);
-        idle.iter_mut().for_each(|kept| kept.link.driver.run());
         idle.retain(|kept| kept.is_usable_at(now));
         let has_shared = self.shared.close_idle(now);
         // This cannot race: lanes are only handed out under the lock that the caller holds.
@@ -214,10 +211,7 @@ impl Lane {
                 continue;
             }
             let mut link = kept.link;
-            let ready = poll_fn(|cx| link.driver.poll_with(cx, |cx| link.sender.poll_ready(cx)));
-            if let Ok(Ok(())) = time::timeout(READY, ready).await
-                && !link.sender.is_closed()
-            {
+            if let Ok(Ok(())) = time::timeout(READY, link.sender.ready()).await {
                 return Some(link);
             }
         }
@@ -260,7 +254,7 @@ impl Slot {
     }
 }
 
-/// An open connection. Dropping it closes the connection.
+/// An open connection and the task that drives it. Dropping it closes the connection.
 pub(crate) struct Link {
     /// The host whose requests it is for; with TLS, other hosts may need another certificate.
     pub(crate) host: Option<Host>,
@@ -268,7 +262,7 @@ pub(crate) struct Link {
     pub(crate) sender: SendRequest<Outgoing>,
     /// Must be notified before every request.
     pub(crate) due: Due,
-    pub(crate) driver: Driver,
+    pub(crate) _driver: AbortOnDropHandle<()>,
 }
 
 impl Link {
@@ -289,15 +283,6 @@ impl Lease {
     /// The origin's name and port.
     pub(crate) fn address(&self) -> &str {
         &self.slot.lane.address
-    }
-
-    /// Runs the connection for as long as `poll` waits for it.
-    pub(crate) fn poll_with<T>(
-        &mut self,
-        cx: &mut Context<'_>,
-        poll: impl FnMut(&mut Context<'_>) -> Poll<T>,
-    ) -> Poll<T> {
-        self.link.driver.poll_with(cx, poll)
     }
 
     /// Returns the connection to the pool after its response was read completely, unless the origin

@@ -15,13 +15,13 @@ use bytes::Bytes;
 use h2::server::SendResponse;
 use h2::{Ping, PingPong, RecvStream};
 use http::Request;
-use http_core::Alarm;
 use model::limits::streams::{VIEWER_CONNECTION_WINDOW, VIEWER_WINDOW};
 use tokio::time::Instant;
 use tokio_util::sync::WaitForCancellationFutureOwned;
 
 use crate::clock::Clock;
 use crate::connection::Caller;
+use crate::http2::alarm::Alarm;
 use crate::http2::batched::Flusher;
 use crate::http2::exchange;
 use crate::http2::exchanges::Exchanges;

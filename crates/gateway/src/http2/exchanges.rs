@@ -5,7 +5,8 @@ use std::task::{Context, Poll, Waker};
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
-use http_core::Alarm;
+
+use crate::http2::alarm::Alarm;
 
 /// h2's limit of streams bounds their number.
 #[derive(Default)]

@@ -8,7 +8,7 @@ use std::task::{Context, Wake, Waker};
 use futures_util::task::AtomicWaker;
 
 /// Wakes a task, unless that is running and will look by itself.
-pub struct Alarm {
+pub(crate) struct Alarm {
     shared: Arc<Shared>,
     waker: Waker,
 }
@@ -29,23 +29,23 @@ impl Default for Alarm {
 
 impl Alarm {
     /// Wakes nobody until the next [`Alarm::set`], which must come before the task waits.
-    pub fn mute(&self) {
+    pub(crate) fn mute(&self) {
         self.shared.is_muted.store(true, SeqCst);
     }
 
     /// Lets it wake the task of `cx` again.
-    pub fn set(&self, cx: &Context<'_>) {
+    pub(crate) fn set(&self, cx: &Context<'_>) {
         self.shared.task.register(cx.waker());
         self.shared.is_muted.store(false, SeqCst);
     }
 
     /// Whether it was woken since the last call. After [`Alarm::set`], this tells what was missed.
-    pub fn has_rung(&self) -> bool {
+    pub(crate) fn has_rung(&self) -> bool {
         self.shared.has_rung.load(SeqCst) && self.shared.has_rung.swap(false, SeqCst)
     }
 
     /// The context in which to poll what it watches.
-    pub fn context(&self) -> Context<'_> {
+    pub(crate) fn context(&self) -> Context<'_> {
         Context::from_waker(&self.waker)
     }
 }
