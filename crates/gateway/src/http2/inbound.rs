@@ -16,7 +16,7 @@ use http::{HeaderMap, Method, StatusCode, Version};
 use http_core::fields;
 use http_core::flaw::Flaw;
 use model::limits::{HEADER_BYTES_MAX, HEADER_FIELDS_MAX, URL_BYTES_MAX};
-use serve::{Body, BodyError, BodyStream, Chunk, Delivery, Headers, Interim};
+use serve::{Body, BodyError, BodyStream, Chunk, Delivery, Interim};
 use tokio::time;
 
 use crate::clock::Pace;
@@ -76,12 +76,7 @@ pub(crate) fn response(
     method: &Method,
     answer: serve::Response,
 ) -> (http::Response<()>, Body, Delivery) {
-    // The fields of a plain hit are complete.
-    let is_settled = matches!(answer.headers, Headers::Patched(_))
-        && answer.status == StatusCode::OK
-        && method == Method::GET;
-    let serve::Response { status, headers, body, delivery } =
-        if is_settled { answer } else { heads::settle(method, answer) };
+    let serve::Response { status, headers, body, delivery } = heads::settle(method, answer);
     (head(status, headers.into_map()), body, delivery)
 }
 

@@ -1,7 +1,7 @@
 //! Prepared: the head of a plain hit, which is the stored one with a few fields patched.
 //!
 //! What a stored head needs is decided once, at its first hit, since most objects never get one.
-//! Conditions, ranges, compression, policies, functions and HTTP/3 work on a map of the
+//! Conditions, ranges, compression, policies, functions, HTTP/2 and HTTP/3 work on a map of the
 //! fields instead. Both ways give the same fields.
 
 use caching::Encoding;
@@ -62,10 +62,10 @@ pub(super) fn head(
     Some(head)
 }
 
-/// Whether no later step changes the fields.
+/// Whether no later step needs a map of the fields, which is made sooner without a patch.
 fn is_plain(request: &CacheRequest, account: &Account) -> bool {
     let behavior = request.behavior();
-    matches!(account.protocol, Some(Version::HTTP_10 | Version::HTTP_11 | Version::HTTP_2))
+    matches!(account.protocol, Some(Version::HTTP_10 | Version::HTTP_11))
         && behavior.response_headers_policy.changes_nothing()
         && behavior.functions.is_none()
         && !request.speaks_of_a_copy()
