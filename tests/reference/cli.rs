@@ -9,7 +9,7 @@ use super::markdown::{anchor, code, paragraphs, sentence, table};
 
 #[test]
 fn cli_is_current() -> Result<()> {
-    let mut program = shoal::definition().disable_help_subcommand(true);
+    let mut program = cli::definition().disable_help_subcommand(true);
     program.build();
     let overview = subcommands(&program).map(|command| {
         let link = format!("[{}](#{})", code(command.get_name()), anchor(name(command)));

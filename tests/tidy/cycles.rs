@@ -9,7 +9,7 @@ use super::report::Report;
 use super::sizes::{TestModules, lines_without_tests};
 use super::tree::{File, sources};
 
-const CRATES: [&str; 4] = ["serve", "node", "manage", "shoal"];
+const CRATES: [&str; 4] = ["serve", "node", "manage", "cli"];
 
 /// The file and line of the first import, by importing and imported module.
 type Imports = BTreeMap<(String, String), (String, usize)>;

@@ -48,7 +48,7 @@ const CONFINED: &[(&str, &[&str])] = &[
     ("bollard", &["testbed"]),
     ("brotli", &["encoding"]),
     ("chitchat", &["membership"]),
-    ("clap", &["local", "node", "shoal", "sitefile", "testbed"]),
+    ("clap", &["cli", "local", "node", "sitefile", "testbed"]),
     ("datasketches", &["telemetry"]),
     ("flate2", &["encoding", "telemetry"]),
     ("h2", &["gateway", "origins"]),

@@ -1,4 +1,5 @@
-//! The `shoal` program: calls the library, which has all the code.
+//! The `shoal` program. It is a package apart from `cli`, which is optimized for size, because its
+//! own level of optimization is the one at which LTO compiles everything.
 
 use std::process::ExitCode;
 
@@ -6,5 +7,5 @@ use std::process::ExitCode;
 static ALLOCATOR: allocator::Jemalloc = allocator::Jemalloc;
 
 fn main() -> ExitCode {
-    shoal::main()
+    cli::main()
 }
