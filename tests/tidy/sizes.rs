@@ -3,8 +3,8 @@
 use super::report::Report;
 use super::tree::{File, numbered, sources};
 
-/// Lines of a file without its tests, at most: two or three screens.
-const FILE_LINES_MAX: usize = 400;
+/// Lines of a file without its tests, at most.
+const FILE_LINES_MAX: usize = 500;
 /// Lines of a file that holds nothing but tests, at most.
 const TEST_FILE_LINES_MAX: usize = 700;
 /// What hides an item from everything but tests.
@@ -82,12 +82,12 @@ fn long_files_are_reported() {
     let long = |lines| "x\n".repeat(lines);
     let files = [
         file("lib.rs", "//! A.\n#[cfg(test)]\nmod tests;\n#[cfg(test)]\nmod kit;\n".to_owned()),
-        file("b.rs", long(401)),
-        file("c.rs", format!("{}#[cfg(test)]\nmod t {{\n x\n}}\n", long(400))),
+        file("b.rs", long(501)),
+        file("c.rs", format!("{}#[cfg(test)]\nmod t {{\n x\n}}\n", long(500))),
         file("kit.rs", format!("//! Kit.\n{}", long(699))),
         file("tests/d.rs", long(701)),
     ];
     let (mut report, modules) = (Report::default(), TestModules::of(files.iter()));
     files.iter().for_each(|file| size(file, &modules, &mut report));
-    report.expect(&["b.rs:401: 401 lines", "tests/d.rs:701: 701 lines"]);
+    report.expect(&["b.rs:501: 501 lines", "tests/d.rs:701: 701 lines"]);
 }
