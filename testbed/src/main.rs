@@ -35,7 +35,7 @@ fn main() -> ExitCode {
     let name = std::env::args_os().next().map(std::path::PathBuf::from);
     let name = name.as_ref().and_then(|path| path.file_name()).and_then(|name| name.to_str());
     match name.is_some_and(|name| name.starts_with("shoal")) {
-        true => ::cli::main(),
+        true => ::cli::main(env!("CARGO_PKG_VERSION")),
         false => cli::main(),
     }
 }

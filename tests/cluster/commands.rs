@@ -225,6 +225,6 @@ async fn the_program_explains_itself() -> Result<()> {
     let manual = shoal(&["man"]).await?.well()?;
     ensure!(manual.contains(".TH SHOAL 1") && manual.contains("purge"), "{manual}");
     let version = shoal(&["--version"]).await?.well()?;
-    ensure!(version == format!("shoal {}\n", env!("CARGO_PKG_VERSION")), "{version}");
+    ensure!(version == format!("shoal {}\n", env!("LONG_VERSION")), "{version}");
     Ok(())
 }

@@ -82,9 +82,10 @@ pub fn definition() -> clap::Command {
     help::arranged(case::ignored(Arguments::command()))
 }
 
-/// Runs the program.
-pub fn main() -> ExitCode {
-    let Arguments { command, globals } = match parse() {
+/// Runs the program. `--version` prints `long_version`, which is an argument so that a new commit
+/// does not compile this crate again.
+pub fn main(long_version: &'static str) -> ExitCode {
+    let Arguments { command, globals } = match parse(long_version) {
         Ok(arguments) => arguments,
         Err(ended) => return ended,
     };
@@ -121,8 +122,8 @@ pub fn main() -> ExitCode {
 
 /// Parses the command line. For `--help` and mistakes, prints the text and returns the exit code: 1
 /// for mistakes, and not 2 as usual, since that means that something may have changed.
-fn parse() -> Result<Arguments, ExitCode> {
-    let parsed = definition().try_get_matches();
+fn parse(long_version: &'static str) -> Result<Arguments, ExitCode> {
+    let parsed = definition().version(long_version).try_get_matches();
     let parsed = parsed.and_then(|found| Arguments::from_arg_matches(&found));
     parsed.map_err(|error| {
         let is_json = std::env::args_os().any(|argument| argument == "--json");

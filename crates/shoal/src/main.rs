@@ -7,5 +7,5 @@ use std::process::ExitCode;
 static ALLOCATOR: allocator::Jemalloc = allocator::Jemalloc;
 
 fn main() -> ExitCode {
-    cli::main()
+    cli::main(env!("LONG_VERSION"))
 }
