@@ -2,5 +2,5 @@ apiVersion: v2
 name: shoal
 description: The Shoal nodes of one region.
 type: application
-version: 0.2.0
-appVersion: "0.1.0"
+version: 0.4.0
+appVersion: "0.4.0"
