@@ -61,7 +61,6 @@ const CONFINED: &[(&str, &[&str])] = &[
     ("instant-acme", &["acme"]),
     ("jsonwebtoken", &["keys"]),
     ("netlink-packet-core", &["netlink"]),
-    ("netlink-packet-route", &["netlink"]),
     ("netlink-packet-sock-diag", &["netlink"]),
     ("netlink-sys", &["netlink"]),
     ("openraft", &["consensus"]),

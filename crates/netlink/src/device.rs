@@ -8,12 +8,11 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use netlink_packet_core::{NLM_F_ACK, NLM_F_CREATE, NLM_F_REPLACE, NLM_F_REQUEST};
-use netlink_packet_route::address::{AddressAttribute, AddressMessage, CacheInfo};
-use netlink_packet_route::{AddressFamily, RouteNetlinkMessage};
 use netlink_sys::protocols::NETLINK_ROUTE;
-use rustix::net::{AddressFamily as Family, SocketType, netdevice, socket};
+use rustix::net::{AddressFamily, SocketType, netdevice, socket};
 use tokio_tun::Tun;
 
+use crate::address::AddressMessage;
 use crate::exchange::{NetlinkError, ask};
 
 /// The device.
@@ -28,7 +27,8 @@ impl Device {
         let failed = |error| NetlinkError::Device(name.to_owned(), error);
         let tun = Tun::builder().name(name).up().build();
         let tun = tun.map_err(|error| failed(io::Error::other(error)))?;
-        let any = socket(Family::INET, SocketType::DGRAM, None).map_err(|e| failed(e.into()))?;
+        let any = socket(AddressFamily::INET, SocketType::DGRAM, None);
+        let any = any.map_err(|error| failed(error.into()))?;
         let index = netdevice::name_to_index(&any, name).map_err(|error| failed(error.into()))?;
         Ok(Device { index, _tun: tun })
     }
@@ -36,29 +36,13 @@ impl Device {
     /// Gives the device an address for so long, or renews it.
     pub fn lease(&self, address: (IpAddr, u8), time: Duration) -> Result<(), NetlinkError> {
         let seconds = u32::try_from(time.as_secs()).unwrap_or(u32::MAX);
-        let mut until = CacheInfo::default();
-        (until.ifa_preferred, until.ifa_valid) = (seconds, seconds);
-        let mut message = self.message(address);
-        message.attributes.push(AddressAttribute::CacheInfo(until));
         let flags = NLM_F_REQUEST | NLM_F_ACK | NLM_F_CREATE | NLM_F_REPLACE;
-        ask(NETLINK_ROUTE, flags, RouteNetlinkMessage::NewAddress(message), |_| ())
+        ask(NETLINK_ROUTE, flags, AddressMessage::add(self.index, address, seconds), |_| ())
     }
 
     /// Takes an address from the device.
     pub fn release(&self, address: (IpAddr, u8)) -> Result<(), NetlinkError> {
-        let message = RouteNetlinkMessage::DelAddress(self.message(address));
+        let message = AddressMessage::delete(self.index, address);
         ask(NETLINK_ROUTE, NLM_F_REQUEST | NLM_F_ACK, message, |_| ())
-    }
-
-    fn message(&self, (address, length): (IpAddr, u8)) -> AddressMessage {
-        let mut message = AddressMessage::default();
-        message.header.family = match address {
-            IpAddr::V4(_) => AddressFamily::Inet,
-            IpAddr::V6(_) => AddressFamily::Inet6,
-        };
-        (message.header.prefix_len, message.header.index) = (length, self.index);
-        message.attributes =
-            vec![AddressAttribute::Local(address), AddressAttribute::Address(address)];
-        message
     }
 }

@@ -31,14 +31,13 @@ pub(crate) fn ask<M>(
 ) -> Result<(), NetlinkError>
 where
     M: NetlinkSerializable + NetlinkDeserializable + Debug,
-    NetlinkPayload<M>: From<M>,
 {
     let mut socket = Socket::new(protocol)?;
     socket.bind_auto()?;
     socket.connect(&SocketAddr::new(0, 0))?;
     let mut header = NetlinkHeader::default();
     header.flags = flags;
-    let mut request = NetlinkMessage::new(header, message.into());
+    let mut request = NetlinkMessage::new(header, NetlinkPayload::InnerMessage(message));
     request.finalize();
     let mut bytes = vec![0; request.buffer_len()];
     request.serialize(&mut bytes);

@@ -3,6 +3,7 @@
 //! Both use netlink, whose calls return at once. Nothing here decides what is measured or
 //! announced.
 
+mod address;
 mod exchange;
 mod connections;
 mod device;
