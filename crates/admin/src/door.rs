@@ -6,6 +6,7 @@
 use std::net::SocketAddr;
 use std::os::fd::{AsFd, BorrowedFd};
 
+use futures_util::future::BoxFuture;
 use manage::Manager;
 use model::limits::ADMIN_DRAIN;
 use tokio::net::TcpListener;
@@ -71,30 +72,32 @@ impl Door {
 
     /// Serves requests through `manager` until `stop`. Then running ones get [`ADMIN_DRAIN`] to
     /// finish. Those that take longer are cut off when the runtime ends.
-    pub async fn serve(
+    pub fn serve(
         self,
         manager: Manager,
         protection: Protection,
-        stop: impl Future<Output = ()> + Send + 'static,
-    ) {
-        let (stopping, stopped) = oneshot::channel();
-        let stop = async move {
-            stop.await;
-            // Fails only if serving has already ended.
-            let _ = stopping.send(());
-        };
-        let overdue = async {
-            let _ = stopped.await;
-            sleep(ADMIN_DRAIN).await;
-        };
-        let router = api::router(manager, self.access.subscribe());
-        let router = router.into_make_service_with_connect_info::<Caller>();
-        let serving = axum::serve(Entrance::new(self.listener, protection), router);
-        tokio::select! {
-            biased;
-            _ = serving.with_graceful_shutdown(stop).into_future() => {}
-            () = overdue => tracing::debug!("admin requests are still under way"),
-        }
+        stop: BoxFuture<'static, ()>,
+    ) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let (stopping, stopped) = oneshot::channel();
+            let stop = async move {
+                stop.await;
+                // Fails only if serving has already ended.
+                let _ = stopping.send(());
+            };
+            let overdue = async {
+                let _ = stopped.await;
+                sleep(ADMIN_DRAIN).await;
+            };
+            let router = api::router(manager, self.access.subscribe());
+            let router = router.into_make_service_with_connect_info::<Caller>();
+            let serving = axum::serve(Entrance::new(self.listener, protection), router);
+            tokio::select! {
+                biased;
+                _ = serving.with_graceful_shutdown(stop).into_future() => {}
+                () = overdue => tracing::debug!("admin requests are still under way"),
+            }
+        })
     }
 }
 

@@ -1,5 +1,6 @@
 //! Finds the operation of a request, checks the right that it needs, and writes errors as XML.
 
+use futures_util::future::BoxFuture;
 use http::{HeaderName, Method};
 use manage::Session;
 use model::Right;
@@ -21,14 +22,16 @@ pub const PREFIX: &str = "/2020-05-31/";
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-amzn-requestid");
 
 /// Carries out a request in the name of `session`.
-pub async fn answer(session: &Session, request: &Request) -> Result<Response> {
-    let path = request.uri().path().strip_prefix(PREFIX).unwrap_or_default();
-    let segments: Vec<String> = path.trim_end_matches('/').split('/').map(decode).collect();
-    let segments: Vec<&str> = segments.iter().map(String::as_str).collect();
-    right(request.method(), &segments).map_or(Ok(()), |right| session.require(right))?;
-    let call = Call { session, state: session.state(), request };
-    let response = route(&call, request.method().as_str(), &segments).await?;
-    Ok(with_header(response, REQUEST_ID, &id::uuid(session.host.dice())))
+pub fn answer<'a>(session: &'a Session, request: &'a Request) -> BoxFuture<'a, Result<Response>> {
+    Box::pin(async move {
+        let path = request.uri().path().strip_prefix(PREFIX).unwrap_or_default();
+        let segments: Vec<String> = path.trim_end_matches('/').split('/').map(decode).collect();
+        let segments: Vec<&str> = segments.iter().map(String::as_str).collect();
+        right(request.method(), &segments).map_or(Ok(()), |right| session.require(right))?;
+        let call = Call { session, state: session.state(), request };
+        let response = route(&call, request.method().as_str(), &segments).await?;
+        Ok(with_header(response, REQUEST_ID, &id::uuid(session.host.dice())))
+    })
 }
 
 /// The response for `error`. Its request id is made of `random`.

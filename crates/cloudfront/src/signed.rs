@@ -4,6 +4,7 @@
 use std::net::IpAddr;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use manage::{Caller, Manager};
 use model::TokenSecret;
@@ -15,31 +16,35 @@ use crate::error::{Error, Result};
 use crate::routes::{answer, error_response};
 
 /// Answers a signed request from `address`, or has a voter do so.
-pub async fn answer_signed(
+pub fn answer_signed(
     manager: &Manager,
     request: Request,
     address: Option<IpAddr>,
-) -> Response {
-    let answered = match secret(manager, request.headers()) {
-        Ok(Some(secret)) => return verified(manager, request, address, secret).await,
-        Ok(None) => forward(manager, &request, address).await,
-        Err(error) => Err(error),
-    };
-    answered.unwrap_or_else(|error| refuse(manager, (&request, address), None, &error))
+) -> BoxFuture<'_, Response> {
+    Box::pin(async move {
+        let answered = match secret(manager, request.headers()) {
+            Ok(Some(secret)) => return verified(manager, request, address, secret).await,
+            Ok(None) => forward(manager, &request, address).await,
+            Err(error) => Err(error),
+        };
+        answered.unwrap_or_else(|error| refuse(manager, (&request, address), None, &error))
+    })
 }
 
 /// Answers what another node has passed on; `None` if that should ask another voter.
-pub async fn answer_forwarded(
+pub fn answer_forwarded(
     manager: &Manager,
     forwarded: SignedRequest,
-) -> Option<SignedResponse> {
-    let SignedRequest { method, target, headers, body, address } = forwarded;
-    let mut request =
-        http::Request::builder().method(method.as_str()).uri(target).body(body).ok()?;
-    *request.headers_mut() = decode(headers);
-    let secret = secret(manager, request.headers()).ok()??;
-    let (head, body) = verified(manager, request, address, secret).await.into_parts();
-    Some(SignedResponse { status: head.status.as_u16(), headers: encode(&head.headers), body })
+) -> BoxFuture<'_, Option<SignedResponse>> {
+    Box::pin(async move {
+        let SignedRequest { method, target, headers, body, address } = forwarded;
+        let mut request =
+            http::Request::builder().method(method.as_str()).uri(target).body(body).ok()?;
+        *request.headers_mut() = decode(headers);
+        let secret = secret(manager, request.headers()).ok()??;
+        let (head, body) = verified(manager, request, address, secret).await.into_parts();
+        Some(SignedResponse { status: head.status.as_u16(), headers: encode(&head.headers), body })
+    })
 }
 
 /// The secret of the access key that a request names; `None` if this node does not have it.

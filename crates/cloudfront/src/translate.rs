@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use control::State;
-use model::distribution::Misfit;
+use control::{document_from_json, document_to_json};
 use model::resource::{Document, Key, Kind};
 use serde_json::Value;
 
@@ -48,15 +48,10 @@ impl<'a> Context<'a> {
 
     /// The document with these `keys`, checked as every write is.
     pub(crate) fn document(&self, keys: Value) -> Result<Document> {
-        let mut json =
-            self.known().and_then(|it| serde_json::to_value(it).ok()).unwrap_or_default();
+        let mut json = self.known().map(document_to_json).unwrap_or_default();
         merge(&mut json, keys);
         json["name"] = self.key.name().into();
-        let mut track = serde_path_to_error::Track::new();
-        let json = serde_path_to_error::Deserializer::new(json, &mut track);
-        let mut document = Document::deserialize_as(self.key.kind(), json).map_err(|error| {
-            Misfit { key: track.path().to_string(), problem: error.to_string() }
-        })?;
+        let mut document = document_from_json(self.key.kind(), json)?;
         document.complete_from(self.known())?;
         lint::prepare_document(&mut document)?;
         Ok(document)

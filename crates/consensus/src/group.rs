@@ -18,6 +18,7 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use model::Instance;
 use model::limits::COMMAND_BYTES_MAX;
 use openraft::error::{CheckIsLeaderError, ClientWriteError, InitializeError, RaftError};
@@ -101,27 +102,29 @@ impl Group {
         Group::on(disk, options, machine, network).await
     }
 
-    async fn on(
+    fn on(
         disk: Arc<Disk>,
         options: Options,
         machine: Arc<dyn Machine>,
         network: Arc<dyn Network>,
-    ) -> Result<Group, ConsensusError> {
-        let (ports, roles) = (Ports { machine, network }, watch::Sender::default());
-        let (session, journal) = Session::begin(disk, &options, &ports, &roles).await?;
-        let inner = Inner {
-            options,
-            ports,
-            session: RwLock::new(Arc::new(session)),
-            journal,
-            retired: AtomicBool::new(false),
-            stands_aside: AtomicBool::new(false),
-            is_lost: watch::Sender::new(false),
-            roles,
-            assembly: Mutex::default(),
-            places: Semaphore::new(PROPOSALS_MAX),
-        };
-        Ok(Group { inner: Arc::new(inner) })
+    ) -> BoxFuture<'static, Result<Group, ConsensusError>> {
+        Box::pin(async move {
+            let (ports, roles) = (Ports { machine, network }, watch::Sender::default());
+            let (session, journal) = Session::begin(disk, &options, &ports, &roles).await?;
+            let inner = Inner {
+                options,
+                ports,
+                session: RwLock::new(Arc::new(session)),
+                journal,
+                retired: AtomicBool::new(false),
+                stands_aside: AtomicBool::new(false),
+                is_lost: watch::Sender::new(false),
+                roles,
+                assembly: Mutex::default(),
+                places: Semaphore::new(PROPOSALS_MAX),
+            };
+            Ok(Group { inner: Arc::new(inner) })
+        })
     }
 
     /// Forms a mesh with this node as its only voter; on return it leads.

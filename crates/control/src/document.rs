@@ -21,6 +21,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
 pub(crate) mod any;
+pub(crate) mod json;
 mod distribution;
 mod methods;
 

@@ -21,6 +21,7 @@ use model::position::Watermark;
 use wire::codec::{self, Malformed};
 use wire::log::Entry;
 
+use crate::encoding::{decode_envelope, decode_state, encode_state};
 use crate::flushes::Flushes;
 use crate::signal::Signal;
 
@@ -278,8 +279,7 @@ impl Replica {
     /// Replaces the whole state by a snapshot, in one step (rule R15). An older snapshot changes
     /// nothing.
     pub fn install(&self, snapshot: &[u8]) -> Result<(), ApplyError> {
-        let read = codec::decode(snapshot, SNAPSHOT_BYTES_MAX);
-        let state: State = read.map_err(|malformed| self.halt(malformed))?;
+        let state = decode_state(snapshot).map_err(|malformed| self.halt(malformed))?;
         let mut tail = self.lock();
         if self.is_halted() {
             return Err(ApplyError::Halted);
@@ -295,7 +295,7 @@ impl Replica {
     /// The whole state, and the position that it reflects.
     pub fn snapshot(&self) -> (LogPosition, Bytes) {
         let state = self.state.load_full();
-        (state.applied(), codec::encode(&*state))
+        (state.applied(), encode_state(&state))
     }
 
     /// What a child that has applied `position` needs next.
@@ -321,7 +321,7 @@ fn apply_one(
     }
     let commands = Entry::decode(entry)?.0;
     let read = |command: Bytes| {
-        let envelope: Envelope = codec::decode(&command, COMMAND_BYTES_MAX)?;
+        let envelope = decode_envelope(&command)?;
         let fingerprint = fingerprint(&envelope, &command);
         Ok((envelope, fingerprint))
     };

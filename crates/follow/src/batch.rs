@@ -18,6 +18,7 @@ use wire::log::Entry;
 use crate::Follow;
 use crate::apply::{fingerprint, split_outcomes};
 use crate::denials::Denied;
+use crate::encoding::{decode_envelope, encode_envelope};
 use crate::ports::ProposeError;
 use crate::queue::{Queue, Unanswered, Waiting};
 
@@ -91,7 +92,7 @@ fn fitting(commands: &[Admitted]) -> usize {
 fn admit(node: &Follow, waiting: Vec<Waiting<Bytes, Proposed>>) -> Vec<Admitted> {
     let (mut envelopes, mut readable) = (Vec::new(), Vec::new());
     for one in &waiting {
-        let envelope = codec::decode::<Envelope>(&one.work, COMMAND_BYTES_MAX).ok();
+        let envelope = decode_envelope(&one.work).ok();
         readable.push(envelope.is_some());
         envelopes.extend(envelope);
     }
@@ -105,7 +106,7 @@ fn admit(node: &Follow, waiting: Vec<Waiting<Bytes, Proposed>>) -> Vec<Admitted>
                 admitted.push((one.work.clone(), Some(one)));
                 admitted.extend(flushes.into_iter().map(|flush| {
                     let id = CommandId::of_change(node.host.dice());
-                    (codec::encode(&Envelope::new(id, Command::Invalidate(flush))), None)
+                    (encode_envelope(id, None, &Command::Invalidate(flush)), None)
                 }));
             }
             Some((Admission::Refuse(refusal), envelope)) => {

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use control::{Actor, Command, CommandId, DowngradeError, Envelope, Fingerprint, State};
+use control::{Actor, Command, CommandId, DowngradeError, Fingerprint, State};
 use model::Moment;
-use wire::codec;
 
 use crate::Follow;
+use crate::encoding::encode_envelope;
 use crate::ports::Peer;
 use crate::submit::{RETRY, SubmitError};
 
@@ -49,8 +49,8 @@ fn encode_for(
     (id, actor): (CommandId, Option<&Actor>),
     command: &Command,
 ) -> Result<Bytes, SubmitError> {
-    let current = || codec::encode(&Envelope::borrowed(id, actor, command));
-    let plain = |command: &Command| codec::encode(&Envelope::borrowed(id, None, command));
+    let current = || encode_envelope(id, actor, command);
+    let plain = |command: &Command| encode_envelope(id, None, command);
     let released = || match command {
         Command::Apply(batch) => {
             let date = actor.map_or(0, |actor| actor.time);

@@ -12,15 +12,14 @@ use std::time::Duration;
 
 use arc_swap::{ArcSwap, Guard};
 use bytes::Bytes;
-use control::{CommandId, Envelope, Tentative};
+use control::{CommandId, Tentative};
 use futures_util::future::{Either, select};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use model::NodeName;
-use model::limits::COMMAND_BYTES_MAX;
-use wire::codec;
 use wire::log::{Ask, Entry};
 
+use crate::encoding::decode_envelope;
 use crate::{Follow, parents};
 
 /// The number of commands kept for nodes that have not been told yet.
@@ -142,7 +141,7 @@ pub(crate) fn hear(node: &Follow, entry: &[u8], origin: Origin) {
 
 /// Notes one encoded command, if it is a new purge.
 pub(crate) fn hear_one(node: &Follow, command: Bytes, origin: Origin) {
-    let Ok(read) = codec::decode::<Envelope>(&command, COMMAND_BYTES_MAX) else { return };
+    let Ok(read) = decode_envelope(&command) else { return };
     let Some(purge) = read.command.as_purge().cloned() else { return };
     if read.id.is_of_change() {
         // These come all the time, and every hit would have to look at them.

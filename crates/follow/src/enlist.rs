@@ -8,12 +8,12 @@
 
 use std::time::Duration;
 
-use control::{Command, CommandId, Envelope, State};
+use control::{Command, CommandId, State};
 use futures_util::future::join;
 use model::{Level, Moment};
-use wire::codec;
 use wire::log::Fate;
 
+use crate::encoding::encode_envelope;
 use crate::submit::{HOPS_MAX, carry_once, submit};
 use crate::{Follow, gather};
 
@@ -57,7 +57,7 @@ async fn try_to_enter(node: &Follow) -> bool {
     let (name, instance, incarnation) = (node.name.clone(), node.instance, node.incarnation);
     let command = Command::Start { node: name, instance, incarnation };
     let id = CommandId(node.host.dice());
-    let command = codec::encode(&Envelope::new(id, command));
+    let command = encode_envelope(id, None, &command);
     let deadline: Moment = node.host.now().plus(PATIENCE);
     let fate = carry_once(node, &command.into(), Level::Committed, deadline, HOPS_MAX).await;
     matches!(fate, Fate::Committed { .. })

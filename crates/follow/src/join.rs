@@ -12,12 +12,11 @@ use std::fmt::Display;
 
 use control::acme::Change;
 use control::{Command, Envelope, State};
-use model::limits::COMMAND_BYTES_MAX;
 use model::token::RESERVED_NAMES;
 use model::{Instance, Member, NodeName, Region, Tiers, TokenSecret};
-use wire::codec;
 use wire::log::Submission;
 
+use crate::encoding::{decode_envelope, encode_envelope};
 use crate::{Denied, Follow};
 
 /// The node that sends a submission, according to its certificate.
@@ -49,7 +48,7 @@ pub fn vet(
     submission: Submission,
     date: u64,
 ) -> Result<Submission, Rejection> {
-    let entry: Envelope = codec::decode(&submission.command, COMMAND_BYTES_MAX).map_err(|_| {
+    let entry = decode_envelope(&submission.command).map_err(|_| {
         let name = &node.name;
         Rejection::Refused(format!(
             "the version of shoal on {name} does not know this command: upgrade it first"
@@ -154,7 +153,7 @@ fn check_membership(
             }
             let Some(holder) = dead_holder(node, member) else { return Ok(submission) };
             let command = Command::Join { member: member.clone(), replaces: Some(holder) };
-            let command = codec::encode(&Envelope::new(entry.id, command));
+            let command = encode_envelope(entry.id, None, &command);
             Ok(Submission { command, ..submission })
         }
         command => hand_on(node, speaker, command).map(|()| submission),

@@ -13,6 +13,7 @@
 //! them.
 
 mod ports;
+pub mod encoding;
 mod signal;
 mod queue;
 mod submit;
@@ -51,7 +52,7 @@ use std::time::Duration;
 use arc_swap::Guard;
 use control::{Holder, Progress, PurgeQuota, State, Tentative};
 use futures_util::FutureExt;
-use futures_util::future::join;
+use futures_util::future::{BoxFuture, join};
 use model::{Instance, LogPosition, Moment, NodeName};
 use wire::log::News;
 
@@ -135,12 +136,14 @@ pub struct Ports {
 
 /// Runs all background tasks of a node: it follows the log, leads when elected, and forwards what
 /// it hears. Never returns.
-pub async fn run(node: &Follow) {
-    let leading = join(mint::preside(node), batch::clerk(node)).boxed();
-    let telling = join(child::follow(node), early_purge::tell_across(node)).boxed();
-    let telling = join(telling, gather::gather(node)).boxed();
-    let asking = join(enlist::enter(node), confirm::look_out(node)).boxed();
-    join(asking, join(leading, telling)).await;
+pub fn run(node: &Follow) -> BoxFuture<'_, ()> {
+    Box::pin(async move {
+        let leading = join(mint::preside(node), batch::clerk(node)).boxed();
+        let telling = join(child::follow(node), early_purge::tell_across(node)).boxed();
+        let telling = join(telling, gather::gather(node)).boxed();
+        let asking = join(enlist::enter(node), confirm::look_out(node)).boxed();
+        join(asking, join(leading, telling)).await;
+    })
 }
 
 impl Follow {

@@ -4,15 +4,14 @@
 
 use std::time::Duration;
 
-use control::{Command, Envelope};
-use model::limits::COMMAND_BYTES_MAX;
+use control::Command;
 use model::{Invalidation, Level, LogPosition, Moment};
 use wire::caches::Found;
-use wire::codec;
 use wire::exchange::Finding;
 use wire::log::{Ask, Progressed, Told};
 
 use crate::early_purge::Origin;
+use crate::encoding::decode_envelope;
 use crate::search::{Purpose, search};
 use crate::submit::{HOPS_MAX, RETRY, toward_leader};
 use crate::{Follow, confirm, early_purge, receipt};
@@ -62,7 +61,7 @@ pub async fn answer(node: &Follow, ask: Ask) -> Told {
 }
 
 fn read_purge(command: &[u8]) -> Option<Invalidation> {
-    let read: Envelope = codec::decode(command, COMMAND_BYTES_MAX).ok()?;
+    let read = decode_envelope(command).ok()?;
     let Command::Invalidate(purge) = read.command else { return None };
     Some(purge)
 }

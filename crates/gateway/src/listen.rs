@@ -11,7 +11,7 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::sync::{Arc, Once};
 use std::time::Duration;
 
-use futures_util::future::{join, join_all};
+use futures_util::future::{BoxFuture, join, join_all};
 use http_core::TcpCongestion;
 use model::limits::output::UNSENT_BYTES_MAX;
 use quinn::congestion::ControllerFactory;
@@ -42,30 +42,32 @@ const COMPLAIN_EVERY: Duration = Duration::from_secs(10);
 
 /// Serves the viewers of all `listeners`, which share the limits, until `shutdown`. Then finishes
 /// running requests within `limits.drain`. Each connection keeps the `settings` that it began with.
-pub async fn serve(
+pub fn serve(
     listeners: Vec<Listener>,
     visit: Arc<dyn Visit>,
     settings: watch::Receiver<Settings>,
     shutdown: Shutdown,
-) {
-    let places = Places::new(settings.borrow().limits);
-    let shared = Shared { visit, settings, places, shutdown, tasks: Tasks::default() };
-    let Shared { settings, places, shutdown, tasks, .. } = &shared;
-    let _abort_when_dropped = tasks.abort.clone().drop_guard();
-    let accept = || join_all(listeners.iter().map(|listener| listener.run(&shared)));
-    let drain = || settings.borrow().limits.drain;
-    let until_handover = async {
-        shutdown.handover.run_until_cancelled(accept()).await;
-        handover::drain(accept, places, shutdown, drain()).await;
-    };
-    let timeout = match shutdown.all.run_until_cancelled(until_handover).await {
-        Some(()) => handover::CLOSE_TIMEOUT,
-        None => drain(),
-    };
-    shutdown.all.cancel();
-    let quic: Vec<_> = listeners.into_iter().filter_map(|listener| listener.quic).collect();
-    tasks.finish(timeout).await;
-    join_all(quic.into_iter().map(QuicListener::close)).await;
+) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let places = Places::new(settings.borrow().limits);
+        let shared = Shared { visit, settings, places, shutdown, tasks: Tasks::default() };
+        let Shared { settings, places, shutdown, tasks, .. } = &shared;
+        let _abort_when_dropped = tasks.abort.clone().drop_guard();
+        let accept = || join_all(listeners.iter().map(|listener| listener.run(&shared)));
+        let drain = || settings.borrow().limits.drain;
+        let until_handover = async {
+            shutdown.handover.run_until_cancelled(accept()).await;
+            handover::drain(accept, places, shutdown, drain()).await;
+        };
+        let timeout = match shutdown.all.run_until_cancelled(until_handover).await {
+            Some(()) => handover::CLOSE_TIMEOUT,
+            None => drain(),
+        };
+        shutdown.all.cancel();
+        let quic: Vec<_> = listeners.into_iter().filter_map(|listener| listener.quic).collect();
+        tasks.finish(timeout).await;
+        join_all(quic.into_iter().map(QuicListener::close)).await;
+    })
 }
 
 /// What all listeners have in common.

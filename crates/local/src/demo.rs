@@ -14,6 +14,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::Context;
+use futures_util::future::LocalBoxFuture;
 use terminal::output::{self, BOLD, DIM, paint};
 use terminal::signals;
 
@@ -47,31 +48,33 @@ fn cast() -> [Spec; 7] {
 }
 
 /// Runs the command.
-pub async fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
-    let mut stop = std::pin::pin!(signals::stop_or_hang_up()?);
-    let directory = tempfile::Builder::new().prefix("shoal-demo-").tempdir()?;
-    let program = std::env::current_exe().context("cannot find this program's own file")?;
-    let origin = Origin::start().await?;
-    let mut stage = Stage::new(arguments.json);
-    let flags = ["--memory-mib=64", "--https=127.0.0.1:0"];
-    let cast = cast();
-    let forming = LocalMesh::start(directory.path(), &program, &cast, &flags);
-    let forming = stage.step("seven nodes start and are ready", forming).await;
-    let Some(mut mesh) = forming else { return Ok(ExitCode::FAILURE) };
-    let told = tokio::select! {
-        told = story::tell(&mut stage, &mut mesh, &origin) => told,
-        () = &mut stop => return Ok(ExitCode::FAILURE),
-    };
-    if told.is_none() {
-        return Ok(ExitCode::FAILURE);
-    }
-    if !arguments.check {
-        invite(&mesh, &program);
-        let edges: Vec<_> = mesh.edges().iter().map(|edge| edge.http).collect();
-        let _viewers = (!arguments.no_traffic).then(|| viewers::start(&edges, &origin));
-        stop.await;
-    }
-    Ok(ExitCode::SUCCESS)
+pub fn run(arguments: Arguments) -> LocalBoxFuture<'static, anyhow::Result<ExitCode>> {
+    Box::pin(async move {
+        let mut stop = std::pin::pin!(signals::stop_or_hang_up()?);
+        let directory = tempfile::Builder::new().prefix("shoal-demo-").tempdir()?;
+        let program = std::env::current_exe().context("cannot find this program's own file")?;
+        let origin = Origin::start().await?;
+        let mut stage = Stage::new(arguments.json);
+        let flags = ["--memory-mib=64", "--https=127.0.0.1:0"];
+        let cast = cast();
+        let forming = LocalMesh::start(directory.path(), &program, &cast, &flags);
+        let forming = stage.step("seven nodes start and are ready", forming).await;
+        let Some(mut mesh) = forming else { return Ok(ExitCode::FAILURE) };
+        let told = tokio::select! {
+            told = story::tell(&mut stage, &mut mesh, &origin) => told,
+            () = &mut stop => return Ok(ExitCode::FAILURE),
+        };
+        if told.is_none() {
+            return Ok(ExitCode::FAILURE);
+        }
+        if !arguments.check {
+            invite(&mesh, &program);
+            let edges: Vec<_> = mesh.edges().iter().map(|edge| edge.http).collect();
+            let _viewers = (!arguments.no_traffic).then(|| viewers::start(&edges, &origin));
+            stop.await;
+        }
+        Ok(ExitCode::SUCCESS)
+    })
 }
 
 fn invite(mesh: &LocalMesh, program: &Path) {

@@ -20,9 +20,9 @@ pub fn between(old: &Document, new: &Document) -> Vec<String> {
         return redirects(old, new);
     }
     let [before, after] =
-        [old, new].map(|document| serde_json::to_value(document.without_secrets()).ok());
+        [old, new].map(|document| control::document_to_json(&document.without_secrets()));
     let mut lines = Vec::new();
-    compare("", before.as_ref(), after.as_ref(), &mut lines);
+    compare("", Some(&before), Some(&after), &mut lines);
     let mut with_old_secrets = new.without_secrets();
     let has_new_secrets = with_old_secrets.complete_from(Some(old)).is_ok()
         && with_old_secrets.as_distribution() != new.as_distribution();

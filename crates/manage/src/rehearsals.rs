@@ -4,13 +4,13 @@
 mod blind_spots;
 
 use control::State;
+use follow::encoding::encode_batch;
 use follow::nodes::Responses;
 use model::evidence::{Area, Evidence};
 use model::limits::COMMAND_BYTES_MAX;
 use model::limits::rollouts::{REHEARSAL_SAMPLES_MAX, REHEARSAL_TIMEOUT};
 use model::rehearsal::{FindingKind, Findings, RehearsalId, Severity};
 use model::{NodeName, Tier};
-use wire::codec;
 use wire::query::Query;
 use wire::rollouts::{EndRehearsal, GetFindings, RehearsedSamples, StartRehearsal};
 
@@ -30,7 +30,8 @@ impl Session {
             self.check_candidate(&state, candidate).await?;
         let after = after.map_err(|refusal| self.redact(refusal.into()))?;
         let not_rehearsed = blind_spots::of(&state, &after, &batch.changes);
-        let (id, batch) = (RehearsalId(self.host.dice()), codec::encode(&batch));
+        let id = RehearsalId(self.host.dice());
+        let batch = encode_batch(&batch);
         if batch.len() > COMMAND_BYTES_MAX {
             return Err(Error::Invalid(format!("changes: more than {COMMAND_BYTES_MAX} bytes")));
         }

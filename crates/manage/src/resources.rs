@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use control::{Batch, Change, Command, Condition, Refusal, State};
+use control::{document_from_json, document_to_json};
 use model::distribution::Misfit;
 use model::resource::{Document, Key, Kind, Version};
 use model::{CacheBehavior, Distribution, Level, PriceClass, WhenFenced};
@@ -70,7 +71,7 @@ impl Session {
             });
             let differences = differences.unwrap_or(Some(Vec::new()))?;
             let change = ResourceChange {
-                document: serde_json::to_value(&document).ok(),
+                document: Some(document_to_json(&document)),
                 delete: false,
                 if_absent: present.is_none(),
                 if_version: present.map(|present| present.version),
@@ -248,10 +249,9 @@ fn parse_document(key: &Key, mut json: Value) -> Result<Document, Misfit> {
     if given != name {
         return Err(invalid("document.name", format!("{given} given, expected \"{name}\"")));
     }
-    let mut track = serde_path_to_error::Track::new();
-    let json = serde_path_to_error::Deserializer::new(json, &mut track);
-    Document::deserialize_as(kind, json)
-        .map_err(|error| invalid(format!("document.{}", track.path()).trim_end_matches('.'), error))
+    document_from_json(kind, json).map_err(|Misfit { key, problem }| {
+        invalid(format!("document.{key}").trim_end_matches('.'), problem)
+    })
 }
 
 /// Puts the present secrets where they were not shown, and normalizes the document.

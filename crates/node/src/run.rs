@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::Context;
 use futures_util::FutureExt;
+use futures_util::future::LocalBoxFuture;
 use gateway::{CertificateFiles, Shutdown, WatchedCertificate};
 use model::Tier;
 use tokio::task::{JoinSet, spawn_blocking};
@@ -28,23 +29,25 @@ use crate::{background, enrol, join, leaving, member_file, name_server, restart,
 use crate::{stopping, systemd, viewers};
 
 /// Runs a node until it is told to stop.
-pub async fn run(config: Config) -> anyhow::Result<()> {
-    let mut signals = Signals::install()?;
-    tokio::select! {
-        biased;
-        () = signals.stop() => return Ok(()),
-        enrolled = enrol::run(&config) => enrolled?,
-    }
-    let files = Files::read(&config)?;
-    let access = admin::Access::at(config.admin.listen, files.admin_token.clone())?;
-    let (ports, sockets) = Ports::open(&config, access).await?;
-    let sockets = Arc::new(Mutex::new(sockets));
-    let ended = match start(Arc::new(config), files, ports, sockets.clone()).await {
-        Ok(running) => running.until_stopped(signals).await,
-        Err(error) => Err(error),
-    };
-    let sockets = std::mem::take(&mut *sockets.lock().unwrap_or_else(PoisonError::into_inner));
-    ended.map_err(|error| restart::with_sockets(error, sockets))
+pub fn run(config: Config) -> LocalBoxFuture<'static, anyhow::Result<()>> {
+    Box::pin(async move {
+        let mut signals = Signals::install()?;
+        tokio::select! {
+            biased;
+            () = signals.stop() => return Ok(()),
+            enrolled = enrol::run(&config) => enrolled?,
+        }
+        let files = Files::read(&config)?;
+        let access = admin::Access::at(config.admin.listen, files.admin_token.clone())?;
+        let (ports, sockets) = Ports::open(&config, access).await?;
+        let sockets = Arc::new(Mutex::new(sockets));
+        let ended = match start(Arc::new(config), files, ports, sockets.clone()).await {
+            Ok(running) => running.until_stopped(signals).await,
+            Err(error) => Err(error),
+        };
+        let sockets = std::mem::take(&mut *sockets.lock().unwrap_or_else(PoisonError::into_inner));
+        ended.map_err(|error| restart::with_sockets(error, sockets))
+    })
 }
 
 async fn start(
@@ -96,7 +99,7 @@ async fn start(
     services.manager.get_or_init(|| manager.clone());
     let protection = protection(&config, &foundation)?;
     let operators =
-        tokio::spawn(door.serve(manager, protection, closing.clone().cancelled_owned()));
+        tokio::spawn(door.serve(manager, protection, closing.clone().cancelled_owned().boxed()));
     let (visit, settings) =
         (Arc::new(services.world.clone()), services.viewer_settings.subscribe());
     let viewers =

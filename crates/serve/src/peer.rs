@@ -23,7 +23,24 @@ use crate::world::World;
 use crate::{pass, respond, trace};
 
 /// Answers a peer's question. Interim responses before the answer go to `interim`.
-pub async fn answer(
+pub fn answer(
+    world: &Arc<World>,
+    question: Question,
+    interim: Option<Interim>,
+) -> BoxFuture<'_, (Answer, Body)> {
+    find_answer(world, question, interim).boxed()
+}
+
+/// The same for a question of this node to itself.
+pub fn answer_self(
+    world: Arc<World>,
+    question: Question,
+    interim: Option<Interim>,
+) -> BoxFuture<'static, (Answer, Body)> {
+    async move { find_answer(&world, question, interim).await }.boxed()
+}
+
+async fn find_answer(
     world: &Arc<World>,
     mut question: Question,
     interim: Option<Interim>,
@@ -67,15 +84,6 @@ pub async fn answer(
     };
     account.answered(world.host.now(), account.status);
     (answer, Delivery::default().on(world.clone(), account).along(body))
-}
-
-/// The same for a question of this node to itself.
-pub fn answer_self(
-    world: Arc<World>,
-    question: Question,
-    interim: Option<Interim>,
-) -> BoxFuture<'static, (Answer, Body)> {
-    async move { answer(&world, question, interim).await }.boxed()
 }
 
 fn cache_request(

@@ -5,6 +5,7 @@ use std::net::Ipv6Addr;
 use std::sync::Arc;
 
 use futures_util::StreamExt;
+use futures_util::future::BoxFuture;
 use http::header::{ACCEPT_ENCODING, CACHE_CONTROL};
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
 use model::Viewer;
@@ -38,36 +39,45 @@ pub struct Warmed {
 }
 
 /// Requests `target` of `host`, as a viewer of this edge.
-pub async fn warm(world: &Arc<World>, scheme: Scheme, host: &str, target: &str) -> Warmed {
-    let request = |method, directive| request(method, (scheme, host, target), directive);
-    let mut response = crate::visit(world, request(Method::GET, None)).await;
-    let (status, headers) = (response.status, response.headers.unpacked());
-    let says = |name: &str, word: &str| {
-        let said = headers.get(name).and_then(|value| value.to_str().ok());
-        said.is_some_and(|said| said.contains(word))
-    };
-    let was_cached = says("x-cache", "Hit");
-    let overloaded = Refusal::Failed(Failure::Overloaded).detail();
-    let is_early = says("cache-status", overloaded)
-        || says("cache-status", Refusal::Failed(Failure::OverBudget).detail());
-    let (bytes, is_whole) = read(response).await;
-    let again = crate::visit(world, request(Method::HEAD, Some("only-if-cached"))).await;
-    let is_cached = again.status == status;
-    read(again).await;
-    Warmed { status, bytes, was_cached, is_cached, is_whole, is_early }
+pub fn warm<'a>(
+    world: &'a Arc<World>,
+    scheme: Scheme,
+    host: &'a str,
+    target: &'a str,
+) -> BoxFuture<'a, Warmed> {
+    Box::pin(async move {
+        let request = |method, directive| request(method, (scheme, host, target), directive);
+        let mut response = crate::visit(world, request(Method::GET, None)).await;
+        let (status, headers) = (response.status, response.headers.unpacked());
+        let says = |name: &str, word: &str| {
+            let said = headers.get(name).and_then(|value| value.to_str().ok());
+            said.is_some_and(|said| said.contains(word))
+        };
+        let was_cached = says("x-cache", "Hit");
+        let overloaded = Refusal::Failed(Failure::Overloaded).detail();
+        let is_early = says("cache-status", overloaded)
+            || says("cache-status", Refusal::Failed(Failure::OverBudget).detail());
+        let (bytes, is_whole) = read(response).await;
+        let again = crate::visit(world, request(Method::HEAD, Some("only-if-cached"))).await;
+        let is_cached = again.status == status;
+        read(again).await;
+        Warmed { status, bytes, was_cached, is_cached, is_whole, is_early }
+    })
 }
 
 /// Requests `target` of `host`, and has all nodes record what they do for it as the trace `number`.
 /// Returns the status and the bytes of the body.
-pub async fn trace(
-    world: &Arc<World>,
-    (scheme, host, target): (Scheme, &str, &str),
+pub fn trace<'a>(
+    world: &'a Arc<World>,
+    (scheme, host, target): (Scheme, &'a str, &'a str),
     number: u128,
-) -> (StatusCode, u64) {
-    let request = request(Method::GET, (scheme, host, target), None);
-    let response = crate::visit_in(world, request, Some(number)).await;
-    let status = response.status;
-    (status, read(response).await.0)
+) -> BoxFuture<'a, (StatusCode, u64)> {
+    Box::pin(async move {
+        let request = request(Method::GET, (scheme, host, target), None);
+        let response = crate::visit_in(world, request, Some(number)).await;
+        let status = response.status;
+        (status, read(response).await.0)
+    })
 }
 
 /// A request as a browser on this machine sends it.

@@ -23,7 +23,8 @@ pub fn brief(document: &Document) -> Result<Value, Error> {
         _ => {}
     }
     let is_same = |short: Value| {
-        Document::deserialize_as(document.kind(), short).is_ok_and(|read| read == *document)
+        let Ok(json) = serde_json::to_value(short) else { return false };
+        control::document_from_json(document.kind(), json).is_ok_and(|read| read == *document)
     };
     Ok(shortened(Value::try_from(document)?, &is_same))
 }

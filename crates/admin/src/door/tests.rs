@@ -19,7 +19,7 @@ async fn opened(backend: Arc<FakeBackend>) -> Opened {
     let (stop, stopped) = oneshot::channel();
     let address = door.address();
     let stopped = async { stopped.await.unwrap() };
-    (address, stop, tokio::spawn(door.serve(backend.manager(), protection().0, stopped)))
+    (address, stop, tokio::spawn(door.serve(backend.manager(), protection().0, Box::pin(stopped))))
 }
 
 async fn ask(stream: &mut (impl AsyncRead + AsyncWrite + Unpin)) -> String {
@@ -49,7 +49,11 @@ async fn without_a_token_the_door_opens_on_loopback_only() {
 async fn the_same_port_speaks_https() {
     let door = bind("127.0.0.1:0".parse().unwrap()).await.unwrap();
     let (address, (protection, certificate)) = (door.address(), protection());
-    tokio::spawn(door.serve(FakeBackend::new().manager(), protection, std::future::pending()));
+    tokio::spawn(door.serve(
+        FakeBackend::new().manager(),
+        protection,
+        Box::pin(std::future::pending()),
+    ));
     let mut roots = RootCertStore::empty();
     roots.add(certificate).unwrap();
     let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());

@@ -68,7 +68,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     }
     ensure!(yes, "nothing was changed: add --yes to recover the mesh like this");
     let at = recovery.at;
-    remains.found(instance, at.packed(), wire::codec::encode(&recovery.state)).await?;
+    remains.found(instance, at.packed(), follow::encoding::encode_state(&recovery.state)).await?;
     adopt(&source, &data_dir)?;
     globals.show(&recovery.json(), || format!("recovered: the mesh continues at {at}\n"))?;
     output::note(format!(

@@ -1,8 +1,9 @@
 //! Which form a batch takes in meshes of old and new nodes.
 
-use control::{Change, Refusal, Times};
+use control::{Change, Envelope, Refusal, Times};
 use model::limits::COMMAND_BYTES_MAX;
 use model::{Distribution, Instance, LogPosition, Member, Secret, Tiers};
+use wire::codec;
 use wire::log::Entry;
 
 use super::*;

@@ -2,6 +2,7 @@
 
 use control::{Actor, CommandId, Fingerprint, Times};
 use model::{Level, LogPosition, PublicKey, Right, Secret, SignedKey, Token};
+use wire::codec;
 use wire::log::Entry;
 
 use super::*;

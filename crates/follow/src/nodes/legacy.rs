@@ -4,7 +4,7 @@
 //! has the same fields as its query or response, so the two differ only by the variant's index.
 
 use bytes::Bytes;
-use control::{Command, CommandId, Envelope};
+use control::{Command, CommandId};
 use model::evidence::{Evidence, Obstacle};
 use wire::caches::{
     CountPurge, Erase, Explain, Find, Found, GetEviction, GetHits, GetStat, PlanPurge, Stat,
@@ -18,6 +18,7 @@ use wire::routing::{GetDistances, GetRoute};
 use wire::traffic::{GetEnded, GetEvidence, GetFigures, GetFunctionCalls, GetHops};
 
 use super::Handlers;
+use crate::encoding::encode_envelope;
 
 /// The first protocol that needs no translation.
 pub const QUERY_PROTOCOL: u16 = 4;
@@ -48,7 +49,7 @@ where
     F: Future<Output = Result<Bytes, QueryError>>,
 {
     let Request { name, body, limits } = request;
-    let command = |purge| codec::encode(&Envelope::new(CommandId(0), Command::Invalidate(purge)));
+    let command = |purge| encode_envelope(CommandId(0), None, &Command::Invalidate(purge));
     let count = match *name {
         PlanPurge::NAME => Ask::Plan(command(codec::decode(body, limits.request_bytes)?)),
         CountPurge::NAME => {

@@ -129,7 +129,7 @@ pub struct ChangedResource {
 
 impl Resource {
     pub(crate) fn of(row: resource::Resource) -> Resource {
-        let document = serde_json::to_value(row.document.without_secrets()).ok();
+        let document = Some(control::document_to_json(&row.document.without_secrets()));
         Resource { document, ..Resource::summary(row) }
     }
 

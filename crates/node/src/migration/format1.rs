@@ -9,7 +9,8 @@ mod distribution;
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use control::{CommandId, Envelope, Epochs, Fingerprint, Outcome, Record, Refusal, State, Times};
+use control::{CommandId, Epochs, Fingerprint, Outcome, Record, Refusal, Times};
+use follow::encoding::{decode_envelope, decode_state, encode_envelope, encode_state};
 use follow::format1::PLACEHOLDER;
 use model::limits::{COMMAND_BYTES_MAX, SNAPSHOT_BYTES_MAX};
 use model::{
@@ -46,7 +47,7 @@ pub(super) fn convert_entry(bytes: &[u8], secret: Secret) -> anyhow::Result<Byte
                 let start = placeholder(id, &founder);
                 let times = times(lease_ms);
                 let command = control::Command::Form { mesh, founder, times, secret };
-                commands.extend([codec::encode(&Envelope::new(id, command)), start]);
+                commands.extend([encode_envelope(id, None, &command), start]);
             }
             Ok((id, Command::Join(member, _))) => {
                 commands.extend([encoded, placeholder(id, &member)]);
@@ -59,14 +60,14 @@ pub(super) fn convert_entry(bytes: &[u8], secret: Secret) -> anyhow::Result<Byte
     }
     let converted = Entry(commands).encode();
     for command in Entry::decode(&converted)?.0 {
-        codec::decode::<Envelope>(&command, COMMAND_BYTES_MAX)?;
+        decode_envelope(&command)?;
     }
     Ok(converted)
 }
 
 /// Converts a snapshot into version 1 of the sections of [`State`].
 pub(super) fn convert_snapshot(bytes: &Bytes, secret: Secret) -> anyhow::Result<Bytes> {
-    if codec::decode::<State>(bytes, SNAPSHOT_BYTES_MAX).is_ok() {
+    if decode_state(bytes).is_ok() {
         return Ok(bytes.clone());
     }
     let old: Snapshot = codec::decode(bytes, SNAPSHOT_BYTES_MAX)?;
@@ -92,8 +93,8 @@ pub(super) fn convert_snapshot(bytes: &Bytes, secret: Secret) -> anyhow::Result<
         ("invalidations", 1_u16, &old.invalidations),
     );
     // In bincode, a map is the number of its pairs and then the pairs.
-    let state: State = codec::decode(&codec::encode(&(11_u64, sections)), SNAPSHOT_BYTES_MAX)?;
-    Ok(codec::encode(&state))
+    let state = decode_state(&codec::encode(&(11_u64, sections)))?;
+    Ok(encode_state(&state))
 }
 
 fn read(command: &[u8]) -> Result<(CommandId, Command), Malformed> {
@@ -103,7 +104,7 @@ fn read(command: &[u8]) -> Result<(CommandId, Command), Malformed> {
 fn placeholder(join: CommandId, member: &Member) -> Bytes {
     let (node, instance) = (member.name.clone(), member.instance);
     let command = control::Command::Start { node, instance, incarnation: PLACEHOLDER };
-    codec::encode(&Envelope::new(CommandId(!join.0), command))
+    encode_envelope(CommandId(!join.0), None, &command)
 }
 
 fn times(lease_ms: u32) -> Times {

@@ -2,12 +2,11 @@
 
 use std::sync::Arc;
 
-use control::Batch;
+use follow::encoding::decode_batch;
 use follow::nodes::Handlers;
 use model::evidence::{Evidence, is_sampled};
-use model::limits::{CATCH_UP, COMMAND_BYTES_MAX};
+use model::limits::CATCH_UP;
 use model::rehearsal::RehearsedSample;
-use wire::codec;
 use wire::rollouts::{
     EndRehearsal, GetFindings, GetRolloutCounts, RehearsedSamples, StartRehearsal,
 };
@@ -17,7 +16,7 @@ use super::Sources;
 pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
     handlers.add(node, |node, GetRolloutCounts| async move { Ok(node.world.rollouts.all()) });
     handlers.add(node, |node, StartRehearsal { id, batch, applied }| async move {
-        let batch: Batch = codec::decode(&batch, COMMAND_BYTES_MAX)?;
+        let batch = decode_batch(&batch)?;
         if !node.world.ledger.reach(applied, CATCH_UP).await {
             return Ok(Err("it is behind the log".to_owned()));
         }

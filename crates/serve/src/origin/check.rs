@@ -12,7 +12,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use control::State;
-use futures_util::future::{pending, select};
+use futures_util::future::{BoxFuture, pending, select};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use http::{HeaderMap, Method};
@@ -38,26 +38,28 @@ const CHECKERS: usize = 2;
 
 /// Sends the health checks that this node is responsible for, and keeps its shares of what origins
 /// take up to date, until the future is dropped.
-pub async fn tend(world: Arc<World>) {
-    let mut running = FuturesUnordered::new();
-    let quota = Arc::new(Quota::new(CHECKS_MAX as u64));
-    let mut looked_at = world.host.now();
-    loop {
-        review_limits(&world);
-        let now = world.host.now();
-        for (distribution, at) in due(&world, looked_at, now) {
-            let Some(permit) = quota.permit(&distribution.name) else { continue };
-            let world = world.clone();
-            let check = async move { check(&world, &distribution, at).await };
-            running.push(check.map(|()| drop(permit)).boxed());
+pub fn tend(world: Arc<World>) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let mut running = FuturesUnordered::new();
+        let quota = Arc::new(Quota::new(CHECKS_MAX as u64));
+        let mut looked_at = world.host.now();
+        loop {
+            review_limits(&world);
+            let now = world.host.now();
+            for (distribution, at) in due(&world, looked_at, now) {
+                let Some(permit) = quota.permit(&distribution.name) else { continue };
+                let world = world.clone();
+                let check = async move { check(&world, &distribution, at).await };
+                running.push(check.map(|()| drop(permit)).boxed());
+            }
+            looked_at = now;
+            let work = async {
+                while running.next().await.is_some() {}
+                pending::<()>().await;
+            };
+            select(world.host.sleep(TICK), pin!(work)).await;
         }
-        looked_at = now;
-        let work = async {
-            while running.next().await.is_some() {}
-            pending::<()>().await;
-        };
-        select(world.host.sleep(TICK), pin!(work)).await;
-    }
+    })
 }
 
 /// The checks that became due between two moments. Distributions with the same check share it.

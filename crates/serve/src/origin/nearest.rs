@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flow::Nearest;
-use futures_util::future::join_all;
+use futures_util::future::{BoxFuture, join_all};
 use http::Method;
 use model::origin::ShieldChoice;
 use model::{CacheKey, Distribution, DistributionName, Moment, NodeName, Origin, Path, Region};
@@ -29,27 +29,29 @@ const FIRST_EVERY: Duration = Duration::from_secs(10);
 const REQUESTS: usize = 3;
 
 /// Measures the origins that this node is responsible for, until the future is dropped.
-pub async fn keep_nearest(world: Arc<World>) {
-    let mut known: BTreeMap<String, Nearest> = BTreeMap::new();
-    let mut looked_at = world.host.now();
-    loop {
-        world.host.sleep(TICK).await;
-        let now = world.host.now();
-        let due = due(&world, looked_at, now);
-        looked_at = now;
-        for (distribution, at) in due {
-            let origin = &distribution.origins[at];
-            let server = origin.server();
-            let measured = measure(&world, &distribution, origin).await;
-            let present = world.ledger.state().nearest(&server).cloned();
-            let nearest = known.entry(server.clone()).or_default();
-            if let Some(region) = nearest.review(present.as_ref(), &measured) {
-                world.ledger.place_shields(server, region).await;
+pub fn keep_nearest(world: Arc<World>) -> BoxFuture<'static, ()> {
+    Box::pin(async move {
+        let mut known: BTreeMap<String, Nearest> = BTreeMap::new();
+        let mut looked_at = world.host.now();
+        loop {
+            world.host.sleep(TICK).await;
+            let now = world.host.now();
+            let due = due(&world, looked_at, now);
+            looked_at = now;
+            for (distribution, at) in due {
+                let origin = &distribution.origins[at];
+                let server = origin.server();
+                let measured = measure(&world, &distribution, origin).await;
+                let present = world.ledger.state().nearest(&server).cloned();
+                let nearest = known.entry(server.clone()).or_default();
+                if let Some(region) = nearest.review(present.as_ref(), &measured) {
+                    world.ledger.place_shields(server, region).await;
+                }
             }
+            let state = world.ledger.state();
+            known.retain(|server, _| state.nearest(server).is_some());
         }
-        let state = world.ledger.state();
-        known.retain(|server, _| state.nearest(server).is_some());
-    }
+    })
 }
 
 /// The origins to measure now.
@@ -95,16 +97,22 @@ fn surveyors(world: &World, server: &str) -> Vec<(Region, NodeName)> {
 }
 
 /// How long a small request to an origin takes from this node; `None` if there is no response.
-pub async fn time(world: &World, distribution: &DistributionName, id: &str) -> Option<Duration> {
-    let distribution = world.ledger.state().distribution(distribution)?.clone();
-    let origin = distribution.origin_called(id)?;
-    let root = Path::parse("/").ok()?;
-    let path = origin.health_check.as_ref().map_or(root, |check| check.path.clone());
-    let mut fastest = None;
-    for _ in 0..REQUESTS {
-        let asked = (Method::HEAD, path.clone());
-        let took = ask(world, &distribution, origin, asked, Purpose::Time).await?;
-        fastest = Some(fastest.map_or(took, |fastest: Duration| fastest.min(took)));
-    }
-    fastest
+pub fn time<'a>(
+    world: &'a World,
+    distribution: &'a DistributionName,
+    id: &'a str,
+) -> BoxFuture<'a, Option<Duration>> {
+    Box::pin(async move {
+        let distribution = world.ledger.state().distribution(distribution)?.clone();
+        let origin = distribution.origin_called(id)?;
+        let root = Path::parse("/").ok()?;
+        let path = origin.health_check.as_ref().map_or(root, |check| check.path.clone());
+        let mut fastest = None;
+        for _ in 0..REQUESTS {
+            let asked = (Method::HEAD, path.clone());
+            let took = ask(world, &distribution, origin, asked, Purpose::Time).await?;
+            fastest = Some(fastest.map_or(took, |fastest: Duration| fastest.min(took)));
+        }
+        fastest
+    })
 }
