@@ -1,7 +1,8 @@
 //! Earlier releases keep working: their data directories open, and their interface is still there.
+//! This one reports its version and commit.
 //!
-//! Each test is the function of its name in `tests/releases/check.py`, which shares its code with
-//! what records a release.
+//! Each test is the function of its name in a script in `tests/releases`. `check.py` shares its
+//! code with what records a release.
 
 use std::process::Stdio;
 
@@ -11,27 +12,43 @@ use tokio::process::Command;
 use crate::cluster::stage::turn;
 
 macro_rules! checks {
-    ($($name:ident,)+) => {
+    ($script:literal: $($name:ident,)+) => {
         $(#[tokio::test]
         async fn $name() -> Result<()> {
-            check(stringify!($name)).await
+            check($script, stringify!($name)).await
         })+
     };
 }
 
 checks! {
+    "check.py":
     nothing_has_disappeared,
     format_1_node_is_migrated_once,
     interrupted_migration_continues,
     format_1_mesh_keeps_what_one_voter_missed,
     format_2_node_keeps_state_and_cache,
+    protocol_4_node_keeps_state_and_cache,
+    format_1_backup_is_restored,
 }
 
-async fn check(name: &str) -> Result<()> {
+checks! {
+    "version.py":
+    installed_profiles_follow_the_commit,
+    commit_rebuilds_nothing_in_other_profiles,
+    source_tarball_has_only_a_given_commit,
+    chart_and_changelog_have_the_version,
+}
+
+async fn check(script: &str, name: &str) -> Result<()> {
+    if script == "version.py" && Command::new("git").arg("--version").output().await.is_err() {
+        crate::skip::missing("git");
+        return Ok(());
+    }
     let _turn = turn().await?;
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/releases/check.py");
+    let script = format!("{}/../../tests/releases/{script}", env!("CARGO_MANIFEST_DIR"));
     let mut python = Command::new("python3");
-    python.args(["-B", "-E", script, env!("CARGO_BIN_EXE_shoal"), name]).stdin(Stdio::null());
+    python.args(["-B", "-E", script.as_str(), env!("CARGO_BIN_EXE_shoal"), name]);
+    python.stdin(Stdio::null());
     let ended = python.output().await.context("python3")?;
     let [logs, failure] = [&ended.stdout, &ended.stderr].map(|text| String::from_utf8_lossy(text));
     ensure!(ended.status.success(), "{logs}{failure}");

@@ -30,6 +30,19 @@ COMMANDS = [
     "purge /page --distribution demo --plan --json",
     "purge /page --distribution demo --wait fenced --json",
     "invalidations --json",
+    "get resources --json",
+    "history distribution demo --json",
+    "diff distribution demo --json",
+    "rollback distribution demo --dry-run --json",
+    "rollout status --json",
+    "token create deploy --can purge --aws --json",
+    "token list --json",
+    "token revoke deploy --json",
+    "block 203.0.113.7 --json",
+    "addresses get --json",
+    "addresses get blocked --json",
+    "unblock 203.0.113.7 --json",
+    "audit --json",
     "delete distribution demo --json",
     "ca init other --json",
     "ca issue other --region eu --dir other --json",
@@ -57,9 +70,9 @@ def commands(mesh: Mesh, words: list[str]) -> Iterator[str]:
         if words:
             yield f"variable {command} {variable}"
     flags = list(re.finditer(r"^ {2,6}(?:(-\w), )?(--[\w-]+)", text, re.MULTILINE))
-    for flag, end in zip(flags, [*(flag.start() for flag in flags[1:]), len(text)]):
+    for flag, end in zip(flags, [*(flag.start() for flag in flags[1:]), len(text)], strict=False):
         yield from (f"flag {command} {name}" for name in flag.groups() if name)
-        about = text[flag.end():end]
+        about = text[flag.end() : end]
         short = re.findall(r"\[possible\s+values:([^]]*)]", about)
         long = re.findall(r"^ +- ([\w-]+)(?::|$)", about, re.MULTILINE)
         for value in re.findall(r"[\w-]+", " ".join(short + long)):

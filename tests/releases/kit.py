@@ -31,19 +31,24 @@ class Response(NamedTuple):
     body: bytes
 
 
-def request(address: str, target: str, method: str = "GET", body: Any = None,
-            headers: dict[str, str] | None = None) -> Response:
-    """Sends one request on a new connection; `body` is sent as JSON."""
+def request(
+    address: str,
+    target: str,
+    method: str = "GET",
+    body: Any = None,
+    headers: dict[str, str] | None = None,
+) -> Response:
+    """Sends one request on a new connection; `body` is sent as JSON, unless it is bytes."""
     with closing(http.client.HTTPConnection(address, timeout=TIMEOUT_SECONDS)) as connection:
         headers = dict(headers or {})
-        if body is not None:
+        if body is not None and not isinstance(body, bytes):
             headers["Content-Type"], body = "application/json", json.dumps(body)
         connection.request(method, target, body, headers)
         response = connection.getresponse()
         return Response(response.status, response.headers, response.read())
 
 
-def eventually(what: str, look: Callable[[], T]) -> T:
+def eventually(what: str, look: Callable[[], T | None]) -> T:
     """Waits until `look` returns something true."""
     deadline = time.monotonic() + TIMEOUT_SECONDS
     while time.monotonic() < deadline:
@@ -52,6 +57,22 @@ def eventually(what: str, look: Callable[[], T]) -> T:
                 return seen
         time.sleep(0.05)
     raise TimeoutError(what)
+
+
+def request_with_lease(
+    address: str,
+    target: str,
+    method: str = "GET",
+    body: Any = None,
+    headers: dict[str, str] | None = None,
+) -> Response:
+    """Retries after 503, which a token gets while the lease has lapsed on a busy machine."""
+
+    def send() -> Response | None:
+        response = request(address, target, method, body, headers)
+        return None if response.status == 503 else response
+
+    return eventually(f"{target} is not answered with 503", send)
 
 
 def version_of(path: str, version: int) -> int:
@@ -101,8 +122,12 @@ class OriginHandler(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         version = version_of(self.path, self.server.version)
         status, body, etag = 200, content(self.path, version), f'"{version}"'
-        headers = {"ETag": etag, "Cache-Control": "max-age=2000000000", "Accept-Ranges": "bytes",
-                   "Cache-Tag": self.path.rsplit("/", 1)[1]}
+        headers = {
+            "ETag": etag,
+            "Cache-Control": "max-age=2000000000",
+            "Accept-Ranges": "bytes",
+            "Cache-Tag": self.path.rsplit("/", 1)[1],
+        }
         wanted = re.fullmatch(r"bytes=(\d+)-(\d*)", self.headers.get("Range", ""))
         known = self.headers.get("If-None-Match")
         if known == etag or (known and self.path in self.server.always_valid):
@@ -110,7 +135,7 @@ class OriginHandler(BaseHTTPRequestHandler):
         elif wanted and self.headers.get("If-Range", etag) == etag:
             first, last = int(wanted[1]), min(int(wanted[2] or len(body)), len(body) - 1)
             headers["Content-Range"] = f"bytes {first}-{last}/{len(body)}"
-            status, body = 206, body[first:last + 1]
+            status, body = 206, body[first : last + 1]
         if status != 304:
             headers["Content-Length"] = str(len(body))
         self.send_response(status)
@@ -147,9 +172,16 @@ class Mesh(ExitStack):
 
     def run(self, *arguments: str) -> subprocess.CompletedProcess[str]:
         """Runs the program to its end."""
-        return subprocess.run([self.program, *arguments], cwd=self.directory, env=ENVIRONMENT,
-                              stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                              timeout=TIMEOUT_SECONDS, check=False)
+        return subprocess.run(
+            [self.program, *arguments],
+            cwd=self.directory,
+            env=ENVIRONMENT,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=TIMEOUT_SECONDS,
+            check=False,
+        )
 
     def shoal(self, *arguments: str) -> str:
         """The output of a command that must succeed."""
@@ -179,15 +211,28 @@ class Node:
             self.peers, self.http, self.admin = (f"{ip}:{port.getsockname()[1]}" for port in ports)
 
     def arguments(self) -> list[str]:
-        return ["node", f"--name={self.name}", f"--data-dir={self.name}", "--tls-dir=tls",
-                f"--listen={self.peers}", f"--http={self.http}", f"--admin-listen={self.admin}",
-                "--memory-mib=128", *self.flags]
+        return [
+            "node",
+            f"--name={self.name}",
+            f"--data-dir={self.name}",
+            "--tls-dir=tls",
+            f"--listen={self.peers}",
+            f"--http={self.http}",
+            f"--admin-listen={self.admin}",
+            "--memory-mib=128",
+            *self.flags,
+        ]
 
     def start(self, program: str | None = None) -> "Node":
         with open(self.mesh.directory / f"{self.name}.log", "ab") as log:
             self.process = subprocess.Popen(
-                [program or self.mesh.program, *self.arguments()], cwd=self.mesh.directory,
-                env=self.environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                [program or self.mesh.program, *self.arguments()],
+                cwd=self.mesh.directory,
+                env=self.environment,
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+            )
         return self
 
     def is_ready(self) -> bool:
@@ -199,9 +244,11 @@ class Node:
 
     def leased(self) -> "Node":
         """Waits until it may answer from its cache."""
+
         def has_lease() -> bool:
             nodes = self.api("/v1/status")["nodes"]
             return any(node["name"] == self.name and not node["fenced"] for node in nodes)
+
         eventually(f"{self.name} has a lease", has_lease)
         return self.ready()
 

@@ -1,11 +1,14 @@
 """Records the data directories and the interface of a release: record.py RELEASE PROGRAM."""
 
+import base64
+import hashlib
 import json
 import subprocess
 import sys
 from pathlib import Path
 from typing import Any
 
+import cloudfront
 import interface
 from kit import HERE, HOST, Mesh, Node, eventually, request
 
@@ -21,6 +24,10 @@ PURGED = {
 KEPT = ["/kept", "/medium/kept"]
 CONFIG = "[raft]\nsnapshot_every_entries = 100\n"
 FIRST = ["--bootstrap", "--lease=2", "--config=node.toml"]
+# Where a node finds a resource when it starts.
+PLACES = ["snapshot", "log"]
+# Of the user `alice`, and of the backup.
+PASSWORD = "only for these tests"
 
 
 def observe(node: Node, release: str) -> dict[str, Any]:
@@ -28,17 +35,50 @@ def observe(node: Node, release: str) -> dict[str, Any]:
     status = node.api("/v1/status")
     seen = {
         "lease_ms": status["lease_ms"],
-        "roster": [{key: one[key] for key in ("name", "region", "tiers")}
-                   for one in status["nodes"]],
+        "roster": [
+            {key: one[key] for key in ("name", "region", "tiers")} for one in status["nodes"]
+        ],
         "distributions": node.api("/v1/distributions")["distributions"],
-        "invalidations": ["{id} {log_index} {distribution} {effect} {first_scope}".format(**one)
-                          for one in node.api("/v1/invalidations?limit=1000")["invalidations"]],
+        "invalidations": [
+            "{id} {log_index} {distribution} {effect} {first_scope}".format(**one)
+            for one in node.api("/v1/invalidations?limit=1000")["invalidations"]
+        ],
     }
-    if release != "d54571b":
+    if release != "0.1":
         certificates = json.loads(node.shoal("get", "certificates", "--json"))["certificates"]
         seen["certificates"] = [one["name"] for one in certificates]
         seen["keys"] = json.loads(node.shoal("get", "keys", "--json"))
         seen["draining"] = [one["draining"] for one in status["nodes"]]
+    return seen
+
+
+def observe_resources(node: Node) -> dict[str, Any]:
+    """What a backup has too."""
+    names = ["{kind}/{name}".format(**one) for one in node.api("/v1/resources")["resources"]]
+    sets = [*PLACES, "blocked"]
+    return {
+        "resources": {name: node.api(f"/v1/resources/{name}") for name in names},
+        "addresses": {name: node.api(f"/v1/address-sets/{name}") for name in sets},
+    }
+
+
+def observe_management(node: Node, clients: dict[str, Any]) -> dict[str, Any]:
+    """What a node says of the state that protocol 4 has added."""
+    seen = observe_resources(node)
+    changed = [
+        f"{kind}{place}"
+        for kind in ("distribution/shop-", "cache_policy/", "cache_policy/deleted-")
+        for place in PLACES
+    ]
+    seen["history"] = {name: node.api(f"/v1/resources/{name}/history") for name in changed}
+    seen["audit"] = node.api("/v1/audit")["events"]
+    seen["tokens"] = node.api("/v1/tokens")
+    seen["rollouts"] = node.api("/v1/rollouts")["rollouts"]
+    seen["cloudfront"] = {
+        path: cloudfront.Client(node, client["access_key"]).read(path)
+        for client in clients.values()
+        for path in client["configs"]
+    }
     return seen
 
 
@@ -48,7 +88,7 @@ def purge(node: Node, *what: str) -> None:
 
 def store_sites_and_purges(node: Node) -> None:
     origin = node.mesh.origin
-    node.apply((HERE / "d54571b/sites.toml").read_text() + origin.distribution())
+    node.apply((HERE / "0.1/sites.toml").read_text() + origin.distribution())
     node.apply(origin.distribution("deleted", "deleted.example"))
     node.shoal("delete", "distribution", "deleted")
     purge(node, "--all")
@@ -78,7 +118,7 @@ def record_format_1(mesh: Mesh) -> dict[str, Any]:
     """A lone node, and a mesh in which one voter has missed the snapshot and what followed."""
     lone = mesh.add("lone", *FIRST).start().leased()
     store_sites_and_purges(lone)
-    seen = {"lone": observe(lone, "d54571b")}
+    seen = {"lone": observe(lone, "0.1")}
     lone.stop()
 
     first = mesh.add("voter-1", *FIRST).start().leased()
@@ -96,8 +136,8 @@ def record_format_1(mesh: Mesh) -> dict[str, Any]:
     edge = join(mesh, "edge", first.leased(), "edge")
     first.apply(mesh.origin.distribution("late", "late.example"))
     purge(first, "/late")
-    seen["mesh"] = observe(first, "d54571b")
-    eventually("the edge has it all", lambda: observe(edge, "d54571b") == seen["mesh"])
+    seen["mesh"] = observe(first, "0.1")
+    eventually("the edge has it all", lambda: observe(edge, "0.1") == seen["mesh"])
     for node in (edge, second, first):
         node.stop()
     return seen
@@ -105,47 +145,174 @@ def record_format_1(mesh: Mesh) -> dict[str, Any]:
 
 def record_format_2(mesh: Mesh) -> dict[str, Any]:
     """A lone node with a snapshot, later entries and a disk cache."""
+    lone = start_with_definitions(mesh)
+    store_sites_and_purges(lone)
+    fill_until_snapshot(lone)
+    store_late_purges_and_drain(lone)
+    seen = {"lone": observe(lone, "0.2")}
+    stop_and_shrink(lone)
+    return seen
+
+
+def record_protocol_4(mesh: Mesh) -> dict[str, Any]:
+    """The same, and what protocol 4 adds: in the snapshot, in later entries and in a backup."""
+    lone = start_with_definitions(mesh)
+    digest = base64.b64encode(hashlib.sha1(PASSWORD.encode()).digest()).decode()
+    (mesh.directory / "staff.htpasswd").write_text(f"alice:{{SHA}}{digest}\n")
+    (mesh.directory / "moved.csv").write_text("/old.html,/new/\n/item?id=7,/lamp,302\n")
+    store_sites_and_purges(lone)
+    clients = {"snapshot": store_management(lone, "snapshot")}
+    lone.shoal("token", "require")
+
+    snapshot = lone.data / "raft/raft.snapshot"
+    assert not snapshot.exists(), "the snapshot came too early"
+    while not snapshot.exists():
+        lone.shoal("purge", "/filler", "--distribution=everything", "--wait=committed")
+    first_snapshot = snapshot.read_bytes()
+
+    clients["log"] = store_management(lone, "log")
+    run_with_passphrase(lone, "backup", str(HERE.resolve() / "0.3/backup.age"), "--without-keys")
+    store_late_purges_and_drain(lone)
+    eventually(
+        "both have expired",
+        lambda: sum(one["expired"] for one in lone.api("/v1/tokens")["tokens"]) == 2,
+    )
+    management = observe_management(lone, clients)
+    seen = {"lone": observe(lone, "0.3"), "clients": clients, "management": management}
+    stop_and_shrink(lone)
+    assert snapshot.read_bytes() == first_snapshot, "a second snapshot has the later entries"
+    return seen
+
+
+def start_with_definitions(mesh: Mesh) -> Node:
     dns = '[dns]\nlisten = "127.0.0.1:0"\nzone = "cdn.example"\nnameservers = ["ns.example"]\n'
     (mesh.directory / "node.toml").write_text(CONFIG + dns + '[https]\nlisten = "127.0.0.1:0"\n')
-    subprocess.run("""
+    subprocess.run(
+        """
         openssl req -x509 -newkey rsa:2048 -nodes -keyout site.key -out site.pem -days 36500 \
             -subj /CN=films.example -addext subjectAltName=DNS:films.example \
             -addext basicConstraints=CA:FALSE
         openssl pkey -in site.key -pubout -out signer.pub
         mkdir -p lone/authority && cp tls/ca.* lone/authority
-    """, shell=True, cwd=mesh.directory, check=True, capture_output=True)
+    """,
+        shell=True,
+        cwd=mesh.directory,
+        check=True,
+        capture_output=True,
+    )
     lone = mesh.add("lone", *FIRST, "--disk-gib=1").start().leased()
     lone.shoal("kv", "put", "moved", "/old", "/new")
-    lone.shoal("function", "put", str(HERE.resolve() / "db911c5/moved.js"), "--store=moved")
+    lone.shoal("function", "put", str(HERE.resolve() / "0.2/moved.js"), "--store=moved")
     lone.shoal("function", "publish", "moved")
-    lone.apply((HERE / "db911c5/sites.toml").read_text())
+    lone.apply((HERE / "0.2/sites.toml").read_text())
     certificate = ["certificate", "films", "--chain=site.pem", "--key=site.key"]
-    eventually("the vault exists", lambda: lone.mesh.run(
-        "import", *certificate, f"--admin=http://{lone.admin}").returncode == 0)
+    eventually(
+        "the vault exists",
+        lambda: (
+            lone.mesh.run("import", *certificate, f"--admin=http://{lone.admin}").returncode == 0
+        ),
+    )
     lone.shoal("invite", "--name=invited")
     join(mesh, "revoked", lone, "edge").stop()
     lone.shoal("delete", "node", "revoked", "--force", "--revoke")
-    store_sites_and_purges(lone)
-    fill_until_snapshot(lone)
+    return lone
+
+
+def store_late_purges_and_drain(lone: Node) -> None:
     lone.get("/late")
     purge(lone, "/late")
     lone.get("/changed")
     request(lone.http, "/changed", "DELETE", headers={"Host": HOST})
     lone.shoal("drain", "lone")
-    seen = {"lone": observe(lone, "db911c5")}
+
+
+def stop_and_shrink(lone: Node) -> None:
     lone.stop()
     subprocess.run(["fallocate", "--dig-holes", lone.data / "cache/objects"], check=True)
-    return seen
+
+
+def store_management(node: Node, place: str) -> dict[str, Any]:
+    """Writes one of everything that needs protocol 4. Returns the secrets and ids of clients."""
+    shop = f"shop-{place}"
+    expired = node.shoal("token", "create", f"expired-{place}", "--can=read", "--expires=1s")
+    sites = (HERE / "0.3/sites.toml").read_text().replace("PLACE", place)
+    node.apply(sites)
+    policy = f"/v1/resources/cache_policy/{place}"
+    node.api(policy, "PUT", {"document": node.api(policy)["document"], "tags": {"team": "web"}})
+    node.apply(sites.replace("index.html", "home.html"), "--purge")
+    node.shoal("rollback", "distribution", shop)
+    node.apply(f'[[cache_policy]]\nname = "deleted-{place}"\n')
+    node.shoal("delete", "cache-policy", f"deleted-{place}")
+
+    node.shoal("addresses", "add", place, "203.0.113.7", "203.0.113.8", "2001:db8::/32")
+    node.shoal("addresses", "remove", place, "203.0.113.8")
+    node.shoal("block", f"198.51.100.{PLACES.index(place)}", "--for=10y")
+
+    # One rollout is promoted, one aborted, and one still runs.
+    for version, end in ((2, ["promote", "--all"]), (3, ["abort"]), (4, [])):
+        candidate = sites.replace("version-1", f"version-{version}")
+        node.apply(candidate, "--rollout", "--header-first", "--manual")
+        if end:
+            node.shoal("rollout", *end, shop)
+
+    scope = ["--can=read,purge", f"--distribution={shop}"]
+    token = node.shoal("token", "create", shop, *scope).strip()
+    revoked = node.shoal("token", "create", f"revoked-{place}", "--can=admin").strip()
+    node.shoal("token", "revoke", f"revoked-{place}")
+    tokens = {"token": token, "revoked": revoked, "expired": expired.strip()}
+    return tokens | store_cloudfront(node, place)
+
+
+def store_cloudfront(node: Node, place: str) -> dict[str, Any]:
+    name = f"aws-{place}"
+    api = cloudfront.Client(node, create_access_key(node, name))
+    policy = api.create("cache-policy", cloudfront.CACHE_POLICY.format(name=name))
+    control = api.create("origin-access-control", cloudfront.ACCESS_CONTROL.format(name=name))
+    config = cloudfront.DISTRIBUTION.format(name=name, policy=policy, access_control=control)
+    distribution = "distribution/" + api.create("distribution", config)
+    invalidation = api.create(f"{distribution}/invalidation", cloudfront.INVALIDATION)
+    paths = [f"cache-policy/{policy}", f"origin-access-control/{control}", distribution]
+    return {
+        "access_key": api.key,
+        "configs": [f"{path}/config" for path in paths],
+        "invalidation": f"{distribution}/invalidation/{invalidation}",
+    }
+
+
+def create_access_key(node: Node, name: str) -> dict[str, str]:
+    printed = node.shoal("token", "create", name, "--can=write,purge", "--aws")
+    return dict(line.split("=", 1) for line in printed.split())
+
+
+def run_with_passphrase(node: Node, *arguments: str) -> None:
+    (node.mesh.directory / "passphrase").write_text(PASSWORD)
+    node.shoal(*arguments, "--passphrase-file=passphrase")
 
 
 def main(release: str, program: str) -> None:
+    record = {"0.1": record_format_1, "0.2": record_format_2, "0.3": record_protocol_4}[release]
     with Mesh(program) as mesh:
         (mesh.directory / "node.toml").write_text(CONFIG)
-        seen = record_format_1(mesh) if release == "d54571b" else record_format_2(mesh)
+        seen = record(mesh)
         names = [node.name for node in mesh.nodes if node.name not in ("left", "revoked")]
-        subprocess.run(["tar", "--create", "--sparse", "--gzip", "--owner=0", "--group=0",
-                        "--exclude=*.key", "--exclude=authority", "--directory", mesh.directory,
-                        "--file", Path(HERE, release, "data.tar.gz").resolve(), *names], check=True)
+        subprocess.run(
+            [
+                "tar",
+                "--create",
+                "--sparse",
+                "--gzip",
+                "--owner=0",
+                "--group=0",
+                "--exclude=*.key",
+                "--exclude=authority",
+                "--directory",
+                mesh.directory,
+                "--file",
+                Path(HERE, release, "data.tar.gz").resolve(),
+                *names,
+            ],
+            check=True,
+        )
     (HERE / release / "state.json").write_text(json.dumps(seen, indent=1) + "\n")
     listed = sorted(interface.of(program))
     (HERE / release / "interface.txt").write_text("".join(f"{line}\n" for line in listed))

@@ -47,6 +47,7 @@ class Load:
                 return node.is_ready()
             except (OSError, http.client.HTTPException):
                 return False
+
         while not self.ending:
             self.ready = [node for node in self.mesh.nodes if is_ready(node)]
             time.sleep(PROBE_SECONDS)
@@ -141,8 +142,10 @@ def main(old: str, new: str) -> int:
             print(f"{count:7} {what}")
         seconds = sorted(load.seconds)
         p50, p99 = (seconds[len(seconds) * percent // 100] for percent in (50, 99))
-        print(f"{len(seconds)} requests, {len(load.failures)} failed;",
-              f"p50 {p50:.3f} s, p99 {p99:.3f} s, slowest {seconds[-1]:.3f} s")
+        print(
+            f"{len(seconds)} requests, {len(load.failures)} failed;",
+            f"p50 {p50:.3f} s, p99 {p99:.3f} s, slowest {seconds[-1]:.3f} s",
+        )
         print(*load.failures[:20], sep="\n")
         for node in mesh.nodes:
             print(*(line for line in node.log().splitlines() if "ERROR" in line), sep="\n", end="")
