@@ -29,9 +29,14 @@ pub(crate) struct Route {
 impl Route {
     /// The hops above `request`'s tier: its owners on the ring, without dead nodes, and the origin.
     pub(crate) fn plan(world: &World, request: &CacheRequest) -> Route {
+        Route::above(world, request, request.tier)
+    }
+
+    /// The same above `tier`, which is at least that of `request`.
+    pub(crate) fn above(world: &World, request: &CacheRequest, tier: Tier) -> Route {
         match (request.mode, request.slice) {
-            (Mode::Run, Some(number)) => Route::of_run(world, request, number, request.tier),
-            _ => Route::of_key(world, request, &request.key, request.tier),
+            (Mode::Run, Some(number)) => Route::of_run(world, request, number, tier),
+            _ => Route::of_key(world, request, &request.key, tier),
         }
     }
 

@@ -36,12 +36,13 @@ impl Drop for Fetch<'_> {
 }
 
 impl Fetch<'_> {
-    /// The hops to ask.
+    /// The hops to ask. A fetch that others can join only asks tiers above the one in which they
+    /// find it, even if an owner has come back since: else its own question could wait for it.
     pub(super) fn route(&self) -> Route {
         match (self.request.bypass, self.places.own) {
             (CacheBypass::All, _) => Route::straight(self.world, self.request),
             (_, None) => Route::plan(self.world, self.request).alone(),
-            (_, Some(_)) => Route::plan(self.world, self.request),
+            (_, Some((_, rank, _))) => Route::above(self.world, self.request, rank),
         }
     }
 

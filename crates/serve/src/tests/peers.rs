@@ -99,6 +99,25 @@ fn where_gossip_buried_every_peer_the_edge_goes_straight_to_the_origin() {
 }
 
 #[test]
+fn fetch_does_not_wait_for_itself_when_the_shield_owner_comes_back() {
+    let lab = Lab::of(&["a eu edge,shield", "b eu edge,shield"]);
+    lab.origin.on("/a", Reply::new(FRESH, "hello"));
+    let owner = lab.owner(Tier::Shield, "/a", 0);
+    let successor = lab.owner(Tier::Shield, "/a", 1);
+    lab.bury(&owner);
+    let viewer = lab.send(&successor, Ask::get("/a"));
+    // The successor has registered a fetch as the shield, but has not chosen its route yet.
+    lab.run_steps(1);
+    assert_eq!((lab.world(&successor).fills.running(), lab.origin.count()), (1, 0));
+    lab.revive(&owner);
+    lab.wires.spoil(&owner, Fault::Says(Answer::Behind(LogPosition::ZERO), ""));
+    lab.run();
+    assert!(!viewer.waits());
+    assert_eq!(viewer.answer(), (200, "hello".into()));
+    assert_eq!(lab.origin.askers(), [successor]);
+}
+
+#[test]
 fn a_tier_that_nobody_serves_is_passed_over() {
     for (nodes, asker) in [
         (&["e1 eu edge", "s1 us shield"][..], "s1"),

@@ -352,10 +352,15 @@ pub(super) struct Roster {
 impl Roster {
     /// Makes the node `name` count as dead from now on.
     pub(super) fn leave_out(&self, name: &NodeName) {
+        self.set_alive(name, false);
+    }
+
+    /// Sets whether the node `name` counts as alive.
+    pub(super) fn set_alive(&self, name: &NodeName, is_alive: bool) {
         let mesh = self.mesh.load();
         let seat = mesh.view.seat_of(name).expect("only members are asked");
         let mut alive = mesh.alive.clone();
-        alive[seat.index()] = false;
+        alive[seat.index()] = is_alive;
         self.mesh.store(Arc::new(Mesh { view: mesh.view.clone(), alive }));
     }
 }

@@ -170,6 +170,12 @@ impl Lab {
         self.nodes.values().for_each(|node| node.roster.leave_out(&name));
     }
 
+    /// Makes gossip report everywhere that the node `name` is alive again.
+    pub(super) fn revive(&self, name: &str) {
+        let name = name.parse().unwrap();
+        self.nodes.values().for_each(|node| node.roster.set_alive(&name, true));
+    }
+
     /// Makes gossip report everywhere that the oldest node speaks `protocol`.
     pub(super) fn set_oldest_protocol(&self, protocol: u16) {
         for node in self.nodes.values() {
