@@ -10,17 +10,19 @@ mod restarts;
 mod returns;
 
 use std::ops::RangeInclusive;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use control::lease::wait_for;
+use futures_util::future::select;
 
 use crate::dice::Dice;
 use crate::executor::Owner;
 use crate::network::Way;
 use crate::scenario::{Profile, REGIONS};
 use crate::setting::Setting;
-use crate::stage::{Halt, Stage};
+use crate::stage::{Halt, Process, Stage};
 use crate::viewers;
 
 /// Causes faults until the time `until`.
@@ -200,21 +202,42 @@ fn halt(stage: &Arc<Stage>, dice: &mut Dice, node: usize, left: Duration) {
 
 /// Kills or stops a node, unless it is the last one that serves viewers, and starts it again later.
 fn kill(stage: &Arc<Stage>, dice: &mut Dice, node: usize, left: Duration) {
-    let down = dice.millis(200..=5_000).min(left);
+    let down = dice.millis(200..=5_000);
     let edges = stage.ready(stage.setting.scenario.edges());
     if !stage.process(node).is_some_and(|process| process.is_open()) || edges == [node] {
         return;
     }
-    let is_told = dice.chance(25);
-    if !is_told {
+    let exit = if dice.chance(25) { Exit::Stop } else { Exit::Kill };
+    restart(stage, node, exit, down, left);
+}
+
+/// How a process ends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Exit {
+    /// At once.
+    Kill,
+    /// After its last response and its entry in the log.
+    Stop,
+}
+
+/// Ends the process of `node`, and starts another `down` later, but within `left` from now. A stop
+/// that would take longer ends in a kill.
+fn restart(stage: &Arc<Stage>, node: usize, exit: Exit, down: Duration, left: Duration) {
+    let Some(Process { owner, .. }) = stage.process(node) else { return };
+    let deadline = stage.setting.now() + left;
+    if exit == Exit::Kill {
         stage.kill(node);
     }
     let stage = stage.clone();
     stage.setting.clone().clock.spawn(Owner::WORLD, async move {
-        if is_told {
-            stage.stop(node).await;
+        let clock = &stage.setting.clock;
+        if exit == Exit::Stop {
+            select(pin!(stage.stop(node)), clock.sleep_until(deadline)).await;
+            if stage.network.is_run_by(node, owner) {
+                stage.kill(node);
+            }
         }
-        stage.setting.clock.sleep(down).await;
+        clock.sleep_until(deadline.min(clock.now() + down)).await;
         stage.start(node).await;
     });
 }
@@ -246,5 +269,74 @@ fn split(stage: &Stage, apart: &[bool], time: Duration) {
         for to in (0..apart.len()).filter(|node| !apart[*node]) {
             cut(stage, Way { from, to }, time);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::executor::{Budget, Clock, Order};
+    use crate::history::History;
+    use crate::operators;
+    use crate::scenario::{Level, Scenario};
+    use crate::trace::{Keep, Trace};
+
+    const SECOND: Duration = Duration::from_secs(1);
+
+    /// Runs `script` on a mesh without viewers or other faults, and returns its setting.
+    fn run<F>(script: impl FnOnce(Arc<Stage>) -> F + Send + 'static) -> Arc<Setting>
+    where
+        F: Future<Output = ()> + Send,
+    {
+        let mut dice = Dice::new(1);
+        let trace = Arc::new(Trace::new(Keep::Hash));
+        let clock = Clock::new(trace.clone());
+        let scenario = Scenario::draw(Level::L0, Profile::Calm, &mut dice);
+        let setting = Arc::new(Setting { clock, trace, scenario, history: History::default() });
+        let stage = Stage::set(setting.clone(), None, &mut dice);
+        let main = async move {
+            for node in 0..stage.setting.scenario.members.len() {
+                stage.start(node).await;
+            }
+            stage.setting.clock.sleep(SECOND * 5).await;
+            script(stage).await;
+        };
+        let budget = Budget { steps: 10_000_000, time: SECOND * 120 };
+        setting.clock.run(main, Order::Fifo, budget).unwrap();
+        setting
+    }
+
+    #[test]
+    fn restart_is_over_in_the_time_left() {
+        // A paused process takes four seconds to stop.
+        for (exit, left) in [(Exit::Kill, 1), (Exit::Stop, 1), (Exit::Stop, 5)] {
+            let setting = run(move |stage| async move {
+                let clock = &stage.setting.clock;
+                let first = stage.process(0).unwrap().owner;
+                clock.stop(first);
+                restart(&stage, 0, exit, SECOND * 3, SECOND * left);
+                clock.sleep(SECOND * left + Duration::from_millis(1)).await;
+                if stage.process(0).is_some_and(|process| process.owner != first) {
+                    stage.setting.history.write().healed = Some(clock.now());
+                }
+                clock.sleep(SECOND * 5).await;
+            });
+            let records = setting.history.close();
+            assert!(records.healed.is_some(), "{exit:?} within {left} s");
+            assert_eq!(records.kills, 1, "{exit:?} within {left} s");
+        }
+    }
+
+    #[test]
+    fn last_purges_wait_until_nodes_run() {
+        let setting = run(|stage| async move {
+            let nodes = 0..stage.setting.scenario.members.len();
+            nodes.for_each(|node| restart(&stage, node, Exit::Kill, SECOND * 2, SECOND * 2));
+            operators::purge_last(&stage, Dice::new(2));
+            stage.setting.clock.sleep(SECOND * 25).await;
+        });
+        let purges = setting.history.close().purges;
+        assert_eq!(purges.len(), setting.scenario.members.len());
+        assert!(purges.iter().all(|purge| purge.fenced().is_some()));
     }
 }

@@ -338,6 +338,10 @@ async fn see_through(
 ) {
     let insists = first.is_some();
     for _ in 0..TRIES {
+        // Nodes start at the very moment at which faults end, and that must not use up the tries.
+        while insists && !can_send(&stage, first) {
+            stage.setting.clock.sleep(LOOK).await;
+        }
         let nodes = stage.ready(0..stage.setting.scenario.members.len());
         if nodes.is_empty() {
             stage.setting.clock.sleep(Duration::from_millis(500)).await;
@@ -358,4 +362,10 @@ async fn see_through(
             return;
         }
     }
+}
+
+/// Whether any node is ready, and the node `through`, if one is given, runs.
+fn can_send(stage: &Stage, through: Option<usize>) -> bool {
+    let is_any_ready = !stage.ready(0..stage.setting.scenario.members.len()).is_empty();
+    is_any_ready && through.is_none_or(|node| stage.process(node).is_some())
 }
