@@ -119,7 +119,7 @@ pub(crate) fn run_all(errands: &[Errand]) -> io::Result<Vec<News>> {
     let progress = Progress::of(errands.len());
     let run = |errand: &Errand| {
         let news = errand.run();
-        news.iter().for_each(|news| progress.note(news));
+        news.iter().for_each(|news| progress.note(errand, news));
         news
     };
     let news = each(errands, run);
