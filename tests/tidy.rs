@@ -3,6 +3,7 @@
 //! A failure lists all violations of its rule, as `path:line: problem`.
 
 mod cycles;
+mod features;
 mod layers;
 mod libraries;
 mod links;
