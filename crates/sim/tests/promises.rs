@@ -29,6 +29,17 @@ fn a_mesh_in_heavy_weather_keeps_every_promise() {
     good("--seeds 8 --profile heavy");
 }
 
+/// Each commit tries other seeds, so that CI covers more of them as time goes by.
+#[test]
+fn seeds_of_this_commit_keep_every_promise() {
+    let git = Command::new("git").args(["rev-parse", "HEAD"]).output();
+    let commit = git.map(|output| output.stdout).unwrap_or_default();
+    let digits = commit.get(..8).map(String::from_utf8_lossy);
+    // A source tarball has no commit.
+    let first = digits.map_or(1_000, |digits| u64::from_str_radix(&digits, 16).unwrap());
+    good(&format!("--seeds 12 --from {first}"));
+}
+
 #[test]
 fn a_long_run_of_many_nodes_keeps_every_promise() {
     good("--seeds 1 --level l0 --profile ordinary");
