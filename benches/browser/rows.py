@@ -1,6 +1,6 @@
 """The rows of the table: what viewers send, and what must come back."""
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 HOST = "shop.example"
 ETAG = '"5e8f1c2a-1000"'
@@ -28,6 +28,27 @@ SESSION = {"cookie": CHROME["cookie"] + "; session=8f14e45fceea167a5a36dedd4bea2
 MIX_KIB = [1, 1, 1, 2, 2, 4, 4, 4, 8, 8, 8, 16, 16, 16, 32, 32, 32, 64, 64, 256]
 
 
+# Shoal's default `fetches_per_viewer_max`. h2load and wrk have one address, so with more requests
+# to the origin in flight Shoal would queue them, and the other servers would not.
+VIEWER_FETCHES_MAX = 128
+# Stands in a path for a text that no other request has.
+UNIQUE = "UNIQUE"
+# One of the address set.
+LISTED_ADDRESS = "127.0.2.1"
+
+
+@dataclass(frozen=True)
+class Site:
+    """The settings in configs/NAME-*, which are added to those of each server."""
+
+    name: str = "plain"
+    # Show that the settings are in effect: a path, the viewer's address, and the status.
+    probes: tuple[tuple[str, str, int], ...] = ()
+    # Entries of the redirect list and of the address set.
+    redirects: int = 0
+    addresses: int = 0
+
+
 @dataclass(frozen=True)
 class Row:
     """One kind of request. Unless it says otherwise: TLS 1.3, HTTP/2 and Chrome's headers."""
@@ -36,8 +57,10 @@ class Row:
     what: str
     # Requested in turn.
     paths: list[str]
-    # Of one round over HTTP/2. A round in clear text takes a second.
+    # Of a timed round over HTTP/2. One in clear text takes a second.
     requests: int = 24_000
+    # Of the round whose instructions are counted.
+    counted_requests: int = 800
     headers: dict[str, str] = field(default_factory=dict)
     body_bytes: int = 0
     status: int = 200
@@ -45,15 +68,44 @@ class Row:
     connections: int = 32
     streams: int = 10
     is_clear_text: bool = False
-    has_rules: bool = False
+    # Whether each connection has only one request.
+    reconnects: bool = False
+    site: Site = Site()
+
+    def __post_init__(self) -> None:
+        if self.reaches_origin and self.connections * self.streams > VIEWER_FETCHES_MAX:
+            raise ValueError(f"{self.name} has more than {VIEWER_FETCHES_MAX} requests in flight")
 
 
 def image(kib: int, name: object = 0) -> str:
     return f"/img/{kib}/{name}.webp"
 
 
+def lists(redirects: int, addresses: int) -> Site:
+    probes = ((f"/img/{redirects - 1}/old", "127.0.0.1", 301), ("/", LISTED_ADDRESS, 403))
+    return Site("lists", probes, redirects, addresses)
+
+
+HIT = Row("hit", "hit of 4 KiB", [image(4)], 40_000)
+PRIVATE = Row(
+    "private",
+    "private page of 4 KiB",
+    ["/account"],
+    12_000,
+    headers=SESSION,
+    reaches_origin=True,
+    connections=12,
+)
+HTTP1 = Row(
+    "http1",
+    "hit of 1 KiB, HTTP/1.1, no TLS",
+    [image(1)],
+    connections=64,
+    streams=1,
+    is_clear_text=True,
+)
 ROWS = [
-    Row("hit", "hit of 4 KiB", [image(4)], 40_000),
+    HIT,
     Row(
         "mix",
         "hits on 200 objects of 1 to 256 KiB",
@@ -61,18 +113,50 @@ ROWS = [
         12_800,
     ),
     Row("compressed", "compressed hit of a 20 KiB script", ["/app.js"]),
-    Row("304", "hit with a 304", [image(4)], 40_000, {"if-none-match": ETAG}, status=304),
-    Row("rules", "hit of 4 KiB, a preset and five rules", [image(4)], has_rules=True),
-    Row("large", "hit of 1 MiB", [image(1024)], 640, streams=2),
-    Row("private", "private page of 4 KiB", ["/account"], 12_000, SESSION, reaches_origin=True),
-    Row("post", "POST of 500 bytes", ["/cart"], 12_000, SESSION, 500, reaches_origin=True),
-    Row("connect", "new connection with one hit", [image(4)], 1_000, connections=100, streams=1),
-    Row("http1", "hit of 1 KiB, HTTP/1.1, no TLS", [image(1)], is_clear_text=True),
+    replace(HIT, name="304", what="hit with a 304", headers={"if-none-match": ETAG}, status=304),
     Row(
-        "miss",
-        "stored miss of 1 KiB, HTTP/1.1, no TLS",
-        [image(1, "UNIQUE")],
+        "rules",
+        "hit of 4 KiB, a preset and five rules",
+        [image(4)],
+        site=Site("rules", (("/.git/config", "127.0.0.1", 403),)),
+    ),
+    Row("large", "hit of 1 MiB", [image(1024)], 640, counted_requests=80, streams=2),
+    PRIVATE,
+    replace(PRIVATE, name="post", what="POST of 500 bytes", paths=["/cart"], body_bytes=500),
+    Row(
+        "connect",
+        "new connection with one hit",
+        [image(4)],
+        1_000,
+        counted_requests=80,
+        connections=100,
+        streams=1,
+        reconnects=True,
+    ),
+    HTTP1,
+    replace(
+        HTTP1,
+        name="miss",
+        what="stored miss of 1 KiB, HTTP/1.1, no TLS",
+        paths=[image(1, UNIQUE)],
         reaches_origin=True,
-        is_clear_text=True,
+    ),
+]
+# Settings that only Shoal has, and that the request does not match.
+SHOAL_ROWS = [
+    replace(
+        HIT,
+        name="twenty-rules",
+        what="hit past twenty rules",
+        site=Site("twenty", (("/admin3/users", "127.0.0.1", 403),)),
+    ),
+    replace(
+        HIT, name="small-lists", what="hit past 10 redirects and 10 addresses", site=lists(10, 10)
+    ),
+    replace(
+        HIT,
+        name="large-lists",
+        what="hit past 100,000 redirects and a million addresses",
+        site=lists(100_000, 1_000_000),
     ),
 ]

@@ -1,151 +1,196 @@
-"""Starts the origin and the caches, each with two workers and no access log."""
+"""Starts the caches: builds of Shoal, and the servers that it is compared with."""
 
-import gzip
-import os
-import random
-import shutil
-import socket
-import subprocess
+import ipaddress
+import re
+import secrets
+import tempfile
 import time
-import urllib.request
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
-from string import Template
 
-from rows import ETAG, HOST, KIB, MIX_KIB, Row
+import http1
+from processes import CONFIGS, accepts, configure, free_port, program, run, running
+from rows import LISTED_ADDRESS, Site, image
+from upstream import Origin
 
-CONFIGS = Path(__file__).parent / "configs"
-START_SECONDS = 30
-OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+HAPROXY = "HAProxy"
+NGINX = "nginx"
+NGINX_COPYING = "nginx without sendfile"
+VARNISH = "Varnish"
+CADDY = "Caddy"
+
+
+@dataclass(frozen=True)
+class Cache:
+    """A build of Shoal, or without one the server of that name."""
+
+    name: str
+    build: Path | None = None
+
+
+@dataclass(frozen=True)
+class Node:
+    tiers: str = "edge,regional,shield"
+    memory_mib: int = 512
+    disk_gib: int = 0
+
+
+@dataclass(frozen=True)
+class Setup:
+    site: Site = Site()
+    # Of Shoal. The first one forms the mesh, and viewers ask the last one.
+    nodes: tuple[Node, ...] = (Node(),)
+    workers: int = 2
+    # A command that runs the server, such as valgrind.
+    wrapper: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True)
+class Ports:
+    http: int
+    https: int
+    admin: int
+    mesh: int
 
 
 @dataclass(frozen=True)
 class Server:
     name: str
-    pid: int
-    http: int
-    https: int
+    # One of each for every node.
+    pids: list[int]
+    nodes: list[Ports]
+
+    @property
+    def ports(self) -> Ports:
+        return self.nodes[-1]
+
+    def processes(self) -> list[int]:
+        """With their child processes."""
+        lists = (Path(f"/proc/{pid}/task/{pid}/children").read_text() for pid in self.pids)
+        return [*self.pids, *(int(child) for text in lists for child in text.split())]
 
     def cpu_seconds(self) -> float:
-        """Of all threads, in the kernel too, and of its child processes."""
-        children = Path(f"/proc/{self.pid}/task/{self.pid}/children").read_text().split()
+        """Of all threads, in the kernel too."""
         # This is how clock_getcpuclockid(3) names the clock of a process.
-        return sum(time.clock_gettime(~pid << 3 | 2) for pid in [self.pid, *map(int, children)])
+        return sum(time.clock_gettime(~pid << 3 | 2) for pid in self.processes())
 
-
-@dataclass(frozen=True)
-class Origin:
-    port: int
-    # Has the files of all servers.
-    home: Path
-
-    def requests(self) -> int:
-        with OPENER.open(f"http://127.0.0.1:{self.port}/status") as response:
-            return int(response.read().splitlines()[2].split()[2])
-
-
-def program(name: str) -> str:
-    found = shutil.which(name, path=os.environ["PATH"] + ":/usr/sbin")
-    if not found:
-        raise SystemExit(f"{name} is missing: apt install nginx haproxy nghttp2-client wrk openssl")
-    return found
+    def resident_mib(self) -> float:
+        texts = "".join(Path(f"/proc/{pid}/status").read_text() for pid in self.processes())
+        return sum(map(int, re.findall(r"VmRSS:\s*(\d+)", texts))) / 1024
 
 
 @contextmanager
-def origin(home: Path) -> Iterator[Origin]:
-    """nginx with the site's files. It also makes the certificate of the caches."""
-    files, rng = home / "files", random.Random(0)
-    files.mkdir()
-    for kib in {*MIX_KIB, 1024}:
-        (files / f"{kib}.webp").write_bytes(rng.randbytes(kib * KIB))
-    words = [rng.randbytes(3).hex() for _ in range(400)]
-    text = " ".join(rng.choices(words, k=4 * KIB)).encode()
-    (files / "page.html").write_bytes(text[: 4 * KIB])
-    (files / "app.js").write_bytes(text[: 20 * KIB])
-    (files / "app.js.gz").write_bytes(gzip.compress(text[: 20 * KIB]))
-    request = ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
-    names = ["-subj", f"/CN={HOST}", "-addext", f"subjectAltName=DNS:{HOST}", "-keyout", "-"]
-    pem = subprocess.run([program("openssl"), *request, *names], capture_output=True, check=True)
-    (home / "site.pem").write_bytes(pem.stdout)
-    found = Origin(free_port(), home)
-    config = configure("origin.conf", home, origin=found.port, etag=ETAG)
-    with running([program("nginx"), "-e", "stderr", "-c", config], home, found.port):
-        yield found
+def start(cache: Cache, setup: Setup, origin: Origin) -> Iterator[Server]:
+    with tempfile.TemporaryDirectory(dir=origin.home) as directory:
+        home = Path(directory)
+        if cache.build:
+            starting = shoal(cache.name, str(cache.build), setup, origin, home)
+        else:
+            starting = peer(cache.name, setup, origin, home)
+        with starting as server:
+            for path, source, status in setup.site.probes:
+                found = http1.request(server.ports.http, path, source=source).status
+                if found != status:
+                    raise SystemExit(f"{cache.name}: {path} has status {found}, not {status}")
+            yield server
 
 
 @contextmanager
-def cache(name: str, row: Row, upstream: Origin) -> Iterator[Server]:
-    """`nginx`, `HAProxy`, or the path of a build of Shoal."""
-    http, https, admin, peers = (free_port() for _ in range(4))
-    home = upstream.home / str(http)
-    home.mkdir()
-    pem = str(upstream.home / "site.pem")
-    values = {"http": http, "https": https, "origin": upstream.port, "pem": pem}
+def peer(name: str, setup: Setup, origin: Origin, home: Path) -> Iterator[Server]:
+    ports = free_ports()
 
-    def config(file: str) -> str:
-        rules = CONFIGS / f"rules-{file}"
-        text = rules.read_text() if row.has_rules and rules.exists() else ""
-        return configure(file, home, rules=text, **values)
+    def config(file: str, **values: object) -> str:
+        return configure_server(file, setup, ports, origin, home, **values)
 
-    if name == "nginx":
-        command = [program("nginx"), "-e", "stderr", "-c", config("nginx.conf")]
-    elif name == "HAProxy":
+    if name == HAPROXY:
         command = [program("haproxy"), "-f", config("haproxy.cfg")]
+    elif name == VARNISH:
+        command = [program("varnishd"), "-F", "-j", "none", "-s", "malloc,512m"]
+        command += ["-f", config("varnish.vcl"), "-n", str(home / "varnish")]
+        command += ["-a", f"127.0.0.1:{ports.http}", "-T", "none"]
+    elif name == CADDY:
+        command = ["env", f"HOME={home}", f"GOMAXPROCS={setup.workers}", program("caddy"), "run"]
+        command += ["--config", config("Caddyfile", files=origin.home / "files")]
     else:
-        ports = {"http": http, "https": https, "admin-listen": admin, "listen": peers}
-        command = ["env", "TOKIO_WORKER_THREADS=2", name, "serve", f"--data-dir={home / 'node'}"]
-        command += [f"--origin=http://127.0.0.1:{upstream.port}", "--memory-mib=512"]
-        command += [f"--{flag}=127.0.0.1:{port}" for flag, port in ports.items()]
-    with running(command, home, https) as pid:
-        if name not in ("nginx", "HAProxy"):
-            wait_for_greeting(home / "log")
-            for words in [
-                ["apply", "-f", config("site.toml")],
-                ["import", "certificate", "shop", "--chain", pem, "--key", pem],
-            ]:
-                flag = f"--admin=http://127.0.0.1:{admin}"
-                subprocess.run([name, *words, flag], stdout=subprocess.DEVNULL, check=True)
-        yield Server(name, pid, http, https)
-
-
-def configure(file: str, home: Path, **values: object) -> str:
-    """Writes one of configs/ with its `${names}` replaced. nginx's own variables stay."""
-    text = Template((CONFIGS / file).read_text()).safe_substitute(values, home=home)
-    (home / file).write_text(text)
-    return str(home / file)
+        sendfile = "off" if name == NGINX_COPYING else "on"
+        # With one worker, the process that is started is the one that serves.
+        master = "off" if setup.workers == 1 else "on"
+        file = config("nginx.conf", sendfile=sendfile, master=master)
+        command = [program("nginx"), "-e", "stderr", "-c", file]
+    with running([*setup.wrapper, *command], home) as process:
+        process.wait_until(lambda: accepts(ports.https if name == CADDY else ports.http))
+        yield Server(name, [process.child.pid], [ports])
 
 
 @contextmanager
-def running(command: list[str], home: Path, port: int) -> Iterator[int]:
-    with (home / "log").open("w") as log:
-        process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-    try:
-        deadline = time.monotonic() + START_SECONDS
-        while not accepts(port):
-            if process.poll() is not None or time.monotonic() > deadline:
-                raise SystemExit(f"{command[0]} does not start:\n{(home / 'log').read_text()}")
-            time.sleep(0.05)
-        yield process.pid
-    finally:
-        process.terminate()
-        process.wait()
+def shoal(name: str, build: str, setup: Setup, origin: Origin, home: Path) -> Iterator[Server]:
+    (home / "secret").touch(0o600)
+    (home / "secret").write_text(secrets.token_hex(32))
+    nodes = [free_ports() for _ in setup.nodes]
+    pids = []
+    with ExitStack() as stack:
+        for at, (node, ports) in enumerate(zip(setup.nodes, nodes, strict=True)):
+            directory = home / f"node-{at}"
+            directory.mkdir()
+            disk = f"disk = [{{ size_gib = {node.disk_gib} }}]" if node.disk_gib else ""
+            file = configure_server("node.toml", setup, ports, origin, directory, disk=disk)
+            command = ["env", f"TOKIO_WORKER_THREADS={setup.workers}", *setup.wrapper, build]
+            command += ["node", f"--config={file}", f"--name=node-{at}", f"--tiers={node.tiers}"]
+            command += [f"--memory-mib={node.memory_mib}", f"--join-secret-file={home / 'secret'}"]
+            command.append(f"--seed=127.0.0.1:{nodes[0].mesh}" if at else "--bootstrap")
+            process = stack.enter_context(running(command, directory))
+            process.wait_until(partial(is_ready, ports))
+            pids.append(process.child.pid)
+        admin = f"--admin=http://127.0.0.1:{nodes[0].admin}"
+        write_lists(setup.site, home)
+        file = configure_server("site.toml", setup, nodes[0], origin, home)
+        run([build, "apply", "-f", file, admin])
+        if setup.site.addresses:
+            run([build, "addresses", "import", "scanners", str(home / "scanners.txt"), admin])
+        # Until all nodes know each other to be alive.
+        time.sleep(0.5 * (len(nodes) - 1))
+        process.wait_until(partial(serves_hits, nodes[-1]))
+        yield Server(name, pids, nodes)
 
 
-def wait_for_greeting(log: Path) -> None:
-    deadline = time.monotonic() + START_SECONDS
-    while "Ctrl-C" not in log.read_text():
-        if time.monotonic() > deadline:
-            raise SystemExit(f"Shoal does not start:\n{log.read_text()}")
-        time.sleep(0.05)
+def configure_server(
+    file: str, setup: Setup, ports: Ports, origin: Origin, home: Path, **values: object
+) -> str:
+    """Puts configs/SITE-FILE, if there is one, in the place of `${site}`."""
+    addition = CONFIGS / f"{setup.site.name}-{file}"
+    return configure(
+        file,
+        home,
+        site=addition.read_text() if addition.exists() else "",
+        workers=setup.workers,
+        origin=origin.port,
+        pem=origin.home / "site.pem",
+        **vars(ports),
+        **values,
+    )
 
 
-def accepts(port: int) -> bool:
-    with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0
+def write_lists(site: Site, home: Path) -> None:
+    (home / "moved.csv").write_text("".join(f"/img/{at}/old,/\n" for at in range(site.redirects)))
+    # Spread over 128.0.0.0/2.
+    spread = (1 << 31 | at * 2_654_435_761 % (1 << 30) for at in range(1, site.addresses))
+    addresses = [LISTED_ADDRESS, *(str(ipaddress.IPv4Address(number)) for number in spread)]
+    (home / "scanners.txt").write_text("\n".join(addresses))
 
 
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return int(probe.getsockname()[1])
+def is_ready(ports: Ports) -> bool:
+    if not accepts(ports.admin):
+        return False
+    return http1.request(ports.admin, "/readyz", {"Host": "localhost"}).status == 200
+
+
+def serves_hits(ports: Ports) -> bool:
+    """A node that is ready may still be fenced for a moment, and then revalidates every copy."""
+    return "; hit" in http1.request(ports.http, image(1, "ready")).headers.get("Cache-Status", "")
+
+
+def free_ports() -> Ports:
+    return Ports(free_port(), free_port(), free_port(), free_port())

@@ -25,7 +25,7 @@ use wire::exchange::Question;
 use crate::OBJECTS;
 
 /// What every response of the origin contains.
-pub(crate) const BODY: &[u8] = &[7; 1024];
+const BODY: &[u8] = &[7; 1024];
 
 /// The stand-ins for everything outside.
 pub(crate) struct Ports {
@@ -88,12 +88,11 @@ impl serve::Origins for Ports {
     fn fetch(
         &self,
         _: &Origin,
-        request: OriginRequest,
+        _: OriginRequest,
     ) -> BoxFuture<'static, Result<OriginAnswer, OriginError>> {
-        let is_private = request.target == "/account";
         let mut headers = HeaderMap::new();
         for (name, value) in [
-            ("cache-control", if is_private { "private" } else { "max-age=3600" }),
+            ("cache-control", "max-age=3600"),
             ("content-type", "text/css"),
             ("content-length", "1024"),
             ("etag", "\"v1\""),
@@ -178,7 +177,7 @@ impl serve::Journal for Ports {
     fn sample(&self, _: NodeName, _: wire::exchange::Sample) {}
 }
 
-pub(crate) fn member() -> Member {
+fn member() -> Member {
     Member {
         name: "edge-1".parse().expect("a label"),
         instance: Instance(1),

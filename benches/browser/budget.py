@@ -1,0 +1,43 @@
+"""The instruction budget: budget.json has each row's ratio to HAProxy."""
+
+import json
+from pathlib import Path
+
+FILE = Path(__file__).with_name("budget.json")
+# How far a row may exceed its recorded ratio.
+MARGIN = 0.03
+# A row, the row that it is compared with, and by how much it may exceed that one.
+BOUNDS = [("twenty-rules", "hit", 0.05), ("large-lists", "small-lists", 0.10)]
+
+
+def record(ratios: dict[str, float]) -> None:
+    """Rows that were not counted keep their budget."""
+    rounded = {row: round(ratio, 3) for row, ratio in ratios.items()}
+    FILE.write_text(json.dumps(read() | rounded, indent=2) + "\n")
+
+
+def violations(ratios: dict[str, float], counts: dict[str, float]) -> list[str]:
+    """`ratios` are Shoal's to HAProxy, and `counts` its instructions, each by row."""
+    found = []
+    recorded = read()
+    for row, ratio in ratios.items():
+        if row not in recorded:
+            found.append(f"{row} has no budget: add it with --record")
+        elif ratio > recorded[row] * (1 + MARGIN):
+            found.append(
+                f"{row} takes {ratio:.3f} times HAProxy's instructions, and its budget is "
+                f"{recorded[row]:.3f} plus {MARGIN:.0%}: if that is intended, run --record"
+            )
+    for row, base, bound in BOUNDS:
+        if row in counts and (excess := counts[row] / counts[base] - 1) > bound:
+            found.append(f"{row} takes {excess:.1%} more than {base}, and the limit is {bound:.0%}")
+    return found
+
+
+def with_bases(rows: list[str]) -> list[str]:
+    """Adds the rows that these are compared with."""
+    return [*rows, *(base for row, base, _ in BOUNDS if row in rows)]
+
+
+def read() -> dict[str, float]:
+    return dict(json.loads(FILE.read_text())) if FILE.exists() else {}

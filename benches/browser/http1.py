@@ -1,0 +1,107 @@
+"""HTTP/1.1 clients for what wrk cannot do: an exact number of requests, from many addresses."""
+
+import http.client
+import re
+import selectors
+import socket
+import time
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, closing
+from dataclasses import dataclass
+
+from processes import TIMEOUT_SECONDS
+from rows import HOST
+
+# Viewers come from so many addresses, since Shoal limits what one may have in progress.
+ADDRESSES = 200
+HEAD_BYTES_MAX = 4096
+DISCARDED = bytearray(1024 * 1024)
+
+
+@dataclass(frozen=True)
+class Response:
+    status: int
+    headers: http.client.HTTPMessage
+    body: bytes
+
+
+def request(
+    port: int,
+    path: str,
+    headers: Mapping[str, str] | None = None,
+    body: str | None = None,
+    source: str = "127.0.0.1",
+) -> Response:
+    """One GET, or POST, on a connection of its own."""
+    connection = http.client.HTTPConnection("127.0.0.1", port, TIMEOUT_SECONDS, (source, 0))
+    with closing(connection):
+        method = "GET" if body is None else "POST"
+        connection.request(method, path, body, {"Host": HOST, **(headers or {})})
+        response = connection.getresponse()
+        return Response(response.status, response.headers, response.read())
+
+
+def fetch(
+    port: int,
+    paths: list[str],
+    body_bytes: int,
+    connections: int,
+    headers: Mapping[str, str] | None = None,
+    pause_seconds: float = 0,
+) -> list[float]:
+    """Requests each path once, and returns the latencies in seconds.
+
+    The first request of each connection is due `pause_seconds` after all are open, and its latency
+    counts from then.
+    """
+    fields = "".join(f"{name}: {value}\r\n" for name, value in (headers or {}).items())
+    heads = [f"GET {path} HTTP/1.1\r\nHost: {HOST}\r\n{fields}\r\n".encode() for path in paths]
+    latencies: list[float] = []
+    with ExitStack() as stack, selectors.DefaultSelector() as selector:
+        sockets = [stack.enter_context(connect(port, at)) for at in range(connections)]
+        time.sleep(pause_seconds)
+        began = time.monotonic()
+        for at, stream in enumerate(sockets):
+            viewer = exchanges(stream, heads[at::connections], body_bytes, began, latencies)
+            if next(viewer, False):
+                selector.register(stream, selectors.EVENT_READ, viewer)
+        while selector.get_map():
+            if not (events := selector.select(TIMEOUT_SECONDS)):
+                raise SystemExit(f"no response for {paths[0]} within {TIMEOUT_SECONDS} s")
+            for key, _ in events:
+                if not next(key.data, False):
+                    selector.unregister(key.fileobj)
+    return latencies
+
+
+def connect(port: int, viewer: int) -> socket.socket:
+    source = (f"127.0.1.{1 + viewer % ADDRESSES}", 0)
+    return socket.create_connection(("127.0.0.1", port), source_address=source)
+
+
+def exchanges(
+    stream: socket.socket, heads: list[bytes], body_bytes: int, due: float, latencies: list[float]
+) -> Iterator[bool]:
+    """Sends one request after the other. Yields whenever it needs the socket to be readable."""
+    for head in heads:
+        stream.sendall(head)
+        received = b""
+        while b"\r\n\r\n" not in received:
+            yield True
+            if not (piece := stream.recv(HEAD_BYTES_MAX)):
+                raise SystemExit(f"the connection was closed after {head!r}")
+            received += piece
+        fields, _, body = received.partition(b"\r\n\r\n")
+        length = re.search(rb"(?i)\r\ncontent-length: (\d+)", fields)
+        if not fields.startswith(b"HTTP/1.1 200") or not length or int(length[1]) != body_bytes:
+            raise SystemExit(f"expected 200 with {body_bytes} bytes, got:\n{fields.decode()}")
+        left = body_bytes - len(body)
+        while left > 0:
+            yield True
+            # With MSG_TRUNC the kernel copies nothing, which leaves the CPU to the server.
+            if not (read := stream.recv_into(DISCARDED, 0, socket.MSG_TRUNC)):
+                raise SystemExit(f"the body is incomplete after {head!r}")
+            left -= read
+        now = time.monotonic()
+        latencies.append(now - due)
+        due = now

@@ -1,0 +1,63 @@
+"""Splits Shoal's instructions by stage: each goes to the innermost frame that names one.
+
+The patterns follow the names of modules, so they need an update when code moves. What no pattern
+matches is `other`; `instructions --functions` shows what a stage consists of.
+"""
+
+import re
+from collections import Counter
+from functools import cache
+
+from callgrind import Chain
+
+# Work that grows with time and not with requests. It is no part of a request's count.
+BACKGROUND = "background"
+RUNTIME = "runtime"
+OTHER = "other"
+
+# For each frame, the first pattern that matches its beginning. Libraries that all stages use, such
+# as `http`, `bytes` and the allocator, match none, and count for their caller.
+PATTERNS = {
+    "TLS, aws-lc": r"rustls|tokio_rustls|aws_lc|gateway::tls",
+    "h2": r"h2::",
+    "gateway": r"gateway::",
+    "advice": r"advice::|serve::(account::)?clue|model::evidence|telemetry::samples",
+    "logs, metrics": r"telemetry::|node::journal|serve::(account|access_log|delivery|trace)",
+    "admit, policy": r"serve::(admit|parse|resolve|enforce|rewrite|rule|limits|visit::)",
+    "key, look-up, gate": r"policy::(key|cookies)|serve::cacheable::Cacheable::of"
+    r"|serve::cache::(lookup|gate)|serve::world::(marks|flights)",
+    "unknown headers": r"policy::behalf|serve::origin::behalf",
+    "fill, store": r"serve::(fill|fetch|entry|cache::keep|world::fills)",
+    "origin choice, shares": r"serve::(origin|shares|quota|race|route|world::standing)",
+    "origin client": r"origins::(http1|http2|strict|message|replay)|hyper",
+    "pool": r"origins::",
+    "response head": r"serve::(respond|finish)",
+    "purge of a POST": r"serve::(pass::invalidate|world::changes)",
+    "rest of serve": r"serve::",
+}
+BACKGROUND_FRAME = re.compile(r"<*(openraft|chitchat|consensus|membership|sled|transport|quinn)")
+RUNTIME_FRAME = re.compile(r"<*(tokio|mio)::")
+STAGES = [*PATTERNS, RUNTIME, OTHER, BACKGROUND]
+
+
+def split(chains: Counter[Chain]) -> dict[str, Counter[str]]:
+    """For each stage, its instructions by the function that executes them."""
+    found: dict[str, Counter[str]] = {stage: Counter() for stage in STAGES}
+    for chain, instructions in chains.items():
+        found[stage_of(chain)][chain[0]] += instructions
+    return found
+
+
+def stage_of(chain: Chain) -> str:
+    if any(map(BACKGROUND_FRAME.match, chain)):
+        return BACKGROUND
+    for frame in chain:
+        if stage := named_by(frame):
+            return stage
+    return RUNTIME if any(map(RUNTIME_FRAME.match, chain)) else OTHER
+
+
+@cache
+def named_by(frame: str) -> str | None:
+    name = frame.lstrip("<&")
+    return next((stage for stage, pattern in PATTERNS.items() if re.match(pattern, name)), None)
