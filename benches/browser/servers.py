@@ -43,6 +43,8 @@ class Setup:
     site: Site = Site()
     # Of Shoal. The first one forms the mesh, and viewers ask the last one.
     nodes: tuple[Node, ...] = (Node(),)
+    # Added to the command of each node.
+    flags: tuple[str, ...] = ()
     workers: int = 2
     # A command that runs the server, such as valgrind.
     wrapper: tuple[str, ...] = ()
@@ -141,7 +143,7 @@ def shoal(name: str, build: str, setup: Setup, origin: Origin, home: Path) -> It
             command += ["node", f"--config={file}", f"--name=node-{at}", f"--tiers={node.tiers}"]
             command += [f"--memory-mib={node.memory_mib}", f"--join-secret-file={home / 'secret'}"]
             command.append(f"--seed=127.0.0.1:{nodes[0].mesh}" if at else "--bootstrap")
-            process = stack.enter_context(running(command, directory))
+            process = stack.enter_context(running([*command, *setup.flags], directory))
             process.wait_until(partial(is_ready, ports))
             pids.append(process.child.pid)
         admin = f"--admin=http://127.0.0.1:{nodes[0].admin}"

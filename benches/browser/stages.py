@@ -32,10 +32,14 @@ PATTERNS = {
     "origin client": r"origins::(http1|http2|strict|message|replay)|hyper",
     "pool": r"origins::",
     "response head": r"serve::(respond|finish)",
-    "purge of a POST": r"serve::(pass::invalidate|world::changes)",
     "rest of serve": r"serve::",
 }
-BACKGROUND_FRAME = re.compile(r"<*(openraft|chitchat|consensus|membership|sled|transport|quinn)")
+# Anywhere in a chain: the mesh, and tasks that run on a timer.
+BACKGROUND_FRAME = re.compile(
+    r"<*(openraft|chitchat|consensus|membership|sled|transport|quinn|adapters::(upkeep|voters)"
+    r"|node::(allocator|background|news|orders|renewal|routing)|serve::origin::check::"
+    r"|origins::pool::Pool::sweep|background_thread_entry)"
+)
 RUNTIME_FRAME = re.compile(r"<*(tokio|mio)::")
 STAGES = [*PATTERNS, RUNTIME, OTHER, BACKGROUND]
 
