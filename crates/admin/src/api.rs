@@ -31,65 +31,24 @@ use axum::routing::any;
 use http::{Method, Uri};
 use manage::Manager;
 use model::limits::{ADMIN_ANSWERS_MAX, COMMAND_BYTES_MAX};
-use model::{CachePolicy, OriginRequestPolicy, ResponseHeadersPolicy};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::Instant;
-use utoipa::openapi::schema::{Schema, Type};
-use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityScheme};
-use utoipa::openapi::{PathItem, RefOr};
-use utoipa::{Modify, OpenApi};
 
 use crate::auth::{self, Access};
 use crate::aws;
 use crate::console;
 use crate::entrance;
-use crate::extract::Routes;
 use crate::problem::{Fault, Problem};
-use crate::rules::Rule;
-
-static DOCUMENT: LazyLock<String> = LazyLock::new(|| {
-    let mut document = documented().into_openapi();
-    if let Some(components) = &mut document.components {
-        components.schemas.values_mut().for_each(say_what_flags_are);
-    }
-    document.paths.paths.iter_mut().for_each(|(path, item)| say_rights(path, item));
-    document.to_pretty_json().expect("a document of plain maps and strings is JSON") + "\n"
-});
+use crate::routes::Routes;
 
 /// The OpenAPI document, as `/openapi.json` serves it.
 pub fn openapi() -> &'static str {
-    &DOCUMENT
-}
-
-/// Documents that optional flags are false by default, unless their type says otherwise.
-fn say_what_flags_are(schema: &mut RefOr<Schema>) {
-    let RefOr::T(Schema::Object(object)) = schema else { return };
-    for (name, property) in &mut object.properties {
-        if let RefOr::T(Schema::Object(flag)) = property
-            && flag.schema_type == Type::Boolean.into()
-            && !object.required.contains(name)
-        {
-            flag.default.get_or_insert(false.into());
-        }
-    }
-}
-
-/// Documents the right that each operation needs, as `x-shoal-right`.
-fn say_rights(path: &str, item: &mut PathItem) {
-    let PathItem { get, put, post, delete, .. } = item;
-    for (method, operation) in
-        [(Method::GET, get), (Method::PUT, put), (Method::POST, post), (Method::DELETE, delete)]
-    {
-        if let (Some(operation), Some(rule)) = (operation, Rule::of(&method, path)) {
-            let extensions = operation.extensions.get_or_insert_default();
-            extensions.insert("x-shoal-right".to_owned(), rule.describe().into());
-        }
-    }
+    include_str!("../openapi.json")
 }
 
 /// The router for all routes, with access control.
 pub(crate) fn router(manager: Manager, access: watch::Receiver<Access>) -> Router {
-    static ROUTES: LazyLock<Router<Manager>> = LazyLock::new(|| documented().into());
+    static ROUTES: LazyLock<Router<Manager>> = LazyLock::new(|| routes().router);
     let turns = Arc::new(Semaphore::new(ADMIN_ANSWERS_MAX));
     ROUTES
         .clone()
@@ -105,39 +64,8 @@ pub(crate) fn router(manager: Manager, access: watch::Receiver<Access>) -> Route
         .layer(from_fn(log))
 }
 
-#[derive(OpenApi)]
-#[openapi(
-    info(
-        title = "Shoal",
-        description = "Every node of the mesh offers this API and accepts every command. Commands \
-            are written to the mesh's log, and take effect on all nodes. Errors are sent as \
-            problem details (RFC 9457)."
-    ),
-    components(schemas(
-        Problem, CachePolicy, OriginRequestPolicy, ResponseHeadersPolicy, model::AddressSet,
-        model::RedirectList
-    )),
-    modifiers(&Bearer),
-    security((), ("token" = []))
-)]
-struct Document;
-
-struct Bearer;
-
-impl Modify for Bearer {
-    fn modify(&self, document: &mut utoipa::openapi::OpenApi) {
-        let mut bearer = Http::new(HttpAuthScheme::Bearer);
-        let described = "A token of the mesh, or the content of admin.token_file, if the node has \
-            one. `x-shoal-right` of each operation names the right that a token of the mesh needs.";
-        bearer.description = Some(described.into());
-        let components = document.components.get_or_insert_default();
-        components.add_security_scheme("token", SecurityScheme::Http(bearer));
-    }
-}
-
-fn documented() -> Routes {
-    Routes::with_openapi(Document::openapi())
-        .merge(resources::routes())
+fn routes() -> Routes {
+    resources::routes()
         .merge(site_files::routes())
         .merge(history::routes())
         .merge(rollouts::routes())

@@ -13,17 +13,14 @@ use axum::{Extension, Json};
 use http::header::CONTENT_TYPE;
 use http::request::Parts;
 use http::{HeaderMap, StatusCode};
-use manage::{Manager, Session};
+use manage::Session;
 use model::Invalid;
 use model::limits::COMMAND_BYTES_MAX;
 use model::limits::management::BULK_BYTES_MAX;
 use model::resource::Key;
 use serde::de::DeserializeOwned;
-use utoipa_axum::router::OpenApiRouter;
 
 use crate::problem::{Fault, Problem};
-
-pub(crate) type Routes = OpenApiRouter<Manager>;
 
 pub(crate) type Reply<T> = Result<Json<T>, Problem>;
 

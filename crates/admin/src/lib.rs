@@ -13,6 +13,7 @@ mod console;
 mod problem;
 mod aws;
 mod api;
+mod routes;
 mod extract;
 mod error;
 

@@ -117,6 +117,7 @@ impl Rule {
     }
 
     /// For the API document.
+    #[cfg(test)]
     pub(crate) fn describe(self) -> String {
         match self {
             Open => "none".to_owned(),

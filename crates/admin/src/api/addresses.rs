@@ -3,15 +3,13 @@
 use axum::Json;
 use manage::view::{AddressSetContent, AddressSets, AddressesReceipt, AddressesRequest, WaitQuery};
 use model::DefinitionName;
-use utoipa_axum::routes;
 
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::extract::{Asked, Authorized, Bulk, Named, Reply, Routes};
+use crate::extract::{Asked, Authorized, Bulk, Named, Reply};
+use crate::routes::{Routes, routes};
 
 pub(super) fn routes() -> Routes {
-    Routes::new()
-        .routes(routes!(list_address_sets))
-        .routes(routes!(read_addresses, change_addresses))
+    routes!(list_address_sets, read_addresses, change_addresses)
 }
 
 /// All address sets

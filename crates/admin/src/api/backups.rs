@@ -2,13 +2,13 @@
 
 use axum::Json;
 use manage::view::{BackupRequest, BackupResponse, ChangeQuery, ResourcesReceipt, RestoreRequest};
-use utoipa_axum::routes;
 
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::extract::{Asked, Authorized, Bulk, Given, Reply, Routes};
+use crate::extract::{Asked, Authorized, Bulk, Given, Reply};
+use crate::routes::{Routes, routes};
 
 pub(super) fn routes() -> Routes {
-    Routes::new().routes(routes!(back_up)).routes(routes!(restore))
+    routes!(back_up, restore)
 }
 
 /// Everything that operators have put into the mesh

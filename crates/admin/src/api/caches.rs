@@ -4,19 +4,21 @@ use axum::Json;
 use manage::view::{CachedEntries, Caches, Erased, Origins, Verified, WarmRequest, Warmed};
 use serde::Deserialize;
 use utoipa::IntoParams;
-use utoipa_axum::routes;
 
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::extract::{Asked, Authorized, Given, Reply, Routes};
+use crate::extract::{Asked, Authorized, Given, Reply};
 use crate::problem::{Fault, Problem};
+use crate::routes::{Routes, routes};
 
 pub(super) fn routes() -> Routes {
-    Routes::new()
-        .routes(routes!(list_caches))
-        .routes(routes!(list_cached_entries, erase_cached_entries))
-        .routes(routes!(verify_cache))
-        .routes(routes!(list_origins))
-        .routes(routes!(warm))
+    routes!(
+        list_caches,
+        list_cached_entries,
+        erase_cached_entries,
+        verify_cache,
+        list_origins,
+        warm
+    )
 }
 
 /// The caches of all nodes

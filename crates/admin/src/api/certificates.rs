@@ -6,18 +6,21 @@ use manage::view::{
     WaitQuery,
 };
 use model::{CertificateName, Host};
-use utoipa_axum::routes;
 
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::extract::{Asked, Authorized, Given, Named, Reply, Routes};
+use crate::extract::{Asked, Authorized, Given, Named, Reply};
+use crate::routes::{Routes, routes};
 
 pub(super) fn routes() -> Routes {
-    Routes::new()
-        .routes(routes!(list_certificates))
-        .routes(routes!(import_certificate, delete_certificate))
-        .routes(routes!(renew_certificate))
-        .routes(routes!(read_certificate_authority))
-        .routes(routes!(put_certificate_authority, delete_certificate_authority))
+    routes!(
+        list_certificates,
+        import_certificate,
+        delete_certificate,
+        renew_certificate,
+        read_certificate_authority,
+        put_certificate_authority,
+        delete_certificate_authority
+    )
 }
 
 /// Every certificate that the mesh distributes

@@ -12,19 +12,23 @@ use manage::view::{
 use model::{Definition, Definitions, Distribution, DistributionName};
 use serde::Deserialize;
 use utoipa::IntoParams;
-use utoipa_axum::routes;
 
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::extract::{Asked, Authorized, Bulk, Given, Named, Reply, Routes};
+use crate::extract::{Asked, Authorized, Bulk, Given, Named, Reply};
 use crate::problem::{Fault, Problem};
+use crate::routes::{Routes, routes};
 
 pub(super) fn routes() -> Routes {
-    Routes::new()
-        .routes(routes!(list_distributions, put_distributions))
-        .routes(routes!(list_distribution_names))
-        .routes(routes!(read_distribution, put_distribution, delete_distribution))
-        .routes(routes!(list_definitions))
-        .routes(routes!(delete_definition))
+    routes!(
+        list_distributions,
+        put_distributions,
+        list_distribution_names,
+        read_distribution,
+        put_distribution,
+        delete_distribution,
+        list_definitions,
+        delete_definition
+    )
 }
 
 /// How distributions are shown.

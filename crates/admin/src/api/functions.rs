@@ -6,19 +6,21 @@ use manage::view::{
     Stores, WaitQuery,
 };
 use model::DefinitionName;
-use utoipa_axum::routes;
 
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::extract::{Asked, Authorized, Bulk, Given, Named, Reply, Routes};
+use crate::extract::{Asked, Authorized, Bulk, Given, Named, Reply};
+use crate::routes::{Routes, routes};
 
 pub(super) fn routes() -> Routes {
-    Routes::new()
-        .routes(routes!(list_functions))
-        .routes(routes!(put_function))
-        .routes(routes!(publish_function))
-        .routes(routes!(try_function))
-        .routes(routes!(list_stores))
-        .routes(routes!(read_store, change_store))
+    routes!(
+        list_functions,
+        put_function,
+        publish_function,
+        try_function,
+        list_stores,
+        read_store,
+        change_store
+    )
 }
 
 /// All functions, with their calls and failures

@@ -5,18 +5,14 @@ use manage::view::{
     Audit, AuditQuery, ChangeQuery, Difference, DifferenceQuery, History, Rollback, RollbackRequest,
 };
 use model::resource::Kind;
-use utoipa_axum::routes;
 
 use crate::api::problems::{ReadProblems, WriteProblems};
 use crate::api::resources::conditional;
-use crate::extract::{Asked, Authorized, Given, Keyed, Reply, Routes};
+use crate::extract::{Asked, Authorized, Given, Keyed, Reply};
+use crate::routes::{Routes, routes};
 
 pub(super) fn routes() -> Routes {
-    Routes::new()
-        .routes(routes!(read_history))
-        .routes(routes!(read_difference))
-        .routes(routes!(roll_back))
-        .routes(routes!(read_audit))
+    routes!(read_history, read_difference, roll_back, read_audit)
 }
 
 /// The versions of a resource

@@ -7,15 +7,13 @@ use manage::view::{Answer, InvalidationRequest, Invalidations, Receipt};
 use model::Level;
 use serde::Deserialize;
 use utoipa::IntoParams;
-use utoipa_axum::routes;
 
 use crate::api::problems::{ReachProblems, ReadProblems, WriteProblems};
-use crate::extract::{Asked, Authorized, Given, Named, Reply, Routes};
+use crate::extract::{Asked, Authorized, Given, Named, Reply};
+use crate::routes::{Routes, routes};
 
 pub(super) fn routes() -> Routes {
-    Routes::new()
-        .routes(routes!(list_invalidations, create_invalidation))
-        .routes(routes!(read_invalidation))
+    routes!(list_invalidations, create_invalidation, read_invalidation)
 }
 
 /// How many purges are listed.

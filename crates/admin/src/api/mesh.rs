@@ -8,22 +8,24 @@ use manage::view::{
 use model::{Level, NodeName};
 use serde::Deserialize;
 use utoipa::IntoParams;
-use utoipa_axum::routes;
 
 use crate::api::problems::{ProcessProblems, ReadProblems, WriteProblems};
-use crate::extract::{Asked, Authorized, Given, Named, Reply, Routes};
+use crate::extract::{Asked, Authorized, Given, Named, Reply};
 use crate::problem::Problem;
+use crate::routes::{Routes, routes};
 
 pub(super) fn routes() -> Routes {
-    Routes::new()
-        .routes(routes!(read_status))
-        .routes(routes!(invite_node))
-        .routes(routes!(remove_node))
-        .routes(routes!(route))
-        .routes(routes!(drain_node, undrain_node))
-        .routes(routes!(read_process))
-        .routes(routes!(reload))
-        .routes(routes!(restart))
+    routes!(
+        read_status,
+        invite_node,
+        remove_node,
+        route,
+        drain_node,
+        undrain_node,
+        read_process,
+        reload,
+        restart
+    )
 }
 
 /// The mesh as this node sees it

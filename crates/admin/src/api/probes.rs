@@ -8,19 +8,15 @@ use axum::response::IntoResponse;
 use http::StatusCode;
 use http::header::CONTENT_TYPE;
 use manage::{Manager, Readiness};
-use utoipa_axum::routes;
 
 use crate::api::problems::ReadProblems;
-use crate::extract::{Authorized, Routes};
+use crate::extract::Authorized;
+use crate::routes::{Routes, routes};
 
 const METRICS_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 pub(super) fn routes() -> Routes {
-    Routes::new()
-        .routes(routes!(probe_health))
-        .routes(routes!(probe_readiness))
-        .routes(routes!(read_metrics))
-        .routes(routes!(read_openapi))
+    routes!(probe_health, probe_readiness, read_metrics, read_openapi)
 }
 
 /// Whether the process runs

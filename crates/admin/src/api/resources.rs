@@ -12,17 +12,21 @@ use manage::view::{
 use model::resource::Kind;
 use serde::Deserialize;
 use utoipa::IntoParams;
-use utoipa_axum::routes;
 
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::extract::{Asked, Authorized, Bulk, Given, Keyed, Named, Reply, Routes};
+use crate::extract::{Asked, Authorized, Bulk, Given, Keyed, Named, Reply};
 use crate::problem::{Fault, Problem};
+use crate::routes::{Routes, routes};
 
 pub(super) fn routes() -> Routes {
-    Routes::new()
-        .routes(routes!(list_all_resources, change_resources))
-        .routes(routes!(list_resources))
-        .routes(routes!(read_resource, put_resource, delete_resource))
+    routes!(
+        list_all_resources,
+        change_resources,
+        list_resources,
+        read_resource,
+        put_resource,
+        delete_resource
+    )
 }
 
 /// Which resources are listed.

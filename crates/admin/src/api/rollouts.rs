@@ -7,18 +7,21 @@ use manage::view::{
 };
 use model::rehearsal::RehearsalId;
 use model::rollout::RolloutId;
-use utoipa_axum::routes;
 
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::extract::{Asked, Authorized, Given, Named, Reply, Routes};
+use crate::extract::{Asked, Authorized, Given, Named, Reply};
+use crate::routes::{Routes, routes};
 
 pub(super) fn routes() -> Routes {
-    Routes::new()
-        .routes(routes!(start_rehearsal))
-        .routes(routes!(read_rehearsal, end_rehearsal))
-        .routes(routes!(list_rollouts, start_rollout))
-        .routes(routes!(promote_rollout))
-        .routes(routes!(abort_rollout))
+    routes!(
+        start_rehearsal,
+        read_rehearsal,
+        end_rehearsal,
+        list_rollouts,
+        start_rollout,
+        promote_rollout,
+        abort_rollout
+    )
 }
 
 /// Rehearse a change on live traffic

@@ -6,14 +6,14 @@ use manage::{Error, Session};
 use model::resource::{Document, Kind};
 use sitefile::{Mistake, Site};
 use tokio::task::spawn_blocking;
-use utoipa_axum::routes;
 
 use crate::api::problems::ReadProblems;
-use crate::extract::{Authorized, Given, Keyed, Reply, Routes};
+use crate::extract::{Authorized, Given, Keyed, Reply};
 use crate::problem::Problem;
+use crate::routes::{Routes, routes};
 
 pub(super) fn routes() -> Routes {
-    Routes::new().routes(routes!(read_toml)).routes(routes!(check_site_file))
+    routes!(read_toml, check_site_file)
 }
 
 /// One resource, as `shoal get` prints it

@@ -9,6 +9,7 @@ mod distributions;
 mod certificates;
 mod authority;
 mod document;
+mod generate;
 mod invalidations;
 mod mesh;
 mod invites;

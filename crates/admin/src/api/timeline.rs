@@ -2,13 +2,13 @@
 
 use axum::Json;
 use manage::view::{Links, Timeline, TimelineQuery};
-use utoipa_axum::routes;
 
 use crate::api::problems::ReadProblems;
-use crate::extract::{Asked, Authorized, Reply, Routes};
+use crate::extract::{Asked, Authorized, Reply};
+use crate::routes::{Routes, routes};
 
 pub(super) fn routes() -> Routes {
-    Routes::new().routes(routes!(read_timeline)).routes(routes!(read_links))
+    routes!(read_timeline, read_links)
 }
 
 /// Traffic over time, with purges and changes

@@ -4,18 +4,14 @@ use axum::Json;
 use http::StatusCode;
 use manage::view::{CreatedToken, Identity, Receipt, TokenRequest, Tokens, WaitQuery};
 use model::{DefinitionName, MeshSettings};
-use utoipa_axum::routes;
 
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::extract::{Asked, Authorized, Given, Named, Reply, Routes};
+use crate::extract::{Asked, Authorized, Given, Named, Reply};
 use crate::problem::Problem;
+use crate::routes::{Routes, routes};
 
 pub(super) fn routes() -> Routes {
-    Routes::new()
-        .routes(routes!(read_caller))
-        .routes(routes!(list_tokens, create_token))
-        .routes(routes!(revoke_token))
-        .routes(routes!(put_mesh_settings))
+    routes!(read_caller, list_tokens, create_token, revoke_token, put_mesh_settings)
 }
 
 /// Who the caller is, and what it may do

@@ -12,20 +12,15 @@ use model::behavior::PathPattern;
 use model::{Invalid, Url};
 use serde::Deserialize;
 use utoipa::IntoParams;
-use utoipa_axum::routes;
 use wire::traffic;
 
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::extract::{Asked, Authorized, Given, Reply, Routes};
+use crate::extract::{Asked, Authorized, Given, Reply};
 use crate::problem::{Fault, Problem};
+use crate::routes::{Routes, routes};
 
 pub(super) fn routes() -> Routes {
-    Routes::new()
-        .routes(routes!(read_traffic))
-        .routes(routes!(watch_requests))
-        .routes(routes!(trace))
-        .routes(routes!(read_advice))
-        .routes(routes!(read_handling))
+    routes!(read_traffic, watch_requests, trace, read_advice, read_handling)
 }
 
 /// Traffic, top URLs and problems

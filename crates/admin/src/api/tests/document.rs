@@ -8,6 +8,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
+use super::generate::generate;
 use crate::api::openapi;
 use crate::rules::RULES;
 use crate::testing::{Caller, FakeBackend, distribution};
@@ -20,11 +21,11 @@ fn document() -> Value {
 fn the_document_is_the_one_that_was_committed() {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("openapi.json");
     if std::env::var_os("UPDATE").is_some() {
-        fs::write(&file, openapi()).unwrap();
+        fs::write(&file, generate()).unwrap();
     }
     let committed = fs::read_to_string(&file).unwrap_or_default();
     assert!(
-        committed == openapi(),
+        committed == generate(),
         "the API is no longer what {} says. If that is meant, run: UPDATE=1 cargo test -p admin",
         file.display()
     );
