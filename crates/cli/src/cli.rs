@@ -6,6 +6,7 @@ mod help;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use futures_util::future::LocalBoxFuture;
 use serde_json::json;
 
 use crate::client::{Globals, Refused, Unfinished};
@@ -139,55 +140,64 @@ fn parse(long_version: &'static str) -> Result<Arguments, ExitCode> {
     })
 }
 
-async fn run(command: Command, globals: &Globals) -> anyhow::Result<ExitCode> {
-    let done = match command {
+/// Each command is boxed: as parts of one future, they are inlined into one very large function.
+fn run(command: Command, globals: &Globals) -> Running<'_> {
+    match command {
         // These choose their exit code.
-        Command::Demo(arguments) => return demo::run(arguments).await,
-        Command::Restart(arguments) => return restart::run(arguments, globals).await,
-        Command::Apply(arguments) => return apply::run(arguments, globals).await,
-        Command::Rollout(arguments) => return rollout::run(arguments, globals).await,
-        Command::Function(arguments) => return function::run(arguments, globals).await,
-        Command::Purge(arguments) => return purge::run(arguments, globals).await,
-        Command::Invalidations(arguments) => return invalidations::run(arguments, globals).await,
-        Command::Trace(arguments) => return trace::run(arguments, globals).await,
-        Command::Warm(arguments) => return warm::run(arguments, globals).await,
-        Command::Cache(arguments) => return cache::run(arguments, globals).await,
-        Command::Route(arguments) => return route::run(arguments, globals).await,
-        Command::Serve(arguments) => serve::run(arguments, globals).await,
-        Command::Invite(arguments) => invite::run(arguments, globals).await,
-        Command::Node(arguments) => run_node::run(*arguments, globals).await,
-        Command::Reload(reload::Arguments {}) => reload::run(globals).await,
-        Command::Ca(arguments) => ca::run(&arguments, globals).await,
-        Command::Recover(arguments) => recover::run(arguments, globals).await,
-        Command::History(arguments) => history::run(arguments, globals).await,
-        Command::Diff(arguments) => history::diff(arguments, globals).await,
-        Command::Rollback(arguments) => history::rollback(arguments, globals).await,
-        Command::Token(arguments) => token::run(arguments, globals).await,
-        Command::Audit(arguments) => audit::run(arguments, globals).await,
-        Command::Backup(arguments) => backup::run(arguments, globals).await,
-        Command::Restore(arguments) => restore::run(arguments, globals).await,
-        Command::Import(arguments) => import::run(arguments, globals).await,
-        Command::Renew(arguments) => renew::run(arguments, globals).await,
-        Command::Get(arguments) => get::run(arguments, globals).await,
-        Command::Delete(arguments) => delete::run(arguments, globals).await,
-        Command::Kv(arguments) => kv::run(arguments, globals).await,
-        Command::Block(arguments) => addresses::block(arguments, globals).await,
-        Command::Unblock(arguments) => addresses::unblock(arguments, globals).await,
-        Command::Addresses(arguments) => addresses::run(arguments, globals).await,
-        Command::Status(arguments) => status::run(arguments, globals).await,
-        Command::Top(arguments) => top::run(arguments, globals).await,
-        Command::Tail(arguments) => tail::run(arguments, globals).await,
-        Command::Sign(arguments) => sign::run(&arguments, globals),
-        Command::Decrypt(arguments) => decrypt::run(&arguments, globals),
-        Command::Explain(arguments) => explain::run(arguments, globals).await,
-        Command::Advise(arguments) => advise::run(arguments, globals).await,
-        Command::Drain(arguments) => drain::run(arguments, globals).await,
-        Command::Undrain(arguments) => drain::undrain(arguments, globals).await,
-        Command::Announce(arguments) => announce::run(arguments).await,
-        Command::Completions(arguments) => completions::run(&arguments, definition()),
-        Command::Man(arguments) => man::run(&arguments, definition(), globals),
-    };
-    done.map(|()| ExitCode::SUCCESS)
+        Command::Demo(arguments) => demo::run(arguments),
+        Command::Restart(arguments) => Box::pin(restart::run(arguments, globals)),
+        Command::Apply(arguments) => Box::pin(apply::run(arguments, globals)),
+        Command::Rollout(arguments) => Box::pin(rollout::run(arguments, globals)),
+        Command::Function(arguments) => Box::pin(function::run(arguments, globals)),
+        Command::Purge(arguments) => Box::pin(purge::run(arguments, globals)),
+        Command::Invalidations(arguments) => Box::pin(invalidations::run(arguments, globals)),
+        Command::Trace(arguments) => Box::pin(trace::run(arguments, globals)),
+        Command::Warm(arguments) => Box::pin(warm::run(arguments, globals)),
+        Command::Cache(arguments) => Box::pin(cache::run(arguments, globals)),
+        Command::Route(arguments) => Box::pin(route::run(arguments, globals)),
+        Command::Serve(arguments) => done(serve::run(arguments, globals)),
+        Command::Invite(arguments) => done(invite::run(arguments, globals)),
+        Command::Node(arguments) => done(run_node::run(*arguments, globals)),
+        Command::Reload(reload::Arguments {}) => done(reload::run(globals)),
+        Command::Ca(arguments) => done(async move { ca::run(&arguments, globals).await }),
+        Command::Recover(arguments) => done(recover::run(arguments, globals)),
+        Command::History(arguments) => done(history::run(arguments, globals)),
+        Command::Diff(arguments) => done(history::diff(arguments, globals)),
+        Command::Rollback(arguments) => done(history::rollback(arguments, globals)),
+        Command::Token(arguments) => done(token::run(arguments, globals)),
+        Command::Audit(arguments) => done(audit::run(arguments, globals)),
+        Command::Backup(arguments) => done(backup::run(arguments, globals)),
+        Command::Restore(arguments) => done(restore::run(arguments, globals)),
+        Command::Import(arguments) => done(import::run(arguments, globals)),
+        Command::Renew(arguments) => done(renew::run(arguments, globals)),
+        Command::Get(arguments) => done(get::run(arguments, globals)),
+        Command::Delete(arguments) => done(delete::run(arguments, globals)),
+        Command::Kv(arguments) => done(kv::run(arguments, globals)),
+        Command::Block(arguments) => done(addresses::block(arguments, globals)),
+        Command::Unblock(arguments) => done(addresses::unblock(arguments, globals)),
+        Command::Addresses(arguments) => done(addresses::run(arguments, globals)),
+        Command::Status(arguments) => done(status::run(arguments, globals)),
+        Command::Top(arguments) => done(top::run(arguments, globals)),
+        Command::Tail(arguments) => done(tail::run(arguments, globals)),
+        Command::Sign(arguments) => done(async move { sign::run(&arguments, globals) }),
+        Command::Decrypt(arguments) => done(async move { decrypt::run(&arguments, globals) }),
+        Command::Explain(arguments) => done(explain::run(arguments, globals)),
+        Command::Advise(arguments) => done(advise::run(arguments, globals)),
+        Command::Drain(arguments) => done(drain::run(arguments, globals)),
+        Command::Undrain(arguments) => done(drain::undrain(arguments, globals)),
+        Command::Announce(arguments) => done(announce::run(arguments)),
+        Command::Completions(arguments) => {
+            done(async move { completions::run(&arguments, definition()) })
+        }
+        Command::Man(arguments) => done(async move { man::run(&arguments, definition(), globals) }),
+    }
+}
+
+type Running<'a> = LocalBoxFuture<'a, anyhow::Result<ExitCode>>;
+
+/// A command that exits with 0 unless it fails.
+fn done<'a>(command: impl Future<Output = anyhow::Result<()>> + 'a) -> Running<'a> {
+    Box::pin(async move { command.await.map(|()| ExitCode::SUCCESS) })
 }
 
 #[cfg(test)]

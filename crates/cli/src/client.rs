@@ -221,6 +221,16 @@ impl Admin {
         Ok(self.read(&self.expect(Method::GET, target, Bytes::new(), deadline).await?)?)
     }
 
+    /// The same for JSON that contains documents, with [`control::from_json`].
+    pub(crate) async fn get_documents<T: DeserializeOwned>(
+        &self,
+        target: &str,
+        deadline: Duration,
+    ) -> anyhow::Result<T> {
+        let answer = self.expect(Method::GET, target, Bytes::new(), deadline).await?;
+        Ok(control::from_json(self.read(&answer)?).map_err(|_| self.refused(&answer))?)
+    }
+
     /// Posts `request` as JSON, and reads the JSON of the answer. Changes go through a [`Writer`].
     pub(crate) async fn post<T: DeserializeOwned>(
         &self,

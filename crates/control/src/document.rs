@@ -154,7 +154,7 @@ fn read<T: Document>(version: u16, text: &str) -> Result<T, Unreadable> {
     let table = serde_json::from_str(text).and_then(|mut table: Table| {
         steps.iter().for_each(|step| step(&mut table));
         T::LOAD(&mut table);
-        serde_json::from_value(Value::Object(table))
+        json::from_json(Value::Object(table))
     });
     table.map_err(|source| Unreadable::Content { noun, source })
 }

@@ -38,13 +38,13 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     let is_key_unused = arguments.apply.is_empty() && arguments.retry.idempotency_key.is_some();
     ensure!(!is_key_unused, "--idempotency-key has no effect without --apply");
     let admin = &globals.admin;
-    let report: AdviceReport = admin.get("/v1/advice", DEADLINE).await?;
+    let report: AdviceReport = admin.get_documents("/v1/advice", DEADLINE).await?;
     let target = match arguments.apply.is_empty() {
         true => "/v1/distributions",
         // What is written must be whole.
         false => "/v1/distributions?secrets=true",
     };
-    let Distributions { distributions, .. } = admin.get(target, DEADLINE).await?;
+    let Distributions { distributions, .. } = admin.get_documents(target, DEADLINE).await?;
     if !arguments.apply.is_empty() {
         return follow(&arguments, &report, resolved(distributions, globals).await?, globals).await;
     }
@@ -63,7 +63,7 @@ async fn resolved(
     let mut policies = Vec::new();
     for kind in Kind::POLICIES {
         let found: Resources =
-            globals.admin.get(&format!("/v1/resources/{kind}"), DEADLINE).await?;
+            globals.admin.get_documents(&format!("/v1/resources/{kind}"), DEADLINE).await?;
         for one in found.resources {
             policies.push(Document::deserialize_as(kind, one.document.unwrap_or_default())?);
         }
@@ -96,7 +96,7 @@ async fn follow(
                 "advice {number} is for nodes: change [cache] in the file of each, and restart it"
             );
         }
-        let change: Change = serde_json::from_value(advice.details.clone())?;
+        let change: Change = control::from_json(advice.details.clone())?;
         for one in &mut changed {
             if let Some(after) = change.apply(one) {
                 *one = Arc::new(after);

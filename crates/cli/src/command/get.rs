@@ -117,7 +117,7 @@ fn stored_warnings(site: &Distribution) -> impl Iterator<Item = String> {
 }
 
 async fn keys(strict: &Strict, globals: &Globals) -> anyhow::Result<()> {
-    let definitions: Definitions = globals.admin.get("/v1/definitions", DEADLINE).await?;
+    let definitions: Definitions = globals.admin.get_documents("/v1/definitions", DEADLINE).await?;
     let found: Vec<_> = lint::definitions(&definitions).iter().map(ToString::to_string).collect();
     warn(&found, strict, globals)?;
     if globals.json {
@@ -140,7 +140,7 @@ async fn distributions(
     globals: &Globals,
 ) -> anyhow::Result<()> {
     let Distributions { distributions: mut shown, warnings } =
-        globals.admin.get(target, DEADLINE).await?;
+        globals.admin.get_documents(target, DEADLINE).await?;
     retain_named(&mut shown, Kind::Distribution, name.map(|it| it.as_str()), |it| {
         it.name.as_str()
     })?;

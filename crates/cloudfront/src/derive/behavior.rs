@@ -71,7 +71,9 @@ fn policy_id<P: DeserializeOwned + PartialEq>(
 ) -> Option<String> {
     name.as_ref().map(|name| id::of(kind, name.as_str())).or_else(|| {
         let mut all = managed_tables(kind, cx).into_iter();
-        let same = all.find(|(_, keys, _)| P::deserialize(keys).is_ok_and(|it| it == *table));
+        let same = all.find(|(_, keys, _)| {
+            control::from_json::<P>(keys.clone()).is_ok_and(|it| it == *table)
+        });
         same.map(|(id, ..)| id.to_owned())
     })
 }

@@ -74,7 +74,7 @@ pub(crate) fn distribution(
 
 /// Whether a translation is `native`.
 fn gives<T: DeserializeOwned + PartialEq>(translation: Result<Value>, native: &T) -> bool {
-    translation.is_ok_and(|keys| T::deserialize(keys).is_ok_and(|it| it == *native))
+    translation.is_ok_and(|keys| control::from_json::<T>(keys).is_ok_and(|it| it == *native))
 }
 
 fn origin(native: &model::Origin, earlier: Origin) -> Origin {

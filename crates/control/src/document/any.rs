@@ -6,8 +6,9 @@ use model::resource::{Document, Kind};
 use model::{Distribution, NamedCertificate};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_path_to_error::Track;
 
-use super::{Unreadable, canonical, newest, read};
+use super::{Unreadable, canonical, json, newest, read};
 
 /// The version of all kinds but distributions, which have steps between theirs.
 const VERSION: u16 = 1;
@@ -45,7 +46,7 @@ impl VersionedDocument {
                 read::<Arc<Distribution>>(version, &self.text).map(Document::Distribution)
             }
             (_, VERSION) => serde_json::from_str::<serde_json::Value>(&self.text)
-                .and_then(|json| Document::deserialize_as(kind, json))
+                .and_then(|value| json::read(kind, value, &mut Track::new()))
                 .map_err(|source| Unreadable::Content { noun, source }),
             (_, given) => Err(Unreadable::Version { noun, given, newest: VERSION }),
         }

@@ -31,7 +31,7 @@ impl Known {
     pub(super) async fn read(site: &Site, versions: bool, admin: &Admin) -> anyhow::Result<Known> {
         if !versions && site.definitions.iter().all(|one| Definitions::KINDS.contains(&one.kind()))
         {
-            let all: Definitions = admin.get("/v1/definitions", DEADLINE).await?;
+            let all: Definitions = admin.get_documents("/v1/definitions", DEADLINE).await?;
             let documents = all.documents().map(|one| (one.key(), one)).collect();
             return Ok(Known { documents, versions: None });
         }

@@ -66,5 +66,5 @@ async fn named(admin: &Admin, names: &BTreeSet<&str>) -> anyhow::Result<Vec<Arc<
 
 async fn list(admin: &Admin, filter: &str) -> anyhow::Result<Vec<Arc<Distribution>>> {
     let target = format!("/v1/distributions?secrets=true{filter}");
-    Ok(admin.get::<Distributions>(&target, DEADLINE).await?.distributions)
+    Ok(admin.get_documents::<Distributions>(&target, DEADLINE).await?.distributions)
 }

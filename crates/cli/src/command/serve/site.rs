@@ -123,7 +123,9 @@ impl Guide {
             return Ok(None);
         }
         ensure!(answer.status.is_success(), "{}", problem(&answer));
-        serde_json::from_slice(&answer.body).context("the node's answer")
+        serde_json::from_slice(&answer.body)
+            .and_then(control::from_json)
+            .context("the node's answer")
     }
 
     fn greet(&self, site: Option<&Distribution>) {
