@@ -4,6 +4,7 @@ mod apps;
 mod clients;
 mod cluster;
 mod conformance;
+mod instructions;
 mod reference;
 mod skip;
 mod tidy;
