@@ -2,18 +2,6 @@
 
 use anyhow::{Context, Result};
 
-/// Clock ticks per second in `/proc`, on every architecture.
-const TICKS: f64 = 100.0;
-
-/// Microseconds that the processors have spent on a process since it started, with its children.
-pub fn worked(id: u32) -> Result<f64> {
-    let stat = std::fs::read_to_string(format!("/proc/{id}/stat"))?;
-    // Its name, in parentheses, may have spaces. Then come ten other numbers.
-    let (_, numbers) = stat.rsplit_once(") ").context("no name")?;
-    let times = numbers.split(' ').skip(11).take(2).map(str::parse::<f64>);
-    Ok(times.sum::<Result<f64, _>>()? / TICKS * 1e6 + of_children(id, worked)?)
-}
-
 /// MiB of memory that a process has, with its children.
 pub fn resident(id: u32) -> Result<f64> {
     Ok(mebibytes(id, "VmRSS:")? + of_children(id, resident)?)
