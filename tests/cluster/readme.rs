@@ -17,7 +17,7 @@ use crate::cluster::stage::{PATIENCE, turn};
 const README: &str = include_str!("../../README.md");
 /// Cargo has built the program, the demo has a test of its own, and `tests/run` runs this one.
 const COVERED_ELSEWHERE: [&str; 3] =
-    ["cargo install --path crates/shoal --locked", "shoal demo", "tests/run"];
+    ["cargo install --path crates/shoal --locked", "cargo run -- demo", "tests/run"];
 
 #[test]
 fn the_readme_works_from_top_to_bottom() {
