@@ -11,8 +11,8 @@
 use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, RangeBounds};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, PoisonError, RwLock};
 
 use model::Instance;
 use openraft::storage::{LogFlushed, RaftLogStorage};
@@ -26,6 +26,7 @@ use crate::disk::Disk;
 use crate::mark::Height;
 use crate::raft::{Entry, LogId, StorageError, TypeConfig, Vote};
 use crate::records::{self, RECORD_BYTES_MAX};
+use crate::tree::Tree;
 
 /// Entry bytes in one append message: much less than a frame, and quickly sent on a slow link.
 const APPEND_BYTES: usize = 1024 * 1024;
@@ -42,6 +43,8 @@ pub(crate) struct LogStore {
     disk: Arc<Disk>,
     committed: Arc<AtomicU64>,
     sizes: Sizes,
+    /// A record is written and removed part by part, while openraft reads on other tasks.
+    entries_lock: Arc<RwLock<()>>,
     /// The id that must be elected again before it leads.
     follower: Option<Instance>,
 }
@@ -49,8 +52,13 @@ pub(crate) struct LogStore {
 impl LogStore {
     /// Opens the log in `disk`, and removes what a crash left incomplete.
     pub(crate) fn open(disk: Arc<Disk>) -> io::Result<LogStore> {
-        let log =
-            LogStore { disk, committed: Arc::default(), sizes: Sizes::default(), follower: None };
+        let log = LogStore {
+            disk,
+            committed: Arc::default(),
+            sizes: Sizes::default(),
+            entries_lock: Arc::default(),
+            follower: None,
+        };
         if let Some(index) = records::drop_torn_end(&log.disk.entries)? {
             tracing::warn!(index, "dropped a log entry that a crash cut short");
         }
@@ -127,6 +135,7 @@ impl LogStore {
     /// Entries of `from..end`: at least one if there is any, and at most `bytes` in total
     /// otherwise.
     fn read(&self, from: u64, end: u64, bytes: usize) -> io::Result<Vec<Entry>> {
+        let _reading = self.entries_lock.read().unwrap_or_else(PoisonError::into_inner);
         let (mut entries, mut total) = (Vec::new(), 0);
         for record in records::scan(&self.disk.entries, from) {
             let (index, record) = record?;
@@ -169,7 +178,7 @@ impl LogStore {
         for entry in entries {
             let index = entry.log_id.index;
             let record = codec::encode(&entry);
-            records::put(&self.disk.entries, index, &record)?;
+            self.change(|entries| records::put(entries, index, &record))?;
             self.sizes.append(index, record.len());
             self.disk.mark().appended(index + 1);
         }
@@ -179,7 +188,13 @@ impl LogStore {
     fn forget_through(&self, log_id: LogId) -> io::Result<()> {
         self.state(PURGED, &log_id)?;
         self.sizes.remove_through(log_id.index);
-        records::remove_through(&self.disk.entries, log_id.index)
+        self.change(|entries| records::remove_through(entries, log_id.index))
+    }
+
+    /// Runs `change` while nobody reads entries.
+    fn change(&self, change: impl FnOnce(&Tree) -> io::Result<()>) -> io::Result<()> {
+        let _writing = self.entries_lock.write().unwrap_or_else(PoisonError::into_inner);
+        change(&self.disk.entries)
     }
 }
 
@@ -265,9 +280,10 @@ impl RaftLogStorage<TypeConfig> for LogStore {
 
     async fn truncate(&mut self, log_id: LogId) -> Result<(), StorageError> {
         self.sizes.remove_from(log_id.index);
-        let disk = self.disk.clone();
+        let log = self.clone();
         let remove = move || {
-            disk.mark().lower(log_id.index, || records::remove_from(&disk.entries, log_id.index))
+            let remove = || log.change(|entries| records::remove_from(entries, log_id.index));
+            log.disk.mark().lower(log_id.index, remove)
         };
         self.disk.medium().blocking(remove).await.map_err(unwritten)
     }

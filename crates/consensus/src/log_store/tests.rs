@@ -127,3 +127,20 @@ async fn an_append_message_stays_small_but_always_holds_an_entry() {
     let blobs = home.path().join("sled/blobs");
     assert_eq!(std::fs::read_dir(blobs).unwrap().count(), 0, "sled never syncs its blobs");
 }
+
+#[test]
+fn a_reader_never_sees_half_of_an_entry_that_is_being_written_or_removed() {
+    let log = LogStore::open(Disk::in_memory(Path::new("here"), &MemoryDisk::default())).unwrap();
+    std::thread::scope(|scope| {
+        let writer = scope.spawn(|| {
+            for index in 1..=200 {
+                log.write([entry_at(index, 200_000)]).unwrap();
+                log.forget_through(entry_at(index - 1, 0).log_id).unwrap();
+            }
+        });
+        while !writer.is_finished() {
+            log.read_all().unwrap();
+        }
+    });
+    assert_eq!(log.read_all().unwrap().len(), 1);
+}
