@@ -116,9 +116,13 @@ async fn a_node_that_does_not_know_a_key_is_fenced_until_it_is_upgraded() -> Res
         Ok(())
     })
     .await?;
-    let log = stage.mesh.node(&old).log()?;
-    let lines: Vec<&str> = log.lines().filter(|line| line.contains("upgrade this node")).collect();
-    ensure!(lines.len() == 1 && lines[0].contains(KEYS[1]), "{lines:#?}");
+    eventually("its log names the key, once", async || {
+        let log = stage.mesh.node(&old).log()?;
+        let lines: Vec<_> = log.lines().filter(|line| line.contains("upgrade this node")).collect();
+        ensure!(lines.len() == 1 && lines[0].contains(KEYS[1]), "{lines:#?}");
+        Ok(())
+    })
+    .await?;
 
     // It has missed this purge, and yet serves nothing from before.
     let version = stage.origin.change();
