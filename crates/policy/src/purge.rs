@@ -11,12 +11,13 @@ mod tests;
 
 use http::{HeaderMap, HeaderName, Method};
 use model::limits::SCOPES_MAX;
-use model::{Distribution, Effect, Host, Invalid, Invalidation, Path, Scope, Tag, percent};
+use model::{Distribution, Effect, Host, Invalid, Invalidation, Path, Scope, Tag, Url, percent};
 use serde::Deserialize;
 
 pub use sender::{Sender, is_forwarding_header};
 
 const FASTLY_KEY: HeaderName = HeaderName::from_static("fastly-key");
+const FASTLY_URL_PREFIX: &str = "/purge/";
 
 /// The headers that say what to purge, besides those with tags.
 const KNOWN: [&str; 6] =
@@ -50,6 +51,10 @@ pub enum Dialect {
     Get(Path),
     /// A route of Fastly's API, with the service's id.
     Fastly(String, FastlyRoute),
+    /// Fastly's `POST /purge/HOST/PATH`.
+    FastlyUrl,
+    /// Any other request with `Fastly-Key`, which must not take the token to the origin.
+    FastlyUnknown,
 }
 
 /// What follows `/service/ID` in Fastly's API.
@@ -80,6 +85,9 @@ pub enum PurgeError {
     /// It has tags from a response header that the distribution does not read.
     #[error("no copy has these tags: add {0} to purging.tag_headers")]
     UnreadTags(&'static str),
+    /// It is for a route of Fastly's API that does not purge.
+    #[error("only the purge routes of Fastly's API are supported: see docs/reference/purging.md")]
+    Route,
     /// It says nothing about what to purge.
     #[error("this purge names no URL, pattern or tag")]
     Empty,
@@ -97,8 +105,8 @@ pub enum PurgeError {
     Invalid(#[from] Invalid),
 }
 
-/// The dialect of a request, if it is a purge. Except for `PURGE`, they belong to the origin while
-/// the distribution has no use for them.
+/// The dialect of a request, if it is a purge. Except for `PURGE` and Fastly's purges, they belong
+/// to the origin while the distribution has no use for them.
 pub fn dialect(
     distribution: &Distribution,
     (method, path): (&Method, &Path),
@@ -110,6 +118,9 @@ pub fn dialect(
         "BAN" | "PURGEKEYS" | "PURGETAGS" => {
             (purging.has_senders() || !purging.tag_headers.is_empty()).then_some(Dialect::Ban)
         }
+        "POST" if !purging.has_senders() => {
+            fastly(method, path).filter(|_| headers.contains_key(FASTLY_KEY))
+        }
         _ if !purging.has_senders() => None,
         "GET"
             if let Some(prefix) = &purging.get_prefix
@@ -118,11 +129,15 @@ pub fn dialect(
         {
             Some(Dialect::Get(path))
         }
-        _ => fastly(method, path).filter(|_| headers.contains_key(FASTLY_KEY)),
+        _ if !headers.contains_key(FASTLY_KEY) => None,
+        _ => Some(fastly(method, path).unwrap_or(Dialect::FastlyUnknown)),
     }
 }
 
 fn fastly(method: &Method, path: &Path) -> Option<Dialect> {
+    if method == Method::POST && path.as_str().starts_with(FASTLY_URL_PREFIX) {
+        return Some(Dialect::FastlyUrl);
+    }
     let mut segments = path.without_query().strip_prefix("/service/")?.splitn(3, '/');
     let (id, rest) = (segments.next()?, (segments.next(), segments.next()));
     let route = match (method.as_str(), rest) {
@@ -160,6 +175,7 @@ impl Request<'_> {
         }
         let mut scopes = tags::scopes(&self.distribution.purging, self.headers)?;
         match dialect {
+            Dialect::FastlyUnknown => return Err(PurgeError::Route),
             Dialect::Fastly(_, FastlyRoute::Tags) => scopes.extend(self.json_tags()?),
             _ if !self.body.trim_ascii().is_empty() => return Err(PurgeError::Body),
             Dialect::Fastly(_, FastlyRoute::Tag(tag)) => {
@@ -168,6 +184,7 @@ impl Request<'_> {
             }
             Dialect::Fastly(_, FastlyRoute::All) => scopes = vec![Scope::All],
             Dialect::Fastly(_, FastlyRoute::Describe) => {}
+            Dialect::FastlyUrl => scopes.extend(self.fastly_url()?),
             Dialect::Get(path) => {
                 scopes.extend(self.on_hosts(&self.own_host(), &[path.to_string()])?)
             }
@@ -209,6 +226,17 @@ impl Request<'_> {
             (None, None) => Vec::new(),
         };
         self.on_hosts(&hosts.unwrap_or_else(|| self.own_host()), &paths)
+    }
+
+    /// Clients send the URL with or without its scheme, and some escape all of it.
+    fn fastly_url(self) -> Result<Vec<Scope>, PurgeError> {
+        let sent = self.target.strip_prefix(FASTLY_URL_PREFIX).ok_or(PurgeError::Route)?;
+        let decoded = percent::decode_text(sent).filter(|_| !sent.contains('/'));
+        let Url { authority, path, .. } = Url::parse(decoded.as_deref().unwrap_or(sent))?;
+        if !(self.is_alias)(&authority.host) {
+            return Err(PurgeError::Elsewhere(authority.host.to_string()));
+        }
+        self.on_hosts(&[Some(authority.host)], &[path.to_string()])
     }
 
     fn own_host(self) -> Vec<Option<Host>> {

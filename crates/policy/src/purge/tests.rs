@@ -85,6 +85,9 @@ fn requests_of_clients_are_understood() {
         (r#"POST /service/x/purge ; Fastly-Key: k ;; {"surrogate_keys":["a"]}"#, "tag a"),
         ("POST /service/x/purge/a%2Fb ; Fastly-Key: k ; Fastly-Soft-Purge: 1", "soft tag a/b"),
         ("POST /service/x/purge_all ; Fastly-Key: k", "/*"),
+        ("POST /purge/a.example/b.css?v=1 ; Fastly-Key: k", "@/b.css?v=1"),
+        ("POST /purge/https://b.example/c ; Fastly-Key: k", "https://b.example/c"),
+        ("POST /purge/a.example%2Fb ; Fastly-Key: k ; Fastly-Soft-Purge: 1", "soft @/b"),
         ("POST /service/x/purge_all", "origin"),
         ("GET /purged/a", "origin"),
     ] {
@@ -101,6 +104,8 @@ fn what_is_not_fully_understood_is_an_error() {
         ("PURGEKEYS /", "names no URL"),
         ("BAN / ; Cache-Tags: |", "names no URL"),
         ("POST /service/x/purge ; Fastly-Key: k", "names no URL"),
+        ("POST /purge/other.test/a ; Fastly-Key: k", "other.test is not part"),
+        ("GET /service/x/version ; Fastly-Key: k", "only the purge routes"),
         ("PURGE /(a|b)/.*", "no known shape"),
         ("PURGE /a[0-9]*", "no known shape"),
         ("PURGE /ab?c ; X-Purge-Method: regex", "no known shape"),
@@ -137,10 +142,13 @@ fn tags_that_no_copy_can_have_are_an_error() {
 }
 
 #[test]
-fn only_purge_is_taken_from_the_origin_while_purging_is_off() {
+fn only_purge_and_fastlys_purges_are_taken_from_the_origin_while_purging_is_off() {
     let off = site(r#"{"get_prefix": "/purge"}"#);
-    for request in ["BAN /.*", "GET /purge/a", "POST /service/x/purge_all ; Fastly-Key: k"] {
+    for request in ["BAN /.*", "GET /purge/a", "POST /purge/a.example/b"] {
         assert_eq!(outcome(&off, request), "origin");
+    }
+    for request in ["PURGE /a", "POST /service/x/purge_all", "POST /purge/a.example/b"] {
+        assert_ne!(outcome(&off, &format!("{request} ; Fastly-Key: k")), "origin");
     }
 }
 
