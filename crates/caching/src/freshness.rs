@@ -47,25 +47,26 @@ pub(crate) fn heuristic_lifetime(response: &HeaderMap) -> Duration {
     since.unwrap_or_default() / HEURISTIC_SHARE
 }
 
-/// The lifetime under `rules`. Without an explicit one, the policy's default applies; if that is
-/// zero, the heuristic one does.
+/// The lifetime under `rules`. Without an explicit one, the default for this response or that of
+/// the policy applies; if the latter is zero, the heuristic one does.
 pub(crate) fn lifetime(
     explicit: Option<Duration>,
     heuristic: Duration,
     status: StatusCode,
     rules: &Rules<'_>,
 ) -> Duration {
-    let Rules { policy, error_min_ttl } = *rules;
+    let Rules { policy, error_min_ttl, default_ttl } = *rules;
     let is_error = status.is_client_error() || status.is_server_error();
     let default = match policy.default_ttl() {
         Duration::ZERO if is_error => ERROR_LIFETIME,
         Duration::ZERO => heuristic.min(policy.heuristic_max_ttl()),
         default => default,
     };
-    let uncapped = match (explicit, error_min_ttl) {
+    let uncapped = match (explicit.or(default_ttl), error_min_ttl) {
         (explicit, Some(least)) => {
             return explicit.unwrap_or_default().min(policy.max_ttl()).max(least);
         }
+        (Some(default), None) if is_error && explicit.is_none() => default,
         (Some(explicit), None) => explicit.max(policy.min_ttl()),
         (None, None) if is_error => default.min(ERROR_LIFETIME),
         (None, None) => default.max(policy.min_ttl()),

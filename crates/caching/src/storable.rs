@@ -9,7 +9,7 @@ use std::time::Duration;
 use http::header::{AUTHORIZATION, CONTENT_LOCATION, COOKIE, SET_COOKIE};
 use http::{HeaderMap, Method, StatusCode};
 use model::limits::VARY_FIELDS_MAX;
-use model::policy::SetCookie;
+use model::policy::{SetCookie, ShareDespiteCookie};
 use model::{Attributes, CachePolicy};
 
 use crate::directive::{CacheControl, RequestDirectives, Seconds};
@@ -103,12 +103,14 @@ pub struct Rules<'a> {
     pub policy: &'a CachePolicy,
     /// The minimum lifetime of the response, if it is an error with a custom error response.
     pub error_min_ttl: Option<Duration>,
+    /// The lifetime of the response if it states none, in place of the policy's.
+    pub default_ttl: Option<Duration>,
 }
 
 impl<'a> Rules<'a> {
     /// The rules for a response without a custom error response.
     pub fn of(policy: &'a CachePolicy) -> Rules<'a> {
-        Rules { policy, error_min_ttl: None }
+        Rules { policy, error_min_ttl: None, default_ttl: None }
     }
 }
 
@@ -136,7 +138,7 @@ pub enum Unstorable {
     VaryTooMany,
     /// It sets a cookie, which the policy neither strips nor shares.
     SetCookie,
-    /// The request has a cookie, and the response has no explicit lifetime.
+    /// The request has a cookie, and the response does not say that it is for everybody.
     Cookie,
     /// More tags than [`model::limits::TAGS_MAX`], or an invalid one, which no purge could name.
     Tags,
@@ -174,7 +176,7 @@ pub fn storable(
     response: &HeaderMap,
     rules: &Rules<'_>,
 ) -> Result<Terms, Unstorable> {
-    let Rules { policy, error_min_ttl } = *rules;
+    let Rules { policy, error_min_ttl, default_ttl } = *rules;
     let control = directives(response, policy);
     check_message(method, status, &control)?;
     if !policy.dangerously_cache_private {
@@ -187,7 +189,7 @@ pub fn storable(
     let explicit = freshness::explicit_lifetime(&control, response);
     let is_public = control.public && !is_about_the_request(status);
     let is_wanted = is_public
-        || error_min_ttl.is_some_and(|time| !time.is_zero())
+        || error_min_ttl.max(default_ttl).is_some_and(|time| !time.is_zero())
         || policy.cache_temporary_redirects && matches!(status.as_u16(), 302 | 303 | 307);
     if explicit.is_none() && !is_wanted && !is_cacheable_by_default(status) {
         return Err(Unstorable::Status);
@@ -199,10 +201,9 @@ pub fn storable(
     if is_kept(SET_COOKIE) && !(reuse_asked && policy.set_cookie == SetCookie::Share) {
         return Err(Unstorable::SetCookie);
     }
-    // The response may depend on the request's cookie, so it is only shared if the origin gives a
-    // lifetime.
     let is_overridden = policy.min_ttl_overrides_no_cache && !reuse_asked;
-    if (explicit.is_none() || is_overridden) && request.contains_key(COOKIE) {
+    let is_for_all = explicit.is_some() && !is_overridden && outweighs_cookie(&control, policy);
+    if !is_for_all && request.contains_key(COOKIE) {
         return Err(Unstorable::Cookie);
     }
     let heuristic = match explicit {
@@ -263,6 +264,21 @@ pub fn is_shareable_error(response: &HeaderMap, policy: &CachePolicy) -> bool {
 pub fn is_public(response: &HeaderMap, policy: &CachePolicy) -> bool {
     let control = directives(response, policy);
     control.public || control.s_maxage.is_some()
+}
+
+/// Whether a response with a lifetime is shared although it may depend on the request's cookie.
+/// Many applications mean a bare `max-age` for the viewer's own browser.
+fn outweighs_cookie(control: &CacheControl, policy: &CachePolicy) -> bool {
+    match policy.share_despite_cookie {
+        ShareDespiteCookie::IfPublic => {
+            control.public
+                || control.s_maxage.is_some()
+                || control.is_targeted
+                || policy.dangerously_cache_private
+        }
+        ShareDespiteCookie::IfTtl => true,
+        ShareDespiteCookie::IfEqual => false,
+    }
 }
 
 /// The directives of a response. Stripping its cookie is like `private="Set-Cookie"`.
@@ -449,7 +465,7 @@ mod tests {
             );
             check("", status, &format!("{public}, max-age=60"), Ok(60));
             let status = StatusCode::from_u16(status).unwrap();
-            let rules = Rules { policy: &policy, error_min_ttl: Some(secs(5)) };
+            let rules = Rules { error_min_ttl: Some(secs(5)), ..Rules::of(&policy) };
             let named = storable(&Method::GET, &fields(""), status, &fields(""), &rules);
             assert_eq!(named.map(|terms| terms.lifetime), Ok(secs(5)), "{status}");
         }
@@ -560,7 +576,7 @@ mod tests {
         let policy = CachePolicy { max_ttl_seconds: 100, ..CachePolicy::default() };
         let of = |status: u16, response: &str, least: Option<u64>| {
             let status = StatusCode::from_u16(status).unwrap();
-            let rules = Rules { policy: &policy, error_min_ttl: least.map(secs) };
+            let rules = Rules { error_min_ttl: least.map(secs), ..Rules::of(&policy) };
             let found = storable(&Method::GET, &fields(""), status, &fields(response), &rules);
             found.map(|terms| terms.lifetime)
         };

@@ -28,6 +28,7 @@ fn disabled(at: &str, policy: &CachePolicy, warnings: &mut Warnings) {
         ("min_ttl_overrides_no_cache", policy.min_ttl_overrides_no_cache),
         ("cache_temporary_redirects", policy.cache_temporary_redirects),
         ("set_cookie", policy.set_cookie != usual.set_cookie),
+        ("share_despite_cookie", policy.share_despite_cookie != usual.share_despite_cookie),
         ("collapse_timeout_ms", policy.collapse_timeout_ms != usual.collapse_timeout_ms),
         ("viewer_cache_control", policy.viewer_cache_control != usual.viewer_cache_control),
     ];

@@ -184,23 +184,25 @@ pub(crate) fn of_changes(
     }
     let mut scopes = Vec::new();
     scopes::read_all("purge", paths, Scope::parse, &mut scopes)?;
-    let implied: Vec<_> = scopes.iter().flat_map(Scope::implied).collect();
-    scopes.extend(implied);
     let deletions = changes.iter().filter(|change| change.document().is_none());
     let deleted: BTreeSet<_> = deletions.map(Change::key).collect();
     let changed = changes.iter().map(Change::key).collect();
     let sites = state.users_of(&changed).filter(|site| !deleted.contains(&site.key()));
-    let names: Vec<_> =
-        sites.filter_map(|site| Some(site.as_distribution()?.name.clone())).collect();
-    if names.len() * scopes.iter().filter(|scope| **scope != Scope::All).count() > SCOPES_MAX {
+    let purge = |site: &Distribution| {
+        let implied = scopes.iter().flat_map(|it| policy::rules::purges::implied(Some(site), it));
+        let implied: BTreeSet<_> = implied.filter(|scope| !scopes.contains(scope)).collect();
+        let scopes = scopes.iter().cloned().chain(implied).collect();
+        Invalidation { distribution: site.name.clone(), scopes, effect: Effect::Hard }
+    };
+    let purges: Vec<_> = sites.filter_map(|site| Some(purge(site.as_distribution()?))).collect();
+    let all = purges.iter().flat_map(|purge| &purge.scopes);
+    if all.filter(|scope| **scope != Scope::All).count() > SCOPES_MAX {
         return Err(Error::Invalid(format!(
             "purge: these paths in {} distributions are more than {SCOPES_MAX}: purge /* instead",
-            names.len()
+            purges.len()
         )));
     }
-    let purge =
-        |distribution| Invalidation { distribution, scopes: scopes.clone(), effect: Effect::Hard };
-    Ok(names.into_iter().map(purge).collect())
+    Ok(purges)
 }
 
 /// The highest level that a purge can reach.

@@ -277,6 +277,14 @@ impl Distribution {
         !self.rules.is_empty() || self.origin_budget.is_some()
     }
 
+    /// Whether any behavior needs a signature.
+    #[inline]
+    pub fn has_restricted_behavior(&self) -> bool {
+        let is_restricted = |behavior: &CacheBehavior| !behavior.trusted_key_groups.is_empty();
+        is_restricted(&self.default_cache_behavior)
+            || self.cache_behaviors.iter().any(is_restricted)
+    }
+
     /// Whether a viewer can get a challenge.
     pub fn has_challenge(&self) -> bool {
         self.origin_budget.is_some_and(|budget| budget.beyond == Beyond::Challenge)

@@ -294,6 +294,9 @@ pub const CATCH_UP: Duration = Duration::from_millis(500);
 pub const HIT_FOR_MISS: Duration = Duration::from_secs(120);
 /// How long a request waits for the fetch that shows whether its own headers change a response.
 pub const COMPARISON_WAIT: Duration = Duration::from_secs(5);
+/// How long a response to a request with a cookie waits to be compared, and how long its URL is not
+/// compared again after a difference.
+pub const COOKIE_COMPARISON_MEMORY: Duration = Duration::from_secs(600);
 /// How long a node that cannot connect to an origin passes requests through a shield instead.
 pub const RELAY_MEMORY: Duration = Duration::from_secs(60 * 60);
 /// How long a request of a distribution with `freshness = "confirm"` waits for the voters: a few

@@ -31,6 +31,10 @@ pub struct OriginResponseRule {
     /// Headers that are removed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub remove_headers: Vec<FieldName>,
+    /// The TTL if the origin gives none, like nginx's `proxy_cache_valid`. `private` and `no-store`
+    /// still hold. Without `status_codes`, only 200, 301 and 308 get it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub default_ttl_seconds: Option<u32>,
     /// The longest time for which a copy is served, fresh or stale. It makes nothing cacheable.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_ttl_seconds: Option<u32>,

@@ -89,6 +89,9 @@ pub struct CachePolicy {
     /// cookie, and `share` stores the cookie for all viewers.
     #[serde(skip_serializing_if = "SetCookie::is_default")]
     pub set_cookie: SetCookie,
+    /// When the response to a request with a cookie outside the key may go to other viewers.
+    #[serde(skip_serializing_if = "ShareDespiteCookie::is_default")]
+    pub share_despite_cookie: ShareDespiteCookie,
     /// Milliseconds that a viewer with credentials waits for another viewer's fetch of a URL that
     /// is not known to be cacheable. Then it sends its own request.
     #[serde(skip_serializing_if = "is_default_collapse_timeout")]
@@ -142,6 +145,28 @@ pub enum SetCookie {
 impl SetCookie {
     fn is_default(&self) -> bool {
         *self == SetCookie::default()
+    }
+}
+
+/// `if-public`: if it has a TTL with `public` or `s-maxage`, or a header of `cache_control_targets`.
+/// `if-ttl`: if it has any explicit TTL. `if-equal`: never. Unless this is `if-ttl`, a response that
+/// is not shared is compared with one for a request without credentials, which is stored if equal.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum ShareDespiteCookie {
+    /// If the origin says that it is for shared caches, or else if the comparison finds it equal.
+    #[default]
+    IfPublic,
+    /// If the origin gives it any TTL. Nothing is compared.
+    IfTtl,
+    /// Only if the comparison finds it equal, whatever the origin says.
+    IfEqual,
+}
+
+impl ShareDespiteCookie {
+    fn is_default(&self) -> bool {
+        *self == ShareDespiteCookie::default()
     }
 }
 
@@ -296,6 +321,7 @@ impl Default for CachePolicy {
             normalize_accept: false,
             dangerously_cache_private: false,
             set_cookie: SetCookie::default(),
+            share_despite_cookie: ShareDespiteCookie::default(),
             collapse_timeout_ms: COLLAPSE_TIMEOUT_MS,
             viewer_cache_control: ViewerCacheControl::default(),
             min_ttl_overrides_no_cache: false,

@@ -9,6 +9,8 @@ pub enum Wildcard {
     StarIgnoringCase,
     /// Exactly, but `?` stands for any one byte.
     StarAndQuestionMark,
+    /// The same, ignoring ASCII case.
+    StarAndQuestionMarkIgnoringCase,
 }
 
 impl Wildcard {
@@ -48,6 +50,9 @@ impl Wildcard {
             Wildcard::Star => own == byte,
             Wildcard::StarIgnoringCase => own.eq_ignore_ascii_case(&byte),
             Wildcard::StarAndQuestionMark => own == byte || own == b'?',
+            Wildcard::StarAndQuestionMarkIgnoringCase => {
+                own.eq_ignore_ascii_case(&byte) || own == b'?'
+            }
         }
     }
 }

@@ -8,6 +8,7 @@ mod resource;
 use model::{CacheBehavior, Country, Distribution, Path, RestrictionType};
 
 use crate::behavior::place;
+use crate::readings::{self, Readings};
 
 pub(crate) use signature::is_signed_cookie;
 pub use signature::{Claim, Shown, SignatureHash, encode, hide_cookies, unsigned};
@@ -56,42 +57,38 @@ pub fn is_blocked(distribution: &Distribution, country: Option<Country>) -> bool
     }
 }
 
-/// The behaviors with trusted key groups that cover `path`, which itself belongs to `behavior`.
-///
-/// An origin may read a path in another way than we do: `//video/a` or `/x%2F..%2Fvideo%2Fa` as
-/// `/video/a`. So nobody gets a path without the signature that any such reading needs.
-pub fn guards<'a>(
+/// The behaviors with trusted key groups that cover any reading of `paths`: the requested path,
+/// and that before a rewrite. Nobody gets a path without the signatures that these need.
+pub fn guards<'a, 'b>(
     distribution: &'a Distribution,
-    behavior: &'a CacheBehavior,
-    path: &Path,
+    paths: impl IntoIterator<Item = &'b Path>,
 ) -> Vec<&'a CacheBehavior> {
-    let is_open = |behavior: &CacheBehavior| behavior.trusted_key_groups.is_empty();
-    if is_open(&distribution.default_cache_behavior)
-        && distribution.cache_behaviors.iter().all(is_open)
-    {
-        return Vec::new();
+    let mut guards: Vec<&CacheBehavior> = Vec::new();
+    if !distribution.has_restricted_behavior() {
+        return guards;
     }
-    let others = readings(&crate::url::resource(distribution, path));
-    let others = others.iter().map(|path| distribution.behavior_at(place(distribution, path)));
-    let all = std::iter::once(behavior).chain(others);
-    all.filter(|behavior| !is_open(behavior)).collect()
-}
-
-/// What else `path` can mean to an origin that decodes or merges slashes, or takes `\` for one.
-/// A dot stays encoded only shortly after a bare `%`, as in `/%/%2E./video/a`.
-fn readings(path: &Path) -> Vec<Path> {
-    let plain = path.without_query();
-    if !["//", "%2F", "%5C", "\\", "%2E"].iter().any(|odd| plain.contains(odd)) {
-        return Vec::new();
+    let all = || distribution.cache_behaviors.iter().chain([&distribution.default_cache_behavior]);
+    for path in paths {
+        let resource = crate::url::resource(distribution, path);
+        guards.push(distribution.behavior_at(place(distribution, &resource)));
+        let readings = Readings::of(distribution, &resource);
+        if readings.is_ambiguous() {
+            guards.extend(all());
+        }
+        for reading in readings.iter() {
+            for behavior in all() {
+                let pattern = behavior.path_pattern.as_ref();
+                if pattern.is_none_or(|it| readings::covers_loosely(it, reading)) {
+                    guards.push(behavior);
+                }
+                if pattern.is_none_or(|it| readings::covers(it, reading)) {
+                    break;
+                }
+            }
+        }
     }
-    let decoded = plain.replace("%2F", "/").replace("%5C", "/").replace('\\', "/");
-    let decoded = decoded.replace("%2E", ".");
-    let parsed = |path: &str| Path::parse(path).ok();
-    // Some remove dot segments before they merge slashes, and others after it.
-    let merged_last = parsed(&decoded).map(|path| path.with_slashes_merged());
-    let doubled = decoded.split('/').filter(|segment| !segment.is_empty()).collect::<Vec<_>>();
-    let merged_first = parsed(&format!("/{}", doubled.join("/")));
-    merged_last.into_iter().chain(merged_first).collect()
+    guards.retain(|behavior| !behavior.trusted_key_groups.is_empty());
+    guards
 }
 
 #[cfg(test)]
@@ -120,11 +117,14 @@ mod tests {
             ("/\\video/a", 1),
             ("/%5Cvideo\\a", 1),
             ("/%/%2e%2e/video/a", 1),
+            ("/VIDEO/a", 1),
+            ("/video;a=b/a", 1),
+            ("/free/..;/video/a", 1),
+            ("/free/..%2Fother", 0),
             ("/free//a", 0),
         ] {
             let path = Path::parse(path).unwrap();
-            let behavior = shop.behavior_at(place(&shop, &path));
-            let found = guards(&shop, behavior, &path);
+            let found = guards(&shop, [&path]);
             assert_eq!(found.len().min(1), expect, "{path}");
         }
     }

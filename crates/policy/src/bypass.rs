@@ -2,10 +2,10 @@
 
 use http::HeaderMap;
 use model::behavior::Bypass;
-use model::{NamePattern, Path, percent};
+use model::{Distribution, NamePattern, Path, percent};
 
-use crate::behavior::matches;
 use crate::cookies;
+use crate::readings::{Readings, covers_loosely};
 
 /// What of a request is in the lists of `bypass`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,16 +35,24 @@ impl Match {
     }
 }
 
-/// Why a request for `path`, which means the file `resource`, bypasses the cache, if it does. Names
-/// of query parameters are decoded, as origins do.
-pub fn find(bypass: &Bypass, [path, resource]: [&Path; 2], headers: &HeaderMap) -> Option<Match> {
+/// Why a request for `path` bypasses the cache, if it does. It was for `viewer_path` before a
+/// rewrite. Names of query parameters are decoded, as origins do.
+pub fn find(
+    (distribution, bypass): (&Distribution, &Bypass),
+    path: &Path,
+    viewer_path: Option<&Path>,
+    headers: &HeaderMap,
+) -> Option<Match> {
     let lists = |names: &[NamePattern], name: &[u8]| names.iter().any(|it| it.matches(name));
     let is_listed_pair = |pair: &str| {
         let name = pair.split('=').next().unwrap_or(pair);
         lists(&bypass.query_strings, &percent::decode(name.as_bytes()))
     };
-    let is_listed = |path: &Path| bypass.paths.iter().any(|it| matches(it, path.without_query()));
-    if is_listed(path) || resource != path && is_listed(resource) {
+    let is_listed = |path: &Path| {
+        let readings = Readings::of(distribution, path);
+        readings.any(|path| bypass.paths.iter().any(|it| covers_loosely(it, path)))
+    };
+    if !bypass.paths.is_empty() && (is_listed(path) || viewer_path.is_some_and(is_listed)) {
         Some(Match::Path)
     } else if cookies::all(headers).any(|it| lists(&bypass.cookies, it.name.trim_ascii())) {
         Some(Match::Cookie)

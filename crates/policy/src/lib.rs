@@ -5,6 +5,7 @@
 //! behavior, cache key and forwarded request.
 
 pub mod url;
+pub mod readings;
 pub mod behavior;
 pub mod verdict;
 pub mod derived;
@@ -55,7 +56,8 @@ pub use forward::{
 };
 pub use headers::{Dressing, dress};
 pub use key::{is_by_url_alone, kept_path, key, parts, salted};
-pub use proxies::{Arrival, arrival, came_with_tls, tell_arrival};
+pub use proxies::{Arrival, arrival, came_with_tls, drop_url_overrides, tell_arrival};
+pub use readings::{Readings, leaves_origin_path};
 pub use timing::{CacheDetail, Timing, is_told, upstream};
 pub use tls::{TlsTerms, http3_offer, is_misdirected, tls_terms, uncovered};
 pub use url::{asked, resource};

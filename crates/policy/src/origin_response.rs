@@ -40,6 +40,14 @@ impl<'a> Rules<'a> {
         }
     }
 
+    /// The lifetime of a response that states none.
+    pub fn default_ttl(self, status: StatusCode, headers: &HeaderMap) -> Option<Duration> {
+        let is_content = matches!(status.as_u16(), 200 | 301 | 308);
+        let rules = self.for_path().filter(|rule| is_content || !rule.status_codes.is_empty());
+        let mut rules = rules.filter(|rule| holds(rule, status, headers));
+        rules.find_map(|rule| rule.default_ttl_seconds).map(|it| Duration::from_secs(it.into()))
+    }
+
     /// The longest time for which a copy of a response is served.
     pub fn max_ttl(self, status: StatusCode, headers: &HeaderMap) -> Option<Duration> {
         let mut rules = self.for_path().filter(|rule| holds(rule, status, headers));

@@ -5,14 +5,16 @@
 //! the first address that is not a trusted proxy. `Forwarded` (RFC 7239) is ignored, since a proxy
 //! that writes the `X-Forwarded-*` fields passes on whatever its viewer wrote in `Forwarded`.
 //!
-//! Origins get the viewer's address and scheme from us, and none of the fields that others wrote.
+//! Origins get the viewer's address and scheme from us, and none of the fields that others wrote
+//! about them, or about the URL.
 
 use std::net::{IpAddr, SocketAddr};
 
-use http::header::{FORWARDED, InvalidHeaderValue};
+use http::header::InvalidHeaderValue;
 use http::{HeaderMap, HeaderName, HeaderValue};
+use model::policy::origin_request::ForwardedHeaders;
 use model::url::VIEWER_PORT;
-use model::{Prefix, Viewer};
+use model::{CacheBehavior, FieldName, Prefix, Viewer};
 
 use crate::verdict::Scheme;
 
@@ -80,24 +82,107 @@ pub(crate) fn begins_with(headers: &HeaderMap, viewer: Viewer) -> bool {
 }
 
 /// Sets the fields that tell the next hop the viewer's scheme, the `port` that it named unless that
-/// is the scheme's default, and its address if it asks itself.
+/// is the scheme's default, and its address if it asks itself. Other headers with an address get
+/// that one.
 pub fn tell_arrival(
     viewer: Option<Viewer>,
     (scheme, port): (Scheme, Option<u16>),
     headers: &mut HeaderMap,
 ) {
+    let address = viewer.and_then(|viewer| spelled(viewer).ok());
     let is_hearsay = |name: &&HeaderName| {
-        name.as_str().starts_with(PREFIX) || **name == FORWARDED || **name == VIEWER_PORT
+        is_read_as(name, |it| is_about_arrival(it) || states_address(it)) || **name == VIEWER_PORT
     };
     let hearsay: Vec<HeaderName> = headers.keys().filter(is_hearsay).cloned().collect();
-    hearsay.iter().for_each(|name| drop(headers.remove(name)));
-    if let Some(Ok(address)) = viewer.map(spelled) {
+    for name in hearsay {
+        match address.as_ref().filter(|_| states_address(name.as_str())) {
+            Some(address) => headers.insert(name, address.clone()),
+            None => headers.remove(name),
+        };
+    }
+    if let Some(address) = address {
         headers.insert(FOR, address);
     }
     headers.insert(PROTO, HeaderValue::from_static(scheme.as_str()));
     if let Some(port) = port.filter(|port| *port != scheme.default_port()) {
         headers.insert(&VIEWER_PORT, HeaderValue::from(port));
     }
+}
+
+/// Removes the headers that make an origin answer for another URL than guards have seen, unless a
+/// policy of `behavior` names them.
+pub fn drop_url_overrides(behavior: &CacheBehavior, headers: &mut HeaderMap) {
+    let is_named = |name: &HeaderName| {
+        let lists = |listed: &[FieldName]| listed.iter().any(|it| it.as_header() == name);
+        let forwarded = &behavior.origin_request_policy.headers;
+        lists(behavior.cache_policy.headers.listed())
+            || !matches!(forwarded, ForwardedHeaders::AllExcept(_)) && lists(forwarded.listed())
+    };
+    let is_dropped = |name: &&HeaderName| is_read_as(name, overrides_url) && !is_named(name);
+    let dropped: Vec<HeaderName> = headers.keys().filter(is_dropped).cloned().collect();
+    dropped.iter().for_each(|name| drop(headers.remove(name)));
+}
+
+/// Whether `matches` holds for `name` as a CGI program gets it, to which `_` and `.` are `-`.
+#[inline]
+fn is_read_as(name: &HeaderName, matches: impl Fn(&str) -> bool) -> bool {
+    let name = name.as_str();
+    // No such name begins otherwise, and most that browsers send do.
+    if !matches!(name.as_bytes(), [b'x' | b'f' | b't' | b'p' | b'w', ..] | [b'c', b'f' | b'l', ..])
+    {
+        return false;
+    }
+    match name.bytes().any(|byte| matches!(byte, b'_' | b'.')) {
+        true => matches(&name.replace(['_', '.'], "-")),
+        false => matches(name),
+    }
+}
+
+fn is_about_arrival(name: &str) -> bool {
+    name.starts_with(PREFIX) || matches!(name, "forwarded" | "x-forwarded")
+}
+
+/// Whether applications take the client's address from this header, as some proxy writes it.
+fn states_address(name: &str) -> bool {
+    matches!(
+        name,
+        "cf-connecting-ip"
+            | "cf-connecting-ipv6"
+            | "cf-pseudo-ipv4"
+            | "client-ip"
+            | "fastly-client-ip"
+            | "fly-client-ip"
+            | "forwarded-for"
+            | "proxy-client-ip"
+            | "true-client-ip"
+            | "wl-proxy-client-ip"
+            | "x-appengine-user-ip"
+            | "x-azure-clientip"
+            | "x-azure-socketip"
+            | "x-client-ip"
+            | "x-cluster-client-ip"
+            | "x-envoy-external-address"
+            | "x-original-forwarded-for"
+            | "x-originating-ip"
+            | "x-real-ip"
+            | "x-remote-addr"
+            | "x-remote-ip"
+            | "x-sucuri-clientip"
+    )
+}
+
+fn overrides_url(name: &str) -> bool {
+    matches!(
+        name,
+        "x-envoy-original-path"
+            | "x-host"
+            | "x-http-host-override"
+            | "x-original-host"
+            | "x-original-uri"
+            | "x-original-url"
+            | "x-override-url"
+            | "x-rewrite-url"
+    )
 }
 
 /// The viewer's address. Every request needs it, and the standard library's way takes as long as a

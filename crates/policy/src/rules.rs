@@ -10,19 +10,18 @@ pub mod forward_auth;
 pub mod headers;
 pub mod jwt;
 pub mod purges;
-pub mod spellings;
 
 use std::net::IpAddr;
 
 use http::header::USER_AGENT;
 use http::{HeaderMap, Method, StatusCode};
-use model::rule::{Action, Client, Mode};
+use model::rule::{Action, Auth, Client, Mode};
 use model::{Country, DefinitionName, Distribution, Host, Path, RedirectList, Rule, Viewer};
 
 use crate::cookies;
+use crate::readings::Readings;
 use crate::verdict::Scheme;
-use conditions::Reading;
-use spellings::Spellings;
+use conditions::{Paths, Rewritten};
 
 /// A viewer's request, as rules see it.
 #[derive(Clone, Copy)]
@@ -73,17 +72,48 @@ pub enum Destination {
     Rewrite(Option<Path>),
 }
 
-impl Request<'_> {
+impl<'a> Request<'a> {
     /// The rules that it meets, in their order, up to the first that is sure to answer it. Only the
-    /// first rewrite applies, and the rules after it protect both paths.
+    /// first rewrite applies, and then guards are matched against both paths.
     pub fn matches(&self, lookups: &dyn Lookups) -> Vec<Match> {
-        let (mut matches, mut is_allowed, mut is_rewritten) = (Vec::new(), false, false);
-        let mut paths = Spellings::of(self.distribution, self.path);
-        let (rules, address) = (&self.distribution.rules, self.viewer.address());
-        let mut ahead = rules.candidates(self.host, paths.only(), address).into_iter();
-        while let Some(index) = ahead.next() {
-            let rule = &rules[index];
-            if !conditions::hold(&rule.when, self, &paths, lookups, Reading::of(rule)) {
+        let asked = Readings::of(self.distribution, self.path);
+        let rules = &self.distribution.rules;
+        let candidates = rules.candidates(self.host, asked.only(), self.viewer.address());
+        let matches = self.find(candidates, &Paths { asked: &asked, rewritten: None }, lookups);
+        let Some(Match { index, destination: Some(Destination::Rewrite(Some(path))) }) =
+            matches.last().filter(|last| rules[last.index].mode == Mode::Enforce)
+        else {
+            return matches;
+        };
+        let named = rules[*index].rewrite.as_ref().and_then(target::without_captures);
+        let rewritten = Rewritten {
+            index: *index,
+            served: Readings::of(self.distribution, path),
+            named: named.as_ref().map(|path| Readings::of(self.distribution, path)),
+        };
+        let paths = Paths { asked: &asked, rewritten: Some(&rewritten) };
+        self.find(Vec::from_iter(0..rules.len()), &paths, lookups)
+    }
+
+    /// How it must be authenticated, whatever other rules would do with it first.
+    pub fn authentications(&self, lookups: &dyn Lookups) -> Vec<Auth<'a>> {
+        let asked = Readings::of(self.distribution, self.path);
+        let paths = Paths { asked: &asked, rewritten: None };
+        let applies = |(index, rule): &(usize, &Rule)| {
+            rule.mode == Mode::Enforce && conditions::hold((*index, rule), self, &paths, lookups)
+        };
+        let rules = self.distribution.rules.iter().enumerate();
+        rules.filter(applies).filter_map(|(_, rule)| rule.auth()).collect()
+    }
+
+    /// Those of the rules at `indexes` that it meets. Stops at a rewrite that `paths` lacks.
+    fn find(&self, indexes: Vec<usize>, paths: &Paths<'_>, lookups: &dyn Lookups) -> Vec<Match> {
+        let mut matches = Vec::new();
+        let mut is_allowed = false;
+        let mut is_rewritten = false;
+        for index in indexes {
+            let rule = &self.distribution.rules[index];
+            if !conditions::hold((index, rule), self, paths, lookups) {
                 continue;
             }
             let destination = match rule.action() {
@@ -104,10 +134,8 @@ impl Request<'_> {
             matches.push(Match { index, destination: destination.clone() });
             match destination {
                 _ if rule.mode == Mode::Count => {}
-                Some(Destination::Rewrite(Some(path))) => {
-                    paths.add(self.distribution, &path);
+                Some(Destination::Rewrite(Some(_))) if paths.rewritten.is_some() => {
                     is_rewritten = true;
-                    ahead = Vec::from_iter(index + 1..rules.len()).into_iter();
                 }
                 None if !rule.block => is_allowed |= rule.allow,
                 Some(_) | None => break,

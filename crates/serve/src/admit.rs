@@ -96,5 +96,5 @@ pub(crate) fn after_function(visit: &mut Visit, account: &Account) -> Result<(),
     if account.request_id.is_some() || visit.resolved.distribution.cloudfront_statuses {
         cloudfront::rewrite(visit, account);
     }
-    enforce::origin_method(visit)
+    enforce::origin(visit)
 }

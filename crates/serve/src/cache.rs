@@ -9,3 +9,4 @@ pub(crate) mod keep;
 pub(crate) mod inventory;
 pub(crate) mod describe;
 pub(crate) mod slices;
+pub(crate) mod rewritten;

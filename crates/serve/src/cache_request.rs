@@ -1,11 +1,13 @@
 //! A request to the cache of one tier, by a viewer at its edge, or by a peer from the tier below.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use caching::{Coding, Missing, Rules, Terms, Unstorable};
 use control::{Standing, State, Tentative};
 use http::header::{
-    IF_MATCH, IF_MODIFIED_SINCE, IF_NONE_MATCH, IF_RANGE, IF_UNMODIFIED_SINCE, ORIGIN, RANGE,
+    AUTHORIZATION, COOKIE, IF_MATCH, IF_MODIFIED_SINCE, IF_NONE_MATCH, IF_RANGE,
+    IF_UNMODIFIED_SINCE, ORIGIN, RANGE,
 };
 use http::{HeaderMap, HeaderName, Method, StatusCode};
 use model::object::Head;
@@ -143,7 +145,7 @@ impl CacheRequest {
     /// The requests that it may share a fetch with.
     pub(crate) fn audience(&self) -> Audience {
         let no_store = caching::RequestDirectives::of(&self.headers).no_store;
-        match no_store || self.headers.contains_key(http::header::AUTHORIZATION) {
+        match no_store || self.headers.contains_key(AUTHORIZATION) {
             true => Audience::Reserved,
             false => Audience::Public,
         }
@@ -179,10 +181,14 @@ impl CacheRequest {
         self.resolved.distribution.group_of(self.behavior()).is_some()
     }
 
-    /// The distribution's rules for how long a response with this status may be cached.
-    pub(crate) fn rules(&self, status: StatusCode) -> Rules<'_> {
-        let error_min_ttl = policy::error_min_ttl(&self.resolved.distribution, status);
-        Rules { policy: &self.behavior().cache_policy, error_min_ttl }
+    /// The distribution's rules for how long a response with this status and these fields may be
+    /// cached.
+    pub(crate) fn rules(&self, status: StatusCode, response: &HeaderMap) -> Rules<'_> {
+        Rules {
+            policy: &self.behavior().cache_policy,
+            error_min_ttl: policy::error_min_ttl(&self.resolved.distribution, status),
+            default_ttl: self.resolved.origin_rules().default_ttl(status, response),
+        }
     }
 
     /// Whether purges in `state` cover content that reflects `as_of`.
@@ -203,12 +209,12 @@ impl CacheRequest {
         standing.max(self.asked_standing(of))
     }
 
-    /// The result of `of` for the requested URL, if the response is stored under another one.
+    /// The worst result of `of` for the URLs that the request has had, besides the stored one.
     pub(crate) fn asked_standing(&self, of: impl Fn(&Attributes) -> Standing) -> Standing {
-        match Arc::ptr_eq(&self.resolved.asked, &self.resolved.kept) {
-            true => Standing::Good,
-            false => of(&self.resolved.asked),
+        if !self.resolved.has_other_urls() {
+            return Standing::Good;
         }
+        self.resolved.other_urls().map(|url| of(url)).fold(Standing::Good, Standing::max)
     }
 
     /// Whether a response may be stored, and on what terms. A part is judged like the whole.
@@ -230,6 +236,14 @@ impl CacheRequest {
         self.terms_for(&HeaderMap::new(), head.status, &head.headers)
     }
 
+    /// The same for a copy that others get too, and so does not depend on this request's credentials.
+    pub(crate) fn shared_terms(&self, head: &Head) -> Result<Terms, Unstorable> {
+        match caching::RequestDirectives::of(&self.headers).no_store {
+            true => Err(Unstorable::NoStore),
+            false => self.anonymous_terms(head),
+        }
+    }
+
     /// The same for a request with the fields `asked` beyond its key.
     pub(crate) fn terms_for(
         &self,
@@ -244,8 +258,8 @@ impl CacheRequest {
         if self.is_failed_prefetch(status) {
             return Err(Unstorable::Status);
         }
-        let terms =
-            caching::storable(&self.method(), asked, status, response, &self.rules(status))?;
+        let rules = self.rules(status, response);
+        let terms = caching::storable(&self.method(), asked, status, response, &rules)?;
         Ok(self.capped(terms, status, response))
     }
 
@@ -300,7 +314,35 @@ impl CacheRequest {
     /// Whether the response with `head`, which is shared under `key`, may answer the request.
     pub(crate) fn selects(&self, head: &Head, key: CacheKey) -> bool {
         let fields = caching::selectors(&head.headers).into_fields();
-        self.variant_by(&fields, &self.headers) == key && self.accepts(head.status, &fields)
+        self.variant_by(&fields, &self.headers) == key
+            && self.accepts(head.status, &fields)
+            && !self.distrusts(head.status, || Cow::Borrowed(&head.headers))
+    }
+
+    /// Whether a response is an error or a redirect to which the origin gave no lifetime, and the
+    /// request has credentials: with those, the page may exist. A 5xx that the distribution caches
+    /// on purpose protects the origin from all.
+    pub(crate) fn distrusts<'a>(
+        &self,
+        status: StatusCode,
+        response: impl FnOnce() -> Cow<'a, HeaderMap>,
+    ) -> bool {
+        let is_listed = || policy::error_min_ttl(&self.resolved.distribution, status).is_some();
+        if status.is_success() || status.is_server_error() && is_listed() {
+            return false;
+        }
+        let asked = policy::beyond_the_key(self.behavior(), &self.headers);
+        (asked.contains_key(COOKIE) || asked.contains_key(AUTHORIZATION))
+            && !caching::states_lifetime(&response(), &self.behavior().cache_policy)
+    }
+
+    /// The request without the credentials that would keep the shared copy with `head` from being
+    /// stored. What is added to a copy must be fetched as the copy was.
+    pub(crate) fn without_credentials_for(mut self, head: &Head) -> CacheRequest {
+        if matches!(self.terms(head), Err(Unstorable::Cookie | Unstorable::Authorization)) {
+            policy::drop_credentials(self.resolved.behavior(), Arc::make_mut(&mut self.headers));
+        }
+        self
     }
 
     /// The request for more of a shared response with the fields `response`, or for a newer version

@@ -68,7 +68,7 @@ impl Cacheable {
         match obtain::at_hand(world, &self.request, account) {
             Some(representation) => {
                 if self.request.behavior().prefetch_segments {
-                    prefetch::after_hit(world, &self.request);
+                    prefetch::after_hit(world, &self.request, &representation);
                 }
                 Either::Left(self.respond(world, representation, account))
             }
@@ -92,7 +92,7 @@ impl Cacheable {
         let answered = match obtain::bring(world, &self.request, account).await {
             Ok(representation) if respond::partial::suffices(&self.request, &representation) => {
                 if prefetches && representation.is_shared() {
-                    prefetch::next(world, &self.request);
+                    prefetch::after_shared(world, &self.request, &representation);
                 }
                 Ok(self.respond(world, representation, account))
             }

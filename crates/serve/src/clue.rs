@@ -154,7 +154,7 @@ fn viewer(visit: &Visit) -> u32 {
 /// How long the response may be served from a cache, where it was `kept` on these terms; if it was
 /// not, how long it could be if only the obstacle were gone.
 fn shelf_life(request: &CacheRequest, head: &Head, kept: Option<Terms>) -> ShelfLife {
-    let rules = request.rules(head.status);
+    let rules = request.rules(head.status, &head.headers);
     let is_stated = caching::states_lifetime(&head.headers, rules.policy);
     let life = |terms: Terms, obstacle| match terms.no_cache {
         true => ShelfLife { obstacle: Some(Obstacle::Other), ..ShelfLife::default() },

@@ -92,9 +92,14 @@ pub(crate) fn access(visit: &Visit) -> Result<(), Refusal> {
     .map_err(Refusal::Denied)
 }
 
-/// Checks the method again once the origin is chosen, since a signed one allows fewer.
-pub(crate) fn origin_method(visit: &Visit) -> Result<(), Refusal> {
+/// Checks the request once its origin and path are final: a signed origin allows fewer methods, and
+/// no path may lead out of `origin_path`.
+pub(crate) fn origin(visit: &Visit) -> Result<(), Refusal> {
     let Visit { resolved, method, .. } = visit;
+    if policy::leaves_origin_path(&resolved.distribution, resolved.behavior(), &resolved.asked.path)
+    {
+        return Err(Refusal::Target);
+    }
     policy::admit_to_origin(&resolved.distribution, resolved.behavior(), method)
         .map_err(Refusal::Denied)
 }

@@ -19,6 +19,7 @@ pub(crate) mod resume;
 pub(crate) mod refresh;
 pub(crate) mod outcome;
 pub(crate) mod compare;
+pub(crate) mod cookies;
 
 use std::sync::Arc;
 
@@ -48,6 +49,7 @@ use crate::origin::Answered;
 use crate::route::Route;
 use crate::shares::Share;
 use crate::world::World;
+use crate::world::cookies::Expected;
 
 /// Fetches the response for `request` into `writer`'s fill. `stale` is a copy that may only need to
 /// be revalidated. The share is held until the end.
@@ -55,7 +57,7 @@ pub(crate) async fn fetch(
     world: Arc<World>,
     mut request: Box<CacheRequest>,
     writer: Writer,
-    places: Places,
+    (places, expected): (Places, Option<Arc<Expected>>),
     stale: Option<Arc<Entry>>,
     share: Option<Share>,
 ) {
@@ -63,7 +65,7 @@ pub(crate) async fn fetch(
     // What is stored whole is small, and is fetched whole again.
     request.slice = request.slice.filter(|_| !matches!(stale.as_deref(), Some(Entry::Object(_))));
     let request = &*request;
-    let mut fetch = Fetch { world: &world, request, places, fill };
+    let mut fetch = Fetch { world: &world, request, places, fill, expected, comparable: None };
     let mut route = fetch.route().hedged_as(places.hedge_id);
     let question = stale
         .as_deref()
@@ -128,7 +130,10 @@ impl Fetch<'_> {
             self.fill.server_error.get_or_init(|| error);
         }
         let tags = self.tags(&answer.head);
-        let Answered { head, body_bytes, trail, source, bypass, body, .. } = *answer;
+        let Answered { head, body_bytes, trail, source, bypass, mut body, .. } = *answer;
+        if let Some(key) = self.comparable {
+            body = cookies::sample(self.world, self.request, key, (&head, body_bytes), body);
+        }
         let is_wanted = terms.is_ok() && body_bytes.unwrap_or(0) <= OBJECT_BYTES_MAX;
         let mut budget = match is_wanted {
             true => {
@@ -227,7 +232,10 @@ impl Fetch<'_> {
             if broken {
                 resumes = resumes.checked_sub(1).ok_or(unfinished)?;
                 route.note_broken(source);
-                let request = Box::new(CacheRequest { occasion, ..self.request.clone() });
+                let mut request = Box::new(CacheRequest { occasion, ..self.request.clone() });
+                if let Sharing::Variant(_) = sharing {
+                    *request = request.without_credentials_for(head);
+                }
                 let rest = Box::pin(resume::rest(self.world, &request, writer, head, &mut route));
                 let rest = rest.await.ok_or(unfinished)?;
                 // Rule R3: the whole body is only as recent, and as well proven, as its oldest
@@ -257,6 +265,9 @@ impl Fetch<'_> {
         blocks: Option<Vec<Bytes>>,
     ) -> Option<Loan> {
         let (Keeping { key, terms, tags }, blocks) = keeping.take().zip(blocks)?;
+        if self.expected.as_ref().is_some_and(|it| !cookies::has_body(it, &blocks)) {
+            return None;
+        }
         let object =
             Object::new(self.request.resolved.kept.clone(), tags, &self.reusable(head), blocks);
         let entry = Arc::new(Entry::Object(CachedResponse::new(object, terms)));

@@ -5,6 +5,8 @@
 //! error is sent as it is. Of the requests that this node itself refuses, only those get an error
 //! page whose viewers may not have the content.
 
+mod credentials;
+
 use std::mem;
 use std::sync::Arc;
 
@@ -29,6 +31,8 @@ use crate::visit::{self, Visit};
 use crate::world::World;
 use crate::{esi, respond, rewrite};
 
+use credentials::Credentials;
+
 const ALT_SVC: Common = Common::named("alt-svc");
 
 /// The parts of a visit that are needed after it was answered.
@@ -43,6 +47,7 @@ pub(crate) struct Finish {
     offers_http3: bool,
     /// Whether the behavior has a fallback page, and whether the viewer wants a page.
     fallback: Option<bool>,
+    credentials: Option<Box<Credentials>>,
     esi: Option<Box<esi::Context>>,
     fetch: esi::Fetch,
     function: Option<Box<Watching>>,
@@ -66,6 +71,7 @@ impl Finish {
             offers_http3: visit.has_tls
                 && policy::tls_terms(&visit.resolved.distribution).http.has_http3(),
             fallback: has_fallback.then(|| policy::accept::wants_page(&visit.headers)),
+            credentials: Credentials::of(visit),
             esi: visit.viewer.filter(|_| behavior.esi).map(|it| esi::Context::of(visit, it, fetch)),
             fetch,
             function: Watching::of(world, visit, account),
@@ -182,6 +188,12 @@ impl Finish {
         };
         let mut own = Account::open(account.began, Tier::Edge, method.clone());
         let mut visit = self.page_visit(page.path);
+        if let Some(credentials) = &self.credentials
+            && !credentials.open(world, &mut visit).await
+        {
+            return None;
+        }
+        visit.resolved = visit.resolved.rewritten_from(&self.resolved.unsigned());
         let mut request = page_request(world, &mut visit, account).await;
         request.asked = method.clone();
         let mut shown = match &request.behavior().fixed_response {

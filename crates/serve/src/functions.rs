@@ -67,7 +67,7 @@ fn rewritten(from: &Resolved, path: Path, origin: Option<ChosenOrigin>) -> Resul
     let path = policy::asked(&distribution, path);
     let asked = Arc::new(Attributes { path, ..from.asked.as_ref().clone() });
     let detour = Detour::along(from.behavior(), origin);
-    Resolved::by(distribution, asked, detour)
+    Ok(Resolved::by(distribution, asked, detour)?.rewritten_from(from))
 }
 
 fn generated(world: &World, changed: AnsweredNow, account: &mut Account) -> Response {

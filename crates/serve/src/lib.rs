@@ -76,7 +76,7 @@ use policy::rules::Match;
 
 pub use account::{Account, Said, Trace};
 pub use body::{Body, BodyError, BodyStream, Chunk};
-pub use cache::describe::{describe, find, stored_as};
+pub use cache::describe::{delete_if, describe, find, rewritten_to, stored_as};
 pub use cache::inventory::{Search, Swept, is_purged, judge, sweep};
 pub use challenge::tls_challenge;
 pub use connection::{Channel, ViewerConnection, authenticates_connection, continues_handshake};

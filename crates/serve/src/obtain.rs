@@ -3,6 +3,7 @@
 
 pub(crate) mod pending;
 mod compare;
+mod cookies;
 
 use std::sync::Arc;
 
@@ -255,10 +256,11 @@ async fn fetch(
         progress.coalescing = Coalescing::Alone;
     }
     if !progress.has_compared
-        && let Some(comparison) = compare::begin(world, request, found)
+        && let Some((comparison, timeout)) = cookies::begin(world, request, found)
+            .or_else(|| Some((compare::begin(world, request, found)?, COMPARISON_WAIT)))
     {
         progress.has_compared = true;
-        within(&*world.host, COMPARISON_WAIT, comparison).await;
+        within(&*world.host, timeout, comparison).await;
         return Ok(FetchOutcome::LookAgain);
     }
     let share = share::of(world, request).await?;

@@ -24,6 +24,7 @@ use wire::exchange::{Failure, Privacy};
 
 use crate::account::Source;
 use crate::body::{Body, BodyStream};
+use crate::cache::rewritten::REWRITTEN_FROM;
 use crate::cache_request::{Asker, CacheBypass, CacheRequest};
 use crate::ports::{OriginAnswer, OriginError};
 use crate::world::World;
@@ -35,6 +36,7 @@ pub(crate) use outgoing::{Outgoing, passage, via, via_text};
 pub(crate) fn received(behavior: &CacheBehavior, mut headers: HeaderMap) -> HeaderMap {
     caching::strip_hop_by_hop(&mut headers);
     headers.remove(&caching::IMPLICIT_VARY);
+    headers.remove(&REWRITTEN_FROM);
     policy::withhold_cookies(behavior, &mut headers);
     headers
 }

@@ -47,7 +47,7 @@ pub(crate) struct Parsed {
 }
 
 /// The URL of a request as the viewer sent it.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct SentUrl {
     /// The `Host` field or authority, with its port.
     pub(crate) host: String,

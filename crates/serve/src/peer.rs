@@ -99,6 +99,7 @@ fn cache_request(
         Some(detour) => Resolved::by(distribution, asked, detour).ok()?,
         None => Resolved::of(distribution, asked),
     };
+    let resolved = resolved.with_earlier(question.rewritten_from);
     Some(Box::new(CacheRequest {
         key: resolved.key(&question.headers),
         tier: question.tier,

@@ -17,17 +17,23 @@ use crate::body::{Chunk, Cut};
 use crate::cache_request::CacheRequest;
 use crate::fetch::uncacheable;
 use crate::obtain::obtain;
+use crate::representation::Representation;
 use crate::slice::assemble;
 use crate::world::World;
 
 /// Goes on if the hit for `request` is the first on a prefetched segment.
-pub(crate) fn after_hit(world: &Arc<World>, request: &CacheRequest) {
+pub(crate) fn after_hit(world: &Arc<World>, request: &CacheRequest, hit: &Representation) {
     let mut shard = world.fills.shard(&request.key);
     if shard.prefetched.has(&request.key, world.host.now()) {
         shard.prefetched.clear(&request.key);
         drop(shard);
-        next(world, request);
+        after_shared(world, request, hit);
     }
+}
+
+/// Prefetches the segment after the shared `segment`, with no more credentials than that may have.
+pub(crate) fn after_shared(world: &Arc<World>, request: &CacheRequest, segment: &Representation) {
+    next(world, &request.clone().without_credentials_for(segment.head()));
 }
 
 /// Prefetches the segment after that of `request`, unless that was done a short while ago.
@@ -54,8 +60,7 @@ fn request_after(request: &CacheRequest) -> Option<Box<CacheRequest>> {
     let mut headers = request.upward_headers();
     [CACHE_CONTROL, PRAGMA].iter().for_each(|name| drop(headers.remove(name)));
     headers.insert(PREFETCH, HeaderValue::from_static("1"));
-    let paths = [&resolved.asked.path, &resolved.kept.path];
-    policy::bypass::find(&resolved.behavior().bypass, paths, &headers).is_none().then(|| {
+    resolved.bypass(&headers).is_none().then(|| {
         Box::new(CacheRequest {
             key: resolved.key(&headers),
             resolved,

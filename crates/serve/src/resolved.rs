@@ -7,6 +7,8 @@ use std::sync::Arc;
 
 use http::HeaderMap;
 use model::{Attributes, CacheBehavior, CacheKey, Distribution, Origin, Path};
+use policy::access::unsigned;
+use policy::bypass;
 use policy::function::Flaw;
 use policy::origin_response::Rules;
 
@@ -21,6 +23,9 @@ pub(crate) struct Resolved {
     pub(crate) asked: Arc<Attributes>,
     /// The URL under which the response is stored. Purges match it too.
     pub(crate) kept: Arc<Attributes>,
+    /// The URLs that the request had before it was rewritten, the viewer's first. Purges match
+    /// these too.
+    earlier: Option<Arc<Vec<Arc<Attributes>>>>,
     /// The index of the behavior that applies, if it is not the default.
     place: Option<usize>,
     /// Set if the URL alone would have another behavior or origin.
@@ -69,7 +74,68 @@ impl Resolved {
             None if path == asked.path => asked.clone(),
             None => Arc::new(Attributes { path, ..asked.as_ref().clone() }),
         };
-        Resolved { distribution, asked, kept, place, detour: None }
+        Resolved { distribution, asked, kept, earlier: None, place, detour: None }
+    }
+
+    /// The same as what a request for `before` gets. A purge must find that URL as it would without
+    /// the rewrite: also by its index file, and without the parameters that are not in the key.
+    pub(crate) fn rewritten_from(self, before: &Resolved) -> Resolved {
+        let in_key = policy::kept_path(&self.behavior().cache_policy, &before.asked.path);
+        let own = [Some(before.asked.path.clone()), Some(before.kept.path.clone()), in_key];
+        let paths = before.earlier_paths().cloned().chain(own.into_iter().flatten());
+        self.with_earlier(paths)
+    }
+
+    /// The same for a request that has had these `paths` before.
+    pub(crate) fn with_earlier(self, paths: impl IntoIterator<Item = Path>) -> Resolved {
+        let mut earlier: Vec<Arc<Attributes>> = Vec::new();
+        for path in paths {
+            if !earlier.iter().chain([&self.asked]).any(|known| known.path == path) {
+                earlier.push(Arc::new(Attributes { path, ..self.asked.as_ref().clone() }));
+            }
+        }
+        Resolved { earlier: (!earlier.is_empty()).then(|| Arc::new(earlier)), ..self }
+    }
+
+    /// The same without the parameters of a signature.
+    pub(crate) fn unsigned(&self) -> Resolved {
+        let asked = Attributes { path: unsigned(&self.asked.path), ..self.asked.as_ref().clone() };
+        let resolved = Resolved::of(self.distribution.clone(), Arc::new(asked));
+        resolved.with_earlier(self.earlier_paths().map(unsigned))
+    }
+
+    /// The paths that the request had before it was rewritten.
+    pub(crate) fn earlier_paths(&self) -> impl Iterator<Item = &Path> {
+        self.earlier.iter().flat_map(|earlier| earlier.iter()).map(|url| &url.path)
+    }
+
+    /// The path that the viewer asked for, if it was rewritten.
+    pub(crate) fn viewer_path(&self) -> Option<&Path> {
+        self.earlier_paths().next()
+    }
+
+    /// Whether purges match other URLs than the stored one.
+    #[inline]
+    pub(crate) fn has_other_urls(&self) -> bool {
+        self.earlier.is_some() || !Arc::ptr_eq(&self.asked, &self.kept)
+    }
+
+    /// These URLs.
+    pub(crate) fn other_urls(&self) -> impl Iterator<Item = &Arc<Attributes>> {
+        let asked = Some(&self.asked).filter(|asked| !Arc::ptr_eq(asked, &self.kept));
+        asked.into_iter().chain(self.earlier.iter().flat_map(|earlier| earlier.iter()))
+    }
+
+    /// The restricted behaviors whose signature the request needs.
+    #[inline]
+    pub(crate) fn guards(&self) -> Vec<&CacheBehavior> {
+        policy::guards(&self.distribution, [&self.asked.path].into_iter().chain(self.viewer_path()))
+    }
+
+    /// Why a request with `headers` is in the `bypass` lists of its behavior, if it is.
+    pub(crate) fn bypass(&self, headers: &HeaderMap) -> Option<bypass::Match> {
+        let lists = Some(&self.behavior().bypass).filter(|lists| !lists.is_empty())?;
+        bypass::find((&self.distribution, lists), &self.asked.path, self.viewer_path(), headers)
     }
 
     /// The key of the resource in the cache.

@@ -30,6 +30,7 @@ use wire::exchange::Failure;
 
 use crate::account::Account;
 use crate::body::{Body, Cut};
+use crate::cache::rewritten::REWRITTEN_FROM;
 use crate::cache_request::CacheRequest;
 use crate::delivery::Delivery;
 use crate::delivery::recall::Recall;
@@ -80,6 +81,7 @@ fn evaluated(
     };
     hide_tags(&request.resolved.distribution, &mut headers);
     headers.remove(&caching::IMPLICIT_VARY);
+    headers.remove(&REWRITTEN_FROM);
     if !is_private {
         headers.insert(AGE, HeaderValue::from(representation.head().age_at(now).as_secs()));
     }

@@ -23,6 +23,7 @@ pub(crate) fn fields(world: &World, visit: &mut Visit) {
 /// The same with `headers` of the visit.
 pub(crate) fn describe(world: &World, visit: &Visit, headers: &mut HeaderMap) {
     policy::tell_arrival(visit.viewer, (visit.scheme, visit.port), headers);
+    policy::drop_url_overrides(visit.resolved.behavior(), headers);
     if !visit.sent.target.is_ascii() && has_raw_query(&visit.sent.target) {
         headers.insert(&RAW_QUERY, HeaderValue::from_static("1"));
     }

@@ -42,6 +42,17 @@ pub(crate) fn find(world: &World, visit: &Visit) -> Option<Vec<Match>> {
     (has_work || !matches.is_empty()).then_some(matches)
 }
 
+/// Whether `request` passes the authentication that rules demand for it.
+pub(crate) async fn is_authenticated(world: &Arc<World>, request: Request<'_>) -> bool {
+    let demanded = request.authentications(&Lookups::of(world, &world.ledger.state()));
+    for method in demanded {
+        if auth::check(world, request, method, Mode::Enforce).await.is_err() {
+            return false;
+        }
+    }
+    true
+}
+
 /// The rules of one request, from before the cache until its response.
 pub(crate) struct Rules {
     distribution: Arc<Distribution>,
@@ -126,7 +137,8 @@ impl Rules {
         if let Some(path) = rewritten {
             let path = policy::asked(&distribution, path);
             let asked = Attributes { path, ..visit.resolved.asked.as_ref().clone() };
-            visit.resolved = Resolved::of(distribution, Arc::new(asked));
+            let target = Resolved::of(distribution, Arc::new(asked));
+            visit.resolved = target.rewritten_from(&visit.resolved);
             account.target = Some(visit.resolved.target());
         }
         Ok(())
@@ -236,7 +248,8 @@ impl Rules {
     }
 }
 
-fn request_of(visit: &Visit, viewer: Viewer) -> Request<'_> {
+/// `visit` as rules see it.
+pub(crate) fn request_of(visit: &Visit, viewer: Viewer) -> Request<'_> {
     let Visit { method, scheme, port, headers, resolved, .. } = visit;
     let (distribution, Attributes { host, path, .. }) = (&*resolved.distribution, &*resolved.asked);
     Request { distribution, method, scheme: *scheme, host, port: *port, path, headers, viewer }

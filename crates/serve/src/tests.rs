@@ -64,3 +64,6 @@ mod esi;
 mod prefetch;
 mod rehearsals;
 mod rules;
+mod rewrites;
+mod sessions;
+mod guards;

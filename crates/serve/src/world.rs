@@ -6,6 +6,7 @@ pub(crate) mod leftovers;
 mod peer_limit;
 pub(crate) mod fills;
 pub(crate) mod changes;
+pub(crate) mod cookies;
 pub(crate) mod websockets;
 pub(crate) mod flights;
 pub(crate) mod signatures;

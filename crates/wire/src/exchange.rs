@@ -351,6 +351,7 @@ mod tests {
                 host: Host::parse("shop.example").unwrap(),
                 path: Path::parse("/a?b").unwrap(),
             }),
+            rewritten_from: Vec::new(),
             headers: Arc::new(headers),
             applied: LogPosition::new(1, 7),
             since: LogPosition::new(1, 5),
@@ -411,6 +412,18 @@ mod tests {
         assert_eq!(pass.encode_for(3), None);
         assert_eq!(Question { mode: Mode::Cached, ..question() }.encode_for(3), None);
         assert_eq!(Question::decode(&pass.encode_for(4).unwrap()).unwrap(), pass);
+    }
+
+    #[test]
+    fn paths_before_a_rewrite_travel_since_protocol_5() {
+        let with = |count| Question {
+            rewritten_from: vec![Path::parse("/old?a").unwrap(); count],
+            ..question()
+        };
+        assert_eq!(Question::decode(&with(9).encode_for(5).unwrap()).unwrap(), with(9));
+        assert!(Question::decode(&with(10).encode()).is_err());
+        assert_eq!(with(1).encode_for(4), question().encode_for(4));
+        assert_eq!(question().encode_for(5), question().encode_for(4));
     }
 
     #[test]

@@ -9,7 +9,7 @@ use super::origin::Resource;
 use super::{Case, Exchange, Situation};
 use crate::conformance::template::text_of;
 
-/// The headers that Shoal writes itself on any exchange.
+/// The headers that Shoal writes or removes itself on any exchange.
 const PROXY_HEADERS: &[&str] = &[
     // Towards the origin.
     "cdn-loop",
@@ -17,6 +17,7 @@ const PROXY_HEADERS: &[&str] = &[
     "x-forwarded-for",
     "x-forwarded-host",
     "x-forwarded-proto",
+    "x-original-url",
     // Towards the viewer.
     "alt-svc",
     "cache-status",
@@ -37,7 +38,6 @@ const WITHHELD: &[&str] = &[
     "dnt",
     "pragma",
     "x-request-id",
-    "x-original-url",
     "x-http-method-override",
 ];
 /// The response to a first request may gain these.

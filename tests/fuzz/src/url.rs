@@ -71,8 +71,7 @@ fn check_guards(path: &Path) {
         }
     }
     if let [b"private", _, ..] = segments[..] {
-        let behavior = DISTRIBUTION.behavior_at(policy::place(&DISTRIBUTION, path));
-        assert!(!policy::guards(&DISTRIBUTION, behavior, path).is_empty(), "{path} is open");
+        assert!(!policy::guards(&DISTRIBUTION, [path]).is_empty(), "{path} is open");
     }
 }
 

@@ -70,12 +70,15 @@ impl Session {
         Ok(all)
     }
 
-    /// Overwrites what all disks have of `url`, in every spelling that a purge covers.
+    /// Overwrites what all disks have of `url`, in every spelling that a purge covers, and of the
+    /// URLs that it was rewritten to.
     pub async fn erase(&self, url: &str) -> Result<Erased, Error> {
         let Url { authority, path, .. } = Url::parse(url)?;
         self.require_host(&authority.host)?;
         let scope = Scope::Url { host: None, path };
-        let all = scope.implied().into_iter().chain([scope]).filter_map(|scope| match scope {
+        let site = self.state().distribution_for(&authority.host).cloned();
+        let implied = policy::rules::purges::implied(site.as_deref(), &scope);
+        let all = implied.into_iter().chain([scope]).filter_map(|scope| match scope {
             Scope::Url { path, .. } => Some(self.process.stored_as(&authority.host, path)),
             _ => None,
         });

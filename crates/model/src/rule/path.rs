@@ -109,7 +109,21 @@ impl PathRegex {
     /// Whether it is found in a decoded `path` loosely.
     pub fn matches_loosely(&self, path: &[u8]) -> bool {
         let [_, loose] = &*self.0;
-        loose.is_match(path) || path.strip_suffix(b"/").is_some_and(|bare| loose.is_match(bare))
+        loose.is_match(path)
+            || match path.strip_suffix(b"/") {
+                Some(bare) => loose.is_match(bare),
+                None => self.names_directory(path),
+            }
+    }
+
+    /// Whether it is found in `path` with a final slash, because of that directory's name: `/$`
+    /// stands for directories, and not for all files.
+    fn names_directory(&self, path: &[u8]) -> bool {
+        let [_, loose] = &*self.0;
+        let parent = path.iter().rposition(|byte| *byte == b'/').map_or(path, |at| &path[..=at]);
+        self.as_str().trim_end_matches(['$', ')', '*', '.']).ends_with('/')
+            && loose.is_match(&[path, b"/"].concat())
+            && !loose.is_match(&[parent, b"\0/"].concat())
     }
 
     /// Its groups in `path`, if it is found. One that took no part is empty.
@@ -145,13 +159,40 @@ impl Value for PathRegex {
         if given.len() > RULE_TEXT_BYTES_MAX || !given.is_ascii() {
             return Err(RegexError::Text);
         }
-        let build = |is_loose| {
-            let mut builder = RegexBuilder::new(given);
+        let build = |expression: &str, is_loose| {
+            let mut builder = RegexBuilder::new(expression);
             builder.unicode(false).dot_matches_new_line(true).case_insensitive(is_loose);
             builder.size_limit(REGEX_BYTES_MAX).dfa_size_limit(REGEX_BYTES_MAX).build()
         };
-        Ok(PathRegex(Arc::new([build(false)?, build(true)?])))
+        let exact = build(given, false)?;
+        // A stored expression must stay readable, even if the longer one is beyond the limit.
+        let loose = build(&with_decoded_escapes(given), true).or_else(|_| build(given, true))?;
+        Ok(PathRegex(Arc::new([exact, loose])))
     }
+}
+
+/// `expression`, in which each escape such as `%20` also matches its byte. Classes stay as they are.
+fn with_decoded_escapes(expression: &str) -> String {
+    let mut decoded = String::with_capacity(expression.len());
+    let mut classes = 0_usize;
+    let mut rest = expression;
+    while let Some(first) = rest.bytes().next() {
+        let unescaped = rest.strip_prefix("\\%").map_or(rest, |_| &rest[1..]);
+        if let Some(byte) = percent::leading_escape(unescaped.as_bytes()).filter(|_| classes == 0) {
+            decoded += &format!("(?:{}|\\x{byte:02X})", &unescaped[..3]);
+            rest = &unescaped[3..];
+            continue;
+        }
+        match first {
+            b'[' => classes += 1,
+            b']' => classes = classes.saturating_sub(1),
+            _ => {}
+        }
+        let (token, after) = rest.split_at(if first == b'\\' { rest.len().min(2) } else { 1 });
+        decoded += token;
+        rest = after;
+    }
+    decoded
 }
 
 /// Why a regular expression is refused.

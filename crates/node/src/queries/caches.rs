@@ -1,6 +1,7 @@
 //! Answers queries about this node's cache: how full it is, what it has of a URL, what to erase.
 
 mod count;
+mod erase;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,7 +10,6 @@ use follow::Purpose;
 use follow::nodes::Handlers;
 use manage::view::Verified;
 use model::Host;
-use serve::World;
 use storage::{Condition, DiskStatus, Store};
 use tokio::task::spawn_blocking;
 use wire::caches::{
@@ -35,12 +35,7 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
     handlers.add(node, |node, Explain { urls, max }| async move {
         Ok(shortened(find(node, urls, max).await))
     });
-    handlers.add(node, |node, Erase(urls)| async move {
-        let world = node.world.clone();
-        // Frees the memory of what was purged.
-        drop(spawn_blocking(move || sweep(&world)).await);
-        Ok(node.store.erase(&urls).await.map_err(|error| error.to_string()))
-    });
+    handlers.add(node, |node, Erase(urls)| async move { Ok(erase::url(node, urls).await) });
     handlers.add(node, |node, PlanPurge(purge)| async move {
         Ok(count::covered(node, purge, Purpose::Plan).await)
     });
@@ -106,13 +101,6 @@ fn shortened(mut found: Vec<Tagged>) -> Vec<Tagged> {
         });
     }
     found
-}
-
-fn sweep(world: &World) {
-    let mut after = None;
-    while let Some(next) = serve::sweep(world, after).next {
-        after = Some(next);
-    }
 }
 
 /// Reads part `part` of disk number `disk` of this node.

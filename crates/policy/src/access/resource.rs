@@ -4,8 +4,13 @@
 //! `\?` is the question mark before a query. Signers often forget the backslash, so `?` can also
 //! stand for it. A path that ends with `*` includes all queries, and a domain that does so all
 //! paths.
+//!
+//! A path with a wildcard must also cover all that an origin may read in the requested one.
+
+use model::{Path, Wildcard};
 
 use crate::behavior::glob;
+use crate::readings::{Readings, decoded};
 
 /// The parts of a requested URL.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,7 +51,18 @@ impl Url<'_> {
             (Some(_), None) => false,
             (Some(pattern), Some(query)) => glob(pattern, query),
         };
-        is_same_query && glob(path, self.path)
+        let is_exact = !path.contains(['*', '?']);
+        is_same_query && glob(path, self.path) && (is_exact || self.stays_within(path))
+    }
+
+    fn stays_within(&self, pattern: &str) -> bool {
+        let Ok(path) = Path::parse(self.path) else { return false };
+        let patterns = decoded(pattern);
+        let covers = |path: &[u8]| {
+            patterns.iter().any(|pattern| Wildcard::StarAndQuestionMark.matches(pattern, path))
+        };
+        let readings = Readings::of_path(&path);
+        pattern == "/*" || !readings.is_ambiguous() && readings.iter().all(covers)
     }
 }
 
@@ -90,6 +106,15 @@ mod tests {
             ("https://x.example/a?*", "https://x.example/a?size=1", true),
             ("https://x.example/a?*", "https://x.example/a", true),
             ("https://x.example/?.mp4?s=?", "https://x.example/a.mp4?s=1", true),
+            ("https://x.example/1/*", "https://x.example/1/a/../b", true),
+            ("https://x.example/1/*", "https://x.example/1/a%2Fb;c//d", true),
+            ("https://x.example/1/*", "https://x.example/1/../2/a", false),
+            ("https://x.example/1/*", "https://x.example/1/%2e%2e/2/a", false),
+            ("https://x.example/1/*", "https://x.example/1/..%2F2/a", false),
+            ("https://x.example/1/*", "https://x.example/1/..;/2/a", false),
+            ("https://x.example/*.jpg", "https://x.example/a.mp4;.jpg", false),
+            ("https://x.example/a%20b;c/*", "https://x.example/a%20b;c/d", true),
+            ("https://x.example/1/..%2F2", "https://x.example/1/..%2F2", true),
             ("https://x.example:8443/a", "https://x.example:8443/a", true),
             ("https://x.example/a", "https://x.example:8443/a", false),
         ] {

@@ -8,8 +8,8 @@ use model::{Distribution, Path, Secret, Viewer, percent};
 use sha2::{Digest, Sha256};
 
 use super::conditions::parameters;
-use super::spellings::local;
 use crate::cookies;
+use crate::readings::local;
 
 /// Where solutions are sent.
 pub const PATH: &str = "/.shoal/challenge";

@@ -1,18 +1,34 @@
 //! Whether a request meets the conditions of a rule.
 //!
-//! A request can be ambiguous: its path has other spellings, or a parameter comes twice. A rule
-//! that protects something applies if any reading meets its conditions, and `allow` only if all do.
+//! A request can be ambiguous: its path has other readings, it is rewritten, or a parameter comes
+//! twice. A rule that protects something applies if any reading meets its conditions, and `allow`
+//! only if all do.
 
-use model::rule::{Conditions, Patterns};
+use model::rule::{Conditions, PathRegex, PathWildcard, Patterns};
 use model::{Rule, Wildcard, percent};
 
-use super::spellings::Spellings;
 use super::{Lookups, Request};
 use crate::cookies;
+use crate::readings::Readings;
+
+/// The paths of one request.
+pub(super) struct Paths<'a> {
+    pub(super) asked: &'a Readings<'a>,
+    pub(super) rewritten: Option<&'a Rewritten<'a>>,
+}
+
+/// The rewrite that applies to a request.
+pub(super) struct Rewritten<'a> {
+    /// The index of its rule.
+    pub(super) index: usize,
+    pub(super) served: Readings<'a>,
+    /// Its target without anything from the viewer.
+    pub(super) named: Option<Readings<'a>>,
+}
 
 /// Which readings of a request must meet a condition.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Reading {
+enum Reading {
     Any,
     All,
     /// Only the canonical path, from which captures are taken.
@@ -20,10 +36,11 @@ pub(super) enum Reading {
 }
 
 impl Reading {
-    pub(super) fn of(rule: &Rule) -> Reading {
+    fn of(rule: &Rule) -> Reading {
         if rule.allow {
             Reading::All
-        } else if rule.redirect.is_some() || rule.rewrite.is_some() {
+        } else if rule.redirect.is_some() || rule.redirect_list.is_some() || rule.rewrite.is_some()
+        {
             Reading::Canonical
         } else {
             Reading::Any
@@ -40,24 +57,76 @@ impl Reading {
     }
 }
 
-/// Whether all of `when` holds.
+/// Whether all conditions of the rule at `index` hold.
 #[inline]
 pub(super) fn hold(
-    when: &Conditions,
+    (index, rule): (usize, &Rule),
     request: &Request<'_>,
-    paths: &Spellings<'_>,
+    paths: &Paths<'_>,
     lookups: &dyn Lookups,
-    reading: Reading,
 ) -> bool {
-    let negated = Check { request, paths, lookups, reading: reading.inverse() };
-    !Check { reading, ..negated }.finds(when, false)
-        && when.not.as_ref().is_none_or(|not| !negated.finds(not, true))
+    let reading = Reading::of(rule);
+    let mut check =
+        Check { request, asked: paths.asked, served: None, named: None, lookups, reading };
+    if let Some(rewritten) = paths.rewritten {
+        let is_before = index < rewritten.index;
+        let changes_headers = rule.request_headers.is_some() || rule.response_headers.is_some();
+        check.served = Some(&rewritten.served).filter(|_| !(is_before && changes_headers));
+        // A block above a rewrite to a blocked place makes that place internal, as in nginx.
+        check.named = rewritten.named.as_ref().filter(|_| is_before && rule.block);
+    }
+    let negated = Check { reading: reading.inverse(), ..check };
+    !check.finds(&rule.when, false)
+        && rule.when.not.as_ref().is_none_or(|not| !negated.finds(not, true))
+}
+
+/// A pattern for paths.
+trait Pattern {
+    /// Whether it matches a canonical path.
+    fn exactly(&self, path: &str) -> bool;
+    /// Whether it matches a decoded path, whatever its case or final slash.
+    fn loosely(&self, path: &[u8]) -> bool;
+    /// Whether it matches any reading.
+    fn finds(&self, readings: &Readings<'_>) -> bool;
+}
+
+impl Pattern for PathWildcard {
+    fn exactly(&self, path: &str) -> bool {
+        self.matches(path)
+    }
+
+    fn loosely(&self, path: &[u8]) -> bool {
+        self.matches_loosely(path)
+    }
+
+    fn finds(&self, readings: &Readings<'_>) -> bool {
+        readings.any(|path| self.matches_loosely(path))
+    }
+}
+
+impl Pattern for PathRegex {
+    fn exactly(&self, path: &str) -> bool {
+        self.matches(path)
+    }
+
+    fn loosely(&self, path: &[u8]) -> bool {
+        self.matches_loosely(path)
+    }
+
+    /// An expression may be about the escapes themselves.
+    fn finds(&self, readings: &Readings<'_>) -> bool {
+        self.matches(readings.canonical()) || readings.any(|path| self.matches_loosely(path))
+    }
 }
 
 #[derive(Clone, Copy)]
 struct Check<'a> {
     request: &'a Request<'a>,
-    paths: &'a Spellings<'a>,
+    asked: &'a Readings<'a>,
+    /// The path after a rewrite, if it counts.
+    served: Option<&'a Readings<'a>>,
+    /// A pattern that finds this does not apply to the served path.
+    named: Option<&'a Readings<'a>>,
     lookups: &'a dyn Lookups,
     reading: Reading,
 }
@@ -68,30 +137,27 @@ impl Check<'_> {
         let Request { method, host, .. } = *self.request;
         let is_host = |own: &model::Host| Wildcard::Star.matches(own.as_str(), host.as_str());
         !when.method.is_empty() && when.method.iter().any(|it| it.matches(method)) == wanted
-            || !when.path.is_empty() && self.has_path(when) == wanted
+            || !when.path.is_empty() && self.has_path(&when.path) == wanted
             || !when.host.is_empty() && when.host.iter().any(is_host) == wanted
-            || !when.path_regex.is_empty() && self.has_path_regex(when) == wanted
+            || !when.path_regex.is_empty() && self.has_path(&when.path_regex) == wanted
             || self.finds_value(when, wanted)
             || self.finds_viewer(when, wanted)
     }
 
-    fn has_path(&self, when: &Conditions) -> bool {
-        let exactly = || when.path.iter().any(|it| it.matches(self.paths.canonical));
-        let loosely = |path: &[u8]| when.path.iter().any(|it| it.matches_loosely(path));
+    fn has_path(&self, patterns: &[impl Pattern]) -> bool {
+        let exactly =
+            |paths: &Readings<'_>| patterns.iter().any(|it| it.exactly(paths.canonical()));
+        let wholly = |paths: &Readings<'_>| {
+            exactly(paths) && paths.all_others(|path| patterns.iter().any(|it| it.loosely(path)))
+        };
         match self.reading {
-            Reading::Any => self.paths.any(loosely),
-            Reading::All => exactly() && self.paths.all_others(loosely),
-            Reading::Canonical => exactly(),
-        }
-    }
-
-    fn has_path_regex(&self, when: &Conditions) -> bool {
-        let exactly = when.path_regex.iter().any(|it| it.matches(self.paths.canonical));
-        let loosely = |path: &[u8]| when.path_regex.iter().any(|it| it.matches_loosely(path));
-        match self.reading {
-            Reading::Any => exactly || self.paths.any(loosely),
-            Reading::All => exactly && self.paths.all_others(loosely),
-            Reading::Canonical => exactly,
+            Reading::Any => patterns.iter().any(|it| {
+                it.finds(self.asked)
+                    || self.served.is_some_and(|served| it.finds(served))
+                        && !self.named.is_some_and(|named| it.finds(named))
+            }),
+            Reading::All => wholly(self.asked) && self.served.is_none_or(wholly),
+            Reading::Canonical => exactly(self.asked),
         }
     }
 

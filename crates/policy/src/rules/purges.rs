@@ -1,5 +1,6 @@
-//! A rewritten request is cached under its new path. So a purge of the URL that viewers use must
-//! cover that path too.
+//! A rewritten request is cached under its new path, and checked against the purges of both. A
+//! purge also names the paths that the rules lead to, since nodes before protocol 5 check only
+//! these, and so that the copies there are counted and deleted.
 
 use std::collections::BTreeSet;
 
@@ -22,6 +23,12 @@ pub fn implied(distribution: Option<&Distribution>, scope: &Scope) -> BTreeSet<S
     all.extend(distribution.and_then(|distribution| in_lower_case(distribution, scope)));
     all.remove(scope);
     all
+}
+
+/// Whether a rule may rewrite `path`, whatever its other conditions.
+pub fn may_be_rewritten(distribution: &Distribution, path: &Path) -> bool {
+    let mut rewrites = distribution.rules.iter().filter(|rule| rule.rewrite.is_some());
+    rewrites.any(|rule| target::captures(&rule.when, path.without_query()).is_some())
 }
 
 fn in_lower_case(distribution: &Distribution, scope: &Scope) -> Option<Scope> {

@@ -4,7 +4,7 @@ use model::rule::{Conditions, Redirect, Target};
 use model::{Host, Path, RedirectList, Url, percent};
 
 use super::Request;
-use super::spellings::{has_parent_segment, local};
+use crate::readings::{has_parent_segment, local};
 use crate::verdict::Scheme;
 
 /// `None` if the request is for that location.
@@ -31,6 +31,13 @@ pub(super) fn rewrite(path: &Path, when: &Conditions, to: &Target) -> Option<Pat
     let target = expand(to, &captures(when, path.without_query())?);
     let climbs = has_parent_segment(target.split('?').next()?);
     Path::parse(&with_query(target, path.query())).ok().filter(|_| !climbs)
+}
+
+/// The path of a rewrite to `to`, with a letter for each capture.
+pub(super) fn without_captures(to: &Target) -> Option<Path> {
+    let mut captures = ["x"; 10];
+    captures[0] = "/x";
+    Path::parse(&expand(to, &captures)).ok()
 }
 
 pub(super) fn origin(scheme: Scheme, host: &Host, port: Option<u16>) -> String {

@@ -129,6 +129,51 @@ fn no_spelling_of_a_path_gets_past_a_rule_or_into_an_exception() {
 }
 
 #[test]
+fn expressions_with_escapes_or_a_final_slash_match_other_spellings() {
+    let when = json!({ "path_regex": ["^/internal%20docs/", r"^/caf\%C3%A9/", "^/admin/$"] });
+    for (target, expect) in [
+        ("//internal%20docs/x", true),
+        ("/Internal%20docs%2Fx", true),
+        ("/a/..%2Finternal%20docs/x", true),
+        ("//caf%c3%a9/x", true),
+        ("/admin", true),
+        ("/admin/x", false),
+        ("/internal-docs/x", false),
+    ] {
+        assert_eq!(blocks(&when, &format!("GET {target}")), expect, "{target}");
+    }
+    let directories = json!({ "path_regex": "/$" });
+    assert!(blocks(&directories, "GET /a/") && !blocks(&directories, "GET /a"));
+}
+
+#[test]
+fn guards_hold_for_the_target_of_a_rewrite_wherever_they_stand() {
+    let rewrite = json!({ "when": { "path": "/static/v*/*" }, "rewrite": "/$2" });
+    let block = json!({ "when": { "path": "/admin/*" }, "block": true });
+    let allow = json!({ "when": { "path": "/static/*" }, "allow": true });
+    let except = json!({ "when": { "not": { "path": "/static/*" } }, "block": true });
+    for rules in [
+        json!([rewrite, block]),
+        json!([block, rewrite]),
+        json!([rewrite, allow, block]),
+        json!([allow, rewrite, block]),
+        json!([rewrite, except]),
+        json!([except, rewrite]),
+    ] {
+        let last = met(rules.clone(), "GET /static/v1/admin/x").pop().unwrap();
+        assert_eq!(rules[last.index]["block"], true, "{rules}");
+    }
+}
+
+#[test]
+fn block_above_a_rewrite_makes_its_target_internal() {
+    let block = json!({ "when": { "path": ["*.php", "/admin/*"] }, "block": true });
+    let rewrite = json!({ "when": { "path": "/p/*" }, "rewrite": "/$1.php" });
+    let last = |line| met(json!([block, rewrite]), line).pop().unwrap().index;
+    assert_eq!(["GET /a.php", "GET /p/a", "GET /p/admin/a"].map(last), [0, 1, 0]);
+}
+
+#[test]
 fn allow_exempts_from_later_blocks_but_not_from_authentication() {
     let rules = |mode| {
         json!([

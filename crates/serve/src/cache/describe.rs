@@ -7,6 +7,7 @@ use http::header::ETAG;
 use model::{Attributes, Host, Object, Path};
 use wire::caches::{Held, Tagged, Urls};
 
+use crate::cache::rewritten;
 use crate::entry::Entry;
 use crate::resolved::Resolved;
 use crate::world::World;
@@ -45,6 +46,27 @@ pub fn find(world: &World, urls: &Urls, max: usize) -> Vec<Tagged> {
     }
 }
 
+/// The URL under which `entry` is stored, if it was fetched for one of `urls` by a rewrite.
+pub fn rewritten_to(urls: &Urls, entry: &Entry) -> Option<Urls> {
+    let object = &entry.copy()?.object;
+    rewritten::urls(object).find(|url| urls.include(url))?;
+    let Attributes { host, path, .. } = &*object.attributes;
+    Some(Urls { host: Some(host.clone()), path: path.to_string(), is_prefix: false })
+}
+
+/// Calls `see` with the entries in memory, and deletes those for which it returns true.
+pub fn delete_if(world: &World, mut see: impl FnMut(&Entry) -> bool) {
+    let mut after = None;
+    loop {
+        let page = world.store.page(after, PAGE);
+        let Some((last, _)) = page.last() else { return };
+        after = Some(*last);
+        for (key, entry) in page.iter().filter(|(_, entry)| see(entry)) {
+            world.store.drop_if(key, entry);
+        }
+    }
+}
+
 /// What `entry` is, which lies in `directory` or in memory, if its URL is one of `urls`.
 pub fn describe(
     world: &World,
@@ -52,10 +74,16 @@ pub fn describe(
     urls: &Urls,
     entry: &Entry,
 ) -> Option<Tagged> {
-    let copy = entry.copy().filter(|copy| urls.include(&copy.object.attributes))?;
+    let copy = entry.copy()?;
+    let rewritten_from = rewritten::urls(&copy.object).find(|url| urls.include(url));
+    if rewritten_from.is_none() && !urls.include(&copy.object.attributes) {
+        return None;
+    }
     let Object { attributes, tags, head, body_bytes, .. } = &copy.object;
     let state = world.ledger.state();
-    let standing = state.standing(attributes, tags, head.as_of);
+    let all = || [&**attributes].into_iter().chain(&rewritten_from);
+    let standing = all().map(|url| state.standing(url, tags, head.as_of)).max()?;
+    let last_purge = all().map(|url| state.last_hard_purge(url, tags)).max();
     let age = head.age_at(world.host.now());
     let kind = match entry {
         Entry::Manifest(_) => "large object",
@@ -76,7 +104,7 @@ pub fn describe(
         tags: tags.marks().len() as u32,
         as_of: head.as_of,
         is_softened: standing == Standing::Softened,
-        purged: (standing == Standing::Old).then(|| state.last_hard_purge(attributes, tags)),
+        purged: last_purge.filter(|_| standing == Standing::Old),
     };
     Some((held, caching::tag_names(&head.headers.unpack())))
 }

@@ -13,6 +13,7 @@ use model::{
 };
 use wire::exchange::{Finding, Sample};
 
+use crate::cache::rewritten;
 use crate::entry::{CachedResponse, Entry};
 use crate::resolved::Resolved;
 use crate::world::World;
@@ -75,8 +76,11 @@ impl Search {
     /// Whether the purge covers `copy`, and no earlier one that this node knows.
     fn covers(&self, state: &State, copy: &CachedResponse) -> bool {
         let Object { attributes, tags, head, .. } = &copy.object;
+        let is_named = |url: &Attributes| {
+            self.purged.covers(&Names::of(state.secret(), url, tags), head.as_of)
+        };
         attributes.distribution == self.distribution
-            && self.purged.covers(&Names::of(state.secret(), attributes, tags), head.as_of)
+            && (is_named(attributes) || rewritten::urls(&copy.object).any(|url| is_named(&url)))
             && (self.is_done || state.standing(attributes, tags, head.as_of) != Standing::Old)
     }
 }

@@ -4,6 +4,7 @@
 //! `Vary`, its key holds a signpost, the list of these fields, and each variant is stored under a
 //! derived key (RFC 9111 §4.1).
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use caching::{Stored, Validators, Validity, Why};
@@ -249,8 +250,10 @@ fn fields_of(entry: Option<&Entry>) -> &[HeaderName] {
 /// with a cookie may be from an older release, or from before the policy was changed.
 fn is_for(copy: &CachedResponse, request: &CacheRequest, fields: &[HeaderName]) -> bool {
     let policy = &request.behavior().cache_policy;
+    let head = &copy.object.head;
     *copy.object.attributes == *request.resolved.kept
         && !policy.is_disabled()
         && (!copy.sets_cookie() || policy.set_cookie == SetCookie::Share)
-        && request.accepts(copy.object.head.status, fields)
+        && request.accepts(head.status, fields)
+        && !request.distrusts(head.status, || Cow::Owned(head.headers.unpack()))
 }

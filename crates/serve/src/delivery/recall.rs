@@ -80,7 +80,7 @@ impl Recall {
 pub(crate) struct Departure {
     pub(crate) world: Arc<World>,
     pub(crate) attributes: Arc<Attributes>,
-    pub(crate) asked: Option<Arc<Attributes>>,
+    pub(crate) others: Box<[Arc<Attributes>]>,
     pub(crate) tags: Tags,
     pub(crate) permit: ServePermit,
 }
@@ -88,10 +88,10 @@ pub(crate) struct Departure {
 impl Departure {
     /// Registers the response.
     pub(crate) fn board(self) -> Watch {
-        let Departure { world, attributes, asked, tags, permit } = self;
+        let Departure { world, attributes, others, tags, permit } = self;
         let flight = Arc::new(Flight {
             attributes,
-            asked,
+            others,
             tags,
             checked: Watermark::at(permit.judged_at()),
             is_cut: AtomicBool::new(false),

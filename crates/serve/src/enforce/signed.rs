@@ -6,7 +6,7 @@
 
 use std::time::UNIX_EPOCH;
 
-use model::{Attributes, CacheBehavior, CacheKey, SiteKey, Viewer, WhenFenced};
+use model::{CacheBehavior, CacheKey, SiteKey, Viewer, WhenFenced};
 use policy::NoAccess;
 use policy::access::{self, Shown};
 
@@ -14,7 +14,6 @@ use crate::account::Account;
 use crate::cache::gate;
 use crate::cache_request::Consistency;
 use crate::refusal::Refusal;
-use crate::resolved::Resolved;
 use crate::visit::Visit;
 use crate::world::World;
 
@@ -24,19 +23,19 @@ pub(crate) fn check(
     visit: &mut Visit,
     account: &mut Account,
 ) -> Result<(), Refusal> {
-    let Some(viewer) = visit.viewer else { return Ok(()) };
-    let Resolved { distribution, asked, .. } = &visit.resolved;
-    let guards = policy::guards(distribution, visit.resolved.behavior(), &asked.path);
-    if guards.is_empty() {
-        return Ok(());
-    }
+    let guards = visit.resolved.guards();
+    let Some(viewer) = visit.viewer.filter(|_| !guards.is_empty()) else { return Ok(()) };
     let verdict = admit(world, visit, viewer, &guards);
-    let path = access::unsigned(&asked.path);
-    account.path = Some(path.clone());
-    let asked = Attributes { path, ..asked.as_ref().clone() };
-    visit.resolved = Resolved::of(distribution.clone(), asked.into());
+    visit.resolved = visit.resolved.unsigned();
+    account.path = Some(visit.resolved.asked.path.clone());
     access::hide_cookies(&mut visit.headers);
     verdict
+}
+
+/// Whether `visit` has the signature that it needs, if any.
+pub(crate) fn is_admitted(world: &World, visit: &Visit, viewer: Viewer) -> bool {
+    let guards = visit.resolved.guards();
+    guards.is_empty() || admit(world, visit, viewer, &guards).is_ok()
 }
 
 fn admit(

@@ -24,6 +24,7 @@ use crate::fill::{Absent, Fill};
 use crate::race::within;
 use crate::route::Route;
 use crate::world::World;
+use crate::world::cookies::Expected;
 use crate::world::fills::{Place, Shard};
 
 /// What a request does next if the cache could not answer it.
@@ -65,6 +66,8 @@ pub(crate) struct Lead {
     pub(crate) looked_at: Place,
     /// The `hedge_id` to pass on.
     pub(crate) hedge_id: Option<u64>,
+    /// What the response must be to be stored, if it is fetched for a comparison.
+    pub(crate) expected: Option<Arc<Expected>>,
 }
 
 /// The places where others find a fill.
@@ -178,7 +181,7 @@ fn lead(
     let (fill, writer) = Fill::start(started, began_at, bypass, request.headers.clone());
     let reader = fill.join().expect("a fill that has just started has room for its reader");
     shard.running.extend(place.map(|place| (place, fill)));
-    Turn::Lead(Lead { writer, reader, place, looked_at, hedge_id })
+    Turn::Lead(Lead { writer, reader, place, looked_at, hedge_id, expected: None })
 }
 
 /// A fetch of the same variant that began before the resource was known to have variants.

@@ -7,8 +7,8 @@
 use std::sync::Arc;
 
 use caching::Terms;
-use http::header::{AUTHORIZATION, CACHE_CONTROL, COOKIE, ORIGIN};
-use http::{HeaderName, Method, StatusCode};
+use http::header::{self, AUTHORIZATION, CACHE_CONTROL, COOKIE, ORIGIN};
+use http::{HeaderMap, HeaderName, Method, StatusCode};
 use model::CacheKey;
 use model::object::Head;
 use wire::exchange::Mode;
@@ -17,6 +17,25 @@ use crate::cache_request::{Asker, CacheRequest};
 use crate::fill::Fill;
 use crate::world::World;
 use crate::world::fills::{Candidate, Comparison};
+
+/// Besides status and body, these make the content. Others, such as request ids, differ anyway.
+static OF_THE_CONTENT: [HeaderName; 10] = [
+    header::ACCESS_CONTROL_ALLOW_CREDENTIALS,
+    header::ACCESS_CONTROL_ALLOW_ORIGIN,
+    header::CONTENT_DISPOSITION,
+    header::CONTENT_ENCODING,
+    header::CONTENT_LANGUAGE,
+    header::CONTENT_LOCATION,
+    header::CONTENT_TYPE,
+    header::ETAG,
+    header::LINK,
+    header::VARY,
+];
+
+/// A hash of the headers that belong to the content of a response.
+pub(crate) fn content_headers(response: &HeaderMap) -> CacheKey {
+    caching::variant_key(&CacheKey::of(&[]), &OF_THE_CONTENT, response)
+}
 
 /// Notes a response of the origin that is arriving in `fill`, if it is worth a comparison. The
 /// origin must call it public, unless only the context selects it: without that, the request is one

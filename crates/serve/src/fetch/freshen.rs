@@ -11,12 +11,14 @@ use model::{LogPosition, Moment, Tags};
 use crate::cache::keep;
 use crate::entry::Entry;
 use crate::entry::proof::Proof;
+use crate::fetch::cookies;
 use crate::fetch::task::Fetch;
 use crate::fill::writer::Writer;
 use crate::fill::{Brings, Opening, Sharing};
 use crate::lend::Loan;
 use crate::manifest::Manifest;
 use crate::origin::Answered;
+use crate::world::cookies::CookieComparison;
 
 /// A stored copy, updated after a 304.
 pub(super) struct Freshened {
@@ -67,6 +69,10 @@ impl Fetch<'_> {
             Sharing::Nobody(_) | Sharing::Private(_) => Sharing::Nobody("not-storable-any-more"),
             sharing @ Sharing::Variant(_) => sharing,
         };
+        if let Some(key) = self.comparable {
+            // The origin has confirmed the copy for a viewer with a cookie.
+            cookies::note(self.world, key, CookieComparison::Same);
+        }
         let mut opening = Opening {
             head: head.clone(),
             tags: tags.clone(),

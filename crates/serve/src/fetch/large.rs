@@ -82,6 +82,9 @@ impl Fetch<'_> {
     }
 
     fn slices(&self, whole: &Head, privacy: Privacy, part: Part) -> Option<Slices> {
+        if self.expected.as_ref().is_some_and(|expected| expected.needs_body()) {
+            return None;
+        }
         let terms = match privacy {
             // The other slices are only to be had by the manifest, whatever the request says.
             Privacy::Shared => self.request.anonymous_terms(whole),

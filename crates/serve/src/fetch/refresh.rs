@@ -21,9 +21,11 @@ pub(crate) fn begin(
     share: Option<Share>,
 ) -> Reader {
     let places = collapse::Places::of(&lead);
-    let Lead { writer, reader, .. } = lead;
+    let Lead { writer, reader, expected, .. } = lead;
     let request = Box::new(CacheRequest { bypass: found.bypass(request), ..request.clone() });
-    let task = fetch::fetch(world.clone(), request, writer, places, found.copy.clone(), share);
+    // A 304 would leave nothing to compare.
+    let stale = found.copy.clone().filter(|_| expected.as_ref().is_none_or(|it| it.is_refresh()));
+    let task = fetch::fetch(world.clone(), request, writer, (places, expected), stale, share);
     world.host.spawn(task.boxed());
     reader
 }
@@ -32,8 +34,9 @@ pub(crate) fn begin(
 pub(crate) fn later(world: &Arc<World>, request: &CacheRequest, found: &Found) {
     let Ok(share) = share::spare(world, request) else { return };
     let Some(copy) = found.copy() else { return };
-    let selectors = caching::selectors(&copy.object.head.headers.unpack()).into_fields();
-    let request = &request.selecting_only(&selectors);
+    let head = copy.object.head.unpacked();
+    let selectors = caching::selectors(&head.headers).into_fields();
+    let request = &request.selecting_only(&selectors).without_credentials_for(&head);
     match collapse::join(world, request, found, &Coalescing::Allowed, None) {
         Turn::Follow(_) | Turn::Await(_) | Turn::LookAgain | Turn::Duplicate | Turn::Denied => {}
         Turn::Lead(lead) => {

@@ -17,6 +17,7 @@ use model::object::Head;
 
 use crate::body::{BodyStream, Chunk};
 use crate::cache::gate::Judge;
+use crate::cache::rewritten::REWRITTEN_FROM;
 use crate::cache_request::CacheRequest;
 use crate::entry::proof::Proof;
 use crate::fetch::route;
@@ -93,8 +94,8 @@ pub(crate) fn is_same_response(first: &Head, second: &Head) -> bool {
     const OF_THE_BODY: [HeaderName; 4] = [CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG];
     let (one, two) = (&first.headers, &second.headers);
     let agree = |name: &HeaderName| one.get_all(name).iter().eq(two.get_all(name));
-    let told =
-        |name: &&HeaderName| !OF_THE_MESSAGE.contains(name) && **name != caching::IMPLICIT_VARY;
+    let is_ours = |name: &HeaderName| *name == caching::IMPLICIT_VARY || *name == REWRITTEN_FROM;
+    let told = |name: &&HeaderName| !OF_THE_MESSAGE.contains(name) && !is_ours(name);
     first.status == second.status
         && match has_strong_etag(first) {
             true => OF_THE_BODY.iter().all(agree),

@@ -189,9 +189,19 @@ pub(crate) fn question(
     Detour::tell(request.resolved.detour(), &mut headers);
     version::tell(request.resolved.distribution.version, &mut headers);
     let applied = request.applied.max(world.ledger.state().applied());
-    let attributes = request.resolved.asked.clone();
     let CacheRequest { since, party, slice, .. } = *request;
-    Question { tier, attributes, headers, applied, since, party, slice, mode, hedge_id: None }
+    Question {
+        tier,
+        attributes: request.resolved.asked.clone(),
+        rewritten_from: request.resolved.earlier_paths().cloned().collect(),
+        headers,
+        applied,
+        since,
+        party,
+        slice,
+        mode,
+        hedge_id: None,
+    }
 }
 
 fn verdict(

@@ -3,20 +3,21 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use caching::{RequestDirectives, Terms, Unstorable};
-use model::Tags;
+use caching::{Terms, Unstorable};
 use model::object::Head;
+use model::{CacheKey, Tags};
 use wire::exchange::Privacy;
 
 use crate::account::Source;
-use crate::cache::keep;
+use crate::cache::{keep, rewritten};
 use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::fetch::collapse::Places;
-use crate::fetch::{compare, uncacheable};
+use crate::fetch::{compare, cookies, uncacheable};
 use crate::fill::{Fill, Sharing};
 use crate::origin::Answered;
 use crate::route::Route;
 use crate::world::World;
+use crate::world::cookies::Expected;
 
 /// A fetch in progress.
 pub(super) struct Fetch<'a> {
@@ -24,6 +25,10 @@ pub(super) struct Fetch<'a> {
     pub(super) request: &'a CacheRequest,
     pub(super) places: Places,
     pub(super) fill: Arc<Fill>,
+    /// What the response must be to be stored, if it is fetched for a comparison.
+    pub(super) expected: Option<Arc<Expected>>,
+    /// The key of the origin's response, if it may be the same without the request's cookie.
+    pub(super) comparable: Option<CacheKey>,
 }
 
 impl Drop for Fetch<'_> {
@@ -55,12 +60,13 @@ impl Fetch<'_> {
     /// Whether a response may be stored, and on what terms. A copy that a higher tier shares does
     /// not depend on the credentials of this request.
     pub(super) fn terms(&self, head: &Head, privacy: Privacy) -> Result<Terms, Unstorable> {
+        if self.expected.as_ref().is_some_and(|it| !cookies::has_head(it, self.request, head)) {
+            return Err(Unstorable::Cookie);
+        }
         match privacy {
             Privacy::Private => self.request.terms(head).and(Err(Unstorable::Partial)),
-            Privacy::Shared if !RequestDirectives::of(&self.request.headers).no_store => {
-                self.request.anonymous_terms(head)
-            }
-            Privacy::Shared | Privacy::Unshared | Privacy::Unknown => self.request.terms(head),
+            Privacy::Shared => self.request.shared_terms(head),
+            Privacy::Unshared | Privacy::Unknown => self.request.terms(head),
         }
     }
 
@@ -73,24 +79,33 @@ impl Fetch<'_> {
         terms: Result<Terms, Unstorable>,
     ) -> Sharing {
         let (world, request) = (self.world, self.request);
-        uncacheable::note(world, request, self.places.looked_at.0, head.status, terms);
+        if terms == Err(Unstorable::Cookie) && cookies::is_comparable(request, head) {
+            let key = cookies::variant(world, request, head);
+            uncacheable::note_comparable(world, request, key);
+            self.comparable = Some(key).filter(|_| answer.source == Source::Origin);
+        } else if self.expected.is_none() {
+            uncacheable::note(world, request, self.places.looked_at.0, head.status, terms);
+        }
         let terms = match (terms, answer.privacy) {
             (Ok(terms), _) => terms,
             (Err(reason), Privacy::Private) => return Sharing::Private(reason.as_str()),
             (Err(reason), _) => return Sharing::Nobody(reason.as_str()),
         };
         let fields = caching::selectors(&head.headers).into_fields();
-        if fields.is_empty() {
-            return Sharing::Variant(request.key);
-        }
         let key = request.variant_by(&fields, &request.headers);
-        if answer.source == Source::Origin {
-            compare::offer(world, request, (key, head, terms), &self.fill);
+        if !fields.is_empty() {
+            if answer.source == Source::Origin {
+                compare::offer(world, request, (key, head, terms), &self.fill);
+            }
+            keep::signpost(world, request, fields);
         }
-        keep::signpost(world, request, fields);
         let (_, rank, audience) = self.places.looked_at;
         let place = (key, rank, audience);
-        if self.places.own.is_some_and(|own| own != place) {
+        let is_open_now = match &self.expected {
+            Some(expected) => !expected.needs_body(),
+            None => key != request.key && self.places.own.is_some_and(|own| own != place),
+        };
+        if is_open_now {
             world.fills.also_at(place, &self.fill);
             self.places.variant = Some(place);
         }
@@ -111,11 +126,15 @@ impl Fetch<'_> {
         !is_too_large && !keep::is_worse(world, self.request, key, head.status)
     }
 
-    /// The head without the fields that must not be reused.
+    /// The head as it is stored: without the fields that must not be reused.
     pub(super) fn reusable<'a>(&self, head: &'a Head) -> Cow<'a, Head> {
-        match self.request.reusable(head) {
+        let mut stored = match self.request.reusable(head) {
             Some(headers) => Cow::Owned(head.with(headers)),
             None => Cow::Borrowed(head),
+        };
+        if self.request.resolved.viewer_path().is_some() {
+            rewritten::note(&self.request.resolved, &mut stored.to_mut().headers);
         }
+        stored
     }
 }

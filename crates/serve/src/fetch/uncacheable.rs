@@ -11,6 +11,7 @@ use model::limits::HIT_FOR_MISS;
 use model::object::Head;
 
 use crate::cache_request::CacheRequest;
+use crate::fetch::cookies;
 use crate::world::World;
 use crate::world::fills::Credentials;
 
@@ -29,8 +30,22 @@ impl Credentials {
 /// Whether the response to `request`, which selects `key`, is known to be uncacheable.
 pub(crate) fn is_known(world: &World, request: &CacheRequest, key: CacheKey) -> bool {
     let mark = (key, Credentials::of(request));
-    request.behavior().cache_policy.is_disabled()
-        || world.fills.shard(&key).uncacheable.has(&mark, world.host.now())
+    if request.behavior().cache_policy.is_disabled() {
+        return true;
+    }
+    let only_for = world.fills.shard(&key).uncacheable.get(&mark, world.host.now()).copied();
+    only_for.is_some_and(|it| it.is_none_or(|viewer| viewer == cookies::viewer(request)))
+}
+
+/// Marks `key` after a response that may be the same without the request's cookie. The first such
+/// mark only holds for its viewer, so that the next one reaches the node that compares.
+pub(super) fn note_comparable(world: &World, request: &CacheRequest, key: CacheKey) {
+    let mark = (key, Credentials::Cookie);
+    let viewer = Some(cookies::viewer(request));
+    let now = world.host.now();
+    let marks = &mut world.fills.shard(&key).uncacheable;
+    let is_first = marks.get(&mark, now).is_none_or(|only_for| *only_for == viewer);
+    marks.set(mark, viewer.filter(|_| is_first), now.plus(HIT_FOR_MISS));
 }
 
 /// Sets or clears the mark of `key` after a response with `status`, which has these `terms`.
@@ -53,7 +68,7 @@ pub(super) fn note(
         Err(_) if says_nothing => {}
         Err(_) => {
             let until = world.host.now().plus(HIT_FOR_MISS);
-            world.fills.shard(&key).uncacheable.set(mark, (), until);
+            world.fills.shard(&key).uncacheable.set(mark, None, until);
         }
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use caching::RequestDirectives;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
-use http::{HeaderName, Method, header};
+use http::Method;
 use model::CacheKey;
 use model::limits::{HIT_FOR_MISS, OBJECT_BYTES_MAX};
 
@@ -16,24 +16,10 @@ use crate::cache::keep;
 use crate::cache::lookup::Found;
 use crate::cache_request::CacheRequest;
 use crate::entry::{CachedResponse, Entry, Selectors};
-use crate::fetch::compare::bare;
+use crate::fetch::compare::{bare, content_headers};
 use crate::obtain;
 use crate::world::World;
 use crate::world::fills::{Candidate, Comparison};
-
-/// Besides status and body, these make the content. Others, such as request ids, differ anyway.
-static OF_THE_CONTENT: [HeaderName; 10] = [
-    header::ACCESS_CONTROL_ALLOW_CREDENTIALS,
-    header::ACCESS_CONTROL_ALLOW_ORIGIN,
-    header::CONTENT_DISPOSITION,
-    header::CONTENT_ENCODING,
-    header::CONTENT_LANGUAGE,
-    header::CONTENT_LOCATION,
-    header::CONTENT_TYPE,
-    header::ETAG,
-    header::LINK,
-    header::VARY,
-];
 
 /// Starts or joins the comparison after which a copy may answer `request`, for which none was
 /// `found`.
@@ -119,7 +105,7 @@ async fn share_if_same(
 }
 
 /// Waits until a body has arrived, or is too large to be stored.
-async fn read_to_end(mut body: BodyStream) {
+pub(super) async fn read_to_end(mut body: BodyStream) {
     let mut bytes = 0;
     while bytes <= OBJECT_BYTES_MAX
         && let Some(Ok(Chunk::Data(data))) = body.next().await
@@ -134,7 +120,7 @@ fn content(entry: &Entry) -> Option<blake3::Hash> {
     let headers = object.head.headers.unpack();
     let mut hasher = blake3::Hasher::new();
     hasher.update(object.head.status.as_str().as_bytes());
-    hasher.update(caching::variant_key(&CacheKey::of(&[]), &OF_THE_CONTENT, &headers).as_bytes());
+    hasher.update(content_headers(&headers).as_bytes());
     if let Entry::Manifest(_) = entry {
         hasher
             .update(caching::version(&CacheKey::of(&[]), &headers, object.body_bytes)?.as_bytes());

@@ -5,8 +5,6 @@
 //! answers with anything older (R2). If that takes too long, only the origin may answer. Pending
 //! changes must be read before the state, since they are dropped once the state has them.
 
-use std::sync::Arc;
-
 use futures_util::future::{BoxFuture, join_all};
 use model::Tags;
 use model::limits::CHANGES_WAIT;
@@ -47,13 +45,12 @@ pub(crate) async fn catch_up(world: &World, request: &mut CacheRequest) {
     request.since = request.since.max(gate::since_now(world, request.consistency));
 }
 
-/// The waits for the pending changes that cover the request's URL, or that of its copy.
+/// The waits for the pending changes that cover any URL of the request.
 fn covering(
     world: &World,
     request: &CacheRequest,
     tags: Option<&Tags>,
 ) -> Vec<BoxFuture<'static, bool>> {
-    let (kept, asked) = (&request.resolved.kept, &request.resolved.asked);
-    let urls = [kept].into_iter().chain((!Arc::ptr_eq(kept, asked)).then_some(asked));
+    let urls = [&request.resolved.kept].into_iter().chain(request.resolved.other_urls());
     urls.filter_map(|url| world.ledger.pending_change(url, tags, CHANGES_WAIT)).collect()
 }

@@ -4,7 +4,7 @@ use std::mem;
 use std::sync::Arc;
 
 use caching::Why;
-use policy::bypass::{self, Match};
+use policy::bypass::Match;
 
 use crate::account::{Account, Verdict};
 use crate::cache_request::Consistency;
@@ -22,8 +22,7 @@ pub(crate) fn reason(visit: &Visit) -> Option<Match> {
     if visit.ruled.as_ref().is_some_and(|ruled| ruled.bypasses_cache) {
         return Some(Match::Rule);
     }
-    let lists = Some(&resolved.behavior().bypass).filter(|lists| !lists.is_empty())?;
-    bypass::find(lists, [&resolved.asked.path, &resolved.kept.path], headers)
+    resolved.bypass(headers)
 }
 
 /// The origin's response to `visit`.

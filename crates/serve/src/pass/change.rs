@@ -10,6 +10,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use http::Method;
+use model::limits::SCOPES_MAX;
+use model::{Attributes, Scope};
 
 use crate::pass::invalidate::{self, Spread};
 use crate::ports::{OriginAnswer, OriginError};
@@ -61,7 +63,18 @@ async fn settle(
     let mut answer = exchange.await?;
     let Change { method, resolved } = change;
     caching::strip_hop_by_hop(&mut answer.headers);
-    let scopes = caching::invalidated(&method, answer.status, &answer.headers, &resolved.kept);
+    let invalidated =
+        |url: &Attributes| caching::invalidated(&method, answer.status, &answer.headers, url);
+    let mut scopes = invalidated(&resolved.kept);
+    // A `GET` of the viewer's URL may be rewritten to another path, and `Location` is relative to it.
+    if resolved.viewer_path().is_some() {
+        scopes.extend(resolved.other_urls().flat_map(|url| invalidated(url)));
+        scopes.sort();
+        scopes.dedup();
+        if scopes.len() > SCOPES_MAX {
+            scopes = vec![Scope::Host(resolved.kept.host.clone())];
+        }
+    }
     let spread = invalidate::everywhere(&world, &resolved, scopes);
     Ok(Changed { answer, spread })
 }

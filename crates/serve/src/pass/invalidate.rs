@@ -33,12 +33,15 @@ pub(crate) fn everywhere(world: &World, resolved: &Resolved, mut scopes: Vec<Sco
     Spread::Queued(world.ledger.change(purge, INVALIDATION_WAIT))
 }
 
-/// Whether `scope` may cover a copy: a URL does not if its behavior has caching disabled.
+/// Whether `scope` may cover a copy: a URL does not if its behavior has caching disabled, and no
+/// rule leads from it to another.
 fn may_be_cached(resolved: &Resolved, scope: &Scope) -> bool {
     let Scope::Url { path, .. } = scope else { return true };
     let caches = |behavior: &CacheBehavior| !behavior.cache_policy.max_ttl().is_zero();
     // A function may have given the request another behavior than its URL has.
     let is_cached_here = *path == resolved.kept.path && caches(resolved.behavior());
     let url = Attributes { path: path.clone(), ..resolved.kept.as_ref().clone() };
-    is_cached_here || caches(Resolved::of(resolved.distribution.clone(), Arc::new(url)).behavior())
+    is_cached_here
+        || policy::rules::purges::may_be_rewritten(&resolved.distribution, path)
+        || caches(Resolved::of(resolved.distribution.clone(), Arc::new(url)).behavior())
 }

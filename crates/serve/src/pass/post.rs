@@ -64,7 +64,7 @@ impl Posted {
         caching::ensure_date(&mut headers, world.host.wall());
         let policy = &request.behavior().cache_policy;
         let asked = policy::beyond_the_key(request.behavior(), &request.headers);
-        let rules = request.rules(status);
+        let rules = request.rules(status, &headers);
         let terms =
             caching::storable_post(&request.resolved.asked, &asked, status, &headers, &rules);
         let terms = request.capped(terms.ok()?, status, &headers);

@@ -110,7 +110,7 @@ async fn steps(
         guards.extend(has_auth.then_some("credentials"));
         Rules::of(&visit, false).apply(world, &mut visit, matches, account).await?;
     }
-    if !policy::guards(&site, visit.resolved.behavior(), &visit.resolved.asked.path).is_empty() {
+    if !visit.resolved.guards().is_empty() {
         guards.push("a signature");
     }
     if let Some(fixed) = admit::before_function(world, &mut visit, account)? {

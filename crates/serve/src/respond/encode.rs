@@ -75,7 +75,7 @@ pub(crate) fn begin(
 ) -> (Body, ServePermit) {
     let key = key(request, &representation, coding);
     let (head, tags) = (representation.head().clone(), representation.tags().clone());
-    let terms = request.terms(&head).ok().filter(|_| representation.is_shared());
+    let terms = request.shared_terms(&head).ok().filter(|_| representation.is_shared());
     let (plain, permit) = assemble::body(world, request, representation, Cut::Whole);
     let stream = stream(world, plain.into_stream(), coding);
     let Some(terms) = terms else {

@@ -51,8 +51,10 @@ pub(crate) fn guard(
     let departure = Departure {
         world: world.clone(),
         attributes: request.resolved.kept.clone(),
-        asked: (!Arc::ptr_eq(&request.resolved.asked, &request.resolved.kept))
-            .then(|| request.resolved.asked.clone()),
+        others: match request.resolved.has_other_urls() {
+            true => request.resolved.other_urls().cloned().collect(),
+            false => Box::default(),
+        },
         tags: tags.clone(),
         permit,
     };

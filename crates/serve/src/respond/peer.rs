@@ -8,6 +8,7 @@ use wire::exchange::{Answer, AnswerHead, Failure, Mode, Privacy};
 
 use crate::account::Account;
 use crate::body::Body;
+use crate::cache::rewritten::REWRITTEN_FROM;
 use crate::cache_request::CacheRequest;
 use crate::legacy;
 use crate::representation::Representation;
@@ -64,6 +65,7 @@ fn head(
 ) -> AnswerHead {
     let now = world.host.now();
     let mut headers = representation.take_headers(HeaderMap::clone);
+    headers.remove(&REWRITTEN_FROM);
     let privacy = if request.mode == Mode::Legacy {
         legacy::make_vary_explicit(request, &mut headers);
         Privacy::Unknown

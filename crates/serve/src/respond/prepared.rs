@@ -11,6 +11,7 @@ use model::fields::{Common, Patched};
 use model::object::Head;
 
 use crate::account::Account;
+use crate::cache::rewritten::REWRITTEN_FROM;
 use crate::cache_request::CacheRequest;
 use crate::entry::Preparation;
 use crate::origin;
@@ -76,6 +77,7 @@ fn prepare(head: &Head, body_bytes: u64) -> Preparation {
     let Head { status, headers, .. } = head;
     let is_complete = headers.contains_key(DATE) && !headers.keys().any(caching::is_hop_by_hop);
     let has_mark = headers.contains_key(&caching::IMPLICIT_VARY)
+        || headers.contains_key(&REWRITTEN_FROM)
         || headers.contains_key(policy::esi::TEMPLATE);
     if *status != StatusCode::OK || !is_complete || has_mark {
         return Preparation::Unfit;

@@ -40,7 +40,7 @@ pub(super) async fn fetch(
     (route, place): (Route, Place),
     memory: Option<Reservation>,
 ) {
-    let request = request.for_copy(&manifest.head.headers);
+    let request = request.for_copy(&manifest.head.headers).without_credentials_for(&manifest.head);
     let _stay = Stay { world: &world, place, fill: writer.fill().clone() };
     let mut route = match request.bypass {
         CacheBypass::All => Route::straight(&world, &request),

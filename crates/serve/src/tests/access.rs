@@ -19,7 +19,7 @@ const KEY: &str = "-----BEGIN PUBLIC KEY-----\n\
     -----END PUBLIC KEY-----\n";
 
 /// A mesh in which `/video/*` needs a signature by `signer`.
-fn restricted(change: impl FnOnce(&mut Distribution)) -> Lab {
+pub(super) fn restricted(change: impl FnOnce(&mut Distribution)) -> Lab {
     let lab = Lab::three_tiers();
     let [signer, players] = ["signer", "players"].map(|name| name.parse().unwrap());
     let definitions = Definitions {
@@ -48,7 +48,7 @@ fn signed(target: &str, signature: &[u8]) -> String {
     format!("{target}{separator}Expires=900000000&Signature={signature}&Key-Pair-Id=signer")
 }
 
-fn good(target: &str) -> String {
+pub(super) fn good(target: &str) -> String {
     signed(target, Stamps::GOOD)
 }
 

@@ -132,7 +132,8 @@ fn a_policy_that_names_a_field_sends_it_at_once() {
 fn a_change_reaches_the_origin_with_all_that_its_viewer_sent() {
     let lab = Lab::three_tiers();
     lab.origin.by("/a?b", reflects(""));
-    let is_sent = |strange: &&str| !strange.contains("forwarded");
+    let is_about_viewer_or_url = ["forwarded", "-ip:", "-url:", "x-host:"];
+    let is_sent = |strange: &&str| !is_about_viewer_or_url.iter().any(|it| strange.contains(it));
     for strange in STRANGE.into_iter().filter(is_sent) {
         lab.ask("e1", Ask::with_method(Method::POST, "/a?b").with(strange)).body();
         let seen = lab.origin.seen().pop().unwrap();

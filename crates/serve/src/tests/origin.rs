@@ -61,6 +61,11 @@ impl Script {
         self.routes.lock().unwrap().insert(target.into(), Arc::new(route));
     }
 
+    /// The same for all targets that have no reply of their own.
+    pub(super) fn otherwise(&self, route: impl Fn(&Seen) -> Reply + Send + Sync + 'static) {
+        self.by("", route);
+    }
+
     /// All requests so far.
     pub(super) fn seen(&self) -> Vec<Seen> {
         self.seen.lock().unwrap().clone()
@@ -91,7 +96,9 @@ impl Script {
         seen.earlier = all.len();
         all.push(seen.clone());
         drop(all);
-        let route = self.routes.lock().unwrap().get(&seen.target).cloned();
+        let routes = self.routes.lock().unwrap();
+        let route = routes.get(&seen.target).or(routes.get("")).cloned();
+        drop(routes);
         route.unwrap_or_else(|| panic!("nobody wrote what {} answers", seen.target))(&seen)
     }
 }

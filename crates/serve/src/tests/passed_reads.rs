@@ -16,7 +16,7 @@ fn known_uncacheable_request_keeps_its_method_and_headers() {
     let lab = Lab::three_tiers();
     lab.origin.on("/a", Reply::new(NO_STORE, "hello"));
     lab.get("e1", "/a").body();
-    let lines = "range:bytes=1-2|if-none-match:x|referer:r|cookie:_ga=1|x-original-url:/b";
+    let lines = "range:bytes=1-2|if-none-match:x|referer:r|cookie:_ga=1|x-http-method-override:PUT";
     let viewer = lab.ask("e1", Ask::head("/a").with(lines));
     assert_eq!(viewer.header("cache-status"), "\"e1\"; fwd=bypass; detail=no-store");
     let seen = lab.origin.seen().pop().unwrap();

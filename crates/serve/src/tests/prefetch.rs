@@ -27,7 +27,7 @@ fn fetched(lab: &Lab) -> Vec<String> {
 #[test]
 fn all_segments_but_the_first_are_hits_for_one_extra_request() {
     for headers in ["", "range:bytes=0-", "cookie:user=ann"] {
-        let lab = title("cache-control:max-age=60");
+        let lab = title("cache-control:public, max-age=60");
         for (number, result) in [(0, "Miss"), (1, "Hit"), (2, "Hit"), (1, "Hit"), (2, "Hit")] {
             let viewer = lab.ask("e1", Ask::get(&format!("/{number}.ts")).with(headers));
             assert_eq!(viewer.body(), number.to_string());
@@ -36,6 +36,16 @@ fn all_segments_but_the_first_are_hits_for_one_extra_request() {
         assert_eq!(fetched(&lab), ["/0.ts", "/1.ts", "/2.ts", "/3.ts"], "{headers}");
         assert!(lab.origin.seen().iter().all(|it| !it.headers.contains_key("shoal-prefetch")));
     }
+}
+
+#[test]
+fn segments_that_are_the_same_without_a_cookie_are_prefetched_without_it() {
+    let lab = title("cache-control:max-age=60");
+    let get = |target, user| lab.ask("e1", Ask::get(target).with(user)).header("x-cache");
+    get("/0.ts", "cookie:ann");
+    get("/0.ts", "cookie:bob");
+    assert_eq!(["/1.ts", "/2.ts"].map(|target| get(target, "cookie:bob")), ["Hit from shoal"; 2]);
+    assert!(lab.origin.seen()[1..].iter().all(|seen| !seen.headers.contains_key("cookie")));
 }
 
 #[test]

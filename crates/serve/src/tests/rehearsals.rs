@@ -23,8 +23,8 @@ fn hits_with_different_content_under_one_key_are_found_without_the_origin() {
     let lab = Lab::three_tiers();
     lab.configure(|shop| shop.default_cache_behavior.cache_policy.cookies = Names::All);
     let page = |seen: &super::origin::Seen| format!("{:?}", seen.headers.get("cookie"));
-    lab.origin.by("/account", move |seen| Reply::new("cache-control:max-age=600", &page(seen)));
-    lab.origin.on("/logo", Reply::new("cache-control:max-age=600", "logo"));
+    lab.origin.by("/account", move |seen| Reply::new("cache-control:s-maxage=600", &page(seen)));
+    lab.origin.on("/logo", Reply::new("cache-control:s-maxage=600", "logo"));
     let visit = || {
         for (target, cookie) in [("/account", 1), ("/account", 2), ("/logo", 1), ("/logo", 2)] {
             lab.ask("e1", Ask::get(target).with(&format!("cookie:session={cookie}")));

@@ -26,6 +26,8 @@ pub(super) struct Wires {
     pub(super) timeouts: Mutex<Vec<Duration>>,
     /// What an exchange between two regions takes.
     pub(super) rtt: Mutex<Duration>,
+    /// The protocol of all connections, if it is not the newest.
+    pub(super) protocol: Mutex<Option<u16>>,
 }
 
 /// A question that was sent.
@@ -105,7 +107,8 @@ impl crate::Peers for End {
         wires.timeouts.lock().unwrap().push(timeout);
         let fault = wires.note(&self.from, to, question.tier);
         let world = wires.worlds.lock().unwrap()[to].clone();
-        let question = Question::decode(&question.encode()).unwrap();
+        let protocol = wires.protocol.lock().unwrap().unwrap_or(u16::MAX);
+        let question = Question::decode(&question.encode_for(protocol).unwrap()).unwrap();
         let is_far = wires.worlds.lock().unwrap()[&self.from.parse::<NodeName>().unwrap()].region
             != world.region;
         let delay = world.host.sleep(*wires.rtt.lock().unwrap() * u32::from(is_far));

@@ -284,11 +284,18 @@ impl Lab {
     /// The answer of the node `name` to a peer that has applied nothing of the log.
     pub(super) fn inquire(&self, name: &str, tier: Tier, attributes: Attributes) -> Answer {
         let world = self.world(name).clone();
-        let (attributes, headers, applied) = (attributes.into(), Arc::default(), LogPosition::ZERO);
-        let (since, party, slice) = (applied, Party::default(), None);
-        let (mode, hedge_id) = (Mode::Collapse, None);
-        let question =
-            Question { tier, attributes, headers, applied, since, party, slice, mode, hedge_id };
+        let question = Question {
+            tier,
+            attributes: attributes.into(),
+            rewritten_from: Vec::new(),
+            headers: Arc::default(),
+            applied: LogPosition::ZERO,
+            since: LogPosition::ZERO,
+            party: Party::default(),
+            slice: None,
+            mode: Mode::Collapse,
+            hedge_id: None,
+        };
         self.finish(async move { crate::peer::answer(&world, question, None).await.0 })
     }
 

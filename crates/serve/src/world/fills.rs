@@ -17,6 +17,7 @@ use crate::fill::download::Downloads;
 use crate::fill::reader::Reader;
 use crate::quota::Quota;
 use crate::shares::Shares;
+use crate::world::cookies::CookieComparison;
 use crate::world::leftovers::Leftovers;
 use crate::world::load::Loads;
 use crate::world::marks::Marks;
@@ -32,8 +33,11 @@ pub(crate) type Place = (CacheKey, Tier, Audience);
 pub(crate) struct Shard {
     /// The fetch in progress at each place.
     pub(crate) running: HashMap<Place, Arc<Fill>>,
-    /// The keys whose responses cannot be shared.
-    pub(crate) uncacheable: Marks<(CacheKey, Credentials)>,
+    /// The keys whose responses cannot be shared. With a hash of cookies, a mark only holds for
+    /// that viewer: the next one is to start a comparison.
+    pub(crate) uncacheable: Marks<(CacheKey, Credentials), Option<CacheKey>>,
+    /// The variants whose responses may be the same with a cookie and without.
+    pub(crate) cookies: Marks<CacheKey, CookieComparison>,
     /// The resources whose copies depend on headers that may make no difference.
     pub(crate) comparisons: Marks<CacheKey, Comparison>,
     /// The `hedge_id`s of the requests that the origin was asked for.

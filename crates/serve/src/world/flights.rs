@@ -22,8 +22,8 @@ pub struct Flights {
 pub(crate) struct Flight {
     /// The URL under which it is stored.
     pub(crate) attributes: Arc<Attributes>,
-    /// The requested URL, if it is another one.
-    pub(crate) asked: Option<Arc<Attributes>>,
+    /// The other URLs that its request has had.
+    pub(crate) others: Box<[Arc<Attributes>]>,
     /// The tags that the origin gave it.
     pub(crate) tags: Tags,
     /// The log position up to which purges have been checked for it.
@@ -75,7 +75,7 @@ impl Flight {
         }
         let standing = state.standing(&self.attributes, &self.tags, reached);
         let of = |asked: &Arc<Attributes>| state.standing(asked, &Tags::NONE, reached);
-        let standing = standing.max(self.asked.as_ref().map_or(Standing::Good, of));
+        let standing = self.others.iter().map(of).fold(standing, Standing::max);
         let is_old = standing == Standing::Old && stops(state, &self.attributes).is_some();
         match standing {
             Standing::Good => self.checked.raise(applied),

@@ -19,6 +19,8 @@ pub struct Question {
     pub tier: Tier,
     /// The distribution and URL of the object.
     pub attributes: Arc<Attributes>,
+    /// The paths that the request had before it was rewritten. Purges match them too.
+    pub rewritten_from: Vec<Path>,
     /// The end-to-end fields of the request, with validators of the asking node's own copy.
     pub headers: Arc<HeaderMap>,
     /// The log position that the asking node has applied: a node behind it must not answer (rule
@@ -42,6 +44,10 @@ pub struct Question {
 
 /// The protocol since which questions have a [`Mode`], and answers a [`super::Privacy`].
 const MODES_SINCE: u16 = 4;
+/// The protocol since which questions have [`Question::rewritten_from`].
+const REWRITES_SINCE: u16 = 5;
+/// A rule, a function and an error page each add up to three.
+const REWRITTEN_FROM_MAX: usize = 9;
 
 /// How a node is to get a response that it does not have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -85,25 +91,28 @@ pub(super) struct QuestionWire<'a> {
 
 /// Set in the tier of a question that is followed by its mode and `hedge_id`.
 const HAS_MODE: u8 = 0x80;
+/// Set with it if the paths before rewrites follow too.
+const HAS_REWRITES: u8 = 0x40;
 
 impl Question {
     /// The question as one frame.
     pub fn encode(&self) -> Bytes {
-        self.encode_as(self.mode)
+        self.encode_as(self.mode, &self.rewritten_from)
     }
 
     /// The same for a connection with `protocol`; `None` if the peer could not do what it asks.
     pub fn encode_for(&self, protocol: u16) -> Option<Bytes> {
         match self.mode {
-            _ if protocol >= MODES_SINCE => Some(self.encode()),
+            _ if protocol >= REWRITES_SINCE => Some(self.encode()),
+            _ if protocol >= MODES_SINCE => Some(self.encode_as(self.mode, &[])),
             Mode::Legacy | Mode::Collapse | Mode::Alone | Mode::Run => {
-                Some(self.encode_as(Mode::Legacy))
+                Some(self.encode_as(Mode::Legacy, &[]))
             }
             Mode::PassGet | Mode::PassHead | Mode::Cached => None,
         }
     }
 
-    fn encode_as(&self, mode: Mode) -> Bytes {
+    fn encode_as(&self, mode: Mode, rewritten_from: &[Path]) -> Bytes {
         let host = Authority::requested(&self.attributes.host, &self.headers).to_string();
         let mut headers = fields(&self.headers);
         headers.retain(|(Raw(name), _)| *name != VIEWER_PORT.as_str().as_bytes());
@@ -127,17 +136,32 @@ impl Question {
         if mode == Mode::Legacy {
             return codec::encode_within(USUAL_BYTES, &wire);
         }
-        let wire = QuestionWire { tier: wire.tier | HAS_MODE, ..wire };
-        codec::encode_within(USUAL_BYTES, &(wire, mode, self.hedge_id))
+        if rewritten_from.is_empty() {
+            let wire = QuestionWire { tier: wire.tier | HAS_MODE, ..wire };
+            return codec::encode_within(USUAL_BYTES, &(wire, mode, self.hedge_id));
+        }
+        let wire = QuestionWire { tier: wire.tier | HAS_MODE | HAS_REWRITES, ..wire };
+        let paths: Vec<&str> = rewritten_from.iter().map(Path::as_str).collect();
+        codec::encode_within(USUAL_BYTES, &(wire, mode, self.hedge_id, paths))
     }
 
     /// Decodes a peer's message.
     pub fn decode(frame: &Bytes) -> Result<Question, Malformed> {
-        let (wire, mode, hedge_id): (QuestionWire, _, _) = match frame[..] {
-            [_version, tier, ..] if tier & HAS_MODE != 0 => codec::decode(frame, FRAME_BYTES_MAX)?,
-            _ => (codec::decode(frame, FRAME_BYTES_MAX)?, Mode::Legacy, None),
+        let flags = frame.get(1).map_or(0, |tier| tier & (HAS_MODE | HAS_REWRITES));
+        let (wire, mode, hedge_id, paths): (QuestionWire, _, _, Vec<&str>) = match flags {
+            0 => (codec::decode(frame, FRAME_BYTES_MAX)?, Mode::Legacy, None, Vec::new()),
+            HAS_MODE => {
+                let (wire, mode, hedge_id) = codec::decode(frame, FRAME_BYTES_MAX)?;
+                (wire, mode, hedge_id, Vec::new())
+            }
+            _ => codec::decode(frame, FRAME_BYTES_MAX)?,
         };
-        let tier = Tier::ALL.get(usize::from(wire.tier & !HAS_MODE));
+        if paths.len() > REWRITTEN_FROM_MAX || mode == Mode::Legacy && !paths.is_empty() {
+            return Err(Malformed::Value("rewritten_from"));
+        }
+        let paths = paths.into_iter().map(Path::parse).collect::<Result<_, _>>();
+        let rewritten_from = paths.map_err(|_| Malformed::Value("rewritten_from"))?;
+        let tier = Tier::ALL.get(usize::from(wire.tier & !flags));
         let tier = tier.ok_or(Malformed::Value("tier"))?;
         if wire.slice.is_some_and(|number| number >= SLICED_BYTES_MAX / SLICE_BYTES) {
             return Err(Malformed::Value("slice"));
@@ -159,6 +183,7 @@ impl Question {
                 host,
                 path: Path::parse(wire.path).map_err(|_| Malformed::Value("path"))?,
             }),
+            rewritten_from,
             headers: Arc::new(headers),
             applied: wire.applied,
             since: wire.since,

@@ -69,7 +69,8 @@ fn rule(at: &str, given: &OriginResponseRule) -> Result<(), Misfit> {
     if let Some(name) = given.changed_headers().find(|name| OURS.contains(&name.as_str())) {
         return misfit(at, format!("\"{name}\" cannot be set or removed"));
     }
-    let has_ttl = given.max_ttl_seconds.or(given.browser_ttl_seconds).is_some();
+    let ttls = [given.default_ttl_seconds, given.max_ttl_seconds, given.browser_ttl_seconds];
+    let has_ttl = ttls.iter().any(Option::is_some);
     if has_ttl && given.sets_cookie.is_some() {
         let problem =
             "cannot select a TTL, since copies have no cookies: set Cache-Control instead";
