@@ -14,6 +14,7 @@ mod response_headers;
 mod origins;
 mod site;
 mod site_rules;
+mod pages;
 #[cfg(test)]
 mod tests;
 
@@ -114,6 +115,7 @@ fn rules(site: &Distribution, warnings: &mut Warnings) {
     site::check(site, warnings);
     origins::check(site, warnings);
     site_rules::check(site, warnings);
+    pages::check(site, warnings);
     for (at, behavior) in site.behaviors() {
         behavior::check(&at, site, behavior, warnings);
         cache_policy::check(&at, &behavior.cache_policy, warnings);

@@ -3,9 +3,9 @@
 use std::net::IpAddr;
 
 use model::error_page::ERROR_CACHING_MIN_TTL_SECONDS;
-use model::{CacheBehavior, Distribution, LogFormat};
+use model::{CacheBehavior, Distribution, FieldName, FieldValue, LogFormat};
 
-use crate::Warnings;
+use crate::{Warnings, pattern};
 
 /// Headers that the origin gets for shared responses whatever `ignore_headers` says.
 const NEVER_IGNORED: [&str; 9] = [
@@ -23,6 +23,7 @@ const NEVER_IGNORED: [&str; 9] = [
 pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
     aliases(site, warnings);
     ignored(site, warnings);
+    origin_responses(site, warnings);
     for (index, custom) in site.custom_error_responses.iter().enumerate() {
         let is_own =
             ![0, ERROR_CACHING_MIN_TTL_SECONDS].contains(&custom.error_caching_min_ttl_seconds);
@@ -79,6 +80,33 @@ fn ignored(site: &Distribution, warnings: &mut Warnings) {
     let has_own = !site.ignore_cookies.is_empty() && site.ignore_cookies != usual.ignore_cookies;
     if has_own && caching(site).next().is_none() {
         warnings.add("ignore_cookies", "has no effect, since no behavior caches: remove it");
+    }
+}
+
+/// An entry that replaces `Cache-Control` everywhere also replaces the `private` of personal pages.
+fn origin_responses(site: &Distribution, warnings: &mut Warnings) {
+    let is_obeyed = |name: &FieldName| {
+        let is_target = |it: &CacheBehavior| it.cache_policy.cache_control_targets.contains(name);
+        caching(site).any(|it| name.as_str() == "cache-control" || is_target(it))
+    };
+    let forbids_sharing = |value: &FieldValue| {
+        let value = String::from_utf8_lossy(value.as_header().as_bytes()).to_ascii_lowercase();
+        value.split(',').any(|directive| matches!(directive.trim(), "private" | "no-store"))
+    };
+    for (at, rule) in site.origin_responses.iter().enumerate() {
+        let has_path =
+            rule.path_pattern.as_ref().is_some_and(|it| !pattern::covers(it.as_str(), "*"));
+        if has_path || !rule.content_types.is_empty() {
+            continue;
+        }
+        let sets =
+            rule.set_headers.iter().any(|it| is_obeyed(&it.name) && !forbids_sharing(&it.value));
+        let removes =
+            rule.remove_headers.iter().any(|it| it.as_str() == "cache-control" && is_obeyed(it));
+        let message = "overrides `private` on every page, so one viewer may get another's: use \
+            default_ttl_seconds instead, or add path_pattern or content_types";
+        let keys = [("set_headers", sets), ("remove_headers", removes)];
+        warnings.add_each(&format!("origin_responses[{at}]"), &keys, message);
     }
 }
 

@@ -38,6 +38,47 @@ fn keys_of_the_distribution() {
 }
 
 #[test]
+fn cache_control_that_is_replaced_on_every_page() {
+    let set = |name, value| format!("set_headers = [{{ name = '{name}', value = '{value}' }}]");
+    let week = set("Cache-Control", "max-age=604800");
+    check_all(
+        "[[origin_responses]]",
+        &[
+            (&week, "origin_responses[0].set_headers: overrides `private`…default_ttl_seconds"),
+            (&format!("{week}; status_codes = [200]; path_pattern = '/*'"), "overrides `private`"),
+            (&set("CDN-Cache-Control", "max-age=60"), "overrides `private`"),
+            ("remove_headers = ['Cache-Control']", "remove_headers: overrides `private`"),
+            (&format!("{week}; path_pattern = '/static/*'"), ""),
+            (&format!("{week}; content_types = ['image/*']"), ""),
+            (&set("Cache-Control", "private, no-store"), ""),
+            ("status_codes = [200]; default_ttl_seconds = 604800", ""),
+        ],
+    );
+}
+
+#[test]
+fn pages_that_need_credentials() {
+    let page = |code| {
+        let keys = "response_page_path = '/index.html'; response_code = 200";
+        format!("[[custom_error_responses]]; error_code = {code}; {keys}")
+    };
+    let password = "[[rules]]; basic_auth.users.a = '{SHA}hvfkN/qlp/zhXR3cuerq6jd2Z7g='";
+    let fallback = "default_cache_behavior.fallback_page = '/app/index.html'";
+    let signed = "[[cache_behaviors]]; path_pattern = '*.html'; trusted_key_groups = ['g']";
+    check_all(
+        "",
+        &[
+            (&format!("{}; {password}", page(403)), "[0].response_page_path…rules[0]…plain error"),
+            (&format!("{}; {password}", page(404)), ""),
+            (&format!("{}; {password}; when.not.path = '/index.html'", page(403)), ""),
+            (&format!("{}; {signed}", page(404)), "/index.html needs a signature"),
+            (&format!("{fallback}; {password}"), ""),
+            (&format!("{fallback}; {password}; when.path = '/app/*'"), "fallback_page…rules[0]"),
+        ],
+    );
+}
+
+#[test]
 fn keys_of_origins() {
     let second = "[[origins]]; id = 'b'; domain_name = 'b'";
     let group = "[[origin_groups]]; id = 'g'; members = ['origin', 'b']";
@@ -143,6 +184,7 @@ fn keys_of_cache_policies() {
         ("dangerously_cache_private", "true"),
         ("cache_temporary_redirects", "true"),
         ("set_cookie", "'strip'"),
+        ("share_despite_cookie", "'if-ttl'"),
         ("collapse_timeout_ms", "1"),
         ("viewer_cache_control", "'ignore'"),
     ] {
