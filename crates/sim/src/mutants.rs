@@ -10,7 +10,7 @@ mod knowledge;
 mod leaders;
 mod origins;
 mod limits;
-mod rollouts;
+pub(crate) mod rollouts;
 mod dress;
 pub(crate) mod management;
 
@@ -121,6 +121,8 @@ pub enum Mutant {
     LocalCondition,
     /// A node does not tell the next tier which version of a distribution a request has.
     Versionless,
+    /// A copy is only checked against the purges of the URL after a rewrite.
+    OverwrittenUrl,
     /// The owner of a rate limit's key tells no edge that it is refused.
     LostRefusals,
     /// An edge reports each request to that owner twice.
@@ -148,7 +150,7 @@ const fn about(
 
 impl Mutant {
     /// All mutants.
-    pub const ALL: [Mutant; 49] = [
+    pub const ALL: [Mutant; 50] = [
         Mutant::EarlyAnswer,
         Mutant::Restamp,
         Mutant::JoinAny,
@@ -196,6 +198,7 @@ impl Mutant {
         Mutant::TokenlessActor,
         Mutant::LocalCondition,
         Mutant::Versionless,
+        Mutant::OverwrittenUrl,
         Mutant::LostRefusals,
         Mutant::DoubleCounts,
     ];
@@ -265,6 +268,9 @@ impl Mutant {
             Mutant::LostRefusals => about("lost-refusals", "", Promise::RateLimit, (L0, Limits)),
             Mutant::DoubleCounts => about("double-counts", "", Promise::RateLimit, (L0, Limits)),
             Mutant::Versionless => about("versionless", "", Promise::OneVersion, (L0, Rollouts)),
+            Mutant::OverwrittenUrl => {
+                about("overwritten-url", "R16", Promise::Fenced, (L0, Rollouts))
+            }
             Mutant::LocalCondition => {
                 about("local-condition", "", Promise::Conditions, (L0, Management))
             }

@@ -1,6 +1,7 @@
 //! Rollouts, in runs with the profile `rollouts`. An operator starts one after another: to another
 //! origin, with only another header, and to an origin that fails. The leader's real review moves
-//! them on or back, and the operator aborts some. Meanwhile the content changes and is purged.
+//! them on or back, and the operator aborts some. Every other version rewrites the pages.
+//! Meanwhile the content changes, and is purged as a whole or by the viewers' URLs.
 
 mod review;
 
@@ -18,6 +19,8 @@ use serve::{Body, Request, Scheme};
 use crate::dice::Dice;
 use crate::executor::Owner;
 use crate::history::staged::{Answer, RolloutTally};
+use crate::mutants::Mutant;
+use crate::mutants::rollouts::overwrite_url;
 use crate::operators::{self, Answered};
 use crate::origin::staged::{self, BROKEN, HOST, NAME, X_CONFIGURED, X_ORIGIN};
 use crate::stage::{Process, Stage};
@@ -100,7 +103,9 @@ async fn purge(stage: Arc<Stage>, purges: Purges, mut rng: Dice, until: Duration
             staged.content
         };
         let distribution = NAME.parse().expect("a DNS label");
-        let all = Invalidation { distribution, scopes: vec![Scope::All], effect: Effect::Hard };
+        let url = |number| Scope::parse(&page(number)).expect("a path");
+        let scopes = if rng.chance(25) { vec![Scope::All] } else { (0..PAGES).map(url).collect() };
+        let all = Invalidation { distribution, scopes, effect: Effect::Hard };
         let node = rng.below(stage.setting.scenario.members.len());
         let answered = operators::fence(&stage, node, stage.new_id(), Command::Invalidate(all));
         purges.lock().unwrap_or_else(PoisonError::into_inner).push((content, answered));
@@ -115,7 +120,11 @@ async fn view(stage: Arc<Stage>, purges: Purges, mut rng: Dice, until: Duration)
         let Some(process) = stage.process(node).filter(Process::is_open) else { continue };
         let purges = purges.lock().unwrap_or_else(PoisonError::into_inner);
         let fenced = purges.iter().rfind(|(_, it)| it.at().is_some()).map_or(0, |(it, _)| *it);
-        let (owner, request) = (process.owner, request(&mut rng));
+        let owner = process.owner;
+        let mut request = request(&mut rng);
+        if stage.mutant == Some(Mutant::OverwrittenUrl) {
+            overwrite_url(&process.follow.replica.state(), &mut request);
+        }
         stage.setting.clock.spawn(owner, visit(stage.clone(), (node, process), request, fenced));
     }
 }
@@ -138,6 +147,10 @@ async fn visit(
     stage.setting.history.write().staged.answers.push(answer);
 }
 
+fn page(number: usize) -> String {
+    format!("{}{number}", staged::PAGES)
+}
+
 fn request(rng: &mut Dice) -> Request {
     Request {
         version: Version::HTTP_11,
@@ -146,7 +159,7 @@ fn request(rng: &mut Dice) -> Request {
         channel: Default::default(),
         secured_for: None,
         host: HOST.to_owned(),
-        target: format!("/{}", rng.below(PAGES)),
+        target: page(rng.below(PAGES)),
         headers: HeaderMap::new(),
         body: Body::Empty,
         websocket: None,

@@ -25,3 +25,9 @@ fn tiers_that_are_not_told_the_version_are_caught() {
     let violations = run(0, Some(Mutant::Versionless)).violations;
     assert!(violations.iter().any(|it| it.promise == Promise::OneVersion), "{violations:?}");
 }
+
+#[test]
+fn a_rewrite_that_overwrites_the_viewers_url_is_caught() {
+    let violations = run(0, Some(Mutant::OverwrittenUrl)).violations;
+    assert!(violations.iter().any(|it| it.promise == Promise::Fenced), "{violations:?}");
+}

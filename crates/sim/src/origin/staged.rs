@@ -8,6 +8,7 @@ use http::header::CACHE_CONTROL;
 use http::{HeaderMap, HeaderValue, StatusCode};
 use model::policy::response_headers::CustomHeader;
 use model::{Distribution, FieldName, FieldValue, Host};
+use serde_json::json;
 use serve::{OriginAnswer, OriginError};
 
 use super::{Origin, X_VERSION};
@@ -16,10 +17,14 @@ pub(crate) const NAME: &str = "staged";
 pub(crate) const HOST: &str = "staged.example";
 /// The origin that never answers.
 pub(crate) const BROKEN: &str = "broken";
+/// The directory that viewers ask for, and the one that some versions rewrite it to.
+pub(crate) const PAGES: &str = "/pages/";
+pub(crate) const MOVED: &str = "/moved/";
 pub(crate) const X_ORIGIN: &str = "x-origin";
 pub(crate) const X_CONFIGURED: &str = "x-configured";
 
-/// The version with this origin. Those that differ only in `number` share their copies.
+/// The version with this origin. Those that differ only in `number` share their copies. With
+/// an odd one, it rewrites the pages.
 pub(crate) fn distribution(origin: &str, number: usize) -> Distribution {
     let name = NAME.parse().expect("a DNS label");
     let mut site = Distribution::of_origin(name, &format!("http://{origin}")).expect("a URL");
@@ -31,6 +36,11 @@ pub(crate) fn distribution(origin: &str, number: usize) -> Distribution {
     };
     site.default_cache_behavior.response_headers_policy.custom_headers =
         vec![header(X_CONFIGURED, origin), header("x-number", &number.to_string())];
+    if !number.is_multiple_of(2) {
+        let rule =
+            json!({ "when": { "path": format!("{PAGES}*") }, "rewrite": format!("{MOVED}$1") });
+        site.rules = serde_json::from_value(json!([rule])).expect("a rule");
+    }
     site
 }
 
