@@ -42,11 +42,16 @@ struct Entered {
 pub(crate) async fn enter(node: &Follow) {
     let mut entered: Option<Entered> = None;
     let mut pause = RETRY;
+    let mut id = CommandId(node.host.dice());
     loop {
         let state = &node.replica;
         state.changed().until(|| is_missing(node, &state.state(), entered).then_some(())).await;
         let replaces = state.state().processes().of(&node.name).is_some();
-        if let Some(position) = try_to_enter(node).await {
+        // Attempts share their id until one is committed, so that none of them takes effect later.
+        if state.state().outcome(&id).is_some() {
+            id = CommandId(node.host.dice());
+        }
+        if let Some(position) = try_to_enter(node, id).await {
             let last = entered.filter(|last| last.position.epoch() == position.epoch());
             let replacements = last.map_or(0, |last| last.replacements) + u32::from(replaces);
             entered = Some(Entered { position, replacements });
@@ -74,10 +79,9 @@ fn is_missing(node: &Follow, state: &State, entered: Option<Entered>) -> bool {
 }
 
 /// Sends one `Start`, and returns its position if it was committed.
-async fn try_to_enter(node: &Follow) -> Option<LogPosition> {
+async fn try_to_enter(node: &Follow, id: CommandId) -> Option<LogPosition> {
     let (name, instance, incarnation) = (node.name.clone(), node.instance, node.incarnation);
     let command = Command::Start { node: name, instance, incarnation };
-    let id = CommandId(node.host.dice());
     let command = encode_envelope(id, None, &command);
     let deadline: Moment = node.host.now().plus(PATIENCE);
     match carry_once(node, &command.into(), Level::Committed, deadline, HOPS_MAX).await {
@@ -94,6 +98,12 @@ pub async fn leave(node: &Follow, patience: Duration) -> bool {
     node.retire();
     if node.replica.state().member(&node.name).is_none() {
         return true;
+    }
+    // Its `Start` may still be on the way. Both entries together could replace the next process,
+    // and then leave the list empty while that one runs.
+    if node.replica.state().processes().of(&node.name) != Some(node.incarnation) {
+        gather::flush(node, patience).await;
+        return false;
     }
     let id = CommandId(node.host.dice());
     let command = Command::Stop { node: node.name.clone(), incarnation: node.incarnation };

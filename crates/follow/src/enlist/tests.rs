@@ -139,3 +139,21 @@ fn process_yields_to_a_running_copy_at_the_limit_of_replacements() {
         assert_eq!(process.is_listed(), replacement <= REPLACEMENTS_MAX, "{replacement}");
     }
 }
+
+#[test]
+fn process_that_is_not_listed_sends_no_stop() {
+    for is_listed in [true, false] {
+        let mut process = Process::start();
+        let node = process.node.clone();
+        node.retire();
+        if !is_listed {
+            process.commit_other_start();
+        }
+        process.run();
+        let before = process.log.replica.applied().index();
+        let mut leaving = leave(&node, PATIENCE).boxed();
+        _ = (&mut leaving).now_or_never();
+        process.run();
+        assert_eq!(process.log.replica.applied().index() - before, u64::from(is_listed));
+    }
+}
