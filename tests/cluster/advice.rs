@@ -68,7 +68,8 @@ const GOOD: Flaw =
 async fn publish(stage: &Stage, name: &str, cookies: &str) -> Result<()> {
     let mut site = stage.origin.distribution(name);
     site["aliases"] = json!([format!("{name}.example")]);
-    site["default_cache_behavior"]["cache_policy"] = json!({ "cookies": cookies });
+    site["default_cache_behavior"]["cache_policy"] =
+        json!({ "cookies": cookies, "share_despite_cookie": "if-ttl" });
     let target = format!("/v1/distributions/{name}?wait=applied");
     let answer = command(stage.anyone()?.admin, Method::PUT, &target, &site).await?;
     ensure!(answer.status.is_success(), "{}", client::problem(&answer));

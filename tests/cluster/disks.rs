@@ -56,6 +56,41 @@ async fn a_killed_edge_serves_from_its_disk_but_nothing_that_was_purged_meanwhil
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_a_function_has_rewritten_is_purged_and_erased_by_the_viewers_url() -> Result<()> {
+    let mut stage = Stage::set_with(&cast(&["mid-eu-1", "edge-eu-1"]), 1, DISK).await?;
+    let admin = stage.mesh.node(&name("mid-eu-1")).admin;
+    let code = "function handler({ request }) { request.uri += '.html'; return request; }";
+    command(admin, Method::PUT, "/v1/functions/f", &json!({ "code": code })).await?;
+    shoal_at(admin, &["function", "publish", "f"]).await?.well()?;
+    let mut site = stage.origin.distribution("demo");
+    site["default_cache_behavior"]["functions"] = json!({ "viewer_request": "f" });
+    let put = command(admin, Method::PUT, "/v1/distributions/demo?wait=applied", &site).await?;
+    ensure!(put.status.is_success(), "{}", client::problem(&put));
+    let edge = name("edge-eu-1");
+    for path in ["/purged", "/erased"] {
+        get(stage.mesh.node(&edge).http, path).await?;
+    }
+    is_written(&stage, 2).await?;
+    // From here on, the edge has its copies only on disk.
+    stage.kill(&edge).await?;
+    stage.revive(&edge).await?;
+    stage.settled(1).await?;
+
+    let version = stage.origin.change();
+    let receipt = shoal_at(admin, &["purge", "/purged", "--json"]).await?.well()?;
+    let receipt: Value = serde_json::from_str(&receipt)?;
+    ensure!(receipt["removed"]["copies"] == 2, "{receipt}");
+    let page = get(stage.mesh.node(&edge).http, "/purged").await?;
+    ensure!(page.body == format!("/purged.html version {version}\n"), "{:?}", page.body);
+
+    let erased = shoal_at(admin, &["cache", "erase", &format!("{HOST}/erased")]).await?.well()?;
+    ensure!(erased.matches("1 record overwritten").count() == 2, "{erased}");
+    let after = shoal_at(admin, &["explain", &format!("{HOST}/erased.html")]).await?.well()?;
+    ensure!(after.contains("not cached on any node"), "{after}");
+    stage.end().await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_range_reads_only_its_slices_and_a_damaged_one_is_a_miss() -> Result<()> {
     const MIB: usize = 1 << 20;
     let mut stage = Stage::set_with(&cast(&["mid-eu-1", "edge-eu-1"]), 1, DISK).await?;

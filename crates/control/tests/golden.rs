@@ -363,6 +363,14 @@ fn settings_for_applications_are_read_and_written_as_they_were() {
 }
 
 #[test]
+fn settings_for_cookies_and_default_ttls_are_read_and_written_as_they_were() {
+    let mut site = plain();
+    site["origin_responses"] = json!([{ "status_codes": [404], "default_ttl_seconds": 1 }]);
+    site["default_cache_behavior"]["cache_policy"] = json!({ "share_despite_cookie": "if-equal" });
+    check("despite-cookie-1", &Command::PutDistribution(distribution(site)));
+}
+
+#[test]
 fn cache_shares_are_read_and_written_as_they_were() {
     let mut site = plain();
     site["cache_share"] = json!({ "memory_min_percent": 10, "disk_max_percent": 40 });

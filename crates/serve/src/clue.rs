@@ -16,6 +16,7 @@ use crate::account::{Account, Verdict};
 use crate::body::Chunk;
 use crate::cache_request::CacheRequest;
 use crate::entry::Entry;
+use crate::fetch::cookies;
 use crate::origin::Answered;
 use crate::representation::Representation;
 use crate::visit::Visit;
@@ -69,7 +70,12 @@ impl Clue {
         self.ask(request);
         if let Some(representation) = obtained {
             let kept = representation.kept().and_then(Entry::copy).map(|copy| copy.terms);
-            self.add(request, representation.head(), representation.body_bytes(), kept);
+            // The cookie is only an obstacle once a comparison has sent requests to the pass path.
+            let head = representation.head();
+            let compared = || {
+                request.anonymous_terms(head).ok().filter(|_| cookies::is_comparable(request, head))
+            };
+            self.add(request, head, representation.body_bytes(), kept.or_else(compared));
             self.age = representation.head().age_at(world.host.now());
             // Those who only joined a fetch add nothing to what is known of the origin.
             if representation.kept().is_none() && !account.collapsed {

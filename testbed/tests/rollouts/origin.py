@@ -9,7 +9,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 CACHE_CONTROL = {
     "static": "max-age=600",
     "film": "max-age=600",
-    "account": "max-age=600",
+    "account": "public, max-age=600",
     "cart": "private, max-age=600",
     "api": "no-store",
 }

@@ -116,6 +116,7 @@ fn no_spelling_of_a_path_gets_past_a_rule_or_into_an_exception() {
         "/public/..%2Fadmin/x",
         "/public/..%5cadmin/x",
         "/public/..;/admin/x",
+        r"/public/a%2Fb\..\..\admin/x",
     ] {
         let line = format!("GET {target}");
         assert!(blocks(&json!({ "path": "/admin/*" }), &line), "{target}");

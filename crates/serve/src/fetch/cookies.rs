@@ -32,7 +32,7 @@ pub(crate) fn viewer(request: &CacheRequest) -> CacheKey {
 }
 
 /// Whether only the request's cookie keeps a response from being stored, and a copy would be of use.
-pub(super) fn is_comparable(request: &CacheRequest, head: &Head) -> bool {
+pub(crate) fn is_comparable(request: &CacheRequest, head: &Head) -> bool {
     let behavior = request.behavior();
     behavior.cache_policy.share_despite_cookie != ShareDespiteCookie::IfTtl
         && request.terms(head) == Err(Unstorable::Cookie)

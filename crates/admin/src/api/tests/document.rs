@@ -118,6 +118,7 @@ fn elaborate() -> Value {
     written["default_cache_behavior"]["cache_policy"]["viewer_cache_control"] = json!("ignore");
     written["index_file"] = json!("index.html");
     written["origin_responses"] = json!([{ "max_ttl_seconds": 1 }]);
+    written["default_cache_behavior"]["cache_policy"]["share_despite_cookie"] = json!("if-ttl");
     written["purging"] = json!({
         "allow_from": ["192.0.2.1"], "tag_headers": [{ "name": "xkey", "ignore_case": true }],
         "get_prefix": "/purge",
