@@ -1,21 +1,29 @@
 //! The parsers of this crate without their sockets, for `tests/fuzz`. Each function takes the
-//! pieces in which the bytes of one stream arrive.
+//! pieces in which the bytes of one stream arrive, except [`connection`], which has a stream in
+//! memory.
 
 use std::fmt::Debug;
 use std::net::SocketAddr;
+use std::sync::{Arc, Once};
 
 use bytes::{Bytes, BytesMut};
 use http::{HeaderMap, Method, StatusCode};
 use http_core::scan::Scan;
+use model::Prefix;
+use tokio::io::DuplexStream;
+use tokio_util::sync::CancellationToken;
 
-use crate::connection::PREFACE;
+use crate::connection::{Guest, PREFACE};
 use crate::http1::{chunked, request, target::Target};
 use crate::http2::{aliases::Aliases, frames};
 use crate::http3::frame::{self, Found, Frames, Kind};
 use crate::http3::inbound::{self, Stage, Stop};
 use crate::http3::qpack::instructions::{Instructions, Speaker};
 use crate::http3::{control, head, input::Input, qpack};
+use crate::places::Places;
 use crate::refusal::Refusal;
+use crate::socket::Socket;
+use crate::terms::{Limits, Tasks, Terms, Visit};
 
 /// A part of a request.
 #[derive(Debug, PartialEq, Eq)]
@@ -23,6 +31,28 @@ pub enum Event {
     Request { method: Method, host: String, path: String, headers: HeaderMap },
     Data(Vec<u8>),
     Trailers(HeaderMap),
+}
+
+/// Serves a whole HTTP/1 or HTTP/2 connection in the caller's task, until it ends.
+pub async fn connection(stream: DuplexStream, visit: Arc<dyn Visit>, has_proxy_header: bool) {
+    let viewer = SocketAddr::from(([192, 0, 2, 7], 9));
+    let proxies = has_proxy_header.then(|| Prefix::around(viewer.ip(), 32));
+    let terms = Arc::new(Terms {
+        visit,
+        limits: Limits::default(),
+        proxies: proxies.into_iter().collect(),
+        proxy_header: has_proxy_header.then(Once::new),
+        shutdown: CancellationToken::new().into(),
+        tasks: Tasks::default(),
+    });
+    let place = Places::new(terms.limits).find(None).await.expect("no place is taken");
+    crate::connection::serve(terms, Guest { stream, viewer, place }).await;
+}
+
+impl Socket for DuplexStream {
+    fn reset(&self) {}
+
+    fn keep_unsent(&self, _: u32) {}
 }
 
 /// The requests on an HTTP/1 connection.

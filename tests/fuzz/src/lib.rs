@@ -5,6 +5,7 @@
 //! in `inputs`: seeds, and inputs that once failed.
 
 pub mod cloudfront;
+pub mod connection;
 pub mod disk;
 pub mod esi;
 pub mod http1;
@@ -34,20 +35,34 @@ fn parse_in_pieces<T: Debug + PartialEq>(input: &[u8], parse: impl Fn(&[Bytes]) 
 mod tests {
     use std::fs;
     use std::panic::catch_unwind;
-    use std::path::Path;
+    use std::path::{Path, PathBuf};
+
+    /// The files of `target` with their content, sorted.
+    pub(crate) fn inputs(target: &str) -> Vec<(PathBuf, Vec<u8>)> {
+        let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("inputs").join(target);
+        let paths = fs::read_dir(directory).unwrap().map(|file| file.unwrap().path());
+        let mut inputs: Vec<_> =
+            paths.map(|path| (path.clone(), fs::read(path).unwrap())).collect();
+        assert!(!inputs.is_empty(), "{target} has no inputs");
+        inputs.sort();
+        inputs
+    }
 
     fn replay(target: &str, check: fn(&[u8])) {
-        let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("inputs").join(target);
-        let mut paths: Vec<_> =
-            fs::read_dir(directory).unwrap().map(|file| file.unwrap().path()).collect();
-        assert!(!paths.is_empty(), "{target} has no inputs");
-        paths.retain(|path| catch_unwind(|| check(&fs::read(path).unwrap())).is_err());
+        let fails = |(_, input): &(_, Vec<u8>)| catch_unwind(|| check(input)).is_err();
+        let paths: Vec<_> =
+            inputs(target).into_iter().filter(fails).map(|(path, _)| path).collect();
         assert!(paths.is_empty(), "these inputs fail: {paths:#?}");
     }
 
     #[test]
     fn cloudfront_inputs_pass() {
         replay("cloudfront", crate::cloudfront::check);
+    }
+
+    #[test]
+    fn connection_inputs_pass() {
+        replay("connection", crate::connection::check);
     }
 
     #[test]

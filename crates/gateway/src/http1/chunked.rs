@@ -47,6 +47,8 @@ enum State {
     /// In what a viewer sends through a WebSocket, until it closes the connection.
     Endless,
     Over,
+    /// After an error, when it is not known where the body ends.
+    Failed(Flaw),
 }
 
 impl Decoder {
@@ -84,15 +86,21 @@ impl Decoder {
             | State::Chunk(_)
             | State::ChunkEnd
             | State::Trailers(_)
-            | State::Endless => None,
+            | State::Endless
+            | State::Failed(_) => None,
         }
     }
 
-    /// The next piece at the front of `input`.
+    /// The next piece at the front of `input`. After an error, every call returns that error.
     pub(crate) fn next(&mut self, input: &mut BytesMut) -> Result<Found, Flaw> {
+        self.decode(input).inspect_err(|flaw| self.state = State::Failed(*flaw))
+    }
+
+    fn decode(&mut self, input: &mut BytesMut) -> Result<Found, Flaw> {
         loop {
             match &mut self.state {
                 State::Over => return Ok(Found::End),
+                State::Failed(flaw) => return Err(*flaw),
                 State::Sized(left) => {
                     let Some(data) = take(left, input) else { return Ok(Found::More) };
                     if *left == 0 {

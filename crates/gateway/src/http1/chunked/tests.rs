@@ -24,9 +24,16 @@ enum End {
 
 fn check(body: &[u8], content: &str, end: End) {
     let mut input = BytesMut::from(body);
-    let read = read(&mut Decoder::of(Length::Chunked), &mut input);
+    let mut decoder = Decoder::of(Length::Chunked);
+    let read = read(&mut decoder, &mut input);
     let shown = body.escape_ascii();
     assert_eq!((read.0.as_slice(), read.2), (content.as_bytes(), end), "{shown}");
+    if let End::Flawed(flaw) = end {
+        // Nothing that follows can complete the body.
+        input.extend_from_slice(b"\r\n0\r\n\r\n");
+        assert_eq!(decoder.next(&mut input), Err(flaw), "{shown}");
+        assert!(!decoder.is_over() && decoder.left().is_none(), "{shown}");
+    }
 }
 
 #[test]
