@@ -88,7 +88,8 @@ const SECTIONS: [(&str, &str); 13] = [
         "Admin API",
         "COMMAND_BYTES_MAX SUBMIT ADMIN_WAIT_MAX ADMIN_CONNECTIONS_MAX ADMIN_ANSWERS_MAX
         IDEMPOTENCY_KEY_CHARS_MAX OUTCOMES_MAX TOKEN_BYTES_MIN TOKEN_BYTES_MAX
-        telemetry/traffic/watches::WATCHES_MAX management::BULK_BYTES_MAX",
+        telemetry/traffic/watches::WATCHES_MAX management::BULK_BYTES_MAX
+        management::RESOURCE_CHANGES_MAX management::DOCUMENT_VALUES_MAX",
     ),
     (
         "Tokens, history and audit trail",

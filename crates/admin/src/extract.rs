@@ -16,7 +16,7 @@ use http::{HeaderMap, StatusCode};
 use manage::Session;
 use model::Invalid;
 use model::limits::COMMAND_BYTES_MAX;
-use model::limits::management::BULK_BYTES_MAX;
+use model::redact;
 use model::resource::Key;
 use serde::de::DeserializeOwned;
 
@@ -29,9 +29,6 @@ pub(crate) type Authorized = Extension<Session>;
 
 /// The JSON body.
 pub(crate) struct Given<T>(pub(crate) T);
-
-/// A JSON body that may be larger than one command.
-pub(crate) struct Bulk<T>(pub(crate) T);
 
 /// The query.
 pub(crate) struct Asked<T>(pub(crate) T);
@@ -46,15 +43,7 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Given<T> {
     type Rejection = Problem;
 
     async fn from_request(request: Request, state: &S) -> Result<Self, Problem> {
-        read_json(request, state, COMMAND_BYTES_MAX).await.map(Given)
-    }
-}
-
-impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Bulk<T> {
-    type Rejection = Problem;
-
-    async fn from_request(request: Request, state: &S) -> Result<Self, Problem> {
-        read_json(request, state, BULK_BYTES_MAX).await.map(Bulk)
+        parse_json(&read_body(request, state, COMMAND_BYTES_MAX).await?).map(Given)
     }
 }
 
@@ -91,11 +80,12 @@ impl<S: Send + Sync> FromRequestParts<S> for Keyed {
     }
 }
 
-async fn read_json<T: DeserializeOwned, S: Send + Sync>(
+/// Reads a body that is meant to be a JSON object.
+pub(crate) async fn read_body<S: Send + Sync>(
     mut request: Request,
     state: &S,
     bytes_max: usize,
-) -> Result<T, Problem> {
+) -> Result<Bytes, Problem> {
     if !is_json(request.headers()) {
         let detail = "expected a body with Content-Type: application/json";
         return Err(Problem::new(Fault::WrongContentType, detail));
@@ -106,7 +96,11 @@ async fn read_json<T: DeserializeOwned, S: Send + Sync>(
     if !body.trim_ascii_start().starts_with(b"{") {
         return Err(Problem::new(Fault::Malformed, "body: expected a JSON object"));
     }
-    let parsed = Json::from_bytes(&body);
+    Ok(body)
+}
+
+pub(crate) fn parse_json<T: DeserializeOwned>(body: &[u8]) -> Result<T, Problem> {
+    let parsed = Json::from_bytes(body);
     parsed.map(|Json(given)| given).map_err(|rejection| malformed("body", &rejection))
 }
 
@@ -127,7 +121,7 @@ fn unread(rejection: BytesRejection, bytes_max: usize) -> Problem {
 }
 
 /// Only uses the parser's message, which names the key, without axum's additions.
-fn malformed(part: &str, rejection: &dyn Error) -> Problem {
+pub(crate) fn malformed(part: &str, rejection: &dyn Error) -> Problem {
     let inner = rejection.source().map_or_else(|| rejection.to_string(), ToString::to_string);
-    Problem::new(Fault::Malformed, format!("{part}: {inner}"))
+    Problem::new(Fault::Malformed, format!("{part}: {}", redact::parse_error("", &inner)))
 }

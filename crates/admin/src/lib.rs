@@ -15,6 +15,7 @@ mod aws;
 mod api;
 mod routes;
 mod extract;
+mod screened;
 mod error;
 
 #[cfg(test)]

@@ -56,6 +56,7 @@ impl Problem {
 
     fn of((status, code, title): Terms, detail: String) -> Problem {
         let (kind, title) = (format!("{URN}{code}"), title.to_owned());
+        let detail = model::redact::credentials(&detail);
         Problem { kind, title, status, detail, idempotency_key: None }
     }
 }

@@ -5,6 +5,7 @@ use std::fmt::Display;
 use control::{Refusal, TokenError};
 use http::StatusCode;
 use model::distribution::Misfit;
+use model::redact;
 
 pub(crate) type Result<T> = std::result::Result<T, Error>;
 
@@ -37,7 +38,7 @@ pub struct Error {
 impl Error {
     /// An error with this code.
     pub fn new(code: &'static str, message: impl Display) -> Error {
-        Error { code, message: message.to_string() }
+        Error { code, message: redact::credentials(&message.to_string()) }
     }
 
     pub(crate) fn invalid(message: impl Display) -> Error {

@@ -5,6 +5,7 @@ use std::cell::RefCell;
 use std::fmt::Display;
 use std::sync::LazyLock;
 
+use model::redact;
 use serde::de::value::{MapDeserializer, SeqDeserializer};
 use serde::de::{DeserializeOwned, Deserializer, IntoDeserializer, Visitor};
 use serde::forward_to_deserialize_any;
@@ -17,7 +18,10 @@ pub(crate) fn read<T: DeserializeOwned>(value: &Value) -> Result<(T, Vec<String>
     let unknown = RefCell::default();
     let reader = Reader { value, path: String::new(), unknown: &unknown };
     let shape = T::deserialize(reader).map_err(|ReadError { error, path }| match path {
-        Some(path) if !path.is_empty() => Error::new(error.code, format!("{path}: {error}")),
+        Some(path) if !path.is_empty() => {
+            let message = redact::parse_error(&path, &error.message);
+            Error::new(error.code, format!("{path}: {message}"))
+        }
         _ => error,
     })?;
     Ok((shape, unknown.into_inner()))

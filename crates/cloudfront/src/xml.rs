@@ -28,7 +28,11 @@ pub fn parse(body: &[u8]) -> Result<Value> {
     let (mut reader, mut open, mut root) = (Reader::from_str(text), Vec::<Element>::new(), None);
     reader.config_mut().expand_empty_elements = true;
     loop {
-        match (reader.read_event().map_err(malformed)?, open.last_mut()) {
+        // The parser's message would quote what follows a `<` in a secret.
+        let event = reader.read_event();
+        let event =
+            event.map_err(|_| malformed(format!("see byte {}", reader.error_position())))?;
+        match (event, open.last_mut()) {
             (Event::DocType(_), _) => return Err(malformed("a DOCTYPE is not allowed")),
             (Event::Start(start), _) if root.is_none() => {
                 Error::at_most("MalformedXML", "nested elements", open.len() + 1, DEPTH_MAX)?;

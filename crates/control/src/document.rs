@@ -22,6 +22,7 @@ use serde_json::Value;
 
 pub(crate) mod any;
 pub(crate) mod json;
+pub(crate) mod outline;
 mod distribution;
 mod methods;
 

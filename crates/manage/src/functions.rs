@@ -1,6 +1,7 @@
 //! Writes and publishes functions, and reads and changes their key-value stores.
 
 use control::{Batch, Change, Condition, Refusal};
+use model::limits::functions::CODE_BYTES_MAX;
 use model::{Definition, DefinitionName, FunctionCode, FunctionStages};
 
 use crate::error::Error;
@@ -19,9 +20,9 @@ impl Session {
         FunctionRequest { code, store }: FunctionRequest,
         query: WaitQuery,
     ) -> Result<Receipt, Error> {
-        self.check_function(&name, &code, store.is_some()).await?;
         let function =
             FunctionStages { name, development: FunctionCode { code, store }, live: None };
+        self.check_function(&function).await?;
         self.commit(vec![Change::put(function)], &WriteOptions::of(query)?).await
     }
 
@@ -39,9 +40,9 @@ impl Session {
     pub(crate) async fn publication(&self, name: DefinitionName) -> Result<Change, Error> {
         let known = self.state().function(&name).map(|stages| stages.document().development);
         let code = known.ok_or(Refusal::NoSuchDefinition(Definition::Function(name.clone())))?;
-        // An earlier version may have stored it unchecked.
-        self.check_function(&name, &code.code, code.store.is_some()).await?;
         let checked = FunctionStages { name, development: code, live: None };
+        // An earlier version may have stored it unchecked.
+        self.check_function(&checked).await?;
         Ok(Change::put(checked.clone().published()).only_if(Condition::Equals(checked.into())))
     }
 
@@ -83,16 +84,26 @@ impl Session {
         if let Some(name) = trial.store.as_ref().filter(is_hidden) {
             return Err(Refusal::NoSuchDefinition(Definition::Store(name.clone())).into());
         }
+        check_code_size("code", &trial.code)?;
         Ok(self.process.try_function(trial).await)
     }
 
-    async fn check_function(
-        &self,
-        name: &DefinitionName,
-        code: &str,
-        has_store: bool,
-    ) -> Result<(), Error> {
-        let error = self.process.function_error(code.to_owned(), has_store).await;
-        error.map_or(Ok(()), |error| Err(Error::Invalid(format!("function {name}: {error}"))))
+    /// Compiles the development stage, if the caller may write it.
+    async fn check_function(&self, function: &FunctionStages) -> Result<(), Error> {
+        let FunctionCode { code, store } = &function.development;
+        let what = format!("function {}", function.name);
+        self.authorize(&vec![Change::put(function.clone())].into())?;
+        check_code_size(&what, code)?;
+        let error = self.process.function_error(code.clone(), store.is_some()).await;
+        error.map_or(Ok(()), |error| Err(Error::Invalid(format!("{what}: {error}"))))
     }
+}
+
+/// Refuses `code` that the mesh would not store, so that nobody compiles it.
+pub fn check_code_size(what: &str, code: &str) -> Result<(), Error> {
+    if code.len() > CODE_BYTES_MAX {
+        let problem = format!("{} bytes of code, expected at most 10,240", code.len());
+        return Err(Error::Invalid(format!("{what}: {problem}")));
+    }
+    Ok(())
 }

@@ -10,6 +10,7 @@ mod session;
 mod scope;
 mod error;
 mod options;
+mod screening;
 mod resources;
 mod distributions;
 mod certificates;
@@ -33,6 +34,8 @@ pub mod diagnosis;
 pub mod view;
 
 pub use error::Error;
+pub use functions::check_code_size;
 pub use options::KnownId;
 pub use ports::{Keys, Log, Ports, Process, Readiness, leader, voters};
+pub use screening::RequestOutline;
 pub use session::{Caller, Manager, Session};

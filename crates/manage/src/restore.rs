@@ -87,6 +87,7 @@ fn changes(
         let stored =
             VersionedDocument { kind: *kind, version: *format, text: document.get().into() };
         let document = stored.parse().map_err(|error| {
+            let error = model::redact::parse_error("backup", &error.to_string());
             Error::Invalid(format!("backup.resources[{at}]: {error}: use a later version of shoal"))
         })?;
         let lacks_key =

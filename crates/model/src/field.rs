@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::limits::{FIELD_NAME_BYTES_MAX, FIELD_VALUE_BYTES_MAX};
 use crate::name::{Invalid, checked_text};
+use crate::redact::NOT_SHOWN;
 
 /// A field name, in lower case.
 #[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -62,7 +63,8 @@ impl FieldValue {
     /// Parses a field value.
     pub fn parse(given: &str) -> Result<FieldValue, Invalid> {
         let expected = "visible ASCII with spaces inside it at most, up to 1,783 bytes";
-        let refuse = || Invalid::new("header value", given, expected);
+        // It is often a password.
+        let refuse = || Invalid::new("header value", NOT_SHOWN, expected);
         let printable = given.bytes().all(|byte| (0x20..=0x7e).contains(&byte));
         let fits = given.len() <= FIELD_VALUE_BYTES_MAX && printable && given.trim() == given;
         let value = fits.then(|| HeaderValue::from_str(given).ok());

@@ -3,6 +3,7 @@
 //! Nothing here takes decisions, waits or does I/O. Read the files in the order of the `mod` lines.
 
 pub mod limits;
+pub mod redact;
 pub mod name;
 pub mod percent;
 pub mod wildcard;

@@ -20,9 +20,10 @@ pub struct Invalid {
 }
 
 impl Invalid {
-    /// A refusal of `given`; long texts are cut so that a message stays one line.
+    /// A refusal of `given`; long texts are cut so that a message stays one line, and
+    /// credentials in them are left out.
     pub fn new(what: &'static str, given: &str, expected: &'static str) -> Self {
-        let given = given.chars().take(120).collect();
+        let given = crate::redact::value(given).chars().take(120).collect();
         Invalid { what, given, expected }
     }
 }

@@ -21,7 +21,6 @@ mod streams;
 
 pub use access::{AccessKind, Credentials, OriginAccess, Plus};
 pub use group::{FAILOVER_CODES, OriginGroup};
-pub(crate) use header::NOT_SHOWN;
 pub use header::{OriginHeader, SecretValue};
 pub use health_check::HealthCheck;
 pub use host_header::HostHeader;

@@ -154,7 +154,9 @@ impl TryFrom<String> for Digest {
     type Error = crate::Invalid;
 
     fn try_from(given: String) -> Result<Self, crate::Invalid> {
-        let refuse = || crate::Invalid::new("SHA-256 digest", &given, "64 hex digits");
+        // It may be the token in place of its digest.
+        let refuse =
+            || crate::Invalid::new("SHA-256 digest", crate::redact::NOT_SHOWN, "64 hex digits");
         hex::FromHex::from_hex(&given).map(Digest).map_err(|_| refuse())
     }
 }

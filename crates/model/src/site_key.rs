@@ -51,9 +51,13 @@ impl TryFrom<String> for SiteKey {
     fn try_from(given: String) -> Result<SiteKey, Invalid> {
         let expected = "PEM that begins with -----BEGIN PUBLIC KEY-----, and a key of RSA with \
             2048 bits or ECDSA P-256";
-        // The rest may be a private key, which must not be printed.
-        let first_line = || given.lines().next().unwrap_or_default();
-        let refuse = || Invalid::new("public key", first_line(), expected);
+        // All but the boundary may be a private key or a secret.
+        let label = given.trim_start().strip_prefix("-----BEGIN ");
+        let label = label.and_then(|rest| rest.split_once("-----"));
+        let shown = label.map(|(label, _)| format!("-----BEGIN {label}-----"));
+        let shown = shown.filter(|shown| !shown.contains('\n'));
+        let shown = shown.as_deref().unwrap_or(crate::redact::NOT_SHOWN);
+        let refuse = || Invalid::new("public key", shown, expected);
         if given.len() > PUBLIC_KEY_BYTES_MAX {
             return Err(refuse());
         }

@@ -5,6 +5,7 @@
 
 mod site;
 mod written;
+mod screening;
 mod spelling;
 mod aliases;
 mod preset;
@@ -23,6 +24,7 @@ mod mistakes;
 pub use acme::Acme;
 pub use brief::{brief, file};
 pub use preset::{Preset, names as preset_names};
+pub use screening::Authorize;
 pub use site::{Site, name_of};
 pub use sources::from_variable;
 pub use written::{Error, Mistake};

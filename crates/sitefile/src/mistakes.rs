@@ -174,3 +174,40 @@ fn typical_mistakes_are_explained() {
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n----\n"));
 }
+
+#[test]
+fn no_mistake_quotes_a_secret_or_its_line() {
+    let site = |keys: &str| format!("[[distribution]]\nname = 'a'\n{keys}");
+    let origin = |keys: &str| site(&format!("[[distribution.origins]]\ndomain_name = 'a'\n{keys}"));
+    let rule = |keys: &str| site(&format!("origin = 'http://a'\n[[distribution.rules]]\n{keys}"));
+    for text in [
+        "hunter2".to_owned(),
+        "DB=hunter2".to_owned(),
+        "[default]\naws_secret_access_key = hunter2".to_owned(),
+        site("origin = 'https://alice:hunter2@a'"),
+        site("origin = 'https://alice:hunter2/b@a'"),
+        site("origin = 7 # hunter2"),
+        site("origin = 'http://a'\npurging.viewer_token_sha256 = 'hunter2'"),
+        site("origins = [{ http_port = 0, custom_headers = [{ name = 'A', value = 'hunter2' }] }]"),
+        origin("custom_headers = ['A: hunter2']"),
+        origin("custom_headers = [{ name = 'A: hunter2', value = '' }]"),
+        origin("custom_headers = [{ name = 'A', value = 'hunter2 ' }]"),
+        origin("custom_headers = [{ name = 'A', value_env = 'hunter2' }]"),
+        origin("custom_headers = [{ name = 'A', value_file = 'hunter2' }]"),
+        origin("[[distribution.origins.custom_headers]]\nname = 'A'\nvaleu = hunter2"),
+        origin("scret = 'hunter2'"),
+        rule("jwt = { algorithm = 'HS257', secret = 'hunter2' }"),
+        rule("jwt = { algorithm = 'HS256', secret = 'hunter2' }"),
+        rule("jwt = { algorithm = 'HS256', key = 'hunter2' }"),
+        rule("jwt.secret = \"\"\"\n[a]\nb = hunter2\\x\n\"\"\""),
+        rule("basic_auth = 'alice:hunter2'"),
+        rule("basic_auth.users = {\nalice = 'hunter2',\n}"),
+        rule("[distribution.rules.basic_auth.users]\nalice = 'hunter2'"),
+        rule("forward_auth.url = 'https://alice:hunter2@a/'"),
+    ] {
+        let said = Site::parse_beside(&text, "".as_ref()).unwrap_err().in_file("site.toml");
+        assert!(!said.contains("hunter2"), "{said}");
+    }
+    let said = Site::parse(&origin("http_port = 0")).unwrap_err().in_file("site.toml");
+    assert!(said.contains("\n  5 | http_port = 0\n"), "{said}");
+}

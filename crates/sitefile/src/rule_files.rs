@@ -39,7 +39,7 @@ pub(super) fn read(root: &mut DeTable<'_>, sources: Sources<'_>) -> Result<(), U
                     text::pem::read(sources.path(name)?).map(string).map_err(|it| it.to_string())
                 })?;
                 replace(jwt, &at("jwt"), ("secret_file", "secret"), |name, _| {
-                    secret(&file(name, text::SECRET_BYTES_MAX)?)
+                    secret(&sources.secret_file(name)?)
                 })?;
                 replace(jwt, &at("jwt"), ("secret_env", "secret"), |name, _| {
                     secret(&sources.variable(name)?)

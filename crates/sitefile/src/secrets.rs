@@ -24,7 +24,7 @@ pub(super) fn read(root: &mut DeTable<'_>, sources: Sources<'_>) -> Result<(), U
                         }
                     })
                 };
-                replace("value_file", &|name| sources.file(name, text::SECRET_BYTES_MAX))?;
+                replace("value_file", &|name| sources.secret_file(name))?;
                 replace("value_env", &|name| sources.variable(name))?;
             }
         }

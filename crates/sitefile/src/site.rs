@@ -12,6 +12,7 @@ use model::resource::{self, Document};
 use serde::Serialize;
 
 use super::acme::Acme;
+use super::screening::{self, Authorize};
 use super::sources::Sources;
 use super::{aliases, contents, rule_files, secrets, spelling};
 use crate::preset::{self, Expansion};
@@ -51,20 +52,30 @@ impl Site {
     /// Parses `text`, and checks it as the mesh would. It may name no file and no environment
     /// variable.
     pub fn parse(text: &str) -> Result<Site, Mistake> {
-        Site::parse_with(text, Sources::None)
+        Site::parse_for(text, &|_| Ok(()))
+    }
+
+    /// The same for somebody who may write only some distributions.
+    pub fn parse_for(text: &str, authorize: Authorize<'_>) -> Result<Site, Mistake> {
+        Site::parse_with(text, Sources::None, authorize)
     }
 
     /// The same, but the files that it names are relative to the directory `beside`.
     pub(crate) fn parse_beside(text: &str, beside: &Path) -> Result<Site, Mistake> {
-        Site::parse_with(text, Sources::Beside(beside))
+        Site::parse_with(text, Sources::Beside(beside), &|_| Ok(()))
     }
 
-    fn parse_with(text: &str, sources: Sources<'_>) -> Result<Site, Mistake> {
+    fn parse_with(
+        text: &str,
+        sources: Sources<'_>,
+        authorize: Authorize<'_>,
+    ) -> Result<Site, Mistake> {
         let (mut warnings, mut presets) = (Vec::new(), Expansion::default());
         let mut site: Site = written::read(text, |root| {
             let mistake = |bad: contents::Unusable| Mistake::at(text, bad.key, bad.problem);
             spelling::correct(root);
             presets = preset::expand(root, text)?;
+            screening::check(root, authorize).map_err(mistake)?;
             warnings = aliases::reduce(root).map_err(mistake)?;
             secrets::read(root, sources).map_err(mistake)?;
             rule_files::read(root, sources).map_err(mistake)?;

@@ -2,6 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use model::redact::NOT_SHOWN;
+
 const NOT_AVAILABLE: &str = "only `shoal apply` reads files and environment variables: use it, or \
     write the value itself";
 
@@ -26,6 +28,12 @@ impl Sources<'_> {
         text::read(self.path(name)?, bytes_max).map_err(|error| error.to_string())
     }
 
+    /// An error does not have `name`, which may be the secret itself.
+    pub(crate) fn secret_file(self, name: &str) -> Result<String, String> {
+        let read = text::read(self.path(name)?, text::SECRET_BYTES_MAX);
+        read.map_err(|error| format!("the file cannot be read: {}", error.cause))
+    }
+
     pub(crate) fn variable(self, name: &str) -> Result<String, String> {
         match self {
             Sources::Beside(_) => from_variable(name),
@@ -37,5 +45,9 @@ impl Sources<'_> {
 /// The value of the environment variable `name`.
 pub fn from_variable(name: &str) -> Result<String, String> {
     let value = std::env::var(name).ok().filter(|value| !value.trim().is_empty());
+    // Anything else may be the secret itself, after a shell has replaced `$NAME`.
+    let is_name = name.starts_with(|first: char| first.is_ascii_uppercase())
+        && name.bytes().all(|byte| matches!(byte, b'A'..=b'Z' | b'0'..=b'9' | b'_'));
+    let name = if is_name { name } else { NOT_SHOWN };
     value.ok_or_else(|| format!("the variable {name} is not set, or empty"))
 }

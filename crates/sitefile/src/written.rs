@@ -6,6 +6,7 @@ mod words;
 
 use std::fmt;
 
+use model::redact;
 use serde::de::DeserializeOwned;
 use toml::de::DeTable;
 
@@ -32,6 +33,8 @@ pub struct Mistake {
     /// The path of the key: `distribution[0].origins[0].id`. Empty if the file is no TOML.
     key: String,
     problem: String,
+    /// Its line with a mark below it; empty if that is not quoted.
+    excerpt: String,
 }
 
 /// Parses `text`, after `change` has replaced in it what is only for people.
@@ -50,7 +53,7 @@ pub(crate) fn read<T: DeserializeOwned>(
 impl Mistake {
     /// A mistake in the value of `key`, a path in `text`.
     pub(crate) fn at(text: &str, key: String, problem: String) -> Mistake {
-        Mistake { place: place::of_key(text, &key), key, problem }
+        Mistake::new(text, place::of_key(text, &key), key, &problem)
     }
 
     /// Several of them, each with its key and problem.
@@ -58,7 +61,7 @@ impl Mistake {
         let root = DeTable::parse(if found.is_empty() { "" } else { text }).ok();
         let placed = |(key, problem): (String, String)| {
             let place = root.as_ref().map(|root| place::within(text, root.get_ref(), &key));
-            Mistake { place, key, problem }
+            Mistake { place, key, problem: redact::credentials(&problem), excerpt: String::new() }
         };
         found.into_iter().map(placed).collect()
     }
@@ -69,7 +72,13 @@ impl Mistake {
             true => place::of_key(text, &key),
             false => error.span().map(|span| Place::new(text, span.start)),
         };
-        Mistake { place, key, problem: words::plain(error.message()) }
+        let problem = words::plain(&redact::parse_error(&key, error.message()));
+        Mistake::new(text, place, key, &problem)
+    }
+
+    fn new(text: &str, place: Option<Place>, key: String, problem: &str) -> Mistake {
+        let excerpt = place.as_ref().map(|place| place.excerpt(text)).unwrap_or_default();
+        Mistake { place, key, problem: redact::credentials(problem), excerpt }
     }
 
     fn of_syntax(text: &str, error: &toml::de::Error) -> Mistake {
@@ -83,8 +92,7 @@ impl Mistake {
 
     /// The mistake with the name of the file, in the form that editors and terminals link to.
     pub(crate) fn in_file(&self, file: &str) -> String {
-        let excerpt = self.place.as_ref().map(Place::excerpt).unwrap_or_default();
-        format!("{}{excerpt}", self.summary(file))
+        format!("{}{}", self.summary(file), self.excerpt)
     }
 
     /// The same in one line, without the excerpt.

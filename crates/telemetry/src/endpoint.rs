@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures_util::{Stream, StreamExt, stream};
 use http::uri::PathAndQuery;
 use http::{HeaderMap, Method, StatusCode};
-use model::{Host, Origin, Party};
+use model::{Host, Invalid, Origin, Party};
 use serve::{Body, Chunk, OriginRequest, Origins};
 use tokio::sync::mpsc::Receiver;
 use tokio::time::{Instant, timeout_at};
@@ -36,10 +36,13 @@ impl Endpoint {
     pub fn parse(url: &str) -> anyhow::Result<Endpoint> {
         let (_, _, path) = model::url::split(url);
         let server = &url[..url.len() - path.len()];
-        let (origin, path) = (Origin::at(server)?, if path.is_empty() { "/" } else { path });
+        // `server` may end within a password.
+        let origin = Origin::at(server).map_err(|it| Invalid::new(it.what, url, it.expected))?;
+        let path = if path.is_empty() { "/" } else { path };
         ensure!(
             !path.contains(['?', '#']) && path.parse::<PathAndQuery>().is_ok(),
-            "{url:?} given, expected a URL without a query, a fragment or spaces"
+            // The URL is not quoted, since its query may have an API key.
+            "expected a URL without a query, a fragment or spaces"
         );
         Ok(Endpoint { host: Host::parse(&origin.domain_name)?, origin, path: path.to_owned() })
     }

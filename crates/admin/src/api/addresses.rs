@@ -5,8 +5,9 @@ use manage::view::{AddressSetContent, AddressSets, AddressesReceipt, AddressesRe
 use model::DefinitionName;
 
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::extract::{Asked, Authorized, Bulk, Named, Reply};
+use crate::extract::{Asked, Authorized, Named, Reply};
 use crate::routes::{Routes, routes};
+use crate::screened::Screened;
 
 pub(super) fn routes() -> Routes {
     routes!(list_address_sets, read_addresses, change_addresses)
@@ -53,7 +54,7 @@ async fn change_addresses(
     session: Authorized,
     Named(name): Named<DefinitionName>,
     Asked(query): Asked<WaitQuery>,
-    Bulk(request): Bulk<AddressesRequest>,
+    Screened(request): Screened<AddressesRequest>,
 ) -> Reply<AddressesReceipt> {
     Ok(Json(session.change_addresses(name, request, query).await?))
 }

@@ -4,8 +4,9 @@ use axum::Json;
 use manage::view::{BackupRequest, BackupResponse, ChangeQuery, ResourcesReceipt, RestoreRequest};
 
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::extract::{Asked, Authorized, Bulk, Given, Reply};
+use crate::extract::{Asked, Authorized, Given, Reply};
 use crate::routes::{Routes, routes};
+use crate::screened::Screened;
 
 pub(super) fn routes() -> Routes {
     routes!(back_up, restore)
@@ -48,7 +49,7 @@ async fn back_up(
 async fn restore(
     session: Authorized,
     Asked(query): Asked<ChangeQuery>,
-    Bulk(request): Bulk<RestoreRequest>,
+    Screened(request): Screened<RestoreRequest>,
 ) -> Reply<ResourcesReceipt> {
     Ok(Json(session.restore(request, query).await?))
 }

@@ -14,9 +14,10 @@ use serde::Deserialize;
 use utoipa::IntoParams;
 
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::extract::{Asked, Authorized, Bulk, Given, Named, Reply};
+use crate::extract::{Asked, Authorized, Named, Reply};
 use crate::problem::{Fault, Problem};
 use crate::routes::{Routes, routes};
+use crate::screened::Screened;
 
 pub(super) fn routes() -> Routes {
     routes!(
@@ -112,7 +113,7 @@ async fn list_distribution_names(
 async fn put_distributions(
     session: Authorized,
     Asked(query): Asked<ChangeQuery>,
-    Bulk(request): Bulk<DistributionsRequest>,
+    Screened(request): Screened<DistributionsRequest>,
 ) -> Reply<DistributionsReceipt> {
     Ok(Json(session.put_site(request, query).await?))
 }
@@ -155,7 +156,7 @@ async fn put_distribution(
     session: Authorized,
     Named(name): Named<DistributionName>,
     Asked(query): Asked<ChangeQuery>,
-    Given(distribution): Given<Distribution>,
+    Screened(distribution): Screened<Distribution>,
 ) -> Result<(StatusCode, Json<DistributionReceipt>), Problem> {
     if distribution.name != name {
         let given = &distribution.name;

@@ -8,8 +8,9 @@ use manage::view::{
 use model::DefinitionName;
 
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::extract::{Asked, Authorized, Bulk, Given, Named, Reply};
+use crate::extract::{Asked, Authorized, Given, Named, Reply};
 use crate::routes::{Routes, routes};
+use crate::screened::Screened;
 
 pub(super) fn routes() -> Routes {
     routes!(
@@ -125,7 +126,7 @@ async fn change_store(
     session: Authorized,
     Named(name): Named<DefinitionName>,
     Asked(query): Asked<WaitQuery>,
-    Bulk(request): Bulk<StoreRequest>,
+    Screened(request): Screened<StoreRequest>,
 ) -> Reply<Receipt> {
     Ok(Json(session.change_store(name, request, query).await?))
 }

@@ -14,9 +14,10 @@ use serde::Deserialize;
 use utoipa::IntoParams;
 
 use crate::api::problems::{ReadProblems, WriteProblems};
-use crate::extract::{Asked, Authorized, Bulk, Given, Keyed, Named, Reply};
+use crate::extract::{Asked, Authorized, Keyed, Named, Reply};
 use crate::problem::{Fault, Problem};
 use crate::routes::{Routes, routes};
+use crate::screened::Screened;
 
 pub(super) fn routes() -> Routes {
     routes!(
@@ -66,7 +67,7 @@ async fn list_all_resources(session: Authorized) -> Json<Resources> {
 async fn change_resources(
     session: Authorized,
     Asked(query): Asked<ChangeQuery>,
-    Bulk(request): Bulk<ResourcesRequest>,
+    Screened(request): Screened<ResourcesRequest>,
 ) -> Reply<ResourcesReceipt> {
     let path = |at| format!("changes[{at}].");
     Ok(Json(session.change_resources(request, path, query).await.map_err(conditional)?))
@@ -133,7 +134,7 @@ async fn put_resource(
     Keyed(key): Keyed,
     Asked(query): Asked<ChangeQuery>,
     headers: HeaderMap,
-    Given(request): Given<ResourceRequest>,
+    Screened(request): Screened<ResourceRequest>,
 ) -> Result<(StatusCode, Json<ResourcesReceipt>), Problem> {
     let change = ResourceChange::new(&key, Some(request));
     let result = change_one(&session, change, &headers, query).await?;

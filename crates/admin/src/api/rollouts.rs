@@ -11,6 +11,7 @@ use model::rollout::RolloutId;
 use crate::api::problems::{ReadProblems, WriteProblems};
 use crate::extract::{Asked, Authorized, Given, Named, Reply};
 use crate::routes::{Routes, routes};
+use crate::screened::Screened;
 
 pub(super) fn routes() -> Routes {
     routes!(
@@ -36,7 +37,7 @@ pub(super) fn routes() -> Routes {
 )]
 async fn start_rehearsal(
     session: Authorized,
-    Given(request): Given<Candidate>,
+    Screened(request): Screened<Candidate>,
 ) -> Reply<Rehearsal> {
     Ok(Json(session.start_rehearsal(request).await?))
 }
@@ -101,7 +102,7 @@ async fn list_rollouts(session: Authorized) -> Json<Rollouts> {
 async fn start_rollout(
     session: Authorized,
     Asked(query): Asked<WaitQuery>,
-    Given(request): Given<RolloutRequest>,
+    Screened(request): Screened<RolloutRequest>,
 ) -> Reply<RolloutReceipt> {
     Ok(Json(session.start_rollout(request, query).await?))
 }

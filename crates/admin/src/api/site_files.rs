@@ -61,7 +61,8 @@ async fn check_site_file(
 }
 
 fn check(session: &Session, text: &str) -> SiteFileReport {
-    let site = match Site::parse(text.trim_start_matches('\u{feff}')) {
+    let authorize = |name: &str| session.require_distribution(name).map_err(|it| it.to_string());
+    let site = match Site::parse_for(text.trim_start_matches('\u{feff}'), &authorize) {
         Ok(site) => site,
         Err(mistake) => return failed(diagnostic(&mistake)),
     };

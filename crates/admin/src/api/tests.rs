@@ -15,3 +15,4 @@ mod mesh;
 mod invites;
 mod refusals;
 mod rights;
+mod screening;

@@ -4,6 +4,7 @@
 //! one, and crates that are optimized for size or not at all reuse what this crate has compiled.
 
 use model::distribution::Misfit;
+use model::redact;
 use model::resource::{Document, Kind};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -12,8 +13,10 @@ use serde_path_to_error::{Deserializer, Track};
 /// Reads a document of `kind`. An error has the path of its key, or `.` for the whole document.
 pub fn document_from_json(kind: Kind, json: Value) -> Result<Document, Misfit> {
     let mut track = Track::new();
-    read(kind, json, &mut track)
-        .map_err(|error| Misfit { key: track.path().to_string(), problem: error.to_string() })
+    read(kind, json, &mut track).map_err(|error| {
+        let key = track.path().to_string();
+        Misfit { problem: redact::parse_error(&key, &error.to_string()), key }
+    })
 }
 
 /// The inverse of [`document_from_json`].

@@ -21,6 +21,10 @@ pub const DENIALS_MAX: usize = 1_000;
 pub const DENIALS_PER_MINUTE_MAX: u64 = 60;
 /// Bytes of the body of a request that writes resources or stores, or restores a backup.
 pub const BULK_BYTES_MAX: usize = 128 * 1024 * 1024;
+/// Values in one document, which are counted before it is parsed: more than a valid one has.
+pub const DOCUMENT_VALUES_MAX: usize = 4_000_000;
+/// Changes in one request: enough to replace every resource of a mesh.
+pub const RESOURCE_CHANGES_MAX: usize = 100_000;
 /// Bytes of one part of a change that is too large for one command.
 pub const PART_BYTES: usize = 2 * 1024 * 1024;
 /// Parts of all large changes that are not committed yet.

@@ -5,6 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::field::{FieldName, FieldValue};
+use crate::redact::NOT_SHOWN;
 
 /// A header for the origin alone. It replaces the viewer's header of that name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,9 +23,6 @@ pub struct OriginHeader {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema), schema(value_type = String))]
 #[serde(transparent)]
 pub struct SecretValue(FieldValue);
-
-/// Stands for a value in distributions that people read.
-pub(crate) const NOT_SHOWN: &str = "(not shown)";
 
 impl SecretValue {
     /// Stands for a value that is not shown.

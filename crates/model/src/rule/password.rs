@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::limits::rules::{BCRYPT_COST_MAX, SHA_CRYPT_ROUNDS_MAX};
 use crate::name::Invalid;
-use crate::origin::NOT_SHOWN;
+use crate::redact::NOT_SHOWN;
 
 /// The hash of a password. It is not printed.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]

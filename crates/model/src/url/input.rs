@@ -40,7 +40,12 @@ impl Url {
         if authority.is_empty() {
             return Err(refuse("a URL with a host, such as https://shop.example/style.css"));
         }
-        let mut authority = Authority::parse(authority.trim_end())?;
+        // A `/` or `#` in a password ends the authority, and the error would quote its start.
+        let hide = |error| match crate::redact::userinfo(given) {
+            Some(_) => refuse("no user name or password"),
+            None => error,
+        };
+        let mut authority = Authority::parse(authority.trim_end()).map_err(hide)?;
         let default_port = is_https.map(|is_https| if is_https { 443 } else { 80 });
         authority.port = authority.port.filter(|port| Some(*port) != default_port);
         let target =

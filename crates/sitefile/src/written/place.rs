@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use model::redact;
 use toml::de::{DeTable, DeValue};
 
 /// Characters of the longest line that is quoted.
@@ -13,6 +14,8 @@ pub(super) struct Place {
     pub(super) line: usize,
     pub(super) column: usize,
     content: String,
+    /// The offset of its line.
+    start: usize,
 }
 
 impl Place {
@@ -24,6 +27,7 @@ impl Place {
             line: before.matches('\n').count() + 1,
             column: before[start..].chars().count() + 1,
             content: text[start..].lines().next().unwrap_or_default().replace('\t', " "),
+            start,
         }
     }
 
@@ -32,14 +36,39 @@ impl Place {
         &self.content
     }
 
-    /// The line, and a mark below the character; empty if the line is very long.
-    pub(super) fn excerpt(&self) -> String {
-        let Place { line, column, content } = self;
-        if content.trim().is_empty() || content.chars().count() > QUOTED_CHARS_MAX {
-            return String::new();
-        }
+    /// The line in `text`, and a mark below the character; empty if the line is not quoted.
+    pub(super) fn excerpt(&self, text: &str) -> String {
+        let Place { line, column, .. } = self;
+        let Some(content) = self.quotable(text) else { return String::new() };
         let gutter = line.to_string().len();
         format!("\n  {line} | {content}\n  {:gutter$} | {:>column$}", "", "^")
+    }
+
+    /// What is known to have no secret: the heading of a table, or one plain key with its value,
+    /// unless that key or its table has to do with secrets. The file may not be a site's at all.
+    fn quotable(&self, text: &str) -> Option<String> {
+        let Place { column, content, start, .. } = self;
+        let is_key = |key: &str| key.chars().all(|it| it.is_alphanumeric() || "_-. ".contains(it));
+        let is_heading =
+            |line: &str| line.starts_with('[') && is_key(line.trim_end().trim_matches(['[', ']']));
+        let before = &text[..*start];
+        // Else the line is within a value that has several.
+        if content.chars().count() > QUOTED_CHARS_MAX || DeTable::parse(before).is_err() {
+            return None;
+        }
+        if is_heading(content) {
+            return Some(content.clone());
+        }
+        let table = before.lines().rev().map(str::trim).find(|line| line.starts_with('['))?;
+        let (key, value) = content.split_once('=')?;
+        let is_plain = is_heading(table) && is_key(key) && !value.contains(['{', '#', '=']);
+        if !is_plain || redact::may_be_secret(table) || redact::may_be_secret(content) {
+            return None;
+        }
+        // If the key is unknown, so is what its value means.
+        let is_in_key = *column <= key.chars().count();
+        let shown = if is_in_key { format!("{key}= …") } else { content.clone() };
+        Some(redact::credentials(&shown))
     }
 }
 
@@ -97,7 +126,10 @@ mod tests {
 
     #[test]
     fn the_mark_is_below_the_character() {
-        let place = Place::new("a = 1\nbé = 2", "a = 1\nbé = ".len());
-        assert_eq!(place.excerpt(), "\n  2 | bé = 2\n    |      ^");
+        let text = "[a]\nbé = 2";
+        let place = Place::new(text, "[a]\nbé = ".len());
+        assert_eq!(place.excerpt(text), "\n  2 | bé = 2\n    |      ^");
+        assert_eq!(Place::new(text, 4).excerpt(text), "\n  2 | bé = …\n    | ^");
+        assert_eq!(Place::new(text, 1).excerpt(text), "\n  1 | [a]\n    |  ^");
     }
 }
