@@ -20,6 +20,7 @@ tests:
         values: '1300000x60'       # 15 days; the time of tests begins at zero
       - {series: 'shoal_certificates_late{instance="a"}', values: '0x20 1x5 0x35'}
       - {series: 'shoal_log_lines_dropped_total{instance="a"}', values: '0x60'}
+      - {series: 'shoal_panics_total{instance="a"}', values: '0x60'}
       - {series: 'shoal_purges_total{level="fenced",outcome="reached"}', values: '0+9x60'}
       - {series: 'shoal_purges_total{level="fenced",outcome="short"}', values: '0x60'}
       # One request in fifty fails at the origin, and one alone at another.
@@ -115,13 +116,14 @@ tests:
           - {labels: '{alertname="ShoalNodeDown"}', value: 1}
           - {labels: '{alertname="ShoalPurgesShort"}', value: 1}
 
-  - name: a node with a bad clock, a slow disk and a slow reader of its log
+  - name: a node with a bad clock, a bug, a slow disk and a slow reader of its log
     interval: 1m
     input_series:
       - {series: 'shoal_canary_violations_total{instance="a"}', values: '0x10 1x50'}
       - {series: 'shoal_log_head_index{instance="a"}', values: '1000+500x60'}
       - {series: 'shoal_log_applied_index{instance="a"}', values: '1000+400x60'}
       - {series: 'shoal_log_lines_dropped_total{instance="a"}', values: '0x10 7x50'}
+      - {series: 'shoal_panics_total{instance="a"}', values: '0x10 1x50'}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 15m
@@ -129,6 +131,7 @@ tests:
           - {labels: '{alertname="ShoalCanaryViolation"}', value: 1}
           - {labels: '{alertname="ShoalLogBehind"}', value: 1}
           - {labels: '{alertname="ShoalLogLinesDropped"}', value: 1}
+          - {labels: '{alertname="ShoalPanic"}', value: 1}
 
   - name: viewers who ask for hosts that nobody has
     interval: 1m

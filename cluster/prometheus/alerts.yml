@@ -73,6 +73,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} served purged content"
           description: "Check that machine's clock and hypervisor first, then report a bug."
+      - alert: ShoalPanic
+        expr: increase(shoal_panics_total[15m]) > 0
+        labels: {severity: warn}
+        annotations:
+          summary: "{{ $labels.instance }} has panicked, and goes on"
+          description: "Report a bug, with the line of its log that has 'panicked at'."
       - alert: ShoalNoLeader
         expr: sum(shoal_raft_is_leader) == 0
         for: 1m

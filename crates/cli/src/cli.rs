@@ -17,7 +17,8 @@ use crate::command::{
     top, trace, warm,
 };
 use local::demo;
-use terminal::output;
+use model::redact;
+use terminal::{escape, output};
 
 /// A CDN that you run yourself: a mesh of equal nodes with three cache tiers.
 #[derive(Parser)]
@@ -108,14 +109,14 @@ pub fn main(long_version: &'static str) -> ExitCode {
     }
     match outcome {
         Ok(code) => code,
-        Err(error) if globals.json => {
+        Err(error) => {
+            let message = redact::credentials(&format!("{error:#}"));
             let refused = error.chain().find_map(|cause| cause.downcast_ref::<Refused>());
             let code = refused.and_then(|refused| refused.code.as_deref()).unwrap_or("failed");
-            output::line(json!({ "error": format!("{error:#}"), "code": code }));
-            ExitCode::FAILURE
-        }
-        Err(error) => {
-            output::error(&error);
+            match globals.json {
+                true => output::json(json!({ "error": message, "code": code })),
+                false => output::error(&anyhow::anyhow!(message)),
+            }
             ExitCode::FAILURE
         }
     }
@@ -128,12 +129,15 @@ fn parse(long_version: &'static str) -> Result<Arguments, ExitCode> {
     let parsed = parsed.and_then(|found| Arguments::from_arg_matches(&found));
     parsed.map_err(|error| {
         let is_json = std::env::args_os().any(|argument| argument == "--json");
+        // clap quotes the argument that it refuses.
+        let quoting = error.to_string();
+        let text = redact::credentials(&quoting);
         match (error.use_stderr(), is_json) {
             (true, true) => {
-                let text = error.to_string();
                 let text = text.trim_start_matches("error: ").split("\n\n").next();
-                output::line(json!({ "error": text, "code": "usage" }));
+                output::json(json!({ "error": text, "code": "usage" }));
             }
+            (true, false) if escape::lines(&text) != quoting => output::note(text.trim_end()),
             (true, false) | (false, _) => drop(error.print()),
         }
         if error.use_stderr() { ExitCode::FAILURE } else { ExitCode::SUCCESS }

@@ -53,8 +53,21 @@ impl Globals {
         text: impl FnOnce() -> T,
     ) -> anyhow::Result<()> {
         match self.json {
-            true => output::line(serde_json::to_string(value)?),
+            true => output::json(serde_json::to_string(value)?),
             false => output::text(text()),
+        }
+        Ok(())
+    }
+
+    /// The same where `content` is a file or a value that programs read.
+    pub(crate) fn show_content(
+        &self,
+        value: &impl Serialize,
+        content: impl Display,
+    ) -> anyhow::Result<()> {
+        match self.json {
+            true => output::json(serde_json::to_string(value)?),
+            false => output::content(content),
         }
         Ok(())
     }

@@ -42,7 +42,7 @@ use raft::entries_between_snapshots;
 use routing::DnsTable;
 pub(crate) use routing::{DnsSettings, RoutingSettings};
 pub(crate) use source::Effect;
-pub use source::Source;
+pub use source::{Source, parse_table};
 
 /// Bytes of a node's file: enough for thousands of certificates.
 pub const FILE_BYTES_MAX: usize = 4 << 20;

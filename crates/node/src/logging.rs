@@ -1,7 +1,8 @@
 //! Logging: one subscriber for the process, which writes to standard error.
 //!
 //! A thread of its own writes the lines, so a slow terminal or disk delays no request. If too many
-//! lines wait, further ones are dropped and counted.
+//! lines wait, further ones are dropped and counted. Only a panic is written at once, since the
+//! process may end with it.
 
 use std::io::{BufWriter, IsTerminal, stderr};
 use std::sync::OnceLock;
@@ -11,12 +12,17 @@ use model::limits::LOG_LINES_MAX;
 use serde::Deserialize;
 use tracing_appender::non_blocking::{ErrorCounter, NonBlocking, NonBlockingBuilder, WorkerGuard};
 use tracing_subscriber::filter::{LevelFilter, Targets};
+use tracing_subscriber::fmt::MakeWriter;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{Layer, Registry, fmt, reload};
 use utoipa::ToSchema;
 
+mod escaped;
+pub(crate) mod panics;
 pub(crate) mod request_line;
+
+use escaped::Escaped;
 
 /// How log lines look.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, ValueEnum, ToSchema)]
@@ -86,13 +92,18 @@ pub fn start(log: Log) -> WorkerGuard {
     let is_first = DROPPED.set(lines.error_counter()).is_ok();
     let [(for_events, first), (for_requests, second)] = filters(log.level).map(reload::Layer::new);
     FILTERS.get_or_init(|| [first, second]);
+    let for_panics = Targets::new().with_target(panics::TARGET, LevelFilter::ERROR);
+    let is_terminal = stderr().is_terminal();
     let layers: Vec<Lines> = vec![
-        events(log.form, lines.clone()).with_filter(for_events).boxed(),
+        events(log.form, lines.clone(), is_terminal).with_filter(for_events).boxed(),
+        events(log.form, stderr, is_terminal).with_filter(for_panics).boxed(),
         requests(log.form, lines).with_filter(for_requests).boxed(),
     ];
     let started = tracing_subscriber::registry().with(layers).try_init();
     if !is_first || started.is_err() {
         tracing::debug!("logging was started before");
+    } else {
+        std::panic::set_hook(Box::new(panics::report));
     }
     guard
 }
@@ -124,23 +135,31 @@ fn filters(level: LogLevel) -> [Targets; 2] {
     let given = std::env::var("RUST_LOG").ok().and_then(|given| given.parse::<Targets>().ok());
     let usual = || format!("{level},{LIBRARIES}").parse().expect("targets and levels");
     let events = given.unwrap_or_else(usual).with_target(request_line::TARGET, LevelFilter::OFF);
+    let events = events.with_target(panics::TARGET, LevelFilter::OFF);
     [events, Targets::new().with_target(request_line::TARGET, requests)]
 }
 
 /// All lines but those about requests.
-fn events(form: LogForm, lines: NonBlocking) -> Lines {
-    let layer = fmt::layer().with_writer(lines);
+fn events<W>(form: LogForm, lines: W, is_terminal: bool) -> Lines
+where
+    W: for<'a> MakeWriter<'a> + Send + Sync + 'static,
+{
+    let has_colours = is_terminal && form == LogForm::Text;
+    let layer = fmt::layer().with_writer(Escaped { lines, has_colours }).with_ansi(false);
     match form {
-        LogForm::Text => layer.with_ansi(stderr().is_terminal()).with_target(false).boxed(),
+        LogForm::Text => layer.with_target(false).boxed(),
         LogForm::Json => layer.json().boxed(),
     }
 }
 
 /// One line for each request of a viewer.
 fn requests(form: LogForm, lines: NonBlocking) -> Lines {
-    let layer = fmt::layer().with_writer(lines).with_ansi(false);
+    let layer = fmt::layer().with_writer(Escaped { lines, has_colours: false }).with_ansi(false);
     match form {
         LogForm::Text => layer.event_format(request_line::Columns).boxed(),
         LogForm::Json => layer.json().boxed(),
     }
 }
+
+#[cfg(test)]
+mod tests;

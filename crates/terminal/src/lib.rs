@@ -1,5 +1,6 @@
 //! What command-line programs share: output, tables, units and signals.
 
+pub mod escape;
 pub mod output;
 pub mod signals;
 pub mod table;

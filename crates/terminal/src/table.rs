@@ -5,7 +5,7 @@ use std::fmt::{self, Display};
 use anstream::adapter::strip_str;
 
 pub use self::Column::{Fit, Left, Right};
-use crate::output::{DIM, paint};
+use crate::output::{DIM, inline, paint};
 
 /// The width and alignment of a column. A longer cell moves the rest of its own row to the right.
 #[derive(Clone, Copy)]
@@ -48,9 +48,9 @@ impl<const N: usize> Table<N> {
         Table { gap, ..self }
     }
 
-    /// Appends a row.
+    /// Appends a row. Control characters in its cells are escaped, so that it stays one line.
     pub fn row(&mut self, cells: [String; N]) {
-        self.lines.push(Line::Row(cells));
+        self.lines.push(Line::Row(cells.map(inline)));
     }
 
     /// Appends a line that ignores the columns.
@@ -125,6 +125,14 @@ a line that is longer than all columns
 b       1,000,000  full
 ";
         assert_eq!(strip_str(&table.to_string()).to_string(), expected);
+    }
+
+    #[test]
+    fn a_cell_with_control_characters_is_one_line_and_measured_as_shown() {
+        let mut table = Table::without_headings([Fit, Fit]);
+        table.row(["\x1b[2J\n".into(), "a".into()]);
+        table.row(["b".into(), "c".into()]);
+        assert_eq!(table.to_string(), "\\u001b[2J\\n  a\nb            c\n");
     }
 
     #[test]

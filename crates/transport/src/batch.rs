@@ -19,7 +19,7 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::task::AtomicWaker;
 use futures_util::{FutureExt, StreamExt};
 use tokio::runtime::Handle;
-use tracing::error;
+use tracing::debug;
 
 /// How often the jobs of a batch may wake each other before other tasks have their turn.
 const ROUNDS_MAX: usize = 8;
@@ -138,7 +138,7 @@ fn advance<F: Future<Output = ()>>(jobs: &mut Jobs<F>, context: &mut Context<'_>
 
 fn note_panic(ended: std::thread::Result<()>) {
     if ended.is_err() {
-        error!("the work for a peer's stream panicked");
+        debug!("the work for a peer's stream panicked");
     }
 }
 

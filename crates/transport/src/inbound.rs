@@ -13,7 +13,7 @@ use tokio::select;
 use tokio::sync::Semaphore;
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::timeout;
-use tracing::{debug, error, info, warn};
+use tracing::{debug, info, warn};
 use wire::hello::{Kind, Shape};
 
 use crate::batch::Batch;
@@ -260,6 +260,6 @@ fn note_panic(ended: Result<(), JoinError>) {
     if let Err(ended) = ended
         && ended.is_panic()
     {
-        error!(%ended, "a task of a connection panicked");
+        debug!(%ended, "a task of a connection panicked");
     }
 }

@@ -62,7 +62,7 @@ async fn a_file_with_a_mistake_fails_the_check_and_changes_nothing() -> Result<(
     }
     fs::write(lone.path("node.toml"), "name = unquoted")?;
     lone.signal(Signal::HUP)?;
-    lone.logs("unquoted").await?;
+    lone.logs("line 1: string values must be quoted").await?;
     get(lone.http, "/not-logged").await?;
 
     lone.configure("log.level = 'requests'")?;

@@ -45,7 +45,7 @@ impl Unfinished {
             json.insert("error".into(), self.reason.as_str().into());
             json.insert("code".into(), code.into());
             json.insert("idempotency_key".into(), self.key.as_deref().into());
-            output::line(Value::Object(json));
+            output::json(Value::Object(json));
         } else {
             output::note(format!("{}: {}\n  {self}", paint(BAD, label), self.next_step()));
         }

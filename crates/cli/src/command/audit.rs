@@ -58,7 +58,7 @@ fn row(event: &AuditEvent) -> [String; 6] {
     let known = |text: Option<String>| text.unwrap_or_else(|| "-".into());
     let resource = event.kind.zip(event.name.as_ref());
     let resource = resource.map(|(kind, name)| format!("{} {name}", kind.noun()));
-    let detail = Some(event.detail.replace(char::is_control, " ")).filter(|it| !it.is_empty());
+    let detail = Some(event.detail.clone()).filter(|it| !it.is_empty());
     [
         when::date(Duration::from_secs(event.time)),
         known(event.actor.clone()),

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use anyhow::{Context, ensure};
 use keys::PrivateKey;
 use policy::encryption::opened;
+use terminal::output::inline;
 
 use crate::client::Globals;
 
@@ -32,6 +33,7 @@ pub(crate) fn run(arguments: &Arguments, globals: &Globals) -> anyhow::Result<()
     let fields = opened(body.trim(), &|field| key.decrypt(field));
     ensure!(!fields.is_empty(), "standard input has no field that is encrypted for this key");
     globals.show(&fields, || {
-        fields.iter().map(|(name, text)| format!("{name}: {text}\n")).collect::<String>()
+        let lines = fields.iter().map(|(name, text)| inline(format!("{name}: {text}")) + "\n");
+        lines.collect::<String>()
     })
 }

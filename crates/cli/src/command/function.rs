@@ -11,7 +11,7 @@ use http::Method;
 use manage::view::{Candidate, FunctionRequest, FunctionTrial, FunctionTried};
 use model::DefinitionName;
 use serde_json::{Value, json};
-use terminal::output::{self, BAD, DIM, paint};
+use terminal::output::{self, BAD, DIM, inline, paint};
 
 use super::staged::Staged;
 use crate::client::{Change, Globals, Retry};
@@ -99,6 +99,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
             let stem = || file.file_stem().unwrap_or_default().to_string_lossy().parse();
             let name = name.map_or_else(stem, Ok).context("choose another name with --name")?;
             let code = read(&file)?;
+            manage::check_code_size(&file.display().to_string(), &code)?;
             trial::validate(&code, store.is_some()).map_err(|failure| located(&file, failure))?;
             portable(&file, &functions::check(&code));
             let change = Change::new(Method::PUT, &format!("/v1/functions/{name}"));
@@ -180,10 +181,10 @@ impl Display for Shown<'_> {
             writeln!(f, "{output:#}")?;
         }
         if let Some(error) = error {
-            writeln!(f, "{} {error}", paint(BAD, "failed:"))?;
+            writeln!(f, "{} {}", paint(BAD, "failed:"), inline(error))?;
         }
         for line in lines {
-            writeln!(f, "{} {line}", paint(DIM, "console:"))?;
+            writeln!(f, "{} {}", paint(DIM, "console:"), inline(line))?;
         }
         let needs = format!(
             "{:.2} ms of CPU time, {} % of what CloudFront allows; {} KB of memory",

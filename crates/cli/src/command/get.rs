@@ -121,12 +121,12 @@ async fn keys(strict: &Strict, globals: &Globals) -> anyhow::Result<()> {
     let found: Vec<_> = lint::definitions(&definitions).iter().map(ToString::to_string).collect();
     warn(&found, strict, globals)?;
     if globals.json {
-        output::line(serde_json::to_string(&definitions)?);
+        output::json(serde_json::to_string(&definitions)?);
     } else if definitions.is_empty() {
         output::note("no keys: docs/guides/access.md says how to restrict content");
     } else {
         let tables = definitions.documents().map(|one| Ok((one.kind(), Value::try_from(one)?)));
-        output::text(file(tables.collect::<anyhow::Result<Vec<_>>>()?)?);
+        output::content(file(tables.collect::<anyhow::Result<Vec<_>>>()?)?);
     }
     Ok(())
 }
@@ -151,11 +151,11 @@ async fn distributions(
     let found: Vec<_> = shown.iter().flat_map(|one| of_site(one)).collect();
     warn(&found, strict, globals)?;
     if format == Some(Format::Json) {
-        output::line(serde_json::to_string_pretty(&shown)?);
+        output::json(serde_json::to_string_pretty(&shown)?);
         return Ok(());
     }
     if globals.json {
-        output::line(serde_json::to_string(&shown)?);
+        output::json(serde_json::to_string(&shown)?);
         return Ok(());
     }
     if shown.is_empty() && format.is_none() {
@@ -170,7 +170,7 @@ async fn distributions(
         false => Ok((one.kind(), brief(&one)?)),
     };
     let tables = shown.into_iter().map(Document::Distribution).map(form);
-    output::text(file(tables.collect::<anyhow::Result<Vec<_>>>()?)?);
+    output::content(file(tables.collect::<anyhow::Result<Vec<_>>>()?)?);
     Ok(())
 }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 use http::Method;
 use manage::view::{Difference, History, Rollback, RollbackRequest};
 use model::resource::{Key, Kind};
+use terminal::output::inline;
 use terminal::table::{Fit, Table};
 
 use crate::client::{Change, Globals, Retry};
@@ -132,7 +133,7 @@ pub(crate) async fn rollback(
 fn lines(difference: &Difference) -> String {
     match difference.differences.is_empty() {
         true => "  no difference\n".to_owned(),
-        false => difference.differences.iter().map(|line| format!("  {line}\n")).collect(),
+        false => difference.differences.iter().map(|it| format!("  {}\n", inline(it))).collect(),
     }
 }
 

@@ -122,7 +122,7 @@ async fn show(arguments: &Arguments, globals: &Globals, id: &str) -> anyhow::Res
     let Some(receipt) = read(admin, &answer)? else {
         let refused = admin.refused(&answer);
         match globals.json {
-            true => output::line(refused.json()),
+            true => output::json(refused.json()),
             false => output::note(format!("{}: {refused}", paint(BAD, "unknown"))),
         }
         return Ok(ExitCode::from(2));

@@ -54,7 +54,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     let written = retry.writer(&globals.admin).send_repeatable(&change).await?;
     let invite: Invite = serde_json::from_value(written.answer)?;
     if globals.json {
-        output::line(serde_json::to_string(&invite)?);
+        output::json(serde_json::to_string(&invite)?);
         return Ok(());
     }
     output::note(format!("On the new machine, which becomes {}, within {hours} h:\n", invite.name));

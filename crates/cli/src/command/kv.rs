@@ -13,6 +13,7 @@ use manage::view::{Status, StoreContent, StoreRequest, Stores};
 use model::DefinitionName;
 use model::limits::functions::STORE_BYTES_MAX;
 use serde_json::Value;
+use terminal::output::inline;
 
 use crate::client::{Admin, Change, Globals, Refused, Retry, Writer};
 
@@ -103,9 +104,9 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
                 let Some(value) = content.values.remove(&key) else {
                     bail!("{store} has no {key}")
                 };
-                globals.show(&value, || format!("{value}\n"))?;
+                globals.show_content(&value, format!("{value}\n"))?;
             } else {
-                let line = |(key, value): (&String, &String)| format!("{key}\t{value}\n");
+                let line = |(key, value)| format!("{}\t{}\n", inline(key), inline(value));
                 globals.show(&content, || content.values.iter().map(line).collect::<String>())?;
             }
         }

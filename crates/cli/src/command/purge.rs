@@ -115,7 +115,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         Delivered::Answered(answer) => show(&answer, &key, timeout, globals),
         Delivered::Unknown(problem) => {
             match globals.json {
-                true => output::line(json!({
+                true => output::json(json!({
                     "error": fact(&problem), "code": problem.code(), "idempotency_key": key,
                 })),
                 false => output::note(unknown(&problem, &key)),

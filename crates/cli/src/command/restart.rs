@@ -50,7 +50,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         Err(error) => {
             let error = format!("{error:#}. The restart has begun: see the log of {}", old.node);
             match globals.json {
-                true => output::line(json!({ "error": error, "code": "outcome-unknown" })),
+                true => output::json(json!({ "error": error, "code": "outcome-unknown" })),
                 false => output::note(format!("{}: {error}", paint(BAD, "unknown"))),
             }
             Ok(ExitCode::from(2))

@@ -83,7 +83,9 @@ fn read(file: &Path, passphrase: &str) -> anyhow::Result<Backup> {
 fn parse(json: &[u8]) -> anyhow::Result<Backup> {
     let Header { format } = serde_json::from_slice(json).map_err(|_| encrypted::Error::Format)?;
     Backup::check_format(format)?;
-    serde_json::from_slice(json).context("this version of shoal cannot read it: use a later one")
+    serde_json::from_slice(json)
+        .map_err(|error| anyhow::anyhow!(model::redact::parse_error("backup", &error.to_string())))
+        .context("this version of shoal cannot read it: use a later one")
 }
 
 #[cfg(test)]

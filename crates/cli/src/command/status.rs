@@ -23,7 +23,6 @@ const WIDTH: usize = 100;
 const FIXED: usize = 2 + 2 + 6 + 2 + 6 + 2 + 5 + 2 + 5 + 2 + 8 + 2 + 6;
 /// A certificate that expires in fewer days was not renewed when it should have been.
 const EXPIRY_DAYS: u64 = 30;
-const CLEAR: &str = "\x1b[H\x1b[2J";
 
 /// Show nodes, tiers, leases, the log and hit ratios.
 #[derive(clap::Args)]
@@ -51,7 +50,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         };
         let answer = globals.admin.expect(Method::GET, target, Bytes::new(), DEADLINE).await?;
         if arguments.watch && !globals.json {
-            output::text(CLEAR);
+            output::clear_screen();
         }
         match arguments.what {
             Some(What::Origins) => {

@@ -43,7 +43,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     loop {
         let found: Requests = globals.admin.get(&target, DEADLINE).await?;
         for request in &found.requests {
-            globals.show(request, || format!("{}\n", Line(request)))?;
+            globals.show(request, || output::inline(Line(request)) + "\n")?;
         }
         if found.missed > 0 {
             output::note(paint(DIM, format!("{} not shown", count(found.missed, "more", "more"))));

@@ -16,7 +16,6 @@ use crate::command::{explain, when};
 use node::host::Machine;
 
 const DEADLINE: Duration = Duration::from_secs(10);
-const CLEAR: &str = "\x1b[H\x1b[2J";
 /// Lines and columns where there is no terminal.
 const ROOM: (usize, usize) = (40, 100);
 /// Regions that are shown; the others are in the first line.
@@ -95,7 +94,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
             now: Machine.since_1970(),
         };
         if is_live {
-            output::text(CLEAR);
+            output::clear_screen();
         }
         globals.show(&traffic, || &screen)?;
         if !is_live {

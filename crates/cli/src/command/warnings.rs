@@ -1,7 +1,7 @@
 //! Warnings of settings that do not do what they say, and the flag that makes them errors.
 
 use anyhow::ensure;
-use terminal::output::{self, BAD, paint};
+use terminal::output::{self, BAD, inline, paint};
 
 /// The flag `--strict`.
 #[derive(clap::Args)]
@@ -15,7 +15,8 @@ impl Strict {
     /// Fails with all `warnings` if the flag is set.
     pub(super) fn check(&self, warnings: &[String]) -> anyhow::Result<()> {
         let is_accepted = !self.strict || warnings.is_empty();
-        ensure!(is_accepted, "--strict allows no warnings:\n  {}", warnings.join("\n  "));
+        let lines: Vec<_> = warnings.iter().map(inline).collect();
+        ensure!(is_accepted, "--strict allows no warnings:\n  {}", lines.join("\n  "));
         Ok(())
     }
 }
@@ -23,6 +24,6 @@ impl Strict {
 /// Prints `warnings` for people, on standard error.
 pub(super) fn print(warnings: &[String]) {
     for warning in warnings {
-        output::note(format!("{}: {warning}", paint(BAD, "warning")));
+        output::note(format!("{}: {}", paint(BAD, "warning"), inline(warning)));
     }
 }

@@ -45,6 +45,7 @@ pub(super) fn encode(node: &Backend) -> String {
         certificate_expires: node.papers.expires(),
         certificates_late: late as u64,
         log_lines_dropped: logging::dropped_lines(),
+        panics: logging::panics::count(),
         access_log_lost: journal.lost(),
         dns_queries: routing.queries.read(),
     };

@@ -7,6 +7,7 @@ use std::path::Path;
 
 use anyhow::{Context, anyhow};
 use http::HeaderMap;
+use model::redact;
 use toml::{Table, Value};
 
 use crate::config::Flags;
@@ -97,20 +98,30 @@ impl fmt::Debug for Source {
 fn read(path: &Path) -> anyhow::Result<(File, Table)> {
     let content = text::read(path, FILE_BYTES_MAX)?;
     let parse = || {
-        let table = content.parse().map_err(|error| syntax_error(&content, error))?;
-        anyhow::Ok((toml::from_str(&content)?, table))
+        let table = parse_table(&content)?;
+        let file = serde_path_to_error::deserialize(toml::Deserializer::parse(&content)?);
+        let file =
+            file.map_err(|error| describe(&content, &error.path().to_string(), error.inner()));
+        anyhow::Ok((file?, table))
     };
     parse().with_context(|| path.display().to_string())
 }
 
-/// The cause of `error` where the parser only states its effect, as with typographic quotes.
-fn syntax_error(content: &str, error: toml::de::Error) -> anyhow::Error {
-    let cause = || {
-        let index = content.get(..error.span()?.start)?.matches('\n').count();
-        let cause = syntax_cause(content, content.lines().nth(index)?, error.message())?;
-        Some(anyhow!("line {}: {cause}", index + 1))
+/// Parses the text of a node's file. An error does not quote it.
+pub fn parse_table(content: &str) -> anyhow::Result<Table> {
+    content.parse().map_err(|error| describe(content, "", &error))
+}
+
+/// The error with its line number and `key`. Its own text quotes the line, which may have a secret.
+fn describe(content: &str, key: &str, error: &toml::de::Error) -> anyhow::Error {
+    let start = error.span().map_or(0, |span| span.start);
+    let index = content.get(..start).unwrap_or(content).matches('\n').count();
+    let line = content.lines().nth(index).unwrap_or_default();
+    let message = match key {
+        "" => syntax_cause(content, line, error.message()).unwrap_or(error.message()).to_owned(),
+        key => format!("{key}: {}", redact::parse_error(key, error.message())),
     };
-    cause().unwrap_or_else(|| error.into())
+    anyhow!("line {}: {message}", index + 1)
 }
 
 /// For comparing: the configuration as text, and the secrets that this hides. None if invalid.
@@ -179,6 +190,25 @@ mod tests {
         let dns = "[dns]\nlisten = '127.0.0.1:53'\nzone = 'a.test'\nnameservers = ['ns.test']";
         assert_eq!(changed("", dns), ["dns.listen", "dns.nameservers", "dns.zone"]);
         assert_eq!(changed(dns, ""), ["dns.listen", "dns.nameservers", "dns.zone"]);
+    }
+
+    #[test]
+    fn no_error_quotes_a_secret() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        for (text, expect) in [
+            ("hunter2", "line 2: "),
+            ("tracing.headers.a = 'hunter2", "line 2: "),
+            ("tracing.headers = 'a: hunter2'", "line 2: tracing.headers: invalid type"),
+            ("tracing.haeders = { a = 'hunter2' }", "unknown field `haeders`"),
+            ("tracing = { headers.a = 'hunter2', sampling_rate = true }", "tracing.sampling_rate"),
+            ("tracing.endpoint = 'https://a:hunter2/b@c'", "tracing.endpoint"),
+            ("tracing.endpoint = 'https://a/?key=hunter2'", "without a query"),
+        ] {
+            std::fs::write(&file, format!("name = 'a'\n{text}")).unwrap();
+            let flags = Flags { config: Some(file.path().into()), ..Flags::default() };
+            let error = format!("{:#}", Config::load(flags).unwrap_err());
+            assert!(error.contains(expect) && !error.contains("hunter2"), "{error}");
+        }
     }
 
     #[test]

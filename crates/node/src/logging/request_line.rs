@@ -90,38 +90,14 @@ impl Visit for Line<'_, '_> {
 
 #[cfg(test)]
 mod tests {
-    use std::io;
-    use std::sync::{Arc, Mutex};
-
     use http::{Method, StatusCode};
     use model::{Moment, Tier, Viewer};
     use policy::Scheme;
     use serve::account::{Fault, Verdict};
-    use tracing_subscriber::fmt::MakeWriter;
     use tracing_subscriber::layer::SubscriberExt;
 
     use super::*;
-
-    #[derive(Clone, Default)]
-    struct Sheet(Arc<Mutex<Vec<u8>>>);
-
-    impl io::Write for Sheet {
-        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            self.0.lock().unwrap().extend_from_slice(bytes);
-            Ok(bytes.len())
-        }
-
-        fn flush(&mut self) -> io::Result<()> {
-            Ok(())
-        }
-    }
-
-    impl<'a> MakeWriter<'a> for Sheet {
-        type Writer = Sheet;
-        fn make_writer(&'a self) -> Sheet {
-            self.clone()
-        }
-    }
+    use crate::logging::tests::Sheet;
 
     /// The line without its time.
     fn line(account: &Account) -> String {
@@ -129,7 +105,7 @@ mod tests {
         let layer = tracing_subscriber::fmt::layer().with_writer(sheet.clone());
         let subscriber = tracing_subscriber::registry().with(layer.event_format(Columns));
         tracing::subscriber::with_default(subscriber, || log(account));
-        let text = String::from_utf8(sheet.0.lock().unwrap().clone()).unwrap();
+        let text = sheet.text();
         text.split_once(' ').map(|(_, rest)| rest.to_owned()).unwrap_or_default()
     }
 

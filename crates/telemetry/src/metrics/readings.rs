@@ -69,6 +69,8 @@ pub struct Readings {
     pub certificates_late: u64,
     /// The number of log lines that were dropped since the start.
     pub log_lines_dropped: u64,
+    /// The number of panics since the start.
+    pub panics: u64,
     /// The number of requests that are missing in access logs since the start: they came too fast,
     /// or the disk or a stream refused them.
     pub access_log_lost: [u64; 3],
@@ -103,6 +105,7 @@ pub(super) struct Gauges {
     certificate_expires: Gauge,
     certificates_late: Gauge,
     log_lines_dropped: Counter,
+    panics: Counter,
     access_log_lost: [Counter; 3],
     invalidations_widened: [Counter; 3],
     purge_flushes: [Counter; 3],
@@ -184,6 +187,7 @@ impl Gauges {
                 "Log lines dropped because standard error was too slow",
                 &self.log_lines_dropped,
             ),
+            ("panics", "Panics that the node has survived, each of them a bug", &self.panics),
         ] {
             registry.register(name, help, counter.clone());
         }
@@ -227,6 +231,7 @@ impl Gauges {
             (&self.canary_samples, readings.canary_samples),
             (&self.canary_violations, readings.canary_violations),
             (&self.log_lines_dropped, readings.log_lines_dropped),
+            (&self.panics, readings.panics),
         ]) {
             // The counter must never fall, since another scrape may meanwhile have set a later
             // value.

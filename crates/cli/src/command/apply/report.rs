@@ -8,7 +8,7 @@ use manage::view::Change;
 use model::resource::{Document, Kind};
 use model::{Definitions, Distribution, DistributionName};
 use serde::Serialize;
-use terminal::output::{DIM, paint};
+use terminal::output::{DIM, inline, paint};
 
 use super::present::Present;
 use super::prune::Pruned;
@@ -126,11 +126,11 @@ impl fmt::Display for Report {
         for (definition, change) in &self.definitions {
             writeln!(f, "{definition} {}", self.verb(*change))?;
             let mut differences = self.differences.get(definition).into_iter().flatten();
-            differences.try_for_each(|difference| writeln!(f, "  {difference}"))?;
+            differences.try_for_each(|line| writeln!(f, "  {}", inline(line)))?;
         }
         for (name, Changed { change, differences }) in &self.distributions {
             writeln!(f, "distribution {name} {}", self.verb(*change))?;
-            differences.iter().try_for_each(|difference| writeln!(f, "  {difference}"))?;
+            differences.iter().try_for_each(|line| writeln!(f, "  {}", inline(line)))?;
         }
         self.purged.iter().try_for_each(|name| writeln!(f, "distribution {name} purged"))?;
         if !self.kept.is_empty() {

@@ -63,11 +63,11 @@ pub(super) async fn of_kind(kind: Kind, filter: Filter, globals: &Globals) -> an
         };
         warnings::print(&found.resources.iter().flat_map(of_one).collect::<Vec<_>>());
     }
-    let text = match kind.is_declarative() {
-        true => found.resources.iter().map(as_toml).collect::<Result<Vec<_>, _>>()?.join("\n"),
-        false => table(&found.resources).to_string(),
-    };
-    globals.show(&found, || text)
+    if !kind.is_declarative() {
+        return globals.show(&found, || table(&found.resources));
+    }
+    let tables = found.resources.iter().map(as_toml).collect::<Result<Vec<_>, _>>()?;
+    globals.show_content(&found, tables.join("\n"))
 }
 
 fn as_toml(resource: &Resource) -> anyhow::Result<String> {

@@ -37,8 +37,8 @@ pub(super) fn run(arguments: &Arguments, globals: &Globals) -> anyhow::Result<()
     let files =
         arguments.files.iter().map(|path| read(path)).collect::<anyhow::Result<Vec<_>>>()?;
     let Imported { documents, left_out, warnings } = import(&files, arguments.name.as_ref())?;
-    let left_out: Vec<_> = left_out.iter().map(|line| printable(line)).collect();
-    let warnings: Vec<_> = warnings.iter().map(|line| printable(line)).collect();
+    // Text from a file must not end the comment that it stands in.
+    let left_out: Vec<_> = left_out.iter().map(output::inline).collect();
     let tables = documents.iter().map(|document| Ok((document.kind(), brief(document)?)));
     let comments: String =
         left_out.iter().map(|line| format!("# Not carried over: {line}\n")).collect();
@@ -49,7 +49,7 @@ pub(super) fn run(arguments: &Arguments, globals: &Globals) -> anyhow::Result<()
         left_out.iter().for_each(|line| output::note(format!("not carried over: {line}")));
     }
     let result = json!({ "site_file": site, "left_out": left_out, "warnings": warnings });
-    globals.show(&result, || site)
+    globals.show_content(&result, site)
 }
 
 fn read(path: &Path) -> anyhow::Result<(String, Value)> {
@@ -64,9 +64,4 @@ fn read(path: &Path) -> anyhow::Result<(String, Value)> {
          cloudfront --help`"
     );
     Ok((name, json))
-}
-
-/// Text from a file must not end the comment that it stands in.
-fn printable(line: &str) -> String {
-    line.replace(char::is_control, " ")
 }

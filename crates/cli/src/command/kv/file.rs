@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, anyhow, bail, ensure};
 use model::limits::functions::{KEY_BYTES_MAX, STORE_BYTES_MAX, VALUE_BYTES_MAX};
+use model::redact::parse_error;
 use serde::Deserialize;
 
 /// A full store with JSON's quotes, escapes and indentation.
@@ -39,7 +40,8 @@ pub(super) fn read(file: &Path) -> anyhow::Result<BTreeMap<String, String>> {
 fn parse(json: &str) -> anyhow::Result<BTreeMap<String, String>> {
     // serde would take an array for the fields of `File`.
     ensure!(json.trim_start().starts_with('{'), EXPECTED);
-    let File { data, values } = serde_json::from_str(json).context(EXPECTED)?;
+    let hide = |error: serde_json::Error| anyhow!(parse_error("values", &error.to_string()));
+    let File { data, values } = serde_json::from_str(json).map_err(hide).context(EXPECTED)?;
     ensure!(data.is_some() || values.is_some(), EXPECTED);
     let mut values = values.unwrap_or_default();
     for (at, Pair { key, value }) in data.into_iter().flatten().enumerate() {

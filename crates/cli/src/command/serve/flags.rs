@@ -32,6 +32,8 @@ pub(super) fn save(given: Arguments, data_dir: &Path) -> anyhow::Result<Saved> {
     let file = node_file::path(data_dir);
     let place = file.display().to_string();
     let before = node_file::read(data_dir)?;
+    // First, since the errors of toml_edit quote their line.
+    node::config::parse_table(&before).context(place.clone())?;
     let mut document: DocumentMut = before.parse().context(place.clone())?;
     let last_flags = Record::read(data_dir)?.flags;
     let (mut flags, mut notes) = (Flags::new(), Vec::new());

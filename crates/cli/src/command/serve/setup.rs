@@ -125,7 +125,7 @@ pub(super) fn known(data_dir: &Path) -> anyhow::Result<Option<NodeName>> {
         return Ok(None);
     }
     let place = file.display().to_string();
-    let table: toml::Table = node_file::read(data_dir)?.parse().context(place.clone())?;
+    let table = node::config::parse_table(&node_file::read(data_dir)?).context(place.clone())?;
     let name = table.get("name").and_then(toml::Value::as_str);
     Ok(Some(name.with_context(|| format!("{place}: expected name = \"...\""))?.parse()?))
 }
@@ -140,7 +140,8 @@ pub(super) fn read_token(given: &str) -> anyhow::Result<JoinToken> {
             text::read_or_stdin(file, text::SECRET_BYTES_MAX)?
         }
         token if token.starts_with("shoal") => token.to_owned(),
-        other => bail!("--join {other}: expected a token from `shoal invite`, or a file with one"),
+        // It may be a token that has lost its beginning.
+        _ => bail!("--join: no such file, expected a token from `shoal invite` or a file with one"),
     };
     let word = text.split_whitespace().find(|word| word.starts_with("shoal1-"));
     Ok(word.unwrap_or(&text).parse()?)
@@ -199,6 +200,6 @@ mod tests {
             assert_eq!(read_token(given).unwrap().to_string(), token);
         }
         let error = read_token("nowhere").unwrap_err().to_string();
-        assert!(error.contains("shoal invite"), "{error}");
+        assert!(error.contains("shoal invite") && !error.contains("nowhere"), "{error}");
     }
 }
