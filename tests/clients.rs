@@ -17,7 +17,7 @@ use tokio::sync::SemaphorePermit;
 use crate::cluster::stage;
 use crate::conformance::case::{Object, Step};
 use crate::conformance::run::RUNTIME;
-use crate::conformance::shapes::{Shape, shapes};
+use crate::conformance::shapes::{Shape, panic_checks, shapes};
 use crate::conformance::template::Template;
 
 mod curl;
@@ -40,6 +40,7 @@ struct Scene {
     shape: &'static Shape,
     fill: Template,
     directory: TempDir,
+    _panics: Vec<local::PanicCheck>,
     _turn: SemaphorePermit<'static>,
 }
 
@@ -55,7 +56,7 @@ impl Scene {
         shape.publish("clients-encoded", &compressing.parse()?).await?;
         let fill = Template { host: format!("{name}.test"), began: now() };
         let directory = tempfile::Builder::new().prefix("shoal-clients-").tempdir()?;
-        Ok(Scene { shape, fill, directory, _turn })
+        Ok(Scene { shape, fill, directory, _panics: panic_checks().await?, _turn })
     }
 
     /// From now on the origin does what `step` says, in the words of a case.

@@ -233,6 +233,15 @@ impl Scene {
         self.state.join("logs").join(format!("{name}.txt"))
     }
 
+    /// The first panic in the log of each node that has one.
+    pub(crate) fn panics(&self) -> Vec<String> {
+        let first = |place: &Place| {
+            let log = std::fs::read(self.log_file(&place.name)).ok()?;
+            Some(format!("{}: {}", place.name, local::first_panic(&String::from_utf8_lossy(&log))?))
+        };
+        self.nodes.iter().filter_map(first).collect()
+    }
+
     /// The network namespace or container of a node.
     pub(crate) fn cell(&self, name: &NodeName) -> String {
         format!("{}-{name}", self.label())

@@ -109,7 +109,8 @@ impl Testbed {
 impl Drop for Testbed {
     fn drop(&mut self) {
         if self.state().exists() {
-            drop(self.run(&["down"]));
+            let said = text(&self.run(&["down"]).stderr);
+            assert!(std::thread::panicking() || local::first_panic(&said).is_none(), "{said}");
         }
         let out = self.directory.path().join("out");
         if std::thread::panicking() && out.exists() {

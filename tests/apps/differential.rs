@@ -20,7 +20,7 @@ use rand::{Rng, SeedableRng};
 
 use crate::cluster::stage;
 use crate::conformance::run::RUNTIME;
-use crate::conformance::shapes::{Shape, shapes};
+use crate::conformance::shapes::{Shape, panic_checks, shapes};
 use crate::conformance::viewer::Version;
 use message::{Request, Response};
 use origin::{Origin, Resource};
@@ -87,6 +87,7 @@ async fn failures(situation: Situation, seed: u64) -> Result<Vec<String>> {
     let (origin, mut rng) = (Origin::start().await?, StdRng::seed_from_u64(seed));
     let site = format!("differential-{situation:?}").to_lowercase();
     let mut cases = Vec::new();
+    let _panics = panic_checks().await?;
     for shape in shapes().await? {
         shape.publish(&site, &settings(situation, &origin)?).await?;
         for version in [Version::Http1, Version::Http2, Version::Http3] {

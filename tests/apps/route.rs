@@ -7,9 +7,9 @@ use std::process::Stdio;
 
 use anyhow::{Result, ensure};
 use http::Method;
-use local::{LocalMesh, Spec, client};
+use local::{CheckedChild, LocalMesh, Spec, client};
 use model::Distribution;
-use tokio::process::{Child, Command};
+use tokio::process::Command;
 
 use super::script::tail;
 use crate::cluster::stage::{command, eventually};
@@ -36,7 +36,7 @@ pub(super) struct Proxy {
 
 enum Nodes {
     None,
-    One { _process: Box<Child>, log: PathBuf },
+    One { _process: Box<CheckedChild>, log: PathBuf },
     Mesh(LocalMesh),
 }
 
@@ -91,6 +91,7 @@ async fn serve(origin: &str, directory: &Path) -> Result<Proxy> {
     }
     node.env_clear().current_dir(directory).kill_on_drop(true);
     let process = node.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output).spawn()?;
+    let process = CheckedChild::new(process, &log)?;
     eventually("`shoal serve` prints its URL", async || {
         let printed = tail(&log);
         ensure!(printed.contains("curl -I http://"), "{printed}");

@@ -128,3 +128,4 @@ wait $asking
 echo "drained $(grep -c failed drained.txt || true)"
 ip netns exec "$router" birdc -s router.ctl show route all for 198.51.100.1 |
   grep -q "(65535,0)" && echo "community 1"
+if grep "panicked at " node-*.log announce-*.log >&2; then exit 1; fi

@@ -5,13 +5,14 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use anyhow::{Context, Result, ensure};
-use tokio::process::{Child, Command};
+use local::CheckedChild;
+use tokio::process::Command;
 
 use crate::cluster::stage::{eventually, turn};
 
 struct Node {
     data: PathBuf,
-    _child: Child,
+    _child: CheckedChild,
 }
 
 impl Node {
@@ -24,7 +25,7 @@ impl Node {
         command.args(["--http=127.0.0.1:0", "--admin-listen=127.0.0.1:0", "--data-dir"]).arg(&data);
         command.arg("--join-secret-file").arg(home.join(secret));
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).kill_on_drop(true);
-        Ok(Node { data, _child: command.spawn()? })
+        Ok(Node { _child: CheckedChild::new(command.spawn()?, &data.with_extension("log"))?, data })
     }
 
     async fn logs(&self, text: &str) -> Result<()> {

@@ -31,7 +31,7 @@ impl Said {
 
     /// A refusal in words, among them all of `words`; and in nothing but words.
     pub(crate) fn refuses(&self, words: &[&str]) -> Result<()> {
-        ensure!(self.code == 1 && !self.err.contains("panicked"), "{self:?}");
+        ensure!(self.code == 1, "{self:?}");
         let start = self.err.find("error: ").with_context(|| format!("no sentence: {self:?}"))?;
         let sentence = &self.err[start..];
         for word in words {
@@ -66,6 +66,7 @@ pub(crate) async fn shoal_with(
     let Ok(status) = ended else {
         bail!("shoal {} does not end. It says:\n{out}{err}", arguments.join(" "));
     };
+    ensure!(local::first_panic(&err).is_none(), "shoal {}: {err}", arguments.join(" "));
     let code = status?.code().context("ended by a signal")?;
     Ok(Said { code, out, err })
 }

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use anyhow::{Context, Result};
-use tokio::process::{Child, Command};
+use local::CheckedChild;
+use tokio::process::Command;
 
 use crate::cluster::program::{Said, shoal_at};
 use crate::cluster::stage::eventually;
@@ -18,7 +19,7 @@ pub(crate) struct ServeProcess {
     pub(crate) https: SocketAddr,
     pub(crate) admin: SocketAddr,
     pub(crate) listen: SocketAddr,
-    child: Option<Child>,
+    child: Option<CheckedChild>,
 }
 
 pub(crate) fn free_address() -> Result<SocketAddr> {
@@ -51,7 +52,7 @@ impl ServeProcess {
         let path = self.data.with_extension("log");
         let log = File::create(&path)?;
         command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log).kill_on_drop(true);
-        self.child = Some(command.spawn()?);
+        self.child = Some(CheckedChild::new(command.spawn()?, &path)?);
         eventually("it says that it is ready", async || {
             let log = std::fs::read_to_string(&path)?;
             log.contains("Ctrl-C stops the node").then(|| log.clone()).context(log)

@@ -13,11 +13,11 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 
 use anyhow::{Context, Result, ensure};
 use http::Method;
-use local::Origin;
+use local::{CheckedChild, Origin};
 use manage::view::Process;
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
-use tokio::process::{Child, Command};
+use tokio::process::Command;
 use tokio::sync::SemaphorePermit;
 use tokio::task::JoinSet;
 
@@ -32,7 +32,7 @@ struct Lone {
     https: SocketAddr,
     admin: SocketAddr,
     mesh: SocketAddr,
-    child: Option<Child>,
+    child: Option<CheckedChild>,
     _turn: SemaphorePermit<'static>,
 }
 
@@ -63,7 +63,8 @@ impl Lone {
     /// Prepares it, starts it with `flags`, and gives it a site.
     async fn serving(flags: &[&str]) -> Result<Lone> {
         let mut lone = Lone::prepare().await?;
-        lone.child = Some(lone.command()?.args(flags).spawn()?);
+        let child = lone.command()?.args(flags).spawn()?;
+        lone.child = Some(CheckedChild::new(child, &lone.path("log"))?);
         lone.publish().await?;
         Ok(lone)
     }
@@ -123,7 +124,7 @@ impl Lone {
     }
 
     fn signal(&self, signal: Signal) -> Result<()> {
-        let id = self.child.as_ref().and_then(Child::id).context("it does not run")?;
+        let id = self.child.as_ref().and_then(|child| child.id()).context("it does not run")?;
         Ok(kill_process(Pid::from_raw(id.try_into()?).context("no process")?, signal)?)
     }
 

@@ -7,10 +7,10 @@ use std::process::Stdio;
 use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, Result, ensure};
-use local::Origin;
+use local::{CheckedChild, Origin};
 use manage::view::{Invite, Status};
 use model::Tiers;
-use tokio::process::{Child, Command};
+use tokio::process::Command;
 use transport::{Authority, Validity};
 
 use crate::cluster::program::{Said, shoal, shoal_at};
@@ -23,7 +23,7 @@ struct Machine {
     https: SocketAddr,
     admin: SocketAddr,
     listen: SocketAddr,
-    child: Option<Child>,
+    child: Option<CheckedChild>,
 }
 
 impl Machine {
@@ -50,7 +50,7 @@ impl Machine {
         let mut command = Command::new(env!("CARGO_BIN_EXE_shoal"));
         command.args(arguments).args(self.flags()).stdin(Stdio::null()).kill_on_drop(true);
         command.stdout(log.try_clone()?).stderr(log);
-        self.child = Some(command.spawn()?);
+        self.child = Some(CheckedChild::new(command.spawn()?, &self.data.with_extension("log"))?);
         eventually("it says that it is ready", async || {
             let log = std::fs::read_to_string(self.data.with_extension("log"))?;
             let has_greeted =

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use crate::cluster::stage;
 use crate::conformance::case::{self, Case, Step};
-use crate::conformance::shapes::{Shape, shapes};
+use crate::conformance::shapes::{Shape, panic_checks, shapes};
 use crate::conformance::template::Template;
 use crate::conformance::verdict::{of_origin, of_viewer};
 use crate::conformance::viewer::{self, Reply, Version};
@@ -51,6 +51,7 @@ async fn play(theme: &str) -> Result<Vec<String>> {
     // A case that wants to be alone also disturbs itself in another version of HTTP.
     let at_once = Arc::new(Semaphore::new(if cases.alone { 1 } else { AT_ONCE }));
     let mut playing = JoinSet::new();
+    let _panics = panic_checks().await?;
     for shape in shapes().await? {
         shape.publish(theme, &toml::Table::new()).await?;
         for (name, differences) in &cases.distribution {

@@ -49,6 +49,12 @@ pub(crate) async fn shapes() -> Result<&'static [Shape; 2]> {
     SHAPES.get_or_try_init(raise).await
 }
 
+/// Fail the test that holds them if a node of either shape has panicked.
+pub(crate) async fn panic_checks() -> Result<Vec<local::PanicCheck>> {
+    let nodes = shapes().await?.iter().flat_map(|shape| &shape.mesh.nodes);
+    nodes.map(local::Process::panic_check).collect()
+}
+
 async fn raise() -> Result<[Shape; 2]> {
     let alone = [Spec::new("alone", "eu", "edge,regional,shield")];
     let all = &[Version::Http1, Version::Http2, Version::Http3];

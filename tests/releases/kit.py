@@ -168,7 +168,11 @@ class Mesh(ExitStack):
             node.kill()
             if failure:
                 print(f"--- {node.name}", *node.log().splitlines()[-15:], sep="\n")
-        return bool(super().__exit__(failure, *rest))
+        logs = [line for node in self.nodes for line in node.log().splitlines()]
+        is_handled = bool(super().__exit__(failure, *rest))
+        if panics := [line for line in logs if "panicked at " in line]:
+            raise RuntimeError(panics[0])
+        return is_handled
 
     def run(self, *arguments: str) -> subprocess.CompletedProcess[str]:
         """Runs the program to its end."""

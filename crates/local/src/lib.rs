@@ -5,6 +5,7 @@
 
 mod mesh;
 mod process;
+mod panics;
 mod ports;
 pub mod cost;
 mod bottleneck;
@@ -21,6 +22,7 @@ pub use matrix::{Arrival, Link, Matrix, Pace, Route, Shape, Way};
 pub use mesh::{LocalMesh, Spec};
 pub use names::resolve;
 pub use origin::{Asked, Etag, Hold, Manner, Origin, Ranges};
+pub use panics::{CheckedChild, PanicCheck, first_panic};
 pub use ports::free as free_port;
 pub use process::Process;
 pub use relay::Wires;

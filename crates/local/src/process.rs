@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use anyhow::Context;
 use rustix::process::Signal;
-use tokio::process::{Child, Command};
+use tokio::process::Command;
 
-use crate::{Spec, Wires, ports};
+use crate::{CheckedChild, PanicCheck, Spec, Wires, ports};
 
 /// The number of checks, one millisecond apart, until a stopped process must have stopped.
 const STOP_LOOKS_MAX: usize = 2_000;
@@ -29,7 +29,7 @@ pub struct Process {
     program: PathBuf,
     arguments: Vec<String>,
     log: PathBuf,
-    child: Option<Child>,
+    child: Option<CheckedChild>,
 }
 
 impl Process {
@@ -75,7 +75,8 @@ impl Process {
         Ok(Process { spec, mesh_address, http, admin, program, arguments, log, child: None })
     }
 
-    /// Starts the process; its log is appended to a file.
+    /// Starts the process; its log is appended to a file. If it panics, so does the caller, once
+    /// the process is killed, waited for or dropped.
     pub fn start(&mut self) -> anyhow::Result<()> {
         let log = File::options().create(true).append(true).open(&self.log)?;
         let mut command = Command::new(&self.program);
@@ -87,7 +88,7 @@ impl Process {
         command.envs(self.spec.environment.iter().cloned());
         command.envs(self.spec.workers.map(|count| ("TOKIO_WORKER_THREADS", count.to_string())));
         let child = command.spawn().with_context(|| self.program.display().to_string())?;
-        self.child = Some(child);
+        self.child = Some(CheckedChild::new(child, &self.log)?);
         Ok(())
     }
 
@@ -114,6 +115,11 @@ impl Process {
     /// Everything that it has logged.
     pub fn log(&self) -> anyhow::Result<String> {
         std::fs::read_to_string(&self.log).with_context(|| self.log.display().to_string())
+    }
+
+    /// A check for a test that shares the process with others, and so never drops it.
+    pub fn panic_check(&self) -> anyhow::Result<PanicCheck> {
+        PanicCheck::of(&self.log).with_context(|| self.log.display().to_string())
     }
 
     /// Where it serves viewers with TLS, as it has logged.

@@ -42,6 +42,8 @@ pub(crate) enum Offence {
     Leak,
     /// A process that ended by itself.
     Died,
+    /// A panic in a node.
+    Panicked,
     /// A violation that the nodes' own canary found.
     Canary,
     /// A DNS answer that leads to a dead edge.

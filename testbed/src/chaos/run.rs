@@ -174,6 +174,7 @@ pub(crate) async fn run(
     verdict::commands_survive(&stage).await;
     verdict::canary_is_silent(&stage).await;
     let growth = verdict::nothing_leaks(&stage, &control, &before).await?;
+    verdict::nobody_panicked(&stage);
     verdict::nobody_died(&stage, &control.ask(&Ask::Roll).await?);
     Ok(Outcome {
         settled_ms: ms(settled),

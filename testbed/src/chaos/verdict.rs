@@ -92,6 +92,13 @@ pub(super) fn nobody_died(stage: &Stage, roll: &Roll) {
     }
 }
 
+/// No node has logged a panic.
+pub(super) fn nobody_panicked(stage: &Stage) {
+    for panic in stage.scene.panics() {
+        accuse(stage, Offence::Panicked, panic);
+    }
+}
+
 /// Waits until no node uses significantly more than before. Returns the highest growth of each
 /// value.
 pub(super) async fn nothing_leaks(

@@ -19,9 +19,15 @@ use crate::scene::Scene;
 const END: Duration = Duration::from_secs(30);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
-/// Runs the command.
+/// Runs the command. It fails if a node has panicked, since the logs are gone afterwards.
 pub(crate) async fn run(context: &Context) -> anyhow::Result<ExitCode> {
+    let panics = Scene::load(&context.state)?.panics();
     fall(&context.state).await?;
+    anyhow::ensure!(
+        panics.is_empty(),
+        "all is removed, but nodes panicked:\n{}",
+        panics.join("\n")
+    );
     match context.json {
         true => output::line(json!({ "down": context.state })),
         false => output::line("everything is stopped and removed"),

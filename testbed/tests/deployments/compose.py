@@ -63,6 +63,7 @@ if __name__ == "__main__":
     try:
         containers.set_up()
         survives_failures()
+        containers.check_no_panic()
     except BaseException:
         containers.print_logs()
         raise

@@ -129,6 +129,12 @@ def is_one_mesh(containers, token=None):
     return True
 
 
+def check_no_panic():
+    for log in HOME.glob("*.log"):
+        panics = [line for line in log.read_text().splitlines() if "panicked at " in line]
+        assert not panics, f"{log.name}: {panics[0]}"
+
+
 def print_logs():
     for log in sorted(HOME.glob("*.log")):
         print(f"--- {log.name}", *log.read_text().splitlines()[-15:], sep="\n")

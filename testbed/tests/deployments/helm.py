@@ -185,6 +185,7 @@ if __name__ == "__main__":
         with ThreadPoolExecutor() as pool:
             for test in [pool.submit(test) for test in tests]:
                 test.result()
+        containers.check_no_panic()
     except BaseException:
         containers.print_logs()
         raise

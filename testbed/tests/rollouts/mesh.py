@@ -76,7 +76,9 @@ class Mesh:
         return self
 
     def __exit__(self, *_):
-        subprocess.run([*self.testbed, "down"], stdout=subprocess.DEVNULL, check=False)
+        down = subprocess.run([*self.testbed, "down"], capture_output=True, text=True, check=False)
+        if "panicked at " in down.stderr:
+            raise RuntimeError(down.stderr)
 
 
 class Site(contextlib.ExitStack):

@@ -40,7 +40,7 @@ pub(crate) async fn serve(
     directory: &Path,
     site: &str,
     [port, id, secret]: [&str; 3],
-) -> Result<(Child, SocketAddr)> {
+) -> Result<(local::CheckedChild, SocketAddr)> {
     let free = || local::free_port().map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
     let (http, admin) = (free()?, free()?);
     let mut node = Command::new(env!("CARGO_BIN_EXE_shoal"));
@@ -50,7 +50,9 @@ pub(crate) async fn serve(
     node.arg(format!("--https={}", free()?)).arg(format!("--listen={}", free()?));
     node.env("AWS_ENDPOINT_URL_KINESIS", format!("http://127.0.0.1:{port}"));
     node.env("AWS_ACCESS_KEY_ID", id).env("AWS_SECRET_ACCESS_KEY", secret);
-    let node = node.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
+    let log = directory.join("node.log");
+    node.stdin(Stdio::null()).stdout(Stdio::null()).stderr(fs::File::create(&log)?);
+    let node = local::CheckedChild::new(node.spawn()?, &log)?;
     let file = directory.join("site.toml");
     fs::write(&file, site)?;
     let file = file.display().to_string();

@@ -32,7 +32,7 @@ impl Manager {
         command.env("NOTIFY_SOCKET", lone.path("notify"));
         command.env("LISTEN_FDS", names.len().to_string()).env("LISTEN_FDNAMES", names.join(":"));
         command.as_std_mut().fd_mappings(mappings)?;
-        lone.child = Some(command.spawn()?);
+        lone.child = Some(local::CheckedChild::new(command.spawn()?, &lone.path("log"))?);
         Ok(())
     }
 
