@@ -5,6 +5,7 @@
 mod outgoing;
 pub(crate) mod shields;
 mod adjust;
+mod signing;
 mod exchange;
 mod choose;
 pub(crate) mod check;

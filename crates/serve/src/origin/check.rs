@@ -62,11 +62,13 @@ pub fn tend(world: Arc<World>) -> BoxFuture<'static, ()> {
     })
 }
 
-/// The checks that became due between two moments. Distributions with the same check share it.
+/// The checks that became due between two moments. Each distribution has its own: its
+/// `Host` and headers differ, and the result only concerns its own breaker.
 fn due(world: &World, since: Moment, now: Moment) -> Vec<Place> {
-    each_once(&world.ledger.state(), |origin| {
+    each_once(&world.ledger.state(), |distribution, origin| {
         let check = origin.health_check.as_ref()?;
-        let key = CacheKey::of(&[origin.server().as_bytes(), check.path.as_str().as_bytes()]);
+        let parts = [distribution.name.as_str(), &origin.server(), check.path.as_str()];
+        let key = CacheKey::of(&parts.map(str::as_bytes));
         let is_due = is_due(&key, check.interval(), since, now);
         (is_due && is_checker(world, origin)).then_some(key)
     })
@@ -76,12 +78,15 @@ fn due(world: &World, since: Moment, now: Moment) -> Vec<Place> {
 pub(super) type Place = (Arc<Distribution>, usize);
 
 /// The origins for which `key_of` returns a key: one for each key.
-pub(super) fn each_once(state: &State, key_of: impl Fn(&Origin) -> Option<CacheKey>) -> Vec<Place> {
+pub(super) fn each_once(
+    state: &State,
+    key_of: impl Fn(&Distribution, &Origin) -> Option<CacheKey>,
+) -> Vec<Place> {
     let mut seen = BTreeSet::new();
     let mut places = Vec::new();
     for distribution in state.distributions() {
         for (at, origin) in distribution.origins.iter().enumerate() {
-            if key_of(origin).is_some_and(|key| seen.insert(key)) {
+            if key_of(distribution, origin).is_some_and(|key| seen.insert(key)) {
                 places.push((distribution.clone(), at));
             }
         }

@@ -80,7 +80,7 @@ struct Line<'a> {
 
 impl Line<'_> {
     fn standing(&self, origin: &Origin, outgoing: &Outgoing) -> Arc<Standing> {
-        self.world.standings.of(origin, outgoing.uses_tls(origin))
+        self.world.standings.of(&self.resolved.distribution.name, origin, outgoing.uses_tls(origin))
     }
 
     /// The standing of an origin that has no substitute; an error if it is not to be asked now.

@@ -5,11 +5,12 @@ use std::sync::Arc;
 use flow::{Change, Fault};
 use futures_util::{StreamExt, stream};
 use http::StatusCode;
-use model::Origin;
+use model::{Authority, Origin};
 
 use crate::body::BodyStream;
 use crate::origin::adjust::Adjustment;
 use crate::origin::outgoing::Outgoing;
+use crate::origin::signing;
 use crate::ports::{Host, Journal, OriginAnswer, OriginError, OriginReport};
 use crate::resolved::Resolved;
 use crate::world::World;
@@ -41,11 +42,21 @@ pub(crate) async fn with(
     };
     let occasion = outgoing.occasion;
     let adjustment = Adjustment::of(&outgoing, origin, resolved);
-    let request = outgoing.address(world, origin, resolved);
-    let standing = world.standings.of(origin, request.tls);
+    let requested = origin
+        .access
+        .is_some()
+        .then(|| Authority::requested(&resolved.asked.host, &outgoing.headers));
+    let mut request = outgoing.address(world, origin, resolved);
+    let confined = requested.map_or(Ok(()), |requested| {
+        signing::confine(world, resolved, origin, &requested, &mut request)
+    });
+    let standing = world.standings.of(&resolved.distribution.name, origin, request.tls);
     let sent = standing.send(world.host.now(), occasion).ok_or(OriginError::Overloaded)?;
     let under_way = standing.begin();
-    let answered = world.origins.fetch(origin, request).await;
+    let answered = match confined {
+        Ok(()) => world.origins.fetch(origin, request).await,
+        Err(error) => Err(error),
+    };
     world.journal.origin_answered(&OriginReport {
         distribution: &resolved.distribution.name,
         origin: &origin.id,

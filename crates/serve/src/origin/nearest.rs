@@ -58,7 +58,7 @@ pub fn keep_nearest(world: Arc<World>) -> BoxFuture<'static, ()> {
 fn due(world: &World, since: Moment, now: Moment) -> Vec<Place> {
     let (mesh, state) = (world.members.mesh(), world.ledger.state());
     let Some(me) = mesh.view.seat_of(&world.name) else { return Vec::new() };
-    each_once(&state, |origin| {
+    each_once(&state, |_, origin| {
         let is_auto = origin.shield == Some(ShieldChoice::Auto);
         let server = is_auto.then(|| origin.server())?;
         let key = CacheKey::of(&[server.as_bytes()]);

@@ -165,3 +165,28 @@ fn two_shields_check_an_origin_and_gossip_tells_the_others() {
     assert_eq!(post().status(), 502);
     assert_eq!(other.standings.failing().len(), 1, "one failure confirms the hint");
 }
+
+#[test]
+fn failed_health_check_of_one_site_does_not_concern_another_with_the_same_server() {
+    let lab = Lab::of(&["s1 eu shield"]);
+    let world = lab.world("s1");
+    let shop = world.ledger.state().distributions().next().unwrap().clone();
+    let mut blog = model::Distribution::clone(&shop);
+    blog.name = "blog".parse().unwrap();
+    blog.aliases = vec![model::Host::parse("blog.example").unwrap()];
+    let path = Path::parse("/up").unwrap();
+    blog.origins[0].health_check = Some(HealthCheck { path, interval_seconds: 1 });
+    lab.log(control::Command::PutDistribution(blog.clone()));
+    lab.catch_up("s1");
+    lab.origin.on("/up", Reply::status(404, "", "none"));
+    lab.spawn(Box::pin(crate::tend(world.clone())));
+    for _ in 0..10 {
+        lab.wait(1);
+        lab.run();
+    }
+    let now = crate::Host::now(&*world.host);
+    let is_closed = |site: &model::Distribution| {
+        world.standings.sight(&site.name, &site.origins[0], now).light == flow::Light::Closed
+    };
+    assert_eq!([is_closed(&blog), is_closed(&shop)], [false, true]);
+}

@@ -1,7 +1,8 @@
 //! The standing of each origin with this node: its breaker, its usual latencies, and the budget for
 //! extra requests.
 //!
-//! Distributions that name the same server and port share them. The decisions are those of `flow`.
+//! Each distribution has its own, also for a server that others name too: its paths, headers and
+//! timeouts decide what fails. The decisions are those of `flow`.
 //! What other nodes say about an origin is a hint: it makes the breaker ready to open.
 
 pub(crate) mod limit;
@@ -12,14 +13,14 @@ use std::time::Duration;
 
 use flow::{Admission, Breaker, Budget, Change, Fault, Latencies, Light, Pass};
 use model::limits::origins::{ORIGINS_FAILING_MAX, STANDINGS_MAX};
-use model::{CacheKey, Moment, Origin};
+use model::{CacheKey, DistributionName, Moment, Origin};
 
 use crate::cache_request::Occasion;
 use crate::ports::OriginError;
 use crate::world::standing::limit::Limits;
 
-/// The server that a request goes to: name, port, and whether it uses TLS.
-type Address = (String, u16, bool);
+/// A distribution, and the server that its request goes to: name, port, and whether it uses TLS.
+type Address = (DistributionName, String, u16, bool);
 
 /// What this node has found out about origins, and how much it may ask of them.
 #[derive(Default)]
@@ -75,18 +76,17 @@ impl Standings {
         Standings { limits: Limits::of_newcomer(), ..Standings::default() }
     }
 
-    /// The standing of `origin`.
-    pub(crate) fn of(&self, origin: &Origin, tls: bool) -> Arc<Standing> {
-        let address = address_of(origin, tls);
+    /// The standing of `origin` for the distribution `site`.
+    pub(crate) fn of(&self, site: &DistributionName, origin: &Origin, tls: bool) -> Arc<Standing> {
+        let address = address_of(site, origin, tls);
         let mut all = lock(&self.asked);
         if let Some(known) = all.get(&address) {
             return known.clone();
         }
         if all.len() >= STANDINGS_MAX {
-            // Only origins that no request uses can be forgotten: the others are few.
-            all.retain(|_, standing| Arc::strong_count(standing) > 1);
+            make_room(&mut all);
         }
-        let server = format!("{}:{}", address.0, address.1);
+        let server = format!("{}:{}", address.1, address.2);
         let standing = Arc::new(Standing { server, record: Mutex::default() });
         if let Some(fault) = lock(&self.hints).get(&mark_of(&address)) {
             lock(&standing.record).breaker.warn(Moment::START, *fault);
@@ -96,10 +96,11 @@ impl Standings {
     }
 
     /// What this node thinks of `origin`: the worse, if it is asked both with and without TLS.
-    pub fn sight(&self, origin: &Origin, now: Moment) -> Sight {
+    pub fn sight(&self, site: &DistributionName, origin: &Origin, now: Moment) -> Sight {
         let mut sight = Sight::default();
         for tls in [origin.uses_tls(false), origin.uses_tls(true)] {
-            let Some(standing) = lock(&self.asked).get(&address_of(origin, tls)).cloned() else {
+            let Some(standing) = lock(&self.asked).get(&address_of(site, origin, tls)).cloned()
+            else {
                 continue;
             };
             let record = &mut *lock(&standing.record);
@@ -116,13 +117,21 @@ impl Standings {
         sight
     }
 
-    /// The origins that fail at this node, for others.
+    /// The origins that fail at this node, for others. Distributions take turns, so that one with
+    /// many does not keep the others' from being told.
     pub fn failing(&self) -> Vec<(Mark, Fault)> {
         let all = lock(&self.asked);
         let trip = |standing: &Standing| lock(&standing.record).breaker.trip();
         let failing = all.iter().filter_map(|(at, standing)| Some((at, trip(standing)?)));
-        let failing = failing.take(ORIGINS_FAILING_MAX);
-        failing.map(|(address, fault)| (mark_of(address), fault)).collect()
+        let mut turns = BTreeMap::<_, usize>::new();
+        let mut failing: Vec<_> = failing
+            .map(|(at, fault)| {
+                (*turns.entry(&at.0).and_modify(|it| *it += 1).or_default(), at, fault)
+            })
+            .collect();
+        failing.sort_by_key(|(turn, ..)| *turn);
+        let failing = failing.into_iter().take(ORIGINS_FAILING_MAX);
+        failing.map(|(_, address, fault)| (mark_of(address), fault)).collect()
     }
 
     /// Takes the word of other nodes about all origins that fail there.
@@ -143,12 +152,23 @@ impl Standings {
     }
 }
 
-fn address_of(origin: &Origin, tls: bool) -> Address {
-    (origin.domain_name.clone(), if tls { origin.https_port } else { origin.http_port }, tls)
+/// Forgets the origins of the distributions that have at least the average number: a function can
+/// name any number of them. Those that a request uses stay, and are few.
+fn make_room(all: &mut BTreeMap<Address, Arc<Standing>>) {
+    let mut counts = BTreeMap::<_, usize>::new();
+    all.keys().for_each(|(site, ..)| *counts.entry(site.clone()).or_default() += 1);
+    let average = all.len().div_ceil(counts.len().max(1));
+    all.retain(|(site, ..), standing| counts[site] < average || Arc::strong_count(standing) > 1);
 }
 
-fn mark_of((name, port, tls): &Address) -> Mark {
-    let key = CacheKey::of(&[name.as_bytes(), &port.to_le_bytes(), &[u8::from(*tls)]]);
+fn address_of(site: &DistributionName, origin: &Origin, tls: bool) -> Address {
+    let port = if tls { origin.https_port } else { origin.http_port };
+    (site.clone(), origin.domain_name.clone(), port, tls)
+}
+
+fn mark_of((site, name, port, tls): &Address) -> Mark {
+    let site = site.as_str().as_bytes();
+    let key = CacheKey::of(&[site, name.as_bytes(), &port.to_le_bytes(), &[u8::from(*tls)]]);
     (key.ring_point() >> 32) as Mark
 }
 
