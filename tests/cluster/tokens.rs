@@ -151,3 +151,24 @@ async fn edge_changes_nothing_by_itself_once_tokens_are_required() -> Result<()>
     owner.ok("delete distribution blog").await?;
     stage.end().await
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_a_token_creates_belongs_to_its_site_on_every_node() -> Result<()> {
+    let stage = Stage::set(&cast(&NODES), 1).await?;
+    let owner = two_sites(&stage).await?;
+    let token = owner.token("shop-team --can write --distribution shop").await?;
+    let team = Operator::at(&stage, NODES[1]).with_token(&token);
+    let office = "\n[[distribution.rules]]\nwhen = { address_set = 'office' }\nblock = true\n\
+                  [[address_set]]\nname = 'office'\n";
+    for shop in [site(&stage, "shop", "") + office, site(&stage, "shop", "")] {
+        team.write("shop.toml", shop)?;
+        team.ok("apply -f shop.toml").await?;
+    }
+    let shown = owner.ok("get address-sets").await?;
+    ensure!(shown.contains("# owner shop"), "{shown}");
+    owner.write("blog.toml", site(&stage, "blog", "") + office)?;
+    owner.run("apply -f blog.toml").await?.refuses(&["another site owns"])?;
+    team.ok("apply -f shop.toml --prune").await?;
+    owner.ok("apply -f blog.toml").await?;
+    stage.end().await
+}

@@ -97,7 +97,8 @@ const SECTIONS: [(&str, &str); 13] = [
         management::HISTORY_BYTES_MAX management::AUDIT_BYTES_MAX management::AUDIT_DETAIL_BYTES_MAX
         management::DENIALS_MAX management::DENIALS_PER_MINUTE_MAX
         management::CLOUDFRONT_BODY_BYTES_MAX management::INVALIDATION_BATCHES_MAX
-        management::INVALIDATION_BATCHES_BYTES_MAX",
+        management::INVALIDATION_BATCHES_BYTES_MAX control/state/site_quotas::SITE_QUOTA_PERCENT
+        control/state/site_quotas::MESH_RESERVE_PERCENT control/state/site_quotas::SITE_PARTS_MAX",
     ),
     (
         "Rehearsals and rollouts",

@@ -240,8 +240,9 @@ impl follow::Host for FakeBackend {
         ready(()).boxed()
     }
 
+    /// The same until the next command, whose id may be drawn from it.
     fn dice(&self) -> u128 {
-        4
+        4 + ((self.taken.lock().unwrap().len() as u128) << 96)
     }
 }
 

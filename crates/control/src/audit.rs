@@ -5,10 +5,10 @@
 
 use std::sync::Arc;
 
-use imbl::Vector;
+use imbl::{OrdMap, Vector};
 use model::LogPosition;
 use model::limits::management::AUDIT_BYTES_MAX;
-use model::resource::Key;
+use model::resource::{Key, Kind};
 use serde::{Deserialize, Serialize};
 
 use crate::command::Actor;
@@ -53,6 +53,18 @@ pub(crate) struct Trail {
 pub(crate) struct Ring {
     entries: Vector<Arc<Entry>>,
     bytes: usize,
+    /// By [`Entry::source`].
+    bytes_by_source: OrdMap<Option<Key>, usize>,
+}
+
+impl Entry {
+    /// The distribution that it purged if it did nothing else, or the token that sent it.
+    pub(crate) fn source(&self) -> Option<Key> {
+        match self.events.as_slice() {
+            [event] if event.action.ends_with("purge") => event.key.clone(),
+            _ => Key::new(Kind::Token, self.actor.as_ref()?.name.as_str()).ok(),
+        }
+    }
 }
 
 impl Trail {
@@ -71,15 +83,36 @@ impl Trail {
 }
 
 impl Ring {
-    pub(crate) fn push(&mut self, entry: Arc<Entry>) {
+    /// Adds an entry, in place of the oldest. If it comes from a site, whose sources `is_own`
+    /// accepts, the source with the most bytes pays instead: no site can erase the trail of others.
+    pub(crate) fn push(&mut self, entry: Arc<Entry>, is_own: Option<&dyn Fn(&Key) -> bool>) {
         self.bytes += size(&entry);
+        *self.bytes_by_source.entry(entry.source()).or_default() += size(&entry);
         self.entries.push_back(entry);
-        while self.bytes > AUDIT_BYTES_MAX
-            && self.entries.len() > 1
-            && let Some(oldest) = self.entries.pop_front()
-        {
-            self.bytes -= size(&oldest);
+        while self.bytes > AUDIT_BYTES_MAX && self.entries.len() > 1 {
+            let index = is_own.and_then(|is_own| self.oldest_of_largest(is_own));
+            let dropped = self.entries.remove(index.unwrap_or(0));
+            self.bytes -= size(&dropped);
+            if let Some((source, bytes)) = self.bytes_by_source.remove_with_key(&dropped.source())
+                && bytes > size(&dropped)
+            {
+                self.bytes_by_source.insert(source, bytes - size(&dropped));
+            }
         }
+    }
+
+    /// The sources that `is_own` accepts count as one. The newest entry is never chosen.
+    fn oldest_of_largest(&self, is_own: &dyn Fn(&Key) -> bool) -> Option<usize> {
+        let (own, others): (Vec<_>, Vec<_>) =
+            self.bytes_by_source.iter().partition(|(it, _)| it.as_ref().is_some_and(is_own));
+        let own_bytes: usize = own.iter().map(|(_, bytes)| **bytes).sum();
+        let largest = others.into_iter().max_by_key(|(_, bytes)| **bytes);
+        let paying = largest.filter(|(_, bytes)| **bytes > own_bytes).map_or(own, |it| vec![it]);
+        let mut earlier = self.entries.iter().take(self.entries.len() - 1);
+        earlier.position(|entry| {
+            let source = entry.source();
+            paying.iter().any(|(paying, _)| **paying == source)
+        })
     }
 
     fn after(&self, position: LogPosition) -> impl Iterator<Item = &Entry> {
@@ -98,7 +131,7 @@ fn size(entry: &Entry) -> usize {
 impl From<Vec<Arc<Entry>>> for Ring {
     fn from(stored: Vec<Arc<Entry>>) -> Ring {
         let mut ring = Ring::default();
-        stored.into_iter().for_each(|entry| ring.push(entry));
+        stored.into_iter().for_each(|entry| ring.push(entry, None));
         ring
     }
 }

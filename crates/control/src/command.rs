@@ -20,6 +20,7 @@ use crate::changes::Changed;
 use crate::document;
 use crate::functions;
 use crate::invites::{Digest, Invitation};
+use crate::owners::Assignment;
 use crate::rollouts::Step;
 use crate::times::Times;
 use crate::vault::NewVault;
@@ -214,6 +215,9 @@ pub enum Command {
     },
     /// A rollout starts, moves on or ends.
     Rollout(Step),
+    /// From here on, the owners of resources are recorded. It needs protocol 5. A restore sends it
+    /// first, with the owners of what it will create.
+    Owners(Vec<Assignment>),
 }
 
 impl Command {

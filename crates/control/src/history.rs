@@ -2,6 +2,7 @@
 //!
 //! No command's outcome depends on the history: a rollback is an ordinary write.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
@@ -49,18 +50,41 @@ impl History {
     }
 
     /// Adds the newest revision of a resource. The largest history pays for the room, so that a
-    /// site that changes all day does not erase the history of others.
-    pub(crate) fn push(&mut self, key: &Key, revision: Revision) {
+    /// site that changes all day does not erase the history of others. Returns the resources that
+    /// have lost revisions for that.
+    pub(crate) fn push(&mut self, key: &Key, revision: Revision) -> Vec<Key> {
         let kept = if revision.document.is_some() { VERSIONS_MAX - 1 } else { VERSIONS_MAX };
         self.edit(key, |revisions| {
             revisions.push(Arc::new(revision));
             revisions.drain(..revisions.len().saturating_sub(kept));
         });
+        let mut trimmed = Vec::new();
         while self.bytes > HISTORY_BYTES_MAX
             && let Some((_, largest)) = self.by_bytes.get_max().cloned()
         {
             self.edit(&largest, |revisions| drop(revisions.remove(0)));
+            trimmed.push(largest);
         }
+        trimmed
+    }
+
+    /// Drops the oldest revisions of the largest of `keys`, until together they have at most
+    /// `bytes_max`. Returns the resources that have lost any.
+    pub(crate) fn limit(&mut self, keys: Vec<Key>, bytes_max: usize) -> Vec<Key> {
+        let sized = keys.into_iter().map(|key| (size(self.of(&key)), key));
+        let mut by_bytes: BTreeSet<(usize, Key)> = sized.collect();
+        let mut bytes: usize = by_bytes.iter().map(|(bytes, _)| bytes).sum();
+        let mut trimmed = Vec::new();
+        while bytes > bytes_max
+            && let Some((before, largest)) = by_bytes.pop_last()
+        {
+            self.edit(&largest, |revisions| drop(revisions.remove(0)));
+            let after = size(self.of(&largest));
+            bytes -= before - after;
+            by_bytes.insert((after, largest.clone()));
+            trimmed.push(largest);
+        }
+        trimmed
     }
 
     fn edit(&mut self, key: &Key, edit: impl FnOnce(&mut Revisions)) {
@@ -77,7 +101,7 @@ impl History {
     }
 }
 
-fn size(revisions: &Revisions) -> usize {
+fn size(revisions: &[Arc<Revision>]) -> usize {
     let of_one = |revision: &Arc<Revision>| {
         let tags: usize = revision.tags.iter().map(|(key, value)| key.len() + value.len()).sum();
         let record = revision.record.as_ref().map_or(0, |record| record.config.len());
@@ -123,7 +147,9 @@ mod tests {
         let [small, large] = ["small", "large"].map(|name| Key::new(Kind::Store, name).unwrap());
         let mut history = History::default();
         history.push(&small, revision(1, 10));
-        (1..=9).for_each(|number| history.push(&large, revision(number, HISTORY_BYTES_MAX / 4)));
+        for number in 1..=9 {
+            history.push(&large, revision(number, HISTORY_BYTES_MAX / 4));
+        }
         let numbers = |key| history.of(key).iter().map(|it| it.number).collect::<Vec<_>>();
         assert_eq!((numbers(&small), numbers(&large)), (vec![1], vec![7, 8, 9]));
         assert!(history.bytes <= HISTORY_BYTES_MAX);

@@ -21,6 +21,7 @@ pub mod acme;
 pub mod addresses;
 pub mod functions;
 pub mod history;
+pub mod owners;
 pub mod audit;
 pub mod invalidation_batches;
 pub mod rollouts;
@@ -43,8 +44,8 @@ pub use processes::Processes;
 pub use quota::{Flush, FlushReason, PurgeQuota};
 pub use receipt::{Progress, Timeline};
 pub use state::{
-    Admission, CacheShares, Denial, DowngradeError, Held, State, TokenError, check_together,
-    require_mesh, require_right,
+    Admission, AuditFilter, CacheShares, Denial, DowngradeError, Held, State, TokenError,
+    check_together, require_mesh, require_right,
 };
 pub use tentative::Tentative;
 pub use times::Times;

@@ -14,6 +14,7 @@ mod events;
 mod functions;
 mod distributions;
 mod outcomes;
+mod owners;
 mod purges;
 mod shields;
 mod rollouts;
@@ -21,6 +22,7 @@ mod roster;
 mod routing;
 mod rules;
 mod scope;
+mod site_quotas;
 mod snapshot;
 mod staging;
 mod table;
@@ -33,6 +35,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use imbl::{OrdMap, Vector};
+use model::rollout::RolloutId;
 use model::{
     CertificateName, DefinitionName, Distribution, DistributionName, Host, Instance, LogPosition,
     Member, NodeName, Region, Secret, Zone,
@@ -49,6 +52,7 @@ use crate::epochs::Epochs;
 use crate::functions::{Stages, Values};
 use crate::invalidation_batches::InvalidationBatches;
 use crate::invites::{Digest, Invited};
+use crate::owners::Writer;
 use crate::processes::Processes;
 use crate::quota::Flush;
 use crate::rollouts::Rollouts;
@@ -61,6 +65,7 @@ pub use distributions::CacheShares;
 use distributions::Distributions;
 pub use downgrade::DowngradeError;
 use outcomes::Outcomes;
+pub use scope::AuditFilter;
 use staging::Staged;
 use table::Table;
 pub use tokens::TokenError;
@@ -86,10 +91,14 @@ pub struct State {
     table: Table,
     /// Whether the log has had a batch or an actor, which came with protocol 4.
     has_batches: bool,
+    /// Whether the log has had a [`Command::Owners`], which came with protocol 5.
+    has_owners: bool,
     staged: OrdMap<CommandId, Staged>,
     audit: Trail,
     distributions: Distributions,
     rollouts: Rollouts,
+    /// Of the rollouts that sites' tokens have started. Those that ended stay until the next start.
+    rollout_starters: OrdMap<RolloutId, Writer>,
     epochs: OrdMap<DistributionName, Epochs>,
     epochs_total: usize,
     changes: OrdMap<DistributionName, Changes>,
@@ -354,6 +363,10 @@ impl State {
             Command::ServeZone(zone) => self.serve_zone(zone),
             Command::Rollout(step) => self.change_rollout(position, step, actor),
             Command::Functions(change) => self.change_functions(position, change),
+            Command::Owners(assignments) => {
+                self.assign_owners(assignments);
+                Ok(())
+            }
         }
     }
 }

@@ -232,7 +232,7 @@ impl Vault {
 }
 
 /// What a secret counts for [`SECRETS_BYTES_MAX`]: a little more than its encoding.
-fn size((name, sealed): (&SecretName, &Sealed)) -> usize {
+pub(crate) fn size((name, sealed): (&SecretName, &Sealed)) -> usize {
     name.as_str().len() + sealed.ciphertext.len() + 100
 }
 

@@ -18,6 +18,7 @@ use wire::log::Entry;
 use crate::Follow;
 use crate::apply::{fingerprint, split_outcomes};
 use crate::denials::Denied;
+use crate::downgrade::begins_owners;
 use crate::encoding::{decode_envelope, encode_envelope};
 use crate::ports::ProposeError;
 use crate::queue::{Queue, Unanswered, Waiting};
@@ -97,8 +98,15 @@ fn admit(node: &Follow, waiting: Vec<Waiting<Bytes, Proposed>>) -> Vec<Admitted>
         envelopes.extend(envelope);
     }
     let state = node.replica.state();
-    let mut admissions = state.admit(&envelopes, node.purge_quota()).into_iter().zip(envelopes);
     let mut admitted = Vec::with_capacity(waiting.len());
+    if begins_owners(&state, || node.members.peers(), &envelopes) {
+        let id = CommandId::of_change(node.host.dice());
+        let command = Command::Owners(Vec::new());
+        admitted.push((encode_envelope(id, None, &command), None));
+        envelopes.insert(0, Envelope::new(id, command));
+    }
+    let admissions = state.admit(&envelopes, node.purge_quota()).into_iter().zip(envelopes);
+    let mut admissions = admissions.skip(admitted.len());
     for (one, is_readable) in waiting.into_iter().zip(readable) {
         match is_readable.then(|| admissions.next()).flatten() {
             None => admitted.push((one.work.clone(), Some(one))),

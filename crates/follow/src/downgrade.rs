@@ -1,11 +1,12 @@
 //! Downgrade: a node stops at a command that it cannot read, so a batch enters the log as a released
-//! command, and no command has its actor, until every member is known to read both.
+//! command, and no command has its actor, until every member is known to read both. Owners are not
+//! recorded until every member is known to record them.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use control::{Actor, Command, CommandId, DowngradeError, Fingerprint, State};
+use control::{Actor, Command, CommandId, DowngradeError, Envelope, Fingerprint, State};
 use model::Moment;
 
 use crate::Follow;
@@ -17,6 +18,20 @@ use crate::submit::{RETRY, SubmitError};
 const GOSSIP_WAIT: Duration = Duration::from_secs(3);
 /// The first protocol whose nodes all know [`Command::Apply`] and actors.
 const BATCH_PROTOCOL: u16 = 4;
+/// The first protocol whose nodes know [`Command::Owners`].
+pub const OWNERS_PROTOCOL: u16 = 5;
+
+/// Whether the leader must log [`Command::Owners`] before `commands`. It waits for the first
+/// command of a site's token: until then, the mesh owns everything anyway.
+pub(crate) fn begins_owners(
+    state: &State,
+    members: impl FnOnce() -> Vec<Peer>,
+    commands: &[Envelope],
+) -> bool {
+    !state.has_owners()
+        && commands.iter().any(|one| state.is_site_token(one.actor.as_ref()))
+        && behind(&members(), OWNERS_PROTOCOL).is_none()
+}
 
 /// Encodes `command` with its `id`, so that all members can read it.
 pub(crate) async fn encode(
@@ -30,8 +45,9 @@ pub(crate) async fn encode(
     loop {
         let (state, may_wait) = (Arc::clone(&node.replica.state()), node.host.now() < deadline);
         // Otherwise a change in the first second of a mesh would have no author.
+        // Likewise, what a site's token creates would have no owner.
         let is_early = matches!(command, Command::Apply(_))
-            && !state.has_batches()
+            && (!state.has_batches() || (!state.has_owners() && state.is_site_token(actor)))
             && node.members.peers().iter().any(is_unheard);
         match encode_for(&state, || node.members.peers(), (id, actor), command) {
             Err(SubmitError::Unacceptable(_)) if may_wait => {}
@@ -45,7 +61,7 @@ pub(crate) async fn encode(
 /// A member that is down counts too: it would stop when it comes back.
 fn encode_for(
     state: &State,
-    members: impl FnOnce() -> Vec<Peer>,
+    members: impl Fn() -> Vec<Peer>,
     (id, actor): (CommandId, Option<&Actor>),
     command: &Command,
 ) -> Result<Bytes, SubmitError> {
@@ -72,23 +88,37 @@ fn encode_for(
     {
         return Ok(released);
     }
+    if matches!(command, Command::Owners(_))
+        && !state.has_owners()
+        && let Some(member) = behind(&members(), OWNERS_PROTOCOL)
+    {
+        return Err(unsupported(OWNERS_PROTOCOL, "a backup with owners", member));
+    }
     if state.has_batches() || (actor.is_none() && !matches!(command, Command::Apply(_))) {
         return Ok(current());
     }
     let members = members();
-    let behind = match members.iter().find(|member| member.protocol < Some(BATCH_PROTOCOL)) {
-        Some(member) => member.name.as_str(),
-        // A node that has not received the log yet knows nothing about the others.
-        None if members.is_empty() => "every node",
-        None => return Ok(current()),
-    };
+    let Some(member) = behind(&members, BATCH_PROTOCOL) else { return Ok(current()) };
     released().map_err(|error| match error {
         DowngradeError::Refused(refusal) => SubmitError::Refused(refusal),
-        DowngradeError::Unsupported(what) => SubmitError::Unacceptable(format!(
-            "all nodes must speak protocol {BATCH_PROTOCOL} for {what}: start {behind} with this \
-             version and without `mesh.protocol`, or remove it with `shoal delete node`"
-        )),
+        DowngradeError::Unsupported(what) => unsupported(BATCH_PROTOCOL, &what, member),
     })
+}
+
+/// A member that is not known to speak `protocol`.
+fn behind(members: &[Peer], protocol: u16) -> Option<&str> {
+    match members.iter().find(|member| member.protocol < Some(protocol)) {
+        Some(member) => Some(member.name.as_str()),
+        // A node that has not received the log yet knows nothing about the others.
+        None => members.is_empty().then_some("every node"),
+    }
+}
+
+fn unsupported(protocol: u16, what: &str, member: &str) -> SubmitError {
+    SubmitError::Unacceptable(format!(
+        "all nodes must speak protocol {protocol} for {what}: start {member} with this version and \
+         without `mesh.protocol`, or remove it with `shoal delete node`"
+    ))
 }
 
 #[cfg(test)]

@@ -205,6 +205,7 @@ fn hand_on(node: &Follow, speaker: &Speaker, command: &Command) -> Result<(), St
         | Command::Functions(_)
         | Command::Apply(_)
         | Command::Rollout(_)
+        | Command::Owners(_)
         | Command::Stage { .. }
         | Command::Commit { .. } => None,
     };

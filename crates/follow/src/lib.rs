@@ -59,6 +59,7 @@ use wire::log::News;
 pub use apply::{ApplyError, Barrier, Needs, Replica, Setting, read_outcome};
 pub use confirm::{Confirm, confirm};
 pub use denials::{Denials, Denied};
+pub use downgrade::OWNERS_PROTOCOL;
 pub use enlist::leave;
 pub use flushes::Flushes;
 pub use gather::{Noted, Queued, Ticket, change};

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use control::rollouts::{Rollout, Step, Target, Verdict, judge};
-use control::{Command, CommandId, State};
+use control::{CommandId, State};
 use model::limits::SUBMIT;
 use model::limits::rollouts::REVIEW_INTERVAL;
 use model::rollout::{Comparison, Counts, Stage};
@@ -38,9 +38,10 @@ pub async fn supervise(node: &Follow, nodes: &dyn Nodes, date: impl Fn() -> u64)
             let counts = add_up(&state, rollout, &responses);
             let Some((to, reason)) = decide(rollout, &counts, now.since(since)) else { continue };
             let step = Step::Move { id, stage: Some(stage), to, reason, time: date() };
+            let command = state.automatic_step(step);
             // If it fails, the next review decides again.
             let command_id = CommandId::drawn(node.host.dice(), Duration::from_secs(date()));
-            _ = submit(node, command_id, Command::Rollout(step), Level::Committed, SUBMIT).await;
+            _ = submit(node, command_id, command, Level::Committed, SUBMIT).await;
         }
     }
 }

@@ -19,14 +19,12 @@ impl Session {
         let limit = limit.unwrap_or(LISTED);
         check_range("limit", limit as u64, LISTED_MAX)?;
         let state = self.log.state();
-        let visible = self.is_scoped().then(|| state.visible_to(&self.token));
+        let visible = self.is_scoped().then(|| state.audit_filter(&self.token));
         let mut events = Vec::new();
         for entry in state.audit(LogPosition::ZERO) {
-            let shown = entry.events.iter().filter(|event| {
-                visible
-                    .as_ref()
-                    .is_none_or(|keys| event.key.as_ref().is_some_and(|it| keys.contains(it)))
-            });
+            let shown = entry.events.iter();
+            let shown =
+                shown.filter(|event| visible.as_ref().is_none_or(|it| it.shows(entry, event)));
             events.extend(shown.map(|event| AuditEvent::of(entry, event)));
         }
         let mut denials_dropped = 0;

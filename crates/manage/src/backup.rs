@@ -37,16 +37,14 @@ impl Session {
         let time = self.process.date().as_secs();
         let sets = state.documents(Kind::AddressSet).map(|set| set.name());
         let sets = sets.map(|name| (name.to_owned(), addresses::entries(&state, name, time)));
+        let rows = Kind::ALL.iter().flat_map(|kind| state.resources(*kind));
+        let resources: Vec<_> = rows.map(|row| saved(&state, row)).collect();
         let backup = Backup {
-            format: Backup::FORMAT,
+            format: Backup::format_for(&resources),
             mesh: state.mesh().ok_or(control::Refusal::NotFormed)?.to_owned(),
             time,
             log_position: state.applied().to_string(),
-            resources: Kind::ALL
-                .iter()
-                .flat_map(|kind| state.resources(*kind))
-                .map(saved)
-                .collect(),
+            resources,
             stores: stores.collect(),
             address_sets: sets.filter(|(_, entries)| !entries.is_empty()).collect(),
             acme_account: state.acme().account().map(|account| account.thumbprint.clone()),
@@ -117,8 +115,9 @@ impl Session {
     }
 }
 
-fn saved(row: Resource) -> BackupResource {
+fn saved(state: &State, row: Resource) -> BackupResource {
+    let owner = state.owner(&row.document.key()).cloned();
     let VersionedDocument { kind, version, text } = VersionedDocument::of(&row.document);
     let document = RawValue::from_string(text).expect("a stored document is JSON");
-    BackupResource { kind, format: version, tags: row.tags, document, record: row.record }
+    BackupResource { kind, format: version, tags: row.tags, owner, document, record: row.record }
 }

@@ -27,6 +27,8 @@ impl Session {
     pub fn history(&self, key: Key) -> Result<History, Error> {
         let state = self.log.state();
         let Versions { key, all } = self.versions(&state, key)?;
+        // The versions of a former resource of this name are hidden, and this one's follow them.
+        let is_complete = all[0].number == 1 || all.len() < state.revisions(&key).len();
         let befores = [None].into_iter().chain(all.iter().map(Some));
         let versions = all.iter().zip(befores).map(|(revision, before)| {
             let (change, differences) = match before {
@@ -34,7 +36,7 @@ impl Session {
                 Some(before) if before.document.is_some() => {
                     (view::Change::Changed, compare(before, revision)?)
                 }
-                None if revision.number > 1 => (view::Change::Changed, Vec::new()),
+                None if !is_complete => (view::Change::Changed, Vec::new()),
                 _ => (view::Change::Created, Vec::new()),
             };
             let (version, time, author) = (revision.number, revision.time, revision.author.clone());
@@ -71,6 +73,13 @@ impl Session {
         let versions = self.versions(&state, key.clone())?;
         let current = versions.current();
         let target = to.map_or_else(|| versions.before(current), |number| versions.get(number))?;
+        if state.is_of_former_owner(&key, target.number) {
+            return Err(Error::Invalid(format!(
+                "to: version {} of the {key} belonged to another owner: choose a later one, or \
+                 delete the present {key} first",
+                target.number
+            )));
+        }
         let document = parse(target)?.ok_or_else(|| {
             let number = target.number;
             Error::Invalid(format!("to: version {number} is a deletion: use `shoal delete`"))
@@ -95,11 +104,11 @@ impl Session {
 
     fn versions(&self, state: &State, key: Key) -> Result<Versions, Error> {
         self.require_kind(key.kind())?;
-        let is_visible = !self.is_scoped() || state.visible_to(&self.token).contains(&key);
-        match state.revisions(&key) {
-            all if is_visible && !all.is_empty() => Ok(Versions { key, all }),
-            _ => Err(Refusal::missing(key).into()),
-        }
+        let all = match self.is_scoped() {
+            true => state.revisions_for(&self.token, &key),
+            false => state.revisions(&key),
+        };
+        if all.is_empty() { Err(Refusal::missing(key).into()) } else { Ok(Versions { key, all }) }
     }
 }
 

@@ -22,6 +22,7 @@ mod invites;
 mod access_keys;
 mod tokens;
 mod history;
+mod idempotency;
 mod candidates;
 mod rollouts;
 mod rehearsals;

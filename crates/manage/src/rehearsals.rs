@@ -3,7 +3,7 @@
 
 mod blind_spots;
 
-use control::State;
+use control::{Change, State};
 use follow::encoding::encode_batch;
 use follow::nodes::Responses;
 use model::evidence::{Area, Evidence};
@@ -29,6 +29,12 @@ impl Session {
         let Checked { batch, mut warnings, after } =
             self.check_candidate(&state, candidate).await?;
         let after = after.map_err(|refusal| self.redact(refusal.into()))?;
+        // Edges limit rehearsals for each distribution, so these would count against none.
+        let keys = batch.changes.iter().map(Change::key).collect();
+        if self.is_scoped() && state.users_of(&keys).chain(after.users_of(&keys)).next().is_none() {
+            let problem = "changes: no distribution uses these: write them without a rehearsal";
+            return Err(Error::Invalid(problem.into()));
+        }
         let not_rehearsed = blind_spots::of(&state, &after, &batch.changes);
         let id = RehearsalId(self.host.dice());
         let batch = encode_batch(&batch);

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use control::{Batch, Change, Command, Condition, Refusal, State};
 use control::{document_from_json, document_to_json};
 use model::distribution::Misfit;
-use model::resource::{Document, Key, Kind, Version};
+use model::resource::{self, Document, Key, Kind, Version};
 use model::{CacheBehavior, Distribution, Level, PriceClass, WhenFenced};
 use serde_json::Value;
 
@@ -26,7 +26,11 @@ impl Session {
             .iter()
             .filter(|kind| self.may_list(**kind))
             .flat_map(|kind| state.resources(*kind));
-        Resources { resources: all.map(Resource::summary).collect() }
+        let summary = |row: resource::Resource| {
+            let owner = self.owner(&state, &row.document.key());
+            Resource::summary(row, owner)
+        };
+        Resources { resources: all.map(summary).collect() }
     }
 
     /// The resources of a kind, or those that exist of the comma-separated `names`.
@@ -34,10 +38,11 @@ impl Session {
         self.require_kind(kind)?;
         let state = self.state();
         let resources = match names {
-            None => state.resources(kind).map(Resource::of).collect(),
+            None => state.resources(kind).map(|row| self.with_owner(&state, row)).collect(),
             Some(names) => {
                 let keys = parse_names(names, |name| Key::new(kind, name))?;
-                keys.iter().filter_map(|key| state.resource(key)).map(Resource::of).collect()
+                let rows = keys.iter().filter_map(|key| state.resource(key));
+                rows.map(|row| self.with_owner(&state, row)).collect()
             }
         };
         Ok(Resources { resources })
@@ -46,8 +51,9 @@ impl Session {
     /// One resource.
     pub fn resource(&self, key: Key) -> Result<Resource, Error> {
         self.require_kind(key.kind())?;
-        let found = self.state().resource(&key);
-        Ok(Resource::of(found.ok_or_else(|| Refusal::missing(key))?))
+        let state = self.state();
+        let found = state.resource(&key).ok_or_else(|| Refusal::missing(key))?;
+        Ok(self.with_owner(&state, found))
     }
 
     /// The version of a resource, and its document without secrets.
@@ -158,7 +164,9 @@ impl Session {
                 Err(_) => {}
             }
         }
-        if !dry_run {
+        if dry_run {
+            state.check_quotas(Some(&self.actor()), &Command::Apply(batch))?;
+        } else {
             result.receipt = Some(self.commit(batch, options).await?);
         }
         Ok(result)
@@ -183,6 +191,11 @@ impl Session {
 
     pub(crate) fn require_kind(&self, kind: Kind) -> Result<(), Error> {
         if self.may_list(kind) { Ok(()) } else { self.require(model::Right::Admin) }
+    }
+
+    fn with_owner(&self, state: &State, row: resource::Resource) -> Resource {
+        let owner = self.owner(state, &row.document.key());
+        Resource::of(row, owner)
     }
 
     /// Refuses distributions in whose price class there is no edge. Edges of which nothing is known

@@ -6,7 +6,8 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use control::acme::Account;
 use control::addresses::AddressChange;
-use control::{Batch, Change, Restore, State, VersionedDocument};
+use control::owners::{Assignment, Sites};
+use control::{Batch, Change, Command, Restore, State, VersionedDocument};
 use model::resource::{Document, Key, Kind};
 use model::{CertificateOrigin, DefinitionName, Level, Sealed, SecretName};
 
@@ -30,7 +31,9 @@ impl Session {
         let options = WriteOptions::of_purge(query.wait(), Level::Fenced)?;
         let state = self.log.state();
         let mut result = ResourcesReceipt::default();
-        let changes = changes(&state, &request, &mut result.warnings)?;
+        let restored = changes(&state, &request, &mut result.warnings)?;
+        let assignments = assignments(&state, &restored)?;
+        let changes: Vec<_> = restored.into_iter().map(|(change, _)| change).collect();
         let values = values(&state, &request.backup);
         for change in &changes {
             let mut changed = effect(&state, change);
@@ -50,6 +53,10 @@ impl Session {
         if query.dry_run {
             state.preview(&sealed()?)?;
         } else {
+            if !assignments.is_empty() {
+                // It has no effect until the resources are created.
+                self.submit(Command::Owners(assignments), &options.of_part(0)).await?;
+            }
             result.receipt = Some(self.commit_sealed(sealed, &options).await?);
         }
         Ok(result)
@@ -76,14 +83,39 @@ impl Session {
     }
 }
 
+/// The owners to name for the resources that the restore creates. One that exists must have the
+/// owner in the backup, or one owner's entries and history would pass to the other.
+fn assignments(
+    state: &State,
+    restored: &[(Change, Option<Sites>)],
+) -> Result<Vec<Assignment>, Error> {
+    let mut by_owner = BTreeMap::<_, Vec<Key>>::new();
+    for (change, owner) in restored {
+        let key = change.key();
+        if state.last_owner(&key) == owner.as_ref() {
+            continue;
+        }
+        if state.document(key.kind(), key.name()).is_none() {
+            by_owner.entry(owner.clone()).or_default().push(key);
+        } else if !matches!(key.kind(), Kind::Distribution | Kind::Certificate | Kind::Token) {
+            return Err(Error::Exists(format!(
+                "the {key} has another owner in the mesh than in the backup: delete it, or restore \
+                 into a new mesh"
+            )));
+        }
+    }
+    Ok(by_owner.into_iter().map(|(owner, keys)| Assignment { owner, keys }).collect())
+}
+
+/// The writes of the backup's resources, each with its owner.
 fn changes(
     state: &State,
     RestoreRequest { backup, tokens, overwrite }: &RestoreRequest,
     warnings: &mut Vec<String>,
-) -> Result<Vec<Change>, Error> {
+) -> Result<Vec<(Change, Option<Sites>)>, Error> {
     let (mut changes, mut tokens_left) = (Vec::new(), 0);
     for (at, resource) in backup.resources.iter().enumerate() {
-        let BackupResource { kind, format, tags, document, record } = resource;
+        let BackupResource { kind, format, tags, owner, document, record } = resource;
         let stored =
             VersionedDocument { kind: *kind, version: *format, text: document.get().into() };
         let document = stored.parse().map_err(|error| {
@@ -120,8 +152,9 @@ fn changes(
             }
             _ => {}
         }
-        changes
-            .push(Change::put(document).with_tags(Some(tags.clone())).with_record(record.clone()));
+        let change =
+            Change::put(document).with_tags(Some(tags.clone())).with_record(record.clone());
+        changes.push((change, owner.clone()));
     }
     if tokens_left > 0 {
         warnings.push(format!(

@@ -1,16 +1,16 @@
 //! Keeps everything of other sites from a token for some distributions: in what it reads, in
 //! reports and in errors.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use control::{CommandId, Denial, Refusal, State};
-use model::resource::Kind;
+use control::{Denial, Refusal, State};
+use model::resource::{Key, Kind};
 use model::traffic::{Counts, Period};
-use model::{Host, Right, Url};
+use model::{DistributionName, Host, Right, Url};
 use wire::traffic::{Figures, Health};
 
 use crate::error::Error;
-use crate::options::{hashed_id, is_printed_id};
 use crate::session::Session;
 
 impl Session {
@@ -58,12 +58,10 @@ impl Session {
         !self.is_scoped() || (parts.next().is_some_and(is_own) && parts.next().is_some())
     }
 
-    /// Two sites may both choose the idempotency key `deploy-42`.
-    pub(crate) fn own_id(&self, id: CommandId, key: Option<&str>) -> CommandId {
-        match self.is_scoped() && key.is_some_and(|key| !is_printed_id(key)) {
-            true => hashed_id(&format!("{} {id}", self.token.name)),
-            false => id,
-        }
+    /// The sites that own a resource, as far as the caller may see them; `None` for the mesh.
+    pub(crate) fn owner(&self, state: &State, key: &Key) -> Option<BTreeSet<DistributionName>> {
+        let sites = state.owner(key)?.iter();
+        Some(sites.filter(|name| self.token.covers(name.as_str())).cloned().collect())
     }
 
     /// Takes the names of other sites' resources out of a refusal.

@@ -129,9 +129,10 @@ impl Session {
         command: Command,
         options: &WriteOptions,
     ) -> Result<Receipt, Error> {
-        self.log.state().authorize(&self.token, &command)?;
-        let WriteOptions { key, id, level, timeout } = options.clone();
-        let id = id.map(|id| self.own_id(id, key.as_deref()));
+        let state = self.log.state();
+        state.authorize(&self.token, &command)?;
+        state.check_quotas(Some(&self.actor()), &command)?;
+        let WriteOptions { key, id, level, timeout } = self.with_own_id(options, &command);
         let submitted = self.send(id, command, level, timeout).await;
         let receipt = submitted.map_err(|error| self.redact(Error::of(error, key.clone())))?;
         Ok(Receipt::of(receipt, key, level))
@@ -145,15 +146,19 @@ impl Session {
         level: model::Level,
         timeout: std::time::Duration,
     ) -> Result<follow::Receipt, SubmitError> {
-        let actor = Actor {
+        let caller = Credentials { actor: self.actor(), token: self.secret };
+        self.log.submit(id, caller, command, level, timeout).await
+    }
+
+    /// The caller, as the log records it.
+    pub(crate) fn actor(&self) -> Actor {
+        Actor {
             name: self.token.name.clone(),
             token: self.token.digest,
             address: self.address,
             node: self.me.name.clone(),
             time: self.process.date().as_secs(),
-        };
-        let caller = Credentials { actor, token: self.secret };
-        self.log.submit(id, caller, command, level, timeout).await
+        }
     }
 }
 

@@ -16,3 +16,4 @@ mod invites;
 mod refusals;
 mod rights;
 mod screening;
+mod owners;

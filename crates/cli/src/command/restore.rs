@@ -95,7 +95,7 @@ mod tests {
     #[test]
     fn newer_format_and_other_content_are_refused_with_the_cause() {
         for (json, expect) in [
-            (r#"{"format":2,"colours":[]}"#, "the backup has format 2"),
+            (r#"{"format":3,"colours":[]}"#, "the backup has format 3"),
             (r#"{"format":1,"colours":[]}"#, "unknown field `colours`"),
             ("a letter", "expected a file from `shoal backup`"),
         ] {

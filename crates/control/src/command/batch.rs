@@ -74,6 +74,13 @@ pub enum Condition {
 }
 
 impl Batch {
+    /// The stores and address sets whose content it changes.
+    pub(crate) fn filled(&self) -> impl Iterator<Item = Key> {
+        let stores = self.values.keys().map(|name| (Kind::Store, name));
+        let sets = self.addresses.keys().map(|name| (Kind::AddressSet, name));
+        stores.chain(sets).filter_map(|(kind, name)| Key::new(kind, name.as_str()).ok())
+    }
+
     /// Adds the next part of the same batch. A long redirect list continues in it.
     pub(crate) fn extend(&mut self, part: Batch) {
         let Batch { changes, values, addresses, purges, restore } = part;

@@ -1,6 +1,7 @@
 //! Applies changes of the orders for certificates. Whoever has lost its claim changes nothing.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use model::limits::orders::ORDER_TEXT_BYTES_MAX;
 use model::limits::secrets::CERTIFICATES_MAX;
@@ -10,7 +11,9 @@ use crate::acme::next::{certificate, is_ordered, ordered_hosts};
 use crate::acme::{Account, Acme, Change, Claim, Failure, Kind, Order, Placed, Trouble};
 use crate::command::{self, Command, Refusal};
 use crate::invites::Digest;
+use crate::owners::Writer;
 use crate::state::State;
+use crate::state::table::Source;
 
 impl State {
     /// The authority from which the mesh orders certificates, and the orders.
@@ -185,7 +188,11 @@ impl State {
         self.check_claim(host, claim)?;
         let name: Result<CertificateName, _> = host.as_str().parse();
         let name = name.map_err(|_| Refusal::NotOrdered(host.clone()))?;
-        self.write(at, &[command::Change::put_certificate(&name, certificate, key)])?;
+        // It stays when its alias is removed, so it counts against the quota of the site.
+        let site = self.distribution_for(host).filter(|_| self.has_owners);
+        let writer = site.map(|site| Writer::of(Arc::new([site.name.clone()].into())));
+        let by = Source { writer: writer.as_ref(), ..Source::released(at) };
+        *self = self.written(&[command::Change::put_certificate(&name, certificate, key)], by)?;
         self.vault.remove(at, &Order::key_name(host));
         self.change_order(host, |order| *order = Order::default());
         Ok(())

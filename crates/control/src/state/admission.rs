@@ -3,6 +3,8 @@
 //! `apply` must give the same result in every version, so limits that earlier versions lack are
 //! enforced here: by refusing a command, or by adding commands that every version knows.
 
+use std::collections::BTreeMap;
+
 use model::{DistributionName, Invalidation, LogPosition, Member, Scope};
 
 use crate::command::{Command, Envelope, Refusal};
@@ -29,22 +31,60 @@ impl State {
         let purges = commands.iter().flat_map(|one| self.purges_of(one));
         let scopes: usize = purges.map(|purge| purge.scopes.len()).sum();
         let at = LogPosition::new(self.applied.epoch(), self.applied.index() + 1);
-        let needs_preview = has_join || quota.applies_at(self.epochs_total + scopes);
+        let needs_preview = has_join
+            || quota.applies_at(self.epochs_total + scopes)
+            || self.may_change_rights(commands);
         let mut preview = needs_preview.then(|| self.clone());
-        let admit = |envelope| match (self.check_rights(envelope), &mut preview) {
-            (Err(refusal), _) => Admission::Refuse(refusal),
-            (Ok(()), Some(preview)) => preview.admit_one(at, envelope, quota),
-            (Ok(()), None) => Admission::Accept(Vec::new()),
+        let mut accepted = BTreeMap::new();
+        let admit = |(index, envelope): (usize, &Envelope)| {
+            // The log gives a repeated command the outcome of the first.
+            let first = accepted.get(&envelope.id).map(|first: &usize| &commands[*first]);
+            if first.is_some_and(|first| first.command == envelope.command) {
+                return Admission::Accept(Vec::new());
+            }
+            let rights = preview.as_ref().unwrap_or(self).check_rights(envelope);
+            let admission = match (rights, &mut preview) {
+                (Err(refusal), _) => Admission::Refuse(refusal),
+                (Ok(()), Some(preview)) => preview.admit_one(at, envelope, quota),
+                (Ok(()), None) => Admission::Accept(Vec::new()),
+            };
+            if matches!(admission, Admission::Accept(_)) {
+                accepted.insert(envelope.id, index);
+            }
+            admission
         };
-        commands.iter().map(admit).collect()
+        commands.iter().enumerate().map(admit).collect()
+    }
+
+    /// Whether one of `commands` may change the rights or the quota that a later one needs.
+    fn may_change_rights(&self, commands: &[Envelope]) -> bool {
+        let is_write = |one: &Envelope| {
+            matches!(
+                one.command,
+                Command::Apply(_)
+                    | Command::Stage { .. }
+                    | Command::Commit { .. }
+                    | Command::Rollout(_)
+            )
+        };
+        let is_checked = |one: &Envelope| {
+            self.has_owners || self.has_rollouts() || self.is_site_token(one.actor.as_ref())
+        };
+        commands.iter().skip(1).any(|one| is_write(one) && is_checked(one))
     }
 
     fn check_rights(&self, envelope: &Envelope) -> Result<(), Refusal> {
-        let Some(token) = self.token_of(envelope.actor.as_ref())? else { return Ok(()) };
-        let verdict = match &envelope.command {
-            Command::Commit { .. } => self.authorize(token, &self.assemble(envelope)?),
-            command => self.authorize(token, command),
+        let actor = envelope.actor.as_ref();
+        let token = self.token_of(actor)?;
+        let is_checked = token.is_some() || self.has_owners;
+        let is_staged = is_checked && matches!(envelope.command, Command::Commit { .. });
+        let assembled = is_staged.then(|| self.assemble(envelope)).transpose()?;
+        let command = assembled.as_ref().unwrap_or(&envelope.command);
+        let verdict = match token {
+            Some(token) => self.authorize(token, command),
+            None => self.check_ownership(command),
         };
+        let verdict = verdict.and_then(|()| self.check_quotas(actor, command));
         verdict.map_err(|denial| Refusal::Forbidden(denial.to_string()))
     }
 

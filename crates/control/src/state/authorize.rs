@@ -5,7 +5,9 @@
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
+use model::origin::{HostHeader, OriginHeader};
 use model::resource::{Document, Key, Kind};
 use model::{
     CacheShare, Distribution, Host, Invalidation, Origin, Right, Token, certificate_names,
@@ -13,8 +15,9 @@ use model::{
 
 use crate::acme;
 use crate::command::{Batch, Change, Command};
-use crate::rollouts::Step;
+use crate::rollouts::{Step, Target};
 use crate::state::State;
+use crate::state::scope::reachable;
 
 /// Why a token may not do something.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -37,6 +40,48 @@ pub enum Denial {
     /// A new token would outlive the one that creates it.
     #[error("a token cannot create one that expires later than itself: set an earlier expiry")]
     Expiry,
+    /// It wants to create a resource whose name somebody else has.
+    #[error(
+        "the token is not for the {0}, which has another owner: choose another name, or use a \
+         token for the whole mesh"
+    )]
+    NameTaken(Key),
+    /// A distribution would begin to use what other sites own.
+    #[error(
+        "the {user} cannot use the {key}, which another site owns: choose another name, or delete \
+         it first. `shoal get resources` shows its owner"
+    )]
+    Owned {
+        /// The resource.
+        key: Key,
+        /// The distribution.
+        user: Key,
+    },
+    /// A site's rollout would now change other distributions too.
+    #[error(
+        "another distribution has begun to use the {0}: instead of this rollout, apply the \
+         change under another name, or with a token for the whole mesh"
+    )]
+    Shared(Key),
+    /// Its sites would have more than their quota.
+    #[error(
+        "{what}: the token's distributions would have {wanted}, and their quota is {quota}: delete \
+         some, or use a token for the whole mesh"
+    )]
+    Quota {
+        /// What is counted.
+        what: String,
+        /// How much they would have.
+        wanted: usize,
+        /// How much they may have.
+        quota: usize,
+    },
+    /// What is left of a limit is reserved.
+    #[error(
+        "{0}: the mesh is near its limit, and the rest is reserved: delete some, or use a token \
+         for the whole mesh"
+    )]
+    Reserve(String),
 }
 
 impl State {
@@ -50,12 +95,17 @@ impl State {
             Command::Rollout(Step::Start { changes, .. }) => {
                 self.authorize_batch(token, &changes.clone().into())
             }
-            Command::Rollout(Step::Move { id, .. }) => {
+            Command::Rollout(Step::Move { id, to, .. }) => {
                 require_right(token, Right::Write)?;
                 let rollout = self.running_rollouts().find(|it| it.id == *id);
                 let mut sites = rollout.iter().flat_map(|it| &it.distributions);
                 let is_own = sites.all(|name| token.covers(name.as_str()));
-                is_own.then_some(()).ok_or(Denial::MeshWide)
+                is_own.then_some(()).ok_or(Denial::MeshWide)?;
+                if let Some(running) = self.rollouts.running.get(id).filter(|_| *to != Target::Back)
+                {
+                    self.check_unshared(token, running)?;
+                }
+                self.check_ownership(command)
             }
             // The whole batch is checked when it is committed.
             Command::Stage { .. } => require_right(token, Right::Write),
@@ -78,10 +128,10 @@ impl State {
         let (access, others): (Vec<_>, Vec<_>) =
             batch.changes.iter().partition(|change| change.kind().controls_access());
         access.iter().try_for_each(|change| self.authorize_access(token, change))?;
-        match token.distributions {
-            None => Ok(()),
-            Some(_) => self.authorize_in_scope(token, &others, batch),
+        if token.distributions.is_some() {
+            self.authorize_in_scope(token, &others, batch)?;
         }
+        self.check_references(&batch.changes)
     }
 
     /// An administrator hands on no more than it has.
@@ -110,8 +160,8 @@ impl State {
         }
     }
 
-    /// A token for some distributions writes these, and what only they use. They may refer to what
-    /// they did before, and to what the same batch creates.
+    /// A token for some distributions writes these, and what they own or use, unless others use it
+    /// too. They may refer to all that, and to what the same batch creates.
     fn authorize_in_scope(
         &self,
         token: &Token,
@@ -120,16 +170,21 @@ impl State {
     ) -> Result<(), Denial> {
         let written: BTreeMap<Key, Option<&Document>> =
             changes.iter().map(|change| (change.key(), change.document())).collect();
-        let before = self.used_by(token, |key| self.table.get(key));
+        let owned: BTreeSet<Key> = self.owned_by(token).collect();
+        let before = &self.used_by(token, |key| self.table.get(key)) | &owned;
         // What others have written is not followed: its references would show in the denial.
         let lookup = |key: &Key| match written.get(key) {
             Some(document) => *document,
             None => self.table.get(key).filter(|_| before.contains(key)),
         };
-        let after = self.used_by(token, lookup);
+        let mut after = self.used_by(token, lookup);
+        after.extend(reachable(written.keys().filter(|key| owned.contains(key)).cloned(), lookup));
         let shared = LazyCell::new(|| self.used_by_others(token));
         let is_own = |key: &Key| before.contains(key) && !shared.contains(key);
-        let is_new = |key: &Key| self.table.get(key).is_none() && written.contains_key(key);
+        // The candidate of another site may have a policy that is not in the table yet.
+        let is_new = |key: &Key| {
+            self.table.get(key).is_none() && written.contains_key(key) && !shared.contains(key)
+        };
         for change in changes {
             let (key, given) = (change.key(), change.document());
             let is_allowed = match key.kind() {
@@ -138,17 +193,17 @@ impl State {
                 // Its records are signed with the nodes' key.
                 Kind::RealTimeLogConfig => false,
                 Kind::AddressSet if key == Key::blocked() => false,
-                _ => is_own(&key) || (is_new(&key) && after.contains(&key)),
+                _ if given.is_some() && after.contains(&key) && !before.contains(&key) => {
+                    is_new(&key).then_some(true).ok_or_else(|| Denial::NameTaken(key.clone()))?
+                }
+                _ => is_own(&key),
             };
             is_allowed.then_some(()).ok_or(Denial::Resource(key))?;
         }
         let sites = changes.iter().filter_map(|change| change.document()?.as_distribution());
         sites.into_iter().try_for_each(|site| self.authorize_site(token, site))?;
-        let stores = batch.values.keys().filter_map(|it| Key::new(Kind::Store, it.as_str()).ok());
         let foreign = after.difference(&before).filter(|key| !is_new(key)).cloned();
-        let sets = batch.addresses.keys();
-        let sets = sets.filter_map(|it| Key::new(Kind::AddressSet, it.as_str()).ok());
-        let contents = stores.chain(sets).filter(|key| !is_own(key) || *key == Key::blocked());
+        let contents = batch.filled().filter(|key| !is_own(key) || *key == Key::blocked());
         let mut denied = foreign.chain(contents);
         denied.next().map_or(Ok(()), |key| Err(Denial::Resource(key)))
     }
@@ -160,7 +215,14 @@ impl State {
         let is_reserved = Host::parse(key.name()).is_ok_and(|host| {
             host.as_str().contains('.') && !self.is_host_of(token, &host) && known.is_none()
         });
-        !is_reserved && known.or(given).is_some() && known.into_iter().chain(given).all(is_own)
+        let is_held = |document: &Document| match document {
+            Document::Certificate(it) => self.holds(token, key, &it.certificate),
+            _ => false,
+        };
+        !is_reserved
+            && known.or(given).is_some()
+            && known.is_none_or(is_held)
+            && given.is_none_or(is_own)
     }
 
     /// Checks the settings by which one site could take something from another.
@@ -173,10 +235,8 @@ impl State {
         }
         let setting =
             |key: &str| Err(Denial::Setting(format!("distribution {}: {key}", site.name)));
-        let origins = known.map_or(&[][..], |known| &known.origins);
-        let is_known = |origin: &Origin| origins.iter().any(|it| signs_alike(it, origin));
-        if site.origins.iter().any(|origin| origin.access.is_some() && !is_known(origin)) {
-            return setting("the address of an origin with `access`");
+        if let Some(key) = changed_grant(site, known) {
+            return setting(key);
         }
         if site.cache_share != known.map_or_else(CacheShare::default, |it| it.cache_share) {
             return setting("cache_share");
@@ -194,17 +254,50 @@ impl State {
     /// Whether another site answers for `alias`, or has a certificate that would serve it.
     fn is_taken(&self, token: &Token, alias: &Host) -> bool {
         let names: BTreeSet<_> = certificate_names(alias.as_str()).collect();
-        let mut certificates = self.certificates().map(|(_, held)| &held.certificate);
+        let mut certificates = self.certificates().map(|(name, it)| (name, &it.certificate));
         let is_in_zone = self.zone().and_then(|zone| zone.distribution_at(alias));
         alias.as_str() == "*"
             || self.distribution_for(alias).is_some_and(|site| !token.covers(site.name.as_str()))
             || is_in_zone.is_some_and(|name| !token.covers(name.as_str()))
             || self.covers_other_sites(token, alias)
-            || certificates.any(|certificate| {
+            || certificates.any(|(name, certificate)| {
                 certificate.hosts.iter().any(|host| names.contains(host.as_str()))
-                    && !self.owns(token, certificate)
+                    && !self.holds(token, &name.into(), certificate)
             })
     }
+}
+
+/// The setting by which `site` would have the node's AWS key sign for more than `known` does.
+fn changed_grant(site: &Distribution, known: Option<&Arc<Distribution>>) -> Option<&'static str> {
+    if site.origins.iter().all(|origin| origin.access.is_none()) {
+        return None;
+    }
+    let address = "the address of an origin with `access`";
+    let Some(known) = known else { return Some(address) };
+    let mut whole = Document::from(site.clone());
+    // A secret that is missing is an error of the write, which names its key.
+    drop(whole.complete_from(Some(&Document::Distribution(known.clone()))));
+    let site = whole.as_distribution()?;
+    let has_new_alias = site.aliases.iter().any(|alias| !known.aliases.contains(alias));
+    site.origins.iter().filter(|origin| origin.access.is_some()).find_map(|origin| {
+        let mut granted = known.origins.iter().filter(|it| signs_alike(it, origin)).peekable();
+        if granted.peek().is_none() {
+            Some(address)
+        } else if !granted.any(|it| amz_headers(it) == amz_headers(origin)) {
+            Some("an x-amz-* header of an origin with `access`")
+        } else if has_new_alias && matches!(origin.host, None | Some(HostHeader::Viewer)) {
+            // The viewer's `Host` names the bucket.
+            Some("a new alias, while an origin with `access` has no `host`,")
+        } else {
+            None
+        }
+    })
+}
+
+/// The custom headers that are signed.
+fn amz_headers(origin: &Origin) -> Vec<&OriginHeader> {
+    let all = origin.custom_headers.iter();
+    all.filter(|header| header.name.as_header().as_str().starts_with("x-amz-")).collect()
 }
 
 /// Whether requests to both origins are signed for the same objects.

@@ -36,10 +36,15 @@ impl State {
         let time = actor.as_ref().map(|actor| actor.time).or_else(drawn);
         let time = time.unwrap_or_else(|| self.audit.last_time());
         let entry = Arc::new(Entry { position, time, actor, events });
-        match command.as_purge() {
-            Some(_) => self.audit.purges.push(entry),
-            None => self.audit.changes.push(entry),
+        if let Some(purge) = command.as_purge() {
+            let is_own = |source: &Key| source.name() == purge.distribution.as_str();
+            return self.audit.purges.push(entry, self.has_owners.then_some(&is_own));
         }
+        let writer = self.recorded_writer(envelope.actor.as_ref());
+        let table = &self.table;
+        let is_own =
+            |source: &Key| writer.as_ref().is_some_and(|it| table.is_token_of(source, &it.account));
+        self.audit.changes.push(entry, writer.is_some().then_some(&is_own));
     }
 
     fn events(&self, command: &Command) -> Vec<Event> {

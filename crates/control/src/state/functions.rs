@@ -58,7 +58,7 @@ impl State {
             }
             Change::Store { store, values, date } => {
                 let mut next = self.clone();
-                let by = Source { at, batch: None, actor: None };
+                let by = Source::released(at);
                 next.write_values([(store, values.as_slice())], *date, by)?;
                 *self = next;
                 Ok(())

@@ -2,6 +2,9 @@
 //! a copy. The limits of all distributions together are a last resort: the leader keeps purges
 //! below theirs (`admission`).
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
 use model::limits::{CHANGES_TOTAL_MAX, EPOCHS_TOTAL_MAX, INVALIDATIONS_LISTED_MAX, SCOPES_MAX};
 use model::{Attributes, DistributionName, Invalidation, LogPosition, Scope, Tags};
 
@@ -162,9 +165,21 @@ impl State {
             first,
         });
         if self.invalidations.len() > INVALIDATIONS_LISTED_MAX {
-            self.invalidations.pop_front();
+            self.invalidations.remove(self.oldest_to_unlist());
         }
         Ok(())
+    }
+
+    /// Once sites own resources, the distribution with the most listed purges loses its oldest.
+    fn oldest_to_unlist(&self) -> usize {
+        if !self.has_owners {
+            return 0;
+        }
+        let mut listed = BTreeMap::new();
+        for (index, record) in self.invalidations.iter().enumerate() {
+            listed.entry(&record.distribution).or_insert((0_usize, Reverse(index))).0 += 1;
+        }
+        listed.into_values().max().map_or(0, |(_, Reverse(oldest))| oldest)
     }
 
     /// The invalidation map outlives the distribution: one that is created later under the same

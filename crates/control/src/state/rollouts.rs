@@ -75,7 +75,8 @@ impl State {
         step: &Step,
         actor: Option<&Actor>,
     ) -> Result<(), Refusal> {
-        let by = Source { at, batch: Some(&Batch::default()), actor };
+        let writer = self.recorded_writer(actor);
+        let by = Source { at, batch: Some(&Batch::default()), actor, writer: writer.as_ref() };
         let (id, stage, to, reason, time) = match step {
             Step::Start { changes, plan } => return self.start_rollout(changes, plan, by),
             Step::Move { id, stage, to, reason, time } => (*id, *stage, *to, reason.clone(), *time),
@@ -117,6 +118,15 @@ impl State {
                 self.rollouts.end(running.rollout.id, End { is_promoted: false, reason }, time);
             }
         }
+    }
+
+    /// What the candidate of a distribution names, and what its functions do.
+    pub(super) fn named_by_candidate(&self, name: &DistributionName) -> Vec<Key> {
+        let Some((_, candidate)) = self.candidate(name) else { return Vec::new() };
+        let functions = self.other_version(name).into_iter().flat_map(|it| it.functions.values());
+        let stores = functions.filter_map(|function| function.store.as_ref());
+        let stores = stores.filter_map(|store| Key::new(Kind::Store, store.as_str()).ok());
+        named_by(candidate).chain(stores).collect()
     }
 
     fn other_version(&self, name: &DistributionName) -> Option<&Version> {
@@ -173,6 +183,9 @@ impl State {
         let running = Running { rollout, changes, actor, sources, references };
         next.rollouts.running.insert(id, Arc::new(running));
         next.rollouts.last = id;
+        let starters = self.rollout_starters.clone().into_iter();
+        let starters = starters.filter(|(id, _)| self.rollouts.running.contains_key(id));
+        next.rollout_starters = starters.chain(by.writer.map(|it| (id, it.clone()))).collect();
         *self = next;
         Ok(())
     }
@@ -256,7 +269,8 @@ impl State {
         let changes: Vec<_> =
             running.changes.iter().map(|change| change.clone().only_if(Condition::Any)).collect();
         let actor = running.actor.clone().map(|actor| Actor { time, ..actor });
-        let by = Source { at, batch: Some(&Batch::default()), actor: actor.as_ref() };
+        let writer = self.rollout_starters.get(id);
+        let by = Source { at, batch: Some(&Batch::default()), actor: actor.as_ref(), writer };
         let mut next = next.written(&changes, by)?;
         next.resolve_all_policies();
         Ok(next)

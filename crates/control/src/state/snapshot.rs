@@ -13,6 +13,7 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 
 use model::resource::{Document, Key, Kind};
+use model::rollout::RolloutId;
 use model::{
     CertificateName, DefinitionName, Definitions, DistributionName, LogPosition, Member,
     NamedCertificate, NodeName, Region, Secret, Store, Zone,
@@ -32,6 +33,7 @@ use crate::functions::{Stages, Values};
 use crate::history::History;
 use crate::invalidation_batches::InvalidationBatches;
 use crate::invites::{Digest, Invited};
+use crate::owners::{Owners, Writer};
 use crate::processes::Processes;
 use crate::rollouts::Rollouts;
 use crate::state::State;
@@ -125,6 +127,9 @@ sections! {
     "addresses" 1 state.addresses: BTreeMap<String, Arc<Entries>>,
     "invalidation_batches" 1 state.invalidation_batches: InvalidationBatches,
     "rollouts" 1 state.rollouts: Rollouts,
+    "has_owners" 1 state.has_owners: bool,
+    "owners" 1 state.table.owners: Owners,
+    "rollout_starters" 1 state.rollout_starters: BTreeMap<RolloutId, Writer>,
 }
 
 /// The state, and the documents of its table that no index has.

@@ -67,6 +67,11 @@ impl State {
         }
     }
 
+    /// How many parts are stored for the senders that `selects` accepts.
+    pub(super) fn staged_parts(&self, selects: impl Fn(&Actor) -> bool) -> usize {
+        self.staged.values().filter(|it| selects(&it.actor)).map(|it| it.parts.len()).sum()
+    }
+
     /// Drops the parts whose sender has given up.
     pub(super) fn expire_parts(&mut self, date: u64) {
         let is_recent = |it: &Staged| date.saturating_sub(it.actor.time) <= PARTS_KEPT.as_secs();

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use imbl::OrdMap;
+use model::limits::management::HISTORY_BYTES_MAX;
 use model::resource::{Document, Key, Kind, Record, Resource, ResourceTags, Version};
 use model::{
     DefinitionName, Definitions, FieldLevelEncryption, FunctionStages, LogPosition,
@@ -17,7 +18,9 @@ use crate::command::{Actor, Batch, Condition};
 use crate::document;
 use crate::document::any::VersionedDocument;
 use crate::history::{History, Revision};
+use crate::owners::{Owners, Writer};
 use crate::state::State;
+use crate::state::site_quotas::site_quota;
 
 /// All resources.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -27,12 +30,13 @@ pub(super) struct Table {
     /// Only where it is not the default.
     pub(super) metadata: OrdMap<Key, Arc<Metadata>>,
     pub(super) history: History,
+    pub(super) owners: Owners,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Metadata {
     /// The position of the batch that created the resource; zero after a released command.
-    created: LogPosition,
+    pub(super) created: LogPosition,
     tags: ResourceTags,
     author: Option<String>,
     time: Option<u64>,
@@ -49,9 +53,16 @@ pub(super) struct Source<'a> {
     pub(super) at: LogPosition,
     pub(super) batch: Option<&'a Batch>,
     pub(super) actor: Option<&'a Actor>,
+    /// Present if a site's token writes, and owners are recorded.
+    pub(super) writer: Option<&'a Writer>,
 }
 
 impl Source<'_> {
+    /// That of a released command.
+    pub(super) fn released(at: LogPosition) -> Self {
+        Source { at, batch: None, actor: None, writer: None }
+    }
+
     /// In seconds since 1970; zero if it is unknown.
     pub(super) fn time(self) -> u64 {
         self.actor.map_or(0, |actor| actor.time)
@@ -217,6 +228,14 @@ impl Table {
         }
         let earlier = if keeps_history { self.retire(&key) } else { 0 };
         let is_new = self.insert(document).is_none();
+        if !is_new {
+            self.owners.charge(&key, by.writer);
+        } else if by.batch.is_some_and(|batch| batch.restore.is_some()) {
+            let assigned = self.owners.owner(&key).cloned().map(Writer::of);
+            self.owners.create(&key, earlier + 1, assigned.as_ref());
+        } else {
+            self.owners.create(&key, earlier + 1, by.writer);
+        }
         let metadata = Metadata {
             created: if is_new && by.batch.is_some() { by.at } else { known.created },
             tags,
@@ -242,10 +261,33 @@ impl Table {
                 tags: ResourceTags::new(),
                 record: None,
             };
-            self.history.push(key, deletion);
+            self.push_revision(key, deletion);
         }
         self.documents[key.kind() as usize].remove(key.name());
         self.metadata.remove(key);
+        self.owners.charge(key, by.writer);
+        self.forget_owners(std::slice::from_ref(key));
+    }
+
+    /// Keeps the history of what `writer` has written within its quota.
+    pub(super) fn limit_history(&mut self, writer: &Writer) {
+        let keys = self.owners.charged_to(&writer.account).cloned().collect();
+        let trimmed = self.history.limit(keys, site_quota(HISTORY_BYTES_MAX));
+        self.forget_owners(&trimmed);
+    }
+
+    fn push_revision(&mut self, key: &Key, revision: Revision) {
+        let trimmed = self.history.push(key, revision);
+        self.forget_owners(&trimmed);
+    }
+
+    /// Forgets the owners of those of `keys` of which nothing is left.
+    fn forget_owners(&mut self, keys: &[Key]) {
+        for key in keys {
+            if self.get(key).is_none() && self.history.of(key).is_empty() {
+                self.owners.forget(key);
+            }
+        }
     }
 
     /// Moves the current version to the history. Returns the highest number that was used.
@@ -254,7 +296,7 @@ impl Table {
             return self.history.of(key).last().map_or(0, |deletion| deletion.number);
         };
         let number = current.number;
-        self.history.push(key, current);
+        self.push_revision(key, current);
         number
     }
 

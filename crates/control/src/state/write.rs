@@ -15,7 +15,10 @@ impl State {
     /// The state that `batch` would give now, for a dry run.
     pub fn preview(&self, batch: &Batch) -> Result<State, Refusal> {
         self.mesh.as_ref().ok_or(Refusal::NotFormed)?;
-        self.written(&batch.changes, Source { at: self.applied, batch: Some(batch), actor: None })
+        self.written(
+            &batch.changes,
+            Source { batch: Some(batch), ..Source::released(self.applied) },
+        )
     }
 
     pub(super) fn apply_batch(
@@ -24,7 +27,9 @@ impl State {
         envelope: &Envelope,
         batch: &Batch,
     ) -> Result<(), Refusal> {
-        let by = Source { at, batch: Some(batch), actor: envelope.actor.as_ref() };
+        let actor = envelope.actor.as_ref();
+        let writer = self.recorded_writer(actor);
+        let by = Source { at, batch: Some(batch), actor, writer: writer.as_ref() };
         let mut next = self.written(&batch.changes, by)?;
         batch.purges.iter().try_for_each(|purge| next.invalidate(at, envelope.id, purge))?;
         *self = next;
@@ -33,7 +38,7 @@ impl State {
 
     /// Makes the changes that a released command stands for.
     pub(super) fn write(&mut self, at: LogPosition, changes: &[Change]) -> Result<(), Refusal> {
-        *self = self.written(changes, Source { at, batch: None, actor: None })?;
+        *self = self.written(changes, Source::released(at))?;
         Ok(())
     }
 
@@ -60,6 +65,7 @@ impl State {
             false => next.resolve_policies(changes.iter().filter_map(Change::document)),
         }
         by.batch.into_iter().try_for_each(|batch| next.write_contents(batch, by))?;
+        by.writer.into_iter().for_each(|writer| next.table.limit_history(writer));
         Ok(next)
     }
 
@@ -72,6 +78,7 @@ impl State {
         for (name, changes) in &batch.addresses {
             self.write_addresses(name, changes, by)?;
         }
+        batch.filled().for_each(|key| self.table.owners.charge(&key, by.writer));
         let account = batch.restore.as_ref().and_then(|restore| restore.account.as_ref());
         account.map_or(Ok(()), |(account, key)| self.restore_account(by.at, account, key))
     }

@@ -1,6 +1,7 @@
-//! Batches, which protocol 4 added.
+//! Batches, which protocol 4 added, and their owners, which protocol 5 did.
 
 use control::addresses::AddressChange::{Add, Remove};
+use control::owners::Assignment;
 use control::rollouts::{Step, Target};
 use control::{Actor, Batch, Change, Condition};
 use model::Prefix;
@@ -213,4 +214,38 @@ fn rollouts_are_read_and_written_as_they_were() {
     let commands: Vec<_> = [envelope(951, site(80))].into_iter().chain(steps).collect();
     check("rollouts-1", &commands);
     check("rollouts-1-snapshot", &state([all_commands(), commands].concat(), fingerprint));
+}
+
+#[test]
+fn owners_are_read_and_written_as_they_were() {
+    let digest = model::TokenSecret::new([1, 2]).digest();
+    let token =
+        json!({ "name": "team", "can": ["write"], "distributions": ["own"], "digest": digest });
+    let of_team = |id, command| {
+        let mut envelope = signed(id, command);
+        let actor = envelope.actor.as_mut().unwrap();
+        actor.name = "team".parse().unwrap();
+        actor.token = Some(digest);
+        envelope
+    };
+    let site = |port: u16| {
+        let origin = format!("http://a:{port}");
+        let site = json!({ "name": "own", "aliases": ["own.example"], "origin": origin });
+        vec![Change::put(document(Kind::Distribution, site))]
+    };
+    let set = Change::put(document(Kind::AddressSet, json!({ "name": "office" })));
+    let owner = Some(std::sync::Arc::new(["other".parse().unwrap()].into()));
+    let restore = Some(control::Restore { account: None });
+    let stages = vec![Stage::Header];
+    let tolerated = [].into();
+    let plan = Plan { stages, stage_seconds: 60, requests_min: 100, tolerated, is_manual: true };
+    let commands = vec![
+        envelope(961, vec![Change::put(document(Kind::Token, token))]),
+        signed(962, Command::Owners(vec![Assignment { owner, keys: vec![set.key()] }])),
+        signed(963, Command::Apply(Batch { restore, ..vec![set].into() })),
+        of_team(964, Command::Apply(site(80).into())),
+        of_team(965, Command::Rollout(Step::Start { changes: site(81), plan })),
+    ];
+    check("owners-1", &commands);
+    check("owners-1-snapshot", &state([all_commands(), commands].concat(), fingerprint));
 }

@@ -2,7 +2,9 @@
 
 use control::{Change, Envelope, Refusal, Times};
 use model::limits::COMMAND_BYTES_MAX;
-use model::{Distribution, Instance, LogPosition, Member, Secret, Tiers};
+use model::{
+    Distribution, Instance, LogPosition, Member, Right, Secret, Tiers, Token, TokenSecret,
+};
 use wire::codec;
 use wire::log::Entry;
 
@@ -35,12 +37,7 @@ fn put() -> Change {
     Change::put(Distribution::of_origin("shop".parse().unwrap(), "http://app").unwrap())
 }
 
-fn encode_with(
-    replica: &Replica,
-    protocols: &[Option<u16>],
-    (id, time): (u128, u64),
-    change: Change,
-) -> Result<Bytes, SubmitError> {
+fn peers(protocols: &[Option<u16>]) -> Vec<Peer> {
     let peer = |(number, protocol): (u64, &Option<u16>)| Peer {
         name: format!("node-{number}").parse().unwrap(),
         instance: Instance(number),
@@ -51,7 +48,16 @@ fn encode_with(
         leads: None,
         protocol: *protocol,
     };
-    let members = || (0..).zip(protocols).map(peer).collect();
+    (0..).zip(protocols).map(peer).collect()
+}
+
+fn encode_with(
+    replica: &Replica,
+    protocols: &[Option<u16>],
+    (id, time): (u128, u64),
+    change: Change,
+) -> Result<Bytes, SubmitError> {
+    let members = || peers(protocols);
     let (name, node) = ("ops".parse().unwrap(), "node-0".parse().unwrap());
     let actor = Actor { name, token: None, address: None, node, time };
     let command = Command::Apply(vec![change].into());
@@ -98,4 +104,38 @@ fn a_retry_gets_the_first_outcome_at_a_later_time_and_after_the_upgrade() {
         assert_eq!(send(4, 20, put()), Ok(first));
         assert_eq!(send(4, 20, Change::delete(put().key())), Err(Refusal::KeyReused));
     }
+}
+
+#[test]
+fn owners_are_recorded_only_when_every_member_is_known_to_record_them() {
+    let replica = formed();
+    let digest = Some(TokenSecret::new([1, 2]).digest());
+    let token = Token {
+        name: "team".parse().unwrap(),
+        can: [Right::Write].into(),
+        distributions: Some(["shop".parse().unwrap()].into()),
+        expires: None,
+        digest,
+        access_key_id: None,
+    };
+    let name = token.name.clone();
+    let node = "node-0".parse().unwrap();
+    append(&replica, encode_with(&replica, &[Some(4)], (2, 0), Change::put(token)).unwrap())
+        .unwrap();
+    let actor = Some(Actor { name, token: digest, address: None, node, time: 0 });
+    let of_mesh = Envelope::new(CommandId(3), Command::Apply(vec![put()].into()));
+    let of_site = [Envelope { actor, ..of_mesh.clone() }];
+    let state = replica.state();
+    let owners = Command::Owners(Vec::new());
+    for (protocols, expect) in [
+        (&[Some(5), Some(6)][..], true),
+        (&[Some(5), Some(4)], false),
+        (&[Some(5), None], false),
+        (&[], false),
+    ] {
+        assert_eq!(begins_owners(&state, || peers(protocols), &of_site), expect, "{protocols:?}");
+        let encoded = encode_for(&state, || peers(protocols), (CommandId(4), None), &owners);
+        assert_eq!(encoded.is_ok(), expect, "{protocols:?}");
+    }
+    assert!(!begins_owners(&state, || peers(&[Some(5)]), &[of_mesh]));
 }

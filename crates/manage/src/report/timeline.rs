@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use control::audit::Event;
+use control::audit::{Entry, Event};
 use model::LogPosition;
 use wire::timeline::{GetLinks, GetTimeline, RESOLUTIONS, Resolution, Step};
 
@@ -54,15 +54,15 @@ impl Session {
     /// What a reader may know of the audit trail: nothing about actors or tokens.
     fn marks(&self, since: u64, resolution: Resolution) -> Vec<Mark> {
         let state = self.log.state();
-        let visible = self.is_scoped().then(|| state.visible_to(&self.token));
-        let is_shown = |event: &&Event| match &event.key {
+        let visible = self.is_scoped().then(|| state.audit_filter(&self.token));
+        let is_shown = |entry: &Entry, event: &Event| match &event.key {
             Some(key) if key.kind().controls_access() => false,
-            Some(key) => visible.as_ref().is_none_or(|keys| keys.contains(key)),
+            Some(_) => visible.as_ref().is_none_or(|filter| filter.shows(entry, event)),
             None => visible.is_none() && event.action.ends_with("drain"),
         };
         let mut steps = BTreeMap::<_, (u64, &Event, u64)>::new();
         for entry in state.audit(LogPosition::ZERO).into_iter().filter(|it| it.time >= since) {
-            for event in entry.events.iter().filter(is_shown) {
+            for event in entry.events.iter().filter(|event| is_shown(entry, event)) {
                 let is_purge = event.action.ends_with("purge");
                 let kind = if is_purge { MarkKind::Purge } else { MarkKind::Change };
                 let step = (resolution.step_of(entry.time), kind);

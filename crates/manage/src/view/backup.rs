@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use control::owners::Sites;
 use model::DefinitionName;
 use model::resource::{Kind, Record, ResourceTags};
 use serde::{Deserialize, Serialize};
@@ -15,7 +16,7 @@ use super::AddressEntry;
 #[derive(Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Backup {
-    /// The version of this format: 1.
+    /// The version of this format: 2 if a resource has an `owner`, else 1.
     pub format: u32,
     /// The name of the mesh.
     pub mesh: String,
@@ -50,6 +51,10 @@ pub struct BackupResource {
     /// The operator's labels.
     #[schema(value_type = BTreeMap<String, String>)]
     pub tags: ResourceTags,
+    /// The distributions that own it, unless the mesh does.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Vec<String>>)]
+    pub owner: Option<Sites>,
     /// As the log has it.
     #[schema(value_type = Object)]
     pub document: Box<RawValue>,
@@ -105,16 +110,21 @@ pub struct RestoreRequest {
 }
 
 impl Backup {
-    /// The format that this program writes, and the newest that it reads.
-    pub const FORMAT: u32 = 1;
+    /// The newest format that this program reads.
+    pub const FORMAT: u32 = 2;
+
+    /// The oldest format that can hold `resources`, so that as many versions as possible read it.
+    pub(crate) fn format_for(resources: &[BackupResource]) -> u32 {
+        if resources.iter().any(|resource| resource.owner.is_some()) { 2 } else { 1 }
+    }
 
     /// Checks that this program reads backups of `format`.
     pub fn check_format(format: u64) -> Result<(), crate::Error> {
         let known = Backup::FORMAT;
         (1..=known.into()).contains(&format).then_some(()).ok_or_else(|| {
             crate::Error::Invalid(format!(
-                "the backup has format {format}, and this version of shoal reads format {known}: \
-                 restore it with the version that made it, or a later one"
+                "the backup has format {format}, and this version of shoal reads formats up to \
+                 {known}: restore it with the version that made it, or a later one"
             ))
         })
     }

@@ -32,6 +32,10 @@ pub struct Resource {
     /// The operator's labels, which have no effect on requests.
     #[schema(value_type = BTreeMap<String, String>)]
     pub tags: ResourceTags,
+    /// The distributions of the token that created it; null if it belongs to the mesh.
+    #[serde(default)]
+    #[schema(value_type = Option<Vec<String>>)]
+    pub owner: Option<BTreeSet<DistributionName>>,
     /// Who wrote it last, if that is known.
     pub author: Option<String>,
     /// When that was, in seconds since 1970.
@@ -128,15 +132,21 @@ pub struct ChangedResource {
 }
 
 impl Resource {
-    pub(crate) fn of(row: resource::Resource) -> Resource {
+    pub(crate) fn of(
+        row: resource::Resource,
+        owner: Option<BTreeSet<DistributionName>>,
+    ) -> Resource {
         let document = Some(control::document_to_json(&row.document.without_secrets()));
-        Resource { document, ..Resource::summary(row) }
+        Resource { document, ..Resource::summary(row, owner) }
     }
 
-    pub(crate) fn summary(row: resource::Resource) -> Resource {
+    pub(crate) fn summary(
+        row: resource::Resource,
+        owner: Option<BTreeSet<DistributionName>>,
+    ) -> Resource {
         let resource::Resource { kind, id, name, version, tags, author, time, record, .. } = row;
         let warnings = record.map(|record| record.warnings.clone()).unwrap_or_default();
-        Resource { kind, id, name, version, tags, author, time, document: None, warnings }
+        Resource { kind, id, name, version, tags, owner, author, time, document: None, warnings }
     }
 }
 

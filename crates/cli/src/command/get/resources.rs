@@ -74,11 +74,19 @@ fn as_toml(resource: &Resource) -> anyhow::Result<String> {
     let json = resource.document.clone().unwrap_or_default();
     let document = Document::deserialize_as(resource.kind, json)?;
     let tables = file([(resource.kind, brief(&document)?)])?;
-    Ok(format!("# version {}\n{tables}", resource.version))
+    let owned = resource.owner.as_ref().map(|_| format!("# owner {}\n", owner(resource)));
+    Ok(format!("# version {}\n{}{tables}", resource.version, owned.unwrap_or_default()))
 }
 
-fn table(resources: &[Resource]) -> Table<6> {
-    let headings = ["KIND", "NAME", "VERSION", "CHANGED (UTC)", "BY", "TAGS"];
+/// `(mesh)` is no name that a distribution can have.
+fn owner(resource: &Resource) -> String {
+    let Some(sites) = &resource.owner else { return "(mesh)".into() };
+    let names: Vec<_> = sites.iter().map(ToString::to_string).collect();
+    if names.is_empty() { "(others)".into() } else { names.join(",") }
+}
+
+fn table(resources: &[Resource]) -> Table<7> {
+    let headings = ["KIND", "NAME", "VERSION", "CHANGED (UTC)", "BY", "OWNER", "TAGS"];
     let mut table = Table::new(headings.map(|heading| (heading, Fit)));
     for one in resources {
         let tags: Vec<_> = one.tags.iter().map(|(key, value)| format!("{key}={value}")).collect();
@@ -88,6 +96,7 @@ fn table(resources: &[Resource]) -> Table<6> {
             one.version.to_string(),
             one.time.map_or_else(|| "-".into(), |at| when::date(Duration::from_secs(at))),
             one.author.clone().unwrap_or_else(|| "-".into()),
+            owner(one),
             tags.join(", "),
         ]);
     }
