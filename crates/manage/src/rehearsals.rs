@@ -36,7 +36,7 @@ impl Session {
             return Err(Error::Invalid(problem.into()));
         }
         let not_rehearsed = blind_spots::of(&state, &after, &batch.changes);
-        let id = RehearsalId(self.host.dice());
+        let id = self.rehearsal_id(&state);
         let batch = encode_batch(&batch);
         if batch.len() > COMMAND_BYTES_MAX {
             return Err(Error::Invalid(format!("changes: more than {COMMAND_BYTES_MAX} bytes")));
@@ -88,6 +88,15 @@ impl Session {
         }));
         report.findings.sort_by_key(|finding| finding.severity);
         Ok(report)
+    }
+
+    /// Edges limit the rehearsals whose ids begin alike, so all of one quota get the same start.
+    fn rehearsal_id(&self, state: &State) -> RehearsalId {
+        let random = self.host.dice();
+        let Some(account) = state.account_of(&self.token) else { return RehearsalId(random) };
+        let names: Vec<&[u8]> = account.iter().map(|name| name.as_str().as_bytes()).collect();
+        let digest = u128::from_be_bytes(state.secret().mac("rehearsal quota 1", &names));
+        RehearsalId(digest & RehearsalId::QUOTA_BITS | random & !RehearsalId::QUOTA_BITS)
     }
 
     async fn ask_edges<Q: Query>(&self, state: &State, query: &Q) -> Responses<Q::Response> {

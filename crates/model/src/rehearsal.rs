@@ -14,6 +14,16 @@ use crate::name::{DistributionName, Invalid};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct RehearsalId(pub u128);
 
+impl RehearsalId {
+    /// These bits are the same for all rehearsals of the tokens that share a quota.
+    pub const QUOTA_BITS: u128 = !(u128::MAX >> 32);
+
+    /// Whether both count against the same quota.
+    pub fn has_quota_of(self, other: RehearsalId) -> bool {
+        (self.0 ^ other.0) & RehearsalId::QUOTA_BITS == 0
+    }
+}
+
 macro_rules! kinds {
     ($($(#[$doc:meta])+ $kind:ident $name:literal,)+) => {
         /// A kind of difference.

@@ -63,7 +63,7 @@ pub fn start_rehearsal(
     if !world.rehearsals.add(id, rehearsal) {
         return Err(format!(
             "{REHEARSALS_MAX} rehearsals may run at once, and {SITE_REHEARSALS_MAX} for one \
-             distribution: try again later"
+             distribution or one site's token: try again later"
         ));
     }
     world.host.spawn(run(world.clone(), id, worlds).boxed());

@@ -46,6 +46,12 @@ impl State {
         matches!(self.token_of(actor), Ok(Some(token)) if token.distributions.is_some())
     }
 
+    /// The sites whose quota `token` uses; `None` if it is for the whole mesh.
+    pub fn account_of(&self, token: &Token) -> Option<Sites> {
+        let sites = || token.distributions.clone().map(Arc::new);
+        self.table.writer(&token.name).map(|writer| writer.account).or_else(sites)
+    }
+
     /// The command for a `step` that the leader has decided on. A rollout whose change is no longer
     /// allowed is rolled back instead, since the leader would try in vain for ever.
     pub fn automatic_step(&self, step: Step) -> Command {

@@ -58,3 +58,15 @@ fn rehearsal_ends_when_nobody_asks_for_it() {
     }
     assert!(!lab.world("e1").rehearsals.has_any());
 }
+
+#[test]
+fn rehearsals_of_one_quota_are_limited_whatever_their_distributions() {
+    let lab = Lab::three_tiers();
+    let start = |quota: u128, number: u128| {
+        let site = Distribution::of_origin(format!("s{number}").parse().unwrap(), "http://a");
+        let batch = Batch::from(vec![Change::put(site.unwrap())]);
+        let id = RehearsalId(quota << 96 | number);
+        crate::start_rehearsal(lab.world("e1"), id, &batch, None).is_ok()
+    };
+    assert_eq!([start(1, 1), start(1, 2), start(1, 3), start(2, 3)], [true, true, false, true]);
+}

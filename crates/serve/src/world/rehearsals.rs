@@ -70,7 +70,9 @@ impl Rehearsals {
     /// Adds one, unless there are too many.
     pub(crate) fn add(&self, id: RehearsalId, rehearsal: Arc<Rehearsal>) -> bool {
         let mut all = lock(&self.all);
-        let rivals = all.values().filter(|other| !other.sites.is_disjoint(&rehearsal.sites));
+        let rivals = all.iter().filter(|(other_id, other)| {
+            other_id.has_quota_of(id) || !other.sites.is_disjoint(&rehearsal.sites)
+        });
         let has_room = all.len() < REHEARSALS_MAX && rivals.count() < SITE_REHEARSALS_MAX;
         if has_room {
             all.insert(id, rehearsal);
