@@ -10,9 +10,9 @@ use std::time::Duration;
 use http::{Method, Version};
 use model::evidence::{self, KeyPart, Room};
 use model::{Distribution, Host, Logging, Moment, Path, Tier, Viewer};
+use ports::account::{Clue, TOLD, Target, Verdict};
+use ports::{Account, Channel, Said, Scheme};
 use rustix::time::{ClockId, clock_gettime};
-use serve::account::{Clue, TOLD, Target, Verdict};
-use serve::{Account, Channel, Said, Scheme};
 use telemetry::{Directory, Keeper, Options};
 
 /// Requests of one round, which fit into the ring, and rounds.

@@ -17,8 +17,8 @@ use futures_util::future::join_all;
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use model::{LogPosition, Path};
 use policy::function::{FunctionRequest, FunctionResponse, Occasion, Returned, event, returned};
+use ports::{FunctionCall, Functions};
 use rustix::time::{ClockId, clock_gettime};
-use serve::{FunctionCall, Functions};
 
 const CALLS: u32 = 5_000;
 const ROUNDS: usize = 9;

@@ -9,7 +9,7 @@ use divan::{Bencher, black_box};
 use keys::PrivateKey;
 use model::{FieldLevelEncryption, FormType, NamePattern, SiteKey};
 use policy::access::{Claim, SignatureHash, written};
-use serve::SiteKeys;
+use ports::SiteKeys;
 
 fn main() {
     divan::main();

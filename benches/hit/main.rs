@@ -128,7 +128,7 @@ fn signed(name: &str) -> String {
 
 fn ask(bencher: Bencher<'_, '_>, world: &Arc<World>, target: &str) {
     bencher.with_inputs(|| request(target)).bench_values(|request| {
-        let response = serve::visit(world, request).now_or_never().expect("an answer at once");
+        let response = edge::visit(world, request).now_or_never().expect("an answer at once");
         assert_eq!(response.status, StatusCode::OK);
         response
     });

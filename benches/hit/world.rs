@@ -15,11 +15,11 @@ use model::{
     Level, LogPosition, Member, Moment, NodeName, Origin, Scope, Secret, SiteKey, Tiers,
 };
 use policy::access::Claim;
-use serve::{
-    Account, Body, Changes, Entry, Fills, Flights, Knowledge, Mesh, NoCountries, OriginAnswer,
-    OriginError, OriginRequest, PeerAnswer, PeerError, Request, Response, Scheme, Signatures,
-    WebSockets, World,
+use ports::{
+    Account, Body, Entry, Knowledge, Mesh, NoCountries, OriginAnswer, OriginError, OriginRequest,
+    PeerAnswer, PeerError, Scheme,
 };
+use serve::{Changes, Fills, Flights, Request, Response, Signatures, WebSockets, World};
 use wire::exchange::Question;
 
 use crate::OBJECTS;
@@ -35,7 +35,7 @@ pub(crate) struct Ports {
     mesh: ArcSwap<Mesh>,
 }
 
-impl serve::Host for Ports {
+impl ports::Host for Ports {
     fn now(&self) -> Moment {
         Moment::at(Duration::from_secs(5))
     }
@@ -53,7 +53,7 @@ impl serve::Host for Ports {
     }
 }
 
-impl serve::Store for Ports {
+impl ports::Store for Ports {
     fn find(&self, key: &CacheKey) -> Option<Arc<Entry>> {
         self.entries.lock().ok()?.get(key).cloned()
     }
@@ -72,19 +72,19 @@ impl serve::Store for Ports {
     fn drop_if(&self, _: &CacheKey, _: &Arc<Entry>) {}
 }
 
-impl serve::Peers for Ports {
+impl ports::Peers for Ports {
     fn ask(
         &self,
         _: &NodeName,
         _: Question,
         _: Duration,
-        _: Option<serve::Interim>,
+        _: Option<ports::Interim>,
     ) -> BoxFuture<'static, Result<PeerAnswer, PeerError>> {
         async { Err(PeerError::Broken("nobody else is here".into())) }.boxed()
     }
 }
 
-impl serve::Origins for Ports {
+impl ports::Origins for Ports {
     fn fetch(
         &self,
         _: &Origin,
@@ -107,14 +107,14 @@ impl serve::Origins for Ports {
     }
 }
 
-impl serve::Members for Ports {
+impl ports::Members for Ports {
     fn mesh(&self) -> Guard<Arc<Mesh>> {
         self.mesh.load()
     }
     fn doubt(&self, _: &NodeName) {}
 }
 
-impl serve::Ledger for Ports {
+impl ports::Ledger for Ports {
     fn knowledge(&self) -> Knowledge {
         let valid_until = Some(Moment::at(Duration::from_secs(15)));
         Knowledge { valid_until, state: self.state.load(), tentative: self.tentative.load() }
@@ -128,13 +128,13 @@ impl serve::Ledger for Ports {
     fn purge(
         &self,
         _: Invalidation,
-        _: serve::Purger,
+        _: ports::Purger,
         _: Level,
         _: Duration,
-    ) -> BoxFuture<'static, serve::Purged> {
+    ) -> BoxFuture<'static, ports::Purged> {
         unreachable!("nobody purges here")
     }
-    fn change(&self, _: Invalidation, _: Duration) -> BoxFuture<'static, Option<serve::Noted>> {
+    fn change(&self, _: Invalidation, _: Duration) -> BoxFuture<'static, Option<ports::Noted>> {
         unreachable!("nobody changes anything here")
     }
     fn has_pending_changes(&self) -> bool {
@@ -157,7 +157,7 @@ impl serve::Ledger for Ports {
     }
 }
 
-impl serve::SiteKeys for Ports {
+impl ports::SiteKeys for Ports {
     fn has_signed(&self, _: &SiteKey, _: &Claim) -> bool {
         true
     }
@@ -167,7 +167,7 @@ impl serve::SiteKeys for Ports {
     }
 }
 
-impl serve::Journal for Ports {
+impl ports::Journal for Ports {
     fn record(&self, _: Account) {}
 
     fn wants_sample(&self) -> bool {
@@ -280,7 +280,7 @@ pub(crate) fn purge(scope: &str) -> Command {
 }
 
 pub(crate) fn visit(world: &Arc<World>, target: &str) -> Response {
-    serve::visit(world, request(target)).now_or_never().expect("an answer at once")
+    edge::visit(world, request(target)).now_or_never().expect("an answer at once")
 }
 
 pub(crate) fn target(object: u64) -> String {

@@ -9,7 +9,9 @@ use super::workspace::{Crate, crates, fake};
 const LAYERS: &[&[&str]] = &[
     &["model"],
     &["caching", "policy", "placement", "flow", "advice", "lint", "control", "wire"],
+    &["ports"],
     &["serve", "follow"],
+    &["edge"],
     &["manage"],
     &["cloudfront"],
     &["allocator", "text", "http-core", "http-client", "terminal"],
@@ -36,7 +38,7 @@ const LAYERS: &[&[&str]] = &[
     &["shoal", "testbed", "fuzz", "workspace-hack"],
 ];
 /// So many layers at the bottom have no I/O, clock, randomness or runtime.
-const PURE_LAYERS: usize = 5;
+const PURE_LAYERS: usize = 7;
 /// What else runs in the simulator, which replaces the network and the disks of these crates.
 const SIMULATED: [&str; 4] = ["sim", "adapters", "consensus", "membership"];
 /// The only module of the program that may use `local`. The parser needs `local::demo` too.

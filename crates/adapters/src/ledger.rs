@@ -15,12 +15,12 @@ use model::token::VIEWER;
 use model::{
     Attributes, DistributionName, Invalidation, Level, LogPosition, Moment, Region, Tags, Viewer,
 };
-use serve::{Knowledge, Noted, Purged, Purger};
+use ports::{Knowledge, Noted, Purged, Purger};
 
 /// This node's view of the log.
 pub struct Ledger(pub Arc<Follow>);
 
-impl serve::Ledger for Ledger {
+impl ports::Ledger for Ledger {
     fn knowledge(&self) -> Knowledge {
         // The lease must be read first: then the state has at least what the lease covers.
         let valid_until = self.0.valid_until();

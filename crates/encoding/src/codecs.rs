@@ -12,7 +12,7 @@ use bytes::Bytes;
 use caching::Coding;
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use serve::Encoder;
+use ports::Encoder;
 use zstd::stream::write::Encoder as ZstdEncoder;
 
 /// The highest is 11; from 5 on, brotli searches matches as far back as text needs.
@@ -32,7 +32,7 @@ const GZIP_LEVEL: u32 = 6;
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Codecs;
 
-impl serve::Encoders for Codecs {
+impl ports::Encoders for Codecs {
     fn begin(&self, coding: Coding) -> io::Result<Box<dyn Encoder>> {
         let memory = Vec::new();
         Ok(match coding {
@@ -91,7 +91,7 @@ impl<W: Write + Send> Encoder for Writing<W> {
 mod tests {
     use std::io::Read;
 
-    use serve::Encoders;
+    use ports::Encoders;
 
     use super::*;
 

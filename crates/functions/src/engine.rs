@@ -16,8 +16,8 @@ use futures_util::future::{BoxFuture, ready};
 use model::limits::functions::{READY_MAX, THREADS_MAX, TIME_MAX, WAIT_MAX, WAITING_MAX};
 use model::{DefinitionName, LogPosition};
 use policy::function::Flaw;
+use ports::{FunctionCall, FunctionFault};
 use rustix::process::setpriority_process;
-use serve::{FunctionCall, FunctionFault};
 use tokio::sync::oneshot;
 
 use crate::call::{Done, Failure};
@@ -99,7 +99,7 @@ impl Drop for Engine {
     }
 }
 
-impl serve::Functions for Engine {
+impl ports::Functions for Engine {
     fn call(&self, call: FunctionCall) -> BoxFuture<'static, Result<String, FunctionFault>> {
         if let Some(known) = self.shared.memory.find(&call) {
             self.shared.note(&call.function, |record| record.counts.calls += 1);

@@ -9,7 +9,7 @@ use std::mem;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use model::CacheKey;
-use serve::FunctionCall;
+use ports::FunctionCall;
 
 use crate::call::{Done, Needs};
 

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use model::limits::functions::{LINE_BYTES_MAX, MEMORY_BYTES, STACK_BYTES, TIME_MAX};
+use ports::FunctionCall;
 use rquickjs::context::EvalOptions;
 use rquickjs::promise::MaybePromise;
 use rquickjs::{CatchResultExt, CaughtError, Context, Ctx, Function, Object, Persistent, Runtime};
 use rustix::time::{ClockId, clock_gettime};
-use serve::FunctionCall;
 
 use crate::call::{Done, Failure, Needs};
 use crate::imports::{self, IMPORT};

@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use control::functions::{Function, Values};
 use model::LogPosition;
+use ports::{FunctionCall, FunctionFault, Functions};
 use proptest::prelude::*;
 use serde_json::{Value, json};
-use serve::{FunctionCall, FunctionFault, Functions};
 
 use super::*;
 use crate::script::{Limits, Script};

@@ -6,13 +6,14 @@
 use std::net::SocketAddr;
 use std::num::NonZeroU64;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::{fmt, io};
 
 use bytes::{Buf, BytesMut};
 use http_core::tls::HTTP_2;
 use model::{Host, Viewer};
-use serve::{Channel, Scheme};
+use ports::{Channel, Scheme};
 use tokio::io::AsyncReadExt;
 use tokio::time::{self, Instant};
 

@@ -1,7 +1,7 @@
 //! Errors at start: the address cannot be used.
 //!
 //! Later errors affect only one connection or one request: an origin's failure is a
-//! `serve::OriginError`.
+//! `ports::OriginError`.
 
 use std::io;
 use std::net::SocketAddr;

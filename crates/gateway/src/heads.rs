@@ -5,7 +5,7 @@ use http::header::{COOKIE, DATE, EXPECT, HOST, HeaderValue, TE};
 use http::{HeaderMap, Method, StatusCode, Version};
 use http_core::fields::{PROXY_CONNECTION, disconnect};
 use http_core::websocket::{self, WEBSOCKET};
-use serve::Body;
+use ports::Body;
 
 use crate::http1::answer::{self, Delimiter};
 use crate::http1::target;

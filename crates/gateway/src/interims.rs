@@ -9,7 +9,7 @@ use std::task::Waker;
 use futures_util::task::AtomicWaker;
 use http::{HeaderMap, StatusCode};
 use model::limits::INTERIMS_MAX;
-use serve::Interim;
+use ports::Interim;
 
 /// The connection's end, with the one for `serve`.
 pub struct Interims {

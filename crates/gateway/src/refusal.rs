@@ -9,7 +9,7 @@ use http::header::{ALLOW, CONNECTION, CONTENT_TYPE, SEC_WEBSOCKET_VERSION};
 use http::{HeaderMap, HeaderValue, StatusCode};
 use http_core::flaw::Flaw;
 use http_core::websocket;
-use serve::Body;
+use ports::Body;
 
 /// Why the gateway refuses a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

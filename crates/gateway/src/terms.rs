@@ -12,7 +12,8 @@ use http::StatusCode;
 use model::limits::{VIEWER_CONNECTIONS_MAX, VIEWER_DRAIN, VIEWER_HEAD, VIEWER_IDLE, VIEWER_STALL};
 use model::{Host, Prefix, Subscriber, Viewer};
 use policy::TlsTerms;
-use serve::{Body, BodyError, Response, World};
+use ports::{Body, BodyError};
+use serve::{Response, World};
 use tokio::task::AbortHandle;
 use tokio::time;
 use tokio_util::sync::CancellationToken;
@@ -90,15 +91,15 @@ pub trait Visit: Send + Sync {
 
 impl Visit for Arc<World> {
     fn visit(&self, request: serve::Request) -> BoxFuture<'static, serve::Response> {
-        serve::visit(self, request)
+        edge::visit(self, request)
     }
 
     fn tls_terms(&self, host: &Host) -> Option<TlsTerms> {
-        serve::tls_terms(self, host)
+        edge::tls_terms(self, host)
     }
 
     fn tls_challenge(&self, host: &Host) -> Option<[u8; 32]> {
-        serve::tls_challenge(self, host)
+        edge::tls_challenge(self, host)
     }
 }
 

@@ -9,7 +9,7 @@ use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
 use futures_util::{FutureExt, StreamExt, stream};
-use serve::{Body, BodyError, BodyStream, Chunk};
+use ports::{Body, BodyError, BodyStream, Chunk};
 
 /// A body that is checked against its announced length.
 pub struct Measured(Content);

@@ -5,7 +5,7 @@ use jsonwebtoken::{Algorithm, DecodingKey};
 use model::KeyKind;
 use model::rule::JwtAlgorithm;
 use policy::rules::jwt::Token;
-use serve::JwtKey;
+use ports::JwtKey;
 
 /// Whether `token` is signed with `key`, which must be one for `algorithm`.
 pub fn is_signed(token: &Token, algorithm: JwtAlgorithm, key: JwtKey<'_>) -> bool {

@@ -13,7 +13,7 @@ use crate::message;
 /// The public keys of sites.
 pub struct SiteKeys;
 
-impl serve::SiteKeys for SiteKeys {
+impl ports::SiteKeys for SiteKeys {
     fn has_signed(&self, key: &SiteKey, claim: &Claim) -> bool {
         let algorithm: &'static dyn VerificationAlgorithm = match (key.kind(), claim.hash) {
             (KeyKind::Rsa, SignatureHash::Sha1) => &RSA_PKCS1_2048_8192_SHA1_FOR_LEGACY_USE_ONLY,

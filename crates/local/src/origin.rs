@@ -21,7 +21,8 @@ use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
 use gateway::{Limits, Listener, Visit};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
-use serve::{Body, Request, Response};
+use ports::Body;
+use serve::{Request, Response};
 use tokio::sync::watch;
 use tokio_util::sync::{CancellationToken, DropGuard};
 

@@ -12,7 +12,7 @@ use control::State;
 use follow::{Peer, Replica};
 use model::{Instance, Member, NodeName};
 use placement::View;
-use serve::Mesh;
+use ports::Mesh;
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 use tracing::error;
@@ -25,7 +25,7 @@ use crate::members::Gossip;
 /// Largest number of members whose rings are built directly in a task, in a few milliseconds.
 const MEMBERS_INLINE_MAX: usize = 64;
 
-/// The members of the mesh, for requests ([`serve::Members`]) and commands ([`follow::Members`]).
+/// The members of the mesh, for requests ([`ports::Members`]) and commands ([`follow::Members`]).
 pub struct Neighbours {
     gossip: Arc<Gossip>,
     replica: Arc<Replica>,
@@ -112,7 +112,7 @@ impl Neighbours {
     }
 }
 
-impl serve::Members for Neighbours {
+impl ports::Members for Neighbours {
     fn mesh(&self) -> Guard<Arc<Mesh>> {
         self.mesh.load()
     }
@@ -182,7 +182,7 @@ mod tests {
     use control::Command;
     use follow::Members as _;
     use model::LogPosition;
-    use serve::Members as _;
+    use ports::Members as _;
     use tokio::time::timeout;
     use wire::gossip::Facts;
 

@@ -11,7 +11,7 @@ use model::DistributionName;
 use model::limits::rules::PASSWORD_CHECKS_MAX;
 use model::rule::{JwtAlgorithm, PasswordHash};
 use policy::rules::jwt::Token;
-use serve::JwtKey;
+use ports::JwtKey;
 use tokio::sync::Semaphore;
 
 pub(crate) struct Authenticator {
@@ -39,7 +39,7 @@ impl Authenticator {
     }
 }
 
-impl serve::Authenticator for Authenticator {
+impl ports::Authenticator for Authenticator {
     fn check_password(
         &self,
         site: &DistributionName,

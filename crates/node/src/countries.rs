@@ -20,7 +20,7 @@ use model::Country;
 use model::limits::COUNTRIES_BYTES_MAX;
 use placement::routing::Place;
 use policy::CountryTable;
-use serve::Countries;
+use ports::Countries;
 use tokio::task::spawn_blocking;
 
 use database::Database;

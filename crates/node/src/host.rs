@@ -40,7 +40,7 @@ impl Machine {
     }
 }
 
-impl serve::Host for Machine {
+impl ports::Host for Machine {
     fn now(&self) -> Moment {
         Machine::now(*self)
     }

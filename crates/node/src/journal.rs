@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use flow::Change;
 use functions::Counts;
 use model::{NodeName, Tier};
-use serve::{Account, OriginReport};
+use ports::{Account, OriginReport};
 use wire::exchange::Sample;
 use wire::gossip::Served;
 use wire::traffic::Calls;
@@ -15,6 +15,7 @@ use wire::traffic::Calls;
 use crate::canary::Canary;
 use crate::host::{microseconds, precedence};
 use crate::logging::request_line;
+
 use origins::Origins;
 
 mod origins;
@@ -94,7 +95,7 @@ impl Journal {
     }
 }
 
-impl serve::Journal for Journal {
+impl ports::Journal for Journal {
     fn wants_trace(&self) -> bool {
         let share = f64::from_bits(self.traced.load(Ordering::Relaxed));
         share > 0.0 && rand::random::<f64>() < share

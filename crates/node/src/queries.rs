@@ -12,7 +12,8 @@ use follow::Follow;
 use follow::nodes::Handlers;
 use manage::Manager;
 use model::Url;
-use serve::{Scheme, World};
+use ports::Scheme;
+use serve::World;
 use storage::Store;
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
@@ -78,6 +79,6 @@ pub(crate) fn handlers(sources: Sources) -> Handlers {
 pub(crate) async fn send_traced(world: &Arc<World>, url: Url, trace: u128) -> (u16, u64) {
     let scheme = if url.is_https == Some(false) { Scheme::Http } else { Scheme::Https };
     let parts = (scheme, &*url.authority.to_string(), &*url.target);
-    let (status, bytes) = serve::trace(world, parts, trace).await;
+    let (status, bytes) = edge::trace(world, parts, trace).await;
     (status.as_u16(), bytes)
 }

@@ -18,8 +18,10 @@ use model::evidence::Room;
 use model::{Member, RealTimeLogConfig, Tier};
 use origins::{Outbound, Reach};
 use placement::routing::Last;
-use serve::{Account, Changes, Fills, Flights, Signatures, WebSockets, World};
+use ports::Account;
+use serve::{Changes, Fills, Flights, Signatures, WebSockets, World};
 use storage::{Memory, Store, Surroundings};
+use telemetry::{Streams, Traces};
 use tokio::sync::watch;
 use wire::gossip::Delivery;
 
@@ -32,7 +34,6 @@ use crate::certify::enrolment::SecretEnrolment;
 use crate::certify::keyring::Keyring;
 use crate::config::{CacheSettings, Config, OriginSettings};
 use crate::countries::Atlas;
-use crate::files;
 use crate::foundation::Foundation;
 use crate::host::Machine;
 use crate::journal::Journal;
@@ -45,10 +46,8 @@ use crate::queries::{self, Sources};
 use crate::routing::Routing;
 use crate::routing::guide::{Guide, Learned};
 use crate::routing::measurements::Measurements;
-use crate::seeds;
 use crate::vault::Vault;
-use telemetry::Streams;
-use telemetry::Traces;
+use crate::{files, seeds};
 
 /// The part of the cache's memory for bodies that are still being fetched: one eighth.
 const FILLS_SHARE: u64 = 8;
@@ -122,7 +121,7 @@ impl Services {
         follow.set_purge_quota(config.purge_quota);
         let (metrics, (canary, picked)) = (Arc::new(telemetry::Metrics::new()), Canary::new());
         let canary = Arc::new(canary);
-        let origins: Arc<dyn serve::Origins> = Arc::new(origins(config, admin)?);
+        let origins: Arc<dyn ports::Origins> = Arc::new(origins(config, admin)?);
         let journal = journal(config, &foundation.me, &metrics, &canary, origins.clone())?;
         let store = Arc::new(store(&config.cache, &foundation.replica)?);
         let nodes = nodes(foundation, &neighbours);
@@ -258,7 +257,7 @@ fn journal(
     me: &Member,
     metrics: &Arc<telemetry::Metrics>,
     canary: &Arc<Canary>,
-    origins: Arc<dyn serve::Origins>,
+    origins: Arc<dyn ports::Origins>,
 ) -> anyhow::Result<Arc<Journal>> {
     let lost = Arc::new(AtomicU64::new(0));
     let node = config.name.as_str().to_owned();

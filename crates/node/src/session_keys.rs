@@ -14,7 +14,7 @@ use gateway::SessionKeys;
 use membership::Neighbours;
 use model::ticket_key::{TicketKey, TicketKeys};
 use model::{NodeName, Tier};
-use serve::Members;
+use ports::Members;
 use transport::{Links, Target};
 use wire::hello::Kind;
 

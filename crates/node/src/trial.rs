@@ -6,8 +6,8 @@ use control::functions::{Function, Values};
 use manage::view::{FunctionTrial, FunctionTried};
 use model::LogPosition;
 use model::limits::functions::TIME_ALLOWANCE;
+use ports::FunctionCall;
 use serde_json::Value;
-use serve::FunctionCall;
 
 use crate::host::{Machine, microseconds};
 

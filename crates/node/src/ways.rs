@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use membership::Neighbours;
 use model::{Member, NodeName, Tier};
-use serve::{Members, Mesh};
+use ports::{Members, Mesh};
 use transport::{Links, Target};
 
 /// The pause between two checks for missing connections.

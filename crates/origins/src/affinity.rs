@@ -2,7 +2,7 @@
 //! (NTLM, Negotiate). From then on it is pinned to one viewer's connection, or closed.
 
 use http::HeaderMap;
-use serve::ViewerConnection;
+use ports::ViewerConnection;
 
 /// Whose requests a connection is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,7 +25,7 @@ pub(crate) struct Affinity {
 impl Affinity {
     /// That of a request with `headers` from `viewer`.
     pub(crate) fn of(viewer: Option<ViewerConnection>, headers: &HeaderMap) -> Affinity {
-        Affinity { viewer, authenticates: serve::authenticates_connection(headers) }
+        Affinity { viewer, authenticates: ports::authenticates_connection(headers) }
     }
 
     /// The owner of connections that are pinned for it, which it prefers.
@@ -43,7 +43,7 @@ impl Affinity {
 
     /// The owner of a connection that had `owner`, once `response` has arrived on it.
     pub(crate) fn owner_after(self, owner: Owner, response: &HeaderMap) -> Owner {
-        let authenticates = self.authenticates || serve::continues_handshake(response);
+        let authenticates = self.authenticates || ports::continues_handshake(response);
         match owner {
             Owner::Shared => Affinity { authenticates, ..self }.owner(),
             Owner::Viewer(_) | Owner::Nobody => owner,

@@ -13,7 +13,7 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use model::Host;
 use model::limits::output::UNSENT_BYTES_MAX;
-use serve::OriginError;
+use ports::OriginError;
 use socket2::SockRef;
 use tokio::net::TcpStream;
 use tokio::time::{self, Instant};

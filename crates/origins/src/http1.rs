@@ -18,7 +18,7 @@ use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
 use model::Host;
 use model::limits::origins::RESPONSE_FIELDS_MAX;
-use serve::{BodyError, BodyStream, Chunk, OriginAnswer, OriginError};
+use ports::{BodyError, BodyStream, Chunk, OriginAnswer, OriginError};
 use tokio::time;
 use tokio_util::task::AbortOnDropHandle;
 

@@ -20,7 +20,7 @@ use http::{HeaderMap, Request, Response, Version};
 use http_body::Body as _;
 use http_body_util::BodyExt;
 use http_core::fields::{disconnect, fit_a_response};
-use serve::{BodyError, BodyStream, Chunk, Interim, OriginAnswer, OriginError};
+use ports::{BodyError, BodyStream, Chunk, Interim, OriginAnswer, OriginError};
 use tokio::time;
 use tokio_util::task::AbortOnDropHandle;
 

@@ -37,7 +37,7 @@ use model::limits::{VIEWER_FETCHES_MAX, VIEWER_STREAMS_OPEN_MAX};
 use model::origin::OriginHttpVersion;
 use model::{Host, Origin, Party};
 use policy::sigv4::{S3Request, sign_s3};
-use serve::{Interim, OriginAnswer, OriginError, OriginRequest, Origins};
+use ports::{Interim, OriginAnswer, OriginError, OriginRequest, Origins};
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::affinity::Affinity;

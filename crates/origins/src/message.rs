@@ -6,7 +6,8 @@
 
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
@@ -17,7 +18,7 @@ use http_body::{Frame, SizeHint};
 use http_core::body::Measured;
 use model::Authority;
 use model::url::escape;
-use serve::{Body, BodyError, Chunk, Interim, OriginError, OriginRequest};
+use ports::{Body, BodyError, Chunk, Interim, OriginError, OriginRequest};
 
 pub(crate) const X_FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 

@@ -22,7 +22,7 @@ use http_core::lock;
 use hyper::client::conn::http1::SendRequest;
 use model::origin::{OriginHttpVersion, is_event_stream};
 use model::{Host, Origin, Party};
-use serve::OriginError;
+use ports::OriginError;
 use tokio::sync::Semaphore;
 use tokio::time::{self, Instant};
 use tokio_util::task::AbortOnDropHandle;

@@ -12,7 +12,7 @@ use http::request::Parts;
 use http::{Method, Request};
 use http_core::lock;
 use model::limits::origins::REPLAY_BYTES_MAX;
-use serve::{Body, BodyError, BodyStream, Chunk};
+use ports::{Body, BodyError, BodyStream, Chunk};
 
 use crate::message::{Message, Outgoing, Upload};
 

@@ -5,7 +5,8 @@
 //! no further requests; those in progress may end. A request that authenticates its connection
 //! never gets one that others use.
 
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
+use std::sync::atomic::Ordering::SeqCst;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ use model::limits::origins::{
     ORIGIN_CONNECTION_WINDOW, ORIGIN_STREAM_WINDOW, ORIGIN_STREAMS_MAX, RESPONSE_HEADER_BYTES_MAX,
 };
 use model::limits::output::UNSENT_BYTES_MAX;
-use serve::OriginError;
+use ports::OriginError;
 use tokio::time::{self, Instant};
 use tokio_util::task::AbortOnDropHandle;
 

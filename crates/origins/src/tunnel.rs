@@ -8,7 +8,8 @@
 use std::future::poll_fn;
 use std::io;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicU8, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicU8, AtomicU64};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
@@ -21,7 +22,7 @@ use http_core::websocket;
 use hyper::body::Incoming;
 use hyper_util::rt::TokioIo;
 use model::limits::websockets;
-use serve::{BodyError, BodyStream, Chunk, OriginAnswer, OriginError};
+use ports::{BodyError, BodyStream, Chunk, OriginAnswer, OriginError};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{self, Instant};
 use tokio_util::either::Either;

@@ -16,72 +16,72 @@ use model::{
 };
 use policy::SharedRequest;
 use policy::rules::headers::UNKNOWN_VIEWER;
+use ports::Interim;
+use ports::resolved::Resolved;
 use wire::exchange::Mode;
 
-use crate::ports::Interim;
-use crate::resolved::Resolved;
 use crate::ruled::MissLimits;
 
 /// A request for one object, by a viewer or by a peer.
 #[derive(Clone)]
-pub(crate) struct CacheRequest {
+pub struct CacheRequest {
     /// How it gets a response that is not in the cache.
-    pub(crate) mode: Mode,
+    pub mode: Mode,
     /// Whether it takes the pass path if no shared copy can answer it. Otherwise it is fetched
     /// alone.
-    pub(crate) may_pass: bool,
+    pub may_pass: bool,
     /// What it has in common with a second question for the same viewer's request.
-    pub(crate) hedge_id: Option<u64>,
+    pub hedge_id: Option<u64>,
     /// The tier in which this node is asked.
-    pub(crate) tier: Tier,
+    pub tier: Tier,
     /// Whether a viewer or a peer waits. Only a viewer may get stale content.
-    pub(crate) asker: Asker,
+    pub asker: Asker,
     /// The client that the fetch is counted for.
-    pub(crate) party: Party,
+    pub party: Party,
     /// Whether nobody waits for it, since it updates a copy in the background.
-    pub(crate) is_unasked: bool,
+    pub is_unasked: bool,
     /// The requested URL, with its distribution and behavior.
-    pub(crate) resolved: Resolved,
+    pub resolved: Resolved,
     /// The key of the resource, before any variant.
-    pub(crate) key: CacheKey,
+    pub key: CacheKey,
     /// End-to-end header fields of the request, conditions and ranges included.
-    pub(crate) headers: Arc<HeaderMap>,
+    pub headers: Arc<HeaderMap>,
     /// The log position that the asker has applied. The response may not come from an older state.
-    pub(crate) applied: LogPosition,
+    pub applied: LogPosition,
     /// The log position applied at the viewer's edge when its request arrived. Content that the
     /// origin was asked for since then violates no purge that was acknowledged before the request.
-    pub(crate) since: LogPosition,
+    pub since: LogPosition,
     /// If set, a response that reflects this position is accepted even if a purge has covered it
     /// since. It is set for viewers after starting over, and for peers at once, since only the
     /// viewer's own edge starts over. So a viewer waits for two fetches at most, whatever the
     /// number of tiers.
-    pub(crate) settles_for: Option<LogPosition>,
+    pub settles_for: Option<LogPosition>,
     /// When the request arrived.
-    pub(crate) arrived_at: Moment,
+    pub arrived_at: Moment,
     /// How this node knows that it has missed no purge.
-    pub(crate) consistency: Consistency,
+    pub consistency: Consistency,
     /// Which caches the fetch has to bypass.
-    pub(crate) bypass: CacheBypass,
+    pub bypass: CacheBypass,
     /// Receives interim responses, if this request starts a fetch.
-    pub(crate) interim: Option<Interim>,
+    pub interim: Option<Interim>,
     /// The method of the request; a peer's is GET, unless it is passed through.
-    pub(crate) asked: Method,
+    pub asked: Method,
     /// The slice to begin with if this is a large object. It is set if a viewer asks for a range,
     /// or a peer for a slice.
-    pub(crate) slice: Option<u64>,
+    pub slice: Option<u64>,
     /// What is missing of a response that broke off, if this request is to complete it.
-    pub(crate) missing: Option<Missing>,
+    pub missing: Option<Missing>,
     /// Why the origin is asked.
-    pub(crate) occasion: Occasion,
+    pub occasion: Occasion,
     /// The coding that the viewer prefers, of those that the policy enables.
-    pub(crate) coding: Option<Coding>,
+    pub coding: Option<Coding>,
     /// The viewer's rate limits that apply if the cache has no answer.
-    pub(crate) miss_limits: Option<Arc<MissLimits>>,
+    pub miss_limits: Option<Arc<MissLimits>>,
 }
 
 /// How a node knows that it has missed no purge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Consistency {
+pub enum Consistency {
     /// By its lease.
     Leased,
     /// By the voters, who confirmed it after the request arrived (rule R22).
@@ -96,7 +96,7 @@ pub(crate) enum Consistency {
 
 /// Which caches a fetch has to bypass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum CacheBypass {
+pub enum CacheBypass {
     /// None: any cache may answer with a response that passes the gate.
     None,
     /// Those on the origin's side, by `no-cache` (rule R13): a copy here was purged, or may have
@@ -109,7 +109,7 @@ pub(crate) enum CacheBypass {
 
 /// Why a request is sent to an origin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Occasion {
+pub enum Occasion {
     /// Somebody wants the response.
     Wish,
     /// Another request for the same response has failed, or takes long.
@@ -120,7 +120,7 @@ pub(crate) enum Occasion {
 
 /// Who waits for the response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Asker {
+pub enum Asker {
     /// A viewer, at its edge.
     Viewer,
     /// A node of the tier below.
@@ -143,7 +143,7 @@ pub(crate) enum Audience {
 
 impl CacheRequest {
     /// The requests that it may share a fetch with.
-    pub(crate) fn audience(&self) -> Audience {
+    pub fn audience(&self) -> Audience {
         let no_store = caching::RequestDirectives::of(&self.headers).no_store;
         match no_store || self.headers.contains_key(AUTHORIZATION) {
             true => Audience::Reserved,
@@ -167,12 +167,12 @@ impl CacheRequest {
     }
 
     /// The name of its distribution.
-    pub(crate) fn site(&self) -> &DistributionName {
+    pub fn site(&self) -> &DistributionName {
         &self.resolved.distribution.name
     }
 
     /// The cache behavior that applies.
-    pub(crate) fn behavior(&self) -> &CacheBehavior {
+    pub fn behavior(&self) -> &CacheBehavior {
         self.resolved.behavior()
     }
 
@@ -183,7 +183,7 @@ impl CacheRequest {
 
     /// The distribution's rules for how long a response with this status and these fields may be
     /// cached.
-    pub(crate) fn rules(&self, status: StatusCode, response: &HeaderMap) -> Rules<'_> {
+    pub fn rules(&self, status: StatusCode, response: &HeaderMap) -> Rules<'_> {
         Rules {
             policy: &self.behavior().cache_policy,
             error_min_ttl: policy::error_min_ttl(&self.resolved.distribution, status),
@@ -192,7 +192,7 @@ impl CacheRequest {
     }
 
     /// Whether purges in `state` cover content that reflects `as_of`.
-    pub(crate) fn standing(&self, state: &State, tags: &Tags, as_of: LogPosition) -> Standing {
+    pub fn standing(&self, state: &State, tags: &Tags, as_of: LogPosition) -> Standing {
         let standing = state.standing(&self.resolved.kept, tags, as_of);
         standing.max(self.asked_standing(|asked| state.standing(asked, &Tags::NONE, as_of)))
     }
@@ -218,7 +218,7 @@ impl CacheRequest {
     }
 
     /// Whether a response may be stored, and on what terms. A part is judged like the whole.
-    pub(crate) fn terms(&self, head: &Head) -> Result<Terms, Unstorable> {
+    pub fn terms(&self, head: &Head) -> Result<Terms, Unstorable> {
         self.terms_of(head.status, &head.headers)
     }
 
@@ -232,12 +232,12 @@ impl CacheRequest {
     }
 
     /// The same for a request without credentials or directives: only the response decides.
-    pub(crate) fn anonymous_terms(&self, head: &Head) -> Result<Terms, Unstorable> {
+    pub fn anonymous_terms(&self, head: &Head) -> Result<Terms, Unstorable> {
         self.terms_for(&HeaderMap::new(), head.status, &head.headers)
     }
 
     /// The same for a copy that others get too, and so does not depend on this request's credentials.
-    pub(crate) fn shared_terms(&self, head: &Head) -> Result<Terms, Unstorable> {
+    pub fn shared_terms(&self, head: &Head) -> Result<Terms, Unstorable> {
         match caching::RequestDirectives::of(&self.headers).no_store {
             true => Err(Unstorable::NoStore),
             false => self.anonymous_terms(head),
@@ -245,7 +245,7 @@ impl CacheRequest {
     }
 
     /// The same for a request with the fields `asked` beyond its key.
-    pub(crate) fn terms_for(
+    pub fn terms_for(
         &self,
         asked: &HeaderMap,
         status: StatusCode,
@@ -264,7 +264,7 @@ impl CacheRequest {
     }
 
     /// `terms` within the limit that the distribution has for such a response.
-    pub(crate) fn capped(&self, terms: Terms, status: StatusCode, response: &HeaderMap) -> Terms {
+    pub fn capped(&self, terms: Terms, status: StatusCode, response: &HeaderMap) -> Terms {
         let limit = self.resolved.origin_rules().max_ttl(status, response);
         limit.map_or(terms, |limit| terms.capped(limit))
     }
@@ -275,7 +275,7 @@ impl CacheRequest {
     }
 
     /// The request, for the rules about which of its headers an origin gets.
-    pub(crate) fn shared(&self) -> SharedRequest<'_> {
+    pub fn shared(&self) -> SharedRequest<'_> {
         SharedRequest {
             distribution: &self.resolved.distribution,
             behavior: self.behavior(),
@@ -285,12 +285,12 @@ impl CacheRequest {
     }
 
     /// The key of the variant that the request selects, given the head of a response.
-    pub(crate) fn variant(&self, head: &Head) -> CacheKey {
+    pub fn variant(&self, head: &Head) -> CacheKey {
         self.variant_by(&caching::selectors(&head.headers).into_fields(), &self.headers)
     }
 
     /// The key of the variant that a request with `headers` selects by `fields`.
-    pub(crate) fn variant_by(&self, fields: &[HeaderName], headers: &HeaderMap) -> CacheKey {
+    pub fn variant_by(&self, fields: &[HeaderName], headers: &HeaderMap) -> CacheKey {
         if !fields.contains(&policy::CONTEXT) {
             return caching::variant_key(&self.key, fields, headers);
         }
@@ -338,7 +338,7 @@ impl CacheRequest {
 
     /// The request without the credentials that would keep the shared copy with `head` from being
     /// stored. What is added to a copy must be fetched as the copy was.
-    pub(crate) fn without_credentials_for(mut self, head: &Head) -> CacheRequest {
+    pub fn without_credentials_for(mut self, head: &Head) -> CacheRequest {
         if matches!(self.terms(head), Err(Unstorable::Cookie | Unstorable::Authorization)) {
             policy::drop_credentials(self.resolved.behavior(), Arc::make_mut(&mut self.headers));
         }
@@ -374,7 +374,7 @@ impl CacheRequest {
     }
 
     /// The header fields for the next tier: all except those about the asker's own copy.
-    pub(crate) fn upward_headers(&self) -> HeaderMap {
+    pub fn upward_headers(&self) -> HeaderMap {
         let mut headers = model::fields::with_room(&self.headers);
         if self.speaks_of_a_copy() {
             ABOUT_THE_ASKERS_COPY.iter().for_each(|name| drop(headers.remove(name)));
@@ -388,7 +388,7 @@ impl CacheRequest {
     }
 
     /// The header fields of a response that others may get too; `None` if that is all of them.
-    pub(crate) fn reusable(&self, head: &Head) -> Option<HeaderMap> {
+    pub fn reusable(&self, head: &Head) -> Option<HeaderMap> {
         caching::reusable(&head.headers, &self.behavior().cache_policy)
     }
 
@@ -398,7 +398,7 @@ impl CacheRequest {
     }
 
     /// The method for the next tier. A `HEAD` is answered from the response to a `GET`.
-    pub(crate) fn method(&self) -> Method {
+    pub fn method(&self) -> Method {
         Method::GET
     }
 }

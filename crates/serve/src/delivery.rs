@@ -4,8 +4,8 @@
 //! It closes the account of the request when the last byte was sent, or when it is dropped before
 //! that.
 
-pub(crate) mod recall;
-pub(crate) mod traffic;
+pub mod recall;
+pub mod traffic;
 
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
@@ -13,12 +13,11 @@ use std::task::{Context, Poll, ready};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use futures_util::{StreamExt, stream};
+use ports::account::BrokenBy;
+use ports::{Account, Body, BodyError, Chunk, Mirrored};
 
-use crate::account::{Account, BrokenBy};
-use crate::body::{Body, BodyError, Chunk};
 use crate::delivery::recall::Recall;
 use crate::delivery::traffic::Traffic;
-use crate::ports::Mirrored;
 use crate::world::World;
 
 /// A response that is being sent.
@@ -33,17 +32,17 @@ pub struct Delivery {
 
 impl Delivery {
     /// The delivery of a response that `recall` can stop.
-    pub(crate) fn of(recall: Recall) -> Delivery {
+    pub fn of(recall: Recall) -> Delivery {
         Delivery { recall, traffic: None, end: None, open: None }
     }
 
     /// Takes what can stop the response, for a page that it becomes a part of.
-    pub(crate) fn take_recall(&mut self) -> Recall {
+    pub fn take_recall(&mut self) -> Recall {
         std::mem::take(&mut self.recall)
     }
 
     /// The delivery of what an origin sends through a WebSocket.
-    pub(crate) fn through(traffic: Arc<Traffic>) -> Delivery {
+    pub fn through(traffic: Arc<Traffic>) -> Delivery {
         let mut delivery = Delivery::default();
         delivery.traffic = Some(traffic);
         delivery
@@ -56,7 +55,7 @@ impl Delivery {
     }
 
     /// Adds the account of the request.
-    pub(crate) fn on(mut self, world: Arc<World>, account: Box<Account>) -> Delivery {
+    pub fn on(mut self, world: Arc<World>, account: Box<Account>) -> Delivery {
         self.open = Some((world, account));
         self
     }
@@ -119,7 +118,7 @@ impl Delivery {
     }
 
     /// Attaches the delivery to `body`, for a sender that does not report how much it sent.
-    pub(crate) fn along(mut self, body: Body) -> Body {
+    pub fn along(mut self, body: Body) -> Body {
         let bytes = match &body {
             Body::Empty => {
                 self.finish();

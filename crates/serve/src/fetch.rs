@@ -5,21 +5,21 @@
 //! Content is checked against purges before it is stored, and again at every look-up. So a response
 //! that raced a purge is never served from the cache.
 
-pub(crate) mod share;
-pub(crate) mod uncacheable;
+pub mod share;
+pub mod uncacheable;
 pub(crate) mod memory_budget;
 pub(crate) mod collapse;
-pub(crate) mod route;
-pub(crate) mod revalidate;
+pub mod route;
+pub mod revalidate;
 mod task;
 mod crowd;
 mod freshen;
 mod large;
-pub(crate) mod resume;
+pub mod resume;
 pub(crate) mod refresh;
-pub(crate) mod outcome;
-pub(crate) mod compare;
-pub(crate) mod cookies;
+pub mod outcome;
+pub mod compare;
+pub mod cookies;
 
 use std::sync::Arc;
 
@@ -30,13 +30,12 @@ use http::StatusCode;
 use model::limits::{CROWD_MIN, CROWD_PAUSE, OBJECT_BYTES_MAX};
 use model::object::Head;
 use model::{CacheKey, Object, Tags};
+use ports::account::Source;
+use ports::{BodyError, BodyStream, CachedResponse, Chunk, Entry, entry};
 use wire::exchange::Failure;
 
-use crate::account::Source;
-use crate::body::{BodyError, BodyStream, Chunk};
 use crate::cache::keep;
 use crate::cache_request::{CacheRequest, Occasion};
-use crate::entry::{self, CachedResponse, Entry};
 use crate::fetch::collapse::Places;
 use crate::fetch::memory_budget::MemoryBudget;
 use crate::fetch::revalidate::Confirmed;

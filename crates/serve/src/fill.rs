@@ -6,14 +6,14 @@
 //! fill only holds a bounded window: no more readers can join, and the writer waits for the slowest
 //! one. Such a fill is aborted when it has no readers.
 
-pub(crate) mod blocks;
+pub mod blocks;
 mod content;
 mod passing;
-pub(crate) mod reader;
+pub mod reader;
 pub(crate) mod writer;
 pub(crate) mod server_error;
 pub(crate) mod cutter;
-pub(crate) mod download;
+pub mod download;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -22,12 +22,12 @@ use std::task::Waker;
 use http::HeaderMap;
 use model::object::Head;
 use model::{CacheKey, LogPosition, Moment, Tags};
+use ports::BodyError;
+use ports::account::Source;
+use ports::entry::proof::Proof;
 use wire::exchange::Failure;
 
-use crate::account::Source;
-use crate::body::BodyError;
 use crate::cache_request::CacheBypass;
-use crate::entry::proof::Proof;
 use crate::fill::content::Content;
 use crate::fill::download::Download;
 use crate::fill::passing::Place;

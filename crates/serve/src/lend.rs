@@ -14,10 +14,8 @@ use bytes::Bytes;
 use caching::ByteRange;
 use futures_util::{Stream, StreamExt};
 use model::limits::CHUNK_BYTES_MAX;
-
-use crate::body::{Body, BodyError, BodyStream, Chunk, Cut};
-use crate::entry::Entry;
-use crate::ports::Host;
+use ports::body::Cut;
+use ports::{Body, BodyError, BodyStream, Chunk, Entry, Host};
 
 /// A reader's access to a cached body.
 #[derive(Clone)]

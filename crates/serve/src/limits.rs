@@ -4,7 +4,7 @@
 //! their key. The owner adds them up, and tells every edge until when a key is refused. No request
 //! waits for that, and nothing is sent again: a lost message can only let more requests pass.
 
-pub(crate) mod budget;
+pub mod budget;
 mod reports;
 
 use std::sync::Arc;
@@ -13,10 +13,9 @@ use std::time::Duration;
 
 use flow::rate_limit::{Key, Limit};
 use model::{CacheKey, DistributionName, NodeName, Secret, Tier};
+use ports::{Account, Mesh};
 use wire::limits::{Grant, LimitMessage};
 
-use crate::account::Account;
-use crate::ports::Mesh;
 use crate::refusal::{Refusal, RuleAnswer};
 use crate::ruled::{Counting, MissLimits};
 use crate::world::World;
@@ -33,7 +32,7 @@ pub fn receive_limits(world: &Arc<World>, message: LimitMessage) -> Option<Grant
 
 /// The key of `client` for the limit called `name`. Viewers cannot compute it, so they can choose
 /// neither its owner nor a collision.
-pub(crate) fn key(
+pub fn key(
     secret: &Secret,
     site: &DistributionName,
     (name, limit): (&str, Limit),
@@ -46,11 +45,7 @@ pub(crate) fn key(
 
 /// Refuses a request beyond its limit, and otherwise counts it, unless its status is to decide
 /// that.
-pub(crate) fn check(
-    world: &Arc<World>,
-    counting: Counting,
-    account: &mut Account,
-) -> Result<(), Refusal> {
+pub fn check(world: &Arc<World>, counting: Counting, account: &mut Account) -> Result<(), Refusal> {
     let Counting { index, is_enforced, key, limit, is_by_status } = counting;
     let Err(wait) = admit(world, key, (!is_by_status).then_some(limit)) else { return Ok(()) };
     account.note_refusal(index);
@@ -61,7 +56,7 @@ pub(crate) fn check(
 }
 
 /// The same for the limits of a request that the cache cannot answer.
-pub(crate) fn check_miss(
+pub fn check_miss(
     world: &Arc<World>,
     limits: Option<&Arc<MissLimits>>,
     account: &mut Account,
@@ -71,7 +66,7 @@ pub(crate) fn check_miss(
 }
 
 /// Counts a request of `key` against `limit`, if one is given; or returns how long it is refused.
-pub(crate) fn admit(world: &Arc<World>, key: Key, limit: Option<Limit>) -> Result<(), Duration> {
+pub fn admit(world: &Arc<World>, key: Key, limit: Option<Limit>) -> Result<(), Duration> {
     let (mut counters, now) = (world.limiter.as_edge.of(key), world.host.now());
     if let Some(until) = counters.refused_until(key, now) {
         return Err(until.since(now));
@@ -85,7 +80,7 @@ pub(crate) fn admit(world: &Arc<World>, key: Key, limit: Option<Limit>) -> Resul
 }
 
 /// Counts a request that has been answered.
-pub(crate) fn count(world: &Arc<World>, key: Key, limit: Limit) {
+pub fn count(world: &Arc<World>, key: Key, limit: Limit) {
     let now = world.host.now();
     world.limiter.as_edge.of(key).count(key, limit, Duration::ZERO, now);
     reports::queue(world, key, limit, now);

@@ -5,25 +5,23 @@ use std::sync::Arc;
 use caching::Validators;
 use model::CacheKey;
 use model::object::Head;
-
-use crate::entry::{CachedResponse, Entry};
-use crate::ports::Outline;
+use ports::{CachedResponse, Entry, Outline};
 
 /// The manifest of one version of a large object.
 #[derive(Clone, Debug)]
-pub(crate) struct Manifest {
+pub struct Manifest {
     /// The key under which it is stored.
-    pub(crate) key: CacheKey,
+    pub key: CacheKey,
     /// The head of the whole object.
-    pub(crate) head: Arc<Head>,
+    pub head: Arc<Head>,
     version: CacheKey,
     entry: Arc<Entry>,
-    pub(crate) outline: Option<Arc<Outline>>,
+    pub outline: Option<Arc<Outline>>,
 }
 
 impl Manifest {
     /// The manifest in `entry`, if it is one.
-    pub(crate) fn of(key: CacheKey, entry: &Arc<Entry>) -> Option<Manifest> {
+    pub fn of(key: CacheKey, entry: &Arc<Entry>) -> Option<Manifest> {
         let Entry::Manifest(copy) = entry.as_ref() else { return None };
         let head = Arc::new(copy.object.head.unpacked());
         let version = caching::version(&key, &head.headers, copy.object.body_bytes)?;
@@ -43,17 +41,17 @@ impl Manifest {
     }
 
     /// The entry in the store.
-    pub(crate) fn entry(&self) -> &Arc<Entry> {
+    pub fn entry(&self) -> &Arc<Entry> {
         &self.entry
     }
 
     /// Its head, tags and terms, without a body.
-    pub(crate) fn copy(&self) -> &CachedResponse {
+    pub fn copy(&self) -> &CachedResponse {
         self.entry.copy().expect("a manifest is made of an entry that has a copy")
     }
 
     /// The size of the whole object in bytes.
-    pub(crate) fn length(&self) -> u64 {
+    pub fn length(&self) -> u64 {
         self.copy().object.body_bytes
     }
 
@@ -63,7 +61,7 @@ impl Manifest {
     }
 
     /// What identifies its content.
-    pub(crate) fn version(&self) -> CacheKey {
+    pub fn version(&self) -> CacheKey {
         self.version
     }
 

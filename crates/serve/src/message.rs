@@ -6,11 +6,9 @@ use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
 use model::fields::{Common, Patched};
 use model::{Host, Viewer};
 use policy::Scheme;
+use ports::{Body, BodyStream, Channel, Interim};
 
-use crate::body::{Body, BodyStream};
-use crate::connection::Channel;
 use crate::delivery::Delivery;
-use crate::ports::Interim;
 
 /// A viewer's request as it arrived.
 pub struct Request {
@@ -85,7 +83,7 @@ impl Headers {
     }
 
     /// Sets a field that only the origin may have set before. The `value` is printable ASCII.
-    pub(crate) fn replace(&mut self, name: Common, value: String) {
+    pub fn replace(&mut self, name: Common, value: String) {
         match self {
             Headers::Map(headers) => {
                 let value = HeaderValue::try_from(value).expect("it is printable");

@@ -1,7 +1,7 @@
 //! Obtains a response from the cache, or else from the next tier. One request fetches it, and all
 //! others for the same response read it while it arrives.
 
-pub(crate) mod pending;
+pub mod pending;
 mod compare;
 mod cookies;
 
@@ -10,9 +10,10 @@ use std::sync::Arc;
 use caching::{Plan, RequestDirectives};
 use futures_util::future::Either;
 use model::limits::{COMPARISON_WAIT, RESTARTS_MAX};
+use ports::Account;
+use ports::account::Verdict;
 use wire::exchange::{Failure, Mode};
 
-use crate::account::{Account, Verdict};
 use crate::cache::lookup::{self, Found};
 use crate::cache_request::{Asker, CacheBypass, CacheRequest};
 use crate::fetch::collapse::{self, Coalescing, Turn};
@@ -27,7 +28,7 @@ use crate::slice::{self, Entered, excerpt};
 use crate::world::World;
 
 /// Why there is no representation.
-pub(crate) enum Miss {
+pub enum Miss {
     /// No shared copy can answer the request, and it [may pass](CacheRequest::may_pass).
     Pass,
     /// It is refused, or has failed.
@@ -51,7 +52,7 @@ impl From<Refusal> for Miss {
 
 /// The response for `request`, from the cache or while it arrives. For a large object, it starts
 /// with the slice that the request needs first.
-pub(crate) async fn obtain(
+pub async fn obtain(
     world: &Arc<World>,
     request: &CacheRequest,
     account: &mut Account,
@@ -64,7 +65,7 @@ pub(crate) async fn obtain(
 
 /// The response, if it is at hand and may be served as it is. Most requests need no more. The
 /// others look again, which takes a hundredth of the time that a fetch takes.
-pub(crate) fn at_hand(
+pub fn at_hand(
     world: &World,
     request: &CacheRequest,
     account: &mut Account,
@@ -80,7 +81,7 @@ pub(crate) fn at_hand(
 }
 
 /// The response from a disk or from the next tier.
-pub(crate) async fn bring(
+pub async fn bring(
     world: &Arc<World>,
     request: &CacheRequest,
     account: &mut Account,

@@ -3,14 +3,14 @@
 //! Cacheable requests are sent by [`ask`], all others by `pass`.
 
 mod outgoing;
-pub(crate) mod shields;
+pub mod shields;
 mod adjust;
 mod signing;
 mod exchange;
 mod choose;
-pub(crate) mod check;
+pub mod check;
 pub(crate) mod nearest;
-pub(crate) mod behalf;
+pub mod behalf;
 
 use std::time::Duration;
 
@@ -21,20 +21,21 @@ use http::{HeaderMap, HeaderValue, StatusCode};
 use model::object::Head;
 use model::{CacheBehavior, Fields, LogPosition, Moment};
 use policy::Behalf;
+use ports::account::Source;
+use ports::{Body, BodyStream, OriginAnswer, OriginError};
 use wire::exchange::{Failure, Privacy};
 
-use crate::account::Source;
-use crate::body::{Body, BodyStream};
 use crate::cache::rewritten::REWRITTEN_FROM;
 use crate::cache_request::{Asker, CacheBypass, CacheRequest};
-use crate::ports::{OriginAnswer, OriginError};
 use crate::world::World;
 
-pub(crate) use choose::{peer_timeout, send};
-pub(crate) use outgoing::{Outgoing, passage, via, via_text};
+pub(crate) use choose::peer_timeout;
+pub use choose::send;
+pub use outgoing::{Outgoing, passage};
+pub(crate) use outgoing::{via, via_text};
 
 /// The header fields of an origin's response that are passed on.
-pub(crate) fn received(behavior: &CacheBehavior, mut headers: HeaderMap) -> HeaderMap {
+pub fn received(behavior: &CacheBehavior, mut headers: HeaderMap) -> HeaderMap {
     caching::strip_hop_by_hop(&mut headers);
     headers.remove(&caching::IMPLICIT_VARY);
     headers.remove(&REWRITTEN_FROM);
@@ -43,23 +44,23 @@ pub(crate) fn received(behavior: &CacheBehavior, mut headers: HeaderMap) -> Head
 }
 
 /// A response that has begun to arrive.
-pub(crate) struct Answered {
+pub struct Answered {
     /// Status, header fields and provenance.
-    pub(crate) head: Head,
+    pub head: Head,
     /// The size of the body in bytes, if known.
-    pub(crate) body_bytes: Option<u64>,
+    pub body_bytes: Option<u64>,
     /// The `Cache-Status` members of the tiers above.
-    pub(crate) trail: String,
+    pub trail: String,
     /// Where it came from.
-    pub(crate) source: Source,
+    pub source: Source,
     /// Which caches the request to the origin bypassed, if this node sent it.
-    pub(crate) bypass: CacheBypass,
+    pub bypass: CacheBypass,
     /// The first byte of the response that the body has: 0, unless only the rest was asked for.
     pub(crate) begins_at: u64,
     /// Who may get it, as far as its source says.
-    pub(crate) privacy: Privacy,
+    pub privacy: Privacy,
     /// The body.
-    pub(crate) body: BodyStream,
+    pub body: BodyStream,
 }
 
 /// Asks the origin for the response to `request`.
@@ -195,7 +196,7 @@ pub(crate) fn failure_for(request: &CacheRequest, error: OriginError) -> Failure
 }
 
 /// What an origin's error means for the requests that wait.
-pub(crate) fn failure_of(error: OriginError) -> Failure {
+pub fn failure_of(error: OriginError) -> Failure {
     match error {
         OriginError::Unreachable(_)
         | OriginError::Unusable(_)

@@ -1,115 +1,108 @@
-//! Pass: forwards requests that no cache can answer from the edge directly to the origin.
+//! Passes a `GET` or `HEAD` that no shared copy can answer to the origin, as the viewer sent it.
 //!
-//! Bodies are streamed both ways, with trailers and interim responses. Nothing is retried or
-//! collapsed, and only the response to a `POST` may be stored. What the response invalidates is
-//! queued for the log before the viewer gets it, and also if the viewer has left.
-
-pub(crate) mod read;
-pub(crate) mod bypass;
-mod change;
-mod invalidate;
-pub(crate) mod post;
-mod body_limit;
-mod encrypt;
-pub(crate) mod websocket;
+//! The edge asks the origin itself. It goes through one shield instead if the origin names the
+//! region of its shields, or if the edge cannot connect to it. Nothing is looked up, shared or
+//! stored on the way, and no purge stops the response.
 
 use std::sync::Arc;
 
-use caching::{Reach, Why};
-use futures_util::FutureExt;
-use http::header::ALLOW;
-use http::{HeaderMap, Method, StatusCode};
-use model::{Distribution, UnsafeMethods};
+use http::Method;
+use model::limits::{HIT_FOR_MISS, RELAY_MEMORY};
+use model::origin::ShieldChoice;
+use model::{Origin, Tier};
 use policy::Behalf;
+use ports::{Body, OriginError, ViewerConnection};
+use wire::exchange::{Failure, Mode};
 
-use crate::account::{Account, Source, Verdict};
-use crate::body::Body;
-use crate::cache_request::Occasion;
-use crate::fetch::share;
-use crate::message::Response;
-use crate::origin::{self, Outgoing};
-use crate::pass::change::{Change, Changed};
-use crate::pass::invalidate::Spread;
-use crate::pass::post::Posted;
-use crate::refusal::{ALLOWED, Refusal};
-use crate::respond::{self, cache_status};
-use crate::visit::Visit;
+use crate::cache_request::{CacheRequest, Occasion};
+use crate::fetch::{route, share};
+use crate::origin::{self, Answered, Outgoing, shields};
+use crate::refusal::Refusal;
 use crate::world::World;
 
-/// Sends the visit to the origin, and returns the origin's response.
-pub(crate) async fn through(
+/// The origin's response to a viewer of this edge, who uses `connection`.
+pub async fn for_viewer(
     world: &Arc<World>,
-    mut visit: Visit,
-    account: &mut Account,
-) -> Result<Response, Refusal> {
-    if caching::count_forward(&visit.method, &mut visit.headers) == Reach::Here {
-        return Ok(end_here(world, account));
+    request: &CacheRequest,
+    connection: Option<ViewerConnection>,
+) -> Result<Box<Answered>, Refusal> {
+    let origin = request.resolved.distribution.origin_of(request.behavior());
+    let origin = origin.ok_or(Refusal::Failed(Failure::Misdirected))?;
+    let share = share::take(world, request.site(), request.party, &request.headers).await?;
+    let mut answer = ask(world, request, origin, connection).await.map_err(Refusal::Failed)?;
+    answer.body = share.during(answer.body);
+    Ok(answer)
+}
+
+/// The origin's response to a viewer of another edge.
+pub(crate) async fn for_peer(
+    world: &World,
+    request: &CacheRequest,
+) -> Result<Box<Answered>, Refusal> {
+    let answered = directly(world, request, None).await;
+    answered.map_err(|error| Refusal::Failed(origin::failure_for(request, error)))
+}
+
+async fn ask(
+    world: &World,
+    request: &CacheRequest,
+    origin: &Origin,
+    connection: Option<ViewerConnection>,
+) -> Result<Box<Answered>, Failure> {
+    let prefers_shield = matches!(origin.shield, Some(ShieldChoice::In(_) | ShieldChoice::Auto))
+        || world.fills.needs_relay(origin, world.host.now());
+    if prefers_shield && let Some(answered) = through_shield(world, request, origin).await {
+        return answered;
     }
-    let changes = may_invalidate(&visit.resolved.distribution, &visit.method);
-    let why = if visit.is_cacheable_method() { Why::Bypass } else { Why::Method };
-    let no_origin = Refusal::Failed(wire::exchange::Failure::Misdirected);
-    let (resolved, party) = (visit.resolved.clone(), visit.party());
-    let (distribution, behavior) = (&resolved.distribution, resolved.behavior());
-    distribution.origin_of(behavior).ok_or(no_origin)?;
-    let posted = Posted::leaving(world, &visit, account.began);
-    let connection = visit.connection(posted.is_some());
-    let mut headers = visit.headers;
-    policy::forwarded_within(distribution, behavior, &mut headers);
-    let bytes_max = behavior.origin_request_policy.body_bytes_max;
-    let (body, overrun) = body_limit::at_most(visit.body, bytes_max).ok_or(Refusal::Body)?;
-    let body = encrypt::fields(world, &resolved, &mut headers, body, account).await?;
-    let (method, interim) = (visit.method.clone(), visit.interim);
-    let (websocket, behalf, occasion) = (None, Behalf::OneViewer, Occasion::Wish);
-    let outgoing =
-        Outgoing { method, headers, body, websocket, interim, party, connection, behalf, occasion };
-    account.source = Source::Origin;
-    account.verdict = Verdict::Forwarded(why);
-    let share = share::take(world, &distribution.name, party, &outgoing.headers).await?;
-    let exchange = {
-        let (world, resolved) = (world.clone(), resolved.clone());
-        async move { origin::send(&world, &resolved, outgoing).await }.boxed()
+    let error = match directly(world, request, connection).await {
+        Ok(answer) => return Ok(answer),
+        Err(error) => error,
     };
-    let changed = match changes {
-        true => {
-            let change = Change { method: visit.method, resolved: resolved.clone() };
-            change::make(world, change, exchange).await
+    // After these errors the origin has not got the request. A refused connection costs little to
+    // try again, and one that a firewall drops costs a timeout.
+    let memory = match error {
+        _ if prefers_shield => return Err(origin::failure_of(error)),
+        OriginError::Unconnected(_) => Some(RELAY_MEMORY),
+        OriginError::Unreachable(_) => Some(HIT_FOR_MISS),
+        OriginError::Avoided(_) | OriginError::NotEntitled => None,
+        _ => return Err(origin::failure_of(error)),
+    };
+    let answered = through_shield(world, request, origin).await;
+    if let (Some(Ok(_)), Some(memory)) = (&answered, memory) {
+        world.fills.relay_until(origin, world.host.now().plus(memory));
+    }
+    answered.unwrap_or(Err(origin::failure_of(error)))
+}
+
+async fn directly(
+    world: &World,
+    request: &CacheRequest,
+    connection: Option<ViewerConnection>,
+) -> Result<Box<Answered>, OriginError> {
+    let outgoing = Outgoing {
+        method: request.asked.clone(),
+        headers: model::fields::with_room(&request.headers),
+        body: Body::Empty,
+        websocket: None,
+        interim: request.interim.clone(),
+        party: request.party,
+        connection,
+        behalf: Behalf::OneViewer,
+        occasion: Occasion::Wish,
+    };
+    let sent = (world.ledger.state().applied(), world.host.now());
+    let answer = origin::send(world, &request.resolved, outgoing).await?;
+    Ok(origin::answered(world, request, answer, sent))
+}
+
+/// The answer of the first shield that has one; `None` if there is none to ask.
+async fn through_shield(world: &World, request: &CacheRequest, origin: &Origin) -> route::Verdict {
+    let mode = if request.asked == Method::HEAD { Mode::PassHead } else { Mode::PassGet };
+    for name in shields::relays(world, origin, &request.key) {
+        let question = route::question(world, request, request.headers.clone(), Tier::Shield, mode);
+        if let Some(answered) = route::ask_peer(world, request, name, question).await {
+            return Some(answered);
         }
-        false => exchange.await.map(|answer| Changed { answer, spread: Spread::Nothing }),
-    };
-    let Changed { answer, spread } = changed.map_err(|error| match overrun.has_happened() {
-        true => Refusal::Body,
-        false => Refusal::Failed(origin::failure_of(error)),
-    })?;
-    let mut headers = origin::received(behavior, answer.headers);
-    let keepsake = match posted {
-        Some(posted) => posted.answered(world, (answer.status, &headers), spread).await,
-        None => None,
-    };
-    account.stored = keepsake.is_some();
-    respond::hide_tags(distribution, &mut headers);
-    cache_status::add(world, &mut headers, account, answer.status);
-    let (bytes, stream) = (answer.body_bytes, answer.body);
-    let stream = match keepsake {
-        Some(keepsake) => keepsake.fill_from(stream, bytes),
-        None => stream,
-    };
-    let body = Body::Stream { stream: share.during(stream), bytes };
-    Ok(Response::new(answer.status, headers, body))
-}
-
-/// Whether the response to such a request may invalidate anything.
-fn may_invalidate(distribution: &Distribution, method: &Method) -> bool {
-    match distribution.purging.unsafe_methods {
-        UnsafeMethods::Invalidate => !caching::is_safe(method),
-        UnsafeMethods::Ignore => false,
     }
-}
-
-/// Answers an `OPTIONS` request that must not be forwarded (RFC 9110 §7.6.2).
-fn end_here(world: &World, account: &mut Account) -> Response {
-    let (status, mut headers) = (StatusCode::NO_CONTENT, HeaderMap::new());
-    headers.insert(ALLOW, ALLOWED);
-    account.detail = Some("max-forwards");
-    cache_status::add(world, &mut headers, account, status);
-    Response::new(status, headers, Body::Empty)
+    None
 }

@@ -9,16 +9,14 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use http::Method;
 use model::limits::CATCH_UP;
+use ports::resolved::{Detour, Resolved, version};
+use ports::{Account, Body, Interim};
 use wire::exchange::{Answer, Failure, Mode, Question};
 
-use crate::account::Account;
-use crate::body::Body;
 use crate::cache_request::{Asker, CacheBypass, CacheRequest, Consistency, Occasion};
 use crate::delivery::Delivery;
 use crate::obtain::obtain;
-use crate::ports::Interim;
 use crate::refusal::Refusal;
-use crate::resolved::{Detour, Resolved, version};
 use crate::world::World;
 use crate::{pass, respond, trace};
 
@@ -61,7 +59,7 @@ async fn find_answer(
     account.trace = trace;
     account.note(&request.resolved);
     let answered = match request.mode {
-        Mode::PassGet | Mode::PassHead => Box::pin(pass::read::for_peer(world, &request))
+        Mode::PassGet | Mode::PassHead => Box::pin(pass::for_peer(world, &request))
             .await
             .map(|answer| respond::passed::to_peer(world, *answer, &mut account)),
         Mode::Legacy | Mode::Collapse | Mode::Alone | Mode::Run | Mode::Cached => {

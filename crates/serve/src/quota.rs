@@ -19,7 +19,7 @@ struct Usage {
 }
 
 /// One unit of a quota, until this is dropped.
-pub(crate) struct QuotaPermit {
+pub struct QuotaPermit {
     quota: Arc<Quota>,
     site: DistributionName,
 }

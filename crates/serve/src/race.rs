@@ -4,11 +4,10 @@
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, Either, select};
-
-use crate::ports::Host;
+use ports::Host;
 
 /// The answer of `request`, or the request itself if it takes longer than `patience`.
-pub(crate) async fn within<'a, T>(
+pub async fn within<'a, T>(
     host: &dyn Host,
     patience: Duration,
     request: BoxFuture<'a, T>,

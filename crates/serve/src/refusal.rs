@@ -5,20 +5,19 @@ mod rule;
 use http::{HeaderValue, StatusCode};
 use policy::purge::PurgeError;
 use policy::{Denied, NoAccess, Unencryptable};
+use ports::account::Fault;
+use ports::{Account, FunctionFault};
 use wire::exchange::Failure;
 
-use crate::account::{Account, Fault};
-use crate::ports::FunctionFault;
-
-pub(crate) use rule::RuleAnswer;
+pub use rule::RuleAnswer;
 
 /// The methods that this node accepts.
-pub(crate) const ALLOWED: HeaderValue =
+pub const ALLOWED: HeaderValue =
     HeaderValue::from_static("GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS");
 
 /// A request that this node refuses or cannot answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Refusal {
+pub enum Refusal {
     /// The `Host` field is not a valid host.
     #[error("the Host header is missing or is not a host name")]
     Host,
@@ -167,7 +166,7 @@ fn sentence(failure: Failure) -> &'static str {
 
 impl Refusal {
     /// The status to send.
-    pub(crate) fn status(&self) -> StatusCode {
+    pub fn status(&self) -> StatusCode {
         match self {
             Refusal::Host | Refusal::Target | Refusal::Purge(_) | Refusal::Unencryptable(_) => {
                 StatusCode::BAD_REQUEST
@@ -217,7 +216,7 @@ impl Refusal {
     }
 
     /// Notes in `account` that there is no response but this.
-    pub(crate) fn record(&self, account: &mut Account) {
+    pub fn record(&self, account: &mut Account) {
         account.detail = Some(self.detail());
         let is_redirect = matches!(self, Refusal::Rule(answer) if answer.status.is_redirection());
         account.fault = (!is_redirect).then(|| self.fault());
@@ -261,7 +260,7 @@ impl Refusal {
     }
 
     /// One word for the `detail` of `Cache-Status` and for logs.
-    pub(crate) fn detail(&self) -> &'static str {
+    pub fn detail(&self) -> &'static str {
         match self {
             Refusal::Host => "bad-host",
             Refusal::Target => "bad-target",

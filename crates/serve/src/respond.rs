@@ -4,16 +4,16 @@
 //! `Cache-Status` says in every response what each tier did (RFC 9211), in addition to `Age`, `Via`
 //! and CloudFront's `X-Cache`.
 
-pub(crate) mod guard;
-pub(crate) mod cache_status;
+pub mod guard;
+pub mod cache_status;
 mod prepared;
 mod steady;
-pub(crate) mod partial;
-pub(crate) mod passed;
+pub mod partial;
+pub mod passed;
 mod peer;
-pub(crate) mod encode;
-pub(crate) mod fixed;
-pub(crate) mod canary;
+pub mod encode;
+pub mod fixed;
+pub mod canary;
 
 use std::sync::Arc;
 
@@ -26,10 +26,10 @@ use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use model::fields::with_room;
 use model::{CacheKey, Distribution, Moment};
 use policy::{Denied, NoAccess};
+use ports::body::Cut;
+use ports::{Account, Body};
 use wire::exchange::Failure;
 
-use crate::account::Account;
-use crate::body::{Body, Cut};
 use crate::cache::rewritten::REWRITTEN_FROM;
 use crate::cache_request::CacheRequest;
 use crate::delivery::Delivery;
@@ -46,7 +46,7 @@ use crate::world::World;
 pub(crate) use peer::to_peer;
 
 /// The response to a viewer.
-pub(crate) fn to_viewer(
+pub fn to_viewer(
     world: &Arc<World>,
     method: &Method,
     request: &CacheRequest,
@@ -310,7 +310,7 @@ fn encoded(
 }
 
 /// Removes the tag fields, which are only for the CDN, unless the distribution exposes them.
-pub(crate) fn hide_tags(distribution: &Distribution, headers: &mut HeaderMap) {
+pub fn hide_tags(distribution: &Distribution, headers: &mut HeaderMap) {
     let is_tag = |name| caching::TAG_FIELDS.contains(&name);
     if !distribution.purging.expose_tags && headers.keys().any(is_tag) {
         caching::TAG_FIELDS.iter().for_each(|name| drop(headers.remove(*name)));
@@ -318,7 +318,7 @@ pub(crate) fn hide_tags(distribution: &Distribution, headers: &mut HeaderMap) {
 }
 
 /// The response to a viewer whose request is refused.
-pub(crate) fn refuse(world: &World, refusal: &Refusal, account: &mut Account) -> Response {
+pub fn refuse(world: &World, refusal: &Refusal, account: &mut Account) -> Response {
     let status = refusal.status();
     refusal.record(account);
     let mut headers = HeaderMap::new();

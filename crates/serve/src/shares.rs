@@ -16,9 +16,7 @@ use futures_util::future::{Either, poll_fn, select};
 use futures_util::{StreamExt, stream};
 use model::limits::FETCH_TO_STREAM;
 use model::{Moment, Party};
-
-use crate::body::BodyStream;
-use crate::ports::Host;
+use ports::{BodyStream, Host};
 
 /// What is in progress, by viewer address.
 #[derive(Debug)]
@@ -58,7 +56,7 @@ struct Called {
 
 /// One thing in progress. It no longer counts once this is dropped.
 #[derive(Debug)]
-pub(crate) struct Share {
+pub struct Share {
     shares: Arc<Shares>,
     party: Party,
     began: Began,
@@ -66,7 +64,7 @@ pub(crate) struct Share {
 
 impl Shares {
     /// Allows `max` shares for each address.
-    pub(crate) fn new(max: usize) -> Arc<Shares> {
+    pub fn new(max: usize) -> Arc<Shares> {
         Shares::with_streams(max, 0)
     }
 
@@ -116,7 +114,7 @@ impl Shares {
     }
 
     /// Takes a share for `party`, as soon as one is left.
-    pub(crate) async fn take(self: &Arc<Self>, host: &dyn Host, party: Party) -> Share {
+    pub async fn take(self: &Arc<Self>, host: &dyn Host, party: Party) -> Share {
         if let Some(share) = self.try_take(party, host.now()) {
             return share;
         }
@@ -162,7 +160,7 @@ impl Shares {
 
 impl Share {
     /// Attaches the share to `body`, until that is dropped.
-    pub(crate) fn during(self, body: BodyStream) -> BodyStream {
+    pub fn during(self, body: BodyStream) -> BodyStream {
         let next = |(mut body, share): (BodyStream, Share)| async move {
             let piece = body.next().await?;
             Some((piece, (body, share)))

@@ -8,8 +8,8 @@
 //! strong validator, or the manifest is dropped (rule R3).
 
 mod download;
-pub(crate) mod fetch;
-pub(crate) mod assemble;
+pub mod fetch;
+pub mod assemble;
 pub(crate) mod excerpt;
 
 use std::sync::Arc;
@@ -20,14 +20,14 @@ use futures_util::FutureExt;
 use http::Method;
 use model::limits::SLICE_ATTEMPTS_MAX;
 use model::{CacheKey, Tier};
+use ports::account::Verdict;
+use ports::{Account, CachedResponse, Entry};
 use wire::exchange::{Failure, Mode};
 
-use crate::account::{Account, Verdict};
 use crate::cache::gate::{Arrival, Gate, Judge};
 use crate::cache::lookup::Found;
 use crate::cache::slices::{has_download, is_stored};
 use crate::cache_request::{Asker, CacheBypass, CacheRequest};
-use crate::entry::{CachedResponse, Entry};
 use crate::fetch::memory_budget::Reservation;
 use crate::fetch::share;
 use crate::fill::download::Download;
@@ -41,7 +41,7 @@ use crate::world::World;
 
 /// Why there is no slice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Closed {
+pub enum Closed {
     /// The object has another version now, so the manifest is useless.
     Another,
     /// The fetch failed.

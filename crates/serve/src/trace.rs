@@ -5,8 +5,8 @@
 //! viewer goes to the origin as it is.
 
 use http::{HeaderMap, HeaderName, HeaderValue};
+use ports::Trace;
 
-use crate::account::Trace;
 use crate::world::World;
 
 const PARENT: HeaderName = HeaderName::from_static("traceparent");
@@ -17,7 +17,7 @@ const NAME: &str = "shoal=";
 
 /// The place of a viewer's new request, if it is to be traced. A request of this node itself
 /// may have the number of its trace already.
-pub(crate) fn begin(world: &World, headers: &mut HeaderMap, number: Option<u128>) -> Option<Trace> {
+pub fn begin(world: &World, headers: &mut HeaderMap, number: Option<u128>) -> Option<Trace> {
     let is_wanted = number.is_some() || world.journal.wants_trace();
     if !is_wanted && !headers.contains_key(&PARENT) {
         return None;

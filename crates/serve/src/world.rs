@@ -1,34 +1,33 @@
 //! The world of a node: its identity, its ports, and the work in progress.
 
-pub(crate) mod load;
+pub mod load;
 mod marks;
 pub(crate) mod leftovers;
 mod peer_limit;
-pub(crate) mod fills;
-pub(crate) mod changes;
-pub(crate) mod cookies;
-pub(crate) mod websockets;
-pub(crate) mod flights;
-pub(crate) mod signatures;
-pub(crate) mod standing;
-pub(crate) mod limiter;
-pub(crate) mod key_sets;
-pub(crate) mod rollouts;
-pub(crate) mod rehearsals;
+pub mod fills;
+pub mod changes;
+pub mod cookies;
+pub mod websockets;
+pub mod flights;
+pub mod signatures;
+pub mod standing;
+pub mod limiter;
+pub mod key_sets;
+pub mod rollouts;
+pub mod rehearsals;
 
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use futures_util::future::BoxFuture;
 use model::{CacheKey, NodeName, Origin, Region, Tiers};
-use wire::exchange::{Answer, Question};
-
-use crate::body::Body;
-use crate::manifest::Manifest;
-use crate::ports::{
-    Authenticator, Countries, Encoders, Functions, Host, Interim, Journal, Ledger, Members,
+use ports::{
+    Authenticator, Body, Countries, Encoders, Functions, Host, Interim, Journal, Ledger, Members,
     Origins, Peers, SiteKeys, Store,
 };
+use wire::exchange::{Answer, Question};
+
+use crate::manifest::Manifest;
 use crate::world::changes::Changes;
 use crate::world::fills::Fills;
 use crate::world::flights::Flights;
@@ -105,12 +104,12 @@ pub struct World {
 
 impl World {
     /// Seconds since 1970.
-    pub(crate) fn date(&self) -> u64 {
+    pub fn date(&self) -> u64 {
         self.host.wall().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs()
     }
 
     /// The read that loads the entry under `key` into memory; `None` if it is not on disk.
-    pub(crate) fn load(&self, key: &CacheKey) -> Option<Load> {
+    pub fn load(&self, key: &CacheKey) -> Option<Load> {
         Some(self.fills.loads.begin(&*self.host, *key, self.store.load(key)?))
     }
 
@@ -122,7 +121,7 @@ impl World {
     }
 
     /// The limit on requests to `origin`, if it has one.
-    pub(crate) fn limit(&self, origin: &Origin) -> Option<Arc<Limit>> {
+    pub fn limit(&self, origin: &Origin) -> Option<Arc<Limit>> {
         origin.requests_max?;
         let (mesh, state) = (self.members.mesh(), self.ledger.state());
         self.standings.limits.of(origin, &self.name, &mesh, &state, self.host.now())

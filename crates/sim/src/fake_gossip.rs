@@ -13,7 +13,7 @@ use arc_swap::{ArcSwap, Guard};
 use follow::{Group, Peer, Replica};
 use model::{LogPosition, Member, NodeName};
 use placement::View;
-use serve::Mesh;
+use ports::Mesh;
 
 use crate::dice::Dice;
 use crate::executor::Owner;
@@ -195,7 +195,7 @@ impl FakeNeighbours {
     }
 }
 
-impl serve::Members for FakeNeighbours {
+impl ports::Members for FakeNeighbours {
     fn mesh(&self) -> Guard<Arc<Mesh>> {
         self.mesh.load()
     }

@@ -10,7 +10,7 @@ use std::time::{Duration, SystemTime};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use model::{Moment, NodeName};
-use serve::Account;
+use ports::Account;
 use wire::exchange::Sample;
 
 use crate::dice::Dice;
@@ -83,7 +83,7 @@ impl Host {
     }
 }
 
-impl serve::Host for Host {
+impl ports::Host for Host {
     fn now(&self) -> Moment {
         self.moment()
     }
@@ -135,7 +135,7 @@ pub(crate) struct Journal {
     pub(crate) is_forgetful: bool,
 }
 
-impl serve::Journal for Journal {
+impl ports::Journal for Journal {
     fn record(&self, account: Account) {
         let port = account.said.map_or(0, |said| usize::from(said.channel.port));
         if self.is_forgetful && port % 8 == 1 {

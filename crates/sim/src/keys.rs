@@ -15,7 +15,8 @@ use model::{
     Host, KeyGroup, NamedKey, Purging, SiteKey, Viewer, WhenFenced,
 };
 use policy::access::{Claim, encode};
-use serve::{Body, Request, Scheme};
+use ports::{Body, Scheme};
+use serve::Request;
 
 use crate::dice::Dice;
 use crate::history::Use;
@@ -34,7 +35,7 @@ const PEM: &str = "-----BEGIN PUBLIC KEY-----\n\
 /// Every signature is correct: what matters is whether its key still counts.
 pub(crate) struct Lenient;
 
-impl serve::SiteKeys for Lenient {
+impl ports::SiteKeys for Lenient {
     fn has_signed(&self, _: &SiteKey, _: &Claim) -> bool {
         true
     }
@@ -120,7 +121,7 @@ async fn show(stage: &Arc<Stage>, node: usize, key: usize, revoked_at: Option<Du
         viewer: Viewer::at([192, 0, 2, 1].into()),
         interim: None,
     };
-    let response = serve::visit(&process.world, request).await;
+    let response = edge::visit(&process.world, request).await;
     if response.status == StatusCode::OK {
         stage.setting.history.write().uses.push(Use { at, node, key, revoked_at });
     }

@@ -20,7 +20,7 @@ use std::time::Duration;
 use adapters::RaftGroup;
 use membership::{Gossip, Neighbours};
 use model::{Instance, NodeName};
-use serve::Members;
+use ports::Members;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::dice::Dice;

@@ -21,7 +21,7 @@ use http::header::{
 };
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
 use model::Origin as Address;
-use serve::{BodyError, BodyStream, Chunk, OriginAnswer, OriginError, OriginRequest};
+use ports::{BodyError, BodyStream, Chunk, OriginAnswer, OriginError, OriginRequest};
 
 use crate::content::{Edition, Framing, Front, Keeping, VARIANTS, Validator, Variance};
 use crate::dice::Dice;
@@ -214,7 +214,7 @@ pub(crate) struct Road {
     pub(crate) replica: Arc<Replica>,
 }
 
-impl serve::Origins for Road {
+impl ports::Origins for Road {
     fn fetch(
         &self,
         to: &Address,

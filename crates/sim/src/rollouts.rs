@@ -14,7 +14,8 @@ use control::{Change, Command, State};
 use http::{HeaderMap, Method, StatusCode, Version};
 use model::rollout::{Plan, Signal, Stage as Audience};
 use model::{Effect, Invalidation, Scope, Viewer};
-use serve::{Body, Request, Scheme};
+use ports::{Body, Scheme};
+use serve::Request;
 
 use crate::dice::Dice;
 use crate::executor::Owner;
@@ -135,7 +136,7 @@ async fn visit(
     request: Request,
     fenced: u64,
 ) {
-    let mut response = serve::visit(&process.world, request).await;
+    let mut response = edge::visit(&process.world, request).await;
     let headers = response.headers.unpacked();
     let text = |name| headers.get(name).and_then(|it| it.to_str().ok()).unwrap_or("").to_owned();
     let Some(content) = viewers::version_of(headers).filter(|_| response.status == StatusCode::OK)

@@ -23,22 +23,22 @@ use follow::{Follow, Ports, Shelf};
 use membership::Neighbours;
 use model::limits::{OBJECT_BYTES_MAX, SILENCE};
 use model::{Member, Tier};
-use serve::{Changes, Fills, Flights, NoCountries, Signatures, WebSockets, World};
+use ports::NoCountries;
+use serve::{Changes, Fills, Flights, Signatures, WebSockets, World};
 
 use crate::content::DISTRIBUTIONS;
 use crate::dice::Dice;
 use crate::executor::Owner;
-use crate::gossip;
 use crate::host::{self, Counts, Host, Machine};
 use crate::keys::Lenient;
 use crate::mutants::{Dress, Mutant, without_map};
 use crate::network::{Caller, Listener, Network, Real};
-use crate::orders;
 use crate::origin::{Origin, Road};
 use crate::raft::Station;
 use crate::scenario::{Caches, Level, Profile, Shelves};
 use crate::setting::Setting;
 use crate::store::{self, Watched};
+use crate::{gossip, orders};
 
 use disks::Disks;
 use sweep::sweep;
@@ -156,7 +156,7 @@ impl Stage {
     /// Nodes that have no lease now, or do not run.
     pub(crate) fn fenced(&self) -> Vec<usize> {
         let holds = |process: Process| {
-            let now = serve::Host::now(&*process.host);
+            let now = ports::Host::now(&*process.host);
             process.follow.valid_until().is_some_and(|until| until >= now)
         };
         (0..self.disks.len()).filter(|node| !self.process(*node).is_some_and(holds)).collect()
@@ -264,7 +264,7 @@ impl Stage {
         let Setting { scenario, .. } = &*setting;
         let Member { name, instance, region, tiers, .. } = network.member(node);
         let left = *self.disks[node].last_lease();
-        let last_lease = left.map(|left| serve::Host::now(&**host).plus(left));
+        let last_lease = left.map(|left| ports::Host::now(&**host).plus(left));
         let dress = Dress { mutant: self.mutant, node, replica: replica.clone(), last_lease };
         let caller = Arc::new(Caller { network, node });
         let cache = Arc::new(CachePort::default());
@@ -348,7 +348,7 @@ impl Stage {
         }
         drop(dice);
         disks.cache.outlive();
-        let now = serve::Host::now(&*process.host);
+        let now = ports::Host::now(&*process.host);
         *disks.last_lease() = process.follow.valid_until().map(|until| until.since(now));
         if self.mutant == Some(Mutant::TornSnapshot) {
             let position = disks.shelf.last();

@@ -12,7 +12,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use model::{CacheKey, Object};
-use serve::{CachedResponse, Entry};
+use ports::{CachedResponse, Entry};
 
 use crate::history::Kept;
 use crate::setting::Setting;
@@ -104,7 +104,7 @@ impl Memory {
     }
 }
 
-impl serve::Store for Memory {
+impl ports::Store for Memory {
     fn find(&self, key: &CacheKey) -> Option<Arc<Entry>> {
         self.lock().entries.get(key).cloned()
     }
@@ -164,7 +164,7 @@ pub(crate) struct Watched {
     pub(crate) setting: Arc<Setting>,
 }
 
-impl serve::Store for Watched {
+impl ports::Store for Watched {
     fn find(&self, key: &CacheKey) -> Option<Arc<Entry>> {
         self.inner.find(key)
     }

@@ -12,7 +12,8 @@ use futures_util::StreamExt;
 use http::header::{CONTENT_LENGTH, CONTENT_RANGE, ETAG, IF_NONE_MATCH, RANGE};
 use http::{HeaderMap, HeaderValue, Method, Version};
 use model::Viewer;
-use serve::{Body, Channel, Chunk, Request, Response, Scheme};
+use ports::{Body, Channel, Chunk, Scheme};
+use serve::{Request, Response};
 
 use crate::content::{Edition, VARIANTS, Validator, Variance};
 use crate::dice::Dice;
@@ -129,7 +130,7 @@ fn send(stage: &Arc<Stage>, dice: &mut Dice, node: usize, page: usize) {
 }
 
 async fn visit(stage: Arc<Stage>, process: Process, number: usize, wish: Wish) {
-    let mut response = serve::visit(&process.world, request(&stage, number, wish)).await;
+    let mut response = edge::visit(&process.world, request(&stage, number, wish)).await;
     let version = version_of(response.headers.unpacked());
     let status = response.status.as_u16();
     let (at, ending) = (stage.setting.now(), Ending::Coming);

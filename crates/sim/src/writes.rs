@@ -11,7 +11,8 @@ use futures_util::{StreamExt, stream};
 use http::header::LOCATION;
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
 use model::Viewer;
-use serve::{Body, OriginAnswer, OriginRequest, Request, Scheme};
+use ports::{Body, OriginAnswer, OriginRequest, Scheme};
+use serve::Request;
 
 use crate::dice::Dice;
 use crate::history::Write;
@@ -56,7 +57,7 @@ async fn write(stage: Arc<Stage>, mut dice: Dice, node: usize, process: Process)
         viewer: Viewer::at([192, 0, 2, 1].into()),
         interim: None,
     };
-    let mut response = serve::visit(&process.world, request).await;
+    let mut response = edge::visit(&process.world, request).await;
     let Some(version) = viewers::version_of(response.headers.unpacked()) else { return };
     stage.setting.note(format_args!("{} has changed page {page}", process.world.name));
     {

@@ -24,17 +24,17 @@ mod writer;
 #[cfg(test)]
 mod tests;
 
-use std::io;
 use std::ops::ControlFlow;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{self, Sender};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::thread;
 use std::time::Duration;
+use std::{io, thread};
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use model::{CacheKey, DistributionName, Moment, Secret};
-use serve::{Entry, Host};
+use ports::{Entry, Host};
 use tokio::sync::oneshot;
 
 use content::Context;

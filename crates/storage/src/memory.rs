@@ -16,11 +16,12 @@ use bytes::Bytes;
 use model::cache_share::Percentages;
 use model::limits::{OBJECT_BYTES_MAX, OBJECTS_PER_SHARD_MIN};
 use model::{CacheKey, DistributionName};
-use serve::{HITS_MAX, Mirrored};
+use ports::{HITS_MAX, Mirrored};
 
 use crate::evicted::{Evicted, Eviction};
 use crate::lingering::{self, Lingering};
 use crate::table::Table;
+
 use mirrors::{Mirror, Mirrors};
 use queues::{Kept, Queues};
 use shares::Site;

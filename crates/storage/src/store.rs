@@ -8,14 +8,15 @@ use std::io;
 use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use model::limits::SLICE_BYTES;
 use model::{CacheKey, CacheShare, DistributionName};
-use serve::{Entry, Mirrored, Outline};
+use ports::{Entry, Mirrored, Outline};
 use tokio::task::spawn_blocking;
 use wire::caches::Urls;
 
@@ -224,7 +225,7 @@ impl Store {
     }
 }
 
-impl serve::Store for Store {
+impl ports::Store for Store {
     fn find(&self, key: &CacheKey) -> Option<Arc<Entry>> {
         self.memory.find(key)
     }

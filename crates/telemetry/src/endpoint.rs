@@ -9,7 +9,7 @@ use futures_util::{Stream, StreamExt, stream};
 use http::uri::PathAndQuery;
 use http::{HeaderMap, Method, StatusCode};
 use model::{Host, Invalid, Origin, Party};
-use serve::{Body, Chunk, OriginRequest, Origins};
+use ports::{Body, Chunk, OriginRequest, Origins};
 use tokio::sync::mpsc::Receiver;
 use tokio::time::{Instant, timeout_at};
 
@@ -112,7 +112,7 @@ pub(crate) fn batches<T>(
 pub(crate) mod testing {
     use futures_util::FutureExt;
     use futures_util::future::BoxFuture;
-    use serve::{OriginAnswer, OriginError};
+    use ports::{OriginAnswer, OriginError};
     use tokio::sync::{mpsc, oneshot};
 
     use super::*;

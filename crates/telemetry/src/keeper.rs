@@ -2,7 +2,8 @@
 
 use std::io;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
@@ -10,8 +11,8 @@ use std::time::Duration;
 
 use model::Moment;
 use model::evidence::Room;
-use serve::Account;
-use serve::account::Source;
+use ports::Account;
+use ports::account::Source;
 
 use crate::directory::Directory;
 use crate::load::Load;

@@ -5,7 +5,8 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::time::Duration;
 
 use base64::Engine;
@@ -16,9 +17,9 @@ use http::{HeaderMap, HeaderName, HeaderValue, header};
 use model::RealTimeLogConfig;
 use model::real_time_log::StreamArn;
 use policy::sigv4;
+use ports::Origins;
 use serde::Deserialize;
 use serde_json::json;
-use serve::Origins;
 use text::aws::AwsCredentials;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::{Receiver, Sender, channel};

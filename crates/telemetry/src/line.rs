@@ -7,8 +7,8 @@ use std::time::Duration;
 use http::{HeaderName, StatusCode, Version};
 use model::date::utc;
 use model::{Tier, Viewer};
-use serve::account::{BrokenBy, Fault, Source, TOLD, Verdict};
-use serve::{Account, Said};
+use ports::account::{BrokenBy, Fault, Source, TOLD, Verdict};
+use ports::{Account, Said};
 
 /// A request whose response has ended.
 pub(crate) struct Line<'a> {

@@ -18,11 +18,11 @@ use std::time::Duration;
 use follow::{Receipt, SubmitError};
 use model::traffic::RuleCounts;
 use model::{Level, Tier};
+use ports::account::{self, Account, Source};
 use prometheus_client::encoding::text;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::registry::{Registry, Unit};
-use serve::account::{self, Account, Source};
 
 use functions::Functions;
 use labels::{Class, ClassLabels, Outcome, OutcomeLabels, TierLabels, VerdictLabels};

@@ -11,9 +11,9 @@ use anyhow::bail;
 use bytes::Bytes;
 use futures_util::StreamExt;
 use http::{HeaderMap, HeaderValue, header};
+use ports::account::{Source, Url, Verdict};
+use ports::{Account, Origins, Trace};
 use serde_json::{Value, json};
-use serve::account::{Source, Url, Verdict};
-use serve::{Account, Origins, Trace};
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::time::sleep;
 

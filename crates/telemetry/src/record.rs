@@ -4,7 +4,7 @@ use http::HeaderName;
 use http::header::{ACCEPT, ACCEPT_ENCODING, AUTHORIZATION, COOKIE, PROXY_AUTHORIZATION};
 use model::RealTimeLogConfig;
 use model::real_time_log::LogField;
-use serve::account::Verdict;
+use ports::account::Verdict;
 
 use crate::columns::STANDARD;
 use crate::line::{Line, escaped, integer, seconds};

@@ -2,12 +2,13 @@
 
 use std::cell::RefCell;
 use std::num::NonZero;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 
+use ports::Account;
 use rtrb::{Consumer, Producer, RingBuffer};
-use serve::Account;
 
 /// Accounts in one ring, which need about a megabyte. They are read every few milliseconds.
 const RING: usize = 2_048;

@@ -10,14 +10,15 @@ mod popular;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::mem;
-use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+use std::sync::atomic::AtomicU32;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use model::evidence::{self, Area, Counts, Evidence, KeyPart, Outcome, Room, Sample};
 use model::{Distribution, DistributionName, Path};
-use serve::Account;
-use serve::account::{Clue, Target};
+use ports::Account;
+use ports::account::{Clue, Target};
 
 use popular::Popular;
 

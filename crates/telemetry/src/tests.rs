@@ -9,9 +9,9 @@ use std::time::Duration;
 use http::{HeaderMap, Method, StatusCode, Version};
 use model::evidence::Room;
 use model::{Distribution, Host, Moment, Tier, Viewer};
+use ports::account::{BrokenBy, TOLD, Target, Verdict};
+use ports::{Account, Channel, Said, Scheme};
 use serde_json::{Value, json};
-use serve::account::{BrokenBy, TOLD, Target, Verdict};
-use serve::{Account, Channel, Said, Scheme};
 
 use crate::{Directory, Keeper, Options};
 

@@ -16,8 +16,8 @@ use std::time::Duration;
 
 use model::DistributionName;
 use model::traffic::{Counts, Rank, Refusals, RuleCounts};
-use serve::account::Source;
-use serve::{Account, Trace};
+use ports::account::Source;
+use ports::{Account, Trace};
 use wire::timeline::{Links, Steps};
 use wire::traffic::{Ended, Figures, Hop, Wanted};
 

@@ -8,7 +8,7 @@ use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use model::{DistributionName, RealTimeLogConfig};
-use serve::{Account, Said};
+use ports::{Account, Said};
 
 use crate::directory::Directory;
 use crate::line::{Line, Stamp};

@@ -2,7 +2,8 @@
 //! over a stream in memory and in virtual time.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -11,7 +12,8 @@ use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
 use gateway::Visit;
 use gateway::fuzzing::{self, Event};
 use http::{HeaderMap, StatusCode};
-use serve::{Body, BodyError, Chunk, Request, Response};
+use ports::{Body, BodyError, Chunk};
+use serve::{Request, Response};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex, split};
 use tokio::time::{sleep, timeout};
 

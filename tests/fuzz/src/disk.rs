@@ -12,7 +12,7 @@ use bytes::{Buf, Bytes};
 use futures_util::future::BoxFuture;
 use model::limits::SLICE_BYTES;
 use model::{CacheKey, Moment, Secret};
-use serve::Entry;
+use ports::Entry;
 use storage::fuzzing::{Context, Device, Record, Wait, append_and_read};
 use twox_hash::XxHash3_64;
 
@@ -147,7 +147,7 @@ impl Device for MemoryDisk {
 
 struct StoppedClock;
 
-impl serve::Host for StoppedClock {
+impl ports::Host for StoppedClock {
     fn now(&self) -> Moment {
         Moment::at(Duration::from_secs(1_000))
     }

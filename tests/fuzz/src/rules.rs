@@ -43,7 +43,7 @@ pub fn check(input: &[u8]) {
     let request = Request {
         distribution,
         method: &Method::GET,
-        scheme: serve::Scheme::Http,
+        scheme: ports::Scheme::Http,
         host: &Host::parse("shop.example").expect("a host"),
         port: None,
         path: &path,

@@ -9,17 +9,17 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
+use edge::HEALTH_HOST;
 use http::{Method, StatusCode};
 use http_client::{Call, send};
 use netlink::{Device, NetlinkError};
+use node::config::Config;
+use node::logging;
 use placement::routing::{Announcer, Door, Stand};
-use serve::HEALTH_HOST;
 use terminal::signals;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 
 use crate::command::run_node;
-use node::config::Config;
-use node::logging;
 
 /// The devices for ordinary announcements, and for those of the last resort.
 const DEVICES: [&str; 2] = ["shoal0", "shoal1"];

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use manage::view::{CachedEntries, CachedEntry, EvictedEntry, Handling, MatchedRule};
 use model::percent;
+use ports::HITS_MAX;
 use serde::Serialize;
-use serve::HITS_MAX;
 use terminal::output::{BAD, BOLD, DIM, GOOD, paint};
 use terminal::units::{count, size};
 

@@ -8,7 +8,7 @@ use http::header::{
 };
 use http::{HeaderMap, Method, StatusCode, Version};
 use model::fields::{Common, Patched};
-use serve::Body;
+use ports::Body;
 
 use crate::http1::request::After;
 

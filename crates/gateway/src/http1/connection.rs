@@ -10,7 +10,7 @@ use futures_util::StreamExt;
 use http_core::flaw::Flaw;
 use http_core::scan::Scan;
 use model::limits::LINGER;
-use serve::Body;
+use ports::Body;
 use tokio::io::AsyncWriteExt;
 use tokio::time::{self, Instant};
 

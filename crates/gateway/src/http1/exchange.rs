@@ -22,7 +22,8 @@ use http_core::framing::Length;
 use http_core::websocket::WEBSOCKET;
 use model::limits::output::{OUTPUT_BYTES_MAX, UNSENT_BYTES_MAX, UNSENT_MIDWAY_BYTES_MAX};
 use model::limits::websockets;
-use serve::{Body, Chunk, Delivery, Headers, Response};
+use ports::{Body, Chunk};
+use serve::{Delivery, Headers, Response};
 
 use crate::clock::Pace;
 use crate::http1::answer::{self, Delimiter};
@@ -264,7 +265,7 @@ impl<'a, S: Socket> Exchange<'a, S> {
         self.link.output.text(head);
     }
 
-    fn piece(&mut self, piece: Option<Result<Chunk, serve::BodyError>>) {
+    fn piece(&mut self, piece: Option<Result<Chunk, ports::BodyError>>) {
         let Answer::Sending(_, delimiter) = self.answer else { return };
         if let Some(Ok(Chunk::Data(data))) = &piece {
             self.delivery.sent(data.len() as u64);

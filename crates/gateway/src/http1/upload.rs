@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 
 use futures_util::Stream;
-use serve::{BodyError, Chunk};
+use ports::{BodyError, Chunk};
 
 /// The connection's end. If it is dropped before the body is complete, the reader gets an error.
 pub(crate) struct Upload(Arc<Mutex<Shared>>);

@@ -13,7 +13,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use h2::SendStream;
 use http_core::body::Measured;
-use serve::{Body, BodyError, Chunk, Delivery};
+use ports::{Body, BodyError, Chunk};
+use serve::Delivery;
 
 use crate::http2::outflow::Outflow;
 use crate::uptake::Patience;

@@ -6,8 +6,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::StreamExt;
-use futures_util::stream;
+use futures_util::{StreamExt, stream};
 use h2::RecvStream;
 use h2::ext::Protocol;
 use http::header::{CONTENT_LENGTH, EXPECT};
@@ -16,7 +15,8 @@ use http::{HeaderMap, Method, StatusCode, Version};
 use http_core::fields;
 use http_core::flaw::Flaw;
 use model::limits::{HEADER_BYTES_MAX, HEADER_FIELDS_MAX, URL_BYTES_MAX};
-use serve::{Body, BodyError, BodyStream, Chunk, Delivery, Interim};
+use ports::{Body, BodyError, BodyStream, Chunk, Interim};
+use serve::Delivery;
 use tokio::time;
 
 use crate::clock::Pace;

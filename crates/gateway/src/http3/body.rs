@@ -13,7 +13,8 @@ use http::HeaderMap;
 use http_core::body::Measured;
 use model::limits::streams::UNWATCHED_BYTES_MAX;
 use model::limits::{CHUNK_BYTES_MAX, PACE_BYTES_PER_SECOND_MIN};
-use serve::{BodyError, Chunk, Delivery};
+use ports::{BodyError, Chunk};
+use serve::Delivery;
 use tokio::time;
 
 use crate::http1::output::Output;

@@ -12,8 +12,8 @@ use futures_util::FutureExt;
 use http::header::HeaderName;
 use http::{HeaderMap, Method, StatusCode, Version};
 use model::limits::streams::RESET_DELAY;
+use ports::{Body, Interim};
 use quinn::{RecvStream, SendStream};
-use serve::{Body, Interim};
 use tokio::time;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 

@@ -5,14 +5,15 @@
 //! know: that it may go on, or that its body is malformed.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::SeqCst;
 use std::task::Context;
 use std::time::Duration;
 
 use futures_util::task::AtomicWaker;
 use futures_util::{StreamExt, stream};
 use http_core::fields;
-use serve::{Body, BodyError, BodyStream, Chunk};
+use ports::{Body, BodyError, BodyStream, Chunk};
 use tokio::time;
 
 use crate::clock::Pace;

@@ -3,7 +3,7 @@
 
 use http::{HeaderName, HeaderValue};
 use origins::Outbound;
-use serve::Origins;
+use ports::Origins;
 
 use super::*;
 

@@ -3,7 +3,7 @@
 
 use model::limits::websockets;
 use origins::Outbound;
-use serve::{OriginRequest, Origins};
+use ports::{OriginRequest, Origins};
 
 use super::*;
 

@@ -70,7 +70,7 @@ struct Site;
 impl Visit for Site {
     fn visit(&self, request: serve::Request) -> BoxFuture<'static, serve::Response> {
         let answer = format!("{} for {:?}", request.scheme.as_str(), request.secured_for);
-        let body = serve::Body::from_bytes(answer.into());
+        let body = ports::Body::from_bytes(answer.into());
         let answer = serve::Response::new(http::StatusCode::OK, http::HeaderMap::new(), body);
         async move { answer }.boxed()
     }

@@ -14,8 +14,9 @@ use flow::health::{Change, Health, REVIEW, Tally};
 use follow::Replica;
 use model::limits::origins::ORIGINS_WATCHED_MAX;
 use model::{DistributionName, Moment, Tier};
-use serve::account::Target;
-use serve::{OriginError, OriginReport, Sight, World};
+use ports::account::Target;
+use ports::{OriginError, OriginReport};
+use serve::{Sight, World};
 use telemetry::{Answers, OriginReading};
 
 use crate::host::Machine;

@@ -9,8 +9,8 @@
 use std::fmt::{self, Debug};
 use std::time::Duration;
 
-use serve::Account;
-use serve::account::Url;
+use ports::Account;
+use ports::account::Url;
 use tracing::field::{Field, Visit};
 use tracing::{Event, Subscriber};
 use tracing_subscriber::fmt::format::Writer;
@@ -93,7 +93,7 @@ mod tests {
     use http::{Method, StatusCode};
     use model::{Moment, Tier, Viewer};
     use policy::Scheme;
-    use serve::account::{Fault, Verdict};
+    use ports::account::{Fault, Verdict};
     use tracing_subscriber::layer::SubscriberExt;
 
     use super::*;

@@ -13,7 +13,8 @@ use futures_util::{FutureExt, StreamExt, poll};
 use gateway::Interims;
 use model::limits::{ADMISSION_DELAY, CONNECT_PATIENCE, HINTS_MAX, SLICE_BYTES};
 use model::{DistributionName, NodeName};
-use serve::{Body, BodyError, BodyStream, Chunk, Interim, PeerAnswer, PeerError, World};
+use ports::{Body, BodyError, BodyStream, Chunk, Interim, PeerAnswer, PeerError};
+use serve::World;
 use tokio::time::{Instant, sleep_until, timeout_at};
 use transport::{Channel, LinkError, Links, Receiver, Sender, Target};
 use wire::exchange::{Answer, Hint, Opening, Question};
@@ -31,7 +32,7 @@ pub(crate) struct Exchange {
     pub(crate) nodes: Arc<dyn Nodes>,
 }
 
-impl serve::Peers for Exchange {
+impl ports::Peers for Exchange {
     fn ask(
         &self,
         to: &NodeName,

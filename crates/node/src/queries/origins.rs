@@ -5,7 +5,8 @@ use std::sync::Arc;
 use flow::Light;
 use follow::nodes::Handlers;
 use model::Url;
-use serve::{Scheme, Sight, World};
+use ports::Scheme;
+use serve::{Sight, World};
 use telemetry::OriginReading;
 use wire::origins::{GetOrigins, Seen, TimeOrigin, Trouble, Warm, Warmed};
 
@@ -28,8 +29,8 @@ async fn warm(world: &Arc<World>, url: String) -> Warmed {
         return Warmed { status: 400, problem: url, ..Warmed::default() };
     };
     let scheme = if is_https == Some(false) { Scheme::Http } else { Scheme::Https };
-    let warmed = serve::warm(world, scheme, &authority.to_string(), &target).await;
-    let serve::Warmed { status, bytes, was_cached, is_cached, is_whole, is_early } = warmed;
+    let warmed = edge::warm(world, scheme, &authority.to_string(), &target).await;
+    let edge::Warmed { status, bytes, was_cached, is_cached, is_whole, is_early } = warmed;
     let problem = match () {
         () if !is_whole => "the response broke off".to_owned(),
         () if status.is_client_error() || status.is_server_error() => {

@@ -21,13 +21,13 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
             return Ok(Err("it is behind the log".to_owned()));
         }
         let engine = Arc::new(functions::Engine::default());
-        Ok(serve::start_rehearsal(&node.world, id, &batch, Some(engine)))
+        Ok(edge::start_rehearsal(&node.world, id, &batch, Some(engine)))
     });
     handlers.add(node, |node, GetFindings(id)| async move {
-        Ok(serve::rehearsal_findings(&node.world, id))
+        Ok(edge::rehearsal_findings(&node.world, id))
     });
     handlers.add(node, |node, EndRehearsal { id, samples_max }| async move {
-        let ended = serve::end_rehearsal(&node.world, id).await;
+        let ended = edge::end_rehearsal(&node.world, id).await;
         let sampling = node.journal.access_logs.samples().evidence(None, 0, usize::MAX);
         Ok(ended.map(|(findings, all)| (findings, thinned(all, sampling, samples_max as usize))))
     });

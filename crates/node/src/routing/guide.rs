@@ -13,7 +13,7 @@ use placement::routing::{
     Apart, Choice, Condition, Edge, EdgeId, Family, Fleet, Here, Known, Last, Place, Ranked, Sight,
     Viewer, is_unreached, watchers,
 };
-use serve::{Members, Mesh};
+use ports::{Members, Mesh};
 use wire::gossip::Facts;
 use wire::routing::{Route, Stop};
 

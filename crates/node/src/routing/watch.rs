@@ -6,6 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use edge::HEALTH_HOST;
 use futures_util::FutureExt;
 use futures_util::future::{join_all, select_ok};
 use http::Method;
@@ -13,7 +14,7 @@ use http_client::{Call, Error};
 use membership::{Gossip, Neighbours};
 use model::{Member, NodeName, Tier};
 use placement::routing::{Sight, watchers};
-use serve::{HEALTH_HOST, Members};
+use ports::Members;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 
 use crate::routing::measurements::Measurements;

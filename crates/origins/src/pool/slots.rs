@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use model::Party;
 use model::limits::VIEWER_TURN;
-use serve::OriginError;
+use ports::OriginError;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time;
 

@@ -3,7 +3,7 @@
 
 use model::Authority;
 use policy::sigv4::AccessKey;
-use serve::{OriginError, OriginRequest, Origins};
+use ports::{OriginError, OriginRequest, Origins};
 
 use super::*;
 use crate::Outbound;

@@ -1,7 +1,7 @@
 //! Correct and faulty responses of origins.
 
 use model::limits::origins::{RESPONSE_FIELDS_MAX, RESPONSE_HEADER_BYTES_MAX};
-use serve::{OriginError, Origins};
+use ports::{OriginError, Origins};
 
 use super::*;
 use crate::{Outbound, Reach};
@@ -10,16 +10,16 @@ async fn get(
     outbound: &Outbound,
     stage: &Stage,
     target: &str,
-) -> Result<serve::OriginAnswer, OriginError> {
+) -> Result<ports::OriginAnswer, OriginError> {
     let request = to_origin(Method::GET, target, Body::Empty);
     timeout(LONG, outbound.fetch(&stage.origin, request)).await.unwrap()
 }
 
-async fn content(answer: serve::OriginAnswer) -> (String, Option<HeaderMap>, Option<BodyError>) {
+async fn content(answer: ports::OriginAnswer) -> (String, Option<HeaderMap>, Option<BodyError>) {
     read_all(Body::Stream { stream: answer.body, bytes: answer.body_bytes }).await
 }
 
-fn sentence(outcome: Result<serve::OriginAnswer, OriginError>) -> String {
+fn sentence(outcome: Result<ports::OriginAnswer, OriginError>) -> String {
     outcome.err().unwrap().to_string()
 }
 

@@ -5,7 +5,7 @@ use h2::server::{Connection, SendResponse};
 use h2::{Reason, RecvStream};
 use model::Origin;
 use model::origin::OriginHttpVersion;
-use serve::{OriginAnswer, OriginError, Origins};
+use ports::{OriginAnswer, OriginError, Origins};
 use tokio::sync::mpsc;
 
 use super::*;

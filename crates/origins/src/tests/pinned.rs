@@ -1,7 +1,7 @@
 //! Connections that an origin has authenticated, as NTLM does it.
 
 use model::origin::OriginHttpVersion;
-use serve::{OriginRequest, Origins, ViewerConnection};
+use ports::{OriginRequest, Origins, ViewerConnection};
 
 use super::*;
 use crate::Outbound;

@@ -6,11 +6,11 @@ use std::net::IpAddr;
 use gateway::{CertificateFile, WatchedCertificate};
 use http_core::tls::provider;
 use model::{Host, Origin};
+use ports::{OriginError, OriginRequest, Origins};
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair, date_time_ymd};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{HandshakeKind, RootCertStore, ServerConfig};
-use serve::{OriginError, OriginRequest, Origins};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 

@@ -1,7 +1,7 @@
 //! Event streams and long polls: they may be quiet for long, and keep no page waiting.
 
 use model::limits::{VIEWER_FETCHES_MAX, VIEWER_STREAMS_OPEN_MAX};
-use serve::{OriginRequest, Origins};
+use ports::{OriginRequest, Origins};
 
 use super::*;
 use crate::Outbound;
@@ -76,7 +76,7 @@ async fn event_streams_take_no_slot_from_pages_until_their_own_are_full() {
     open.push(ask("/events").await.unwrap());
     assert!(ask("/page").await.is_ok());
     open.push(ask("/events").await.unwrap());
-    assert_eq!(ask("/page").await.err(), Some(serve::OriginError::Crowded));
+    assert_eq!(ask("/page").await.err(), Some(ports::OriginError::Crowded));
 }
 
 #[tokio::test]

@@ -1,14 +1,15 @@
 //! An origin made of a closure over a socket, and bodies. The tests of `gateway` include this file.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use http::header::SEC_WEBSOCKET_KEY;
 use http::{HeaderMap, HeaderName, HeaderValue, Method};
-use serve::{Body, BodyError, BodyStream, Chunk};
+use ports::{Body, BodyError, BodyStream, Chunk};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinHandle;
@@ -106,8 +107,8 @@ where
     Stage { origin, connections, playing }
 }
 
-pub(super) fn to_origin(method: Method, target: &str, body: Body) -> serve::OriginRequest {
-    serve::OriginRequest {
+pub(super) fn to_origin(method: Method, target: &str, body: Body) -> ports::OriginRequest {
+    ports::OriginRequest {
         tls: false,
         method,
         host: model::Authority::parse("shop.example").unwrap(),

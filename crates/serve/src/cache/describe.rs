@@ -5,11 +5,11 @@ use std::sync::Arc;
 use control::Standing;
 use http::header::ETAG;
 use model::{Attributes, Host, Object, Path};
+use ports::Entry;
+use ports::resolved::Resolved;
 use wire::caches::{Held, Tagged, Urls};
 
 use crate::cache::rewritten;
-use crate::entry::Entry;
-use crate::resolved::Resolved;
 use crate::world::World;
 
 /// The number of entries read at a time.

@@ -17,13 +17,12 @@ use http::header::AGE;
 use model::limits::{CONFIRM, UNHEARD_MAX};
 use model::object::Head;
 use model::{Attributes, LogPosition, Moment, Tags, WhenFenced};
+use ports::entry::proof::Proof;
+use ports::{CachedResponse, Knowledge};
 
 use crate::cache_request::{Asker, CacheBypass, CacheRequest, Consistency};
-use crate::entry::CachedResponse;
-use crate::entry::proof::Proof;
 use crate::fill::{Fill, Opening, Provenance};
 use crate::manifest::Manifest;
-use crate::ports::Knowledge;
 use crate::world::World;
 
 pub(crate) use permit::ServePermit;
@@ -33,7 +32,7 @@ const JITTER: u32 = 5;
 
 /// What may be done with a cached copy.
 #[derive(Debug)]
-pub(crate) enum Gate {
+pub enum Gate {
     /// Serve it: no purge covers it.
     Serve(ServePermit),
     /// Serve it as stale: a soft purge covers it, which was noticed this long ago.
@@ -58,7 +57,7 @@ pub(crate) enum Arrival {
 
 /// Whether the request is refused: the node's knowledge of purges is not fresh, and the
 /// distribution wants no responses then.
-pub(crate) fn refuses(world: &World, request: &CacheRequest) -> bool {
+pub fn refuses(world: &World, request: &CacheRequest) -> bool {
     request.resolved.distribution.purging.when_fenced == WhenFenced::Refuse
         && !Judge::new(world, request).is_vouched_for()
 }
@@ -66,14 +65,14 @@ pub(crate) fn refuses(world: &World, request: &CacheRequest) -> bool {
 /// The oldest log position that a response may reflect to be used for a request that arrives now.
 /// It includes all purges acknowledged by now. A node without fresh knowledge may have missed some,
 /// so it can name no position.
-pub(crate) fn since_now(world: &World, consistency: Consistency) -> LogPosition {
+pub fn since_now(world: &World, consistency: Consistency) -> LogPosition {
     let known = world.ledger.knowledge();
     let now = world.host.now();
     if is_fresh(&known, now, consistency) { known.state.applied() } else { LogPosition::NEVER }
 }
 
 /// Whether `known` holds all purges that were acknowledged by `now`.
-pub(crate) fn is_fresh(known: &Knowledge, now: Moment, consistency: Consistency) -> bool {
+pub fn is_fresh(known: &Knowledge, now: Moment, consistency: Consistency) -> bool {
     match consistency {
         Consistency::Leased => known.valid_until.is_some_and(|until| now <= until),
         Consistency::Confirmed => true,

@@ -11,11 +11,11 @@ use http::header::ETAG;
 use model::{
     Attributes, Authority, CacheKey, DistributionName, Invalidation, LogPosition, Object, Tags,
 };
+use ports::resolved::Resolved;
+use ports::{CachedResponse, Entry};
 use wire::exchange::{Finding, Sample};
 
 use crate::cache::rewritten;
-use crate::entry::{CachedResponse, Entry};
-use crate::resolved::Resolved;
 use crate::world::World;
 
 /// The number of entries read at a time.

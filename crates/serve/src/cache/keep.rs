@@ -8,11 +8,11 @@ use std::sync::Arc;
 
 use http::{HeaderName, StatusCode};
 use model::CacheKey;
+use ports::{Entry, Selectors};
 
 use crate::cache::gate::Judge;
 use crate::cache::lookup;
 use crate::cache_request::CacheRequest;
-use crate::entry::{Entry, Selectors};
 use crate::world::World;
 
 /// Stores `entry` for later requests, or else only holds it for its current readers.
@@ -24,7 +24,7 @@ pub(crate) fn or_lend(world: &World, request: &CacheRequest, key: CacheKey, entr
 }
 
 /// Stores `entry`, which has no readers, for later requests, or else drops it.
-pub(crate) fn or_drop(world: &World, request: &CacheRequest, key: CacheKey, entry: Entry) {
+pub fn or_drop(world: &World, request: &CacheRequest, key: CacheKey, entry: Entry) {
     if may_keep(world, request, key, &entry) {
         world.store.keep(key, Arc::new(entry));
     }

@@ -13,21 +13,20 @@ use http::header::{ETAG, LAST_MODIFIED, RANGE};
 use http::{HeaderName, StatusCode};
 use model::policy::SetCookie;
 use model::{CacheKey, Moment};
+use ports::account::Verdict;
+use ports::{Account, CachedResponse, Entry, Outline, Selectors};
 
-use crate::account::{Account, Verdict};
 use crate::cache::gate::{Gate, Judge, ServePermit};
 use crate::cache::slices;
 use crate::cache_request::{Asker, CacheBypass, CacheRequest};
-use crate::entry::{CachedResponse, Entry, Selectors};
 use crate::manifest::Manifest;
-use crate::ports::Outline;
 use crate::world::World;
 use crate::world::load::Load;
 
 /// The result of a look-up, with the key of the variant that the request selects.
-pub(crate) struct Found {
+pub struct Found {
     /// The copy, unless it was purged.
-    pub(crate) copy: Option<Arc<Entry>>,
+    pub copy: Option<Arc<Entry>>,
     /// What may be done with the copy; [`Gate::Old`] if there is none.
     gate: Gate,
     /// Whether a copy was found that has been purged.
@@ -37,16 +36,16 @@ pub(crate) struct Found {
     /// Whether copies are served although this node may have missed purges.
     is_lenient: bool,
     /// The key of the variant that the request selects, as far as it is known.
-    pub(crate) key: CacheKey,
+    pub key: CacheKey,
     /// Whether the resource is known to vary.
-    pub(crate) varies: bool,
+    pub varies: bool,
     /// The list of the resource's `Vary` fields, if there is one.
     pub(crate) signpost: Option<Arc<Entry>>,
 }
 
 impl Found {
     /// Whether both look-ups found the same copy under the same key.
-    pub(crate) fn is_same(&self, other: &Found) -> bool {
+    pub fn is_same(&self, other: &Found) -> bool {
         let same = match (&self.copy, &other.copy) {
             (Some(one), Some(two)) => Arc::ptr_eq(one, two),
             (None, None) => true,
@@ -56,7 +55,7 @@ impl Found {
     }
 
     /// Whether the resource has had a response that could be stored.
-    pub(crate) fn is_known(&self) -> bool {
+    pub fn is_known(&self) -> bool {
         !self.is_missing || self.varies
     }
 
@@ -66,12 +65,12 @@ impl Found {
     }
 
     /// The read from disk that may find a copy, if there is none in memory.
-    pub(crate) fn load(&self, world: &World) -> Option<Load> {
+    pub fn load(&self, world: &World) -> Option<Load> {
         self.is_missing.then(|| world.load(&self.key))?
     }
 
     /// The same for only its head, if a viewer wants a range of a large one.
-    pub(crate) fn outline(
+    pub fn outline(
         &self,
         world: &World,
         request: &CacheRequest,
@@ -81,7 +80,7 @@ impl Found {
     }
 
     /// What the caching rules need to know about the copy.
-    pub(crate) fn facts(&self, now: Moment) -> Option<Stored<'_>> {
+    pub fn facts(&self, now: Moment) -> Option<Stored<'_>> {
         let copy = self.copy()?;
         let head = &copy.object.head;
         let asks_strongly = || !Validators::strong(&head.headers.unpack()).is_none();
@@ -98,7 +97,7 @@ impl Found {
     }
 
     /// Which caches a fetch must bypass to replace what was found.
-    pub(crate) fn bypass(&self, request: &CacheRequest) -> CacheBypass {
+    pub fn bypass(&self, request: &CacheRequest) -> CacheBypass {
         let is_doubtful = match self.gate {
             Gate::Serve(_) | Gate::Softened(..) => false,
             Gate::Unproven => true,
@@ -145,12 +144,12 @@ impl Found {
     }
 
     /// The reason for a fetch, with its own value if only the variant is missing.
-    pub(crate) fn why(&self, why: Why) -> Why {
+    pub fn why(&self, why: Why) -> Why {
         if self.varies && why == Why::Missing { Why::VaryMissing } else { why }
     }
 
     /// Counts the copy as served, and returns it with the permission to send it.
-    pub(crate) fn admit(
+    pub fn admit(
         self,
         world: &World,
         account: &mut Account,
@@ -170,13 +169,13 @@ impl Found {
     }
 
     /// The copy, unless it was purged.
-    pub(crate) fn copy(&self) -> Option<&CachedResponse> {
+    pub fn copy(&self) -> Option<&CachedResponse> {
         self.copy.as_deref()?.copy()
     }
 }
 
 /// Finds the copy that `request` selects, and asks the gate about it.
-pub(crate) fn find(world: &World, request: &CacheRequest) -> Found {
+pub fn find(world: &World, request: &CacheRequest) -> Found {
     select(world, request, |key| world.store.find(key))
 }
 

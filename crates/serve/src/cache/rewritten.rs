@@ -4,8 +4,7 @@
 
 use http::{HeaderMap, HeaderName, HeaderValue};
 use model::{Attributes, Object, Path};
-
-use crate::resolved::Resolved;
+use ports::resolved::Resolved;
 
 /// The header of a stored head that has the paths. It never leaves the node.
 pub(crate) static REWRITTEN_FROM: HeaderName = HeaderName::from_static("shoal-rewritten-from");

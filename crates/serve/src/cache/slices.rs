@@ -5,9 +5,9 @@ use std::sync::Arc;
 use http::Method;
 use model::CacheKey;
 use model::limits::RESUMED_SLICES_MIN;
+use ports::Entry;
 
 use crate::cache_request::CacheRequest;
-use crate::entry::Entry;
 use crate::manifest::Manifest;
 use crate::route::Route;
 use crate::world::World;

@@ -8,18 +8,18 @@ use std::task::{Context, Poll};
 use futures_util::task::AtomicWaker;
 use model::position::Watermark;
 use model::{Attributes, Moment, Tags, WhenFenced};
+use ports::entry::proof::Proof;
 
 use crate::cache::gate::ServePermit;
-use crate::entry::proof::Proof;
 use crate::world::World;
 use crate::world::flights::{Flight, stops};
 
 /// Tells the sender to stop a response.
 #[derive(Default)]
-pub(crate) struct Recall(pub(crate) Watched);
+pub struct Recall(pub Watched);
 
 #[derive(Default)]
-pub(crate) enum Watched {
+pub enum Watched {
     /// There is nothing that a purge could stop.
     #[default]
     Nothing,
@@ -33,15 +33,15 @@ pub(crate) enum Watched {
 
 /// The recalls of a page's template and fragments. Each of them stops the whole page.
 #[derive(Clone, Default)]
-pub(crate) struct Parts(Arc<Mutex<Vec<Recall>>>);
+pub struct Parts(Arc<Mutex<Vec<Recall>>>);
 
 impl Parts {
-    pub(crate) fn add(&self, recall: Recall) {
+    pub fn add(&self, recall: Recall) {
         self.lock().push(recall);
     }
 
     /// Ready once one of them is.
-    pub(crate) fn poll(&self, context: &mut Context<'_>) -> Poll<()> {
+    pub fn poll(&self, context: &mut Context<'_>) -> Poll<()> {
         let is_stopped = self.lock().iter_mut().any(|part| part.poll(context).is_ready());
         if is_stopped { Poll::Ready(()) } else { Poll::Pending }
     }

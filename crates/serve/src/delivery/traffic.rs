@@ -6,23 +6,23 @@ use std::sync::{Arc, OnceLock};
 use std::task::Poll;
 
 use futures_util::{StreamExt, stream};
+use ports::account::BrokenBy;
+use ports::{Account, BodyStream, Chunk};
 
-use crate::account::{Account, BrokenBy};
-use crate::body::{BodyStream, Chunk};
 use crate::shares::Share;
 
 /// What is known of one WebSocket. It counts until both directions have ended.
 #[derive(Debug, Default)]
-pub(crate) struct Traffic {
+pub struct Traffic {
     received_bytes: AtomicU64,
     /// Who was the first to end its direction in good order.
     ended_by: OnceLock<BrokenBy>,
-    pub(crate) shares: OnceLock<[Share; 2]>,
+    pub shares: OnceLock<[Share; 2]>,
 }
 
 impl Traffic {
     /// Counts what the viewer sends.
-    pub(crate) fn of_viewer(self: &Arc<Self>, sent: BodyStream) -> BodyStream {
+    pub fn of_viewer(self: &Arc<Self>, sent: BodyStream) -> BodyStream {
         let traffic = self.clone();
         let sent = sent.inspect(move |piece| {
             if let Ok(Chunk::Data(data)) = piece {
@@ -32,7 +32,7 @@ impl Traffic {
         self.until_end(sent.boxed(), BrokenBy::Asker)
     }
 
-    pub(crate) fn of_origin(self: &Arc<Self>, sent: BodyStream) -> BodyStream {
+    pub fn of_origin(self: &Arc<Self>, sent: BodyStream) -> BodyStream {
         self.until_end(sent, BrokenBy::Origin)
     }
 
@@ -47,7 +47,7 @@ impl Traffic {
     }
 
     /// Completes the account of the request.
-    pub(crate) fn settle(&self, account: &mut Account) {
+    pub fn settle(&self, account: &mut Account) {
         account.received_bytes = Some(self.received_bytes.load(Relaxed));
         let ended_by = account.broken_by.or(self.ended_by.get().copied());
         account.detail = ended_by.map(|by| match by {

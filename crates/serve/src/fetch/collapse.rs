@@ -11,12 +11,12 @@ use futures_util::FutureExt;
 use futures_util::future::Either;
 use model::Tier;
 use model::limits::HIT_FOR_MISS;
+use ports::{Entry, Selectors};
 use wire::exchange::Failure;
 
 use crate::cache::gate::Judge;
 use crate::cache::lookup::{self, Found};
 use crate::cache_request::CacheRequest;
-use crate::entry::{Entry, Selectors};
 use crate::fill::reader::Reader;
 use crate::fill::server_error::ServerError;
 use crate::fill::writer::Writer;

@@ -14,8 +14,8 @@ use model::CacheKey;
 use model::limits::COOKIE_COMPARISON_MEMORY;
 use model::object::Head;
 use model::policy::ShareDespiteCookie;
+use ports::{BodyStream, Chunk};
 
-use crate::body::{BodyStream, Chunk};
 use crate::cache::{keep, lookup};
 use crate::cache_request::CacheRequest;
 use crate::fetch::compare::content_headers;
@@ -32,7 +32,7 @@ pub(crate) fn viewer(request: &CacheRequest) -> CacheKey {
 }
 
 /// Whether only the request's cookie keeps a response from being stored, and a copy would be of use.
-pub(crate) fn is_comparable(request: &CacheRequest, head: &Head) -> bool {
+pub fn is_comparable(request: &CacheRequest, head: &Head) -> bool {
     let behavior = request.behavior();
     behavior.cache_policy.share_despite_cookie != ShareDespiteCookie::IfTtl
         && request.terms(head) == Err(Unstorable::Cookie)

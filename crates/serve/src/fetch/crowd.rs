@@ -7,8 +7,7 @@
 use futures_util::future::BoxFuture;
 use futures_util::{StreamExt, stream};
 use model::limits::CROWD_PIECES_MAX;
-
-use crate::body::BodyStream;
+use ports::BodyStream;
 
 /// The same body, once its start has arrived or the `pause` is over.
 pub(super) async fn gather(body: BodyStream, pause: BoxFuture<'static, ()>) -> BodyStream {
@@ -27,9 +26,9 @@ mod tests {
     use std::future::pending;
 
     use futures_util::FutureExt;
+    use ports::{BodyError, Chunk};
 
     use super::*;
-    use crate::body::{BodyError, Chunk};
 
     #[test]
     fn a_crowd_waits_for_neither_too_many_pieces_nor_those_after_an_error() {

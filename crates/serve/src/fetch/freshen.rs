@@ -7,10 +7,10 @@ use std::sync::Arc;
 use caching::{Terms, Unstorable};
 use model::object::Head;
 use model::{LogPosition, Moment, Tags};
+use ports::Entry;
+use ports::entry::proof::Proof;
 
 use crate::cache::keep;
-use crate::entry::Entry;
-use crate::entry::proof::Proof;
 use crate::fetch::cookies;
 use crate::fetch::task::Fetch;
 use crate::fill::writer::Writer;

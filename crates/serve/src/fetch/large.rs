@@ -10,11 +10,11 @@ use http::{Method, StatusCode};
 use model::Object;
 use model::limits::SLICED_BYTES_MIN;
 use model::object::Head;
+use ports::account::Source;
+use ports::{CachedResponse, Entry};
 use wire::exchange::{Failure, Privacy};
 
-use crate::account::Source;
 use crate::cache::keep;
-use crate::entry::{CachedResponse, Entry};
 use crate::fetch::task::Fetch;
 use crate::fill::download::Download;
 use crate::fill::writer::Writer;

@@ -7,13 +7,13 @@
 use std::sync::Arc;
 
 use http::StatusCode;
+use ports::account::Verdict;
+use ports::{Account, entry};
 use wire::exchange::Failure;
 
-use crate::account::{Account, Verdict};
 use crate::cache::gate::{Arrival, Judge};
 use crate::cache::lookup::Found;
 use crate::cache_request::{Asker, CacheRequest};
-use crate::entry;
 use crate::fill::reader::Reader;
 use crate::fill::server_error::ServerError;
 use crate::fill::{Absent, Brings, Opening, Sharing};

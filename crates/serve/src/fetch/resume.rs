@@ -14,12 +14,12 @@ use http::header::{AGE, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, DATE, ET
 use http::{HeaderName, StatusCode};
 use model::LogPosition;
 use model::object::Head;
+use ports::entry::proof::Proof;
+use ports::{BodyStream, Chunk};
 
-use crate::body::{BodyStream, Chunk};
 use crate::cache::gate::Judge;
 use crate::cache::rewritten::REWRITTEN_FROM;
 use crate::cache_request::CacheRequest;
-use crate::entry::proof::Proof;
 use crate::fetch::route;
 use crate::fill::writer::Writer;
 use crate::origin::Answered;
@@ -30,13 +30,13 @@ use crate::world::World;
 pub(crate) const ATTEMPTS_MAX: u32 = 3;
 
 /// The rest of a body.
-pub(crate) struct Rest {
+pub struct Rest {
     /// The log position that the new response reflects.
-    pub(crate) as_of: LogPosition,
+    pub as_of: LogPosition,
     /// The proof of the new response.
-    pub(crate) proof: Proof,
+    pub proof: Proof,
     /// The bytes after those already written.
-    pub(crate) body: BodyStream,
+    pub body: BodyStream,
 }
 
 impl Rest {

@@ -15,15 +15,15 @@ use futures_util::future::Either;
 use http::{HeaderMap, StatusCode};
 use model::object::Head;
 use model::{Moment, NodeName, Tier};
+use ports::account::Source;
+use ports::resolved::{Detour, version};
+use ports::{PeerAnswer, PeerError};
 use wire::exchange::{Answer, AnswerHead, Failure, Mode, Privacy, Question};
 
-use crate::account::Source;
 use crate::cache_request::{CacheBypass, CacheRequest, Occasion};
 use crate::legacy;
 use crate::origin::{self, Answered};
-use crate::ports::{PeerAnswer, PeerError};
 use crate::race::{best, within};
-use crate::resolved::{Detour, version};
 use crate::route::{Next, Route};
 use crate::world::World;
 
@@ -99,7 +99,7 @@ async fn ask_cache(
 }
 
 /// What a peer answered; `None` means that the next hop must be asked.
-pub(crate) type Verdict = Option<Result<Box<Answered>, Failure>>;
+pub type Verdict = Option<Result<Box<Answered>, Failure>>;
 
 /// Awaits the answer of a regional owner. If that takes longer than nearly all of them, its
 /// successor is asked, too, and the first answer counts. The origin does not notice, since both ask

@@ -20,7 +20,7 @@ pub(crate) async fn of(world: &World, request: &CacheRequest) -> Result<Option<S
 
 /// Takes a share for a request of `party` with `headers` at `site`. An event stream does not wait
 /// for one, since the others may never end.
-pub(crate) async fn take(
+pub async fn take(
     world: &World,
     site: &DistributionName,
     party: Party,

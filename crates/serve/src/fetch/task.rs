@@ -6,9 +6,9 @@ use std::sync::Arc;
 use caching::{Terms, Unstorable};
 use model::object::Head;
 use model::{CacheKey, Tags};
+use ports::account::Source;
 use wire::exchange::Privacy;
 
-use crate::account::Source;
 use crate::cache::{keep, rewritten};
 use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::fetch::collapse::Places;

@@ -28,7 +28,7 @@ impl Credentials {
 }
 
 /// Whether the response to `request`, which selects `key`, is known to be uncacheable.
-pub(crate) fn is_known(world: &World, request: &CacheRequest, key: CacheKey) -> bool {
+pub fn is_known(world: &World, request: &CacheRequest, key: CacheKey) -> bool {
     let mark = (key, Credentials::of(request));
     if request.behavior().cache_policy.is_disabled() {
         return true;
@@ -75,7 +75,7 @@ pub(super) fn note(
 
 /// The same after a response on the pass path. If only the request's credentials forbid storing it,
 /// the mark is left to expire, since a higher tier may get a copy for another request.
-pub(crate) fn note_passed(
+pub fn note_passed(
     world: &World,
     request: &CacheRequest,
     key: CacheKey,

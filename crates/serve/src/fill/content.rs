@@ -5,8 +5,8 @@ use std::fmt;
 
 use bytes::Bytes;
 use model::Object;
+use ports::BodyError;
 
-use crate::body::BodyError;
 use crate::fill::blocks::Blocks;
 use crate::fill::passing::{Passing, Place};
 use crate::lend::Loan;

@@ -3,8 +3,7 @@
 use bytes::Bytes;
 use caching::ByteRange;
 use futures_util::StreamExt;
-
-use crate::body::{BodyStream, Chunk};
+use ports::{BodyStream, Chunk};
 
 /// A body that is a range of a large object.
 pub(crate) struct Cutter {

@@ -14,8 +14,8 @@ use http::HeaderMap;
 use model::limits::SLICES_AHEAD_MAX;
 use model::object::Head;
 use model::{CacheKey, Tier};
+use ports::BodyStream;
 
-use crate::body::BodyStream;
 use crate::cache_request::CacheRequest;
 use crate::fill::Fill;
 use crate::fill::cutter::Cutter;
@@ -55,15 +55,15 @@ pub(crate) struct Download {
     _share: Option<Share>,
 }
 
-pub(crate) struct State {
+pub struct State {
     /// The first slice that nobody has asked for; `end` once the body has broken off.
-    pub(crate) next: u64,
+    pub next: u64,
     /// The slices that were asked for and are not complete, in order.
-    pub(crate) pending: VecDeque<(u64, Arc<Fill>)>,
+    pub pending: VecDeque<(u64, Arc<Fill>)>,
     /// The writers of those that have not begun.
     pub(crate) writers: VecDeque<Writer>,
     /// The rest of the body, unless a task is reading it.
-    pub(crate) body: Option<Cutter>,
+    pub body: Option<Cutter>,
 }
 
 impl Download {

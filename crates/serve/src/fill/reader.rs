@@ -12,9 +12,9 @@ use futures_util::future::poll_fn;
 use model::CacheKey;
 use model::limits::FILL_READERS_MAX;
 use model::object::Head;
+use ports::account::Reading;
+use ports::{Body, BodyError, Chunk};
 
-use crate::account::Reading;
-use crate::body::{Body, BodyError, Chunk};
 use crate::fill::content::Content;
 use crate::fill::{Absent, Fill, Inner, Opening, Sharing, Slot, Stage};
 use crate::lend::Loan;

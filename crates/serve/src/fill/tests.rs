@@ -5,8 +5,8 @@ use futures_util::{FutureExt, StreamExt};
 use http::{HeaderMap, StatusCode};
 use model::Moment;
 use model::limits::FILL_WINDOW_BYTES;
+use ports::Chunk;
 
-use crate::body::Chunk;
 use crate::fill::reader::Reader;
 use crate::fill::writer::{Abandoned, Writer};
 use crate::fill::*;

@@ -9,9 +9,9 @@ use futures_util::future::poll_fn;
 use http::HeaderMap;
 use model::limits::FILL_WINDOW_BYTES;
 use model::{LogPosition, Moment};
+use ports::BodyError;
 use wire::exchange::Failure;
 
-use crate::body::BodyError;
 use crate::cache_request::CacheBypass;
 use crate::fill::blocks::Blocks;
 use crate::fill::content::Content;

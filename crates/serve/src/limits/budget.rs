@@ -11,9 +11,9 @@ use flow::origin_budget::Class;
 use futures_util::FutureExt;
 use model::limits::rules::ORIGIN_BUDGET_WAIT;
 use model::{DistributionName, Moment, NodeName};
+use ports::OriginError;
 use wire::limits::{Claim, Grant, LimitMessage};
 
-use crate::ports::OriginError;
 use crate::world::World;
 use crate::world::limiter::Budget;
 use crate::world::standing::lock;

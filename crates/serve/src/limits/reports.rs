@@ -13,9 +13,9 @@ use model::limits::rules::{
     RATE_REPORT_ITEMS_MAX,
 };
 use model::{Member, Moment, NodeName, Tier};
+use ports::Mesh;
 use wire::limits::{Counted, Due, LimitMessage, Refused};
 
-use crate::ports::Mesh;
 use crate::world::World;
 use crate::world::standing::lock;
 

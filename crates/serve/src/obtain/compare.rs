@@ -9,13 +9,11 @@ use futures_util::{FutureExt, StreamExt};
 use http::Method;
 use model::CacheKey;
 use model::limits::{HIT_FOR_MISS, OBJECT_BYTES_MAX};
+use ports::{Account, BodyStream, CachedResponse, Chunk, Entry, Selectors};
 
-use crate::account::Account;
-use crate::body::{BodyStream, Chunk};
 use crate::cache::keep;
 use crate::cache::lookup::Found;
 use crate::cache_request::CacheRequest;
-use crate::entry::{CachedResponse, Entry, Selectors};
 use crate::fetch::compare::{bare, content_headers};
 use crate::obtain;
 use crate::world::World;

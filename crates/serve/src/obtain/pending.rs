@@ -32,7 +32,7 @@ pub(crate) fn unless_covered(
 
 /// Prepares a viewer's request that is not a plain hit, so that it gets nothing from before a
 /// change that this node has answered.
-pub(crate) async fn catch_up(world: &World, request: &mut CacheRequest) {
+pub async fn catch_up(world: &World, request: &mut CacheRequest) {
     if world.ledger.has_pending_changes() {
         let waits = covering(world, request, None);
         // What goes to the origin anyway has nothing to wait for.

@@ -4,9 +4,9 @@ use http::{HeaderMap, Method, StatusCode};
 use model::{Authority, Origin};
 use policy::location::Hop;
 use policy::{Behalf, origin_response};
+use ports::resolved::Resolved;
 
 use crate::origin::outgoing::Outgoing;
-use crate::resolved::Resolved;
 
 /// What is kept of a request until its response arrives.
 pub(super) struct Adjustment {

@@ -9,12 +9,11 @@ use http::header::VARY;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use model::limits::VARY_FIELDS_MAX;
 use policy::Behalf;
+use ports::{OriginAnswer, OriginError};
 
-use crate::cache::keep;
-use crate::cache::lookup;
+use crate::cache::{keep, lookup};
 use crate::cache_request::CacheRequest;
 use crate::origin::{self, Outgoing};
-use crate::ports::{OriginAnswer, OriginError};
 use crate::world::World;
 
 /// How often an origin is asked at most until it got all fields that it uses. If it names others

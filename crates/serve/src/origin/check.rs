@@ -20,14 +20,14 @@ use model::limits::origins::CHECKS_MAX;
 use model::{Attributes, CacheKey, Distribution, Host, Moment, Origin, Party, Path};
 use placement::Shields;
 use policy::{Behalf, Scheme};
+use ports::Body;
+use ports::resolved::Resolved;
 
-use crate::body::Body;
 use crate::cache_request::Occasion;
 use crate::origin::exchange::{self, Purpose};
 use crate::origin::outgoing::Outgoing;
 use crate::origin::shields::living;
 use crate::quota::Quota;
-use crate::resolved::Resolved;
 use crate::shields::Chosen;
 use crate::world::World;
 
@@ -147,11 +147,7 @@ pub(super) async fn ask(
 
 /// Whether the origin answers a `GET` for `resolved` without a 5xx, for an anonymous viewer with
 /// this scheme and port.
-pub(crate) async fn works(
-    world: &World,
-    resolved: &Resolved,
-    arrival: (Scheme, Option<u16>),
-) -> bool {
+pub async fn works(world: &World, resolved: &Resolved, arrival: (Scheme, Option<u16>)) -> bool {
     if resolved.behavior().fixed_response.is_some() {
         return true;
     }

@@ -15,22 +15,22 @@ use model::limits::PEER_FIRST_BYTE;
 use model::limits::origins::PEER_MARGIN;
 use model::{Origin, OriginGroup};
 use policy::rules::headers::UNKNOWN_VIEWER;
+use ports::resolved::Resolved;
+use ports::{OriginAnswer, OriginError};
 use wire::limits::Claim;
 
 use crate::cache_request::Occasion;
 use crate::limits::budget;
 use crate::origin::exchange::{self, Purpose};
 use crate::origin::outgoing::Outgoing;
-use crate::ports::{OriginAnswer, OriginError};
 use crate::race::{best, within};
-use crate::resolved::Resolved;
 use crate::world::World;
 use crate::world::standing::Standing;
 
 type Answered = Result<OriginAnswer, OriginError>;
 
 /// Sends `outgoing` to the origin of `resolved`, or to the other one of its group.
-pub(crate) async fn send(world: &World, resolved: &Resolved, outgoing: Outgoing) -> Answered {
+pub async fn send(world: &World, resolved: &Resolved, outgoing: Outgoing) -> Answered {
     let (distribution, behavior) = (&resolved.distribution, resolved.behavior());
     let Some(first) = distribution.origin_of(behavior) else {
         return Err(OriginError::Unreachable("the distribution has no such origin".into()));

@@ -6,13 +6,12 @@ use flow::{Change, Fault};
 use futures_util::{StreamExt, stream};
 use http::StatusCode;
 use model::{Authority, Origin};
+use ports::resolved::Resolved;
+use ports::{BodyStream, Host, Journal, OriginAnswer, OriginError, OriginReport};
 
-use crate::body::BodyStream;
 use crate::origin::adjust::Adjustment;
 use crate::origin::outgoing::Outgoing;
 use crate::origin::signing;
-use crate::ports::{Host, Journal, OriginAnswer, OriginError, OriginReport};
-use crate::resolved::Resolved;
 use crate::world::World;
 use crate::world::standing::limit::Place;
 use crate::world::standing::{UnderWay, fault_of};

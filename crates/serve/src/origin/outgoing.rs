@@ -8,39 +8,37 @@ use http::{HeaderMap, HeaderValue, Method};
 use model::url::{RAW_QUERY, with_raw_query};
 use model::{Authority, Distribution, Origin, Party};
 use policy::Behalf;
+use ports::resolved::Resolved;
+use ports::{Body, BodyStream, Interim, OriginRequest, ViewerConnection};
 
-use crate::body::{Body, BodyStream};
 use crate::cache_request::Occasion;
-use crate::connection::ViewerConnection;
-use crate::ports::{Interim, OriginRequest};
-use crate::resolved::Resolved;
 use crate::world::World;
 
 /// A request that is being sent to an origin.
-pub(crate) struct Outgoing {
+pub struct Outgoing {
     /// The method.
-    pub(crate) method: Method,
+    pub method: Method,
     /// End-to-end header fields of the viewer.
-    pub(crate) headers: HeaderMap,
+    pub headers: HeaderMap,
     /// The body.
-    pub(crate) body: Body,
+    pub body: Body,
     /// What the origin gets through the WebSocket that it is asked for, if it is.
-    pub(crate) websocket: Option<BodyStream>,
+    pub websocket: Option<BodyStream>,
     /// Receives interim responses.
-    pub(crate) interim: Option<Interim>,
+    pub interim: Option<Interim>,
     /// The client that the request is counted for.
-    pub(crate) party: Party,
+    pub party: Party,
     /// The viewer's connection, if the response goes to that viewer alone and is never stored.
-    pub(crate) connection: Option<ViewerConnection>,
+    pub connection: Option<ViewerConnection>,
     /// On whose behalf it is sent.
-    pub(crate) behalf: Behalf,
+    pub behalf: Behalf,
     /// Why it is sent.
-    pub(crate) occasion: Occasion,
+    pub occasion: Occasion,
 }
 
 impl Outgoing {
     /// The same request again, if it may be sent more than once: it only reads, and has no content.
-    pub(crate) fn again(&self) -> Option<Outgoing> {
+    pub fn again(&self) -> Option<Outgoing> {
         let only_reads = [Method::GET, Method::HEAD, Method::OPTIONS].contains(&self.method);
         let may_repeat = only_reads && self.websocket.is_none() && matches!(self.body, Body::Empty);
         may_repeat.then(|| Outgoing {
@@ -121,7 +119,7 @@ impl Outgoing {
 }
 
 /// What the mesh adds to the `CDN-Loop` of requests to an origin (RFC 8586).
-pub(crate) fn passage(world: &World, distribution: &Distribution) -> Passage {
+pub fn passage(world: &World, distribution: &Distribution) -> Passage {
     let state = world.ledger.state();
     Passage::new(state.mesh().unwrap_or_default(), &distribution.name)
 }

@@ -3,8 +3,8 @@
 use model::limits::TIER_ATTEMPTS_MAX;
 use model::{CacheKey, NodeName, Origin, Tier};
 use placement::{Seat, Shields};
+use ports::Mesh;
 
-use crate::ports::Mesh;
 use crate::shields::Chosen;
 use crate::world::World;
 

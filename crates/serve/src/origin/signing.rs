@@ -5,9 +5,9 @@
 use std::slice;
 
 use model::{Authority, Origin, percent};
+use ports::resolved::Resolved;
+use ports::{OriginError, OriginRequest};
 
-use crate::ports::{OriginError, OriginRequest};
-use crate::resolved::Resolved;
 use crate::world::World;
 
 const AMZ_PREFIX: &str = "x-amz-";

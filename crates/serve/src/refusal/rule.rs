@@ -10,36 +10,36 @@ use super::Refusal;
 
 /// A response that a rule or the origin's budget makes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct RuleAnswer {
-    pub(crate) status: StatusCode,
+pub struct RuleAnswer {
+    pub status: StatusCode,
     /// For `Cache-Status` and logs.
-    pub(crate) detail: &'static str,
-    pub(crate) headers: HeaderMap,
-    pub(crate) body: Bytes,
+    pub detail: &'static str,
+    pub headers: HeaderMap,
+    pub body: Bytes,
 }
 
 impl RuleAnswer {
     /// A response with one sentence.
-    pub(crate) fn new(status: StatusCode, detail: &'static str, reason: &str) -> RuleAnswer {
+    pub fn new(status: StatusCode, detail: &'static str, reason: &str) -> RuleAnswer {
         let body = format!("{} {reason}\n", status.as_u16()).into();
         RuleAnswer { status, detail, headers: HeaderMap::new(), body }
             .with(CONTENT_TYPE, "text/plain; charset=utf-8")
             .with(CACHE_CONTROL, "no-store")
     }
 
-    pub(crate) fn redirect(status: StatusCode, detail: &'static str, to: &str) -> RuleAnswer {
+    pub fn redirect(status: StatusCode, detail: &'static str, to: &str) -> RuleAnswer {
         RuleAnswer::new(status, detail, "see the Location header").with(LOCATION, to)
     }
 
     /// A 429 that holds for the time `wait`.
-    pub(crate) fn too_many(detail: &'static str, wait: Duration) -> RuleAnswer {
+    pub fn too_many(detail: &'static str, wait: Duration) -> RuleAnswer {
         let seconds = wait.as_nanos().div_ceil(1_000_000_000).max(1).to_string();
         let reason = format!("too many requests: try again in {seconds} s");
         RuleAnswer::new(StatusCode::TOO_MANY_REQUESTS, detail, &reason).with(RETRY_AFTER, &seconds)
     }
 
     /// The same with a header, whose `value` is printable.
-    pub(crate) fn with(mut self, name: HeaderName, value: &str) -> RuleAnswer {
+    pub fn with(mut self, name: HeaderName, value: &str) -> RuleAnswer {
         self.headers.insert(name, HeaderValue::try_from(value).expect("it is printable"));
         self
     }
@@ -53,7 +53,7 @@ impl From<RuleAnswer> for Refusal {
 
 impl Refusal {
     /// The headers of a rule's response, which no policy may change.
-    pub(crate) fn rule_headers(&self) -> Option<HeaderMap> {
+    pub fn rule_headers(&self) -> Option<HeaderMap> {
         match self {
             Refusal::Rule(answer) => Some(answer.headers.clone()),
             Refusal::Blocked | Refusal::BlockedByRule => {

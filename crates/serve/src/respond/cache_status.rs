@@ -5,18 +5,19 @@ use caching::{CacheStatus, Handling};
 use http::header::VIA;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use model::Moment;
+use ports::Account;
+use ports::account::Verdict;
 
-use crate::account::{Account, Verdict};
 use crate::cache_request::CacheRequest;
 use crate::origin;
 use crate::representation::Representation;
 use crate::world::World;
 
-pub(crate) const CACHE_STATUS: HeaderName = HeaderName::from_static("cache-status");
-pub(crate) const X_CACHE: HeaderName = HeaderName::from_static("x-cache");
+pub const CACHE_STATUS: HeaderName = HeaderName::from_static("cache-status");
+pub const X_CACHE: HeaderName = HeaderName::from_static("x-cache");
 
 /// Adds `Via`, `X-Cache` and `Cache-Status` to a response that no tier above has handled.
-pub(crate) fn add(world: &World, headers: &mut HeaderMap, account: &Account, status: StatusCode) {
+pub fn add(world: &World, headers: &mut HeaderMap, account: &Account, status: StatusCode) {
     add_to(world, headers, account, status, &after(world, "", account));
 }
 
@@ -26,7 +27,7 @@ pub(crate) fn after(world: &World, above: &str, account: &Account) -> String {
 }
 
 /// The `X-Cache` of a response that a function has made, or failed to make.
-pub(crate) fn by_function(detail: &str) -> HeaderValue {
+pub fn by_function(detail: &str) -> HeaderValue {
     let said = HeaderValue::try_from([detail, " from shoal"].concat());
     said.expect("details are words")
 }

@@ -17,18 +17,17 @@ use http::HeaderMap;
 use model::limits::CHUNK_BYTES_MAX;
 use model::object::Head;
 use model::{CacheKey, Object, Tags, Tier};
+use ports::account::Source;
+use ports::body::Cut;
+use ports::{Body, BodyError, BodyStream, CachedResponse, Chunk, Encoder, Entry};
 
-use crate::account::Source;
-use crate::body::{Body, BodyError, BodyStream, Chunk, Cut};
 use crate::cache::gate::{Judge, ServePermit};
 use crate::cache::keep;
 use crate::cache_request::CacheRequest;
-use crate::entry::{CachedResponse, Entry};
 use crate::fetch::memory_budget::MemoryBudget;
 use crate::fill::writer::Writer;
 use crate::fill::{Brings, Fill, Opening, Sharing};
 use crate::lend::Loan;
-use crate::ports::Encoder;
 use crate::representation::Representation;
 use crate::slice::assemble;
 use crate::world::World;
@@ -162,7 +161,7 @@ struct Encode {
 
 /// Compresses `plain`. The output is flushed after every chunk, so that it does not wait for the
 /// next.
-pub(crate) fn stream(world: &World, plain: BodyStream, coding: Coding) -> BodyStream {
+pub fn stream(world: &World, plain: BodyStream, coding: Coding) -> BodyStream {
     let encoder = world.encoders.as_ref().and_then(|encoders| encoders.begin(coding).ok());
     if encoder.is_none() {
         return stream::iter([Err(BodyError::Broken("there is no encoder".into()))]).boxed();

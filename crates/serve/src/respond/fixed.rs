@@ -3,15 +3,14 @@
 use http::header::CONTENT_TYPE;
 use http::{HeaderMap, Method, StatusCode};
 use model::behavior::FixedResponse;
+use ports::{Account, Body};
 
-use crate::account::Account;
-use crate::body::Body;
 use crate::message::Response;
 use crate::respond::cache_status;
 use crate::world::World;
 
 /// The response to a viewer.
-pub(crate) fn answer(world: &World, fixed: &FixedResponse, account: &mut Account) -> Response {
+pub fn answer(world: &World, fixed: &FixedResponse, account: &mut Account) -> Response {
     let status = StatusCode::from_u16(fixed.response_code).expect("distributions are checked");
     let mut headers = HeaderMap::new();
     headers.insert(CONTENT_TYPE, fixed.content_type.as_header().clone());

@@ -21,8 +21,8 @@ use caching::Validators;
 use futures_util::{FutureExt, Stream, StreamExt};
 use model::Tags;
 use model::limits::CHUNK_BYTES_MAX;
+use ports::{Body, BodyError, BodyStream, Chunk};
 
-use crate::body::{Body, BodyError, BodyStream, Chunk};
 use crate::cache::gate::ServePermit;
 use crate::cache_request::CacheRequest;
 use crate::delivery::recall::{Departure, Recall, Time, UNHEARD, Watch, Watched};

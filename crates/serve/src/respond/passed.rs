@@ -3,10 +3,10 @@
 
 use caching::{Encoding, Why};
 use http::Method;
+use ports::account::Verdict;
+use ports::{Account, Body};
 use wire::exchange::{Answer, AnswerHead, Privacy};
 
-use crate::account::{Account, Verdict};
-use crate::body::Body;
 use crate::cache_request::CacheRequest;
 use crate::message::Response;
 use crate::origin::Answered;
@@ -14,7 +14,7 @@ use crate::respond::{self, cache_status, encode};
 use crate::world::World;
 
 /// The response to a viewer.
-pub(crate) fn to_viewer(
+pub fn to_viewer(
     world: &World,
     request: &CacheRequest,
     answer: Answered,

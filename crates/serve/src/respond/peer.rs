@@ -4,10 +4,9 @@ use std::sync::Arc;
 
 use http::header::{CONTENT_LENGTH, CONTENT_RANGE};
 use http::{HeaderMap, HeaderValue, StatusCode};
+use ports::{Account, Body};
 use wire::exchange::{Answer, AnswerHead, Failure, Mode, Privacy};
 
-use crate::account::Account;
-use crate::body::Body;
 use crate::cache::rewritten::REWRITTEN_FROM;
 use crate::cache_request::CacheRequest;
 use crate::legacy;

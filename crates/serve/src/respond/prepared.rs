@@ -9,11 +9,11 @@ use http::header::DATE;
 use http::{HeaderMap, StatusCode, Version};
 use model::fields::{Common, Patched};
 use model::object::Head;
+use ports::Account;
+use ports::entry::Preparation;
 
-use crate::account::Account;
 use crate::cache::rewritten::REWRITTEN_FROM;
 use crate::cache_request::CacheRequest;
-use crate::entry::Preparation;
 use crate::origin;
 use crate::representation::Representation;
 use crate::respond::{cache_status, encode};

@@ -11,9 +11,9 @@ use futures_util::{StreamExt, stream};
 use http::Method;
 use model::object::Head;
 use model::{Fields, Tags, Tier};
+use ports::body::Cut;
+use ports::{Account, Body, BodyError, BodyStream, Chunk};
 
-use crate::account::Account;
-use crate::body::{Body, BodyError, BodyStream, Chunk, Cut};
 use crate::cache_request::CacheRequest;
 use crate::fetch::resume;
 use crate::fill::Opening;

@@ -13,9 +13,10 @@ use caching::{ByteRange, Multipart};
 use futures_util::StreamExt;
 use futures_util::stream::{self, BoxStream};
 use model::limits::{CATCH_UP, SLICE_ATTEMPTS_MAX, SLICE_BYTES, SLICES_AHEAD_MAX, SLICES_BEYOND};
+use ports::body::Cut;
+use ports::{Body, BodyError, BodyStream, Chunk};
 use wire::exchange::Failure;
 
-use crate::body::{Body, BodyError, BodyStream, Chunk, Cut};
 use crate::cache::gate::ServePermit;
 use crate::cache_request::{Asker, CacheRequest};
 use crate::fill::download::Download;
@@ -26,7 +27,7 @@ use crate::slice::{self, Closed};
 use crate::world::World;
 
 /// The part of the body that `cut` selects, and the permission to send it.
-pub(crate) fn body(
+pub fn body(
     world: &Arc<World>,
     request: &CacheRequest,
     representation: Representation,

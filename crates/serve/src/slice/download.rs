@@ -6,10 +6,10 @@ use std::sync::Arc;
 use futures_util::FutureExt;
 use model::Tier;
 use model::limits::{SLICE_BYTES, SLICES_AHEAD_MAX};
+use ports::entry::proof::Proof;
 
 use crate::cache::gate::Judge;
 use crate::cache_request::{CacheBypass, CacheRequest};
-use crate::entry::proof::Proof;
 use crate::fill::cutter::Cutter;
 use crate::fill::download::Download;
 use crate::fill::writer::Writer;

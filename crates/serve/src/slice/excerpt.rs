@@ -9,12 +9,12 @@ use caching::{ByteRange, Plan, RequestDirectives, slice_of};
 use futures_util::future::BoxFuture;
 use model::CacheKey;
 use model::limits::SLICE_ATTEMPTS_MAX;
+use ports::account::Verdict;
+use ports::{Account, Outline};
 
-use crate::account::{Account, Verdict};
 use crate::cache::lookup::{self, Found};
 use crate::cache_request::CacheRequest;
 use crate::manifest::Manifest;
-use crate::ports::Outline;
 use crate::representation::{Opened, Representation, Sliced};
 use crate::slice;
 use crate::world::World;

@@ -11,13 +11,13 @@ use http::{HeaderMap, StatusCode};
 use model::limits::CATCH_UP;
 use model::object::Head;
 use model::{Object, Secret};
+use ports::account::Source;
+use ports::{CachedResponse, Entry};
 use wire::exchange::Failure;
 
-use crate::account::Source;
 use crate::cache::gate::Judge;
 use crate::cache::keep;
 use crate::cache_request::{CacheBypass, CacheRequest};
-use crate::entry::{CachedResponse, Entry};
 use crate::fetch::memory_budget::{MemoryBudget, Reservation};
 use crate::fetch::route;
 use crate::fill::cutter::Cutter;

@@ -19,7 +19,7 @@ impl Default for Changes {
 
 impl Changes {
     /// Starts a change at `site`, unless there are too many.
-    pub(crate) fn begin(&self, site: &DistributionName) -> Option<QuotaPermit> {
+    pub fn begin(&self, site: &DistributionName) -> Option<QuotaPermit> {
         self.0.permit(site)
     }
 

@@ -26,24 +26,24 @@ use crate::world::peer_limit::PeerLimits;
 const SHARDS: usize = 16;
 
 /// What requests must have in common to share a fetch: the key, the tier, and the audience.
-pub(crate) type Place = (CacheKey, Tier, Audience);
+pub type Place = (CacheKey, Tier, Audience);
 
 /// The fetches and marks of some of the keys.
 #[derive(Default)]
-pub(crate) struct Shard {
+pub struct Shard {
     /// The fetch in progress at each place.
-    pub(crate) running: HashMap<Place, Arc<Fill>>,
+    pub running: HashMap<Place, Arc<Fill>>,
     /// The keys whose responses cannot be shared. With a hash of cookies, a mark only holds for
     /// that viewer: the next one is to start a comparison.
-    pub(crate) uncacheable: Marks<(CacheKey, Credentials), Option<CacheKey>>,
+    pub uncacheable: Marks<(CacheKey, Credentials), Option<CacheKey>>,
     /// The variants whose responses may be the same with a cookie and without.
-    pub(crate) cookies: Marks<CacheKey, CookieComparison>,
+    pub cookies: Marks<CacheKey, CookieComparison>,
     /// The resources whose copies depend on headers that may make no difference.
-    pub(crate) comparisons: Marks<CacheKey, Comparison>,
+    pub comparisons: Marks<CacheKey, Comparison>,
     /// The `hedge_id`s of the requests that the origin was asked for.
     pub(crate) hedged: Marks<u64>,
     /// The segments that were prefetched, and that no viewer has had from the cache yet.
-    pub(crate) prefetched: Marks<CacheKey>,
+    pub prefetched: Marks<CacheKey>,
     /// By tier, since one reload may pass this node twice.
     reloads: Marks<(CacheKey, Tier), Reloads>,
     unsliceable: Marks<CacheKey>,
@@ -64,18 +64,18 @@ pub(crate) enum Comparison {
 }
 
 /// A copy that was fetched with headers which may make no difference.
-pub(crate) struct Candidate {
-    pub(crate) key: CacheKey,
+pub struct Candidate {
+    pub key: CacheKey,
     /// These headers.
-    pub(crate) names: Vec<HeaderName>,
+    pub names: Vec<HeaderName>,
     /// The key of the copy without them.
     pub(crate) bare_key: CacheKey,
-    pub(crate) fill: Weak<Fill>,
+    pub fill: Weak<Fill>,
 }
 
 /// Requests that share a mark. A page may be private only for those who are logged in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Credentials {
+pub enum Credentials {
     /// Those without any.
     None,
     /// Those with a cookie.
@@ -131,7 +131,7 @@ impl Fills {
     }
 
     /// Locks the shard of `key`.
-    pub(crate) fn shard(&self, key: &CacheKey) -> MutexGuard<'_, Shard> {
+    pub fn shard(&self, key: &CacheKey) -> MutexGuard<'_, Shard> {
         let [.., last] = key.as_bytes();
         let shard = &self.shards[usize::from(*last) % SHARDS];
         shard.lock().unwrap_or_else(PoisonError::into_inner)
@@ -144,7 +144,7 @@ impl Fills {
     }
 
     /// Reserves memory for `bytes` of a body that arrives for `site`, if there is enough.
-    pub(crate) fn reserve(&self, site: &DistributionName, bytes: u64) -> bool {
+    pub fn reserve(&self, site: &DistributionName, bytes: u64) -> bool {
         self.retained_bytes.reserve(site, bytes)
     }
 
@@ -159,7 +159,7 @@ impl Fills {
     }
 
     /// Releases memory that is reserved for `site`.
-    pub(crate) fn release(&self, site: &DistributionName, bytes: u64) {
+    pub fn release(&self, site: &DistributionName, bytes: u64) {
         self.retained_bytes.release(site, bytes);
     }
 

@@ -7,16 +7,16 @@ use futures_util::future::{BoxFuture, Shared};
 use model::Moment;
 
 /// Each key as JSON, with its `kid`.
-pub(crate) type Keys = Arc<[(Option<String>, String)]>;
+pub type Keys = Arc<[(Option<String>, String)]>;
 
 /// The keys of issuers of JWTs, by URL.
 #[derive(Default)]
-pub struct KeySets(pub(crate) Mutex<BTreeMap<String, KeySet>>);
+pub struct KeySets(pub Mutex<BTreeMap<String, KeySet>>);
 
 #[derive(Clone)]
-pub(crate) struct KeySet {
+pub struct KeySet {
     /// The keys of the last fetch that succeeded, and its time.
-    pub(crate) keys: Option<(Keys, Moment)>,
+    pub keys: Option<(Keys, Moment)>,
     /// The last fetch, which may still run, and when it began.
-    pub(crate) fetch: (Shared<BoxFuture<'static, Option<Keys>>>, Moment),
+    pub fetch: (Shared<BoxFuture<'static, Option<Keys>>>, Moment),
 }

@@ -9,8 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Shared};
 use model::CacheKey;
-
-use crate::ports::Host;
+use ports::Host;
 
 /// A read in progress.
 pub(crate) type Load = Shared<BoxFuture<'static, ()>>;

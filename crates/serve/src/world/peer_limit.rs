@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use model::limits::LINKS_MAX;
 use model::limits::origins::{ORIGIN_QUEUE, PEER_WAITERS_MAX};
 use model::{DistributionName, NodeName};
+use ports::Host;
 
-use crate::ports::Host;
 use crate::quota::{Quota, QuotaPermit};
 
 /// How often a request beyond the limit tries again within [`ORIGIN_QUEUE`].

@@ -10,9 +10,10 @@ use model::limits::rollouts::{
 };
 use model::rehearsal::{Findings, RehearsalId, RehearsedSample};
 use model::{Host, Moment};
+use ports::Account;
+use ports::account::{Observation, Outcome};
 
 use super::standing::lock;
-use crate::account::{Account, Observation, Outcome};
 
 /// The rehearsals on an edge.
 #[derive(Default)]
@@ -21,54 +22,54 @@ pub struct Rehearsals {
     all: Mutex<BTreeMap<RehearsalId, Arc<Rehearsal>>>,
 }
 
-pub(crate) struct Rehearsal {
+pub struct Rehearsal {
     /// The names of the affected distributions.
-    pub(crate) sites: BTreeSet<String>,
+    pub sites: BTreeSet<String>,
     /// Whether a host belongs to an affected distribution, in either version.
-    pub(crate) concerns: Box<dyn Fn(&Host) -> bool + Send + Sync>,
-    pub(crate) progress: Mutex<Progress>,
+    pub concerns: Box<dyn Fn(&Host) -> bool + Send + Sync>,
+    pub progress: Mutex<Progress>,
 }
 
 #[derive(Default)]
-pub(crate) struct Progress {
+pub struct Progress {
     /// When its caller was last heard of.
-    pub(crate) asked_at: Moment,
+    pub asked_at: Moment,
     /// Whether it takes no more requests.
-    pub(crate) is_ending: bool,
-    pub(crate) queue: VecDeque<Job>,
+    pub is_ending: bool,
+    pub queue: VecDeque<Job>,
     /// The weight of the jobs that have left the queue, and are not judged yet.
-    pub(crate) taken: u64,
-    pub(crate) findings: Findings,
+    pub taken: u64,
+    pub findings: Findings,
     /// Oldest first.
-    pub(crate) samples: VecDeque<RehearsedSample>,
+    pub samples: VecDeque<RehearsedSample>,
     /// Requests that have looked in the cache.
-    pub(crate) lookups: Counts,
+    pub lookups: Counts,
     /// The present second, and its requests so far.
     second: (u64, u32),
 }
 
 /// An answered request that waits to be judged.
-pub(crate) struct Job {
-    pub(crate) observation: Observation,
-    pub(crate) weight: u32,
+pub struct Job {
+    pub observation: Observation,
+    pub weight: u32,
     /// For the forecast: its URL's hash, and the other hits for which it stands.
-    pub(crate) sampled: Option<(u64, u32)>,
-    pub(crate) lookups_before: Counts,
-    pub(crate) began: Moment,
-    pub(crate) is_hit: bool,
+    pub sampled: Option<(u64, u32)>,
+    pub lookups_before: Counts,
+    pub began: Moment,
+    pub is_hit: bool,
     /// Whether the viewer got the whole body.
-    pub(crate) is_whole: bool,
+    pub is_whole: bool,
 }
 
 impl Rehearsals {
     /// Whether there are any. Every request asks.
     #[inline]
-    pub(crate) fn has_any(&self) -> bool {
+    pub fn has_any(&self) -> bool {
         self.has_any.load(Ordering::Relaxed)
     }
 
     /// Adds one, unless there are too many.
-    pub(crate) fn add(&self, id: RehearsalId, rehearsal: Arc<Rehearsal>) -> bool {
+    pub fn add(&self, id: RehearsalId, rehearsal: Arc<Rehearsal>) -> bool {
         let mut all = lock(&self.all);
         let rivals = all.iter().filter(|(other_id, other)| {
             other_id.has_quota_of(id) || !other.sites.is_disjoint(&rehearsal.sites)
@@ -81,11 +82,11 @@ impl Rehearsals {
         has_room
     }
 
-    pub(crate) fn get(&self, id: RehearsalId) -> Option<Arc<Rehearsal>> {
+    pub fn get(&self, id: RehearsalId) -> Option<Arc<Rehearsal>> {
         lock(&self.all).get(&id).cloned()
     }
 
-    pub(crate) fn remove(&self, id: RehearsalId) -> Option<Arc<Rehearsal>> {
+    pub fn remove(&self, id: RehearsalId) -> Option<Arc<Rehearsal>> {
         let mut all = lock(&self.all);
         let removed = all.remove(&id);
         self.has_any.store(!all.is_empty(), Ordering::Relaxed);
@@ -93,14 +94,14 @@ impl Rehearsals {
     }
 
     /// The rehearsals that a request for `host` concerns, with its weight in each.
-    pub(crate) fn weights(&self, host: &Host, now: Moment, dice: u64) -> Vec<(RehearsalId, u32)> {
+    pub fn weights(&self, host: &Host, now: Moment, dice: u64) -> Vec<(RehearsalId, u32)> {
         let all = lock(&self.all);
         let concerned = all.iter().filter(|(_, rehearsal)| (rehearsal.concerns)(host));
         concerned.map(|(id, it)| (*id, lock(&it.progress).weight(now, dice))).collect()
     }
 
     /// Counts an answered request, and moves its observation to the queues that want it.
-    pub(crate) fn queue(&self, account: &mut Account) {
+    pub fn queue(&self, account: &mut Account) {
         let Some(observation) = account.observation.take() else { return };
         let is_hit = account.is_hit();
         let is_lookup = observation.response.is_some() && account.method.is_safe();

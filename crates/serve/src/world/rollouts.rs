@@ -7,10 +7,10 @@ use control::State;
 use model::limits::rollouts::TRACKED_KEYS_MAX;
 use model::rollout::{Comparison, RolloutId};
 use model::{DistributionName, Moment};
+use ports::account::trial::Side;
 use wire::rollouts::StageCounts;
 
 use super::standing::lock;
-use crate::account::trial::Side;
 
 /// Answers for a key after which its misses are not blamed on a cold cache. It is more than one,
 /// since `Vary` may select several copies.
@@ -21,13 +21,13 @@ const WARM_AFTER: u8 = 2;
 pub struct RolloutCounts(Mutex<BTreeMap<DistributionName, Tally>>);
 
 #[derive(Default)]
-pub(crate) struct Tally {
+pub struct Tally {
     stage: (RolloutId, u32),
-    pub(crate) comparison: Comparison,
+    pub comparison: Comparison,
     /// How often each key was answered, up to [`WARM_AFTER`].
     keys: BTreeMap<(Side, u64), u8>,
-    pub(crate) is_probing: bool,
-    pub(crate) next_probe: Moment,
+    pub is_probing: bool,
+    pub next_probe: Moment,
 }
 
 impl RolloutCounts {
@@ -47,7 +47,7 @@ impl RolloutCounts {
     }
 
     /// Changes the counts of `stage`, unless a later one has begun.
-    pub(crate) fn update<T>(
+    pub fn update<T>(
         &self,
         name: &DistributionName,
         stage: (RolloutId, u32),
@@ -64,7 +64,7 @@ impl RolloutCounts {
 
 impl Tally {
     /// Notes an answer for `key`, and returns whether a cache would have been warm for it.
-    pub(crate) fn is_warm(&mut self, key: (Side, u64)) -> bool {
+    pub fn is_warm(&mut self, key: (Side, u64)) -> bool {
         if self.keys.len() >= TRACKED_KEYS_MAX && !self.keys.contains_key(&key) {
             return false;
         }

@@ -18,12 +18,12 @@ impl Default for Signatures {
 }
 
 impl Signatures {
-    pub(crate) fn has(&self, mark: &CacheKey) -> bool {
+    pub fn has(&self, mark: &CacheKey) -> bool {
         let (place, halves) = self.place(mark);
         place.iter().zip(halves).all(|(half, wanted)| half.load(Relaxed) == wanted)
     }
 
-    pub(crate) fn remember(&self, mark: &CacheKey) {
+    pub fn remember(&self, mark: &CacheKey) {
         let (place, halves) = self.place(mark);
         place.iter().zip(halves).for_each(|(half, new)| half.store(new, Relaxed));
     }

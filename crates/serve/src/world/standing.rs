@@ -5,7 +5,7 @@
 //! timeouts decide what fails. The decisions are those of `flow`.
 //! What other nodes say about an origin is a hint: it makes the breaker ready to open.
 
-pub(crate) mod limit;
+pub mod limit;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -14,9 +14,9 @@ use std::time::Duration;
 use flow::{Admission, Breaker, Budget, Change, Fault, Latencies, Light, Pass};
 use model::limits::origins::{ORIGINS_FAILING_MAX, STANDINGS_MAX};
 use model::{CacheKey, DistributionName, Moment, Origin};
+use ports::OriginError;
 
 use crate::cache_request::Occasion;
-use crate::ports::OriginError;
 use crate::world::standing::limit::Limits;
 
 /// A distribution, and the server that its request goes to: name, port, and whether it uses TLS.
@@ -28,9 +28,9 @@ pub struct Standings {
     asked: Mutex<BTreeMap<Address, Arc<Standing>>>,
     /// The origins that fail at other nodes.
     hints: Mutex<BTreeMap<Mark, Fault>>,
-    pub(crate) limits: Limits,
+    pub limits: Limits,
     /// That of the regional owners together, by which slow ones are recognised.
-    pub(crate) regionals: Arc<Standing>,
+    pub regionals: Arc<Standing>,
 }
 
 /// Stands for the address of an origin in gossip, where there is little room.
@@ -77,7 +77,7 @@ impl Standings {
     }
 
     /// The standing of `origin` for the distribution `site`.
-    pub(crate) fn of(&self, site: &DistributionName, origin: &Origin, tls: bool) -> Arc<Standing> {
+    pub fn of(&self, site: &DistributionName, origin: &Origin, tls: bool) -> Arc<Standing> {
         let address = address_of(site, origin, tls);
         let mut all = lock(&self.asked);
         if let Some(known) = all.get(&address) {
@@ -291,6 +291,6 @@ pub(crate) fn fault_of(error: &OriginError) -> Option<Fault> {
     }
 }
 
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

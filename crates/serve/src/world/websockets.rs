@@ -33,13 +33,13 @@ impl WebSockets {
     }
 
     /// Counts a handshake of `party` at `site`, unless there is no room for its WebSocket.
-    pub(crate) fn begin(&self, site: &DistributionName, party: Party) -> Option<Share> {
+    pub fn begin(&self, site: &DistributionName, party: Party) -> Option<Share> {
         drop(self.take(party)?);
         self.handshakes.try_take(party.at_site(site), Moment::START)
     }
 
     /// Counts one more open one for `party`, unless there are too many.
-    pub(crate) fn take(&self, party: Party) -> Option<[Share; 2]> {
+    pub fn take(&self, party: Party) -> Option<[Share; 2]> {
         let take = |shares: &Arc<Shares>, party| shares.try_take(party, Moment::START);
         Some([take(&self.by_viewer, party)?, take(&self.in_all, Party::NOBODY)?])
     }

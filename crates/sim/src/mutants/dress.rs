@@ -33,7 +33,7 @@ impl Dress {
     }
 
     /// The other nodes, for `serve`.
-    pub(crate) fn serve_peers(&self, inner: Arc<dyn serve::Peers>) -> Arc<dyn serve::Peers> {
+    pub(crate) fn serve_peers(&self, inner: Arc<dyn ports::Peers>) -> Arc<dyn ports::Peers> {
         let meddle = if self.is(Mutant::Restamp) {
             peers::restamp
         } else if self.is(Mutant::CleanCut) {
@@ -101,7 +101,7 @@ impl Dress {
     }
 
     /// The port to the origin.
-    pub(crate) fn origins(&self, inner: Arc<dyn serve::Origins>) -> Arc<dyn serve::Origins> {
+    pub(crate) fn origins(&self, inner: Arc<dyn ports::Origins>) -> Arc<dyn ports::Origins> {
         if self.is(Mutant::Ageless) {
             Arc::new(origins::Ageless(inner))
         } else if self.is(Mutant::Insistent) {
@@ -116,7 +116,7 @@ impl Dress {
     }
 
     /// The port to the log.
-    pub(crate) fn ledger(&self, follow: &Arc<Follow>) -> Arc<dyn serve::Ledger> {
+    pub(crate) fn ledger(&self, follow: &Arc<Follow>) -> Arc<dyn ports::Ledger> {
         let honest = Ledger(follow.clone());
         let inherited = self.last_lease.filter(|_| self.is(Mutant::KeptToken));
         let belief = match inherited.map(knowledge::inherited) {
@@ -132,7 +132,7 @@ impl Dress {
     }
 
     /// The cache.
-    pub(crate) fn store(&self, inner: Arc<dyn serve::Store>) -> Arc<dyn serve::Store> {
+    pub(crate) fn store(&self, inner: Arc<dyn ports::Store>) -> Arc<dyn ports::Store> {
         let replica = self.replica.clone();
         if self.is(Mutant::StickyStore) {
             Arc::new(memory::Altered { inner, alter: memory::sticky, replica })
@@ -150,7 +150,7 @@ impl Dress {
     }
 
     /// The members and which are alive, for `serve`.
-    pub(crate) fn members(&self, inner: Arc<dyn serve::Members>) -> Arc<dyn serve::Members> {
+    pub(crate) fn members(&self, inner: Arc<dyn ports::Members>) -> Arc<dyn ports::Members> {
         let shuffled = self.is(Mutant::ShuffledRings);
         if shuffled { Arc::new(memory::Shuffled { inner, node: self.node }) } else { inner }
     }

@@ -13,7 +13,7 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use model::limits::COMMAND_BYTES_MAX;
 use model::{Attributes, Invalidation, Level, LogPosition, Moment, Tags};
-use serve::{Knowledge, Noted, Purged};
+use ports::{Knowledge, Noted, Purged};
 use wire::codec;
 use wire::exchange::{Finding, Sample};
 use wire::log::Entry;
@@ -90,7 +90,7 @@ pub(super) fn old_keys() -> Belief {
     })
 }
 
-impl serve::Ledger for Believer {
+impl ports::Ledger for Believer {
     fn knowledge(&self) -> Knowledge {
         (self.belief)(&self.honest.0, self.honest.knowledge())
     }
@@ -110,7 +110,7 @@ impl serve::Ledger for Believer {
     fn purge(
         &self,
         purge: Invalidation,
-        sender: serve::Purger,
+        sender: ports::Purger,
         level: Level,
         patience: Duration,
     ) -> BoxFuture<'static, Purged> {

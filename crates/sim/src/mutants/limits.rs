@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use model::NodeName;
-use serve::{Interim, PeerAnswer, PeerError, Peers};
+use ports::{Interim, PeerAnswer, PeerError, Peers};
 use wire::exchange::Question;
 use wire::limits::{Grant, LimitMessage};
 

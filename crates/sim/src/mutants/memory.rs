@@ -15,21 +15,21 @@ use futures_util::future::BoxFuture;
 use model::limits::CAPACITY_MAX;
 use model::{CacheKey, LogPosition, Member, Moment, NodeName};
 use placement::View;
-use serve::{CachedResponse, Entry, Mesh};
+use ports::{CachedResponse, Entry, Mesh};
 
 use crate::dice::Dice;
 
 /// A store that changes copies when they are read.
 pub(super) struct Altered {
     /// The honest port.
-    pub(super) inner: Arc<dyn serve::Store>,
+    pub(super) inner: Arc<dyn ports::Store>,
     /// Changes a copy.
     pub(super) alter: fn(&Replica, &CachedResponse) -> Option<CachedResponse>,
     /// What the node has applied.
     pub(super) replica: Arc<Replica>,
 }
 
-impl serve::Store for Altered {
+impl ports::Store for Altered {
     fn find(&self, key: &CacheKey) -> Option<Arc<Entry>> {
         let entry = self.inner.find(key)?;
         let altered = |copy: &CachedResponse| (self.alter)(&self.replica, copy);
@@ -78,9 +78,9 @@ pub(super) fn sweep_all(replica: &Replica, copy: &CachedResponse) -> Option<Cach
 }
 
 /// Stores every copy as if it had been validated forever.
-pub(super) struct EverProven(pub(super) Arc<dyn serve::Store>);
+pub(super) struct EverProven(pub(super) Arc<dyn ports::Store>);
 
-impl serve::Store for EverProven {
+impl ports::Store for EverProven {
     fn find(&self, key: &CacheKey) -> Option<Arc<Entry>> {
         self.0.find(key)
     }
@@ -114,7 +114,7 @@ impl serve::Store for EverProven {
 /// Treats purged copies as stale, so that their validators are used.
 pub(super) struct Reviver {
     /// The honest port.
-    pub(super) inner: Arc<dyn serve::Store>,
+    pub(super) inner: Arc<dyn ports::Store>,
     /// What the node has applied.
     pub(super) replica: Arc<Replica>,
     /// Purged entries, with their stale replacements.
@@ -147,7 +147,7 @@ impl Reviver {
     }
 }
 
-impl serve::Store for Reviver {
+impl ports::Store for Reviver {
     fn find(&self, key: &CacheKey) -> Option<Arc<Entry>> {
         let entry = self.inner.find(key)?;
         if !self.is_purged(&entry) {
@@ -193,7 +193,7 @@ const AGES: Duration = Duration::from_secs(10 * 365 * 86_400);
 /// Stores nothing.
 pub(super) struct Forgetful;
 
-impl serve::Store for Forgetful {
+impl ports::Store for Forgetful {
     fn find(&self, _: &CacheKey) -> Option<Arc<Entry>> {
         None
     }
@@ -212,12 +212,12 @@ impl serve::Store for Forgetful {
 /// Rings that differ from those of all other nodes.
 pub(super) struct Shuffled {
     /// The honest port.
-    pub(super) inner: Arc<dyn serve::Members>,
+    pub(super) inner: Arc<dyn ports::Members>,
     /// The node.
     pub(super) node: usize,
 }
 
-impl serve::Members for Shuffled {
+impl ports::Members for Shuffled {
     fn mesh(&self) -> Guard<Arc<Mesh>> {
         let mesh = self.inner.mesh();
         let mut dice = Dice::new(self.node as u64);

@@ -6,14 +6,14 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join};
 use http::header::AGE;
 use model::Origin;
-use serve::{Body, OriginAnswer, OriginError, OriginRequest};
+use ports::{Body, OriginAnswer, OriginError, OriginRequest};
 
 type Answered = Result<OriginAnswer, OriginError>;
 
 /// Removes the age from the origin's responses.
-pub(super) struct Ageless(pub(super) Arc<dyn serve::Origins>);
+pub(super) struct Ageless(pub(super) Arc<dyn ports::Origins>);
 
-impl serve::Origins for Ageless {
+impl ports::Origins for Ageless {
     fn fetch(&self, origin: &Origin, request: OriginRequest) -> BoxFuture<'static, Answered> {
         let younger = |mut answer: OriginAnswer| {
             answer.headers.remove(AGE);
@@ -25,9 +25,9 @@ impl serve::Origins for Ageless {
 }
 
 /// Sends a request that has failed three times more.
-pub(super) struct Insistent(pub(super) Arc<dyn serve::Origins>);
+pub(super) struct Insistent(pub(super) Arc<dyn ports::Origins>);
 
-impl serve::Origins for Insistent {
+impl ports::Origins for Insistent {
     fn fetch(&self, origin: &Origin, request: OriginRequest) -> BoxFuture<'static, Answered> {
         let (inner, origin) = (self.0.clone(), origin.clone());
         async move {
@@ -44,18 +44,18 @@ impl serve::Origins for Insistent {
 }
 
 /// Sends all requests to the preferred origin.
-pub(super) struct OneOrigin(pub(super) Arc<dyn serve::Origins>);
+pub(super) struct OneOrigin(pub(super) Arc<dyn ports::Origins>);
 
-impl serve::Origins for OneOrigin {
+impl ports::Origins for OneOrigin {
     fn fetch(&self, origin: &Origin, request: OriginRequest) -> BoxFuture<'static, Answered> {
         self.0.fetch(&Origin { id: model::origin::ORIGIN_ID.into(), ..origin.clone() }, request)
     }
 }
 
 /// Sends every request twice at once.
-pub(super) struct Twofold(pub(super) Arc<dyn serve::Origins>);
+pub(super) struct Twofold(pub(super) Arc<dyn ports::Origins>);
 
-impl serve::Origins for Twofold {
+impl ports::Origins for Twofold {
     fn fetch(&self, origin: &Origin, request: OriginRequest) -> BoxFuture<'static, Answered> {
         let other = self.0.fetch(origin, copy(&request));
         let both = join(self.0.fetch(origin, request), other);

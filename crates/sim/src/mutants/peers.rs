@@ -11,10 +11,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use follow::{Channel, Disconnected, Replica};
-use futures_util::future::BoxFuture;
-use futures_util::{FutureExt, SinkExt, StreamExt, future, stream};
+use futures_util::future::{self, BoxFuture};
+use futures_util::{FutureExt, SinkExt, StreamExt, stream};
 use model::{LogPosition, NodeName};
-use serve::{PeerAnswer, PeerError};
+use ports::{PeerAnswer, PeerError};
 use wire::exchange::{Answer, Failure, Question};
 use wire::log::{Ask, Down, Fate, Grant, News, Submission, Subscribe, Told, Up};
 
@@ -23,20 +23,20 @@ type Answered = Result<PeerAnswer, PeerError>;
 /// Changes the answers of peers.
 pub(super) struct Meddler {
     /// The honest port.
-    pub(super) inner: Arc<dyn serve::Peers>,
+    pub(super) inner: Arc<dyn ports::Peers>,
     /// Changes one answer.
     pub(super) meddle: fn(&Replica, Answered) -> Answered,
     /// What the asking node has applied.
     pub(super) replica: Arc<Replica>,
 }
 
-impl serve::Peers for Meddler {
+impl ports::Peers for Meddler {
     fn ask(
         &self,
         to: &NodeName,
         question: Question,
         patience: Duration,
-        interim: Option<serve::Interim>,
+        interim: Option<ports::Interim>,
     ) -> BoxFuture<'static, Answered> {
         let (meddle, replica) = (self.meddle, self.replica.clone());
         let answered = self.inner.ask(to, question, patience, interim);

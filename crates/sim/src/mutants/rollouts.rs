@@ -6,7 +6,8 @@ use std::time::Duration;
 use control::State;
 use futures_util::future::BoxFuture;
 use model::NodeName;
-use serve::{Interim, PeerAnswer, PeerError, Peers, Request};
+use ports::{Interim, PeerAnswer, PeerError, Peers};
+use serve::Request;
 use wire::exchange::Question;
 
 use crate::origin::staged::{MOVED, NAME, PAGES};

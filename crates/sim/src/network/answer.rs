@@ -7,7 +7,7 @@ use bytes::Bytes;
 use follow::{Channel, Disconnected};
 use futures_util::{SinkExt, StreamExt, sink};
 use model::{Instance, NodeName};
-use serve::{BodyError, Chunk};
+use ports::{BodyError, Chunk};
 use wire::codec;
 use wire::exchange::Question;
 use wire::log::{Ask, Submission};

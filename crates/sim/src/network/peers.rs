@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use follow::{Channel, Disconnected};
-use futures_util::future::{BoxFuture, Either, select};
-use futures_util::{FutureExt, SinkExt, StreamExt, future, stream};
+use futures_util::future::{self, BoxFuture, Either, select};
+use futures_util::{FutureExt, SinkExt, StreamExt, stream};
 use model::{NodeName, Path, Tier};
-use serve::{BodyError, Chunk, PeerAnswer, PeerError};
+use ports::{BodyError, Chunk, PeerAnswer, PeerError};
 use wire::codec;
 use wire::exchange::{Answer, Question};
 use wire::limits::{Grant, LimitMessage};
@@ -41,13 +41,13 @@ impl Caller {
     }
 }
 
-impl serve::Peers for Caller {
+impl ports::Peers for Caller {
     fn ask(
         &self,
         to: &NodeName,
         question: Question,
         patience: Duration,
-        _interim: Option<serve::Interim>,
+        _interim: Option<ports::Interim>,
     ) -> BoxFuture<'static, Result<PeerAnswer, PeerError>> {
         let (network, way) = (self.network.clone(), self.way(to));
         async move {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::{StreamExt, stream};
-use serve::{BodyStream, OriginAnswer};
+use ports::{BodyStream, OriginAnswer};
 
 use crate::setting::Setting;
 

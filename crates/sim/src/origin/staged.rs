@@ -8,8 +8,8 @@ use http::header::CACHE_CONTROL;
 use http::{HeaderMap, HeaderValue, StatusCode};
 use model::policy::response_headers::CustomHeader;
 use model::{Distribution, FieldName, FieldValue, Host};
+use ports::{OriginAnswer, OriginError};
 use serde_json::json;
-use serve::{OriginAnswer, OriginError};
 
 use super::{Origin, X_VERSION};
 

@@ -31,7 +31,7 @@ pub(super) struct Under {
     /// Both, if they are real.
     pub(super) real: Option<Real>,
     /// The members, for `serve`.
-    pub(super) placing: Arc<dyn serve::Members>,
+    pub(super) placing: Arc<dyn ports::Members>,
     /// The members, for `follow`.
     pub(super) following: Arc<dyn follow::Members>,
 }

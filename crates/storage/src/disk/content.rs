@@ -15,8 +15,8 @@ use model::object::Head;
 use model::{
     Attributes, CacheKey, DistributionName, Host, LogPosition, Moment, Object, Path, Secret, Tags,
 };
+use ports::{CachedResponse, Entry, Selectors};
 use serde::{Deserialize, Serialize};
-use serve::{CachedResponse, Entry, Selectors};
 
 use crate::disk::record::Record;
 
@@ -29,7 +29,7 @@ const ABOUT_BYTES_MAX: usize = 1024 * 1024;
 /// What is the same for all entries: the mesh, and the clocks.
 pub struct Context {
     /// The clocks.
-    pub host: Arc<dyn serve::Host>,
+    pub host: Arc<dyn ports::Host>,
     /// The secret of the mesh that this node belongs to at the moment. What another mesh wrote has
     /// positions in another log.
     pub secret: Arc<dyn Fn() -> Secret + Send + Sync>,

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use model::limits::SLICE_BYTES;
 use model::{CacheKey, Fields, Object};
-use serve::{CachedResponse, Entry};
+use ports::{CachedResponse, Entry};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;

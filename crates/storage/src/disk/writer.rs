@@ -8,7 +8,7 @@ use std::thread::park_timeout;
 use std::time::Duration;
 
 use model::CacheKey;
-use serve::Entry;
+use ports::Entry;
 use tokio::sync::oneshot;
 
 use crate::disk::content::distribution_of;

@@ -9,7 +9,8 @@ use flow::{Fault, Light};
 use follow::Progressed;
 use http::{Method, StatusCode};
 use model::{LogPosition, Moment};
-use serve::{Sight, account};
+use ports::account;
+use serve::Sight;
 
 use super::*;
 

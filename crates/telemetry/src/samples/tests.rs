@@ -2,7 +2,7 @@
 
 use http::Method;
 use model::{Host, Moment, Tier, Viewer};
-use serve::account::Verdict;
+use ports::account::Verdict;
 
 use super::*;
 

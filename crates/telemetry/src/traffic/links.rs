@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use model::Tier;
-use serve::Account;
-use serve::account::Source;
+use ports::Account;
+use ports::account::Source;
 use wire::timeline::{End, LinkCounts, Links};
 
 /// Rates are over the last full window and the current one.

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use model::DistributionName;
 use model::traffic::RefusalCause;
-use serve::Account;
-use serve::account::Fault;
+use ports::Account;
+use ports::account::Fault;
 
 use super::span::DISTRIBUTIONS_MAX;
 

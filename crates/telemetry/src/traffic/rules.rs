@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use model::DistributionName;
 use model::traffic::RuleCounts;
-use serve::Account;
+use ports::Account;
 
 /// Rules that are counted at a time, in one span or since the node was started.
 const RULES_MAX: usize = 5_000;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use datasketches::frequencies::{ErrorType, FrequentItemsSketch};
 use model::DistributionName;
 use model::traffic::{Counts, Period, Rank};
-use serve::Account;
+use ports::Account;
 
 use super::refusals::Causes;
 use super::rules::Rules;

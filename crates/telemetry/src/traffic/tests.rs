@@ -3,7 +3,7 @@
 use http::{Method, StatusCode};
 use model::behavior::PathPattern;
 use model::{Host, Moment, Path, Tier, Viewer};
-use serve::account::Fault;
+use ports::account::Fault;
 
 use super::*;
 

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use model::DistributionName;
-use serve::Account;
+use ports::Account;
 use wire::timeline::{RESOLUTIONS, Resolution, Step, Steps, latency_bucket};
 
 use super::span::DISTRIBUTIONS_MAX;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use serve::Account;
-use serve::account::Url;
+use ports::Account;
+use ports::account::Url;
 use wire::traffic::{Ended, RULES_MARK, Wanted};
 
 /// Concurrent `shoal tail` sessions on one node.

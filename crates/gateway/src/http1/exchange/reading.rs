@@ -10,7 +10,7 @@ use std::task::{Context, Poll};
 use bytes::Bytes;
 use http_core::flaw::Flaw;
 use model::limits::{CHUNK_BYTES_MAX, READ_AHEAD_BYTES_MAX, UNREAD_BODY_BYTES_MAX};
-use serve::Chunk;
+use ports::Chunk;
 
 use super::{Answer, CONTINUE, Exchange};
 use crate::http1::chunked::{Decoder, Found};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use model::CacheBehavior;
-use serve::Entry;
+use ports::Entry;
 use tokio::task::spawn_blocking;
 use wire::caches::Urls;
 

@@ -2,12 +2,11 @@
 
 use model::object::Head;
 use model::{LogPosition, Moment};
-
-use crate::entry::proof::Proof;
+use ports::entry::proof::Proof;
 
 /// The permission to send content. Only the gate can create it.
 #[derive(Debug)]
-pub(crate) struct ServePermit {
+pub struct ServePermit {
     pub(super) judged_at: LogPosition,
     pub(super) proof: Proof,
     pub(super) runs_from: Proof,

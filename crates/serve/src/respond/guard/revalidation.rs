@@ -13,11 +13,11 @@ use futures_util::future::BoxFuture;
 use http::Method;
 use http::header::CACHE_CONTROL;
 use model::{Moment, Tier};
+use ports::Account;
+use ports::entry::proof::Proof;
 
-use crate::account::Account;
 use crate::cache::{gate, lookup};
 use crate::cache_request::{CacheBypass, CacheRequest, Consistency};
-use crate::entry::proof::Proof;
 use crate::obtain;
 use crate::world::World;
 

@@ -18,11 +18,12 @@ use futures_util::future::{Either, select};
 use model::limits::origins::{ORIGIN_QUEUE, ORIGIN_QUEUE_MAX, STANDINGS_MAX};
 use model::{LogPosition, Member, Moment, NodeName, Origin, Party, Tier};
 use placement::{Seat, View};
-use ticket::Ticket;
+use ports::{Host, Mesh, OriginError};
 
-use crate::ports::{Host, Mesh, OriginError};
 use crate::shields::Chosen;
 use crate::world::standing::{Sight, lock};
+
+use ticket::Ticket;
 
 /// The limits of all origins that have one, by server.
 #[derive(Default)]
@@ -34,7 +35,7 @@ pub(crate) struct Limits {
 }
 
 /// The limit of one origin.
-pub(crate) struct Limit(Mutex<Record>);
+pub struct Limit(Mutex<Record>);
 
 struct Record {
     /// What the shares were computed from.
@@ -66,7 +67,7 @@ impl Shares {
 }
 
 /// A place among the requests in progress. It is free again once this is dropped.
-pub(crate) struct Place {
+pub struct Place {
     limit: Arc<Limit>,
     host: Arc<dyn Host>,
 }
@@ -180,7 +181,7 @@ impl Default for Limit {
 
 impl Limit {
     /// Waits for the turn of a request of `party`.
-    pub(crate) async fn take(
+    pub async fn take(
         self: Arc<Self>,
         host: &Arc<dyn Host>,
         party: Party,
@@ -197,7 +198,7 @@ impl Limit {
     }
 
     /// The shares of all nodes in it.
-    pub(crate) fn shares(&self) -> Shares {
+    pub fn shares(&self) -> Shares {
         self.lock().shares.clone()
     }
 
@@ -223,7 +224,7 @@ impl Limit {
     }
 
     /// Calls those whose turn it is.
-    pub(crate) fn admit(self: &Arc<Self>, host: &Arc<dyn Host>) {
+    pub fn admit(self: &Arc<Self>, host: &Arc<dyn Host>) {
         let now = host.now();
         loop {
             let mut record = self.lock();

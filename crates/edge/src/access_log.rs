@@ -1,0 +1,49 @@
+//! Notes what only access logs tell of a request and its response.
+
+use http::{HeaderMap, StatusCode};
+use model::fields::Common;
+use ports::Said;
+use ports::account::TOLD;
+use ports::resolved::Resolved;
+use serve::{Headers, World};
+
+use crate::parse::Parsed;
+
+/// The header fields of a response that logs tell.
+const OF_THE_RESPONSE: [Common; 3] = [
+    Common::named("content-type"),
+    Common::named("content-length"),
+    Common::named("content-range"),
+];
+
+/// Notes them for a new request, if there is a log for it.
+pub(crate) fn begin(world: &World, parsed: &Parsed, resolved: &Resolved) -> Option<Box<Said>> {
+    let stream = resolved.behavior().real_time_log_config.as_ref();
+    let stream = stream.and_then(|name| world.ledger.state().real_time_log(name).cloned());
+    if stream.is_none() && !resolved.distribution.is_logged() {
+        return None;
+    }
+    let (_, header_bytes) = parsed.sent;
+    let bytes = (header_bytes + parsed.url.target.len()) as u64;
+    let bytes = bytes + parsed.body.bytes().unwrap_or_default();
+    let country = stream.as_ref().and_then(|_| world.countries.of(parsed.viewer.address()));
+    let fields = TOLD.each_ref().map(|name| parsed.headers.get(name).cloned());
+    let has_all = stream
+        .as_ref()
+        .is_some_and(|log| log.fields.iter().any(|field| field.as_str().starts_with("cs-header")));
+    let headers = if has_all { parsed.headers.clone() } else { HeaderMap::new() };
+    let channel = parsed.channel;
+    Some(Box::new(Said { fields, headers, bytes, channel, country, stream, ..Said::default() }))
+}
+
+/// Notes the header of the response.
+pub(crate) fn finish(said: &mut Said, status: StatusCode, headers: &Headers) {
+    let line = |name: usize, value: usize| name + ": ".len() + value + "\r\n".len();
+    let lines: usize = match headers {
+        Headers::Map(map) => map.iter().map(|(n, v)| line(n.as_str().len(), v.len())).sum(),
+        Headers::Patched(patched) => patched.lines().map(|(n, v)| line(n.len(), v.len())).sum(),
+    };
+    let reason = status.canonical_reason().unwrap_or_default();
+    said.response_head_bytes = ("HTTP/1.1 200 \r\n\r\n".len() + reason.len() + lines) as u64;
+    said.response = OF_THE_RESPONSE.map(|name| headers.get(name));
+}

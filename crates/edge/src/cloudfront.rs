@@ -1,0 +1,31 @@
+//! The steps for distributions with `cloudfront_headers` or `cloudfront_statuses`.
+
+use http::header::RANGE;
+use policy::cloudfront::{REQUEST_ID, mark_response, request_id};
+use ports::Account;
+use serve::{Response, World};
+
+use crate::visit::Visit;
+
+/// Gives a request its id.
+pub(crate) fn begin(world: &World, account: &mut Account) {
+    account.request_id = Some(Box::new(request_id(world.host.dice())));
+}
+
+/// Adds the id for the origin, and drops ranges that CloudFront would ignore.
+pub(crate) fn rewrite(visit: &mut Visit, account: &Account) {
+    if let Some(id) = account.request_id.as_deref() {
+        visit.headers.insert(REQUEST_ID, id.clone());
+    }
+    let is_strict = visit.resolved.distribution.cloudfront_statuses;
+    if is_strict && !caching::has_ordered_ranges(&visit.headers) {
+        visit.headers.remove(RANGE);
+    }
+}
+
+/// Names CloudFront in the response to a request that has an id.
+pub(crate) fn finish(world: &World, response: &mut Response, account: &Account) {
+    let Some(id) = account.request_id.as_deref() else { return };
+    let line = (account.protocol.unwrap_or_default(), response.status);
+    mark_response((&world.name, id.clone()), line, response.headers.unpacked());
+}

@@ -1,0 +1,205 @@
+//! Assembles a page from its template and fragments, at the viewer's edge (ESI).
+//!
+//! The tiers above hold templates and fragments as ordinary objects. Fragments are requested in
+//! parallel, and the page is sent in order as they arrive. A page that is complete at once is sent
+//! with its length, and becomes a 502 if a fragment fails; later, a failure breaks it off.
+
+mod page;
+
+use std::future::poll_fn;
+use std::sync::Arc;
+use std::task::Poll;
+
+use bytes::Bytes;
+use caching::Coding;
+use futures_util::stream::{self, BoxStream};
+use futures_util::{StreamExt, TryStreamExt};
+use http::header::{
+    ACCEPT_ENCODING, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, IF_MATCH, IF_MODIFIED_SINCE,
+    IF_NONE_MATCH, IF_RANGE, IF_UNMODIFIED_SINCE, RANGE,
+};
+use http::{HeaderMap, HeaderName, Method, StatusCode};
+use model::limits::CHUNK_BYTES_MAX;
+use model::{Authority, Viewer};
+use policy::esi::{Source, TEMPLATE};
+use ports::resolved::Resolved;
+use ports::{Account, Body, BodyError, BodyStream, Channel, Chunk, body};
+use serve::delivery::recall::{Parts, Recall, Watched};
+use serve::refusal::Refusal;
+use serve::respond::encode;
+use serve::{Delivery, Headers, Request, Response, World};
+
+use crate::visit::Visit;
+
+pub(crate) use page::Fetch;
+use page::{EsiError, Page};
+
+/// Request headers that are about the page or the request's body, and not about a fragment.
+static OF_THE_PAGE: [HeaderName; 10] = [
+    ACCEPT_ENCODING,
+    CONTENT_ENCODING,
+    CONTENT_LENGTH,
+    CONTENT_TYPE,
+    IF_MATCH,
+    IF_MODIFIED_SINCE,
+    IF_NONE_MATCH,
+    IF_RANGE,
+    IF_UNMODIFIED_SINCE,
+    RANGE,
+];
+
+/// What the fragments of a page are requested with.
+pub(crate) struct Context {
+    resolved: Resolved,
+    scheme: policy::Scheme,
+    port: Option<u16>,
+    viewer: Viewer,
+    headers: HeaderMap,
+    fetch: Fetch,
+}
+
+/// The next pieces of a page.
+type Pieces = BoxStream<'static, Result<Vec<Bytes>, EsiError>>;
+
+impl Context {
+    /// That of `visit`, as its `viewer` sent it.
+    pub(crate) fn of(visit: &Visit, viewer: Viewer, fetch: Fetch) -> Box<Context> {
+        let Visit { scheme, port, .. } = *visit;
+        let (resolved, headers) = (visit.resolved.clone(), visit.headers.clone());
+        Box::new(Context { resolved, scheme, port, viewer, headers, fetch })
+    }
+
+    /// The page for `response`, which [is a template](is_template).
+    pub(crate) async fn assemble(
+        mut self: Box<Self>,
+        world: &Arc<World>,
+        mut response: Response,
+        account: &Account,
+    ) -> Result<Response, Refusal> {
+        let behavior = self.resolved.behavior();
+        let mut headers = std::mem::take(response.headers.unpacked());
+        let (status, is_head) = (response.status, account.method == Method::HEAD);
+        let refuse = |error: EsiError| Refusal::Esi(error.to_string().into());
+        if status == StatusCode::PARTIAL_CONTENT || headers.contains_key(CONTENT_ENCODING) {
+            return Err(refuse(EsiError::Unreadable));
+        }
+        headers.remove(TEMPLATE);
+        caching::set_assembled(&mut headers, &behavior.cache_policy);
+        let coding = self.negotiate(world, status, &mut headers);
+        if is_head {
+            return Ok(Response::new(status, headers, Body::Empty));
+        }
+        OF_THE_PAGE.iter().for_each(|name| drop(self.headers.remove(name)));
+        let Resolved { asked, .. } = &self.resolved;
+        let authority = Authority { host: asked.host.clone(), port: self.port };
+        let source = Source { authority, path: asked.path.clone() };
+        let page = Page::new(world.clone(), *self);
+        let template = page.read(response).await.map_err(refuse)?;
+        let parts = page.parts().clone();
+        let body = body(page.expand(&template, vec![source]), &parts).await.map_err(refuse)?;
+        let body = match coding {
+            Some(coding) => compressed(world, body, coding),
+            None => body,
+        };
+        let delivery = Delivery::of(Recall(Watched::Parts(parts)));
+        Ok(Response { status, headers: headers.into(), body, delivery })
+    }
+
+    /// The coding in which the page is sent, if it is compressed. Sets the headers for it.
+    fn negotiate(
+        &self,
+        world: &World,
+        status: StatusCode,
+        headers: &mut HeaderMap,
+    ) -> Option<Coding> {
+        let behavior = self.resolved.behavior();
+        let may_compress = behavior.compress && world.encoders.is_some();
+        caching::encodable(status, headers, None).ok().filter(|()| may_compress)?;
+        caching::add_vary(headers);
+        let coding = caching::negotiate(&self.headers, &behavior.cache_policy)?;
+        caching::encode_fields(headers, coding);
+        Some(coding)
+    }
+
+    /// The viewer's request for a fragment. It has no connection that an origin could authenticate.
+    fn request(&self, source: &Source) -> Request {
+        Request {
+            version: http::Version::HTTP_11,
+            method: Method::GET,
+            scheme: self.scheme,
+            channel: Channel::default(),
+            secured_for: None,
+            host: source.authority.to_string(),
+            target: source.path.to_string(),
+            headers: model::fields::with_room(&self.headers),
+            body: Body::Empty,
+            websocket: None,
+            viewer: self.viewer,
+            interim: None,
+        }
+    }
+}
+
+/// Whether `response` has the mark of a template. No prepared head has it.
+pub(crate) fn is_template(response: &Response) -> bool {
+    matches!(&response.headers, Headers::Map(headers) if headers.contains_key(TEMPLATE))
+}
+
+/// The body of a page: complete if it is small and needs no waiting, or else a stream.
+async fn body(mut pieces: Pieces, parts: &Parts) -> Result<Body, EsiError> {
+    let mut ready = Vec::new();
+    let is_complete = loop {
+        match poll_fn(|context| Poll::Ready(pieces.poll_next_unpin(context))).await {
+            Poll::Ready(Some(more)) => ready.extend(more?),
+            Poll::Ready(None) => break true,
+            Poll::Pending => break false,
+        }
+    };
+    let bytes = ready.iter().map(|piece| piece.len() as u64).sum();
+    Ok(match is_complete {
+        true if bytes == 0 => Body::Empty,
+        true if bytes <= CHUNK_BYTES_MAX as u64 => Body::Whole { chunks: ready.into(), bytes },
+        true => Body::Stream {
+            stream: guarded(stream::iter([Ok(ready)]).boxed(), parts),
+            bytes: Some(bytes),
+        },
+        false => {
+            let pieces = stream::iter([Ok(ready)]).chain(pieces).boxed();
+            Body::Stream { stream: guarded(pieces, parts), bytes: None }
+        }
+    })
+}
+
+/// The pieces as chunks, until a purge covers one of the `parts` (rule R21).
+fn guarded(pieces: Pieces, parts: &Parts) -> BodyStream {
+    let split = |pieces: Vec<Bytes>| {
+        let whole = body::joined(pieces);
+        let starts = (0..whole.len()).step_by(CHUNK_BYTES_MAX);
+        stream::iter(
+            starts.map(move |at| Ok(whole.slice(at..whole.len().min(at + CHUNK_BYTES_MAX)))),
+        )
+    };
+    let (mut chunks, parts) = (Some(pieces.map_ok(split).try_flatten()), parts.clone());
+    stream::poll_fn(move |context| {
+        let Some(rest) = &mut chunks else { return Poll::Ready(None) };
+        let error = match rest.poll_next_unpin(context) {
+            Poll::Ready(None) => return Poll::Ready(None),
+            Poll::Ready(Some(Err(error))) => error,
+            _ if parts.poll(context).is_ready() => EsiError::Purged,
+            Poll::Ready(Some(Ok(chunk))) => return Poll::Ready(Some(Ok(Chunk::Data(chunk)))),
+            Poll::Pending => return Poll::Pending,
+        };
+        chunks = None;
+        Poll::Ready(Some(Err(BodyError::Broken(format!("ESI: {error}")))))
+    })
+    .boxed()
+}
+
+/// The encoder flushes after each chunk, so a complete page is given to it in one.
+fn compressed(world: &World, body: Body, coding: Coding) -> Body {
+    let plain = match body {
+        Body::Whole { chunks, .. } => Body::from_bytes(chunks.concat().into()),
+        Body::Empty | Body::Stream { .. } => body,
+    };
+    Body::Stream { stream: encode::stream(world, plain.into_stream(), coding), bytes: None }
+}

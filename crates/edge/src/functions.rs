@@ -1,0 +1,205 @@
+//! Functions: the site's own code at the viewer's edge. One may change or answer a request before
+//! the cache is searched, another may change the response.
+//!
+//! If a function fails, so does the request: it may be what decides who gets the content.
+
+use std::sync::Arc;
+use std::time::UNIX_EPOCH;
+
+use http::header::{CONTENT_ENCODING, CONTENT_LENGTH};
+use http::{HeaderMap, HeaderValue, Method, StatusCode};
+use model::{Attributes, DefinitionName, Path};
+use policy::function::{
+    self, AnsweredNow, AskedNow, ChosenOrigin, Flaw, FunctionRequest, FunctionResponse, Occasion,
+    Returned,
+};
+use ports::resolved::{Detour, Resolved};
+use ports::{Account, Body, FunctionCall, FunctionFault};
+use serve::refusal::Refusal;
+use serve::respond::{self, cache_status};
+use serve::{Response, World};
+
+use crate::rewrite;
+use crate::visit::Visit;
+
+/// The detail of a response that a function has written itself.
+const GENERATED: &str = "FunctionGeneratedResponse";
+
+/// Runs the function for viewers' requests, which may change `visit`. Returns its response, if it
+/// answers itself.
+pub(crate) async fn on_request(
+    world: &Arc<World>,
+    visit: &mut Visit,
+    account: &mut Account,
+) -> Result<Option<Response>, Refusal> {
+    let functions = visit.resolved.behavior().functions.as_ref();
+    let Some(name) = functions.and_then(|functions| functions.viewer_request.clone()) else {
+        return Ok(None);
+    };
+    let watching = Watching::at(visit, &visit.headers, name, account);
+    let (returned, origin, flawed) = watching.call(world, "viewer-request", None).await?;
+    match returned {
+        Returned::Response(written) => {
+            let empty = FunctionResponse::default();
+            let changed = empty.changed(&written, &HeaderMap::new()).map_err(flawed)?;
+            Ok(Some(generated(world, changed, account)))
+        }
+        Returned::Request(now) => {
+            let path = &visit.resolved.asked.path;
+            let changed = watching.request.changed(&now, path, &visit.headers).map_err(&flawed)?;
+            let AskedNow { path, headers } = changed;
+            visit.headers = headers;
+            if path != visit.resolved.asked.path || origin.is_some() {
+                visit.resolved = rewritten(&visit.resolved, path, origin).map_err(flawed)?;
+                account.note(&visit.resolved);
+            }
+            Ok(None)
+        }
+    }
+}
+
+/// The request after a function has changed its URL or origin. The behavior stays the same.
+fn rewritten(from: &Resolved, path: Path, origin: Option<ChosenOrigin>) -> Result<Resolved, Flaw> {
+    let distribution = from.distribution.clone();
+    let path = policy::asked(&distribution, path);
+    let asked = Arc::new(Attributes { path, ..from.asked.as_ref().clone() });
+    let detour = Detour::along(from.behavior(), origin);
+    Ok(Resolved::by(distribution, asked, detour)?.rewritten_from(from))
+}
+
+fn generated(world: &World, changed: AnsweredNow, account: &mut Account) -> Response {
+    let AnsweredNow { status, mut headers, body } = changed;
+    account.detail = Some(GENERATED);
+    cache_status::add(world, &mut headers, account, status);
+    headers.insert(cache_status::X_CACHE, cache_status::by_function(GENERATED));
+    written(status, headers, body.unwrap_or_default(), &account.method)
+}
+
+/// A response with a body that a function has written.
+fn written(status: StatusCode, mut headers: HeaderMap, body: Vec<u8>, method: &Method) -> Response {
+    let has_none = [StatusCode::NO_CONTENT, StatusCode::NOT_MODIFIED].contains(&status);
+    if !has_none {
+        headers.insert(CONTENT_LENGTH, HeaderValue::from(body.len()));
+    }
+    let body = match has_none || *method == Method::HEAD {
+        true => Body::Empty,
+        false => Body::from_bytes(body.into()),
+    };
+    Response::new(status, headers, body)
+}
+
+/// A request as a function sees it.
+pub(crate) struct Watching {
+    name: DefinitionName,
+    request: FunctionRequest,
+    resolved: Resolved,
+    viewer: String,
+    request_id: Option<String>,
+}
+
+impl Watching {
+    /// The function for the response to `visit`, if there is one.
+    pub(crate) fn of(world: &World, visit: &Visit, account: &Account) -> Option<Box<Watching>> {
+        let name = visit.resolved.behavior().functions.as_ref()?.viewer_response.clone()?;
+        // A viewer may have made up what it says about itself.
+        let mut headers = visit.headers.clone();
+        rewrite::describe(world, visit, &mut headers);
+        // A WebSocket has no response that could be changed.
+        visit.websocket.is_none().then(|| Box::new(Watching::at(visit, &headers, name, account)))
+    }
+
+    fn at(visit: &Visit, headers: &HeaderMap, name: DefinitionName, account: &Account) -> Watching {
+        let Visit { method, sent, resolved, .. } = visit;
+        Watching {
+            name,
+            request: FunctionRequest::of(method, &sent.host, &resolved.asked.path, headers),
+            resolved: resolved.clone(),
+            viewer: visit.viewer.map_or(String::new(), |viewer| viewer.address().to_string()),
+            request_id: account.request_id.as_ref().and_then(|id| Some(id.to_str().ok()?.into())),
+        }
+    }
+
+    /// Whether a function gets `response`: neither errors nor what another function has written.
+    pub(crate) fn concerns(response: &Response, account: &Account) -> bool {
+        response.status < StatusCode::BAD_REQUEST && account.detail != Some(GENERATED)
+    }
+
+    /// Runs the function for responses, which may change `response`.
+    pub(crate) async fn on_response(
+        self,
+        world: &Arc<World>,
+        response: Response,
+        account: &mut Account,
+    ) -> Response {
+        let Response { status, headers, body, delivery } = response;
+        let headers = headers.into_map();
+        match self.change(world, status, &headers).await {
+            Err(refusal) => respond::refuse(world, &refusal, account),
+            Ok(AnsweredNow { status, headers: mut now, body: Some(body) }) => {
+                if now.get(CONTENT_ENCODING) == headers.get(CONTENT_ENCODING) {
+                    now.remove(CONTENT_ENCODING);
+                }
+                written(status, now, body, &account.method)
+            }
+            Ok(AnsweredNow { status, headers, body: None }) => {
+                Response { status, headers: headers.into(), body, delivery }
+            }
+        }
+    }
+
+    async fn change(
+        &self,
+        world: &Arc<World>,
+        status: StatusCode,
+        headers: &HeaderMap,
+    ) -> Result<AnsweredNow, Refusal> {
+        let before = FunctionResponse::of(status, headers);
+        let (returned, _, flawed) = self.call(world, "viewer-response", Some(&before)).await?;
+        match returned {
+            Returned::Response(now) => before.changed(&now, headers).map_err(flawed),
+            Returned::Request(_) => Err(flawed(Flaw::Shape("a request".into()))),
+        }
+    }
+
+    /// Calls the function. Also returns what to do about flaws of its result.
+    async fn call(
+        &self,
+        world: &Arc<World>,
+        event_type: &'static str,
+        response: Option<&FunctionResponse>,
+    ) -> Result<(Returned, Option<ChosenOrigin>, impl Fn(Flaw) -> Refusal + use<>), Refusal> {
+        let failed = Refusal::Function(FunctionFault::Failed);
+        let runner = world.functions.clone().ok_or_else(|| failed.clone())?;
+        let state = world.ledger.state();
+        let function = state.function_of(&self.resolved.distribution, &self.name);
+        let function = function.cloned().ok_or(failed)?;
+        let (site, new_id) =
+            (&self.resolved.distribution, || format!("{:032x}", world.host.dice()));
+        let occasion = Occasion {
+            distribution_domain_name: self.resolved.asked.host.to_string(),
+            distribution_id: match site.cloudfront_headers {
+                true => model::cloudfront::distribution_id(&site.name),
+                false => site.name.to_string(),
+            },
+            event_type,
+            request_id: self.request_id.clone().unwrap_or_else(new_id),
+        };
+        let call = FunctionCall {
+            function: function.clone(),
+            values: state.values_for(&function).cloned(),
+            event: function::event(&occasion, self.viewer.clone()),
+            request: self.request.to_text(),
+            response: response.map(FunctionResponse::to_text).unwrap_or_default(),
+            query: self.resolved.asked.path.query().map(str::to_owned),
+            date: world.host.wall().duration_since(UNIX_EPOCH).unwrap_or_default(),
+        };
+        drop(state);
+        let result = runner.call(call).await.map_err(Refusal::Function)?;
+        let flawed = move |flaw: Flaw| {
+            runner.refused(&function, &flaw);
+            Refusal::Function(FunctionFault::Invalid)
+        };
+        let (returned, origin) = function::returned(&result).map_err(&flawed)?;
+        Ok((returned, origin, flawed))
+    }
+}

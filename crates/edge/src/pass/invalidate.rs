@@ -1,0 +1,46 @@
+//! Invalidate: purges on every node what a change at the origin has invalidated (RFC 9111 §4.4, RFC
+//! 9875).
+//!
+//! The purge is only queued for the log, and the response does not wait for it. Until this node has
+//! applied it, `pending` keeps what it covers from this node's viewers (rule R26).
+
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use model::limits::INVALIDATION_WAIT;
+use model::{Attributes, CacheBehavior, Effect, Invalidation, Scope};
+use ports::Noted;
+use ports::resolved::Resolved;
+use serve::World;
+
+/// The result of an invalidation.
+pub(crate) enum Spread {
+    /// Nothing had to be purged.
+    Nothing,
+    /// The purge is queued. Only who needs its place in the log waits for this.
+    Queued(BoxFuture<'static, Option<Noted>>),
+}
+
+/// Queues the purge of `scopes`, which the response to a request for `resolved` invalidates.
+pub(crate) fn everywhere(world: &World, resolved: &Resolved, mut scopes: Vec<Scope>) -> Spread {
+    scopes.retain(|scope| may_be_cached(resolved, scope));
+    if scopes.is_empty() {
+        return Spread::Nothing;
+    }
+    let distribution = resolved.distribution.name.clone();
+    let purge = Invalidation { distribution, scopes, effect: Effect::Hard };
+    Spread::Queued(world.ledger.change(purge, INVALIDATION_WAIT))
+}
+
+/// Whether `scope` may cover a copy: a URL does not if its behavior has caching disabled, and no
+/// rule leads from it to another.
+fn may_be_cached(resolved: &Resolved, scope: &Scope) -> bool {
+    let Scope::Url { path, .. } = scope else { return true };
+    let caches = |behavior: &CacheBehavior| !behavior.cache_policy.max_ttl().is_zero();
+    // A function may have given the request another behavior than its URL has.
+    let is_cached_here = *path == resolved.kept.path && caches(resolved.behavior());
+    let url = Attributes { path: path.clone(), ..resolved.kept.as_ref().clone() };
+    is_cached_here
+        || policy::rules::purges::may_be_rewritten(&resolved.distribution, path)
+        || caches(Resolved::of(resolved.distribution.clone(), Arc::new(url)).behavior())
+}

@@ -1,0 +1,115 @@
+//! Purges on the viewer port, as the clients of Varnish, nginx and Fastly send them. They are off
+//! unless the distribution has a token or trusted addresses. `policy::purge` reads them.
+//!
+//! The response is sent once the purge has reached the highest level that the distribution supports.
+
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use http::header::{CACHE_CONTROL, CONTENT_TYPE};
+use http::{HeaderMap, HeaderValue, StatusCode};
+use model::limits::management::PURGE_BODY_BYTES_MAX;
+use model::{DistributionName, Host, Invalidation, Level, WhenFenced};
+use policy::purge::{Dialect, FastlyRoute, PurgeError, Request, Sender};
+use ports::{Account, Body, Purged, Purger};
+use serde_json::{Value, json};
+use serve::refusal::Refusal;
+use serve::respond::cache_status;
+use serve::{Response, World};
+
+use crate::visit::Visit;
+
+/// How long the answer may take: a little longer than a lease of ten seconds.
+const TIMEOUT: Duration = Duration::from_secs(20);
+
+/// The dialect of `visit`, if it is a purge. This node's own requests, such as those of
+/// `shoal warm`, have its address, and never purge.
+pub(crate) fn dialect(visit: &Visit) -> Option<Dialect> {
+    let line = (&visit.method, &visit.resolved.asked.path);
+    let dialect = policy::purge::dialect(&visit.resolved.distribution, line, &visit.headers)?;
+    (visit.channel.id.is_some() || !matches!(dialect, Dialect::Get(_))).then_some(dialect)
+}
+
+/// Executes a viewer's purge.
+pub(crate) async fn take(
+    world: &World,
+    visit: Visit,
+    dialect: Dialect,
+    account: &mut Account,
+) -> Result<Response, Refusal> {
+    authorize(&visit)?;
+    let (distribution, viewer) = (visit.resolved.distribution.clone(), visit.viewer);
+    if let Dialect::Fastly(id, route) = &dialect {
+        check_service(world, &distribution.name, id)?;
+        if *route == FastlyRoute::Describe {
+            let service = json!({ "id": id, "name": distribution.name });
+            return Ok(respond(world, StatusCode::OK, &service, account));
+        }
+    }
+    let purge = read(world, visit, &dialect).await?;
+    let wanted = match distribution.purging.when_fenced {
+        WhenFenced::Revalidate | WhenFenced::Refuse => Level::Fenced,
+        WhenFenced::StaleOk => Level::Applied,
+    };
+    let sender = Purger { viewer, date: world.host.wall() };
+    // Some clients close the connection without waiting for the response.
+    let purged = world.ledger.purge(purge, sender, wanted, TIMEOUT).shared();
+    world.host.spawn(purged.clone().map(drop).boxed());
+    let (status, body) = match purged.await {
+        Purged::Reached { id, level } => {
+            let (status, word) = match level >= wanted {
+                true => (StatusCode::OK, "ok"),
+                false => (StatusCode::ACCEPTED, "pending"),
+            };
+            (status, json!({ "status": word, "id": id, "level": level }))
+        }
+        Purged::Refused(reason) => {
+            Refusal::from(PurgeError::Empty).record(account);
+            (StatusCode::BAD_REQUEST, json!({ "status": "refused", "reason": reason }))
+        }
+        Purged::Unknown(_) => (StatusCode::SERVICE_UNAVAILABLE, json!({ "status": "unknown" })),
+    };
+    Ok(respond(world, status, &body, account))
+}
+
+fn authorize(visit: &Visit) -> Result<(), Refusal> {
+    let purging = &visit.resolved.distribution.purging;
+    let sender = Sender {
+        viewer: visit.viewer.filter(|_| purging.has_senders()).ok_or(Refusal::Method)?,
+        is_behind_trusted_proxy: visit.channel.is_from_proxy,
+        hides_forwarding: visit.hides_forwarding,
+        headers: &visit.headers,
+    };
+    sender.is_trusted(purging).then_some(()).ok_or(Refusal::Token)
+}
+
+/// Any id will do for a service of Fastly's, but not the name of another distribution.
+fn check_service(world: &World, ours: &DistributionName, id: &str) -> Result<(), PurgeError> {
+    match id.parse::<DistributionName>() {
+        Ok(name) if name != *ours && world.ledger.state().distribution(&name).is_some() => {
+            Err(PurgeError::Elsewhere(format!("the service {id}")))
+        }
+        Ok(_) | Err(_) => Ok(()),
+    }
+}
+
+async fn read(world: &World, visit: Visit, dialect: &Dialect) -> Result<Invalidation, PurgeError> {
+    let Visit { body, resolved, sent, headers, .. } = visit;
+    let mut room = PURGE_BODY_BYTES_MAX;
+    let reserve = |bytes| room.checked_sub(bytes).map(|left| room = left).is_some();
+    let body = body.collect(reserve).await.ok().flatten().ok_or(PurgeError::Body)?;
+    let (state, distribution) = (world.ledger.state(), &*resolved.distribution);
+    let is_alias =
+        &|host: &Host| state.distribution_for(host).is_some_and(|it| it.name == distribution.name);
+    let (host, target) = (&resolved.asked.host, &sent.target);
+    Request { distribution, is_alias, host, target, headers: &headers, body: &body }.read(dialect)
+}
+
+fn respond(world: &World, status: StatusCode, body: &Value, account: &mut Account) -> Response {
+    account.status = status;
+    let mut headers = HeaderMap::new();
+    headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
+    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    cache_status::add(world, &mut headers, account, status);
+    Response::new(status, headers, Body::from_bytes(format!("{body}\n").into()))
+}

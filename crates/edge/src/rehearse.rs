@@ -1,0 +1,150 @@
+//! Rehearsals: an edge judges live requests under the current configuration and under a candidate,
+//! after it has answered them, and collects the differences.
+//!
+//! Each version has a world of its own, which reaches no origin, peer or log. In it, a request
+//! takes the same steps as a viewer's, up to the lookup in the cache.
+
+mod compare;
+mod decide;
+mod sample;
+mod shadow;
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use control::{Batch, Change, State};
+use futures_util::FutureExt;
+use model::limits::rollouts::{REHEARSAL_TIMEOUT, REHEARSALS_MAX, SITE_REHEARSALS_MAX};
+use model::rehearsal::{Findings, Group, Occurrences, RehearsalId};
+use model::resource::Key;
+use model::{Host, Path, evidence};
+use ports::Functions;
+use serve::World;
+use serve::world::rehearsals::{Job, Progress, Rehearsal};
+use serve::world::standing::lock;
+use wire::rollouts::RehearsedSamples;
+
+use decide::Decision;
+use sample::Contents;
+
+/// The pause between two looks at the queue.
+const TICK: Duration = Duration::from_millis(250);
+/// Ticks for which the end of a rehearsal waits for its queue.
+const LAST_TICKS: usize = 12;
+/// Requests that are judged before other tasks get their turn.
+const BATCH: usize = 32;
+/// Bytes of an example URL.
+const EXAMPLE_BYTES_MAX: usize = 200;
+
+/// Begins to rehearse `batch`. Its calls of `functions` count for no site.
+pub fn start_rehearsal(
+    world: &Arc<World>,
+    id: RehearsalId,
+    batch: &Batch,
+    functions: Option<Arc<dyn Functions>>,
+) -> Result<(), String> {
+    let current = Arc::clone(&world.ledger.state());
+    let candidate = Arc::new(current.preview(batch).map_err(|refusal| refusal.to_string())?);
+    let keys: BTreeSet<Key> = batch.changes.iter().map(Change::key).collect();
+    let users = current.users_of(&keys).chain(candidate.users_of(&keys));
+    let names: BTreeSet<String> = users.map(|site| site.name().to_owned()).collect();
+    let (states, sites) = ([current, candidate], names.clone());
+    let worlds = states.clone().map(|state| shadow::world(world, state, functions.clone()));
+    let concerns = Box::new(move |host: &Host| {
+        let is_affected = |state: &Arc<State>| {
+            state.distribution_for(host).is_some_and(|site| names.contains(site.name.as_str()))
+        };
+        states.iter().any(is_affected)
+    });
+    let mut progress = Progress::default();
+    progress.asked_at = world.host.now();
+    let rehearsal = Arc::new(Rehearsal { sites, concerns, progress: Mutex::new(progress) });
+    if !world.rehearsals.add(id, rehearsal) {
+        return Err(format!(
+            "{REHEARSALS_MAX} rehearsals may run at once, and {SITE_REHEARSALS_MAX} for one \
+             distribution or one site's token: try again later"
+        ));
+    }
+    world.host.spawn(run(world.clone(), id, worlds).boxed());
+    Ok(())
+}
+
+/// What the rehearsal has found so far. Asking keeps it going.
+pub fn rehearsal_findings(world: &World, id: RehearsalId) -> Option<Findings> {
+    let rehearsal = world.rehearsals.get(id)?;
+    let mut progress = lock(&rehearsal.progress);
+    progress.asked_at = world.host.now();
+    Some(progress.findings.clone())
+}
+
+/// Ends the rehearsal, once it has judged the requests that were answered until now.
+pub async fn end_rehearsal(world: &World, id: RehearsalId) -> Option<(Findings, RehearsedSamples)> {
+    let rehearsal = world.rehearsals.get(id)?;
+    lock(&rehearsal.progress).is_ending = true;
+    for _ in 0..LAST_TICKS {
+        world.host.sleep(TICK).await;
+        let progress = lock(&rehearsal.progress);
+        if progress.queue.is_empty() && progress.taken == 0 {
+            break;
+        }
+    }
+    world.rehearsals.remove(id);
+    let Progress { mut findings, samples, lookups, queue, taken, .. } =
+        std::mem::take(&mut *lock(&rehearsal.progress));
+    findings.skipped += taken + queue.iter().map(|job| u64::from(job.weight)).sum::<u64>();
+    let (samples, lookups) = (samples.into(), u64::from(lookups.hits) + u64::from(lookups.others));
+    Some((findings, RehearsedSamples { samples, lookups, ..RehearsedSamples::default() }))
+}
+
+async fn run(world: Arc<World>, id: RehearsalId, worlds: [Arc<World>; 2]) {
+    let mut contents = Contents::default();
+    while let Some(rehearsal) = world.rehearsals.get(id) {
+        let (jobs, asked_at) = {
+            let Progress { queue, asked_at, taken, .. } = &mut *lock(&rehearsal.progress);
+            let jobs: Vec<_> = queue.drain(..queue.len().min(BATCH)).collect();
+            *taken = jobs.iter().map(|job| u64::from(job.weight)).sum();
+            (jobs, *asked_at)
+        };
+        if world.host.now().since(asked_at) > REHEARSAL_TIMEOUT {
+            world.rehearsals.remove(id);
+        }
+        let pause = if jobs.len() < BATCH { TICK } else { Duration::from_millis(1) };
+        for job in jobs {
+            let current = decide::decide(&worlds[0], &job).await;
+            let candidate = decide::decide(&worlds[1], &job).await;
+            let mut progress = lock(&rehearsal.progress);
+            progress.taken = progress.taken.saturating_sub(job.weight.into());
+            sample::add(&world, &mut progress.samples, &job, (&current, &candidate));
+            note(&mut progress.findings, &mut contents, &job, (&current, &candidate));
+        }
+        world.host.sleep(pause).await;
+    }
+}
+
+fn note(findings: &mut Findings, contents: &mut Contents, job: &Job, both: (&Decision, &Decision)) {
+    let (current, candidate) = both;
+    let weight = u64::from(job.weight);
+    findings.represented += weight;
+    match current.is_unknown() || candidate.is_unknown() {
+        true => findings.skipped += weight,
+        false => findings.judged += u64::from(weight > 0),
+    }
+    let (Some(site), Ok(path)) =
+        (current.site.as_ref().or(candidate.site.as_ref()), Path::parse(&job.observation.target))
+    else {
+        return;
+    };
+    let mut differences =
+        if weight > 0 { compare::differences(current, candidate) } else { vec![] };
+    if !compare::changes_site(current, candidate) {
+        differences.extend(contents.shared_key(job, current, candidate));
+    }
+    for difference in differences {
+        let mut example = format!("{}{}", job.observation.host, path.without_query());
+        example.truncate(example.floor_char_boundary(EXAMPLE_BYTES_MAX));
+        let paths = format!("{}*", evidence::directory(&path));
+        let group = Group { difference, distribution: site.name.clone(), paths };
+        findings.note(group, Occurrences { requests: weight, examples: [example].into() });
+    }
+}

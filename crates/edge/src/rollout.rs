@@ -1,0 +1,137 @@
+//! Rollouts at the edge: chooses the version for a viewer's request, and counts how it fared.
+//!
+//! Later steps and the tiers above follow the distribution that is chosen here.
+
+use std::sync::Arc;
+
+use control::State;
+use futures_util::FutureExt;
+use http::{HeaderValue, Method};
+use model::limits::rollouts::PROBE_INTERVAL;
+use model::rollout::HEADER;
+use model::{Attributes, Authority, CacheKey};
+use ports::account::trial::Side;
+use ports::account::{Outcome, Staging};
+use ports::resolved::Resolved;
+use ports::{Account, FunctionFault};
+use serve::origin::check;
+use serve::refusal::Refusal;
+use serve::world::rollouts::Tally;
+use serve::{Response, World};
+
+use crate::parse::Parsed;
+
+/// The request under the candidate, if it gets that; or else `current`.
+pub(crate) fn choose(
+    world: &World,
+    state: &State,
+    current: Resolved,
+    parsed: &mut Parsed,
+    account: &mut Account,
+) -> Resolved {
+    let Some((rollout, candidate)) = state.candidate(&current.distribution.name) else {
+        return current;
+    };
+    // Hashes are compared, so that the time says nothing about the secret.
+    let is_secret = |given: HeaderValue| {
+        let secret = state.rollout_secret(rollout.id);
+        CacheKey::of(&[given.as_bytes()]) == CacheKey::of(&[secret.as_bytes()])
+    };
+    let side = if parsed.headers.remove(HEADER).is_some_and(is_secret) {
+        Side::Chosen
+    } else if rollout.audience().covers(rollout.id, &world.name, parsed.viewer) {
+        Side::Candidate
+    } else {
+        Side::Current
+    };
+    account.staging = Some(Box::new(Staging {
+        stage: (rollout.id, rollout.stage),
+        side,
+        current: current.distribution.clone(),
+        key: current.key(&parsed.headers).ring_point(),
+        port: Authority::port_in(&parsed.url.host),
+    }));
+    if side == Side::Current {
+        return current;
+    }
+    let resolved = Resolved::of(candidate.clone(), current.asked);
+    account.target = Some(resolved.target());
+    resolved
+}
+
+/// Counts the request that has got `response`, if it is part of a rollout.
+pub(crate) fn count(world: &Arc<World>, response: &mut Response, account: &mut Account) {
+    let Some(staging) = account.staging.take() else { return };
+    if staging.side != Side::Current {
+        // Advice is about the current settings.
+        account.clue = None;
+    }
+    if staging.side == Side::Chosen {
+        response.headers.unpacked().insert(HEADER, HeaderValue::from_static("candidate"));
+    } else if account.detail != Some(Refusal::Fenced.detail()) {
+        let now = world.host.now();
+        let is_probe_due = world.rollouts.update(&staging.current.name, staging.stage, |tally| {
+            let is_failed_read = add(tally, &staging, account);
+            let is_due = is_failed_read && staging.side == Side::Candidate;
+            let is_due = is_due && !tally.is_probing && now >= tally.next_probe;
+            tally.is_probing |= is_due;
+            is_due
+        });
+        if is_probe_due == Some(true) {
+            probe(world, *staging, account);
+        }
+    }
+}
+
+/// Returns whether it is a `GET` or `HEAD` with an error.
+fn add(tally: &mut Tally, staging: &Staging, account: &Account) -> bool {
+    let (outcome, status) = (account.outcome(), account.status);
+    let faults = [FunctionFault::Failed, FunctionFault::Invalid, FunctionFault::Busy];
+    let has_function_failed =
+        faults.into_iter().any(|fault| account.detail == Some(Refusal::Function(fault).detail()));
+    // An error page may have any status.
+    let is_error = !has_function_failed && (status.is_server_error() || outcome == Outcome::Failed);
+    let is_refused =
+        status.is_client_error() || (outcome == Outcome::Refused && !status.is_redirection());
+    let is_answered = !(has_function_failed || is_error || is_refused);
+    let is_warm = is_answered
+        && !account.collapsed
+        && (outcome == Outcome::Pass || tally.is_warm((staging.side, staging.key)));
+    let is_failed_read = is_error && matches!(account.method, Method::GET | Method::HEAD);
+    let counts = match staging.side {
+        Side::Current => &mut tally.comparison.current,
+        Side::Candidate | Side::Chosen => &mut tally.comparison.candidate,
+    };
+    counts.requests += 1;
+    counts.function_failures += u64::from(has_function_failed);
+    counts.errors += u64::from(is_error);
+    counts.read_errors += u64::from(is_failed_read);
+    counts.refusals += u64::from(is_refused);
+    if is_warm {
+        counts.warm += 1;
+        counts.warm_misses += u64::from(!account.is_hit() && outcome != Outcome::Local);
+        counts.add_latency(account.time_to_head);
+    }
+    is_failed_read
+}
+
+/// Asks the current version's origin for the URL that has failed under the candidate. That tells a
+/// fault of the candidate from an outage, which the current version's warm cache would hide.
+fn probe(world: &Arc<World>, Staging { stage, current, port, .. }: Staging, account: &Account) {
+    let (own, name) = (world.clone(), current.name.clone());
+    let (url, scheme) = (account.host.clone().zip(account.path.clone()), account.scheme);
+    let task = async move {
+        let mut works = false;
+        if let (Some((host, path)), Some(scheme)) = (url, scheme) {
+            let asked = Arc::new(Attributes { distribution: name.clone(), host, path });
+            works = check::works(&own, &Resolved::of(current, asked), (scheme, port)).await;
+        }
+        let next_probe = own.host.now().plus(PROBE_INTERVAL);
+        own.rollouts.update(&name, stage, |tally| {
+            tally.comparison.probes += 1;
+            tally.comparison.probe_failures += u64::from(!works);
+            (tally.is_probing, tally.next_probe) = (false, next_probe);
+        });
+    };
+    world.host.spawn(task.boxed());
+}

@@ -1,0 +1,169 @@
+//! Authenticates a viewer. Whatever fails, the request is refused.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use flow::rate_limit::Limit;
+use http::header::{CACHE_CONTROL, CONTENT_LENGTH, RETRY_AFTER, SET_COOKIE, WWW_AUTHENTICATE};
+use http::{HeaderMap, HeaderValue, Method, StatusCode};
+use model::limits::rules::LOGIN_FAILURES_MAX;
+use model::rule::{Auth, BasicAuth, Client, ForwardAuth, Jwt, Mode};
+use model::{CacheKey, Party};
+use policy::rules::jwt::{self, JwtError, Token};
+use policy::rules::{Request, basic, forward_auth};
+use ports::JwtKey;
+use serve::refusal::RuleAnswer;
+use serve::{World, limits};
+
+use super::{key_sets, service};
+
+const FAILURES: Limit = Limit { requests: LOGIN_FAILURES_MAX, per: Duration::from_secs(60) };
+const UNAUTHENTICATED: &str = "unauthenticated";
+
+/// Who a viewer is.
+#[derive(Default)]
+pub(super) struct Identity {
+    /// For the origin.
+    pub(super) headers: HeaderMap,
+    /// For the viewer.
+    pub(super) set_cookies: Vec<HeaderValue>,
+}
+
+pub(super) async fn check(
+    world: &Arc<World>,
+    request: Request<'_>,
+    auth: Auth<'_>,
+    mode: Mode,
+) -> Result<Identity, RuleAnswer> {
+    let headers = match auth {
+        Auth::Basic(settings) => by_password(world, request, settings, mode).await?,
+        Auth::Jwt(settings) => by_token(world, request, settings).await?,
+        Auth::Forward(settings) => return by_server(world, request, settings).await,
+    };
+    Ok(Identity { headers, set_cookies: Vec::new() })
+}
+
+/// A browser sends its password with every request, so the right ones are remembered.
+async fn by_password(
+    world: &Arc<World>,
+    request: Request<'_>,
+    settings: &BasicAuth,
+    mode: Mode,
+) -> Result<HeaderMap, RuleAnswer> {
+    let site = &request.distribution.name;
+    let refuse = || {
+        let realm = settings.realm.as_ref().map_or(site.as_str(), |realm| realm.as_str());
+        RuleAnswer::new(
+            StatusCode::UNAUTHORIZED,
+            UNAUTHENTICATED,
+            "this needs a name and a password",
+        )
+        .with(WWW_AUTHENTICATE, &format!("Basic realm=\"{realm}\", charset=\"UTF-8\""))
+    };
+    let (name, password) = basic::credentials(request.headers).ok_or_else(refuse)?;
+    let client = request.client(&Client::Address);
+    // A rule that is only tried must lock nobody out of one that is enforced.
+    let counter = if mode == Mode::Enforce { "(logins)" } else { "(counted logins)" };
+    let key = limits::key(world.ledger.state().secret(), site, (counter, FAILURES), &client);
+    // First, or the remembered passwords could be guessed without a limit.
+    limits::admit(world, key, None).map_err(|wait| RuleAnswer::too_many("rate-limit", wait))?;
+    // An unknown name takes as long as a wrong password.
+    let own = settings.users.get(&name);
+    let hash = own.or(settings.users.values().next()).ok_or_else(refuse)?;
+    let mark = CacheKey::of(&[b"password", name.as_bytes(), hash.reveal().as_bytes(), &password]);
+    if own.is_none() || !world.signatures.has(&mark) {
+        let authenticator = world
+            .authenticator
+            .as_ref()
+            .ok_or_else(|| unavailable("no password can be checked"))?;
+        let is_right = authenticator.check_password(site, hash.clone(), password).await;
+        if !is_right.ok_or_else(|| unavailable("too many passwords wait to be checked"))?
+            || own.is_none()
+        {
+            limits::count(world, key, FAILURES);
+            return Err(refuse());
+        }
+        world.signatures.remember(&mark);
+    }
+    let value = HeaderValue::from_bytes(name.as_bytes()).map_err(|_| refuse())?;
+    Ok(settings.user_header.iter().map(|it| (it.as_header().clone(), value.clone())).collect())
+}
+
+async fn by_token(
+    world: &Arc<World>,
+    request: Request<'_>,
+    settings: &Jwt,
+) -> Result<HeaderMap, RuleAnswer> {
+    let refuse = |error: JwtError| {
+        // RFC 6750 §3.1.
+        let scheme =
+            if error == JwtError::Missing { "Bearer" } else { "Bearer error=\"invalid_token\"" };
+        RuleAnswer::new(StatusCode::UNAUTHORIZED, UNAUTHENTICATED, &error.to_string())
+            .with(WWW_AUTHENTICATE, scheme)
+    };
+    let token = jwt::read(settings, request.headers, world.date()).map_err(refuse)?;
+    let verifies = |key| is_signed(world, settings, &token, key);
+    let is_signed = match (&settings.key, &settings.secret, &settings.jwks_url) {
+        (Some(key), ..) => verifies(JwtKey::Public(key)),
+        (_, Some(secret), _) => verifies(JwtKey::Secret(secret.reveal().as_str())),
+        (.., Some(url)) => {
+            let keys = key_sets::get(world, url, token.key_id.as_deref()).await;
+            let keys = keys
+                .ok_or_else(|| unavailable("the keys of the token's issuer cannot be fetched"))?;
+            let mut named =
+                keys.iter().filter(|(id, _)| token.key_id.is_none() || *id == token.key_id);
+            named.any(|(_, jwk)| is_signed(world, settings, &token, JwtKey::Jwk(jwk)))
+        }
+        (None, None, None) => false,
+    };
+    is_signed.then_some(token.identity).ok_or_else(|| refuse(JwtError::Signature))
+}
+
+fn is_signed(world: &World, settings: &Jwt, token: &Token, key: JwtKey<'_>) -> bool {
+    let material = match key {
+        JwtKey::Public(key) => key.digest(),
+        JwtKey::Secret(text) | JwtKey::Jwk(text) => text.as_bytes(),
+    };
+    let mark =
+        CacheKey::of(&[b"jwt", material, token.message.as_bytes(), token.signature.as_bytes()]);
+    let verifies = || {
+        world.authenticator.as_ref().is_some_and(|it| it.is_signed(token, settings.algorithm, key))
+    };
+    world.signatures.has(&mark) || verifies().then(|| world.signatures.remember(&mark)).is_some()
+}
+
+async fn by_server(
+    world: &World,
+    request: Request<'_>,
+    settings: &ForwardAuth,
+) -> Result<Identity, RuleAnswer> {
+    let viewer =
+        (Party::of(request.viewer.address()), Some(forward_auth::forwarded_host(&request)));
+    let answer = service::get(world, &settings.url, forward_auth::headers(&request), viewer).await;
+    let answer = answer.filter(|(status, ..)| !status.is_server_error());
+    let (status, mut headers, body) =
+        answer.ok_or_else(|| unavailable("the server for authentication fails"))?;
+    if status.is_success() {
+        let mut identity = Identity::default();
+        for name in settings.copy_headers.iter().map(|name| name.as_header()) {
+            identity
+                .headers
+                .extend(headers.get_all(name).iter().map(|it| (name.clone(), it.clone())));
+        }
+        identity.set_cookies.extend(headers.get_all(SET_COOKIE).iter().cloned());
+        return Ok(identity);
+    }
+    let wants_page = request.method == Method::GET && policy::accept::wants_page(request.headers);
+    if let Some(page) = settings.sign_in_url.as_ref().filter(|_| wants_page && status == 401) {
+        let location = forward_auth::sign_in(&request, page);
+        return Err(RuleAnswer::redirect(StatusCode::FOUND, UNAUTHENTICATED, &location));
+    }
+    headers.remove(CONTENT_LENGTH);
+    Err(RuleAnswer { status, detail: UNAUTHENTICATED, headers, body }
+        .with(CACHE_CONTROL, "no-store"))
+}
+
+fn unavailable(reason: &str) -> RuleAnswer {
+    RuleAnswer::new(StatusCode::SERVICE_UNAVAILABLE, "auth-unavailable", reason)
+        .with(RETRY_AFTER, "1")
+}

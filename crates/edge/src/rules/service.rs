@@ -1,0 +1,46 @@
+//! Asks a server that rules depend on. It is reached as origins are, within the same bounds.
+
+use bytes::Bytes;
+use futures_util::FutureExt;
+use futures_util::future::Either;
+use http::{HeaderMap, Method, StatusCode};
+use model::limits::rules::{AUTH_BODY_BYTES_MAX, AUTH_TIMEOUT};
+use model::rule::ServiceUrl;
+use model::{Authority, Party};
+use ports::{Body, OriginRequest};
+use serve::World;
+use serve::race::within;
+
+/// The whole response to a `GET`; `None` if there is none in time, or it is too long.
+pub(super) async fn get(
+    world: &World,
+    url: &ServiceUrl,
+    headers: HeaderMap,
+    (party, forwarded_host): (Party, Option<Authority>),
+) -> Option<(StatusCode, HeaderMap, Bytes)> {
+    let request = OriginRequest {
+        method: Method::GET,
+        tls: url.origin.uses_tls(false),
+        host: url.authority.clone(),
+        forwarded_host,
+        target: url.target.to_string(),
+        headers,
+        body: Body::Empty,
+        websocket: None,
+        interim: None,
+        party,
+        connection: None,
+    };
+    let exchange = async move {
+        let mut answer = world.origins.fetch(&url.origin, request).await.ok()?;
+        caching::strip_hop_by_hop(&mut answer.headers);
+        let mut room = AUTH_BODY_BYTES_MAX;
+        let reserve = |bytes| room.checked_sub(bytes).map(|left| room = left).is_some();
+        let body = Body::Stream { stream: answer.body, bytes: None }.collect(reserve).await;
+        Some((answer.status, answer.headers, body.ok()??))
+    };
+    match within(&*world.host, AUTH_TIMEOUT, exchange.boxed()).await {
+        Either::Left(answer) => answer,
+        Either::Right(_) => None,
+    }
+}

@@ -1,0 +1,120 @@
+//! Fills the caches ahead of viewers: requests a URL as a viewer would, and reads the response to
+//! its end.
+
+use std::net::Ipv6Addr;
+use std::sync::Arc;
+
+use futures_util::StreamExt;
+use futures_util::future::BoxFuture;
+use http::header::{ACCEPT_ENCODING, CACHE_CONTROL};
+use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
+use model::Viewer;
+use policy::Scheme;
+use ports::{Body, Channel, Chunk};
+use serve::refusal::Refusal;
+use serve::{Request, Response, World};
+use wire::exchange::Failure;
+
+/// What browsers accept: the variants that most viewers get.
+const CODINGS: HeaderValue = HeaderValue::from_static("gzip, deflate, br, zstd");
+
+/// The result for one URL.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Warmed {
+    /// The status of the response.
+    pub status: StatusCode,
+    /// Bytes of the body that arrived.
+    pub bytes: u64,
+    /// Whether this edge had the response already.
+    pub was_cached: bool,
+    /// Whether it has it now.
+    pub is_cached: bool,
+    /// Whether the whole body arrived.
+    pub is_whole: bool,
+    /// Whether the origin only got too many requests at once.
+    pub is_early: bool,
+}
+
+/// Requests `target` of `host`, as a viewer of this edge.
+pub fn warm<'a>(
+    world: &'a Arc<World>,
+    scheme: Scheme,
+    host: &'a str,
+    target: &'a str,
+) -> BoxFuture<'a, Warmed> {
+    Box::pin(async move {
+        let request = |method, directive| request(method, (scheme, host, target), directive);
+        let mut response = crate::visit(world, request(Method::GET, None)).await;
+        let (status, headers) = (response.status, response.headers.unpacked());
+        let says = |name: &str, word: &str| {
+            let said = headers.get(name).and_then(|value| value.to_str().ok());
+            said.is_some_and(|said| said.contains(word))
+        };
+        let was_cached = says("x-cache", "Hit");
+        let overloaded = Refusal::Failed(Failure::Overloaded).detail();
+        let is_early = says("cache-status", overloaded)
+            || says("cache-status", Refusal::Failed(Failure::OverBudget).detail());
+        let (bytes, is_whole) = read(response).await;
+        let again = crate::visit(world, request(Method::HEAD, Some("only-if-cached"))).await;
+        let is_cached = again.status == status;
+        read(again).await;
+        Warmed { status, bytes, was_cached, is_cached, is_whole, is_early }
+    })
+}
+
+/// Requests `target` of `host`, and has all nodes record what they do for it as the trace `number`.
+/// Returns the status and the bytes of the body.
+pub fn trace<'a>(
+    world: &'a Arc<World>,
+    (scheme, host, target): (Scheme, &'a str, &'a str),
+    number: u128,
+) -> BoxFuture<'a, (StatusCode, u64)> {
+    Box::pin(async move {
+        let request = request(Method::GET, (scheme, host, target), None);
+        let response = crate::visit_in(world, request, Some(number)).await;
+        let status = response.status;
+        (status, read(response).await.0)
+    })
+}
+
+/// A request as a browser on this machine sends it.
+fn request(
+    method: Method,
+    (scheme, host, target): (Scheme, &str, &str),
+    directive: Option<&'static str>,
+) -> Request {
+    let mut headers = HeaderMap::new();
+    headers.insert(ACCEPT_ENCODING, CODINGS);
+    if let Some(directive) = directive {
+        headers.insert(CACHE_CONTROL, HeaderValue::from_static(directive));
+    }
+    Request {
+        version: Version::HTTP_11,
+        method,
+        scheme,
+        channel: Channel::default(),
+        secured_for: None,
+        host: host.to_owned(),
+        target: target.to_owned(),
+        headers,
+        body: Body::Empty,
+        websocket: None,
+        viewer: Viewer::at(Ipv6Addr::LOCALHOST.into()),
+        interim: None,
+    }
+}
+
+/// Reads a response to its end; returns the bytes of its body, and whether it was complete.
+async fn read(response: Response) -> (u64, bool) {
+    let Response { body, delivery, .. } = response;
+    let mut body = delivery.along(body).into_stream();
+    let mut bytes = 0;
+    while let Some(piece) = body.next().await {
+        match piece {
+            Ok(Chunk::Data(data)) => bytes += data.len() as u64,
+            Ok(Chunk::Trailers(_)) => {}
+            Err(_) => return (bytes, false),
+        }
+    }
+    (bytes, true)
+}

@@ -1,0 +1,22 @@
+//! What the steps of a request need from outside, as traits, and the data that crosses them.
+//!
+//! The crates that do I/O implement these traits, and need neither `serve` nor `edge`.
+
+pub mod body;
+mod connection;
+pub mod resolved;
+pub mod entry;
+pub mod account;
+mod traits;
+
+pub use account::{Account, Said, Trace};
+pub use body::{Body, BodyError, BodyStream, Chunk};
+pub use connection::{Channel, ViewerConnection, authenticates_connection, continues_handshake};
+pub use entry::{CachedResponse, Entry, HITS_MAX, Selectors};
+pub use policy::{Scheme, TlsTerms};
+pub use traits::{
+    Authenticator, Countries, Encoder, Encoders, FunctionCall, FunctionFault, Functions, Host,
+    Interim, Journal, JwtKey, Knowledge, Ledger, Members, Mesh, Mirrored, NoCountries, Noted,
+    OriginAnswer, OriginError, OriginReport, OriginRequest, Origins, Outline, PeerAnswer,
+    PeerError, Peers, Purged, Purger, SiteKeys, Store,
+};

@@ -1,0 +1,206 @@
+//! A URL with its distribution and cache behavior, and the URL under which its response is stored.
+
+mod detour;
+pub mod version;
+
+use std::sync::Arc;
+
+use http::HeaderMap;
+use model::{Attributes, CacheBehavior, CacheKey, Distribution, Origin, Path};
+use policy::access::unsigned;
+use policy::bypass;
+use policy::function::Flaw;
+use policy::origin_response::Rules;
+
+pub use detour::Detour;
+
+/// A URL with its distribution and behavior.
+#[derive(Clone)]
+pub struct Resolved {
+    /// The distribution it belongs to.
+    pub distribution: Arc<Distribution>,
+    /// The requested URL in canonical form. Purges match it.
+    pub asked: Arc<Attributes>,
+    /// The URL under which the response is stored. Purges match it too.
+    pub kept: Arc<Attributes>,
+    /// The URLs that the request had before it was rewritten, the viewer's first. Purges match
+    /// these too.
+    earlier: Option<Arc<Vec<Arc<Attributes>>>>,
+    /// The index of the behavior that applies, if it is not the default.
+    place: Option<usize>,
+    /// Set if the URL alone would have another behavior or origin.
+    detour: Option<Arc<Detour>>,
+}
+
+impl Resolved {
+    /// Finds the behavior and the stored URL for `asked`.
+    pub fn of(distribution: Arc<Distribution>, asked: Arc<Attributes>) -> Resolved {
+        let place = policy::place(&distribution, &policy::resource(&distribution, &asked.path));
+        Resolved::in_place(distribution, asked, place)
+    }
+
+    /// The same with the behavior and the origin of `detour`, if they exist.
+    pub fn by(
+        distribution: Arc<Distribution>,
+        asked: Arc<Attributes>,
+        detour: Detour,
+    ) -> Result<Resolved, Flaw> {
+        let missing = || Flaw::Invalid("the behavior".into());
+        let place = detour.place(&distribution).ok_or_else(missing)?;
+        let plain = Resolved::of(distribution.clone(), asked.clone());
+        if plain.place == place && detour.origin.is_none() {
+            return Ok(plain);
+        }
+        let distribution = match &detour.origin {
+            Some(origin) => Arc::new(origin.within(&distribution, place)?),
+            None => distribution,
+        };
+        let resolved = Resolved::in_place(distribution, asked, place);
+        Ok(Resolved { detour: Some(Arc::new(detour)), ..resolved })
+    }
+
+    fn in_place(
+        distribution: Arc<Distribution>,
+        asked: Arc<Attributes>,
+        place: Option<usize>,
+    ) -> Resolved {
+        let resource = policy::resource(&distribution, &asked.path);
+        let behavior = distribution.behavior_at(place);
+        let path = policy::kept_path(&behavior.cache_policy, &resource).unwrap_or(resource);
+        let kept = match distribution.shared_host(behavior) {
+            Some(host) => {
+                Arc::new(Attributes { host: host.clone(), path, ..asked.as_ref().clone() })
+            }
+            None if path == asked.path => asked.clone(),
+            None => Arc::new(Attributes { path, ..asked.as_ref().clone() }),
+        };
+        Resolved { distribution, asked, kept, earlier: None, place, detour: None }
+    }
+
+    /// The same as what a request for `before` gets. A purge must find that URL as it would without
+    /// the rewrite: also by its index file, and without the parameters that are not in the key.
+    pub fn rewritten_from(self, before: &Resolved) -> Resolved {
+        let in_key = policy::kept_path(&self.behavior().cache_policy, &before.asked.path);
+        let own = [Some(before.asked.path.clone()), Some(before.kept.path.clone()), in_key];
+        let paths = before.earlier_paths().cloned().chain(own.into_iter().flatten());
+        self.with_earlier(paths)
+    }
+
+    /// The same for a request that has had these `paths` before.
+    pub fn with_earlier(self, paths: impl IntoIterator<Item = Path>) -> Resolved {
+        let mut earlier: Vec<Arc<Attributes>> = Vec::new();
+        for path in paths {
+            if !earlier.iter().chain([&self.asked]).any(|known| known.path == path) {
+                earlier.push(Arc::new(Attributes { path, ..self.asked.as_ref().clone() }));
+            }
+        }
+        Resolved { earlier: (!earlier.is_empty()).then(|| Arc::new(earlier)), ..self }
+    }
+
+    /// The same without the parameters of a signature.
+    pub fn unsigned(&self) -> Resolved {
+        let asked = Attributes { path: unsigned(&self.asked.path), ..self.asked.as_ref().clone() };
+        let resolved = Resolved::of(self.distribution.clone(), Arc::new(asked));
+        resolved.with_earlier(self.earlier_paths().map(unsigned))
+    }
+
+    /// The paths that the request had before it was rewritten.
+    pub fn earlier_paths(&self) -> impl Iterator<Item = &Path> {
+        self.earlier.iter().flat_map(|earlier| earlier.iter()).map(|url| &url.path)
+    }
+
+    /// The path that the viewer asked for, if it was rewritten.
+    pub fn viewer_path(&self) -> Option<&Path> {
+        self.earlier_paths().next()
+    }
+
+    /// Whether purges match other URLs than the stored one.
+    #[inline]
+    pub fn has_other_urls(&self) -> bool {
+        self.earlier.is_some() || !Arc::ptr_eq(&self.asked, &self.kept)
+    }
+
+    /// These URLs.
+    pub fn other_urls(&self) -> impl Iterator<Item = &Arc<Attributes>> {
+        let asked = Some(&self.asked).filter(|asked| !Arc::ptr_eq(asked, &self.kept));
+        asked.into_iter().chain(self.earlier.iter().flat_map(|earlier| earlier.iter()))
+    }
+
+    /// The restricted behaviors whose signature the request needs.
+    #[inline]
+    pub fn guards(&self) -> Vec<&CacheBehavior> {
+        policy::guards(&self.distribution, [&self.asked.path].into_iter().chain(self.viewer_path()))
+    }
+
+    /// Why a request with `headers` is in the `bypass` lists of its behavior, if it is.
+    pub fn bypass(&self, headers: &HeaderMap) -> Option<bypass::Match> {
+        let lists = Some(&self.behavior().bypass).filter(|lists| !lists.is_empty())?;
+        bypass::find((&self.distribution, lists), &self.asked.path, self.viewer_path(), headers)
+    }
+
+    /// The key of the resource in the cache.
+    pub fn key(&self, headers: &HeaderMap) -> CacheKey {
+        let behavior = self.behavior();
+        let key = policy::key(behavior, &self.kept, headers);
+        let key = policy::salted(&self.distribution, behavior, key);
+        let has_rules = !self.distribution.rules.is_empty();
+        let key = if has_rules { policy::rules::headers::keyed(key, headers) } else { key };
+        self.detour.as_ref().map_or(key, |detour| detour.key(&key))
+    }
+
+    /// Another path of the same host, if it has the same behavior and origin.
+    pub fn beside(&self, path: Path) -> Option<Resolved> {
+        let distribution = self.distribution.clone();
+        let asked = Arc::new(Attributes { path, ..self.asked.as_ref().clone() });
+        match self.detour {
+            Some(_) => {
+                let resolved = Resolved::in_place(distribution, asked, self.place);
+                Some(Resolved { detour: self.detour.clone(), ..resolved })
+            }
+            None => Some(Resolved::of(distribution, asked)).filter(|it| it.place == self.place),
+        }
+    }
+
+    /// The distribution's rules for the origin's responses to this URL.
+    pub fn origin_rules(&self) -> Rules<'_> {
+        Rules { all: &self.distribution.origin_responses, path: &self.kept.path }
+    }
+
+    /// What the next tier has to know besides the URL.
+    pub fn detour(&self) -> Option<&Detour> {
+        self.detour.as_deref()
+    }
+
+    /// The cache behavior that applies, for the account of the request.
+    pub fn target(&self) -> Target {
+        Target { distribution: self.distribution.clone(), place: self.place }
+    }
+
+    /// The cache behavior that applies.
+    pub fn behavior(&self) -> &CacheBehavior {
+        self.distribution.behavior_at(self.place)
+    }
+}
+
+/// The cache behavior that applied to a request.
+#[derive(Clone, Debug)]
+pub struct Target {
+    /// The distribution.
+    pub distribution: Arc<Distribution>,
+    /// The index of the behavior, if it is not the default.
+    pub place: Option<usize>,
+}
+
+impl Target {
+    /// The behavior itself.
+    pub fn behavior(&self) -> &CacheBehavior {
+        self.distribution.behavior_at(self.place)
+    }
+
+    /// The origin that has the content; of a group, the preferred one.
+    pub fn origin(&self) -> Option<&Origin> {
+        let behavior = self.behavior();
+        let origin = || self.distribution.origin_of(behavior);
+        behavior.fixed_response.is_none().then(origin).flatten()
+    }
+}

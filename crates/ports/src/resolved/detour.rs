@@ -1,0 +1,78 @@
+//! Detours: a function may rewrite a URL, which keeps its behavior, or choose another origin. Then
+//! the URL alone does not tell the next tier how to handle it.
+
+use std::sync::Arc;
+
+use http::{HeaderMap, HeaderName, HeaderValue};
+use model::key::{KeyHasher, Place};
+use model::{CacheBehavior, CacheKey, Distribution};
+use policy::function::ChosenOrigin;
+
+const BEHAVIOR: HeaderName = HeaderName::from_static("shoal-behavior");
+const ORIGIN: HeaderName = HeaderName::from_static("shoal-origin");
+
+/// Which behavior and origin a request has.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Detour {
+    /// The path pattern of the behavior; empty for the default behavior.
+    pattern: String,
+    /// The origin, if a function has chosen one.
+    pub(super) origin: Option<ChosenOrigin>,
+}
+
+impl Detour {
+    /// The way of requests that `behavior` covers, to `origin` if one is given.
+    pub fn along(behavior: &CacheBehavior, origin: Option<ChosenOrigin>) -> Detour {
+        let pattern = behavior.path_pattern.as_ref().map_or("", |pattern| pattern.as_str());
+        Detour { pattern: pattern.to_owned(), origin }
+    }
+
+    /// The index of the behavior, if it is not the default; none if there is no such behavior.
+    pub(super) fn place(&self, distribution: &Distribution) -> Option<Option<usize>> {
+        if self.pattern.is_empty() {
+            return Some(None);
+        }
+        let is_it = |behavior: &CacheBehavior| {
+            behavior.path_pattern.as_ref().is_some_and(|pattern| pattern.as_str() == self.pattern)
+        };
+        distribution.cache_behaviors.iter().position(is_it).map(Some)
+    }
+
+    /// The key for content that comes this way.
+    pub(super) fn key(&self, key: &CacheKey) -> CacheKey {
+        let mut hasher = KeyHasher::default();
+        hasher.part(Place::Detour, key.as_bytes());
+        hasher.part(Place::Detour, self.pattern.as_bytes());
+        hasher.part(Place::Detour, self.chosen().unwrap_or_default().as_bytes());
+        hasher.finish()
+    }
+
+    /// The chosen origin as JSON.
+    fn chosen(&self) -> Option<String> {
+        self.origin.as_ref().map(ChosenOrigin::to_text)
+    }
+
+    /// Tells the next tier of `detour`, and of no other that a viewer may have made up.
+    pub fn tell(detour: Option<&Detour>, headers: &mut Arc<HeaderMap>) {
+        Detour::take(headers);
+        let Some(detour) = detour else { return };
+        let fields = [(BEHAVIOR, Some(detour.pattern.clone())), (ORIGIN, detour.chosen())];
+        for (name, text) in fields {
+            if let Some(Ok(value)) = text.map(HeaderValue::try_from) {
+                Arc::make_mut(headers).insert(name, value);
+            }
+        }
+    }
+
+    /// Removes what [`Detour::tell`] has added, and returns it.
+    pub fn take(headers: &mut Arc<HeaderMap>) -> Option<Detour> {
+        if !headers.keys().any(|name| name == BEHAVIOR || name == ORIGIN) {
+            return None;
+        }
+        let headers = Arc::make_mut(headers);
+        let [pattern, origin] = [BEHAVIOR, ORIGIN].map(|name| headers.remove(name));
+        let pattern = pattern?.to_str().ok()?.to_owned();
+        let origin = origin.map(|text| ChosenOrigin::from_text(text.as_bytes()));
+        Some(Detour { pattern, origin })
+    }
+}
