@@ -10,7 +10,7 @@
 //! purge of something else before every turn is printed as well, to be read beside it. Nor may a
 //! path of 8 KiB of slashes be dear: with purges at every depth a hit on it may cost 25 % more.
 //!
-//! `cargo bench -p serve --bench hit`
+//! `cargo bench -p edge --bench hit`
 
 mod world;
 
@@ -19,10 +19,10 @@ use std::time::{Duration, Instant};
 
 use control::{Command, Site, State};
 use divan::{AllocProfiler, Bencher};
+use edge::Edge;
 use futures_util::future::FutureExt;
 use http::StatusCode;
 use model::limits::URL_BYTES_MAX;
-use serve::World;
 
 use world::{deep, distribution, purge, purge_of, request, say, target, visit, world};
 
@@ -68,7 +68,7 @@ fn print_ratios() {
 }
 
 #[expect(clippy::disallowed_methods, reason = "a bench measures only for itself")]
-fn time(world: &Arc<World>) -> Duration {
+fn time(world: &Arc<Edge>) -> Duration {
     let began = Instant::now();
     (0..OBJECTS).for_each(|object| drop(visit(world, &target(object))));
     began.elapsed()
@@ -126,9 +126,9 @@ fn signed(name: &str) -> String {
     format!("{}&Expires=4000000000&{name}={}&Key-Pair-Id=k", target(0), "A".repeat(344))
 }
 
-fn ask(bencher: Bencher<'_, '_>, world: &Arc<World>, target: &str) {
+fn ask(bencher: Bencher<'_, '_>, world: &Arc<Edge>, target: &str) {
     bencher.with_inputs(|| request(target)).bench_values(|request| {
-        let response = edge::visit(world, request).now_or_never().expect("an answer at once");
+        let response = edge::handle(world, request).now_or_never().expect("an answer at once");
         assert_eq!(response.status, StatusCode::OK);
         response
     });

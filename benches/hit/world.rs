@@ -7,6 +7,7 @@ use std::time::{Duration, SystemTime};
 use arc_swap::{ArcSwap, Guard};
 use bytes::Bytes;
 use control::{Command, CommandId, Envelope, Fingerprint, State, Tentative, Times};
+use edge::Edge;
 use futures_util::future::{BoxFuture, FutureExt};
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
 use model::limits::URL_BYTES_MAX;
@@ -19,7 +20,7 @@ use ports::{
     Account, Body, Entry, Knowledge, Mesh, NoCountries, OriginAnswer, OriginError, OriginRequest,
     PeerAnswer, PeerError, Scheme,
 };
-use serve::{Changes, Fills, Flights, Request, Response, Signatures, WebSockets, World};
+use serve::{Fills, Flights, Request, Response, World};
 use wire::exchange::Question;
 
 use crate::OBJECTS;
@@ -207,7 +208,7 @@ pub(crate) fn say(state: &mut State, command: Command) {
 }
 
 /// A world that fetched all objects, and then heard of `purges` purges of other URLs.
-pub(crate) fn world(purges: u64) -> (Arc<World>, Arc<Ports>) {
+pub(crate) fn world(purges: u64) -> (Arc<Edge>, Arc<Ports>) {
     let mut state = State::default();
     say(
         &mut state,
@@ -240,22 +241,19 @@ pub(crate) fn world(purges: u64) -> (Arc<World>, Arc<Ports>) {
         ledger: ports.clone(),
         journal: ports.clone(),
         fills: Fills::new(1 << 20),
-        changes: Changes::default(),
         standings: serve::Standings::default(),
-        websockets: WebSockets::at_most(1),
         flights: Flights::default(),
         ask_self: serve::peer::answer_self,
+        limiter: Default::default(),
+        encoders: None,
+    });
+    let edge_ports = edge::Ports {
         countries: Arc::new(NoCountries),
         site_keys: ports.clone(),
-        signatures: Signatures::default(),
         authenticator: None,
-        key_sets: Default::default(),
-        limiter: Default::default(),
-        rollouts: Default::default(),
-        rehearsals: Default::default(),
-        encoders: None,
         functions: None,
-    });
+    };
+    let world = Edge::new(world, edge_ports, 1);
     for object in 0..OBJECTS {
         assert_eq!(visit(&world, &target(object)).headers.into_map()["x-cache"], "Miss from shoal");
     }
@@ -279,8 +277,8 @@ pub(crate) fn purge(scope: &str) -> Command {
     Command::Invalidate(Invalidation { distribution, scopes, effect: Effect::Hard })
 }
 
-pub(crate) fn visit(world: &Arc<World>, target: &str) -> Response {
-    edge::visit(world, request(target)).now_or_never().expect("an answer at once")
+pub(crate) fn visit(world: &Arc<Edge>, target: &str) -> Response {
+    edge::handle(world, request(target)).now_or_never().expect("an answer at once")
 }
 
 pub(crate) fn target(object: u64) -> String {

@@ -214,7 +214,7 @@ def inspect_and_tail(day, browser):
     browser.go("/inspect")
     browser.until("the waterfall", is_traced_to_the_origin)
     browser.check("inspect")
-    browser.go("/inspect?url=http://shop.example/admin/x", "Rule no-admin", "Not cached")
+    browser.go("/inspect?url=http://shop.example/admin/x", "no-admin: refuses with 403", "Not cached")
     browser.go("/tail", "shop.example/a.css")
     browser.check("tail")
     browser.type("Status", "4xx")

@@ -33,6 +33,7 @@ use wire::caches::{
 };
 use wire::codec;
 use wire::enrol::Short;
+use wire::explain::{ExplainRequest, Explanation, TraceSteps, TracedSteps};
 use wire::gossip::{Facts, Served};
 use wire::origins::{GetOrigins, Seen};
 use wire::query::{Query, QueryError, Request};
@@ -252,6 +253,26 @@ impl follow::Members for FakeBackend {
     }
 }
 
+impl FakeBackend {
+    fn explanation(&self, request: &ExplainRequest) -> Option<Explanation> {
+        let host = Url::parse(&request.url).ok()?.authority.host;
+        Some(Explanation {
+            distribution: Log::state(self).distribution_for(&host)?.name.to_string(),
+            pattern: None,
+            directory: "/".into(),
+            key: vec!["host".into(), "path".into()],
+            blocked_by: None,
+            rules: Vec::new(),
+            rewritten_url: None,
+            steps: Vec::new(),
+            decision: model::explanation::Decision::Lookup,
+            status: None,
+            origin_request: None,
+            not_cached: None,
+        })
+    }
+}
+
 impl Nodes for FakeBackend {
     fn members(&self) -> BTreeMap<NodeName, bool> {
         [(name("alpha"), true), (name("beta"), false)].into()
@@ -273,6 +294,13 @@ impl Nodes for FakeBackend {
             Explain::NAME => Ok(codec::encode(&Vec::<Tagged>::new())),
             GetEviction::NAME => Ok(codec::encode(&Some(Eviction { seconds: 5, hits: 1 }))),
             Erase::NAME => Ok(codec::encode(&Ok::<u64, String>(2))),
+            TraceSteps::NAME => {
+                Ok(codec::encode(&TracedSteps { status: 200, ..Default::default() }))
+            }
+            ExplainRequest::NAME => {
+                let request: ExplainRequest = codec::decode(body, max).unwrap();
+                Ok(codec::encode(&self.explanation(&request)))
+            }
             GetOrigins::NAME => Ok(codec::encode(&Vec::<Seen>::new())),
             _ => Err(QueryError::Unsupported),
         };
@@ -347,10 +375,6 @@ impl manage::Process for FakeBackend {
 
     fn shields_before(&self, _: &Origin) -> String {
         "all".into()
-    }
-
-    fn request(&self, _: Url, _: u128) -> BoxFuture<'_, (u16, u64)> {
-        ready((200, 0)).boxed()
     }
 
     fn function_error(&self, _: String, _: bool) -> BoxFuture<'_, Option<String>> {

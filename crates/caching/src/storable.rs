@@ -147,6 +147,23 @@ pub enum Unstorable {
 }
 
 impl Unstorable {
+    /// All of them.
+    pub const ALL: [Unstorable; 13] = [
+        Unstorable::Method,
+        Unstorable::Disabled,
+        Unstorable::Partial,
+        Unstorable::Status,
+        Unstorable::NoStore,
+        Unstorable::Private,
+        Unstorable::Authorization,
+        Unstorable::VaryAny,
+        Unstorable::VaryTooMany,
+        Unstorable::SetCookie,
+        Unstorable::Cookie,
+        Unstorable::Tags,
+        Unstorable::NeverFresh,
+    ];
+
     /// The reason for `detail` in `Cache-Status`, logs and metrics.
     pub const fn as_str(self) -> &'static str {
         match self {

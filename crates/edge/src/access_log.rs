@@ -4,10 +4,10 @@ use http::{HeaderMap, StatusCode};
 use model::fields::Common;
 use ports::Said;
 use ports::account::TOLD;
-use ports::resolved::Resolved;
-use serve::{Headers, World};
+use serve::Headers;
 
-use crate::parse::Parsed;
+use crate::Edge;
+use crate::request::ViewerRequest;
 
 /// The header fields of a response that logs tell.
 const OF_THE_RESPONSE: [Common; 3] = [
@@ -17,22 +17,21 @@ const OF_THE_RESPONSE: [Common; 3] = [
 ];
 
 /// Notes them for a new request, if there is a log for it.
-pub(crate) fn begin(world: &World, parsed: &Parsed, resolved: &Resolved) -> Option<Box<Said>> {
-    let stream = resolved.behavior().real_time_log_config.as_ref();
-    let stream = stream.and_then(|name| world.ledger.state().real_time_log(name).cloned());
-    if stream.is_none() && !resolved.distribution.is_logged() {
+pub(crate) fn begin(edge: &Edge, request: &ViewerRequest) -> Option<Box<Said>> {
+    let stream = request.behavior().real_time_log_config.as_ref();
+    let stream = stream.and_then(|name| edge.world.ledger.state().real_time_log(name).cloned());
+    if stream.is_none() && !request.site().is_logged() {
         return None;
     }
-    let (_, header_bytes) = parsed.sent;
-    let bytes = (header_bytes + parsed.url.target.len()) as u64;
-    let bytes = bytes + parsed.body.bytes().unwrap_or_default();
-    let country = stream.as_ref().and_then(|_| world.countries.of(parsed.viewer.address()));
-    let fields = TOLD.each_ref().map(|name| parsed.headers.get(name).cloned());
+    let bytes = (request.head_size.bytes + request.sent.target.len()) as u64;
+    let bytes = bytes + request.body.bytes().unwrap_or_default();
+    let country = stream.as_ref().and_then(|_| edge.ports.countries.of(request.viewer?.address()));
+    let fields = TOLD.each_ref().map(|name| request.headers.get(name).cloned());
     let has_all = stream
         .as_ref()
         .is_some_and(|log| log.fields.iter().any(|field| field.as_str().starts_with("cs-header")));
-    let headers = if has_all { parsed.headers.clone() } else { HeaderMap::new() };
-    let channel = parsed.channel;
+    let headers = if has_all { request.headers.clone() } else { HeaderMap::new() };
+    let channel = request.channel;
     Some(Box::new(Said { fields, headers, bytes, channel, country, stream, ..Said::default() }))
 }
 

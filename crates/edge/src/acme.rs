@@ -7,33 +7,37 @@
 use control::acme::Proof;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
-use model::Host;
+use model::{Host, Path};
 use ports::{Account, Body};
 use serve::{Response, World};
 use sha2::{Digest, Sha256};
-
-use crate::parse::Parsed;
 
 /// The path of a token (RFC 8555 §8.3).
 const PATH: &str = "/.well-known/acme-challenge/";
 
 /// The answer, if the request is for one. It comes before redirects, and whatever the distribution
 /// allows.
-pub(crate) fn answer(world: &World, asked: &Parsed, account: &mut Account) -> Option<Response> {
-    let token = asked.path.as_str().strip_prefix(PATH)?;
+pub(crate) fn answer(
+    world: &World,
+    method: &Method,
+    host: &Host,
+    path: &Path,
+    account: &mut Account,
+) -> Option<Response> {
+    let token = path.as_str().strip_prefix(PATH)?;
     let state = world.ledger.state();
     let is_asked = |answer: &String| {
         let known = answer.split_once('.').map(|(known, _)| known);
         known.is_some_and(|known| is_same(known.as_bytes(), token.as_bytes()))
     };
-    let answer = state.acme().answers(&asked.host, Proof::Http).find(is_asked)?;
+    let answer = state.acme().answers(host, Proof::Http).find(is_asked)?;
     account.detail = Some("acme-challenge");
-    account.host = Some(asked.host.clone());
-    account.path = Some(asked.path.clone());
+    account.host = Some(host.clone());
+    account.path = Some(path.clone());
     let mut headers = HeaderMap::new();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/octet-stream"));
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    let body = match asked.method {
+    let body = match *method {
         Method::HEAD => Body::Empty,
         _ => Body::from_bytes(answer.into()),
     };

@@ -5,7 +5,7 @@ use policy::cloudfront::{REQUEST_ID, mark_response, request_id};
 use ports::Account;
 use serve::{Response, World};
 
-use crate::visit::Visit;
+use crate::request::ViewerRequest;
 
 /// Gives a request its id.
 pub(crate) fn begin(world: &World, account: &mut Account) {
@@ -13,13 +13,13 @@ pub(crate) fn begin(world: &World, account: &mut Account) {
 }
 
 /// Adds the id for the origin, and drops ranges that CloudFront would ignore.
-pub(crate) fn rewrite(visit: &mut Visit, account: &Account) {
+pub(crate) fn rewrite(request: &mut ViewerRequest, account: &Account) {
     if let Some(id) = account.request_id.as_deref() {
-        visit.headers.insert(REQUEST_ID, id.clone());
+        request.headers.insert(REQUEST_ID, id.clone());
     }
-    let is_strict = visit.resolved.distribution.cloudfront_statuses;
-    if is_strict && !caching::has_ordered_ranges(&visit.headers) {
-        visit.headers.remove(RANGE);
+    let is_strict = request.resolved.distribution.cloudfront_statuses;
+    if is_strict && !caching::has_ordered_ranges(&request.headers) {
+        request.headers.remove(RANGE);
     }
 }
 

@@ -24,14 +24,11 @@ use model::{Authority, Viewer};
 use policy::esi::{Source, TEMPLATE};
 use ports::resolved::Resolved;
 use ports::{Account, Body, BodyError, BodyStream, Channel, Chunk, body};
-use serve::delivery::recall::{Parts, Recall, Watched};
-use serve::refusal::Refusal;
 use serve::respond::encode;
-use serve::{Delivery, Headers, Request, Response, World};
+use serve::{Delivery, Headers, Parts, Refusal, Request, Response, World};
 
-use crate::visit::Visit;
+use crate::Edge;
 
-pub(crate) use page::Fetch;
 use page::{EsiError, Page};
 
 /// Request headers that are about the page or the request's body, and not about a fragment.
@@ -50,29 +47,21 @@ static OF_THE_PAGE: [HeaderName; 10] = [
 
 /// What the fragments of a page are requested with.
 pub(crate) struct Context {
-    resolved: Resolved,
-    scheme: policy::Scheme,
-    port: Option<u16>,
-    viewer: Viewer,
-    headers: HeaderMap,
-    fetch: Fetch,
+    pub(crate) resolved: Resolved,
+    pub(crate) scheme: policy::Scheme,
+    pub(crate) port: Option<u16>,
+    pub(crate) viewer: Viewer,
+    pub(crate) headers: HeaderMap,
 }
 
 /// The next pieces of a page.
 type Pieces = BoxStream<'static, Result<Vec<Bytes>, EsiError>>;
 
 impl Context {
-    /// That of `visit`, as its `viewer` sent it.
-    pub(crate) fn of(visit: &Visit, viewer: Viewer, fetch: Fetch) -> Box<Context> {
-        let Visit { scheme, port, .. } = *visit;
-        let (resolved, headers) = (visit.resolved.clone(), visit.headers.clone());
-        Box::new(Context { resolved, scheme, port, viewer, headers, fetch })
-    }
-
     /// The page for `response`, which [is a template](is_template).
     pub(crate) async fn assemble(
-        mut self: Box<Self>,
-        world: &Arc<World>,
+        mut self,
+        edge: &Arc<Edge>,
         mut response: Response,
         account: &Account,
     ) -> Result<Response, Refusal> {
@@ -85,7 +74,7 @@ impl Context {
         }
         headers.remove(TEMPLATE);
         caching::set_assembled(&mut headers, &behavior.cache_policy);
-        let coding = self.negotiate(world, status, &mut headers);
+        let coding = self.negotiate(&edge.world, status, &mut headers);
         if is_head {
             return Ok(Response::new(status, headers, Body::Empty));
         }
@@ -93,15 +82,15 @@ impl Context {
         let Resolved { asked, .. } = &self.resolved;
         let authority = Authority { host: asked.host.clone(), port: self.port };
         let source = Source { authority, path: asked.path.clone() };
-        let page = Page::new(world.clone(), *self);
+        let page = Page::new(edge.clone(), self);
         let template = page.read(response).await.map_err(refuse)?;
         let parts = page.parts().clone();
         let body = body(page.expand(&template, vec![source]), &parts).await.map_err(refuse)?;
         let body = match coding {
-            Some(coding) => compressed(world, body, coding),
+            Some(coding) => compressed(&edge.world, body, coding),
             None => body,
         };
-        let delivery = Delivery::of(Recall(Watched::Parts(parts)));
+        let delivery = Delivery::of_page(parts);
         Ok(Response { status, headers: headers.into(), body, delivery })
     }
 

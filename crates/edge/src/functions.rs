@@ -15,44 +15,45 @@ use policy::function::{
 };
 use ports::resolved::{Detour, Resolved};
 use ports::{Account, Body, FunctionCall, FunctionFault};
-use serve::refusal::Refusal;
 use serve::respond::{self, cache_status};
-use serve::{Response, World};
+use serve::{Refusal, Response, World};
 
-use crate::rewrite;
-use crate::visit::Visit;
+use crate::request::ViewerRequest;
+use crate::{Edge, headers};
 
 /// The detail of a response that a function has written itself.
 const GENERATED: &str = "FunctionGeneratedResponse";
 
-/// Runs the function for viewers' requests, which may change `visit`. Returns its response, if it
+/// Runs the function for viewers' requests, which may change `request`. Returns its response, if it
 /// answers itself.
 pub(crate) async fn on_request(
-    world: &Arc<World>,
-    visit: &mut Visit,
+    edge: &Arc<Edge>,
+    request: &mut ViewerRequest,
     account: &mut Account,
 ) -> Result<Option<Response>, Refusal> {
-    let functions = visit.resolved.behavior().functions.as_ref();
+    let functions = request.resolved.behavior().functions.as_ref();
     let Some(name) = functions.and_then(|functions| functions.viewer_request.clone()) else {
         return Ok(None);
     };
-    let watching = Watching::at(visit, &visit.headers, name, account);
-    let (returned, origin, flawed) = watching.call(world, "viewer-request", None).await?;
+    let input = FunctionInput::at(request, &request.headers, name, account);
+    let (returned, origin, flawed) = input.call(edge, "viewer-request", None).await?;
     match returned {
         Returned::Response(written) => {
             let empty = FunctionResponse::default();
             let changed = empty.changed(&written, &HeaderMap::new()).map_err(flawed)?;
-            Ok(Some(generated(world, changed, account)))
+            Ok(Some(generated(&edge.world, changed, account)))
         }
         Returned::Request(now) => {
-            let path = &visit.resolved.asked.path;
-            let changed = watching.request.changed(&now, path, &visit.headers).map_err(&flawed)?;
+            let path = &request.resolved.asked.path;
+            let changed = input.request.changed(&now, path, &request.headers).map_err(&flawed)?;
             let AskedNow { path, headers } = changed;
-            visit.headers = headers;
-            if path != visit.resolved.asked.path || origin.is_some() {
-                visit.resolved = rewritten(&visit.resolved, path, origin).map_err(flawed)?;
-                account.note(&visit.resolved);
+            request.headers = headers;
+            if path != request.resolved.asked.path || origin.is_some() {
+                request.resolved = rewritten(&request.resolved, path, origin).map_err(flawed)?;
+                account.note(&request.resolved);
             }
+            account
+                .explain(|| format!("{} goes on with {}", input.name, request.resolved.asked.path));
             Ok(None)
         }
     }
@@ -89,7 +90,7 @@ fn written(status: StatusCode, mut headers: HeaderMap, body: Vec<u8>, method: &M
 }
 
 /// A request as a function sees it.
-pub(crate) struct Watching {
+pub(crate) struct FunctionInput {
     name: DefinitionName,
     request: FunctionRequest,
     resolved: Resolved,
@@ -97,24 +98,36 @@ pub(crate) struct Watching {
     request_id: Option<String>,
 }
 
-impl Watching {
-    /// The function for the response to `visit`, if there is one.
-    pub(crate) fn of(world: &World, visit: &Visit, account: &Account) -> Option<Box<Watching>> {
-        let name = visit.resolved.behavior().functions.as_ref()?.viewer_response.clone()?;
+impl FunctionInput {
+    /// The function for the response to `request`, if there is one.
+    pub(crate) fn of(
+        edge: &Edge,
+        request: &ViewerRequest,
+        account: &Account,
+    ) -> Option<Box<FunctionInput>> {
+        let name = request.resolved.behavior().functions.as_ref()?.viewer_response.clone()?;
         // A viewer may have made up what it says about itself.
-        let mut headers = visit.headers.clone();
-        rewrite::describe(world, visit, &mut headers);
+        let mut headers = request.headers.clone();
+        headers::describe(edge, request, &mut headers);
         // A WebSocket has no response that could be changed.
-        visit.websocket.is_none().then(|| Box::new(Watching::at(visit, &headers, name, account)))
+        request
+            .websocket
+            .is_none()
+            .then(|| Box::new(FunctionInput::at(request, &headers, name, account)))
     }
 
-    fn at(visit: &Visit, headers: &HeaderMap, name: DefinitionName, account: &Account) -> Watching {
-        let Visit { method, sent, resolved, .. } = visit;
-        Watching {
+    fn at(
+        request: &ViewerRequest,
+        headers: &HeaderMap,
+        name: DefinitionName,
+        account: &Account,
+    ) -> FunctionInput {
+        let ViewerRequest { method, sent, resolved, .. } = request;
+        FunctionInput {
             name,
             request: FunctionRequest::of(method, &sent.host, &resolved.asked.path, headers),
             resolved: resolved.clone(),
-            viewer: visit.viewer.map_or(String::new(), |viewer| viewer.address().to_string()),
+            viewer: request.viewer.map_or(String::new(), |viewer| viewer.address().to_string()),
             request_id: account.request_id.as_ref().and_then(|id| Some(id.to_str().ok()?.into())),
         }
     }
@@ -127,14 +140,15 @@ impl Watching {
     /// Runs the function for responses, which may change `response`.
     pub(crate) async fn on_response(
         self,
-        world: &Arc<World>,
+        edge: &Arc<Edge>,
         response: Response,
         account: &mut Account,
     ) -> Response {
         let Response { status, headers, body, delivery } = response;
         let headers = headers.into_map();
-        match self.change(world, status, &headers).await {
-            Err(refusal) => respond::refuse(world, &refusal, account),
+        account.explain(|| format!("{} gets the response", self.name));
+        match self.change(edge, status, &headers).await {
+            Err(refusal) => respond::refuse(&edge.world, &refusal, account),
             Ok(AnsweredNow { status, headers: mut now, body: Some(body) }) => {
                 if now.get(CONTENT_ENCODING) == headers.get(CONTENT_ENCODING) {
                     now.remove(CONTENT_ENCODING);
@@ -149,12 +163,12 @@ impl Watching {
 
     async fn change(
         &self,
-        world: &Arc<World>,
+        edge: &Arc<Edge>,
         status: StatusCode,
         headers: &HeaderMap,
     ) -> Result<AnsweredNow, Refusal> {
         let before = FunctionResponse::of(status, headers);
-        let (returned, _, flawed) = self.call(world, "viewer-response", Some(&before)).await?;
+        let (returned, _, flawed) = self.call(edge, "viewer-response", Some(&before)).await?;
         match returned {
             Returned::Response(now) => before.changed(&now, headers).map_err(flawed),
             Returned::Request(_) => Err(flawed(Flaw::Shape("a request".into()))),
@@ -164,17 +178,17 @@ impl Watching {
     /// Calls the function. Also returns what to do about flaws of its result.
     async fn call(
         &self,
-        world: &Arc<World>,
+        edge: &Arc<Edge>,
         event_type: &'static str,
         response: Option<&FunctionResponse>,
     ) -> Result<(Returned, Option<ChosenOrigin>, impl Fn(Flaw) -> Refusal + use<>), Refusal> {
         let failed = Refusal::Function(FunctionFault::Failed);
-        let runner = world.functions.clone().ok_or_else(|| failed.clone())?;
-        let state = world.ledger.state();
+        let runner = edge.ports.functions.clone().ok_or_else(|| failed.clone())?;
+        let state = edge.world.ledger.state();
         let function = state.function_of(&self.resolved.distribution, &self.name);
         let function = function.cloned().ok_or(failed)?;
         let (site, new_id) =
-            (&self.resolved.distribution, || format!("{:032x}", world.host.dice()));
+            (&self.resolved.distribution, || format!("{:032x}", edge.world.host.dice()));
         let occasion = Occasion {
             distribution_domain_name: self.resolved.asked.host.to_string(),
             distribution_id: match site.cloudfront_headers {
@@ -191,7 +205,7 @@ impl Watching {
             request: self.request.to_text(),
             response: response.map(FunctionResponse::to_text).unwrap_or_default(),
             query: self.resolved.asked.path.query().map(str::to_owned),
-            date: world.host.wall().duration_since(UNIX_EPOCH).unwrap_or_default(),
+            date: edge.world.host.wall().duration_since(UNIX_EPOCH).unwrap_or_default(),
         };
         drop(state);
         let result = runner.call(call).await.map_err(Refusal::Function)?;

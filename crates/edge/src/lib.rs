@@ -1,200 +1,118 @@
-//! What an edge does for a viewer: the steps of a request before the cache, and those of its
-//! response after it.
+//! What an edge does for a viewer.
+//!
+//! A request is described once (`describe`), and one list of steps decides what becomes of it
+//! (`steps`). `execute` carries the decision out, with the cache of the `serve` crate or on the pass
+//! path, and `response` has the steps after that. ESI fragments, error pages, prefetches, [`warm`]
+//! and [`trace`] run the same list. [`explain`] and rehearsals run it too, and stop at the decision
+//! (`prediction`).
 
-mod acme;
+// A request, and the features that its steps call.
+mod request;
 mod health;
-mod parse;
-mod resolve;
+mod acme;
 mod access_log;
-mod visit;
-mod enforce;
-mod rules;
-mod rewrite;
+mod access;
+mod headers;
 mod cloudfront;
-mod functions;
-mod esi;
-mod finish;
-mod clue;
-mod pass;
-mod prefetch;
-mod observe;
 mod rollout;
-mod admit;
-mod cacheable;
-mod rehearse;
+mod rules;
+mod functions;
+mod advice;
 mod purge;
-mod warm;
 
-use std::future::ready;
+// The decision.
+mod decision;
+mod snapshot;
+mod steps;
+
+// What follows it.
+mod pass;
+mod prediction;
+mod rehearsal;
+mod describe;
+mod prefetch;
+mod cache;
+mod execute;
+mod esi;
+mod response;
+mod exchange;
+mod warm;
+mod explain;
+
 use std::sync::Arc;
 
-use futures_util::FutureExt;
-use futures_util::future::{BoxFuture, Either};
-use model::Tier;
-use policy::rules::Match;
-use ports::{Account, authenticates_connection};
-use serve::refusal::Refusal;
-use serve::{Request, Response, World, limits, respond};
+use ports::{Account, Authenticator, Countries, Functions, SiteKeys};
+use serve::{Recorder, World};
 
 pub use acme::tls_challenge;
+pub use describe::tls_terms;
+pub use exchange::handle;
+pub use explain::{explain, trace};
 pub use health::HEALTH_HOST;
-pub use rehearse::{end_rehearsal, rehearsal_findings, start_rehearsal};
-pub use resolve::tls_terms;
-pub use warm::{Warmed, trace, warm};
+pub use pass::{Changes, WebSockets};
+pub use rehearsal::{Rehearsals, end_rehearsal, rehearsal_findings, start_rehearsal};
+pub use rollout::RolloutCounts;
+pub use warm::{Warmed, warm};
 
-use admit::{Early, begin};
-use cacheable::Cacheable;
-use finish::Finish;
-use rules::Rules;
-use visit::Visit;
+use access::Signatures;
+use rules::KeySets;
 
-/// Answers one viewer. Every request gets a response: errors become a status and a sentence.
-pub fn visit(world: &Arc<World>, request: Request) -> BoxFuture<'static, Response> {
-    match health::answer(world, &request) {
-        Some(answer) => ready(answer).boxed(),
-        None => visit_in(world, request, None),
+/// The ports that only an edge needs.
+#[derive(Clone)]
+pub struct Ports {
+    /// Finds the country of a viewer.
+    pub countries: Arc<dyn Countries>,
+    /// Verifies and encrypts with the public keys of sites.
+    pub site_keys: Arc<dyn SiteKeys>,
+    /// Checks passwords and tokens for rules, if this node does.
+    pub authenticator: Option<Arc<dyn Authenticator>>,
+    /// Runs the functions of sites, if this node does.
+    pub functions: Option<Arc<dyn Functions>>,
+}
+
+/// A node, with what it keeps for its viewers.
+pub struct Edge {
+    /// The node and its cache.
+    pub world: Arc<World>,
+    /// The ports besides those of the node.
+    pub ports: Ports,
+    /// The open WebSockets.
+    pub websockets: WebSockets,
+    /// Requests in progress that change something at an origin.
+    pub changes: Changes,
+    /// What this edge has counted for running rollouts.
+    pub rollouts: RolloutCounts,
+    /// The rehearsals on this edge.
+    pub rehearsals: Rehearsals,
+    signatures: Signatures,
+    key_sets: KeySets,
+}
+
+impl Edge {
+    /// An edge with room for `websockets_max` open WebSockets.
+    pub fn new(world: Arc<World>, ports: Ports, websockets_max: usize) -> Arc<Edge> {
+        Arc::new(Edge {
+            world,
+            ports,
+            websockets: WebSockets::at_most(websockets_max),
+            changes: Changes::default(),
+            rollouts: RolloutCounts::default(),
+            rehearsals: Rehearsals::default(),
+            signatures: Signatures::default(),
+            key_sets: KeySets::default(),
+        })
     }
 }
 
-/// The same with the number of its trace, if it has one already. What is large is boxed, here and
-/// below, and so are steps that a hit does not need: a future is moved with all that it may hold.
-fn visit_in(
-    world: &Arc<World>,
-    request: Request,
-    trace: Option<u128>,
-) -> BoxFuture<'static, Response> {
-    let mut account = Box::new(Account::open(world.host.now(), Tier::Edge, request.method.clone()));
-    (account.viewer, account.protocol) = (Some(request.viewer), Some(request.version));
-    account.scheme = Some(request.scheme);
-    let begun = begin(world, request, trace, &mut account);
-    let world = world.clone();
-    let respond = async move {
-        let mut response = match begun {
-            Ok(visit) => exchange(&world, visit, &mut account).await,
-            Err(Early::Answer(answer)) => *answer,
-            Err(Early::Refusal(refusal)) => respond::refuse(&world, &refusal, &mut account),
-        };
-        if account.request_id.is_some() {
-            cloudfront::finish(&world, &mut response, &account);
+impl Recorder for Edge {
+    fn world(&self) -> &World {
+        &self.world
+    }
+
+    fn record(&self, mut account: Box<Account>) {
+        if account.observation.is_some() {
+            self.rehearsals.queue(&mut account);
         }
-        account.answered(world.host.now(), response.status);
-        if account.staging.is_some() || account.observation.is_some() {
-            rollout::count(&world, &mut response, &mut account);
-            observe::passed(&mut response, &mut account);
-        }
-        if let Some(said) = &mut account.said {
-            access_log::finish(said, response.status, &response.headers);
-        }
-        Response { delivery: response.delivery.on(world, account), ..response }
-    };
-    respond.boxed()
+        self.world.journal.record(*account);
+    }
 }
-
-async fn exchange(world: &Arc<World>, visit: Box<Visit>, account: &mut Account) -> Response {
-    if let Some(dialect) = purge::dialect(&visit) {
-        let taken = Box::pin(purge::take(world, *visit, dialect, account)).await;
-        return taken.unwrap_or_else(|refusal| respond::refuse(world, &refusal, account));
-    }
-    if visit.resolved.distribution.has_rules()
-        && let Some(matches) = rules::find(world, &visit)
-    {
-        return Box::pin(exchange_with_rules(world, visit, matches, account)).await;
-    }
-    let finish = Finish::of(world, &visit, account, fragment);
-    let answered = answer(world, visit, account).await;
-    let rest = match finish.answer(world, answered, account) {
-        Either::Left(response) => return response,
-        Either::Right(rest) => rest,
-    };
-    rest.await
-}
-
-async fn exchange_with_rules(
-    world: &Arc<World>,
-    mut visit: Box<Visit>,
-    matches: Vec<Match>,
-    account: &mut Account,
-) -> Response {
-    let mut rules = Rules::of(&visit, false);
-    let verdict = rules.apply(world, &mut visit, matches, account).await;
-    let finish = Finish::of(world, &visit, account, fragment);
-    let answered = match verdict {
-        Ok(()) => answer(world, visit, account).await,
-        Err(refusal) => Err(refusal),
-    };
-    let answered = answered.map_err(|refusal| rules.refusal(world, refusal));
-    let response = match finish.answer(world, answered, account) {
-        Either::Left(response) => response,
-        Either::Right(rest) => rest.await,
-    };
-    rules.finish(world, response)
-}
-
-/// Answers the request for an ESI fragment: a viewer's request, without the steps of [`Finish`].
-fn fragment<'a>(
-    world: &'a Arc<World>,
-    request: Request,
-    account: &'a mut Account,
-) -> BoxFuture<'a, Response> {
-    account.protocol = Some(request.version);
-    let respond = async move {
-        let answered = match begin(world, request, None, account) {
-            Ok(visit) if visit.resolved.distribution.has_rules() => {
-                Box::pin(fragment_with_rules(world, visit, account)).await
-            }
-            Ok(visit) => answer(world, visit, account).await,
-            Err(Early::Answer(answer)) => Ok(*answer),
-            Err(Early::Refusal(refusal)) => Err(refusal),
-        };
-        answered.unwrap_or_else(|refusal| respond::refuse(world, &refusal, account))
-    };
-    respond.boxed()
-}
-
-async fn fragment_with_rules(
-    world: &Arc<World>,
-    mut visit: Box<Visit>,
-    account: &mut Account,
-) -> Result<Response, Refusal> {
-    if let Some(matches) = rules::find(world, &visit) {
-        Rules::of(&visit, true).apply(world, &mut visit, matches, account).await?;
-    }
-    answer(world, visit, account).await
-}
-
-async fn answer(
-    world: &Arc<World>,
-    mut visit: Box<Visit>,
-    account: &mut Account,
-) -> Result<Response, Refusal> {
-    if let Some(fixed) = admit::before_function(world, &mut visit, account)? {
-        return Ok(*fixed);
-    }
-    if visit.resolved.behavior().functions.is_some()
-        && let Some(written) = Box::pin(functions::on_request(world, &mut visit, account)).await?
-    {
-        return Ok(written);
-    }
-    admit::after_function(&mut visit, account)?;
-    if let Some(sent) = visit.websocket.take() {
-        limits::check_miss(world, visit.miss_limits(), account)?;
-        return Box::pin(pass::websocket::open(world, *visit, sent, account)).await;
-    }
-    if !visit.is_plain_read() || authenticates_connection(&visit.headers) {
-        limits::check_miss(world, visit.miss_limits(), account)?;
-        return Box::pin(pass::through(world, *visit, account)).await;
-    }
-    if let Some(reason) = pass::bypass::reason(&visit) {
-        return Box::pin(pass::bypass::send(world, visit, reason, account)).await;
-    }
-    let consistency = visit::consistency(world, &visit.resolved).await;
-    let lookup = Cacheable::of(world, &mut visit, account.began, consistency)?;
-    let missing = match lookup.at_hand(world, account) {
-        Either::Left(response) => return Ok(response),
-        Either::Right(missing) => missing,
-    };
-    Box::pin(missing.bring(world, visit.connection(false), account)).await
-}
-
-#[cfg(test)]
-mod tests;

@@ -13,32 +13,29 @@ use model::{DistributionName, Host, Invalidation, Level, WhenFenced};
 use policy::purge::{Dialect, FastlyRoute, PurgeError, Request, Sender};
 use ports::{Account, Body, Purged, Purger};
 use serde_json::{Value, json};
-use serve::refusal::Refusal;
 use serve::respond::cache_status;
-use serve::{Response, World};
+use serve::{Refusal, Response, World};
 
-use crate::visit::Visit;
+use crate::request::ViewerRequest;
 
 /// How long the answer may take: a little longer than a lease of ten seconds.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// The dialect of `visit`, if it is a purge. This node's own requests, such as those of
-/// `shoal warm`, have its address, and never purge.
-pub(crate) fn dialect(visit: &Visit) -> Option<Dialect> {
-    let line = (&visit.method, &visit.resolved.asked.path);
-    let dialect = policy::purge::dialect(&visit.resolved.distribution, line, &visit.headers)?;
-    (visit.channel.id.is_some() || !matches!(dialect, Dialect::Get(_))).then_some(dialect)
+/// The dialect of `request`, if it is a purge; an error if its sender may not purge.
+pub(crate) fn recognize(request: &ViewerRequest) -> Result<Option<Dialect>, Refusal> {
+    let line = (&request.method, &request.resolved.asked.path);
+    let dialect = policy::purge::dialect(request.site(), line, &request.headers);
+    dialect.map(|dialect| authorize(request).map(|()| dialect)).transpose()
 }
 
 /// Executes a viewer's purge.
-pub(crate) async fn take(
+pub(crate) async fn execute(
     world: &World,
-    visit: Visit,
+    request: ViewerRequest,
     dialect: Dialect,
     account: &mut Account,
 ) -> Result<Response, Refusal> {
-    authorize(&visit)?;
-    let (distribution, viewer) = (visit.resolved.distribution.clone(), visit.viewer);
+    let (distribution, viewer) = (request.resolved.distribution.clone(), request.viewer);
     if let Dialect::Fastly(id, route) = &dialect {
         check_service(world, &distribution.name, id)?;
         if *route == FastlyRoute::Describe {
@@ -46,7 +43,7 @@ pub(crate) async fn take(
             return Ok(respond(world, StatusCode::OK, &service, account));
         }
     }
-    let purge = read(world, visit, &dialect).await?;
+    let purge = read(world, request, &dialect).await?;
     let wanted = match distribution.purging.when_fenced {
         WhenFenced::Revalidate | WhenFenced::Refuse => Level::Fenced,
         WhenFenced::StaleOk => Level::Applied,
@@ -72,13 +69,13 @@ pub(crate) async fn take(
     Ok(respond(world, status, &body, account))
 }
 
-fn authorize(visit: &Visit) -> Result<(), Refusal> {
-    let purging = &visit.resolved.distribution.purging;
+fn authorize(request: &ViewerRequest) -> Result<(), Refusal> {
+    let purging = &request.resolved.distribution.purging;
     let sender = Sender {
-        viewer: visit.viewer.filter(|_| purging.has_senders()).ok_or(Refusal::Method)?,
-        is_behind_trusted_proxy: visit.channel.is_from_proxy,
-        hides_forwarding: visit.hides_forwarding,
-        headers: &visit.headers,
+        viewer: request.viewer.filter(|_| purging.has_senders()).ok_or(Refusal::Method)?,
+        is_behind_trusted_proxy: request.channel.is_from_proxy,
+        hides_forwarding: request.hides_forwarding,
+        headers: &request.headers,
     };
     sender.is_trusted(purging).then_some(()).ok_or(Refusal::Token)
 }
@@ -93,8 +90,12 @@ fn check_service(world: &World, ours: &DistributionName, id: &str) -> Result<(),
     }
 }
 
-async fn read(world: &World, visit: Visit, dialect: &Dialect) -> Result<Invalidation, PurgeError> {
-    let Visit { body, resolved, sent, headers, .. } = visit;
+async fn read(
+    world: &World,
+    request: ViewerRequest,
+    dialect: &Dialect,
+) -> Result<Invalidation, PurgeError> {
+    let ViewerRequest { body, resolved, sent, headers, .. } = request;
     let mut room = PURGE_BODY_BYTES_MAX;
     let reserve = |bytes| room.checked_sub(bytes).map(|left| room = left).is_some();
     let body = body.collect(reserve).await.ok().flatten().ok_or(PurgeError::Body)?;

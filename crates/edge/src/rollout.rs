@@ -2,44 +2,43 @@
 //!
 //! Later steps and the tiers above follow the distribution that is chosen here.
 
+mod counts;
+
 use std::sync::Arc;
 
-use control::State;
 use futures_util::FutureExt;
 use http::{HeaderValue, Method};
 use model::limits::rollouts::PROBE_INTERVAL;
 use model::rollout::HEADER;
-use model::{Attributes, Authority, CacheKey};
-use ports::account::trial::Side;
-use ports::account::{Outcome, Staging};
+use model::{Attributes, CacheKey};
+use ports::account::{Outcome, Side, Staging};
 use ports::resolved::Resolved;
 use ports::{Account, FunctionFault};
-use serve::origin::check;
-use serve::refusal::Refusal;
-use serve::world::rollouts::Tally;
-use serve::{Response, World};
+use serve::{Refusal, Response, World, origin};
 
-use crate::parse::Parsed;
+use crate::Edge;
+use crate::request::ViewerRequest;
 
-/// The request under the candidate, if it gets that; or else `current`.
-pub(crate) fn choose(
-    world: &World,
-    state: &State,
-    current: Resolved,
-    parsed: &mut Parsed,
-    account: &mut Account,
-) -> Resolved {
-    let Some((rollout, candidate)) = state.candidate(&current.distribution.name) else {
-        return current;
-    };
+use counts::Tally;
+
+pub use counts::RolloutCounts;
+
+/// Gives `request` the candidate, if its distribution is in a rollout that covers it.
+pub(crate) fn choose(world: &World, request: &mut ViewerRequest, account: &mut Account) {
+    let state = world.ledger.state();
+    if !state.has_rollouts() {
+        return;
+    }
+    let Some((rollout, candidate)) = state.candidate(&request.site().name) else { return };
     // Hashes are compared, so that the time says nothing about the secret.
     let is_secret = |given: HeaderValue| {
         let secret = state.rollout_secret(rollout.id);
         CacheKey::of(&[given.as_bytes()]) == CacheKey::of(&[secret.as_bytes()])
     };
-    let side = if parsed.headers.remove(HEADER).is_some_and(is_secret) {
+    let is_covered = |viewer| rollout.audience().covers(rollout.id, &world.name, viewer);
+    let side = if request.headers.remove(HEADER).is_some_and(is_secret) {
         Side::Chosen
-    } else if rollout.audience().covers(rollout.id, &world.name, parsed.viewer) {
+    } else if request.viewer.is_some_and(is_covered) {
         Side::Candidate
     } else {
         Side::Current
@@ -47,20 +46,20 @@ pub(crate) fn choose(
     account.staging = Some(Box::new(Staging {
         stage: (rollout.id, rollout.stage),
         side,
-        current: current.distribution.clone(),
-        key: current.key(&parsed.headers).ring_point(),
-        port: Authority::port_in(&parsed.url.host),
+        current: request.resolved.distribution.clone(),
+        key: request.resolved.key(&request.headers).ring_point(),
+        port: request.port,
     }));
-    if side == Side::Current {
-        return current;
+    let version = if side == Side::Current { "the current version" } else { "the candidate" };
+    account.explain(|| format!("{} gives it {version} on {}", rollout.id, world.name));
+    if side != Side::Current {
+        request.resolved = Resolved::of(candidate.clone(), request.resolved.asked.clone());
+        account.target = Some(request.resolved.target());
     }
-    let resolved = Resolved::of(candidate.clone(), current.asked);
-    account.target = Some(resolved.target());
-    resolved
 }
 
 /// Counts the request that has got `response`, if it is part of a rollout.
-pub(crate) fn count(world: &Arc<World>, response: &mut Response, account: &mut Account) {
+pub(crate) fn count(edge: &Arc<Edge>, response: &mut Response, account: &mut Account) {
     let Some(staging) = account.staging.take() else { return };
     if staging.side != Side::Current {
         // Advice is about the current settings.
@@ -69,8 +68,8 @@ pub(crate) fn count(world: &Arc<World>, response: &mut Response, account: &mut A
     if staging.side == Side::Chosen {
         response.headers.unpacked().insert(HEADER, HeaderValue::from_static("candidate"));
     } else if account.detail != Some(Refusal::Fenced.detail()) {
-        let now = world.host.now();
-        let is_probe_due = world.rollouts.update(&staging.current.name, staging.stage, |tally| {
+        let now = edge.world.host.now();
+        let is_probe_due = edge.rollouts.update(&staging.current.name, staging.stage, |tally| {
             let is_failed_read = add(tally, &staging, account);
             let is_due = is_failed_read && staging.side == Side::Candidate;
             let is_due = is_due && !tally.is_probing && now >= tally.next_probe;
@@ -78,7 +77,7 @@ pub(crate) fn count(world: &Arc<World>, response: &mut Response, account: &mut A
             is_due
         });
         if is_probe_due == Some(true) {
-            probe(world, *staging, account);
+            probe(edge, *staging, account);
         }
     }
 }
@@ -117,21 +116,21 @@ fn add(tally: &mut Tally, staging: &Staging, account: &Account) -> bool {
 
 /// Asks the current version's origin for the URL that has failed under the candidate. That tells a
 /// fault of the candidate from an outage, which the current version's warm cache would hide.
-fn probe(world: &Arc<World>, Staging { stage, current, port, .. }: Staging, account: &Account) {
-    let (own, name) = (world.clone(), current.name.clone());
+fn probe(edge: &Arc<Edge>, Staging { stage, current, port, .. }: Staging, account: &Account) {
+    let (own, name) = (edge.clone(), current.name.clone());
     let (url, scheme) = (account.host.clone().zip(account.path.clone()), account.scheme);
     let task = async move {
         let mut works = false;
         if let (Some((host, path)), Some(scheme)) = (url, scheme) {
             let asked = Arc::new(Attributes { distribution: name.clone(), host, path });
-            works = check::works(&own, &Resolved::of(current, asked), (scheme, port)).await;
+            works = origin::works(&own.world, &Resolved::of(current, asked), (scheme, port)).await;
         }
-        let next_probe = own.host.now().plus(PROBE_INTERVAL);
+        let next_probe = own.world.host.now().plus(PROBE_INTERVAL);
         own.rollouts.update(&name, stage, |tally| {
             tally.comparison.probes += 1;
             tally.comparison.probe_failures += u64::from(!works);
             (tally.is_probing, tally.next_probe) = (false, next_probe);
         });
     };
-    world.host.spawn(task.boxed());
+    edge.world.host.spawn(task.boxed());
 }

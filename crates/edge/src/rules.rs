@@ -3,6 +3,7 @@
 
 mod auth;
 mod challenge;
+mod explain;
 mod key_sets;
 mod lookups;
 mod request;
@@ -20,21 +21,20 @@ use policy::rules::{Destination, Match, Request};
 use ports::Account;
 use ports::account::RuleMatches;
 use ports::resolved::Resolved;
-use serve::refusal::{Refusal, RuleAnswer};
-use serve::ruled::{Counting, MissLimits, Ruled};
-use serve::{Response, World, limits};
+use serve::{Counting, MissLimits, Refusal, Response, RuleAnswer, World, limits};
 use wire::exchange::Failure;
 
-use crate::enforce;
-use crate::visit::Visit;
+use crate::request::{Io, Kind, RuleEffects, ViewerRequest};
+use crate::{Edge, access};
 
+pub(crate) use key_sets::KeySets;
 use lookups::Lookups;
 pub(crate) use request::{change_headers, pack_headers};
 
-/// The rules that `visit` meets; `None` if nothing is to be done about rules at all.
-pub(crate) fn find(world: &World, visit: &Visit) -> Option<Vec<Match>> {
-    let (distribution, state) = (&visit.resolved.distribution, world.ledger.state());
-    let matches = request_of(visit, visit.viewer?).matches(&Lookups::of(world, &state));
+/// The rules that `request` meets; `None` if nothing is to be done about rules at all.
+pub(crate) fn find(edge: &Edge, request: &ViewerRequest) -> Option<Vec<Match>> {
+    let (distribution, state) = (&request.resolved.distribution, edge.world.ledger.state());
+    let matches = request_of(request, request.viewer?).matches(&Lookups::of(edge, &state));
     // These remove headers and cookies from every request.
     let is_for_all = |rule: &Rule| rule.challenge || rule.auth().is_some();
     let has_work =
@@ -43,10 +43,10 @@ pub(crate) fn find(world: &World, visit: &Visit) -> Option<Vec<Match>> {
 }
 
 /// Whether `request` passes the authentication that rules demand for it.
-pub(crate) async fn is_authenticated(world: &Arc<World>, request: Request<'_>) -> bool {
-    let demanded = request.authentications(&Lookups::of(world, &world.ledger.state()));
+pub(crate) async fn is_authenticated(edge: &Arc<Edge>, request: Request<'_>) -> bool {
+    let demanded = request.authentications(&Lookups::of(edge, &edge.world.ledger.state()));
     for method in demanded {
-        if auth::check(world, request, method, Mode::Enforce).await.is_err() {
+        if auth::check(edge, request, method, Mode::Enforce, Io::ALL).await.is_err() {
             return false;
         }
     }
@@ -76,14 +76,15 @@ pub(crate) struct Rules {
 }
 
 impl Rules {
-    pub(crate) fn of(visit: &Visit, is_fragment: bool) -> Rules {
+    pub(crate) fn of(request: &ViewerRequest) -> Rules {
+        let is_fragment = request.kind == Kind::Fragment;
         Rules {
-            distribution: visit.resolved.distribution.clone(),
-            path: visit.resolved.asked.path.clone(),
+            distribution: request.resolved.distribution.clone(),
+            path: request.resolved.asked.path.clone(),
             is_fragment,
             is_known: is_fragment,
             is_unknown: false,
-            browser: visit.viewer.filter(|_| wants_page(visit)),
+            browser: request.viewer.filter(|_| wants_page(request)),
             response_headers: Vec::new(),
             set_cookies: Vec::new(),
             by_status: Vec::new(),
@@ -93,19 +94,22 @@ impl Rules {
         }
     }
 
-    /// Carries out `matches`. If the request goes on, `visit` has what the later steps need.
+    /// Carries out `matches`. If the request goes on, `request` has what the later steps need.
     pub(crate) async fn apply(
         &mut self,
-        world: &Arc<World>,
-        visit: &mut Visit,
+        edge: &Arc<Edge>,
+        request: &mut ViewerRequest,
         matches: Vec<Match>,
         account: &mut Account,
     ) -> Result<(), Refusal> {
-        let (distribution, Some(viewer)) = (self.distribution.clone(), visit.viewer) else {
+        let (distribution, Some(viewer)) = (self.distribution.clone(), request.viewer) else {
             return Ok(());
         };
-        challenge::answer_solution(world, visit, viewer)?;
-        let (mut ruled, mut rewritten) = (Box::<Ruled>::default(), None);
+        if let Some(record) = &mut account.record {
+            explain::record(&request_of(request, viewer), &matches, record);
+        }
+        challenge::answer_solution(&edge.world, request, viewer)?;
+        let (mut effects, mut rewritten) = (Box::<RuleEffects>::default(), None);
         for Match { index, destination } in matches {
             let none = || Box::new(RuleMatches::none_of(distribution.clone()));
             account.rules.get_or_insert_with(none).add(index);
@@ -118,7 +122,9 @@ impl Rules {
                 Some(Destination::Rewrite(path)) => {
                     path.map(|it| rewritten = Some(it)).ok_or(Refusal::Target)
                 }
-                None => self.act(world, (visit, viewer), (index, rule), &mut ruled, account).await,
+                None => {
+                    self.act(edge, (request, viewer), (index, rule), &mut effects, account).await
+                }
             };
             if let Err(refusal) = verdict {
                 account.note_refusal(index);
@@ -127,19 +133,16 @@ impl Rules {
         }
         self.is_unknown = distribution.origin_budget.is_some()
             && !self.is_known
-            && !challenge::is_exempt(world, &request_of(visit, viewer));
+            && !challenge::is_exempt(edge, &request_of(request, viewer));
         if !self.misses.is_empty() {
             let limits = std::mem::take(&mut self.misses);
             self.miss_limits = Some(Arc::new(MissLimits { limits, are_checked: false.into() }));
         }
-        (ruled.is_unknown, ruled.miss_limits) = (self.is_unknown, self.miss_limits.clone());
-        visit.ruled = Some(ruled);
+        (effects.is_unknown, effects.miss_limits) = (self.is_unknown, self.miss_limits.clone());
+        request.rule_effects = Some(effects);
         if let Some(path) = rewritten {
-            let path = policy::asked(&distribution, path);
-            let asked = Attributes { path, ..visit.resolved.asked.as_ref().clone() };
-            let target = Resolved::of(distribution, Arc::new(asked));
-            visit.resolved = target.rewritten_from(&visit.resolved);
-            account.target = Some(visit.resolved.target());
+            request.resolved = rewrite(&request.resolved, path);
+            account.target = Some(request.resolved.target());
         }
         Ok(())
     }
@@ -186,39 +189,52 @@ impl Rules {
     /// The action of a rule that has no destination. In the mode `count`, it changes nothing.
     async fn act(
         &mut self,
-        world: &Arc<World>,
-        (visit, viewer): (&mut Visit, Viewer),
+        edge: &Arc<Edge>,
+        (request, viewer): (&mut ViewerRequest, Viewer),
         (index, rule): (usize, &Rule),
-        ruled: &mut Ruled,
+        effects: &mut RuleEffects,
         account: &mut Account,
     ) -> Result<(), Refusal> {
-        let (request, is_enforced) = (request_of(visit, viewer), rule.mode == Mode::Enforce);
+        let view = request_of(request, viewer);
+        let is_enforced = rule.mode == Mode::Enforce;
         match rule.action() {
             Some(Action::Block) => return Err(Refusal::BlockedByRule),
             Some(Action::RateLimit(_) | Action::Challenge) if self.is_fragment => {}
             Some(Action::RateLimit(limit)) => {
-                self.limit(world, &request, (index, rule), limit, account)?
+                self.limit(&edge.world, &view, (index, rule), limit, account)?
             }
-            Some(Action::Challenge) => challenge::require_pass(world, &request, self.browser)?,
+            Some(Action::Challenge) => challenge::require_pass(&edge.world, &view, self.browser)?,
             // A server for forward authentication would redirect, set cookies and log.
             Some(Action::Authenticate(_)) if !is_enforced && rule.forward_auth.is_some() => {}
             Some(Action::Authenticate(method)) => {
                 // No password may be asked for before the redirect to HTTPS.
-                enforce::access(visit)?;
-                let identity = Box::pin(auth::check(world, request, method, rule.mode)).await?;
+                access::scheme_and_method(request)?;
+                let identity =
+                    Box::pin(auth::check(edge, view, method, rule.mode, request.allowed_io))
+                        .await?;
+                if let Some(record) = &mut account.record
+                    && identity.is_assumed
+                    && is_enforced
+                {
+                    record.assumes_credentials = true;
+                    record.add(format!(
+                        "{}: not checked; the rest holds for valid credentials",
+                        rule.label(index)
+                    ));
+                }
                 if is_enforced {
-                    ruled.applied.push(index);
-                    ruled.identity.extend(identity.headers);
-                    ruled.has_credentials |= !method.is_shared();
+                    effects.applied.push(index);
+                    effects.identity.extend(identity.headers);
+                    effects.has_credentials |= !method.is_shared();
                     self.set_cookies.extend(identity.set_cookies);
                     self.is_known = true;
                 }
             }
             _ if !is_enforced => {}
             Some(Action::Allow) => self.is_known = true,
-            Some(Action::RequestHeaders(_)) => ruled.applied.push(index),
+            Some(Action::RequestHeaders(_)) => effects.applied.push(index),
             Some(Action::ResponseHeaders(_)) => self.response_headers.push(index),
-            Some(Action::BypassCache) => ruled.bypasses_cache = true,
+            Some(Action::BypassCache) => effects.bypasses_cache = true,
             Some(Action::Redirect(_) | Action::RedirectList(_) | Action::Rewrite(_)) | None => {}
         }
         Ok(())
@@ -248,15 +264,22 @@ impl Rules {
     }
 }
 
-/// `visit` as rules see it.
-pub(crate) fn request_of(visit: &Visit, viewer: Viewer) -> Request<'_> {
-    let Visit { method, scheme, port, headers, resolved, .. } = visit;
+/// The request for `resolved` after a rule has rewritten it to `path`.
+pub(crate) fn rewrite(resolved: &Resolved, path: Path) -> Resolved {
+    let path = policy::asked(&resolved.distribution, path);
+    let asked = Attributes { path, ..resolved.asked.as_ref().clone() };
+    Resolved::of(resolved.distribution.clone(), Arc::new(asked)).rewritten_from(resolved)
+}
+
+/// `request` as rules see it.
+pub(crate) fn request_of(request: &ViewerRequest, viewer: Viewer) -> Request<'_> {
+    let ViewerRequest { method, scheme, port, headers, resolved, .. } = request;
     let (distribution, Attributes { host, path, .. }) = (&*resolved.distribution, &*resolved.asked);
     Request { distribution, method, scheme: *scheme, host, port: *port, path, headers, viewer }
 }
 
-fn wants_page(visit: &Visit) -> bool {
-    visit.is_cacheable_method()
-        && visit.websocket.is_none()
-        && policy::accept::wants_page(&visit.headers)
+fn wants_page(request: &ViewerRequest) -> bool {
+    request.is_cacheable_method()
+        && request.websocket.is_none()
+        && policy::accept::wants_page(&request.headers)
 }

@@ -11,9 +11,12 @@ use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
 use model::Viewer;
 use policy::Scheme;
 use ports::{Body, Channel, Chunk};
-use serve::refusal::Refusal;
-use serve::{Request, Response, World};
+use serve::{Refusal, Request, Response};
 use wire::exchange::Failure;
+
+use crate::Edge;
+use crate::exchange::handle_as;
+use crate::request::Kind;
 
 /// What browsers accept: the variants that most viewers get.
 const CODINGS: HeaderValue = HeaderValue::from_static("gzip, deflate, br, zstd");
@@ -37,14 +40,14 @@ pub struct Warmed {
 
 /// Requests `target` of `host`, as a viewer of this edge.
 pub fn warm<'a>(
-    world: &'a Arc<World>,
+    edge: &'a Arc<Edge>,
     scheme: Scheme,
     host: &'a str,
     target: &'a str,
 ) -> BoxFuture<'a, Warmed> {
     Box::pin(async move {
         let request = |method, directive| request(method, (scheme, host, target), directive);
-        let mut response = crate::visit(world, request(Method::GET, None)).await;
+        let mut response = handle_as(edge, request(Method::GET, None), Kind::Own).await;
         let (status, headers) = (response.status, response.headers.unpacked());
         let says = |name: &str, word: &str| {
             let said = headers.get(name).and_then(|value| value.to_str().ok());
@@ -55,30 +58,15 @@ pub fn warm<'a>(
         let is_early = says("cache-status", overloaded)
             || says("cache-status", Refusal::Failed(Failure::OverBudget).detail());
         let (bytes, is_whole) = read(response).await;
-        let again = crate::visit(world, request(Method::HEAD, Some("only-if-cached"))).await;
+        let again = handle_as(edge, request(Method::HEAD, Some("only-if-cached")), Kind::Own).await;
         let is_cached = again.status == status;
         read(again).await;
         Warmed { status, bytes, was_cached, is_cached, is_whole, is_early }
     })
 }
 
-/// Requests `target` of `host`, and has all nodes record what they do for it as the trace `number`.
-/// Returns the status and the bytes of the body.
-pub fn trace<'a>(
-    world: &'a Arc<World>,
-    (scheme, host, target): (Scheme, &'a str, &'a str),
-    number: u128,
-) -> BoxFuture<'a, (StatusCode, u64)> {
-    Box::pin(async move {
-        let request = request(Method::GET, (scheme, host, target), None);
-        let response = crate::visit_in(world, request, Some(number)).await;
-        let status = response.status;
-        (status, read(response).await.0)
-    })
-}
-
 /// A request as a browser on this machine sends it.
-fn request(
+pub(crate) fn request(
     method: Method,
     (scheme, host, target): (Scheme, &str, &str),
     directive: Option<&'static str>,
@@ -105,7 +93,7 @@ fn request(
 }
 
 /// Reads a response to its end; returns the bytes of its body, and whether it was complete.
-async fn read(response: Response) -> (u64, bool) {
+pub(crate) async fn read(response: Response) -> (u64, bool) {
     let Response { body, delivery, .. } = response;
     let mut body = delivery.along(body).into_stream();
     let mut bytes = 0;

@@ -13,7 +13,7 @@ use model::limits::{VIEWER_CONNECTIONS_MAX, VIEWER_DRAIN, VIEWER_HEAD, VIEWER_ID
 use model::{Host, Prefix, Subscriber, Viewer};
 use policy::TlsTerms;
 use ports::{Body, BodyError};
-use serve::{Response, World};
+use serve::Response;
 use tokio::task::AbortHandle;
 use tokio::time;
 use tokio_util::sync::CancellationToken;
@@ -89,17 +89,17 @@ pub trait Visit: Send + Sync {
     }
 }
 
-impl Visit for Arc<World> {
+impl Visit for Arc<edge::Edge> {
     fn visit(&self, request: serve::Request) -> BoxFuture<'static, serve::Response> {
-        edge::visit(self, request)
+        edge::handle(self, request)
     }
 
     fn tls_terms(&self, host: &Host) -> Option<TlsTerms> {
-        edge::tls_terms(self, host)
+        edge::tls_terms(&self.world, host)
     }
 
     fn tls_challenge(&self, host: &Host) -> Option<[u8; 32]> {
-        edge::tls_challenge(self, host)
+        edge::tls_challenge(&self.world, host)
     }
 }
 

@@ -1,7 +1,7 @@
 //! What the management layer needs from the node that it runs on.
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use model::evidence::Evidence;
 use model::purging::Digest;
 use model::{
     Certificate, Level, LogPosition, Member, NodeName, Origin, Path, Sealed, SecretName,
-    TokenSecret, Url,
+    TokenSecret,
 };
 use wire::caches::Urls;
 use wire::enrol::{Short, SigningKey};
@@ -115,14 +115,8 @@ pub trait Process: Send + Sync {
     fn verify_disk(&self, disk: u64, part: u64) -> BoxFuture<'_, Result<Verified, Error>>;
     /// The URL under which caches store the response for `path`.
     fn stored_as(&self, host: &model::Host, path: Path) -> Urls;
-    /// The country of `address`, if this node has a table with it.
-    fn country(&self, _address: IpAddr) -> Option<model::Country> {
-        None
-    }
     /// The shields that ask `origin`: `all`, `off`, or a region.
     fn shields_before(&self, origin: &Origin) -> String;
-    /// Requests `url` as a viewer, under a trace id. Returns the status and the body's length.
-    fn request(&self, url: Url, trace: u128) -> BoxFuture<'_, (u16, u64)>;
     /// Why every call of a function with this `code` would fail, if that is so.
     fn function_error(&self, code: String, has_store: bool) -> BoxFuture<'_, Option<String>>;
     /// Calls a function once.

@@ -1,6 +1,5 @@
 //! Reports: what this node knows of the mesh, and what all nodes answer to a query.
 
-mod rules;
 mod status;
 mod certificates;
 mod caches;

@@ -47,6 +47,7 @@ pub mod cloudfront;
 pub mod resource;
 pub mod rollout;
 pub mod rehearsal;
+pub mod explanation;
 pub mod zone;
 pub mod position;
 pub mod secret;

@@ -86,6 +86,8 @@ kinds! {
     OtherLifetime "other-lifetime",
     /// Another cache behavior would apply.
     OtherBehavior "other-behavior",
+    /// The origin would no longer get some cookies, headers or query parameters.
+    NotForwarded "not-forwarded",
 }
 
 /// How much a difference matters.

@@ -20,7 +20,7 @@ use manage::{Error, Manager, Ports, Readiness};
 use model::evidence::Evidence;
 use model::{
     Certificate, CertificateOrigin, Host, Level, LogPosition, Member, NodeName, Origin, Path,
-    Sealed, SecretName, Url,
+    Sealed, SecretName,
 };
 use tokio::sync::oneshot;
 use tokio::task::spawn_blocking;
@@ -192,10 +192,6 @@ impl manage::Process for Backend {
         metrics::encode(self)
     }
 
-    fn country(&self, address: std::net::IpAddr) -> Option<model::Country> {
-        self.services.world.countries.of(address)
-    }
-
     fn describe(&self) -> view::Process {
         self.control.process()
     }
@@ -219,10 +215,6 @@ impl manage::Process for Backend {
 
     fn shields_before(&self, origin: &Origin) -> String {
         serve::shields_before(&self.services.world, origin)
-    }
-
-    fn request(&self, url: Url, trace: u128) -> BoxFuture<'_, (u16, u64)> {
-        Box::pin(crate::queries::send_traced(&self.services.world, url, trace))
     }
 
     fn function_error(&self, code: String, has_store: bool) -> BoxFuture<'_, Option<String>> {

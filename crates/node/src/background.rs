@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use adapters::Node;
 use consensus::autopilot::Rules;
+use edge::Edge;
 use flow::Fault;
 use follow::Follow;
 use follow::nodes::Nodes;
@@ -73,7 +74,7 @@ pub(super) fn start(
     }
     endless(allocator::watch(config.cache.memory_bytes).boxed());
     endless(cache_shares::keep(services.store.clone(), replica.clone()).boxed());
-    endless(sweep(world.clone()).boxed());
+    endless(sweep(services.edge.clone()).boxed());
     endless(sweep_disks(world.clone(), services.store.clone()).boxed());
     endless(crate::access_keys::keep(services.access_keys.clone(), services.nodes.clone()).boxed());
     endless(keyring::keep(certifier.clone()).boxed());
@@ -151,7 +152,8 @@ fn counted(
 }
 
 /// Frees the memory of purged copies, page by page, whenever new log entries were applied.
-async fn sweep(world: Arc<World>) {
+async fn sweep(edge: Arc<Edge>) {
+    let world = &edge.world;
     let mut swept_at = LogPosition::ZERO;
     loop {
         tokio::time::sleep(SWEEP).await;
@@ -159,10 +161,10 @@ async fn sweep(world: Arc<World>) {
         if applied == swept_at {
             continue;
         }
-        world.rollouts.forget_ended(&world.ledger.state());
+        edge.rollouts.forget_ended(&world.ledger.state());
         let (mut after, mut copies, mut bytes) = (None, 0, 0);
         loop {
-            let swept = serve::sweep(&world, after);
+            let swept = serve::sweep(world, after);
             copies += swept.copies;
             bytes += swept.bytes;
             after = swept.next;

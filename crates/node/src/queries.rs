@@ -1,6 +1,7 @@
 //! The handlers of all queries, from peers and from this node, with one file for each topic.
 
 pub(crate) mod caches;
+mod explain;
 mod keys;
 mod origins;
 mod rollouts;
@@ -8,11 +9,10 @@ mod traffic;
 
 use std::sync::{Arc, OnceLock};
 
+use edge::Edge;
 use follow::Follow;
 use follow::nodes::Handlers;
 use manage::Manager;
-use model::Url;
-use ports::Scheme;
 use serve::World;
 use storage::Store;
 use tokio::sync::Mutex;
@@ -21,7 +21,6 @@ use wire::cloudfront::{KeepSecrets, SignedRequest};
 use wire::limits::LimitMessage;
 use wire::query::QueryError;
 use wire::routing::{GetDistances, GetRoute};
-use wire::traffic::SendTraced;
 
 use crate::access_keys::AccessKeys;
 use crate::journal::Journal;
@@ -31,6 +30,7 @@ use crate::vault::Vault;
 /// What the handlers read.
 pub(crate) struct Sources {
     pub(crate) world: Arc<World>,
+    pub(crate) edge: Arc<Edge>,
     pub(crate) follow: Arc<Follow>,
     pub(crate) store: Arc<Store>,
     pub(crate) journal: Arc<Journal>,
@@ -46,6 +46,7 @@ pub(crate) struct Sources {
 pub(crate) fn handlers(sources: Sources) -> Handlers {
     let (mut handlers, node) = (Handlers::default(), Arc::new(sources));
     caches::register(&mut handlers, &node);
+    explain::register(&mut handlers, &node);
     keys::register(&mut handlers, &node);
     origins::register(&mut handlers, &node);
     rollouts::register(&mut handlers, &node);
@@ -59,10 +60,6 @@ pub(crate) fn handlers(sources: Sources) -> Handlers {
         let Some(manager) = node.manager.get() else { return Ok(None) };
         Ok(cloudfront::answer_forwarded(manager, request).await)
     });
-    handlers.add(&node, |node, SendTraced { url, trace }| async move {
-        let url = Url::parse(&url).map_err(|_| QueryError::Malformed)?;
-        Ok(send_traced(&node.world, url, trace).await)
-    });
     handlers.add(&node, |node, message: LimitMessage| async move {
         Ok(serve::receive_limits(&node.world, message))
     });
@@ -73,12 +70,4 @@ pub(crate) fn handlers(sources: Sources) -> Handlers {
         Ok(node.routing.guide.explain(viewer, &distribution))
     });
     handlers
-}
-
-/// Requests `url` as a viewer, under a trace id. Returns the status and the body's length.
-pub(crate) async fn send_traced(world: &Arc<World>, url: Url, trace: u128) -> (u16, u64) {
-    let scheme = if url.is_https == Some(false) { Scheme::Http } else { Scheme::Https };
-    let parts = (scheme, &*url.authority.to_string(), &*url.target);
-    let (status, bytes) = edge::trace(world, parts, trace).await;
-    (status.as_u16(), bytes)
 }

@@ -100,8 +100,7 @@ async fn start(
     let protection = protection(&config, &foundation)?;
     let operators =
         tokio::spawn(door.serve(manager, protection, closing.clone().cancelled_owned().boxed()));
-    let (visit, settings) =
-        (Arc::new(services.world.clone()), services.viewer_settings.subscribe());
+    let (visit, settings) = (Arc::new(services.edge.clone()), services.viewer_settings.subscribe());
     let viewers =
         tokio::spawn(gateway::serve(doors.listeners, visit, settings, connections.clone()));
     tracing::info!(

@@ -9,6 +9,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use adapters::{CachePort, Ledger};
 use anyhow::Context;
 use arc_swap::ArcSwapOption;
+use edge::Edge;
 use flow::Bounds;
 use follow::nodes::Nodes;
 use follow::{Follow, Ports, Replica};
@@ -19,7 +20,7 @@ use model::{Member, RealTimeLogConfig, Tier};
 use origins::{Outbound, Reach};
 use placement::routing::Last;
 use ports::Account;
-use serve::{Changes, Fills, Flights, Signatures, WebSockets, World};
+use serve::{Fills, Flights, World};
 use storage::{Memory, Store, Surroundings};
 use telemetry::{Streams, Traces};
 use tokio::sync::watch;
@@ -71,8 +72,10 @@ pub(crate) struct Services {
     pub(crate) neighbours: Arc<Neighbours>,
     /// The state for the steps of a command.
     pub(crate) follow: Arc<Follow>,
-    /// The state for the steps of a request.
+    /// The cache and its tiers.
     pub(crate) world: Arc<World>,
+    /// The state for the steps of a request.
+    pub(crate) edge: Arc<Edge>,
     /// The cached objects.
     pub(crate) store: Arc<Store>,
     /// Counters.
@@ -138,23 +141,21 @@ impl Services {
             ledger: Arc::new(Ledger(follow.clone())),
             journal: journal.clone(),
             fills: fills(config),
-            changes: Changes::default(),
             standings: standings(foundation),
-            websockets: WebSockets::at_most(files::websockets(config.limits.connections)),
             flights: Flights::default(),
             ask_self: serve::peer::answer_self,
-            countries: countries.clone(),
-            site_keys: Arc::new(keys::SiteKeys),
-            signatures: Signatures::default(),
-            authenticator: Some(Arc::new(Authenticator::default())),
-            key_sets: Default::default(),
             limiter: Default::default(),
-            rollouts: Default::default(),
-            rehearsals: Default::default(),
             encoders: Some(Arc::new(encoding::Codecs)),
-            functions: Some(journal.functions.clone()),
         });
         cache_port.connect(&world);
+        let edge_ports = edge::Ports {
+            countries: countries.clone(),
+            site_keys: Arc::new(keys::SiteKeys),
+            authenticator: Some(Arc::new(Authenticator::default())),
+            functions: Some(journal.functions.clone()),
+        };
+        let edge =
+            Edge::new(world.clone(), edge_ports, files::websockets(config.limits.connections));
         let routing = routing(config, foundation, &follow, (&gossip, &neighbours), countries);
         let certifier = Arc::new(certifier(config, foundation, &follow, &neighbours)?);
         let group = foundation.raft.group.clone();
@@ -166,6 +167,7 @@ impl Services {
             neighbours,
             follow,
             world,
+            edge,
             store,
             metrics,
             journal,
@@ -184,6 +186,7 @@ impl Services {
 
     fn for_peers(&self, config: &Config) -> Parts {
         let sources = Sources {
+            edge: self.edge.clone(),
             world: self.world.clone(),
             follow: self.follow.clone(),
             store: self.store.clone(),

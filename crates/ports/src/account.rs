@@ -4,7 +4,9 @@
 mod rules;
 mod said;
 pub mod clue;
-pub mod trial;
+mod record;
+mod rehearsal;
+mod rollout;
 
 use std::fmt;
 use std::time::Duration;
@@ -19,9 +21,11 @@ use crate::resolved::Resolved;
 pub use crate::resolved::Target;
 pub use clue::Clue;
 pub use clue::Reading;
+pub use record::Record;
+pub use rehearsal::{Observation, ObservedBody, ObservedResponse, OriginalHead};
+pub use rollout::{Side, Staging};
 pub use rules::RuleMatches;
 pub use said::{Said, TOLD};
-pub use trial::{Observation, Staging};
 
 /// How this node obtained the response.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -181,6 +185,8 @@ pub struct Account {
     pub staging: Option<Box<Staging>>,
     /// Its copy for rehearsals, until its response ends.
     pub observation: Option<Box<Observation>>,
+    /// What each step did, if the caller wants to know.
+    pub record: Option<Box<Record>>,
     /// The cache behavior, once known.
     pub target: Option<Target>,
     /// The host, once parsed.
@@ -231,6 +237,7 @@ impl Account {
             rules: None,
             staging: None,
             observation: None,
+            record: None,
             target: None,
             host: None,
             path: None,
@@ -246,6 +253,22 @@ impl Account {
             broken_by: None,
             time_to_head: Duration::ZERO,
             took: Duration::ZERO,
+        }
+    }
+
+    /// Names the step that runs next.
+    #[inline]
+    pub fn begin_step(&mut self, name: &'static str) {
+        if let Some(record) = &mut self.record {
+            record.current_step = name;
+        }
+    }
+
+    /// Says what the running step has done, if there is a record.
+    #[inline]
+    pub fn explain(&mut self, effect: impl FnOnce() -> String) {
+        if let Some(record) = &mut self.record {
+            record.add(effect());
         }
     }
 

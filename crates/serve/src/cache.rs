@@ -3,10 +3,10 @@
 //! The store is a port and only holds entries. [`lookup`] finds an entry in memory, [`gate`]
 //! decides whether purges allow serving it, and only [`keep`] stores content.
 
-pub mod gate;
-pub mod lookup;
-pub mod keep;
+pub(crate) mod gate;
+pub(crate) mod lookup;
+pub(crate) mod keep;
 pub(crate) mod inventory;
-pub mod describe;
-pub mod slices;
-pub mod rewritten;
+pub(crate) mod describe;
+pub(crate) mod slices;
+pub(crate) mod rewritten;

@@ -20,7 +20,7 @@ use ports::Interim;
 use ports::resolved::Resolved;
 use wire::exchange::Mode;
 
-use crate::ruled::MissLimits;
+use crate::miss_limits::MissLimits;
 
 /// A request for one object, by a viewer or by a peer.
 #[derive(Clone)]
@@ -143,7 +143,7 @@ pub(crate) enum Audience {
 
 impl CacheRequest {
     /// The requests that it may share a fetch with.
-    pub fn audience(&self) -> Audience {
+    pub(crate) fn audience(&self) -> Audience {
         let no_store = caching::RequestDirectives::of(&self.headers).no_store;
         match no_store || self.headers.contains_key(AUTHORIZATION) {
             true => Audience::Reserved,
@@ -167,7 +167,7 @@ impl CacheRequest {
     }
 
     /// The name of its distribution.
-    pub fn site(&self) -> &DistributionName {
+    pub(crate) fn site(&self) -> &DistributionName {
         &self.resolved.distribution.name
     }
 
@@ -192,7 +192,7 @@ impl CacheRequest {
     }
 
     /// Whether purges in `state` cover content that reflects `as_of`.
-    pub fn standing(&self, state: &State, tags: &Tags, as_of: LogPosition) -> Standing {
+    pub(crate) fn standing(&self, state: &State, tags: &Tags, as_of: LogPosition) -> Standing {
         let standing = state.standing(&self.resolved.kept, tags, as_of);
         standing.max(self.asked_standing(|asked| state.standing(asked, &Tags::NONE, as_of)))
     }
@@ -223,11 +223,7 @@ impl CacheRequest {
     }
 
     /// The same for a response with this status and these fields.
-    pub(crate) fn terms_of(
-        &self,
-        status: StatusCode,
-        response: &HeaderMap,
-    ) -> Result<Terms, Unstorable> {
+    pub fn terms_of(&self, status: StatusCode, response: &HeaderMap) -> Result<Terms, Unstorable> {
         self.terms_for(&policy::beyond_the_key(self.behavior(), &self.headers), status, response)
     }
 
@@ -237,7 +233,7 @@ impl CacheRequest {
     }
 
     /// The same for a copy that others get too, and so does not depend on this request's credentials.
-    pub fn shared_terms(&self, head: &Head) -> Result<Terms, Unstorable> {
+    pub(crate) fn shared_terms(&self, head: &Head) -> Result<Terms, Unstorable> {
         match caching::RequestDirectives::of(&self.headers).no_store {
             true => Err(Unstorable::NoStore),
             false => self.anonymous_terms(head),
@@ -264,7 +260,7 @@ impl CacheRequest {
     }
 
     /// `terms` within the limit that the distribution has for such a response.
-    pub fn capped(&self, terms: Terms, status: StatusCode, response: &HeaderMap) -> Terms {
+    pub(crate) fn capped(&self, terms: Terms, status: StatusCode, response: &HeaderMap) -> Terms {
         let limit = self.resolved.origin_rules().max_ttl(status, response);
         limit.map_or(terms, |limit| terms.capped(limit))
     }
@@ -285,7 +281,7 @@ impl CacheRequest {
     }
 
     /// The key of the variant that the request selects, given the head of a response.
-    pub fn variant(&self, head: &Head) -> CacheKey {
+    pub(crate) fn variant(&self, head: &Head) -> CacheKey {
         self.variant_by(&caching::selectors(&head.headers).into_fields(), &self.headers)
     }
 
@@ -388,7 +384,7 @@ impl CacheRequest {
     }
 
     /// The header fields of a response that others may get too; `None` if that is all of them.
-    pub fn reusable(&self, head: &Head) -> Option<HeaderMap> {
+    pub(crate) fn reusable(&self, head: &Head) -> Option<HeaderMap> {
         caching::reusable(&head.headers, &self.behavior().cache_policy)
     }
 

@@ -4,8 +4,8 @@
 //! It closes the account of the request when the last byte was sent, or when it is dropped before
 //! that.
 
-pub mod recall;
-pub mod traffic;
+pub(crate) mod recall;
+pub(crate) mod traffic;
 
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
@@ -16,9 +16,26 @@ use futures_util::{StreamExt, stream};
 use ports::account::BrokenBy;
 use ports::{Account, Body, BodyError, Chunk, Mirrored};
 
-use crate::delivery::recall::Recall;
+use crate::delivery::recall::{Parts, Recall, Watched};
 use crate::delivery::traffic::Traffic;
 use crate::world::World;
+
+/// Gets the account of a request when its response has ended.
+pub trait Recorder: Send + Sync {
+    /// The node.
+    fn world(&self) -> &World;
+
+    /// Records the complete account.
+    fn record(&self, account: Box<Account>) {
+        self.world().journal.record(*account);
+    }
+}
+
+impl Recorder for World {
+    fn world(&self) -> &World {
+        self
+    }
+}
 
 /// A response that is being sent.
 #[derive(Default)]
@@ -27,18 +44,23 @@ pub struct Delivery {
     traffic: Option<Arc<Traffic>>,
     /// Ready when this node ends the response.
     end: Option<BoxFuture<'static, ()>>,
-    open: Option<(Arc<World>, Box<Account>)>,
+    open: Option<(Arc<dyn Recorder>, Box<Account>)>,
 }
 
 impl Delivery {
     /// The delivery of a response that `recall` can stop.
-    pub fn of(recall: Recall) -> Delivery {
+    pub(crate) fn of(recall: Recall) -> Delivery {
         Delivery { recall, traffic: None, end: None, open: None }
     }
 
-    /// Takes what can stop the response, for a page that it becomes a part of.
-    pub fn take_recall(&mut self) -> Recall {
-        std::mem::take(&mut self.recall)
+    /// The delivery of a page that a purge of any of its `parts` stops.
+    pub fn of_page(parts: Parts) -> Delivery {
+        Delivery::of(Recall(Watched::Parts(parts)))
+    }
+
+    /// Makes the response one of the `parts` of a page.
+    pub fn join(&mut self, parts: &Parts) {
+        parts.add(std::mem::take(&mut self.recall));
     }
 
     /// The delivery of what an origin sends through a WebSocket.
@@ -55,8 +77,8 @@ impl Delivery {
     }
 
     /// Adds the account of the request.
-    pub fn on(mut self, world: Arc<World>, account: Box<Account>) -> Delivery {
-        self.open = Some((world, account));
+    pub fn on(mut self, recorder: Arc<dyn Recorder>, account: Box<Account>) -> Delivery {
+        self.open = Some((recorder, account));
         self
     }
 
@@ -78,7 +100,7 @@ impl Delivery {
 
     /// Where a file has the first of `pieces`, for a sender that can send files.
     pub fn mirrored(&self, pieces: &[Bytes]) -> Option<Mirrored> {
-        self.open.as_ref()?.0.store.mirrored(pieces)
+        self.open.as_ref()?.0.world().store.mirrored(pieces)
     }
 
     /// Reports that `bytes` more of the body were handed to the connection.
@@ -99,15 +121,12 @@ impl Delivery {
 
     /// Reports that the last byte was sent, which closes the account.
     pub fn finish(&mut self) {
-        if let Some((world, mut account)) = self.open.take() {
-            account.took = world.host.now().since(account.began);
+        if let Some((recorder, mut account)) = self.open.take() {
+            account.took = recorder.world().host.now().since(account.began);
             if let Some(traffic) = &self.traffic {
                 traffic.settle(&mut account);
             }
-            if account.observation.is_some() {
-                world.rehearsals.queue(&mut account);
-            }
-            world.journal.record(*account);
+            recorder.record(account);
         }
     }
 

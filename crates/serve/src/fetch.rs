@@ -5,21 +5,21 @@
 //! Content is checked against purges before it is stored, and again at every look-up. So a response
 //! that raced a purge is never served from the cache.
 
-pub mod share;
-pub mod uncacheable;
+pub(crate) mod share;
+pub(crate) mod uncacheable;
 pub(crate) mod memory_budget;
 pub(crate) mod collapse;
-pub mod route;
-pub mod revalidate;
+pub(crate) mod route;
+pub(crate) mod revalidate;
 mod task;
 mod crowd;
 mod freshen;
 mod large;
-pub mod resume;
+pub(crate) mod resume;
 pub(crate) mod refresh;
-pub mod outcome;
-pub mod compare;
-pub mod cookies;
+pub(crate) mod outcome;
+pub(crate) mod compare;
+pub(crate) mod cookies;
 
 use std::sync::Arc;
 

@@ -6,14 +6,14 @@
 //! fill only holds a bounded window: no more readers can join, and the writer waits for the slowest
 //! one. Such a fill is aborted when it has no readers.
 
-pub mod blocks;
+pub(crate) mod blocks;
 mod content;
 mod passing;
-pub mod reader;
+pub(crate) mod reader;
 pub(crate) mod writer;
 pub(crate) mod server_error;
 pub(crate) mod cutter;
-pub mod download;
+pub(crate) mod download;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};

@@ -4,7 +4,7 @@
 //! their key. The owner adds them up, and tells every edge until when a key is refused. No request
 //! waits for that, and nothing is sent again: a lost message can only let more requests pass.
 
-pub mod budget;
+pub(crate) mod budget;
 mod reports;
 
 use std::sync::Arc;
@@ -16,8 +16,8 @@ use model::{CacheKey, DistributionName, NodeName, Secret, Tier};
 use ports::{Account, Mesh};
 use wire::limits::{Grant, LimitMessage};
 
+use crate::miss_limits::{Counting, MissLimits};
 use crate::refusal::{Refusal, RuleAnswer};
-use crate::ruled::{Counting, MissLimits};
 use crate::world::World;
 
 /// Handles a message about limits from another node.

@@ -9,19 +9,19 @@ use ports::{CachedResponse, Entry, Outline};
 
 /// The manifest of one version of a large object.
 #[derive(Clone, Debug)]
-pub struct Manifest {
+pub(crate) struct Manifest {
     /// The key under which it is stored.
-    pub key: CacheKey,
+    pub(crate) key: CacheKey,
     /// The head of the whole object.
-    pub head: Arc<Head>,
+    pub(crate) head: Arc<Head>,
     version: CacheKey,
     entry: Arc<Entry>,
-    pub outline: Option<Arc<Outline>>,
+    pub(crate) outline: Option<Arc<Outline>>,
 }
 
 impl Manifest {
     /// The manifest in `entry`, if it is one.
-    pub fn of(key: CacheKey, entry: &Arc<Entry>) -> Option<Manifest> {
+    pub(crate) fn of(key: CacheKey, entry: &Arc<Entry>) -> Option<Manifest> {
         let Entry::Manifest(copy) = entry.as_ref() else { return None };
         let head = Arc::new(copy.object.head.unpacked());
         let version = caching::version(&key, &head.headers, copy.object.body_bytes)?;
@@ -41,17 +41,17 @@ impl Manifest {
     }
 
     /// The entry in the store.
-    pub fn entry(&self) -> &Arc<Entry> {
+    pub(crate) fn entry(&self) -> &Arc<Entry> {
         &self.entry
     }
 
     /// Its head, tags and terms, without a body.
-    pub fn copy(&self) -> &CachedResponse {
+    pub(crate) fn copy(&self) -> &CachedResponse {
         self.entry.copy().expect("a manifest is made of an entry that has a copy")
     }
 
     /// The size of the whole object in bytes.
-    pub fn length(&self) -> u64 {
+    pub(crate) fn length(&self) -> u64 {
         self.copy().object.body_bytes
     }
 
@@ -61,7 +61,7 @@ impl Manifest {
     }
 
     /// What identifies its content.
-    pub fn version(&self) -> CacheKey {
+    pub(crate) fn version(&self) -> CacheKey {
         self.version
     }
 

@@ -1,7 +1,7 @@
 //! Obtains a response from the cache, or else from the next tier. One request fetches it, and all
 //! others for the same response read it while it arrives.
 
-pub mod pending;
+pub(crate) mod pending;
 mod compare;
 mod cookies;
 
@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use caching::{Plan, RequestDirectives};
 use futures_util::future::Either;
+use model::CacheKey;
 use model::limits::{COMPARISON_WAIT, RESTARTS_MAX};
 use ports::Account;
 use ports::account::Verdict;
@@ -28,7 +29,7 @@ use crate::slice::{self, Entered, excerpt};
 use crate::world::World;
 
 /// Why there is no representation.
-pub enum Miss {
+pub(crate) enum Miss {
     /// No shared copy can answer the request, and it [may pass](CacheRequest::may_pass).
     Pass,
     /// It is refused, or has failed.
@@ -52,36 +53,61 @@ impl From<Refusal> for Miss {
 
 /// The response for `request`, from the cache or while it arrives. For a large object, it starts
 /// with the slice that the request needs first.
-pub async fn obtain(
+pub(crate) async fn obtain(
     world: &Arc<World>,
     request: &CacheRequest,
     account: &mut Account,
 ) -> Result<Representation, Refusal> {
-    match at_hand(world, request, account) {
-        Some(representation) => Ok(representation),
-        None => Box::pin(bring(world, request, account)).await.map_err(Miss::into_refusal),
+    if let Probe::Hit(representation) = probe(world, request, account) {
+        return Ok(representation);
     }
+    Box::pin(bring(world, request, account)).await.map_err(Miss::into_refusal)
 }
 
-/// The response, if it is at hand and may be served as it is. Most requests need no more. The
-/// others look again, which takes a hundredth of the time that a fetch takes.
-pub fn at_hand(
+/// The result of one look-up that waits for nothing.
+pub enum Probe<T> {
+    /// A copy may be served as it is.
+    Hit(T),
+    /// There is no copy, and the last response under this key could not be stored.
+    Uncacheable(CacheKey),
+    /// A disk or the next tier has to be asked.
+    Miss,
+}
+
+/// Looks `request` up in memory. Most requests need no more. The others look again, which takes a
+/// hundredth of the time that a fetch takes.
+pub(crate) fn probe(
     world: &World,
     request: &CacheRequest,
     account: &mut Account,
-) -> Option<Representation> {
+) -> Probe<Representation> {
     let has_pending = world.ledger.has_pending_changes();
-    let mut found = lookup::peek(world, request).unsliced()?;
-    if has_pending {
-        found = pending::unless_covered(world, request, found)?;
+    let found = lookup::peek(world, request);
+    if found.copy.is_none() && must_pass(world, request, &found) {
+        return Probe::Uncacheable(found.key);
     }
+    let found = match found.unsliced() {
+        Some(found) if has_pending => pending::unless_covered(world, request, found),
+        found => found,
+    };
+    let Some(found) = found else { return Probe::Miss };
     let directives = RequestDirectives::of(&request.headers);
-    let plan = caching::plan(&directives, found.facts(world.host.now()));
-    (plan == Plan::Serve).then(|| Representation::found(found, world, account, Verdict::Hit))
+    match caching::plan(&directives, found.facts(world.host.now())) {
+        Plan::Serve => Probe::Hit(Representation::found(found, world, account, Verdict::Hit)),
+        _ => Probe::Miss,
+    }
+}
+
+/// Whether no further look-up and no fetch can find a copy for `request`.
+pub(crate) fn must_pass(world: &World, request: &CacheRequest, found: &Found) -> bool {
+    request.may_pass
+        && uncacheable::is_known(world, request, found.key)
+        && found.is_absent(world)
+        && !RequestDirectives::of(&request.headers).only_if_cached
 }
 
 /// The response from a disk or from the next tier.
-pub async fn bring(
+pub(crate) async fn bring(
     world: &Arc<World>,
     request: &CacheRequest,
     account: &mut Account,

@@ -3,14 +3,14 @@
 //! Cacheable requests are sent by [`ask`], all others by `pass`.
 
 mod outgoing;
-pub mod shields;
-mod adjust;
+pub(crate) mod shields;
+mod response;
 mod signing;
 mod exchange;
 mod choose;
-pub mod check;
+pub(crate) mod check;
 pub(crate) mod nearest;
-pub mod behalf;
+pub(crate) mod behalf;
 
 use std::time::Duration;
 
@@ -19,29 +19,22 @@ use control::lease::wait_for;
 use http::header::{CACHE_CONTROL, RANGE};
 use http::{HeaderMap, HeaderValue, StatusCode};
 use model::object::Head;
-use model::{CacheBehavior, Fields, LogPosition, Moment};
+use model::{Fields, LogPosition, Moment, Origin};
 use policy::Behalf;
 use ports::account::Source;
-use ports::{Body, BodyStream, OriginAnswer, OriginError};
+use ports::resolved::Resolved;
+use ports::{BodyStream, OriginAnswer, OriginError, OriginRequest};
 use wire::exchange::{Failure, Privacy};
 
-use crate::cache::rewritten::REWRITTEN_FROM;
 use crate::cache_request::{Asker, CacheBypass, CacheRequest};
 use crate::world::World;
 
+pub use check::works;
 pub(crate) use choose::peer_timeout;
 pub use choose::send;
 pub use outgoing::{Outgoing, passage};
 pub(crate) use outgoing::{via, via_text};
-
-/// The header fields of an origin's response that are passed on.
-pub fn received(behavior: &CacheBehavior, mut headers: HeaderMap) -> HeaderMap {
-    caching::strip_hop_by_hop(&mut headers);
-    headers.remove(&caching::IMPLICIT_VARY);
-    headers.remove(&REWRITTEN_FROM);
-    policy::withhold_cookies(behavior, &mut headers);
-    headers
-}
+pub use response::Changes;
 
 /// A response that has begun to arrive.
 pub struct Answered {
@@ -50,15 +43,15 @@ pub struct Answered {
     /// The size of the body in bytes, if known.
     pub body_bytes: Option<u64>,
     /// The `Cache-Status` members of the tiers above.
-    pub trail: String,
+    pub(crate) trail: String,
     /// Where it came from.
-    pub source: Source,
+    pub(crate) source: Source,
     /// Which caches the request to the origin bypassed, if this node sent it.
-    pub bypass: CacheBypass,
+    pub(crate) bypass: CacheBypass,
     /// The first byte of the response that the body has: 0, unless only the rest was asked for.
     pub(crate) begins_at: u64,
     /// Who may get it, as far as its source says.
-    pub privacy: Privacy,
+    pub(crate) privacy: Privacy,
     /// The body.
     pub body: BodyStream,
 }
@@ -69,32 +62,10 @@ pub(crate) async fn ask(
     request: &CacheRequest,
     validators: Option<&Validators>,
 ) -> Result<Box<Answered>, Failure> {
-    let behavior = request.behavior();
-    if request.resolved.distribution.origin_of(behavior).is_none() {
+    if request.resolved.distribution.origin_of(request.behavior()).is_none() {
         return Err(Failure::Misdirected);
     }
-    let mut headers = request.upward_headers();
-    if let Some(validators) = validators {
-        validators.add_to(&mut headers);
-    }
-    add_range(world, request, &mut headers);
-    if let Some(missing) = &request.missing {
-        missing.add_to(&mut headers);
-    }
-    if request.bypass != CacheBypass::None {
-        headers.append(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
-    }
-    let outgoing = Outgoing {
-        method: request.method(),
-        headers,
-        body: Body::Empty,
-        websocket: None,
-        interim: request.interim.clone(),
-        party: request.party,
-        connection: None,
-        behalf: Behalf::of(behavior),
-        occasion: request.occasion,
-    };
+    let outgoing = outgoing(world, request, validators);
     // Rule R1: this is read before the request is sent, so a purge that is applied meanwhile covers
     // the response.
     let as_of = world.ledger.state().applied();
@@ -123,6 +94,42 @@ pub(crate) async fn ask(
     Ok(answered)
 }
 
+/// What the origin is asked first if `request` is a miss.
+pub fn first_request(world: &World, request: &CacheRequest) -> Outgoing {
+    behalf::first(world, request, outgoing(world, request, None))
+}
+
+/// The first origin of `resolved`, what it would get for `outgoing`, and how its response would be
+/// changed.
+pub fn preview<'a>(
+    world: &World,
+    resolved: &'a Resolved,
+    outgoing: Outgoing,
+) -> Option<(&'a Origin, OriginRequest, Changes<'a>)> {
+    let origin = resolved.distribution.origin_of(resolved.behavior())?;
+    let changes = Changes::of(&outgoing, origin, resolved);
+    Some((origin, outgoing.address(world, origin, resolved), changes))
+}
+
+fn outgoing(world: &World, request: &CacheRequest, validators: Option<&Validators>) -> Outgoing {
+    let mut headers = request.upward_headers();
+    if let Some(validators) = validators {
+        validators.add_to(&mut headers);
+    }
+    add_range(world, request, &mut headers);
+    if let Some(missing) = &request.missing {
+        missing.add_to(&mut headers);
+    }
+    if request.bypass != CacheBypass::None {
+        headers.append(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
+    }
+    let mut outgoing = Outgoing::new(request.method(), headers, request.party);
+    outgoing.interim = request.interim.clone();
+    outgoing.behalf = Behalf::of(request.behavior());
+    outgoing.occasion = request.occasion;
+    outgoing
+}
+
 /// Asks for the slices that the request needs. If the response cannot be stored, it still has all
 /// bytes that the viewer wants.
 fn add_range(world: &World, request: &CacheRequest, headers: &mut HeaderMap) {
@@ -146,8 +153,7 @@ pub(crate) fn answered(
     (as_of, requested_at): (LogPosition, Moment),
 ) -> Box<Answered> {
     let received_at = world.host.now();
-    let mut headers = received(request.behavior(), answer.headers);
-    caching::ensure_date(&mut headers, world.host.wall());
+    let headers = answer.headers;
     let delay = received_at.since(requested_at);
     let initial_age = caching::initial_age(&headers, world.host.wall(), delay);
     let from_before = caching::said_age(&headers).map(longest);

@@ -10,26 +10,35 @@ use http::Method;
 use model::limits::{HIT_FOR_MISS, RELAY_MEMORY};
 use model::origin::ShieldChoice;
 use model::{Origin, Tier};
-use policy::Behalf;
-use ports::{Body, OriginError, ViewerConnection};
+use ports::OriginError;
 use wire::exchange::{Failure, Mode};
 
-use crate::cache_request::{CacheRequest, Occasion};
-use crate::fetch::{route, share};
+use crate::cache_request::CacheRequest;
+use crate::fetch::route;
 use crate::origin::{self, Answered, Outgoing, shields};
 use crate::refusal::Refusal;
 use crate::world::World;
 
-/// The origin's response to a viewer of this edge, who uses `connection`.
+pub use crate::fetch::share::take as take_share;
+
+/// The request for the origin, with the headers of `request`.
+pub fn outgoing(request: &CacheRequest) -> Outgoing {
+    let headers = model::fields::with_room(&request.headers);
+    let mut outgoing = Outgoing::new(request.asked.clone(), headers, request.party);
+    outgoing.interim = request.interim.clone();
+    outgoing
+}
+
+/// The origin's response to a viewer of this edge. `outgoing` is that of `request`.
 pub async fn for_viewer(
     world: &Arc<World>,
     request: &CacheRequest,
-    connection: Option<ViewerConnection>,
+    outgoing: Outgoing,
 ) -> Result<Box<Answered>, Refusal> {
     let origin = request.resolved.distribution.origin_of(request.behavior());
     let origin = origin.ok_or(Refusal::Failed(Failure::Misdirected))?;
-    let share = share::take(world, request.site(), request.party, &request.headers).await?;
-    let mut answer = ask(world, request, origin, connection).await.map_err(Refusal::Failed)?;
+    let share = take_share(world, request.site(), request.party, &request.headers).await?;
+    let mut answer = ask(world, request, origin, outgoing).await.map_err(Refusal::Failed)?;
     answer.body = share.during(answer.body);
     Ok(answer)
 }
@@ -39,7 +48,7 @@ pub(crate) async fn for_peer(
     world: &World,
     request: &CacheRequest,
 ) -> Result<Box<Answered>, Refusal> {
-    let answered = directly(world, request, None).await;
+    let answered = directly(world, request, outgoing(request)).await;
     answered.map_err(|error| Refusal::Failed(origin::failure_for(request, error)))
 }
 
@@ -47,14 +56,14 @@ async fn ask(
     world: &World,
     request: &CacheRequest,
     origin: &Origin,
-    connection: Option<ViewerConnection>,
+    outgoing: Outgoing,
 ) -> Result<Box<Answered>, Failure> {
     let prefers_shield = matches!(origin.shield, Some(ShieldChoice::In(_) | ShieldChoice::Auto))
         || world.fills.needs_relay(origin, world.host.now());
     if prefers_shield && let Some(answered) = through_shield(world, request, origin).await {
         return answered;
     }
-    let error = match directly(world, request, connection).await {
+    let error = match directly(world, request, outgoing).await {
         Ok(answer) => return Ok(answer),
         Err(error) => error,
     };
@@ -77,19 +86,8 @@ async fn ask(
 async fn directly(
     world: &World,
     request: &CacheRequest,
-    connection: Option<ViewerConnection>,
+    outgoing: Outgoing,
 ) -> Result<Box<Answered>, OriginError> {
-    let outgoing = Outgoing {
-        method: request.asked.clone(),
-        headers: model::fields::with_room(&request.headers),
-        body: Body::Empty,
-        websocket: None,
-        interim: request.interim.clone(),
-        party: request.party,
-        connection,
-        behalf: Behalf::OneViewer,
-        occasion: Occasion::Wish,
-    };
     let sent = (world.ledger.state().applied(), world.host.now());
     let answer = origin::send(world, &request.resolved, outgoing).await?;
     Ok(origin::answered(world, request, answer, sent))

@@ -7,7 +7,7 @@ use model::DistributionName;
 
 /// A limit that no site can use up for the others.
 #[derive(Debug)]
-pub(crate) struct Quota {
+pub struct Quota {
     limit: u64,
     usage: Mutex<Usage>,
 }
@@ -26,12 +26,12 @@ pub struct QuotaPermit {
 
 impl Quota {
     /// A quota of which one site can have `limit`.
-    pub(crate) fn new(limit: u64) -> Quota {
+    pub fn new(limit: u64) -> Quota {
         Quota { limit, usage: Mutex::default() }
     }
 
     /// One unit for `site`, if it may have one more.
-    pub(crate) fn permit(self: &Arc<Self>, site: &DistributionName) -> Option<QuotaPermit> {
+    pub fn permit(self: &Arc<Self>, site: &DistributionName) -> Option<QuotaPermit> {
         self.reserve(site, 1).then(|| QuotaPermit { quota: self.clone(), site: site.clone() })
     }
 
@@ -61,7 +61,7 @@ impl Quota {
     }
 
     /// What all sites hold together.
-    pub(crate) fn total(&self) -> u64 {
+    pub fn total(&self) -> u64 {
         self.lock().total
     }
 

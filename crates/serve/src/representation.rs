@@ -25,7 +25,7 @@ use crate::manifest::Manifest;
 use crate::world::World;
 
 /// A response to send: from the cache, or while it arrives.
-pub enum Representation {
+pub(crate) enum Representation {
     /// From the cache. Its head is unpacked when it is first needed.
     Stored(Arc<Entry>, OnceLock<Head>, ServePermit),
     /// From a fetch, while it arrives.
@@ -35,7 +35,7 @@ pub enum Representation {
 }
 
 /// What identifies content byte by byte. Few responses need it, so it is not read before.
-pub enum Version {
+pub(crate) enum Version {
     /// That of a cached response.
     Of(Arc<Entry>),
     /// That of a response that is arriving.
@@ -46,7 +46,7 @@ pub enum Version {
 
 impl Version {
     /// The strong validators.
-    pub fn read(self) -> Validators {
+    pub(crate) fn read(self) -> Validators {
         match self {
             Version::Of(entry) => {
                 let copy = entry.copy().expect("only objects are represented");
@@ -60,7 +60,7 @@ impl Version {
 
 impl Representation {
     /// The copy that was `found`, as a response.
-    pub fn found(
+    pub(crate) fn found(
         found: Found,
         world: &World,
         account: &mut Account,
@@ -79,7 +79,7 @@ impl Representation {
     }
 
     /// Status, header fields and provenance.
-    pub fn head(&self) -> &Head {
+    pub(crate) fn head(&self) -> &Head {
         match self {
             Representation::Stored(entry, head, _) => {
                 head.get_or_init(|| Representation::copy(entry).object.head.unpacked())
@@ -128,7 +128,7 @@ impl Representation {
     }
 
     /// The size of the whole body in bytes, if known.
-    pub fn body_bytes(&self) -> Option<u64> {
+    pub(crate) fn body_bytes(&self) -> Option<u64> {
         match self {
             Representation::Stored(entry, ..) => {
                 Some(Representation::copy(entry).object.body_bytes)
@@ -139,7 +139,7 @@ impl Representation {
     }
 
     /// Has the body hashed while it is read, if it is arriving as a whole.
-    pub fn read_along(&mut self) -> Option<Arc<Reading>> {
+    pub(crate) fn read_along(&mut self) -> Option<Arc<Reading>> {
         match self {
             Representation::Filling(_, reader, _) => Some(reader.along()),
             Representation::Stored(..) | Representation::Sliced(..) => None,
@@ -163,7 +163,7 @@ impl Representation {
     }
 
     /// What identifies the content byte by byte.
-    pub fn version(&self) -> Version {
+    pub(crate) fn version(&self) -> Version {
         match self {
             Representation::Stored(entry, ..) => Version::Of(entry.clone()),
             Representation::Filling(opening, ..) => Version::Arriving(opening.clone()),
@@ -172,7 +172,7 @@ impl Representation {
     }
 
     /// The cached response, if its body is stored with it.
-    pub fn stored(&self) -> Option<&CachedResponse> {
+    pub(crate) fn stored(&self) -> Option<&CachedResponse> {
         match self {
             Representation::Stored(entry, ..) => entry.copy(),
             Representation::Filling(..) | Representation::Sliced(..) => None,
@@ -180,7 +180,7 @@ impl Representation {
     }
 
     /// The cached entry, if it was in the cache before the request.
-    pub fn kept(&self) -> Option<&Entry> {
+    pub(crate) fn kept(&self) -> Option<&Entry> {
         match self {
             Representation::Stored(entry, ..) => Some(entry),
             Representation::Sliced(sliced, _) if sliced.opening.is_none() => {
@@ -191,18 +191,18 @@ impl Representation {
     }
 
     /// The `Cache-Status` members of the tiers above.
-    pub fn trail(&self) -> &str {
+    pub(crate) fn trail(&self) -> &str {
         self.opening().map_or("", |opening| &opening.trail)
     }
 
     /// For how many seconds a cached response stays fresh.
-    pub fn ttl(&self, now: Moment) -> Option<i64> {
+    pub(crate) fn ttl(&self, now: Moment) -> Option<i64> {
         let copy = Representation::copy(self.kept()?);
         Some(copy.terms.ttl_at(copy.object.head.age_at(now)))
     }
 
     /// Whether other requests may get it too.
-    pub fn is_shared(&self) -> bool {
+    pub(crate) fn is_shared(&self) -> bool {
         match self.opening().map(|opening| opening.sharing) {
             None | Some(Sharing::Variant(_)) => true,
             Some(Sharing::Nobody(_) | Sharing::Private(_)) => false,
@@ -215,7 +215,7 @@ impl Representation {
     }
 
     /// The tags that the origin gave it.
-    pub fn tags(&self) -> &Tags {
+    pub(crate) fn tags(&self) -> &Tags {
         match self {
             Representation::Stored(entry, ..) => &Representation::copy(entry).object.tags,
             Representation::Filling(opening, ..) => &opening.tags,

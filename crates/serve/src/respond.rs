@@ -4,16 +4,16 @@
 //! `Cache-Status` says in every response what each tier did (RFC 9211), in addition to `Age`, `Via`
 //! and CloudFront's `X-Cache`.
 
-pub mod guard;
+pub(crate) mod guard;
 pub mod cache_status;
 mod prepared;
 mod steady;
-pub mod partial;
+pub(crate) mod partial;
 pub mod passed;
 mod peer;
 pub mod encode;
 pub mod fixed;
-pub mod canary;
+pub(crate) mod canary;
 
 use std::sync::Arc;
 
@@ -46,7 +46,7 @@ use crate::world::World;
 pub(crate) use peer::to_peer;
 
 /// The response to a viewer.
-pub fn to_viewer(
+pub(crate) fn to_viewer(
     world: &Arc<World>,
     method: &Method,
     request: &CacheRequest,

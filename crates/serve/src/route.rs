@@ -15,25 +15,25 @@ use crate::shields::Chosen;
 use crate::world::World;
 
 /// The hops that remain for one fetch.
-pub struct Route {
+pub(crate) struct Route {
     mesh: Arc<Mesh>,
     hops: Walk,
     /// Whether a shield was asked, and did not answer completely.
     pub(crate) lost_shield: bool,
-    pub mode: Mode,
-    pub hedge_id: Option<u64>,
+    pub(crate) mode: Mode,
+    pub(crate) hedge_id: Option<u64>,
     /// The owner of the object, if this node owns a run of it. Its cache is asked first.
     pub(crate) object_owner: Option<NodeName>,
 }
 
 impl Route {
     /// The hops above `request`'s tier: its owners on the ring, without dead nodes, and the origin.
-    pub fn plan(world: &World, request: &CacheRequest) -> Route {
+    pub(crate) fn plan(world: &World, request: &CacheRequest) -> Route {
         Route::above(world, request, request.tier)
     }
 
     /// The same above `tier`, which is at least that of `request`.
-    pub fn above(world: &World, request: &CacheRequest, tier: Tier) -> Route {
+    pub(crate) fn above(world: &World, request: &CacheRequest, tier: Tier) -> Route {
         match (request.mode, request.slice) {
             (Mode::Run, Some(number)) => Route::of_run(world, request, number, tier),
             _ => Route::of_key(world, request, &request.key, tier),
@@ -66,7 +66,7 @@ impl Route {
     }
 
     /// The same hops, none of which lets the request wait for another one's fetch.
-    pub fn alone(self) -> Route {
+    pub(crate) fn alone(self) -> Route {
         Route { mode: if self.mode == Mode::Run { Mode::Run } else { Mode::Alone }, ..self }
     }
 
@@ -95,7 +95,7 @@ impl Route {
     }
 
     /// The first shield on the route, if it is another node.
-    pub fn shield(mut self) -> Option<NodeName> {
+    pub(crate) fn shield(mut self) -> Option<NodeName> {
         while let Some(Next::Peer(name, tier)) = self.next() {
             if tier == Tier::Shield {
                 return Some(name);
@@ -105,7 +105,7 @@ impl Route {
     }
 
     /// The next regional owner, if there is another one.
-    pub fn successor(&mut self) -> Option<NodeName> {
+    pub(crate) fn successor(&mut self) -> Option<NodeName> {
         match self.hops.clone().next()? {
             Hop::Peer { tier: Tier::Regional, .. } => match self.next()? {
                 Next::Peer(name, _) => Some(name),
@@ -115,7 +115,7 @@ impl Route {
         }
     }
 
-    pub fn next(&mut self) -> Option<Next> {
+    pub(crate) fn next(&mut self) -> Option<Next> {
         Some(match self.hops.next()? {
             Hop::Origin => Next::Origin,
             Hop::Peer { seat, tier } => {

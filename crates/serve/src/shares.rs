@@ -20,7 +20,7 @@ use ports::{BodyStream, Host};
 
 /// What is in progress, by viewer address.
 #[derive(Debug)]
-pub(crate) struct Shares {
+pub struct Shares {
     max: usize,
     streams_max: usize,
     taken: Mutex<BTreeMap<Party, Taken>>,
@@ -78,12 +78,12 @@ impl Shares {
     }
 
     /// The number of shares that `party` has.
-    pub(crate) fn taken_by(&self, party: Party) -> usize {
+    pub fn taken_by(&self, party: Party) -> usize {
         self.lock().get(&party).map_or(0, |taken| taken.began.len())
     }
 
     /// Takes a share for `party`, if one is left.
-    pub(crate) fn try_take(self: &Arc<Self>, party: Party, now: Moment) -> Option<Share> {
+    pub fn try_take(self: &Arc<Self>, party: Party, now: Moment) -> Option<Share> {
         self.take_if(party, now, Some(now), |taken| taken.queue.is_empty() && self.has_room(taken))
     }
 
@@ -114,7 +114,7 @@ impl Shares {
     }
 
     /// Takes a share for `party`, as soon as one is left.
-    pub async fn take(self: &Arc<Self>, host: &dyn Host, party: Party) -> Share {
+    pub(crate) async fn take(self: &Arc<Self>, host: &dyn Host, party: Party) -> Share {
         if let Some(share) = self.try_take(party, host.now()) {
             return share;
         }

@@ -9,7 +9,7 @@ use placement::{Shields, View};
 
 /// The shields before one origin.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Chosen {
+pub(crate) enum Chosen {
     /// All shields of the mesh.
     All,
     /// Those of this region, or of the next one that has any.
@@ -20,7 +20,7 @@ pub enum Chosen {
 
 impl Chosen {
     /// The shields before `origin`.
-    pub fn before(origin: &Origin, state: &State, view: &View) -> Chosen {
+    pub(crate) fn before(origin: &Origin, state: &State, view: &View) -> Chosen {
         match &origin.shield {
             None => Chosen::All,
             Some(ShieldChoice::Off) => Chosen::Nobody,

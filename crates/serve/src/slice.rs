@@ -8,8 +8,8 @@
 //! strong validator, or the manifest is dropped (rule R3).
 
 mod download;
-pub mod fetch;
-pub mod assemble;
+pub(crate) mod fetch;
+pub(crate) mod assemble;
 pub(crate) mod excerpt;
 
 use std::sync::Arc;
@@ -41,7 +41,7 @@ use crate::world::World;
 
 /// Why there is no slice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Closed {
+pub(crate) enum Closed {
     /// The object has another version now, so the manifest is useless.
     Another,
     /// The fetch failed.

@@ -1,45 +1,30 @@
 //! The world of a node: its identity, its ports, and the work in progress.
 
-pub mod load;
+pub(crate) mod load;
 mod marks;
 pub(crate) mod leftovers;
 mod peer_limit;
-pub mod fills;
-pub mod changes;
-pub mod cookies;
-pub mod websockets;
-pub mod flights;
-pub mod signatures;
-pub mod standing;
-pub mod limiter;
-pub mod key_sets;
-pub mod rollouts;
-pub mod rehearsals;
+pub(crate) mod fills;
+pub(crate) mod cookies;
+pub(crate) mod flights;
+pub(crate) mod standing;
+pub(crate) mod limiter;
 
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use futures_util::future::BoxFuture;
 use model::{CacheKey, NodeName, Origin, Region, Tiers};
-use ports::{
-    Authenticator, Body, Countries, Encoders, Functions, Host, Interim, Journal, Ledger, Members,
-    Origins, Peers, SiteKeys, Store,
-};
+use ports::{Body, Encoders, Host, Interim, Journal, Ledger, Members, Origins, Peers, Store};
 use wire::exchange::{Answer, Question};
 
 use crate::manifest::Manifest;
-use crate::world::changes::Changes;
 use crate::world::fills::Fills;
 use crate::world::flights::Flights;
-use crate::world::key_sets::KeySets;
 use crate::world::limiter::Limiter;
 use crate::world::load::Load;
-use crate::world::rehearsals::Rehearsals;
-use crate::world::rollouts::RolloutCounts;
-use crate::world::signatures::Signatures;
 use crate::world::standing::Standings;
 use crate::world::standing::limit::Limit;
-use crate::world::websockets::WebSockets;
 
 /// Answers a node's question to itself.
 type AskSelf = fn(Arc<World>, Question, Option<Interim>) -> BoxFuture<'static, (Answer, Body)>;
@@ -66,22 +51,10 @@ pub struct World {
     pub origins: Arc<dyn Origins>,
     /// What this node thinks of each of them.
     pub standings: Standings,
-    /// Finds the country of a viewer.
-    pub countries: Arc<dyn Countries>,
-    /// Verifies and encrypts with the public keys of sites.
-    pub site_keys: Arc<dyn SiteKeys>,
-    /// Signatures of viewers that were correct.
-    pub signatures: Signatures,
-    /// Checks passwords and tokens for rules, if this node does.
-    pub authenticator: Option<Arc<dyn Authenticator>>,
-    /// The keys of issuers of tokens.
-    pub key_sets: KeySets,
     /// Counts requests for rate limits and budgets.
     pub limiter: Limiter,
     /// Makes encoders, if this node compresses.
     pub encoders: Option<Arc<dyn Encoders>>,
-    /// Runs the functions of sites, if this node does.
-    pub functions: Option<Arc<dyn Functions>>,
     /// The nodes of the mesh, and which of them are alive.
     pub members: Arc<dyn Members>,
     /// The replicated state.
@@ -90,16 +63,8 @@ pub struct World {
     pub journal: Arc<dyn Journal>,
     /// Fetches in progress.
     pub fills: Fills,
-    /// Requests in progress that change something at an origin.
-    pub changes: Changes,
-    /// The open WebSockets.
-    pub websockets: WebSockets,
     /// Responses that are being sent to viewers.
     pub flights: Flights,
-    /// What this edge has counted for running rollouts.
-    pub rollouts: RolloutCounts,
-    /// The rehearsals on this edge.
-    pub rehearsals: Rehearsals,
 }
 
 impl World {
@@ -109,7 +74,7 @@ impl World {
     }
 
     /// The read that loads the entry under `key` into memory; `None` if it is not on disk.
-    pub fn load(&self, key: &CacheKey) -> Option<Load> {
+    pub(crate) fn load(&self, key: &CacheKey) -> Option<Load> {
         Some(self.fills.loads.begin(&*self.host, *key, self.store.load(key)?))
     }
 
@@ -121,7 +86,7 @@ impl World {
     }
 
     /// The limit on requests to `origin`, if it has one.
-    pub fn limit(&self, origin: &Origin) -> Option<Arc<Limit>> {
+    pub(crate) fn limit(&self, origin: &Origin) -> Option<Arc<Limit>> {
         origin.requests_max?;
         let (mesh, state) = (self.members.mesh(), self.ledger.state());
         self.standings.limits.of(origin, &self.name, &mesh, &state, self.host.now())

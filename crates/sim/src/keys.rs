@@ -121,7 +121,7 @@ async fn show(stage: &Arc<Stage>, node: usize, key: usize, revoked_at: Option<Du
         viewer: Viewer::at([192, 0, 2, 1].into()),
         interim: None,
     };
-    let response = edge::visit(&process.world, request).await;
+    let response = edge::handle(&process.edge, request).await;
     if response.status == StatusCode::OK {
         stage.setting.history.write().uses.push(Use { at, node, key, revoked_at });
     }

@@ -71,7 +71,7 @@ async fn send(stage: Arc<Stage>, client: usize, mut rng: Dice, until: Duration) 
     while stage.setting.now() < until {
         let (node, at) = (*rng.pick(&edges), stage.setting.now());
         let process = stage.process(node).expect("no node is killed in this profile");
-        let status = edge::visit(&process.world, request(client)).await.status;
+        let status = edge::handle(&process.edge, request(client)).await.status;
         assert!([StatusCode::OK, StatusCode::TOO_MANY_REQUESTS].contains(&status), "{status}");
         let is_admitted = status == StatusCode::OK;
         stage.setting.history.write().limited.push(Limited { at, node, client, is_admitted });

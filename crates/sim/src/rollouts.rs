@@ -136,7 +136,7 @@ async fn visit(
     request: Request,
     fenced: u64,
 ) {
-    let mut response = edge::visit(&process.world, request).await;
+    let mut response = edge::handle(&process.edge, request).await;
     let headers = response.headers.unpacked();
     let text = |name| headers.get(name).and_then(|it| it.to_str().ok()).unwrap_or("").to_owned();
     let Some(content) = viewers::version_of(headers).filter(|_| response.status == StatusCode::OK)

@@ -19,12 +19,13 @@ use std::time::Duration;
 use adapters::{CachePort, Node, RaftGroup};
 use consensus::autopilot::Rules;
 use control::CommandId;
+use edge::Edge;
 use follow::{Follow, Ports, Shelf};
 use membership::Neighbours;
 use model::limits::{OBJECT_BYTES_MAX, SILENCE};
 use model::{Member, Tier};
 use ports::NoCountries;
-use serve::{Changes, Fills, Flights, Signatures, WebSockets, World};
+use serve::{Fills, Flights, World};
 
 use crate::content::DISTRIBUTIONS;
 use crate::dice::Dice;
@@ -49,8 +50,10 @@ use under::{Fakes, Under};
 pub(crate) struct Process {
     /// Its tasks.
     pub(crate) owner: Owner,
-    /// Answers viewers.
+    /// Its cache.
     pub(crate) world: Arc<World>,
+    /// Answers viewers.
+    pub(crate) edge: Arc<Edge>,
     /// Handles commands.
     pub(crate) follow: Arc<Follow>,
     /// Its Raft group.
@@ -295,27 +298,24 @@ impl Stage {
             ledger: dress.ledger(&follow),
             journal: Arc::new(dress.journal(setting.clone())),
             fills: Fills::new(4 * OBJECT_BYTES_MAX),
-            changes: Changes::default(),
             standings: self.standings(node, &follow),
-            websockets: WebSockets::at_most(1),
             flights: Flights::default(),
             ask_self: serve::peer::answer_self,
             https_port: 443,
-            countries: Arc::new(NoCountries),
-            site_keys: Arc::new(Lenient),
-            signatures: Signatures::default(),
-            authenticator: None,
-            key_sets: Default::default(),
             limiter: Default::default(),
-            rollouts: Default::default(),
-            rehearsals: Default::default(),
             encoders: None,
-            functions: None,
         });
         cache.connect(&world);
+        let ports = edge::Ports {
+            countries: Arc::new(NoCountries),
+            site_keys: Arc::new(Lenient),
+            authenticator: None,
+            functions: None,
+        };
+        let edge = Edge::new(world.clone(), ports, 1);
         let (group, real) = (under.group.clone(), under.real.clone());
         let is_open = Arc::new(AtomicBool::new(true));
-        Process { owner, world, follow, group, real, is_open, host: host.clone() }
+        Process { owner, world, edge, follow, group, real, is_open, host: host.clone() }
     }
 
     /// A node that joins a running mesh has no share of any origin yet.

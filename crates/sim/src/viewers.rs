@@ -130,7 +130,7 @@ fn send(stage: &Arc<Stage>, dice: &mut Dice, node: usize, page: usize) {
 }
 
 async fn visit(stage: Arc<Stage>, process: Process, number: usize, wish: Wish) {
-    let mut response = edge::visit(&process.world, request(&stage, number, wish)).await;
+    let mut response = edge::handle(&process.edge, request(&stage, number, wish)).await;
     let version = version_of(response.headers.unpacked());
     let status = response.status.as_u16();
     let (at, ending) = (stage.setting.now(), Ending::Coming);

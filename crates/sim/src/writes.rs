@@ -57,7 +57,7 @@ async fn write(stage: Arc<Stage>, mut dice: Dice, node: usize, process: Process)
         viewer: Viewer::at([192, 0, 2, 1].into()),
         interim: None,
     };
-    let mut response = edge::visit(&process.world, request).await;
+    let mut response = edge::handle(&process.edge, request).await;
     let Some(version) = viewers::version_of(response.headers.unpacked()) else { return };
     stage.setting.note(format_args!("{} has changed page {page}", process.world.name));
     {

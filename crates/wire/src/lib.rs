@@ -9,6 +9,7 @@ pub mod exchange;
 pub mod gossip;
 pub mod tickets;
 pub mod traffic;
+pub mod explain;
 pub mod timeline;
 pub mod rollouts;
 pub mod routing;

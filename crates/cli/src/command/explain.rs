@@ -5,7 +5,8 @@ use std::fmt::{self, Display};
 use std::net::IpAddr;
 use std::time::Duration;
 
-use manage::view::{CachedEntries, CachedEntry, EvictedEntry, Handling, MatchedRule};
+use manage::view::{CachedEntries, CachedEntry, EvictedEntry, Handling};
+use model::explanation::{Decision, ForwardedRequest, MatchedRule, NotCached, Step};
 use model::percent;
 use ports::HITS_MAX;
 use serde::Serialize;
@@ -16,7 +17,7 @@ use crate::client::Globals;
 
 const DEADLINE: Duration = Duration::from_secs(90);
 
-/// Show which rules a URL meets, and what the caches of all nodes have of it.
+/// Show what the steps of a request do with a URL, and what the caches of all nodes have of it.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     /// The URL, as viewers use it.
@@ -24,10 +25,10 @@ pub(crate) struct Arguments {
     /// A request header, such as `Cookie: session=1`. Some may be in the cache key.
     #[arg(short = 'H', value_name = "HEADER")]
     header: Vec<String>,
-    /// The method, for rules [default: GET]
+    /// The method [default: GET]
     #[arg(short = 'X', long)]
     method: Option<String>,
-    /// The viewer's address, for rules.
+    /// The viewer's address, for rules and countries.
     #[arg(long)]
     address: Option<IpAddr>,
 }
@@ -65,24 +66,30 @@ struct Explained<'a> {
 
 impl Display for Explained<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Handling { distribution, behavior, key, advice, blocked_by, rules, .. } = self.handling;
+        let Handling { distribution, behavior, key, advice, steps, .. } = self.handling;
         let CachedEntries { entries, evicted, .. } = self.found;
         let [site, covered, hashed] = ["site", "behavior", "key"].map(|word| paint(DIM, word));
         writeln!(f, "{site} {distribution}  {covered} {behavior}  {hashed} {}", key.join(", "))?;
-        if let Some(prefix) = blocked_by {
-            writeln!(
-                f,
-                "{}",
-                paint(BAD, format!("refused with 403 before any rule: {prefix} is blocked"))
-            )?;
+        match &steps[..] {
+            [] => write_rules(f, self.handling)?,
+            steps => write_steps(f, steps)?,
         }
-        for MatchedRule { name, effect, is_enforced, .. } in rules {
-            let mode = if *is_enforced { "" } else { " (only counted)" };
-            writeln!(f, "{} {name}: {effect}{mode}", paint(DIM, "rule"))?;
+        if let Some(request) = &self.handling.origin_request {
+            write_origin_request(f, request)?;
         }
         advice.iter().try_for_each(|advice| writeln!(f, "{}  {advice}", paint(DIM, "advice")))?;
-        if entries.is_empty() {
-            writeln!(f, "not cached on any node")?;
+        match (&self.handling.not_cached, entries.is_empty()) {
+            (Some(why), true) => write_not_cached(f, "not cached on any node", why)?,
+            (Some(why), false) => write_not_cached(f, "not always cached", why)?,
+            (None, true) if self.handling.decision == Some(Decision::Lookup) => {
+                writeln!(f, "not cached on any node")?;
+                writeln!(
+                    f,
+                    "  `shoal trace` asks the origin, and says whether the response is stored"
+                )?;
+            }
+            (None, true) => writeln!(f, "not cached on any node")?,
+            (None, false) => {}
         }
         let mut node = None;
         for entry in entries {
@@ -99,6 +106,44 @@ impl Display for Explained<'_> {
         }
         write_gaps(f, self.found)
     }
+}
+
+/// One line for each step.
+pub(super) fn write_steps(f: &mut fmt::Formatter<'_>, steps: &[Step]) -> fmt::Result {
+    steps.iter().try_for_each(|Step { step, effect }| writeln!(f, "{} {effect}", paint(DIM, step)))
+}
+
+/// The cause after `heading`, and the remedy below it.
+pub(super) fn write_not_cached(
+    f: &mut fmt::Formatter<'_>,
+    heading: &str,
+    NotCached { reason, cause, remedy }: &NotCached,
+) -> fmt::Result {
+    writeln!(f, "{}: {cause} ({reason})", paint(BOLD, heading))?;
+    remedy.iter().try_for_each(|remedy| writeln!(f, "  to cache it: {remedy}"))
+}
+
+/// What a node of 0.3 says in place of the steps.
+fn write_rules(f: &mut fmt::Formatter<'_>, handling: &Handling) -> fmt::Result {
+    if let Some(prefix) = &handling.blocked_by {
+        writeln!(f, "{} by the prefix {prefix}", paint(DIM, "blocked"))?;
+    }
+    for MatchedRule { name, effect, is_enforced, .. } in &handling.rules {
+        let mode = if *is_enforced { "" } else { " (only counted)" };
+        writeln!(f, "{} {name}: {effect}{mode}", paint(DIM, "rule"))?;
+    }
+    Ok(())
+}
+
+fn write_origin_request(f: &mut fmt::Formatter<'_>, request: &ForwardedRequest) -> fmt::Result {
+    let ForwardedRequest { method, server, host, target, headers, cookies } = request;
+    writeln!(f, "{} {method} {server}{target} with Host {host}", paint(DIM, "origin"))?;
+    for (class, names) in [("headers", headers), ("cookies", cookies)] {
+        if !names.is_empty() {
+            writeln!(f, "  {} {}", paint(DIM, class), names.join(", "))?;
+        }
+    }
+    Ok(())
 }
 
 fn write_entry(f: &mut fmt::Formatter<'_>, entry: &CachedEntry) -> fmt::Result {

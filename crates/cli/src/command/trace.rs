@@ -39,7 +39,7 @@ struct Way<'a>(&'a Traced);
 
 impl Display for Way<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Traced { status, bytes, hops, is_complete, silent } = self.0;
+        let Traced { status, bytes, hops, is_complete, silent, steps, not_cached } = self.0;
         let status = paint(if *status < 500 { BOLD } else { BAD }, status);
         writeln!(f, "status {status}, {}", size(*bytes))?;
         let all = hops.first().map_or(1.0, |edge| edge.head_ms).max(0.001);
@@ -53,6 +53,10 @@ impl Display for Way<'_> {
         table.fmt(f)?;
         if !is_complete {
             writeln!(f, "{}", paint(DIM, "the remaining hops are unknown"))?;
+        }
+        explain::write_steps(f, steps)?;
+        if let Some(why) = not_cached {
+            explain::write_not_cached(f, "not cached", why)?;
         }
         explain::write_silent(f, silent)
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::Bytes;
-use futures_util::future::{BoxFuture, Either, ready};
+use futures_util::future::{Either, ready};
 use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
 use http::{Method, StatusCode};
 use model::fields::Common;
@@ -17,18 +17,15 @@ use model::{Moment, Tier};
 use policy::esi::{Include, Part, Source, scan};
 use ports::account::Fault;
 use ports::{Account, BodyError};
-use serve::delivery::recall::Parts;
-use serve::race::within;
-use serve::{Request, Response, World};
+use serve::{Parts, Refusal, Response, respond, within};
 
 use super::{Context, Pieces, is_template};
+use crate::describe::{Described, describe};
+use crate::execute::execute;
+use crate::request::Kind;
+use crate::{Edge, steps};
 
 const CONTENT_ENCODING: Common = Common::named("content-encoding");
-
-/// Answers the request for a fragment, with the steps and checks of a viewer's. The account
-/// comes with the target of the page, whose version of the distribution the fragment gets.
-pub(crate) type Fetch =
-    for<'a> fn(&'a Arc<World>, Request, &'a mut Account) -> BoxFuture<'a, Response>;
 
 /// Why a page or a fragment is missing.
 #[derive(Debug, thiserror::Error)]
@@ -69,7 +66,7 @@ impl EsiError {
 
 /// A page that is being assembled.
 pub(super) struct Page {
-    world: Arc<World>,
+    edge: Arc<Edge>,
     context: Context,
     began: Moment,
     includes: AtomicUsize,
@@ -78,9 +75,9 @@ pub(super) struct Page {
 }
 
 impl Page {
-    pub(super) fn new(world: Arc<World>, context: Context) -> Arc<Page> {
+    pub(super) fn new(edge: Arc<Edge>, context: Context) -> Arc<Page> {
         let (includes, bytes, parts) = Default::default();
-        Arc::new(Page { began: world.host.now(), world, context, includes, bytes, parts })
+        Arc::new(Page { began: edge.world.host.now(), edge, context, includes, bytes, parts })
     }
 
     /// What stops the page.
@@ -93,7 +90,7 @@ impl Page {
         let reserve =
             |bytes| self.bytes.fetch_add(bytes, Ordering::Relaxed) + bytes <= PAGE_BYTES_MAX;
         let content = response.body.collect(reserve).await?.ok_or(EsiError::Size)?;
-        self.parts.add(response.delivery.take_recall());
+        response.delivery.join(&self.parts);
         Ok(content)
     }
 
@@ -146,7 +143,7 @@ impl Page {
         if self.includes.fetch_add(1, Ordering::Relaxed) >= INCLUDES_MAX {
             return Err(EsiError::Count);
         }
-        let (host, now) = (&*self.world.host, self.world.host.now());
+        let (host, now) = (&*self.edge.world.host, self.edge.world.host.now());
         let mut account = Account::open(now, Tier::Edge, Method::GET);
         let timeout = FRAGMENT_TIMEOUT.min(PAGE_TIMEOUT.saturating_sub(now.since(self.began)));
         let mut load = self.load(reference, sources, &mut account).boxed();
@@ -178,9 +175,9 @@ impl Page {
         if sources.len() > DEPTH_MAX || sources.contains(&source) {
             return Err(EsiError::Depth);
         }
-        account.target = Some(self.context.resolved.target());
+        let answered = self.request(&source, account).await;
         let response =
-            (self.context.fetch)(&self.world, self.context.request(&source), account).await;
+            answered.unwrap_or_else(|it| respond::refuse(&self.edge.world, &it, account));
         if !matches!(response.status, StatusCode::OK | StatusCode::NO_CONTENT) {
             return Err(EsiError::Status(response.status));
         }
@@ -196,9 +193,22 @@ impl Page {
         }
     }
 
+    /// The response for a fragment. It takes the steps of a request, but not those of a response.
+    async fn request(&self, source: &Source, account: &mut Account) -> Result<Response, Refusal> {
+        let request = self.context.request(source);
+        account.protocol = Some(request.version);
+        let site = Some(&self.context.resolved.distribution);
+        let mut request = match describe(&self.edge, request, Kind::Fragment, site, account)? {
+            Described::Request(request) => request,
+            Described::Answer(response) => return Ok(*response),
+        };
+        let decision = steps::Context::new(&self.edge, &mut request, account).decide().await;
+        execute(&self.edge, request, decision, account).await
+    }
+
     fn is_ours(&self, source: &Source) -> bool {
         let (asked, host) = (&self.context.resolved.asked, &source.authority.host);
-        let state = || self.world.ledger.state();
+        let state = || self.edge.world.ledger.state();
         *host == asked.host
             || state().distribution_for(host).is_some_and(|it| it.name == asked.distribution)
     }
@@ -218,8 +228,8 @@ impl Page {
             }
         };
         account.detail = Some(error.detail());
-        account.answered(self.world.host.now(), status);
+        account.answered(self.edge.world.host.now(), status);
         account.took = account.time_to_head;
-        self.world.journal.record(account);
+        self.edge.world.journal.record(account);
     }
 }

@@ -1,5 +1,5 @@
-//! Limits the size of request bodies. A body that is announced as too long is refused at once. One
-//! that turns out to be too long is broken off, and the request fails with that reason.
+//! Limits the size of a request body that has not announced its length. If it turns out to be too
+//! long, it is broken off, and the request fails with that reason.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -18,16 +18,14 @@ impl Overrun {
     }
 }
 
-/// Limits `body` to `bytes_max`; `None` if it is known to be longer.
-pub(crate) fn at_most(body: Body, bytes_max: u64) -> Option<(Body, Overrun)> {
+/// Limits a `body` of unknown length to `bytes_max`.
+pub(crate) fn at_most(body: Body, bytes_max: u64) -> (Body, Overrun) {
     let overrun = Overrun::default();
-    match body.bytes() {
-        Some(bytes) if bytes > bytes_max => return None,
-        Some(_) => return Some((body, overrun)),
-        None => {}
+    if body.bytes().is_some() {
+        return (body, overrun);
     }
     let stream = bounded(body.into_stream(), bytes_max, overrun.clone());
-    Some((Body::Stream { stream, bytes: None }, overrun))
+    (Body::Stream { stream, bytes: None }, overrun)
 }
 
 fn bounded(stream: BodyStream, bytes_max: u64, overrun: Overrun) -> BodyStream {

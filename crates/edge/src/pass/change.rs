@@ -10,13 +10,36 @@ use std::sync::{Arc, Mutex, PoisonError};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use http::Method;
-use model::limits::SCOPES_MAX;
-use model::{Attributes, Scope};
+use model::limits::{CHANGES_MAX, SCOPES_MAX};
+use model::{Attributes, DistributionName, Scope};
 use ports::resolved::Resolved;
-use ports::{OriginAnswer, OriginError};
-use serve::World;
+use ports::{Noted, OriginAnswer, OriginError};
+use serve::{Quota, QuotaPermit, World};
 
-use crate::pass::invalidate::{self, Spread};
+use crate::Edge;
+use crate::pass::invalidate;
+
+/// The changes in progress on one node.
+#[derive(Clone)]
+pub struct Changes(Arc<Quota>);
+
+impl Default for Changes {
+    fn default() -> Changes {
+        Changes(Arc::new(Quota::new(CHANGES_MAX as u64)))
+    }
+}
+
+impl Changes {
+    /// Starts a change at `site`, unless there are too many.
+    fn begin(&self, site: &DistributionName) -> Option<QuotaPermit> {
+        self.0.permit(site)
+    }
+
+    /// The number of changes in progress.
+    pub fn running(&self) -> usize {
+        self.0.total() as usize
+    }
+}
 
 /// A request that may change something at the origin.
 pub(crate) struct Change {
@@ -28,41 +51,40 @@ pub(crate) struct Change {
 
 /// The origin's response, and the result of the purge that it caused.
 pub(crate) struct Changed {
-    /// The response, without its hop-by-hop fields.
+    /// The response.
     pub(crate) answer: OriginAnswer,
-    /// The result of the purge.
-    pub(crate) spread: Spread,
+    /// The place of the purge in the log, if there is one.
+    pub(crate) purge: Option<BoxFuture<'static, Option<Noted>>>,
 }
 
 /// Awaits the response of `exchange`, and purges what it invalidates, even if the viewer leaves.
 pub(crate) async fn make(
-    world: &Arc<World>,
+    edge: &Arc<Edge>,
     change: Change,
     exchange: BoxFuture<'static, Result<OriginAnswer, OriginError>>,
 ) -> Result<Changed, OriginError> {
     let site = &change.resolved.distribution.name;
-    let underway = world.changes.begin(site).ok_or(OriginError::Overloaded)?;
-    let task = settle(world.clone(), change, exchange);
+    let underway = edge.changes.begin(site).ok_or(OriginError::Overloaded)?;
+    let task = exchange_and_purge(edge.world.clone(), change, exchange);
     let task = async move {
         let outcome = task.await;
         drop(underway);
         Arc::new(Mutex::new(Some(outcome)))
     };
     let task = task.boxed().shared();
-    world.host.spawn(task.clone().map(drop).boxed());
+    edge.world.host.spawn(task.clone().map(drop).boxed());
     let outcome = task.await;
     let outcome = outcome.lock().unwrap_or_else(PoisonError::into_inner).take();
     outcome.expect("only the request that waits takes the outcome")
 }
 
-async fn settle(
+async fn exchange_and_purge(
     world: Arc<World>,
     change: Change,
     exchange: BoxFuture<'static, Result<OriginAnswer, OriginError>>,
 ) -> Result<Changed, OriginError> {
-    let mut answer = exchange.await?;
+    let answer = exchange.await?;
     let Change { method, resolved } = change;
-    caching::strip_hop_by_hop(&mut answer.headers);
     let invalidated =
         |url: &Attributes| caching::invalidated(&method, answer.status, &answer.headers, url);
     let mut scopes = invalidated(&resolved.kept);
@@ -75,6 +97,24 @@ async fn settle(
             scopes = vec![Scope::Host(resolved.kept.host.clone())];
         }
     }
-    let spread = invalidate::everywhere(&world, &resolved, scopes);
-    Ok(Changed { answer, spread })
+    let purge = invalidate::everywhere(&world, &resolved, scopes);
+    Ok(Changed { answer, purge })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn site_at_the_limit_of_changes_does_not_block_others() {
+        let (changes, [shop, blog]) =
+            (Changes::default(), ["shop", "blog"].map(|name| name.parse().unwrap()));
+        let mut all: Vec<_> = (0..CHANGES_MAX).filter_map(|_| changes.begin(&shop)).collect();
+        assert_eq!(all.len(), CHANGES_MAX);
+        assert!(changes.begin(&shop).is_none());
+        assert!(changes.begin(&blog).is_some());
+        assert_eq!(changes.running(), CHANGES_MAX);
+        all.pop();
+        assert!(changes.begin(&shop).is_some());
+    }
 }

@@ -17,16 +17,17 @@ use policy::Unencryptable;
 use policy::encryption::{self, Sealer};
 use ports::resolved::Resolved;
 use ports::{Account, Body, Chunk};
-use serve::World;
-use serve::refusal::Refusal;
+use serve::{Refusal, World};
 use wire::exchange::Failure;
+
+use crate::Edge;
 
 /// Fields about the bytes that a viewer has sent, which the origin does not get.
 const ABOUT_THE_BYTES: [&str; 4] = ["content-digest", "repr-digest", "digest", "content-md5"];
 
 /// `body` with its fields encrypted, if the behavior wants that.
 pub(super) async fn fields(
-    world: &Arc<World>,
+    edge: &Arc<Edge>,
     resolved: &Resolved,
     headers: &mut HeaderMap,
     body: Body,
@@ -36,12 +37,13 @@ pub(super) async fn fields(
     if body.bytes() == Some(0) {
         return Ok(body);
     }
-    let known = world.ledger.state().encryption(name).map(|(one, key)| (one.clone(), key.clone()));
+    let known =
+        edge.world.ledger.state().encryption(name).map(|(one, key)| (one.clone(), key.clone()));
     let (encryption, key) = known.ok_or(Refusal::Unencryptable(Unencryptable::Failed))?;
     let form = encryption::form_type(&encryption, headers).map_err(Refusal::Unencryptable)?;
-    let mut held = read(world, resolved.distribution.name.clone(), body).await?;
-    let seal = |text: &[u8]| world.site_keys.encrypt(&encryption, &key, text);
-    let now = world.host.wall().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
+    let mut held = read(&edge.world, resolved.distribution.name.clone(), body).await?;
+    let seal = |text: &[u8]| edge.ports.site_keys.encrypt(&encryption, &key, text);
+    let now = edge.world.host.wall().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
     let mut sealer = Sealer { encryption: &encryption, seal: &seal, now, sealed: 0 };
     held.content = sealer.seal_all(form, &held.content).map_err(Refusal::Unencryptable)?;
     if let Some(said) = &mut account.said {

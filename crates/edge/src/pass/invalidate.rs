@@ -13,23 +13,20 @@ use ports::Noted;
 use ports::resolved::Resolved;
 use serve::World;
 
-/// The result of an invalidation.
-pub(crate) enum Spread {
-    /// Nothing had to be purged.
-    Nothing,
-    /// The purge is queued. Only who needs its place in the log waits for this.
-    Queued(BoxFuture<'static, Option<Noted>>),
-}
-
 /// Queues the purge of `scopes`, which the response to a request for `resolved` invalidates.
-pub(crate) fn everywhere(world: &World, resolved: &Resolved, mut scopes: Vec<Scope>) -> Spread {
+/// Only a caller that needs its place in the log waits for the result.
+pub(crate) fn everywhere(
+    world: &World,
+    resolved: &Resolved,
+    mut scopes: Vec<Scope>,
+) -> Option<BoxFuture<'static, Option<Noted>>> {
     scopes.retain(|scope| may_be_cached(resolved, scope));
     if scopes.is_empty() {
-        return Spread::Nothing;
+        return None;
     }
     let distribution = resolved.distribution.name.clone();
     let purge = Invalidation { distribution, scopes, effect: Effect::Hard };
-    Spread::Queued(world.ledger.change(purge, INVALIDATION_WAIT))
+    Some(world.ledger.change(purge, INVALIDATION_WAIT))
 }
 
 /// Whether `scope` may cover a copy: a URL does not if its behavior has caching disabled, and no

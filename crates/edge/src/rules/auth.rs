@@ -12,10 +12,11 @@ use model::{CacheKey, Party};
 use policy::rules::jwt::{self, JwtError, Token};
 use policy::rules::{Request, basic, forward_auth};
 use ports::JwtKey;
-use serve::refusal::RuleAnswer;
-use serve::{World, limits};
+use serve::{RuleAnswer, World, limits};
 
 use super::{key_sets, service};
+use crate::Edge;
+use crate::request::Io;
 
 const FAILURES: Limit = Limit { requests: LOGIN_FAILURES_MAX, per: Duration::from_secs(60) };
 const UNAUTHENTICATED: &str = "unauthenticated";
@@ -27,28 +28,39 @@ pub(super) struct Identity {
     pub(super) headers: HeaderMap,
     /// For the viewer.
     pub(super) set_cookies: Vec<HeaderValue>,
+    /// Whether the credentials were not checked, since that needs I/O which the caller forbids.
+    pub(super) is_assumed: bool,
 }
 
 pub(super) async fn check(
-    world: &Arc<World>,
+    edge: &Arc<Edge>,
     request: Request<'_>,
     auth: Auth<'_>,
     mode: Mode,
+    allowed_io: &[Io],
 ) -> Result<Identity, RuleAnswer> {
-    let headers = match auth {
-        Auth::Basic(settings) => by_password(world, request, settings, mode).await?,
-        Auth::Jwt(settings) => by_token(world, request, settings).await?,
-        Auth::Forward(settings) => return by_server(world, request, settings).await,
+    let needed = match auth {
+        Auth::Basic(_) => Some(Io::Password),
+        Auth::Jwt(settings) => settings.jwks_url.as_ref().map(|_| Io::AuthServer),
+        Auth::Forward(_) => Some(Io::AuthServer),
     };
-    Ok(Identity { headers, set_cookies: Vec::new() })
+    let is_assumed = needed.is_some_and(|io| !allowed_io.contains(&io));
+    let headers = match auth {
+        Auth::Basic(settings) => by_password(edge, request, settings, mode, is_assumed).await?,
+        Auth::Jwt(settings) => by_token(edge, request, settings, is_assumed).await?,
+        Auth::Forward(_) if is_assumed => HeaderMap::new(),
+        Auth::Forward(settings) => return by_server(&edge.world, request, settings).await,
+    };
+    Ok(Identity { headers, set_cookies: Vec::new(), is_assumed })
 }
 
 /// A browser sends its password with every request, so the right ones are remembered.
 async fn by_password(
-    world: &Arc<World>,
+    edge: &Arc<Edge>,
     request: Request<'_>,
     settings: &BasicAuth,
     mode: Mode,
+    is_assumed: bool,
 ) -> Result<HeaderMap, RuleAnswer> {
     let site = &request.distribution.name;
     let refuse = || {
@@ -64,15 +76,17 @@ async fn by_password(
     let client = request.client(&Client::Address);
     // A rule that is only tried must lock nobody out of one that is enforced.
     let counter = if mode == Mode::Enforce { "(logins)" } else { "(counted logins)" };
-    let key = limits::key(world.ledger.state().secret(), site, (counter, FAILURES), &client);
+    let key = limits::key(edge.world.ledger.state().secret(), site, (counter, FAILURES), &client);
     // First, or the remembered passwords could be guessed without a limit.
-    limits::admit(world, key, None).map_err(|wait| RuleAnswer::too_many("rate-limit", wait))?;
+    limits::admit(&edge.world, key, None)
+        .map_err(|wait| RuleAnswer::too_many("rate-limit", wait))?;
     // An unknown name takes as long as a wrong password.
     let own = settings.users.get(&name);
     let hash = own.or(settings.users.values().next()).ok_or_else(refuse)?;
     let mark = CacheKey::of(&[b"password", name.as_bytes(), hash.reveal().as_bytes(), &password]);
-    if own.is_none() || !world.signatures.has(&mark) {
-        let authenticator = world
+    if !is_assumed && (own.is_none() || !edge.signatures.has(&mark)) {
+        let authenticator = edge
+            .ports
             .authenticator
             .as_ref()
             .ok_or_else(|| unavailable("no password can be checked"))?;
@@ -80,19 +94,20 @@ async fn by_password(
         if !is_right.ok_or_else(|| unavailable("too many passwords wait to be checked"))?
             || own.is_none()
         {
-            limits::count(world, key, FAILURES);
+            limits::count(&edge.world, key, FAILURES);
             return Err(refuse());
         }
-        world.signatures.remember(&mark);
+        edge.signatures.remember(&mark);
     }
     let value = HeaderValue::from_bytes(name.as_bytes()).map_err(|_| refuse())?;
     Ok(settings.user_header.iter().map(|it| (it.as_header().clone(), value.clone())).collect())
 }
 
 async fn by_token(
-    world: &Arc<World>,
+    edge: &Arc<Edge>,
     request: Request<'_>,
     settings: &Jwt,
+    is_assumed: bool,
 ) -> Result<HeaderMap, RuleAnswer> {
     let refuse = |error: JwtError| {
         // RFC 6750 §3.1.
@@ -101,25 +116,26 @@ async fn by_token(
         RuleAnswer::new(StatusCode::UNAUTHORIZED, UNAUTHENTICATED, &error.to_string())
             .with(WWW_AUTHENTICATE, scheme)
     };
-    let token = jwt::read(settings, request.headers, world.date()).map_err(refuse)?;
-    let verifies = |key| is_signed(world, settings, &token, key);
+    let token = jwt::read(settings, request.headers, edge.world.date()).map_err(refuse)?;
+    let verifies = |key| is_signed(edge, settings, &token, key);
     let is_signed = match (&settings.key, &settings.secret, &settings.jwks_url) {
+        _ if is_assumed => true,
         (Some(key), ..) => verifies(JwtKey::Public(key)),
         (_, Some(secret), _) => verifies(JwtKey::Secret(secret.reveal().as_str())),
         (.., Some(url)) => {
-            let keys = key_sets::get(world, url, token.key_id.as_deref()).await;
+            let keys = key_sets::get(edge, url, token.key_id.as_deref()).await;
             let keys = keys
                 .ok_or_else(|| unavailable("the keys of the token's issuer cannot be fetched"))?;
             let mut named =
                 keys.iter().filter(|(id, _)| token.key_id.is_none() || *id == token.key_id);
-            named.any(|(_, jwk)| is_signed(world, settings, &token, JwtKey::Jwk(jwk)))
+            named.any(|(_, jwk)| is_signed(edge, settings, &token, JwtKey::Jwk(jwk)))
         }
         (None, None, None) => false,
     };
     is_signed.then_some(token.identity).ok_or_else(|| refuse(JwtError::Signature))
 }
 
-fn is_signed(world: &World, settings: &Jwt, token: &Token, key: JwtKey<'_>) -> bool {
+fn is_signed(edge: &Edge, settings: &Jwt, token: &Token, key: JwtKey<'_>) -> bool {
     let material = match key {
         JwtKey::Public(key) => key.digest(),
         JwtKey::Secret(text) | JwtKey::Jwk(text) => text.as_bytes(),
@@ -127,9 +143,12 @@ fn is_signed(world: &World, settings: &Jwt, token: &Token, key: JwtKey<'_>) -> b
     let mark =
         CacheKey::of(&[b"jwt", material, token.message.as_bytes(), token.signature.as_bytes()]);
     let verifies = || {
-        world.authenticator.as_ref().is_some_and(|it| it.is_signed(token, settings.algorithm, key))
+        edge.ports
+            .authenticator
+            .as_ref()
+            .is_some_and(|it| it.is_signed(token, settings.algorithm, key))
     };
-    world.signatures.has(&mark) || verifies().then(|| world.signatures.remember(&mark)).is_some()
+    edge.signatures.has(&mark) || verifies().then(|| edge.signatures.remember(&mark)).is_some()
 }
 
 async fn by_server(

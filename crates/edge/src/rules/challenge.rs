@@ -8,23 +8,27 @@ use model::rule::Beyond;
 use model::{Distribution, Path, Viewer};
 use policy::rules::Request;
 use policy::rules::challenge::{Challenge, PATH, Step};
-use serve::World;
-use serve::refusal::{Refusal, RuleAnswer};
+use serve::{Refusal, RuleAnswer, World};
 
 use super::lookups::Lookups;
-use crate::visit::Visit;
+use crate::Edge;
+use crate::request::ViewerRequest;
 
 /// When a viewer beyond the budget should come back.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 
 /// Answers a request that brings a solution, or checks that its browser has kept the pass.
-pub(super) fn answer_solution(world: &World, visit: &Visit, viewer: Viewer) -> Result<(), Refusal> {
-    let (distribution, path) = (&visit.resolved.distribution, &visit.resolved.asked.path);
+pub(super) fn answer_solution(
+    world: &World,
+    request: &ViewerRequest,
+    viewer: Viewer,
+) -> Result<(), Refusal> {
+    let (distribution, path) = (&request.resolved.distribution, &request.resolved.asked.path);
     if path.without_query() != PATH || !distribution.has_challenge() {
         return Ok(());
     }
     let redirect = |detail, to: &str| RuleAnswer::redirect(StatusCode::SEE_OTHER, detail, to);
-    let answer = match with(world, distribution, viewer, |it| it.step(path, &visit.headers)) {
+    let answer = match with(world, distribution, viewer, |it| it.step(path, &request.headers)) {
         Step::Solved(cookie, location) => {
             let mut answer = redirect("challenge-solved", &location);
             answer.headers.insert(SET_COOKIE, cookie);
@@ -54,9 +58,9 @@ pub(super) fn require_pass(
 }
 
 /// Whether a request goes first within the origin's budget.
-pub(super) fn is_exempt(world: &World, request: &Request<'_>) -> bool {
-    has_pass(world, request)
-        || request.is_verified_crawler(&Lookups::of(world, &world.ledger.state()))
+pub(super) fn is_exempt(edge: &Edge, request: &Request<'_>) -> bool {
+    has_pass(&edge.world, request)
+        || request.is_verified_crawler(&Lookups::of(edge, &edge.world.ledger.state()))
 }
 
 /// The response to an unknown viewer whose request is beyond the origin's budget.

@@ -4,27 +4,28 @@ use std::net::IpAddr;
 
 use control::State;
 use model::{Country, DefinitionName, RedirectList};
-use serve::World;
+
+use crate::Edge;
 
 /// The look-ups of one node, in one state.
 pub(super) struct Lookups<'a> {
-    world: &'a World,
+    edge: &'a Edge,
     state: &'a State,
 }
 
 impl<'a> Lookups<'a> {
-    pub(super) fn of(world: &'a World, state: &'a State) -> Lookups<'a> {
-        Lookups { world, state }
+    pub(super) fn of(edge: &'a Edge, state: &'a State) -> Lookups<'a> {
+        Lookups { edge, state }
     }
 }
 
 impl policy::rules::Lookups for Lookups<'_> {
     fn has_address(&self, name: &DefinitionName, address: IpAddr) -> bool {
-        self.state.find_address(name.as_str(), address, self.world.date()).is_some()
+        self.state.find_address(name.as_str(), address, self.edge.world.date()).is_some()
     }
 
     fn country(&self, address: IpAddr) -> Option<Country> {
-        self.world.countries.of(address)
+        self.edge.ports.countries.of(address)
     }
 
     fn redirect_list(&self, name: &DefinitionName) -> Option<&RedirectList> {

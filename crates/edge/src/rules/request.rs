@@ -6,15 +6,18 @@ use model::rule::Auth;
 use policy::rules::headers::{self, UNKNOWN_VIEWER};
 use policy::rules::{challenge, jwt};
 
-use crate::visit::Visit;
+use crate::request::ViewerRequest;
 
 /// Removes credentials and the pass, and sets the headers of rules, for the function to see.
-pub(crate) fn change_headers(visit: &mut Visit) {
-    let Visit { ruled: Some(ruled), resolved, headers, method, .. } = visit else { return };
+pub(crate) fn change_headers(request: &mut ViewerRequest) {
+    let ViewerRequest { rule_effects: Some(effects), resolved, headers, method, .. } = request
+    else {
+        return;
+    };
     let is_read = [Method::GET, Method::HEAD].contains(method);
     headers::remove_identity(&resolved.distribution, headers);
     challenge::remove_pass(headers);
-    for rule in ruled.applied.iter().map(|index| &resolved.distribution.rules[*index]) {
+    for rule in effects.applied.iter().map(|index| &resolved.distribution.rules[*index]) {
         match rule.auth() {
             Some(Auth::Basic(_)) => drop(headers.remove(AUTHORIZATION)),
             Some(Auth::Jwt(settings)) if settings.shared && is_read => {
@@ -27,18 +30,18 @@ pub(crate) fn change_headers(visit: &mut Visit) {
         }
         if let Some(changes) = &rule.request_headers {
             headers::change(changes, headers);
-            ruled.set.extend(changes.set.keys().map(|name| name.as_header().clone()));
+            effects.set.extend(changes.set.keys().map(|name| name.as_header().clone()));
         }
     }
-    ruled.set.extend(ruled.identity.keys().cloned());
-    headers.extend(std::mem::take(&mut ruled.identity));
+    effects.set.extend(effects.identity.keys().cloned());
+    headers.extend(std::mem::take(&mut effects.identity));
 }
 
 /// Packs these headers for the way through the tiers.
-pub(crate) fn pack_headers(visit: &mut Visit) {
-    let Visit { ruled: Some(ruled), headers, .. } = visit else { return };
-    headers::pack(ruled.set.iter(), ruled.has_credentials, headers);
-    if ruled.is_unknown {
+pub(crate) fn pack_headers(request: &mut ViewerRequest) {
+    let ViewerRequest { rule_effects: Some(effects), headers, .. } = request else { return };
+    headers::pack(effects.set.iter(), effects.has_credentials, headers);
+    if effects.is_unknown {
         headers.insert(UNKNOWN_VIEWER, HeaderValue::from_static("1"));
     }
 }

@@ -8,8 +8,7 @@ use model::limits::rules::{AUTH_BODY_BYTES_MAX, AUTH_TIMEOUT};
 use model::rule::ServiceUrl;
 use model::{Authority, Party};
 use ports::{Body, OriginRequest};
-use serve::World;
-use serve::race::within;
+use serve::{World, within};
 
 /// The whole response to a `GET`; `None` if there is none in time, or it is too long.
 pub(super) async fn get(

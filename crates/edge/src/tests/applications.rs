@@ -252,9 +252,9 @@ fn requests_of_the_node_itself_never_purge() {
     let purging = json!({ "purging": { "allow_from": ["::1"], "get_prefix": "/purge" } });
     let lab = Lab::with_keys(purging, json!({}));
     lab.origin.on("/purge/a", Reply::new(FRESH, "a"));
-    let world = lab.world("e1").clone();
+    let edge = lab.edge("e1").clone();
     lab.finish(async move {
-        crate::warm(&world, ports::Scheme::Http, "shop.example", "/purge/a").await
+        crate::warm(&edge, ports::Scheme::Http, "shop.example", "/purge/a").await
     });
     assert_eq!((lab.purged("e1").len(), lab.origin.count()), (0, 1));
 }

@@ -69,7 +69,7 @@ fn a_change_counts_even_if_its_viewer_left_before_the_answer() {
         let answer = Reply::status(201, "location:/new", "made").then_wait(&Gate::default());
         lab.origin.on("/a", answer.held_at(&gate));
         let viewer = change(&lab, method, "/a");
-        assert_eq!((viewer.waits(), lab.world("e1").changes.running()), (true, 1), "{method}");
+        assert_eq!((viewer.waits(), lab.edge("e1").changes.running()), (true, 1), "{method}");
         viewer.hang_up();
         lab.run();
         assert_eq!((lab.origin.count(), scopes(&lab).len()), (1, 0), "{method}");
@@ -77,7 +77,7 @@ fn a_change_counts_even_if_its_viewer_left_before_the_answer() {
         lab.run();
         let expect = ["/a", "/new"].map(|path| format!("https://shop.example{path}"));
         assert_eq!(scopes(&lab), expect, "{method}");
-        assert_eq!(lab.world("e1").changes.running(), 0, "{method}");
+        assert_eq!(lab.edge("e1").changes.running(), 0, "{method}");
     }
 }
 
@@ -94,7 +94,7 @@ fn what_changes_nothing_ends_with_its_viewer() {
         gate.open();
         lab.run();
         assert_eq!(scopes(&lab), [""; 0], "{method}");
-        assert_eq!(lab.world("e1").changes.running(), 0, "{method}");
+        assert_eq!(lab.edge("e1").changes.running(), 0, "{method}");
     }
 }
 
@@ -188,7 +188,7 @@ fn a_response_reflects_its_own_purge_when_nothing_else_came_between() {
     let (first, second) = (change(), change());
     let after_all = |as_of, position, is_alone| {
         let (state, shop) = (lab.world("n1").ledger.state(), "shop".parse().unwrap());
-        crate::pass::post::after(&state, &shop, as_of, Noted { position, is_alone })
+        serve::post::after(&state, &shop, as_of, Noted { position, is_alone })
     };
     let after = |as_of, position| after_all(as_of, position, true);
     assert_eq!(after(before, first), None, "it is not applied here");

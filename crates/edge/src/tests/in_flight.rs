@@ -241,7 +241,7 @@ fn a_large_body_goes_out_in_pieces_of_at_most_one_check() {
 
 /// The response of `e1`, held by whoever sends it.
 fn handed_over(lab: &Lab, target: &str) -> Response {
-    let world = lab.world("e1").clone();
+    let edge = lab.edge("e1").clone();
     let request = Request {
         version: Version::HTTP_11,
         method: Method::GET,
@@ -256,7 +256,7 @@ fn handed_over(lab: &Lab, target: &str) -> Response {
         viewer: Who::at([192, 0, 2, 1].into()),
         interim: None,
     };
-    lab.finish(async move { crate::visit(&world, request).await })
+    lab.finish(async move { crate::handle(&edge, request).await })
 }
 
 #[test]

@@ -12,10 +12,10 @@ use super::world::Lab;
 const ID: RehearsalId = RehearsalId(1);
 
 fn rehearse(lab: &Lab, change: impl FnOnce(&mut Distribution)) {
-    let world = lab.world("e1");
-    let mut shop = world.ledger.state().distributions().next().unwrap().as_ref().clone();
+    let edge = lab.edge("e1");
+    let mut shop = edge.world.ledger.state().distributions().next().unwrap().as_ref().clone();
     change(&mut shop);
-    crate::start_rehearsal(world, ID, &Batch::from(vec![Change::put(shop)]), None).unwrap();
+    crate::start_rehearsal(edge, ID, &Batch::from(vec![Change::put(shop)]), None).unwrap();
 }
 
 #[test]
@@ -35,7 +35,7 @@ fn hits_with_different_content_under_one_key_are_found_without_the_origin() {
     visit();
     lab.wait(1);
     lab.run();
-    let findings = crate::rehearsal_findings(lab.world("e1"), ID).unwrap();
+    let findings = crate::rehearsal_findings(lab.edge("e1"), ID).unwrap();
     let (group, seen) = findings.groups.first_key_value().unwrap();
     assert_eq!((group.difference.kind, findings.judged), (FindingKind::SharedKey, 4));
     assert!(
@@ -54,9 +54,9 @@ fn rehearsal_ends_when_nobody_asks_for_it() {
     for (seconds, is_running) in [(14, true), (14, true), (16, false)] {
         lab.wait(seconds);
         lab.run();
-        assert_eq!(crate::rehearsal_findings(lab.world("e1"), ID).is_some(), is_running);
+        assert_eq!(crate::rehearsal_findings(lab.edge("e1"), ID).is_some(), is_running);
     }
-    assert!(!lab.world("e1").rehearsals.has_any());
+    assert!(!lab.edge("e1").rehearsals.has_any());
 }
 
 #[test]
@@ -66,7 +66,7 @@ fn rehearsals_of_one_quota_are_limited_whatever_their_distributions() {
         let site = Distribution::of_origin(format!("s{number}").parse().unwrap(), "http://a");
         let batch = Batch::from(vec![Change::put(site.unwrap())]);
         let id = RehearsalId(quota << 96 | number);
-        crate::start_rehearsal(lab.world("e1"), id, &batch, None).is_ok()
+        crate::start_rehearsal(lab.edge("e1"), id, &batch, None).is_ok()
     };
     assert_eq!([start(1, 1), start(1, 2), start(1, 3), start(2, 3)], [true, true, false, true]);
 }

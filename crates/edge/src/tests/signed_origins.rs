@@ -11,7 +11,7 @@ use policy::Scheme;
 use policy::function::ChosenOrigin;
 use ports::resolved::{Detour, Resolved};
 use serde_json::json;
-use serve::origin::check::works;
+use serve::origin::works;
 
 use super::origin::Reply;
 use super::viewer::Ask;

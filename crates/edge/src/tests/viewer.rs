@@ -10,9 +10,10 @@ use futures_util::future::{AbortHandle, BoxFuture, abortable};
 use futures_util::{FutureExt, StreamExt};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Version};
 use ports::{Body, BodyError, BodyStream, Chunk, Scheme};
-use serve::{Headers, Request, Response, World};
+use serve::{Headers, Request, Response};
 
 use super::origin::Gate;
+use crate::Edge;
 
 /// A request to send.
 pub(super) struct Ask {
@@ -85,7 +86,7 @@ impl Ask {
     }
 
     /// The viewer, and the task that sends its request and reads the response.
-    pub(super) fn sent_to(self, world: Arc<World>) -> (Viewer, BoxFuture<'static, ()>) {
+    pub(super) fn sent_to(self, edge: Arc<Edge>) -> (Viewer, BoxFuture<'static, ()>) {
         let Ask { method, host, target, headers, body, .. } = self;
         let Ask { websocket, version, scheme, reads, viewer, .. } = self;
         let viewer = model::Viewer::at(viewer.into());
@@ -110,7 +111,7 @@ impl Ask {
         };
         let noted = received.clone();
         let (life, hang_up) = abortable(async move {
-            let response = crate::visit(&world, request).await;
+            let response = crate::handle(&edge, request).await;
             read(response, reads, &noted).await;
         });
         (Viewer { received, hang_up }, life.map(|_| ()).boxed())

@@ -81,9 +81,9 @@ fn error_page_is_fetched_for_the_viewers_port() {
 #[test]
 fn warming_a_url_with_a_port_fills_the_copy_for_that_port() {
     let lab = echoing();
-    let world = lab.world("e1").clone();
+    let edge = lab.edge("e1").clone();
     let warmed =
-        lab.finish(async move { crate::warm(&world, Scheme::Http, "shop.example:81", "/a").await });
+        lab.finish(async move { crate::warm(&edge, Scheme::Http, "shop.example:81", "/a").await });
     assert!(warmed.is_cached);
     let cached = |host| lab.ask("e1", at(host).with("cache-control:only-if-cached")).status();
     assert_eq!((cached("shop.example:81"), cached("shop.example")), (200, 504));

@@ -95,7 +95,7 @@ fn one_viewer_address_has_its_share_of_websockets_and_still_gets_pages() {
     let (lab, gate) = (Lab::three_tiers(), Gate::default());
     let open: Vec<Viewer> = (0..100).map(|_| connected(&lab, &gate, Version::HTTP_2)).collect();
     assert!(open.iter().all(|viewer| viewer.status() == 101));
-    assert_eq!(lab.world("e1").websockets.open(), 100);
+    assert_eq!(lab.edge("e1").websockets.open(), 100);
     let ask = || Ask::websocket(Version::HTTP_2, "/chat", sent(&[]));
     assert_eq!(lab.ask("e1", ask()).status(), 503);
     assert_eq!(lab.ask("e1", ask().from([192, 0, 2, 9])).status(), 101);

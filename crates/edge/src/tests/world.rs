@@ -16,19 +16,17 @@ use control::{Command, CommandId, Envelope, Fingerprint, State, Times};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use http::HeaderMap;
-use model::{
-    Attributes, CacheBehavior, CacheKey, Distribution, Host, Instance, Invalidation, LogPosition,
-    Member, NodeName, Origin, Party, Path, Purging, Secret, Tier,
-};
+use model::{Attributes, CacheBehavior, CacheKey, Distribution, Host, Instance, Invalidation, LogPosition, Member, NodeName, Origin, Party, Path, Purging, Secret, Tier};
 use placement::View;
 use ports::{Account, Entry, Mesh};
-use serve::{Changes, Fills, Flights, Signatures, Standings, WebSockets, World};
+use serve::{Fills, Flights, Standings, World};
 use wire::exchange::{Answer, Mode, Question};
 
 use super::origin::Script;
 use super::ports::{Atlas, Capitals, Desk, Facts, Notes, Roster, Shelf, Stamps};
 use super::viewer::{Ask, Viewer};
 use super::wires::Wires;
+use crate::Edge;
 
 mod events;
 
@@ -54,6 +52,7 @@ pub(super) struct Lab {
 }
 
 struct Node {
+    edge: Arc<Edge>,
     world: Arc<World>,
     facts: Arc<Facts>,
     roster: Arc<Roster>,
@@ -124,27 +123,24 @@ impl Lab {
             ledger: facts.clone(),
             journal: notes.clone(),
             fills: Fills::new(retained_bytes_max),
-            changes: Changes::default(),
-            websockets: WebSockets::at_most(1_000),
             flights: Flights::default(),
             ask_self: serve::peer::answer_self,
-            countries: Arc::new(Atlas),
-            site_keys: Arc::new(Stamps),
-            signatures: Signatures::default(),
-            authenticator: None,
-            key_sets: Default::default(),
             limiter: Default::default(),
-            rollouts: Default::default(),
-            rehearsals: Default::default(),
             encoders: Some(Arc::new(Capitals)),
-            functions: None,
         };
-        Node { world: Arc::new(world), facts, roster, notes, shelf }
+        let world = Arc::new(world);
+        let ports = crate::Ports { countries: Arc::new(Atlas), site_keys: Arc::new(Stamps), authenticator: None, functions: None };
+        Node { edge: Edge::new(world.clone(), ports, 1_000), world, facts, roster, notes, shelf }
     }
 
     /// The world of the node `name`.
     pub(super) fn world(&self, name: &str) -> &Arc<World> {
         &self.nodes[name].world
+    }
+
+    /// The edge of the node `name`.
+    pub(super) fn edge(&self, name: &str) -> &Arc<Edge> {
+        &self.nodes[name].edge
     }
 
     /// The accounts that the node `name` recorded.
@@ -263,7 +259,7 @@ impl Lab {
 
     /// Sends `ask` to the node `name`, without running any task.
     pub(super) fn send(&self, name: &str, ask: Ask) -> Viewer {
-        let (viewer, task) = ask.sent_to(self.world(name).clone());
+        let (viewer, task) = ask.sent_to(self.edge(name).clone());
         self.spawn(task);
         viewer
     }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures_util::future::join3;
 use model::traffic::{Rank, RuleCounts};
 use model::{CertificateOrigin, DistributionName, NodeName, Tier, Url};
+use wire::explain::{TraceSteps, TracedSteps};
 use wire::query::QueryError;
 use wire::routing::GetRoute;
 use wire::timeline::GetUrls;
@@ -93,10 +94,7 @@ impl Session {
         let id = self.host.dice().max(1);
         let url = Url::parse(url)?;
         self.require_host(&url.authority.host)?;
-        let (status, bytes) = match self.me.tiers.contains(Tier::Edge) {
-            true => self.process.request(url, id).await,
-            false => self.send_through_edge(&url, id).await?,
-        };
+        let TracedSteps { status, bytes, steps, not_cached } = self.send_traced(&url, id).await?;
         let mut traced = Traced::default();
         // Nodes record a request once its response has ended, which upper tiers notice later.
         for pause in PAUSES_MS {
@@ -106,7 +104,7 @@ impl Session {
                 break;
             }
         }
-        Ok(traced)
+        Ok(Traced { steps, not_cached, ..traced })
     }
 
     /// Where a viewer is sent. A node that answers DNS queries decides if there is one, since only
@@ -124,18 +122,39 @@ impl Session {
         Ok(route.map_err(Error::Invalid)?.into())
     }
 
-    /// Has a live edge request `url`: one of this region, if there is one.
-    async fn send_through_edge(&self, url: &Url, trace: u128) -> Result<(u16, u64), Error> {
-        let peers = self.members.peers().into_iter();
-        let mut edges: Vec<_> =
-            peers.filter(|it| it.alive && it.tiers.contains(Tier::Edge)).collect();
-        edges.sort_by_key(|edge| edge.region != self.me.region);
+    /// The live edges: this node, then those of its region.
+    pub(super) fn nearest_edges(&self) -> Vec<NodeName> {
+        let mut peers = self.members.peers();
+        peers.retain(|it| it.alive && it.tiers.contains(Tier::Edge) && it.name != self.me.name);
+        peers.sort_by_key(|edge| edge.region != self.me.region);
+        let own = self.me.tiers.contains(Tier::Edge).then(|| self.me.name.clone());
+        own.into_iter().chain(peers.into_iter().map(|edge| edge.name)).collect()
+    }
+
+    /// Has the nearest edge request `url`.
+    async fn send_traced(&self, url: &Url, trace: u128) -> Result<TracedSteps, Error> {
         let mut problem = "no edge is alive".to_owned();
-        for edge in edges {
-            match self.nodes.ask(&edge.name, &SendTraced { url: url.to_string(), trace }).await {
+        for edge in self.nearest_edges() {
+            let response =
+                match self.nodes.ask(&edge, &TraceSteps { url: url.to_string(), trace }).await {
+                    // An edge before protocol 5 records no steps.
+                    Err(QueryError::Unsupported) => {
+                        let sent = self
+                            .nodes
+                            .ask(&edge, &SendTraced { url: url.to_string(), trace })
+                            .await;
+                        sent.map(|(status, bytes)| TracedSteps {
+                            status,
+                            bytes,
+                            ..TracedSteps::default()
+                        })
+                    }
+                    response => response,
+                };
+            match response {
                 Ok(response) => return Ok(response),
                 Err(error) => {
-                    problem = format!("{}: {error}", edge.name);
+                    problem = format!("{edge}: {error}");
                     if error != QueryError::Unsupported {
                         break;
                     }

@@ -1,9 +1,11 @@
 //! Advice on settings.
 
+use model::explanation::{Decision, ForwardedRequest, MatchedRule, NotCached, Step};
 use model::resource::Version;
 use model::{Distribution, DistributionName};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
+use wire::explain::Explanation;
 
 /// Whose advice is wanted.
 #[derive(Clone, Debug, Deserialize, IntoParams)]
@@ -94,21 +96,40 @@ pub struct Handling {
     /// The URL that is served, if a rule rewrites it. Behavior and key are those of this one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rewritten_url: Option<String>,
+    /// The steps that do something with the request, in their order.
+    #[serde(default)]
+    pub steps: Vec<Step>,
+    /// Their result.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub decision: Option<Decision>,
+    /// The status of the response, if the edge makes that itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub status: Option<u16>,
+    /// What the origin gets on a pass or a miss.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub origin_request: Option<ForwardedRequest>,
+    /// Why it is passed, or why a response of the last two minutes was not stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub not_cached: Option<NotCached>,
 }
 
-/// A rule that a request meets.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct MatchedRule {
-    /// Its name.
-    pub name: String,
-    /// The key of its action.
-    #[schema(examples("rate_limit"))]
-    pub action: String,
-    /// What it does with this request.
-    #[schema(examples("allows 10 requests per 1m for 203.0.113.7"))]
-    pub effect: String,
-    /// Whether that takes effect, or is only counted.
-    pub is_enforced: bool,
+impl Handling {
+    pub(crate) fn of(explanation: Explanation, advice: Vec<String>) -> Handling {
+        Handling {
+            distribution: explanation.distribution,
+            behavior: explanation.pattern.as_ref().map_or("*", |it| it.as_str()).to_owned(),
+            key: explanation.key,
+            advice,
+            blocked_by: explanation.blocked_by,
+            rules: explanation.rules,
+            rewritten_url: explanation.rewritten_url,
+            steps: explanation.steps,
+            decision: Some(explanation.decision),
+            status: explanation.status,
+            origin_request: explanation.origin_request,
+            not_cached: explanation.not_cached,
+        }
+    }
 }
 
 /// Purges that could be fewer.

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use follow::nodes::Responses;
 use model::NodeName;
+use model::explanation::{NotCached, Step};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use wire::traffic::Hop;
@@ -30,6 +31,12 @@ pub struct Traced {
     pub is_complete: bool,
     /// Nodes that did not answer.
     pub silent: Vec<String>,
+    /// What the steps at the edge did with it.
+    #[serde(default)]
+    pub steps: Vec<Step>,
+    /// Why the edge did not store the response.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub not_cached: Option<NotCached>,
 }
 
 /// What one node did, or the origin.
@@ -88,7 +95,7 @@ impl Traced {
             }
             above = Some(hop.head);
         }
-        Traced { status, bytes, hops, is_complete, silent }
+        Traced { status, bytes, hops, is_complete, silent, steps: Vec::new(), not_cached: None }
     }
 }
 

@@ -28,7 +28,7 @@ pub(super) fn encode(node: &Backend) -> String {
         store_bytes: store.memory().bytes(),
         store_objects: store.memory().len() as u64,
         fills_running: world.fills.running() as u64,
-        websockets: world.websockets.open() as u64,
+        websockets: node.services.edge.websockets.open() as u64,
         applied,
         head: follow.confirm.head().max(applied),
         invalidation_entries: follow.replica.state().epochs_total() as u64,

@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use edge::Edge;
 use flow::Light;
 use follow::nodes::Handlers;
 use model::Url;
 use ports::Scheme;
-use serve::{Sight, World};
+use serve::Sight;
 use telemetry::OriginReading;
 use wire::origins::{GetOrigins, Seen, TimeOrigin, Trouble, Warm, Warmed};
 
@@ -21,15 +22,15 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
     handlers.add(node, |node, TimeOrigin { distribution, origin }| async move {
         Ok(serve::time(&node.world, &distribution, &origin).await)
     });
-    handlers.add(node, |node, Warm(url)| async move { Ok(warm(&node.world, url).await) });
+    handlers.add(node, |node, Warm(url)| async move { Ok(warm(&node.edge, url).await) });
 }
 
-async fn warm(world: &Arc<World>, url: String) -> Warmed {
+async fn warm(edge: &Arc<Edge>, url: String) -> Warmed {
     let Ok(Url { is_https, authority, target, .. }) = Url::parse(&url) else {
         return Warmed { status: 400, problem: url, ..Warmed::default() };
     };
     let scheme = if is_https == Some(false) { Scheme::Http } else { Scheme::Https };
-    let warmed = edge::warm(world, scheme, &authority.to_string(), &target).await;
+    let warmed = edge::warm(edge, scheme, &authority.to_string(), &target).await;
     let edge::Warmed { status, bytes, was_cached, is_cached, is_whole, is_early } = warmed;
     let problem = match () {
         () if !is_whole => "the response broke off".to_owned(),

@@ -14,20 +14,20 @@ use wire::rollouts::{
 use super::Sources;
 
 pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
-    handlers.add(node, |node, GetRolloutCounts| async move { Ok(node.world.rollouts.all()) });
+    handlers.add(node, |node, GetRolloutCounts| async move { Ok(node.edge.rollouts.all()) });
     handlers.add(node, |node, StartRehearsal { id, batch, applied }| async move {
         let batch = decode_batch(&batch)?;
         if !node.world.ledger.reach(applied, CATCH_UP).await {
             return Ok(Err("it is behind the log".to_owned()));
         }
         let engine = Arc::new(functions::Engine::default());
-        Ok(edge::start_rehearsal(&node.world, id, &batch, Some(engine)))
+        Ok(edge::start_rehearsal(&node.edge, id, &batch, Some(engine)))
     });
     handlers.add(node, |node, GetFindings(id)| async move {
-        Ok(edge::rehearsal_findings(&node.world, id))
+        Ok(edge::rehearsal_findings(&node.edge, id))
     });
     handlers.add(node, |node, EndRehearsal { id, samples_max }| async move {
-        let ended = edge::end_rehearsal(&node.world, id).await;
+        let ended = edge::end_rehearsal(&node.edge, id).await;
         let sampling = node.journal.access_logs.samples().evidence(None, 0, usize::MAX);
         Ok(ended.map(|(findings, all)| (findings, thinned(all, sampling, samples_max as usize))))
     });

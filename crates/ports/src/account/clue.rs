@@ -29,6 +29,7 @@ pub struct Clue {
     pub shelf_life: ShelfLife,
     /// The number of other hits for which this one stands.
     pub others: u32,
+    /// What is known of the content.
     pub content: Content,
 }
 
@@ -59,6 +60,7 @@ impl Reading {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).count()
     }
 
+    /// The hash of all pieces so far.
     pub fn hash(&self) -> [u8; 32] {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).finalize().into()
     }
@@ -80,6 +82,7 @@ impl Clue {
     }
 }
 
+/// A short hash of `parts`.
 pub fn hash(parts: &[&[u8]]) -> u64 {
     CacheKey::of(parts).ring_point()
 }

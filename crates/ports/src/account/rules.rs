@@ -17,6 +17,7 @@ pub struct RuleMatches {
 }
 
 impl RuleMatches {
+    /// None of the rules of `distribution`.
     pub fn none_of(distribution: Arc<Distribution>) -> RuleMatches {
         RuleMatches { distribution, matched: 0, refused: 0 }
     }
@@ -39,6 +40,7 @@ impl RuleMatches {
         self.distribution.rules.get(index).map(|rule| (rule.label(index), rule))
     }
 
+    /// Notes a match of the rule at `index`.
     pub fn add(&mut self, index: usize) {
         self.matched |= 1 << index;
     }

@@ -32,7 +32,7 @@ const JITTER: u32 = 5;
 
 /// What may be done with a cached copy.
 #[derive(Debug)]
-pub enum Gate {
+pub(crate) enum Gate {
     /// Serve it: no purge covers it.
     Serve(ServePermit),
     /// Serve it as stale: a soft purge covers it, which was noticed this long ago.

@@ -24,7 +24,7 @@ pub(crate) fn or_lend(world: &World, request: &CacheRequest, key: CacheKey, entr
 }
 
 /// Stores `entry`, which has no readers, for later requests, or else drops it.
-pub fn or_drop(world: &World, request: &CacheRequest, key: CacheKey, entry: Entry) {
+pub(crate) fn or_drop(world: &World, request: &CacheRequest, key: CacheKey, entry: Entry) {
     if may_keep(world, request, key, &entry) {
         world.store.keep(key, Arc::new(entry));
     }

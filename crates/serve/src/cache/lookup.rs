@@ -24,9 +24,9 @@ use crate::world::World;
 use crate::world::load::Load;
 
 /// The result of a look-up, with the key of the variant that the request selects.
-pub struct Found {
+pub(crate) struct Found {
     /// The copy, unless it was purged.
-    pub copy: Option<Arc<Entry>>,
+    pub(crate) copy: Option<Arc<Entry>>,
     /// What may be done with the copy; [`Gate::Old`] if there is none.
     gate: Gate,
     /// Whether a copy was found that has been purged.
@@ -36,16 +36,16 @@ pub struct Found {
     /// Whether copies are served although this node may have missed purges.
     is_lenient: bool,
     /// The key of the variant that the request selects, as far as it is known.
-    pub key: CacheKey,
+    pub(crate) key: CacheKey,
     /// Whether the resource is known to vary.
-    pub varies: bool,
+    pub(crate) varies: bool,
     /// The list of the resource's `Vary` fields, if there is one.
     pub(crate) signpost: Option<Arc<Entry>>,
 }
 
 impl Found {
     /// Whether both look-ups found the same copy under the same key.
-    pub fn is_same(&self, other: &Found) -> bool {
+    pub(crate) fn is_same(&self, other: &Found) -> bool {
         let same = match (&self.copy, &other.copy) {
             (Some(one), Some(two)) => Arc::ptr_eq(one, two),
             (None, None) => true,
@@ -55,7 +55,7 @@ impl Found {
     }
 
     /// Whether the resource has had a response that could be stored.
-    pub fn is_known(&self) -> bool {
+    pub(crate) fn is_known(&self) -> bool {
         !self.is_missing || self.varies
     }
 
@@ -64,13 +64,18 @@ impl Found {
         matches!(self.copy.as_deref(), Some(Entry::Object(_))).then_some(self)
     }
 
+    /// Whether neither memory nor a disk has a copy.
+    pub(crate) fn is_absent(&self, world: &World) -> bool {
+        self.copy.is_none() && !(self.is_missing && world.store.load(&self.key).is_some())
+    }
+
     /// The read from disk that may find a copy, if there is none in memory.
-    pub fn load(&self, world: &World) -> Option<Load> {
+    pub(crate) fn load(&self, world: &World) -> Option<Load> {
         self.is_missing.then(|| world.load(&self.key))?
     }
 
     /// The same for only its head, if a viewer wants a range of a large one.
-    pub fn outline(
+    pub(crate) fn outline(
         &self,
         world: &World,
         request: &CacheRequest,
@@ -80,7 +85,7 @@ impl Found {
     }
 
     /// What the caching rules need to know about the copy.
-    pub fn facts(&self, now: Moment) -> Option<Stored<'_>> {
+    pub(crate) fn facts(&self, now: Moment) -> Option<Stored<'_>> {
         let copy = self.copy()?;
         let head = &copy.object.head;
         let asks_strongly = || !Validators::strong(&head.headers.unpack()).is_none();
@@ -97,7 +102,7 @@ impl Found {
     }
 
     /// Which caches a fetch must bypass to replace what was found.
-    pub fn bypass(&self, request: &CacheRequest) -> CacheBypass {
+    pub(crate) fn bypass(&self, request: &CacheRequest) -> CacheBypass {
         let is_doubtful = match self.gate {
             Gate::Serve(_) | Gate::Softened(..) => false,
             Gate::Unproven => true,
@@ -144,12 +149,12 @@ impl Found {
     }
 
     /// The reason for a fetch, with its own value if only the variant is missing.
-    pub fn why(&self, why: Why) -> Why {
+    pub(crate) fn why(&self, why: Why) -> Why {
         if self.varies && why == Why::Missing { Why::VaryMissing } else { why }
     }
 
     /// Counts the copy as served, and returns it with the permission to send it.
-    pub fn admit(
+    pub(crate) fn admit(
         self,
         world: &World,
         account: &mut Account,
@@ -169,13 +174,13 @@ impl Found {
     }
 
     /// The copy, unless it was purged.
-    pub fn copy(&self) -> Option<&CachedResponse> {
+    pub(crate) fn copy(&self) -> Option<&CachedResponse> {
         self.copy.as_deref()?.copy()
     }
 }
 
 /// Finds the copy that `request` selects, and asks the gate about it.
-pub fn find(world: &World, request: &CacheRequest) -> Found {
+pub(crate) fn find(world: &World, request: &CacheRequest) -> Found {
     select(world, request, |key| world.store.find(key))
 }
 

@@ -16,10 +16,10 @@ use crate::world::flights::{Flight, stops};
 
 /// Tells the sender to stop a response.
 #[derive(Default)]
-pub struct Recall(pub Watched);
+pub(crate) struct Recall(pub(crate) Watched);
 
 #[derive(Default)]
-pub enum Watched {
+pub(crate) enum Watched {
     /// There is nothing that a purge could stop.
     #[default]
     Nothing,
@@ -36,7 +36,7 @@ pub enum Watched {
 pub struct Parts(Arc<Mutex<Vec<Recall>>>);
 
 impl Parts {
-    pub fn add(&self, recall: Recall) {
+    pub(crate) fn add(&self, recall: Recall) {
         self.lock().push(recall);
     }
 

@@ -17,6 +17,7 @@ pub struct Traffic {
     received_bytes: AtomicU64,
     /// Who was the first to end its direction in good order.
     ended_by: OnceLock<BrokenBy>,
+    /// Its places among the open WebSockets.
     pub shares: OnceLock<[Share; 2]>,
 }
 
@@ -32,6 +33,7 @@ impl Traffic {
         self.until_end(sent.boxed(), BrokenBy::Asker)
     }
 
+    /// Notes the end of what the origin sends.
     pub fn of_origin(self: &Arc<Self>, sent: BodyStream) -> BodyStream {
         self.until_end(sent, BrokenBy::Origin)
     }
@@ -47,7 +49,7 @@ impl Traffic {
     }
 
     /// Completes the account of the request.
-    pub fn settle(&self, account: &mut Account) {
+    pub(crate) fn settle(&self, account: &mut Account) {
         account.received_bytes = Some(self.received_bytes.load(Relaxed));
         let ended_by = account.broken_by.or(self.ended_by.get().copied());
         account.detail = ended_by.map(|by| match by {

@@ -30,13 +30,13 @@ use crate::world::World;
 pub(crate) const ATTEMPTS_MAX: u32 = 3;
 
 /// The rest of a body.
-pub struct Rest {
+pub(crate) struct Rest {
     /// The log position that the new response reflects.
-    pub as_of: LogPosition,
+    pub(crate) as_of: LogPosition,
     /// The proof of the new response.
-    pub proof: Proof,
+    pub(crate) proof: Proof,
     /// The bytes after those already written.
-    pub body: BodyStream,
+    pub(crate) body: BodyStream,
 }
 
 impl Rest {

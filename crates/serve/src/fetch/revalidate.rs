@@ -17,7 +17,7 @@ use crate::origin::Answered;
 use crate::world::World;
 
 /// A request to revalidate a copy.
-pub struct Question<'a> {
+pub(crate) struct Question<'a> {
     copy: &'a CachedResponse,
     /// The validators to send.
     pub(crate) validators: Validators,
@@ -34,7 +34,7 @@ enum Strength {
 }
 
 /// What a 304 means for the copy.
-pub enum Confirmed<'a> {
+pub(crate) enum Confirmed<'a> {
     /// The copy is still good, and as old as before. If the 304 does not prove that every byte is
     /// the same, it says nothing about purges that this node has not applied, and the copy keeps
     /// this older proof.

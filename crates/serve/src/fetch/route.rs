@@ -99,7 +99,7 @@ async fn ask_cache(
 }
 
 /// What a peer answered; `None` means that the next hop must be asked.
-pub type Verdict = Option<Result<Box<Answered>, Failure>>;
+pub(crate) type Verdict = Option<Result<Box<Answered>, Failure>>;
 
 /// Awaits the answer of a regional owner. If that takes longer than nearly all of them, its
 /// successor is asked, too, and the first answer counts. The origin does not notice, since both ask

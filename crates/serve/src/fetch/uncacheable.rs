@@ -13,7 +13,7 @@ use model::object::Head;
 use crate::cache_request::CacheRequest;
 use crate::fetch::cookies;
 use crate::world::World;
-use crate::world::fills::Credentials;
+use crate::world::fills::{Credentials, Uncacheable};
 
 impl Credentials {
     fn of(request: &CacheRequest) -> Credentials {
@@ -28,13 +28,27 @@ impl Credentials {
 }
 
 /// Whether the response to `request`, which selects `key`, is known to be uncacheable.
-pub fn is_known(world: &World, request: &CacheRequest, key: CacheKey) -> bool {
+pub(crate) fn is_known(world: &World, request: &CacheRequest, key: CacheKey) -> bool {
     let mark = (key, Credentials::of(request));
     if request.behavior().cache_policy.is_disabled() {
         return true;
     }
-    let only_for = world.fills.shard(&key).uncacheable.get(&mark, world.host.now()).copied();
-    only_for.is_some_and(|it| it.is_none_or(|viewer| viewer == cookies::viewer(request)))
+    let found = world.fills.shard(&key).uncacheable.get(&mark, world.host.now()).copied();
+    found.is_some_and(|it| it.only_for.is_none_or(|viewer| viewer == cookies::viewer(request)))
+}
+
+/// Why the last response under `key` was not stored, and for which requests. Those like `request`
+/// come first.
+pub(crate) fn reason(
+    world: &World,
+    request: &CacheRequest,
+    key: CacheKey,
+) -> Option<(Credentials, Unstorable)> {
+    let now = world.host.now();
+    let marks = &world.fills.shard(&key).uncacheable;
+    let all = [Credentials::None, Credentials::Cookie, Credentials::Authorization];
+    let mut candidates = [Credentials::of(request)].into_iter().chain(all);
+    candidates.find_map(|it| Some((it, marks.get(&(key, it), now)?.reason)))
 }
 
 /// Marks `key` after a response that may be the same without the request's cookie. The first such
@@ -44,8 +58,9 @@ pub(super) fn note_comparable(world: &World, request: &CacheRequest, key: CacheK
     let viewer = Some(cookies::viewer(request));
     let now = world.host.now();
     let marks = &mut world.fills.shard(&key).uncacheable;
-    let is_first = marks.get(&mark, now).is_none_or(|only_for| *only_for == viewer);
-    marks.set(mark, viewer.filter(|_| is_first), now.plus(HIT_FOR_MISS));
+    let is_first = marks.get(&mark, now).is_none_or(|it| it.only_for == viewer);
+    let only_for = viewer.filter(|_| is_first);
+    marks.set(mark, Uncacheable { reason: Unstorable::Cookie, only_for }, now.plus(HIT_FOR_MISS));
 }
 
 /// Sets or clears the mark of `key` after a response with `status`, which has these `terms`.
@@ -66,16 +81,20 @@ pub(super) fn note(
         Ok(_) | Err(Unstorable::Partial) => world.fills.shard(&key).uncacheable.clear(&mark),
         Err(Unstorable::Disabled) => {}
         Err(_) if says_nothing => {}
-        Err(_) => {
+        Err(reason) => {
             let until = world.host.now().plus(HIT_FOR_MISS);
-            world.fills.shard(&key).uncacheable.set(mark, None, until);
+            world.fills.shard(&key).uncacheable.set(
+                mark,
+                Uncacheable { reason, only_for: None },
+                until,
+            );
         }
     }
 }
 
 /// The same after a response on the pass path. If only the request's credentials forbid storing it,
 /// the mark is left to expire, since a higher tier may get a copy for another request.
-pub fn note_passed(
+pub(crate) fn note_passed(
     world: &World,
     request: &CacheRequest,
     key: CacheKey,

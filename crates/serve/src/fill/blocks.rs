@@ -12,7 +12,7 @@ use model::limits::BLOCK_BYTES;
 
 /// The part of a body that has arrived, from its first byte.
 #[derive(Clone, Debug, Default)]
-pub struct Blocks {
+pub(crate) struct Blocks {
     whole: Vec<Bytes>,
     begun: Vec<u8>,
     bytes: u64,
@@ -26,7 +26,7 @@ impl Blocks {
     }
 
     /// Appends `chunk`.
-    pub fn add(&mut self, mut chunk: &[u8]) {
+    pub(crate) fn add(&mut self, mut chunk: &[u8]) {
         while !chunk.is_empty() {
             if self.begun.is_empty() {
                 let left = usize::try_from(self.expected.saturating_sub(self.bytes));
@@ -63,13 +63,13 @@ impl Blocks {
     }
 
     /// The number of bytes so far.
-    pub fn bytes(&self) -> u64 {
+    pub(crate) fn bytes(&self) -> u64 {
         self.bytes
     }
 
     /// Block `number` from byte `from` on; `None` if no more has arrived. An unfinished block is
     /// copied.
-    pub fn piece(&self, number: usize, from: usize) -> Option<Bytes> {
+    pub(crate) fn piece(&self, number: usize, from: usize) -> Option<Bytes> {
         let piece = match self.whole.get(number) {
             Some(block) => block.slice(from..),
             None if number == self.whole.len() => Bytes::copy_from_slice(self.begun.get(from..)?),
@@ -79,12 +79,12 @@ impl Blocks {
     }
 
     /// Whether block `number` is finished.
-    pub fn is_whole(&self, number: usize) -> bool {
+    pub(crate) fn is_whole(&self, number: usize) -> bool {
         number < self.whole.len()
     }
 
     /// All blocks.
-    pub fn finish(mut self) -> Vec<Bytes> {
+    pub(crate) fn finish(mut self) -> Vec<Bytes> {
         self.seal();
         self.whole
     }

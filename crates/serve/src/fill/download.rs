@@ -55,15 +55,15 @@ pub(crate) struct Download {
     _share: Option<Share>,
 }
 
-pub struct State {
+pub(crate) struct State {
     /// The first slice that nobody has asked for; `end` once the body has broken off.
-    pub next: u64,
+    pub(crate) next: u64,
     /// The slices that were asked for and are not complete, in order.
-    pub pending: VecDeque<(u64, Arc<Fill>)>,
+    pub(crate) pending: VecDeque<(u64, Arc<Fill>)>,
     /// The writers of those that have not begun.
     pub(crate) writers: VecDeque<Writer>,
     /// The rest of the body, unless a task is reading it.
-    pub body: Option<Cutter>,
+    pub(crate) body: Option<Cutter>,
 }
 
 impl Download {

@@ -26,18 +26,10 @@ pub(crate) async fn ask(
     request: &CacheRequest,
     mut outgoing: Outgoing,
 ) -> Result<OriginAnswer, OriginError> {
-    let behavior = request.behavior();
     if outgoing.behalf == Behalf::OneViewer {
         return origin::send(world, &request.resolved, outgoing).await;
     }
-    let mut own = HeaderMap::new();
-    for name in request.shared().withheld() {
-        own.extend(outgoing.headers.get_all(&name).iter().map(|it| (name.clone(), it.clone())));
-        outgoing.headers.remove(name);
-    }
-    policy::drop_viewer_via(behavior, &mut outgoing.headers);
-    own.remove(policy::CONTEXT);
-    let mut shown = looked_at(&own, &lookup::selectors(world, &request.key));
+    let (own, mut shown) = withhold(world, request, &mut outgoing);
     for asks_left in (0..ASKS_MAX).rev() {
         let outgoing = with(&outgoing, &own, &shown);
         let answer = origin::send(world, &request.resolved, outgoing).await?;
@@ -49,7 +41,8 @@ pub(crate) async fn ask(
             Vary::Fields(fields) => fields,
         };
         let looked_at = looked_at(&own, &named);
-        if looked_at == shown || !is_storable(world, request, &answer) {
+        // An answer that cannot be stored is good as it is: only its own viewer gets it.
+        if looked_at == shown || request.terms_of(answer.status, &answer.headers).is_err() {
             return Ok(answer);
         }
         if asks_left == 0 {
@@ -59,6 +52,33 @@ pub(crate) async fn ask(
         shown = looked_at;
     }
     unreachable!("the last round returns")
+}
+
+/// What [`ask`] sends first.
+pub(super) fn first(world: &World, request: &CacheRequest, mut outgoing: Outgoing) -> Outgoing {
+    if outgoing.behalf == Behalf::OneViewer {
+        return outgoing;
+    }
+    let (own, shown) = withhold(world, request, &mut outgoing);
+    with(&outgoing, &own, &shown)
+}
+
+/// Takes the viewer's own headers out of `outgoing`. Returns them, and the names of those that the
+/// origin is known to use.
+fn withhold(
+    world: &World,
+    request: &CacheRequest,
+    outgoing: &mut Outgoing,
+) -> (HeaderMap, Vec<HeaderName>) {
+    let mut own = HeaderMap::new();
+    for name in request.shared().withheld() {
+        own.extend(outgoing.headers.get_all(&name).iter().map(|it| (name.clone(), it.clone())));
+        outgoing.headers.remove(name);
+    }
+    policy::drop_viewer_via(request.behavior(), &mut outgoing.headers);
+    own.remove(policy::CONTEXT);
+    let shown = looked_at(&own, &lookup::selectors(world, &request.key));
+    (own, shown)
 }
 
 /// Those of the viewer's own fields that are named in `fields`.
@@ -74,13 +94,6 @@ fn with(outgoing: &Outgoing, own: &HeaderMap, shown: &[HeaderName]) -> Outgoing 
         outgoing.headers.extend(values);
     }
     outgoing
-}
-
-/// Whether `answer` could be stored. If not, it is good as it is: only its own viewer gets it.
-fn is_storable(world: &World, request: &CacheRequest, answer: &OriginAnswer) -> bool {
-    let mut headers = origin::received(request.behavior(), answer.headers.clone());
-    caching::ensure_date(&mut headers, world.host.wall());
-    request.terms_of(answer.status, &headers).is_ok()
 }
 
 /// Makes the `response` say which headers select it besides those in its `Vary`: those that the

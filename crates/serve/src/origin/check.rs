@@ -19,11 +19,9 @@ use http::{HeaderMap, Method};
 use model::limits::origins::CHECKS_MAX;
 use model::{Attributes, CacheKey, Distribution, Host, Moment, Origin, Party, Path};
 use placement::Shields;
-use policy::{Behalf, Scheme};
-use ports::Body;
+use policy::Scheme;
 use ports::resolved::Resolved;
 
-use crate::cache_request::Occasion;
 use crate::origin::exchange::{self, Purpose};
 use crate::origin::outgoing::Outgoing;
 use crate::origin::shields::living;
@@ -158,17 +156,7 @@ pub async fn works(world: &World, resolved: &Resolved, arrival: (Scheme, Option<
 }
 
 fn own_request(method: Method, headers: HeaderMap) -> Outgoing {
-    Outgoing {
-        method,
-        headers,
-        body: Body::Empty,
-        websocket: None,
-        interim: None,
-        party: Party::NOBODY,
-        connection: None,
-        behalf: Behalf::OneViewer,
-        occasion: Occasion::Wish,
-    }
+    Outgoing::new(method, headers, Party::NOBODY)
 }
 
 /// Notes changes of the roster, and lets requests continue whose turn has come by them.

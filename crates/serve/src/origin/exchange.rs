@@ -9,8 +9,8 @@ use model::{Authority, Origin};
 use ports::resolved::Resolved;
 use ports::{BodyStream, Host, Journal, OriginAnswer, OriginError, OriginReport};
 
-use crate::origin::adjust::Adjustment;
 use crate::origin::outgoing::Outgoing;
+use crate::origin::response::Changes;
 use crate::origin::signing;
 use crate::world::World;
 use crate::world::standing::limit::Place;
@@ -40,7 +40,8 @@ pub(crate) async fn with(
         None => None,
     };
     let occasion = outgoing.occasion;
-    let adjustment = Adjustment::of(&outgoing, origin, resolved);
+    let changes = Changes::of(&outgoing, origin, resolved);
+    let original_head = outgoing.original_head.clone();
     let requested = origin
         .access
         .is_some()
@@ -72,7 +73,10 @@ pub(crate) async fn with(
         tell(&*world.journal, &standing.server, change);
     }
     answered.map(|mut answer| {
-        adjustment.apply((origin, resolved), answer.status, &mut answer.headers);
+        if let Some(slot) = original_head {
+            slot.get_or_init(|| (answer.status, answer.headers.clone()));
+        }
+        changes.apply(world, answer.status, &mut answer.headers);
         let (host, journal) = (world.host.clone(), world.journal.clone());
         let watch = Watch { host, journal, under_way, _place: place };
         OriginAnswer { body: watch.over(answer.body), ..answer }

@@ -8,6 +8,7 @@ use http::{HeaderMap, HeaderValue, Method};
 use model::url::{RAW_QUERY, with_raw_query};
 use model::{Authority, Distribution, Origin, Party};
 use policy::Behalf;
+use ports::account::OriginalHead;
 use ports::resolved::Resolved;
 use ports::{Body, BodyStream, Interim, OriginRequest, ViewerConnection};
 
@@ -34,11 +35,29 @@ pub struct Outgoing {
     pub behalf: Behalf,
     /// Why it is sent.
     pub occasion: Occasion,
+    /// Gets the head of the response before it is changed.
+    pub original_head: Option<OriginalHead>,
 }
 
 impl Outgoing {
+    /// A request without a body, for one viewer.
+    pub fn new(method: Method, headers: HeaderMap, party: Party) -> Outgoing {
+        Outgoing {
+            method,
+            headers,
+            body: Body::Empty,
+            websocket: None,
+            interim: None,
+            party,
+            connection: None,
+            behalf: Behalf::OneViewer,
+            occasion: Occasion::Wish,
+            original_head: None,
+        }
+    }
+
     /// The same request again, if it may be sent more than once: it only reads, and has no content.
-    pub fn again(&self) -> Option<Outgoing> {
+    pub(crate) fn again(&self) -> Option<Outgoing> {
         let only_reads = [Method::GET, Method::HEAD, Method::OPTIONS].contains(&self.method);
         let may_repeat = only_reads && self.websocket.is_none() && matches!(self.body, Body::Empty);
         may_repeat.then(|| Outgoing {
@@ -51,6 +70,7 @@ impl Outgoing {
             connection: self.connection,
             behalf: self.behalf,
             occasion: self.occasion,
+            original_head: self.original_head.clone(),
         })
     }
 

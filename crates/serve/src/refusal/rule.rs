@@ -11,10 +11,13 @@ use super::Refusal;
 /// A response that a rule or the origin's budget makes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RuleAnswer {
+    /// The status.
     pub status: StatusCode,
     /// For `Cache-Status` and logs.
     pub detail: &'static str,
+    /// The headers, which no policy may change.
     pub headers: HeaderMap,
+    /// The body.
     pub body: Bytes,
 }
 
@@ -27,6 +30,7 @@ impl RuleAnswer {
             .with(CACHE_CONTROL, "no-store")
     }
 
+    /// A redirect to the URL `to`.
     pub fn redirect(status: StatusCode, detail: &'static str, to: &str) -> RuleAnswer {
         RuleAnswer::new(status, detail, "see the Location header").with(LOCATION, to)
     }

@@ -13,7 +13,9 @@ use crate::origin;
 use crate::representation::Representation;
 use crate::world::World;
 
+/// The header of RFC 9211.
 pub const CACHE_STATUS: HeaderName = HeaderName::from_static("cache-status");
+/// CloudFront's header for hits and misses.
 pub const X_CACHE: HeaderName = HeaderName::from_static("x-cache");
 
 /// Adds `Via`, `X-Cache` and `Cache-Status` to a response that no tier above has handled.

@@ -16,7 +16,7 @@ use crate::route::Route;
 use crate::world::World;
 
 /// Passes a hit to the journal, if that wants a sample.
-pub fn offer(world: &Arc<World>, request: &CacheRequest, representation: &Representation) {
+pub(crate) fn offer(world: &Arc<World>, request: &CacheRequest, representation: &Representation) {
     let Some(entry) = representation.kept() else { return };
     if !world.journal.wants_sample() {
         return;

@@ -18,7 +18,7 @@ pub(super) enum Narrowed {
 }
 
 /// Whether the representation has what the viewer wants.
-pub fn suffices(request: &CacheRequest, representation: &Representation) -> bool {
+pub(crate) fn suffices(request: &CacheRequest, representation: &Representation) -> bool {
     !representation.is_arriving()
         || !matches!(narrow(request, representation), Narrowed::Insufficient)
 }

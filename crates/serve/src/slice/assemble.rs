@@ -27,7 +27,7 @@ use crate::slice::{self, Closed};
 use crate::world::World;
 
 /// The part of the body that `cut` selects, and the permission to send it.
-pub fn body(
+pub(crate) fn body(
     world: &Arc<World>,
     request: &CacheRequest,
     representation: Representation,

@@ -22,16 +22,16 @@ pub(crate) enum CookieComparison {
 
 /// A response to a request with a cookie. Only its hashes are kept.
 #[derive(Clone)]
-pub struct Sample {
+pub(crate) struct Sample {
     /// A hash of the cookies.
-    pub viewer: CacheKey,
+    pub(crate) viewer: CacheKey,
     /// Cancelled if its body breaks off.
-    pub content: Shared<oneshot::Receiver<Content>>,
+    pub(crate) content: Shared<oneshot::Receiver<Content>>,
 }
 
 /// What tells one response from another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Content {
+pub(crate) enum Content {
     /// A hash of the headers about the content, and one of the body.
     Whole(CacheKey, blake3::Hash),
     /// A hash of these headers with the validator and the length of a large body.

@@ -4,10 +4,11 @@ use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
+use caching::Unstorable;
 use flow::Reloads;
 use futures_util::future::{BoxFuture, Shared};
 use http::HeaderName;
-use model::limits::origins::RELOAD_WINDOW;
+use model::limits::origins::{PREFETCH_MEMORY, RELOAD_WINDOW};
 use model::limits::{HIT_FOR_MISS, OBJECT_BYTES_MAX, VIEWER_FETCHES_MAX, VIEWER_STREAMS_OPEN_MAX};
 use model::{CacheKey, DistributionName, Moment, Origin, Tier};
 
@@ -26,30 +27,38 @@ use crate::world::peer_limit::PeerLimits;
 const SHARDS: usize = 16;
 
 /// What requests must have in common to share a fetch: the key, the tier, and the audience.
-pub type Place = (CacheKey, Tier, Audience);
+pub(crate) type Place = (CacheKey, Tier, Audience);
 
 /// The fetches and marks of some of the keys.
 #[derive(Default)]
-pub struct Shard {
+pub(crate) struct Shard {
     /// The fetch in progress at each place.
-    pub running: HashMap<Place, Arc<Fill>>,
-    /// The keys whose responses cannot be shared. With a hash of cookies, a mark only holds for
-    /// that viewer: the next one is to start a comparison.
-    pub uncacheable: Marks<(CacheKey, Credentials), Option<CacheKey>>,
+    pub(crate) running: HashMap<Place, Arc<Fill>>,
+    /// The keys whose responses cannot be shared.
+    pub(crate) uncacheable: Marks<(CacheKey, Credentials), Uncacheable>,
     /// The variants whose responses may be the same with a cookie and without.
-    pub cookies: Marks<CacheKey, CookieComparison>,
+    pub(crate) cookies: Marks<CacheKey, CookieComparison>,
     /// The resources whose copies depend on headers that may make no difference.
-    pub comparisons: Marks<CacheKey, Comparison>,
+    pub(crate) comparisons: Marks<CacheKey, Comparison>,
     /// The `hedge_id`s of the requests that the origin was asked for.
     pub(crate) hedged: Marks<u64>,
     /// The segments that were prefetched, and that no viewer has had from the cache yet.
-    pub prefetched: Marks<CacheKey>,
+    prefetched: Marks<CacheKey>,
     /// By tier, since one reload may pass this node twice.
     reloads: Marks<(CacheKey, Tier), Reloads>,
     unsliceable: Marks<CacheKey>,
     too_large: Marks<CacheKey>,
     /// The origins that this node cannot connect to, and shields can.
     relayed: Marks<CacheKey>,
+}
+
+/// The mark of a key whose last response could not be stored.
+#[derive(Clone, Copy)]
+pub(crate) struct Uncacheable {
+    pub(crate) reason: Unstorable,
+    /// With a hash of cookies, it only holds for that viewer: the next one is to start a
+    /// comparison.
+    pub(crate) only_for: Option<CacheKey>,
 }
 
 /// How far the comparison for one resource is.
@@ -64,13 +73,13 @@ pub(crate) enum Comparison {
 }
 
 /// A copy that was fetched with headers which may make no difference.
-pub struct Candidate {
-    pub key: CacheKey,
+pub(crate) struct Candidate {
+    pub(crate) key: CacheKey,
     /// These headers.
-    pub names: Vec<HeaderName>,
+    pub(crate) names: Vec<HeaderName>,
     /// The key of the copy without them.
     pub(crate) bare_key: CacheKey,
-    pub fill: Weak<Fill>,
+    pub(crate) fill: Weak<Fill>,
 }
 
 /// Requests that share a mark. A page may be private only for those who are logged in.
@@ -131,7 +140,7 @@ impl Fills {
     }
 
     /// Locks the shard of `key`.
-    pub fn shard(&self, key: &CacheKey) -> MutexGuard<'_, Shard> {
+    pub(crate) fn shard(&self, key: &CacheKey) -> MutexGuard<'_, Shard> {
         let [.., last] = key.as_bytes();
         let shard = &self.shards[usize::from(*last) % SHARDS];
         shard.lock().unwrap_or_else(PoisonError::into_inner)
@@ -228,6 +237,24 @@ impl Fills {
     /// Whether the last such body had.
     pub(crate) fn was_too_large(&self, key: &CacheKey, now: Moment) -> bool {
         self.shard(key).too_large.has(key, now)
+    }
+
+    /// Notes a prefetch of `key`; false if there was one a short while ago.
+    pub fn begin_prefetch(&self, key: CacheKey, now: Moment) -> bool {
+        let marks = &mut self.shard(&key).prefetched;
+        let is_new = !marks.has(&key, now);
+        if is_new {
+            marks.set(key, (), now.plus(PREFETCH_MEMORY));
+        }
+        is_new
+    }
+
+    /// Whether this is the first hit on a prefetched `key`.
+    pub fn take_prefetched(&self, key: &CacheKey, now: Moment) -> bool {
+        let marks = &mut self.shard(key).prefetched;
+        let was_prefetched = marks.has(key, now);
+        marks.clear(key);
+        was_prefetched
     }
 
     /// Notes that requests for `origin` are passed through a shield until that time.

@@ -8,7 +8,7 @@ use model::Moment;
 const MARKS_MAX: usize = 4_096;
 
 /// Keys that were marked a short while ago; the oldest are dropped when there are too many.
-pub struct Marks<K, V = ()> {
+pub(crate) struct Marks<K, V = ()> {
     marks: BTreeMap<K, (Moment, V)>,
     order: VecDeque<K>,
 }
@@ -21,17 +21,17 @@ impl<K, V> Default for Marks<K, V> {
 
 impl<K: Ord + Copy, V> Marks<K, V> {
     /// Whether `key` is marked at `now`.
-    pub fn has(&self, key: &K, now: Moment) -> bool {
+    pub(crate) fn has(&self, key: &K, now: Moment) -> bool {
         self.get(key, now).is_some()
     }
 
     /// The value of the mark that `key` has at `now`.
-    pub fn get(&self, key: &K, now: Moment) -> Option<&V> {
+    pub(crate) fn get(&self, key: &K, now: Moment) -> Option<&V> {
         self.marks.get(key).filter(|(until, _)| now < *until).map(|(_, value)| value)
     }
 
     /// Marks `key` with `value` until that time.
-    pub fn set(&mut self, key: K, value: V, until: Moment) {
+    pub(crate) fn set(&mut self, key: K, value: V, until: Moment) {
         if self.marks.insert(key, (until, value)).is_none() {
             self.order.push_back(key);
         }
@@ -43,7 +43,7 @@ impl<K: Ord + Copy, V> Marks<K, V> {
     }
 
     /// Removes the mark of `key`.
-    pub fn clear(&mut self, key: &K) {
+    pub(crate) fn clear(&mut self, key: &K) {
         if let Some((until, _)) = self.marks.get_mut(key) {
             *until = Moment::START;
         }

@@ -5,7 +5,7 @@
 //! timeouts decide what fails. The decisions are those of `flow`.
 //! What other nodes say about an origin is a hint: it makes the breaker ready to open.
 
-pub mod limit;
+pub(crate) mod limit;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -28,9 +28,9 @@ pub struct Standings {
     asked: Mutex<BTreeMap<Address, Arc<Standing>>>,
     /// The origins that fail at other nodes.
     hints: Mutex<BTreeMap<Mark, Fault>>,
-    pub limits: Limits,
+    pub(crate) limits: Limits,
     /// That of the regional owners together, by which slow ones are recognised.
-    pub regionals: Arc<Standing>,
+    pub(crate) regionals: Arc<Standing>,
 }
 
 /// Stands for the address of an origin in gossip, where there is little room.
@@ -77,7 +77,7 @@ impl Standings {
     }
 
     /// The standing of `origin` for the distribution `site`.
-    pub fn of(&self, site: &DistributionName, origin: &Origin, tls: bool) -> Arc<Standing> {
+    pub(crate) fn of(&self, site: &DistributionName, origin: &Origin, tls: bool) -> Arc<Standing> {
         let address = address_of(site, origin, tls);
         let mut all = lock(&self.asked);
         if let Some(known) = all.get(&address) {
@@ -291,6 +291,7 @@ pub(crate) fn fault_of(error: &OriginError) -> Option<Fault> {
     }
 }
 
+/// Locks `mutex`, also after a thread has panicked with it.
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

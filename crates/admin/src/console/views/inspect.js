@@ -22,31 +22,29 @@ import {
 import { nodeLink, siteLink } from "../parts/links.js";
 import { outcomeBadge, statusBadge } from "../parts/states.js";
 
-function handlingCard({
-  distribution,
-  behavior,
-  key,
-  rules = [],
-  advice,
-  blocked_by,
-  rewritten_url,
-}) {
-  const rule = ({ name, effect, is_enforced }) => [
-    `Rule ${name}`,
-    effect,
-    !is_enforced && " (only counted)",
-  ];
+const stepFact = ({ step, effect }) => [step[0].toUpperCase() + step.slice(1), effect];
+
+function notCached(why) {
+  if (!why) return undefined;
+  const remedy = why.remedy ? ` To cache it: ${why.remedy}.` : "";
+  return notice("warning", `Not cached: ${why.cause} (${why.reason}).${remedy}`);
+}
+
+function handlingCard(handling) {
+  const { distribution, behavior, key, steps, advice, rewritten_url, origin_request } = handling;
+  const sent = ({ method, server, target }) => h("code", `${method} ${server}${target}`);
   return card(
     "Handling",
-    blocked_by && notice("bad", `Refused with 403 before any rule: ${blocked_by} is blocked.`),
     facts(
       ["Site", siteLink(distribution)],
       ["Behavior", h("code", behavior)],
       ["Cache key", key.join(", ")],
       rewritten_url && ["Rewritten to", rewritten_url],
-      ...rules.map(rule),
+      ...steps.map(stepFact),
+      origin_request && ["The origin gets", sent(origin_request)],
       ...advice.map((line) => ["Advice", line]),
     ),
+    notCached(handling.not_cached),
   );
 }
 
@@ -98,7 +96,8 @@ function copiesCard(page, url, found) {
   );
 }
 
-function waterfall(page, { status, bytes, hops, is_complete, silent: unanswered }) {
+function waterfall(page, traced) {
+  const { status, bytes, hops, is_complete, steps, not_cached, silent: unanswered } = traced;
   const total = Math.max(...hops.map((hop) => hop.began_ms + hop.head_ms));
   const hop = ({ node, tier, outcome, began_ms, head_ms }) =>
     h(
@@ -121,6 +120,8 @@ function waterfall(page, { status, bytes, hops, is_complete, silent: unanswered 
   return card(
     ["Trace", muted(`time to first byte; ${format.bytes(bytes)}`), statusBadge(status)],
     h("ol", { class: "waterfall" }, hops.map(hop)),
+    facts(...steps.map(stepFact)),
+    notCached(not_cached),
     !is_complete && notice("warning", "A part of the way is missing."),
     silent(unanswered),
   );

@@ -6,7 +6,7 @@ use ports::entry::proof::Proof;
 
 /// The permission to send content. Only the gate can create it.
 #[derive(Debug)]
-pub struct ServePermit {
+pub(crate) struct ServePermit {
     pub(super) judged_at: LogPosition,
     pub(super) proof: Proof,
     pub(super) runs_from: Proof,

@@ -35,7 +35,7 @@ pub(crate) struct Limits {
 }
 
 /// The limit of one origin.
-pub struct Limit(Mutex<Record>);
+pub(crate) struct Limit(Mutex<Record>);
 
 struct Record {
     /// What the shares were computed from.
@@ -67,7 +67,7 @@ impl Shares {
 }
 
 /// A place among the requests in progress. It is free again once this is dropped.
-pub struct Place {
+pub(crate) struct Place {
     limit: Arc<Limit>,
     host: Arc<dyn Host>,
 }
@@ -181,7 +181,7 @@ impl Default for Limit {
 
 impl Limit {
     /// Waits for the turn of a request of `party`.
-    pub async fn take(
+    pub(crate) async fn take(
         self: Arc<Self>,
         host: &Arc<dyn Host>,
         party: Party,
@@ -198,7 +198,7 @@ impl Limit {
     }
 
     /// The shares of all nodes in it.
-    pub fn shares(&self) -> Shares {
+    pub(crate) fn shares(&self) -> Shares {
         self.lock().shares.clone()
     }
 
@@ -224,7 +224,7 @@ impl Limit {
     }
 
     /// Calls those whose turn it is.
-    pub fn admit(self: &Arc<Self>, host: &Arc<dyn Host>) {
+    pub(crate) fn admit(self: &Arc<Self>, host: &Arc<dyn Host>) {
         let now = host.now();
         loop {
             let mut record = self.lock();

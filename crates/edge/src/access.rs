@@ -1,0 +1,116 @@
+//! Refuses requests that a distribution does not allow, before anything is looked up or fetched.
+//!
+//! Only the edge that a viewer is connected to checks this; the tiers above answer other nodes.
+
+mod signatures;
+pub(crate) mod signed;
+
+use caching::{CDN_LOOP, Expectation};
+use model::address_set::BLOCKED;
+use model::distribution::RequestLimits;
+use policy::Denied;
+use ports::Account;
+use serve::{Refusal, World, origin};
+
+use crate::Edge;
+use crate::request::ViewerRequest;
+
+pub(crate) use signatures::Signatures;
+
+/// Refuses the addresses that `shoal block` has named.
+pub(crate) fn blocked(
+    world: &World,
+    request: &ViewerRequest,
+    account: &mut Account,
+) -> Result<(), Refusal> {
+    let state = world.ledger.state();
+    let viewer = request.viewer.filter(|_| state.has_blocked());
+    let found = viewer.and_then(|it| state.find_address(BLOCKED, it.address(), world.date()));
+    let Some(prefix) = found else { return Ok(()) };
+    if let Some(record) = &mut account.record {
+        record.blocked_by = Some(prefix.to_string());
+        record.add(format!("by the prefix {prefix}"));
+    }
+    Err(Refusal::Blocked)
+}
+
+/// Refuses requests over TLS connections whose terms are not those of their distribution.
+pub(crate) fn connection(world: &World, request: &ViewerRequest) -> Result<(), Refusal> {
+    let host = &request.resolved.asked.host;
+    let Some(name) = request.secured_for.as_ref().filter(|name| *name != host) else {
+        return Ok(());
+    };
+    let state = world.ledger.state();
+    let connected = state.distribution_for(name).map(|found| &**found);
+    match policy::is_misdirected(request.site(), connected) {
+        true => Err(Refusal::Misdirected),
+        false => Ok(()),
+    }
+}
+
+/// Refuses requests with too many headers, forwarding loops and unknown expectations.
+pub(crate) fn limits(world: &World, request: &ViewerRequest) -> Result<(), Refusal> {
+    // The limits of a distribution may be lower than those of the HTTP server.
+    let RequestLimits { header_bytes_max, header_fields_max } = request.site().limits;
+    let size = request.head_size;
+    if size.bytes > header_bytes_max as usize || size.lines > header_fields_max as usize {
+        return Err(Refusal::Headers);
+    }
+    if request.headers.contains_key(&CDN_LOOP)
+        && origin::passage(world, request.site()).is_repeated_in(&request.headers)
+    {
+        return Err(Refusal::Loop);
+    }
+    match request.expectation {
+        Expectation::Unknown => Err(Refusal::Expectation),
+        Expectation::Met => Ok(()),
+    }
+}
+
+/// Checks whether viewers in this country get content. A node without a table cannot tell, and then
+/// nobody does.
+pub(crate) fn country(
+    edge: &Edge,
+    request: &ViewerRequest,
+    account: &mut Account,
+) -> Result<(), Refusal> {
+    let Some(viewer) = request.viewer.filter(|_| request.site().geo_restriction.is_some()) else {
+        return Ok(());
+    };
+    if !edge.ports.countries.are_known() {
+        account.explain(|| "is unknown, since this node has no countries file".into());
+        return Err(Refusal::Country);
+    }
+    let country = edge.ports.countries.of(viewer.address());
+    account.explain(|| {
+        let name = country.as_ref().map_or("unknown", |it| it.as_str());
+        format!("of {} is {name}", viewer.address())
+    });
+    match policy::is_blocked(request.site(), country) {
+        true => Err(Refusal::Country),
+        false => Ok(()),
+    }
+}
+
+/// Checks whether the behavior allows this scheme and method.
+pub(crate) fn scheme_and_method(request: &ViewerRequest) -> Result<(), Refusal> {
+    let admitted = policy::admit(request.behavior(), request.scheme, &request.method);
+    match admitted {
+        Ok(()) | Err(Denied::Method(_)) if request.site().cloudfront_statuses => {
+            let has_body = request.body.bytes() != Some(0);
+            policy::admit_like_cloudfront(request.behavior(), &request.method, has_body)
+        }
+        admitted => admitted,
+    }
+    .map_err(Refusal::Denied)
+}
+
+/// Checks the request once its origin and path are final: a signed origin allows fewer methods, and
+/// no path may lead out of `origin_path`.
+pub(crate) fn origin(request: &ViewerRequest) -> Result<(), Refusal> {
+    let behavior = request.behavior();
+    if policy::leaves_origin_path(request.site(), behavior, &request.resolved.asked.path) {
+        return Err(Refusal::Target);
+    }
+    policy::admit_to_origin(request.site(), behavior, &request.method).map_err(Refusal::Denied)
+}

@@ -1,0 +1,185 @@
+//! Fills in the [`Clue`] of a request whose URL is in the sample for advice on settings.
+
+use std::mem;
+use std::sync::Arc;
+
+use caching::{Terms, Unstorable, Validators, Vary};
+use futures_util::{StreamExt, stream};
+use http::header::{AUTHORIZATION, COOKIE, LOCATION, SET_COOKIE};
+use model::evidence::{self, KeyPart, Obstacle, ShelfLife};
+use model::object::Head;
+use model::policy::SetCookie;
+use model::{CacheKey, CachePolicy};
+use ports::account::Verdict;
+use ports::account::clue::{Clue, Content, Reading, hash};
+use ports::{Account, Chunk};
+use serve::origin::Answered;
+use serve::viewer::{Obtained, is_comparable};
+use serve::{CacheRequest, World};
+
+use crate::request::ViewerRequest;
+
+/// That of a response which is arriving.
+fn content_of(request: &CacheRequest, obtained: &mut Obtained) -> Content {
+    labelled(request, obtained.head()).unwrap_or_else(|| {
+        let fields = told(request, obtained.head());
+        obtained.read_along().map_or(Content::Unknown, |it| Content::Read(fields, it))
+    })
+}
+
+fn labelled(request: &CacheRequest, head: &Head) -> Option<Content> {
+    let etag = Validators::strong(&head.headers).etag?;
+    Some(Content::Labelled(hash(&[&told(request, head).to_le_bytes(), etag.as_bytes()])))
+}
+
+/// Begins one if the URL is in the sample.
+pub(crate) fn begin(world: &World, request: &ViewerRequest) -> Option<Clue> {
+    let kept = &request.resolved.kept;
+    let stem = evidence::stem(&kept.host, &kept.path);
+    // What the function of a site has chosen, settings do not change.
+    if request.resolved.detour().is_some() || request.viewer.is_none() {
+        return None;
+    }
+    let others = world.journal.wants_clue(stem)?.saturating_sub(1);
+    Some(Clue { stem, viewer: viewer(request), others, ..Clue::default() })
+}
+
+/// Adds what was asked, and what was `obtained` for it. Returns nothing if another hit stands
+/// for this one.
+pub(crate) fn complete(
+    mut clue: Clue,
+    world: &World,
+    request: &CacheRequest,
+    account: &Account,
+    obtained: Option<&mut Obtained>,
+) -> Option<Box<Clue>> {
+    let stands = |others| (world.host.dice() as u64).is_multiple_of(u64::from(others) + 1);
+    match account.verdict {
+        Verdict::Hit if clue.others > 0 && !stands(clue.others) => return None,
+        Verdict::Hit => {}
+        Verdict::None | Verdict::Stale | Verdict::Revalidated(_) | Verdict::Forwarded(_) => {
+            clue.others = 0;
+        }
+    }
+    ask(&mut clue, request);
+    if let Some(obtained) = obtained {
+        let kept = obtained.cached_terms();
+        // The cookie is only an obstacle once a comparison has sent requests to the pass path.
+        let head = obtained.head();
+        let compared =
+            || request.anonymous_terms(head).ok().filter(|_| is_comparable(request, head));
+        add(&mut clue, request, head, obtained.body_bytes(), kept.or_else(compared));
+        clue.age = obtained.head().age_at(world.host.now());
+        // Those who only joined a fetch add nothing to what is known of the origin.
+        if kept.is_none() && !account.collapsed {
+            clue.content = content_of(request, obtained);
+        }
+    }
+    Some(Box::new(clue))
+}
+
+/// Adds what was asked, and the `answer` that it got on the pass path.
+pub(crate) fn passed(mut clue: Clue, request: &CacheRequest, answer: &mut Answered) -> Box<Clue> {
+    clue.others = 0;
+    ask(&mut clue, request);
+    add(&mut clue, request, &answer.head, answer.body_bytes, None);
+    clue.content = labelled(request, &answer.head).unwrap_or_else(|| {
+        let (reading, body) = (Arc::new(Reading::default()), &mut answer.body);
+        let along = reading.clone();
+        *body = mem::replace(body, stream::empty().boxed())
+            .inspect(move |piece| {
+                if let Ok(Chunk::Data(data)) = piece {
+                    along.add(data);
+                }
+            })
+            .boxed();
+        Content::Read(told(request, &answer.head), reading)
+    });
+    Box::new(clue)
+}
+
+/// Adds what is in the key of the request.
+fn ask(clue: &mut Clue, request: &CacheRequest) {
+    let parts = policy::parts(request.behavior(), &request.resolved.kept, &request.headers);
+    let parts = parts.into_iter().map(|(part, value)| (part, hash(&[value]) as u32));
+    clue.parts.extend(parts);
+}
+
+/// Adds what the response is, and on which terms it was `kept` before the request.
+fn add(
+    clue: &mut Clue,
+    request: &CacheRequest,
+    head: &Head,
+    bytes: Option<u64>,
+    kept: Option<Terms>,
+) {
+    if let Vary::Fields(fields) = caching::vary(&head.headers) {
+        let none = CacheKey::of(&[]);
+        clue.parts.extend(fields.iter().map(|name| {
+            let value = caching::variant_key(&none, std::slice::from_ref(name), &request.headers);
+            let part = KeyPart::named(KeyPart::Vary, name.as_str().as_bytes());
+            (part, value.ring_point() as u32)
+        }));
+    }
+    clue.bytes = bytes.unwrap_or_default();
+    clue.shelf_life = shelf_life(request, head, kept);
+}
+
+/// Of a response without a body, such as a redirect, these fields are the content.
+/// A cookie that is all that keeps a response out of the cache is not, since it can be stripped.
+fn told(request: &CacheRequest, head: &Head) -> u64 {
+    let is_obstacle =
+        head.headers.contains_key(SET_COOKIE) && request.terms(head) == Err(Unstorable::SetCookie);
+    let status = head.status.as_u16().to_le_bytes();
+    let fields = [SET_COOKIE, LOCATION].map(|name| {
+        let values =
+            head.headers.get_all(&name).iter().filter(|_| name != SET_COOKIE || !is_obstacle);
+        values.flat_map(|value| [value.as_bytes(), b"\n"].concat()).collect::<Vec<u8>>()
+    });
+    hash(&[&status, &fields[0], &fields[1]])
+}
+
+fn viewer(request: &ViewerRequest) -> u32 {
+    let of = |name| request.headers.get_all(name).iter().map(|value| value.as_bytes());
+    let told: Vec<&[u8]> = of(COOKIE).chain(of(AUTHORIZATION)).collect();
+    if told.is_empty() {
+        return 0;
+    }
+    evidence::number(&(told, request.viewer.map(|viewer| viewer.address()))).max(1)
+}
+
+/// How long the response may be served from a cache, where it was `kept` on these terms; if it was
+/// not, how long it could be if only the obstacle were gone.
+fn shelf_life(request: &CacheRequest, head: &Head, kept: Option<Terms>) -> ShelfLife {
+    let rules = request.rules(head.status, &head.headers);
+    let is_stated = caching::states_lifetime(&head.headers, rules.policy);
+    let life = |terms: Terms, obstacle| match terms.no_cache {
+        true => ShelfLife { obstacle: Some(Obstacle::Other), ..ShelfLife::default() },
+        false => ShelfLife {
+            fresh_ms: evidence::milliseconds(terms.lifetime),
+            stale_ms: evidence::milliseconds(terms.stale_while_revalidate.unwrap_or_default()),
+            is_stated,
+            obstacle,
+        },
+    };
+    let obstacle = match kept.map_or_else(|| request.terms(head), Ok) {
+        Ok(terms) => return life(terms, None),
+        Err(Unstorable::NeverFresh) => return ShelfLife { is_stated, ..ShelfLife::default() },
+        Err(Unstorable::Private | Unstorable::NoStore) => Some(Obstacle::Private),
+        Err(Unstorable::Cookie) => Some(Obstacle::Cookie),
+        Err(Unstorable::SetCookie) => Some(Obstacle::SetCookie),
+        Err(_) => Some(Obstacle::Other),
+    };
+    let mut asked = policy::beyond_the_key(request.behavior(), &request.headers).into_owned();
+    asked.remove(COOKIE);
+    let mut willing = CachePolicy { dangerously_cache_private: true, ..rules.policy.clone() };
+    if obstacle == Some(Obstacle::SetCookie) {
+        willing.set_cookie = SetCookie::Strip;
+    }
+    let rules = caching::Rules { policy: &willing, ..rules };
+    match caching::storable(&request.method(), &asked, head.status, &head.headers, &rules) {
+        Ok(terms) => life(terms, obstacle),
+        Err(Unstorable::NeverFresh) => ShelfLife { is_stated, obstacle, ..ShelfLife::default() },
+        Err(_) => ShelfLife { obstacle: Some(Obstacle::Other), ..ShelfLife::default() },
+    }
+}

@@ -1,0 +1,111 @@
+//! Asks the cache for the response to a request that it may answer.
+
+use std::sync::Arc;
+
+use ports::Account;
+use ports::account::Source;
+use serve::viewer::{self, Fetched, Obtained, Probe};
+use serve::{Refusal, Response};
+
+use crate::decision::{Lookup, PassReason};
+use crate::{Edge, advice, prefetch, rehearsal};
+
+/// What the cache has for a request.
+#[expect(clippy::large_enum_variant, reason = "one is made for each request, and never kept")]
+pub(crate) enum Outcome {
+    Response(Response),
+    /// Nothing: it has to take the pass path.
+    Pass(PassReason),
+}
+
+/// The outcome if one look-up in memory tells it.
+#[inline]
+pub(crate) fn probe(
+    edge: &Arc<Edge>,
+    lookup: &mut Lookup,
+    account: &mut Account,
+) -> Option<Outcome> {
+    match viewer::probe(&edge.world, &lookup.request, account) {
+        Probe::Hit(obtained) => {
+            if prefetches(lookup) {
+                prefetch::after_hit(edge, &lookup.request, &obtained);
+            }
+            Some(Outcome::Response(respond(edge, lookup, obtained, account)))
+        }
+        Probe::Uncacheable(key) => {
+            lookup.variant = key;
+            Some(Outcome::Pass(PassReason::Uncacheable))
+        }
+        Probe::Miss => None,
+    }
+}
+
+/// The outcome with a disk or the next tier.
+pub(crate) async fn fetch(
+    edge: &Arc<Edge>,
+    lookup: &mut Lookup,
+    account: &mut Account,
+) -> Result<Outcome, Refusal> {
+    let world = &edge.world;
+    viewer::catch_up(world, &mut lookup.request).await;
+    // With credentials, it is not known yet whether segments may be shared.
+    if prefetches(lookup) && !lookup.request.shared().has_credentials() {
+        prefetch::next(edge, &lookup.request);
+    }
+    match viewer::fetch(world, &lookup.request, account).await {
+        Ok(Fetched::Response(obtained)) => {
+            if prefetches(lookup) && obtained.is_shared() {
+                prefetch::after_shared(edge, &lookup.request, &obtained);
+            }
+            Ok(Outcome::Response(respond(edge, lookup, obtained, account)))
+        }
+        Ok(Fetched::Pass(key)) => {
+            lookup.variant = key;
+            Ok(Outcome::Pass(PassReason::NotShared))
+        }
+        Err(refusal) => {
+            let complete = |clue| advice::complete(clue, world, &lookup.request, account, None);
+            account.clue = lookup.clue.take().and_then(complete);
+            Err(refusal)
+        }
+    }
+}
+
+/// A stale copy in place of a failure on the pass path, if it allows that (RFC 5861 §4).
+pub(crate) fn or_stale(
+    edge: &Edge,
+    lookup: &mut Lookup,
+    passed: Result<Response, Refusal>,
+    account: &mut Account,
+) -> Result<Response, Refusal> {
+    let status = passed.as_ref().map_or_else(Refusal::status, |response| response.status);
+    if caching::is_failure(status)
+        && let Some(stale) = viewer::stale(&edge.world, &lookup.request, account)
+    {
+        account.source = Source::Here;
+        return Ok(respond(edge, lookup, stale, account));
+    }
+    passed
+}
+
+/// An error page is no part of a video, even if its path has a number.
+fn prefetches(lookup: &Lookup) -> bool {
+    lookup.request.behavior().prefetch_segments && lookup.request.may_pass
+}
+
+#[inline]
+fn respond(
+    edge: &Edge,
+    lookup: &mut Lookup,
+    mut obtained: Obtained,
+    account: &mut Account,
+) -> Response {
+    let world = &edge.world;
+    if let Some(clue) = lookup.clue.take() {
+        account.clue = advice::complete(clue, world, &lookup.request, account, Some(&mut obtained));
+    }
+    if let Some(observation) = &mut account.observation {
+        rehearsal::observe::cached(world, &mut obtained, observation);
+    }
+    obtained.respond(world, &lookup.request, account)
+}

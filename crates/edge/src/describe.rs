@@ -1,0 +1,114 @@
+//! Describes a request once: reads it into canonical form, and finds its distribution and behavior.
+
+use std::sync::Arc;
+
+use http::header::{HOST, MAX_FORWARDS};
+use http::{HeaderValue, Method};
+use model::{Attributes, Authority, Distribution, Host, Path, Tier};
+use policy::TlsTerms;
+use ports::Account;
+use ports::resolved::Resolved;
+use serve::{Consistency, Refusal, Request, Response, World};
+
+use crate::request::{HeadSize, Io, Kind, SentUrl, ViewerRequest};
+use crate::{Edge, acme};
+
+/// A request that has been read.
+pub(crate) enum Described {
+    /// It is for a distribution, and takes the steps.
+    Request(Box<ViewerRequest>),
+    /// It is a challenge of a CA, which is answered whatever the distribution allows.
+    Answer(Box<Response>),
+}
+
+/// Describes `request`. A fragment keeps the version of the distribution that its `page` has.
+#[inline]
+pub(crate) fn describe(
+    edge: &Edge,
+    mut request: Request,
+    kind: Kind,
+    page: Option<&Arc<Distribution>>,
+    account: &mut Account,
+) -> Result<Described, Refusal> {
+    let world = &*edge.world;
+    if !world.tiers.contains(Tier::Edge) {
+        return Err(Refusal::NotAnEdge);
+    }
+    if request.method == Method::CONNECT || request.method == Method::TRACE {
+        return Err(Refusal::Method);
+    }
+    let host = Host::parse(&request.host).map_err(|_| Refusal::Host)?;
+    let is_about_us = request.method == Method::OPTIONS && request.target == "*";
+    let target = if is_about_us { "/" } else { &request.target };
+    let path = Path::parse(target).map_err(|_| Refusal::Target)?;
+    if let Some(answer) = acme::answer(world, &request.method, &host, &path, account) {
+        return Ok(Described::Answer(Box::new(answer)));
+    }
+    let headers = &mut request.headers;
+    let bytes = headers.iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
+    let head_size = HeadSize { lines: headers.len(), bytes };
+    let listed = caching::strip_hop_by_hop(headers);
+    headers.remove(HOST);
+    if is_about_us {
+        // RFC 9110 §9.3.7: `*` asks about the server itself, which for viewers is this node.
+        headers.insert(MAX_FORWARDS, HeaderValue::from(0));
+    }
+    let expectation = caching::meet_expectation(headers);
+    if edge.rehearsals.has_any() && kind != Kind::Fragment {
+        account.observation = edge.rehearsals.observe(world, &host, &request);
+    }
+    let resolved = resolve(world, &host, path, page, account)?;
+    Ok(Described::Request(Box::new(ViewerRequest {
+        kind,
+        allowed_io: Io::ALL,
+        method: request.method,
+        scheme: request.scheme,
+        port: Authority::port_in(&request.host),
+        secured_for: request.secured_for,
+        channel: request.channel,
+        viewer: Some(request.viewer),
+        hides_forwarding: listed.iter().any(policy::purge::is_forwarding_header),
+        sent: SentUrl { host: request.host, target: request.target },
+        head_size,
+        expectation,
+        resolved,
+        headers: request.headers,
+        body: request.body,
+        websocket: request.websocket,
+        interim: request.interim,
+        rule_effects: None,
+        consistency: Consistency::Leased,
+    })))
+}
+
+/// The terms for TLS connections to `host`; none if this node has no content for it.
+pub fn tls_terms(world: &World, host: &Host) -> Option<TlsTerms> {
+    let state = world.ledger.state();
+    let found = state.distribution_for(host).filter(|_| world.tiers.contains(Tier::Edge));
+    found.map(|distribution| policy::tls_terms(distribution))
+}
+
+fn resolve(
+    world: &World,
+    host: &Host,
+    path: Path,
+    page: Option<&Arc<Distribution>>,
+    account: &mut Account,
+) -> Result<Resolved, Refusal> {
+    let state = world.ledger.state();
+    let Some((alias, distribution)) = state.alias_for(host) else {
+        account.host = Some(host.clone());
+        account.path = Some(path);
+        return Err(Refusal::UnknownHost);
+    };
+    let distribution = page.filter(|page| page.name == distribution.name).unwrap_or(distribution);
+    let asked = Attributes {
+        distribution: distribution.name.clone(),
+        // All cached responses of an alias share one copy of its name.
+        host: if alias == host { alias.clone() } else { host.clone() },
+        path: policy::asked(distribution, path),
+    };
+    let resolved = Resolved::of(distribution.clone(), Arc::new(asked));
+    account.note(&resolved);
+    Ok(resolved)
+}

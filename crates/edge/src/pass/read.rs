@@ -1,0 +1,66 @@
+//! Passes a `GET` or `HEAD` without a body, as the viewer sent it.
+
+use std::mem;
+use std::sync::Arc;
+
+use caching::{Unstorable, Why};
+use ports::Account;
+use ports::account::Verdict;
+use serve::respond::passed;
+use serve::{CacheRequest, Refusal, Response, World, viewer};
+
+use crate::advice;
+use crate::decision::{Lookup, PassReason};
+use crate::request::ViewerRequest;
+
+pub(super) async fn send(
+    world: &Arc<World>,
+    mut request: Box<ViewerRequest>,
+    reason: PassReason,
+    mut lookup: Option<&mut Lookup>,
+    account: &mut Account,
+) -> Result<Response, Refusal> {
+    account.verdict = Verdict::Forwarded(Why::Bypass);
+    account.stored = false;
+    account.collapsed = false;
+    let clue = lookup.as_mut().and_then(|lookup| lookup.clue.take());
+    let own;
+    let (for_cache, restored) = match &lookup {
+        Some(lookup) => (&lookup.request, lookup.as_sent()),
+        None => {
+            own = Box::new(as_sent(world, &mut request));
+            (&*own, None)
+        }
+    };
+    let sent = restored.as_deref().unwrap_or(for_cache);
+    let mut outgoing = serve::pass::outgoing(sent);
+    outgoing.connection = request.connection(false);
+    outgoing.original_head = account.observation.as_ref().map(|it| it.original_head.clone());
+    let mut answer = match serve::pass::for_viewer(world, sent, outgoing).await {
+        Ok(answer) => answer,
+        Err(refusal) => {
+            account.clue =
+                clue.and_then(|it| advice::complete(it, world, for_cache, account, None));
+            return Err(refusal);
+        }
+    };
+    if let Some(observation) = &account.observation {
+        // A shield has changed it already.
+        observation.original_head.get_or_init(|| (answer.head.status, answer.head.headers.clone()));
+    }
+    account.detail = match (&lookup, reason) {
+        (Some(lookup), PassReason::Uncacheable | PassReason::NotShared) => {
+            let terms = viewer::note_passed(world, for_cache, lookup.variant, &answer.head);
+            terms.err().map(Unstorable::as_str)
+        }
+        _ => Some(reason.as_str()),
+    };
+    account.clue = clue.map(|clue| advice::passed(clue, for_cache, &mut answer));
+    Ok(passed::to_viewer(world, for_cache, *answer, account))
+}
+
+/// `request` with all its cookies and directives. This takes its headers.
+pub(super) fn as_sent(world: &World, request: &mut ViewerRequest) -> CacheRequest {
+    let headers = mem::take(&mut request.headers);
+    request.cache_request(world, headers, world.host.now())
+}

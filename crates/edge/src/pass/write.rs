@@ -1,0 +1,97 @@
+//! Passes a request that may change something, or has a body.
+//!
+//! Bodies are streamed both ways, with trailers and interim responses. Nothing is retried, and only
+//! the response to a `POST` may be stored. What the response invalidates is queued for the log
+//! before the viewer gets it, and also if the viewer has left.
+
+use std::mem;
+use std::sync::Arc;
+
+use caching::Why;
+use futures_util::FutureExt;
+use http::Method;
+use model::{Moment, UnsafeMethods};
+use ports::account::{Source, Verdict};
+use ports::{Account, Body};
+use serve::origin::{self, Outgoing};
+use serve::post::Posted;
+use serve::respond::{self, cache_status};
+use serve::{Refusal, Response, World};
+use wire::exchange::Failure;
+
+use super::change::{self, Change, Changed};
+use super::{body_limit, encrypt};
+use crate::Edge;
+use crate::request::ViewerRequest;
+
+pub(super) async fn send(
+    edge: &Arc<Edge>,
+    mut request: Box<ViewerRequest>,
+    account: &mut Account,
+) -> Result<Response, Refusal> {
+    let world = &edge.world;
+    let resolved = request.resolved.clone();
+    let site = &resolved.distribution;
+    site.origin_of(resolved.behavior()).ok_or(Refusal::Failed(Failure::Misdirected))?;
+    let posted = posted(world, &request, account.began);
+    let connection = request.connection(posted.is_some());
+    let mut outgoing = outgoing(&mut request);
+    outgoing.connection = connection;
+    let bytes_max = resolved.behavior().origin_request_policy.body_bytes_max;
+    let (body, overrun) =
+        body_limit::at_most(mem::replace(&mut request.body, Body::Empty), bytes_max);
+    outgoing.body = encrypt::fields(edge, &resolved, &mut outgoing.headers, body, account).await?;
+    let why = if request.is_cacheable_method() { Why::Bypass } else { Why::Method };
+    account.source = Source::Origin;
+    account.verdict = Verdict::Forwarded(why);
+    let share =
+        serve::pass::take_share(world, &site.name, outgoing.party, &outgoing.headers).await?;
+    let exchange = {
+        let world = world.clone();
+        let resolved = resolved.clone();
+        async move { origin::send(&world, &resolved, outgoing).await }.boxed()
+    };
+    let may_invalidate = site.purging.unsafe_methods == UnsafeMethods::Invalidate
+        && !caching::is_safe(&request.method);
+    let changed = if may_invalidate {
+        let change = Change { method: request.method.clone(), resolved: resolved.clone() };
+        change::make(edge, change, exchange).await
+    } else {
+        exchange.await.map(|answer| Changed { answer, purge: None })
+    };
+    let Changed { answer, purge } = changed.map_err(|error| match overrun.has_happened() {
+        true => Refusal::Body,
+        false => Refusal::Failed(origin::failure_of(error)),
+    })?;
+    let mut headers = answer.headers;
+    let stored = match posted {
+        Some(posted) => posted.answered(world, (answer.status, &headers), purge).await,
+        None => None,
+    };
+    account.stored = stored.is_some();
+    respond::hide_tags(site, &mut headers);
+    cache_status::add(world, &mut headers, account, answer.status);
+    let stream = match stored {
+        Some(stored) => stored.fill_from(answer.body, answer.body_bytes),
+        None => answer.body,
+    };
+    let body = Body::Stream { stream: share.during(stream), bytes: answer.body_bytes };
+    Ok(Response::new(answer.status, headers, body))
+}
+
+/// The request for the origin, without its body. This takes the headers of `request`.
+pub(super) fn outgoing(request: &mut ViewerRequest) -> Outgoing {
+    let mut headers = mem::take(&mut request.headers);
+    policy::forwarded_within(request.site(), request.behavior(), &mut headers);
+    let mut outgoing = Outgoing::new(request.method.clone(), headers, request.party());
+    outgoing.interim = request.interim.take();
+    outgoing
+}
+
+/// Set if `request` is a `POST` whose response may be stored for others.
+fn posted(world: &World, request: &ViewerRequest, began: Moment) -> Option<Posted> {
+    let may_be_stored = request.method == Method::POST
+        && policy::brings_only_content(request.behavior(), &request.headers);
+    let for_cache = || request.cache_request(world, request.headers.clone(), began);
+    may_be_stored.then(|| Posted::leaving(world, for_cache()))
+}

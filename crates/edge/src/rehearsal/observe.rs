@@ -1,0 +1,85 @@
+//! Observe: copies a request and the head of its response for rehearsals. They judge it later, in
+//! a task of their own.
+
+use std::mem;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::StreamExt;
+use model::Host;
+use model::limits::rollouts::HASHED_BYTES_MAX;
+use ports::account::{Observation, ObservedBody, ObservedResponse, Outcome, Reading};
+use ports::{Account, Body, Chunk};
+use serve::viewer::Obtained;
+use serve::{Request, Response, World};
+
+use super::Rehearsals;
+
+impl Rehearsals {
+    /// The copy of `request` for `host`, if it concerns a rehearsal.
+    pub(crate) fn observe(
+        &self,
+        world: &World,
+        host: &Host,
+        request: &Request,
+    ) -> Option<Box<Observation>> {
+        let weights = self.weights(host, world.host.now(), world.host.dice() as u64);
+        let copy = |weights| Observation {
+            weights,
+            method: request.method.clone(),
+            scheme: request.scheme,
+            host: request.host.clone(),
+            target: request.target.clone(),
+            headers: request.headers.clone(),
+            viewer: request.viewer,
+            body_bytes: request.body.bytes(),
+            is_websocket: request.websocket.is_some(),
+            response: None,
+            original_head: Arc::default(),
+        };
+        (!weights.is_empty()).then(|| Box::new(copy(weights)))
+    }
+}
+
+/// Notes a response from a cache or a fetch.
+pub(crate) fn cached(world: &World, found: &mut Obtained, observation: &mut Observation) {
+    let body_bytes = found.body_bytes();
+    let body = match found.cached_body() {
+        _ if is_large(body_bytes) => ObservedBody::Unknown,
+        Some(body) => ObservedBody::Whole(body),
+        None => found.read_along().map_or(ObservedBody::Unknown, ObservedBody::Read),
+    };
+    let head = found.head();
+    let (status, headers, age) = (head.status, head.headers.clone(), head.age_at(world.host.now()));
+    observation.response = Some(ObservedResponse { status, headers, body_bytes, age, body });
+}
+
+/// Notes `response`, if it is the origin's answer to a read that was passed through.
+pub(crate) fn passed(response: &mut Response, account: &mut Account) {
+    let is_passed_read = account.outcome() == Outcome::Pass && account.method.is_safe();
+    let Some(observation) = account.observation.as_mut().filter(|_| is_passed_read) else { return };
+    let body_bytes = response.body.bytes();
+    let body = match &mut response.body {
+        _ if is_large(body_bytes) => ObservedBody::Unknown,
+        Body::Empty => ObservedBody::Whole([].into()),
+        Body::Whole { chunks, .. } => ObservedBody::Whole(chunks.clone()),
+        Body::Stream { stream, .. } => {
+            let reading = Arc::new(Reading::default());
+            let along = reading.clone();
+            let pieces = mem::replace(stream, futures_util::stream::empty().boxed());
+            let hashed = pieces.inspect(move |piece| match piece {
+                Ok(Chunk::Data(data)) if along.bytes() <= HASHED_BYTES_MAX => along.add(data),
+                _ => {}
+            });
+            *stream = hashed.boxed();
+            ObservedBody::Read(reading)
+        }
+    };
+    let (status, headers) = (response.status, response.headers.unpacked().clone());
+    observation.response =
+        Some(ObservedResponse { status, headers, body_bytes, age: Duration::ZERO, body });
+}
+
+fn is_large(body_bytes: Option<u64>) -> bool {
+    body_bytes.is_some_and(|bytes| bytes > HASHED_BYTES_MAX)
+}

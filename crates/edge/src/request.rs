@@ -1,0 +1,219 @@
+//! A request at its edge, as every step sees it.
+
+use std::sync::Arc;
+
+use caching::Expectation;
+use http::{HeaderMap, HeaderName, Method};
+use model::limits::{SLICE_BYTES, SLICED_BYTES_MAX};
+use model::{CacheBehavior, Distribution, Host, LogPosition, Moment, Party, Tier, Viewer};
+use policy::Scheme;
+use ports::resolved::Resolved;
+use ports::{Body, BodyStream, Channel, Interim, ViewerConnection, authenticates_connection};
+use serve::{Asker, CacheBypass, CacheRequest, Consistency, MissLimits, Occasion, World, viewer};
+use wire::exchange::Mode;
+
+/// Where a request comes from. Each step names the kinds for which it runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    /// A viewer has sent it.
+    Viewer,
+    /// This node sends it as a viewer would, for `warm` or `trace`.
+    Own,
+    /// An ESI fragment of a viewer's page.
+    Fragment,
+    /// An error page or fallback page, in place of a viewer's response.
+    ErrorPage,
+    /// The next segment of a video.
+    Prefetch,
+}
+
+/// What steps may wait for. The caller decides which of it they do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Io {
+    /// Checking a password. Without it, any password counts as right.
+    Password,
+    /// Asking a server for forward authentication, or for the keys of a JWT. Without it, the
+    /// credentials count as valid.
+    AuthServer,
+    /// Calling the site's function.
+    Function,
+    /// Having the voters confirm that this node has missed no purge.
+    Voters,
+}
+
+impl Io {
+    pub(crate) const ALL: &[Io] = &[Io::Password, Io::AuthServer, Io::Function, Io::Voters];
+}
+
+/// A request with its distribution and behavior.
+pub(crate) struct ViewerRequest {
+    pub(crate) kind: Kind,
+    pub(crate) allowed_io: &'static [Io],
+    pub(crate) method: Method,
+    pub(crate) scheme: Scheme,
+    /// The port in its `Host`, if there is one.
+    pub(crate) port: Option<u16>,
+    /// The host of its TLS connection, if this node accepted that.
+    pub(crate) secured_for: Option<Host>,
+    /// The connection that it came over.
+    pub(crate) channel: Channel,
+    /// `None` for error pages and prefetches.
+    pub(crate) viewer: Option<Viewer>,
+    /// Whether its `Connection` has removed a header that proxies add.
+    pub(crate) hides_forwarding: bool,
+    pub(crate) sent: SentUrl,
+    pub(crate) head_size: HeadSize,
+    pub(crate) expectation: Expectation,
+    /// The URL in canonical form, after the rewrites so far.
+    pub(crate) resolved: Resolved,
+    /// End-to-end headers.
+    pub(crate) headers: HeaderMap,
+    pub(crate) body: Body,
+    /// What the viewer sends through the WebSocket that it asks for, if it does.
+    pub(crate) websocket: Option<BodyStream>,
+    /// Sends interim responses to the viewer.
+    pub(crate) interim: Option<Interim>,
+    pub(crate) rule_effects: Option<Box<RuleEffects>>,
+    /// How this node knows that it has missed no purge.
+    pub(crate) consistency: Consistency,
+}
+
+/// The URL as the viewer sent it, which is what signers sign.
+#[derive(Clone, Default)]
+pub(crate) struct SentUrl {
+    /// The `Host` header or authority, with its port.
+    pub(crate) host: String,
+    /// Path and query.
+    pub(crate) target: String,
+}
+
+/// The headers as the viewer sent them.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct HeadSize {
+    pub(crate) lines: usize,
+    pub(crate) bytes: usize,
+}
+
+/// What the rules that a request has met leave to the later steps.
+#[derive(Default)]
+pub(crate) struct RuleEffects {
+    /// The indexes of the rules that change its headers or have authenticated it.
+    pub(crate) applied: Vec<usize>,
+    /// Who the viewer is, for the origin.
+    pub(crate) identity: HeaderMap,
+    /// The headers that rules have set.
+    pub(crate) set: Vec<HeaderName>,
+    /// Whether it was authenticated for content that is not shared.
+    pub(crate) has_credentials: bool,
+    /// Whether it is refused beyond the origin's budget.
+    pub(crate) is_unknown: bool,
+    pub(crate) bypasses_cache: bool,
+    pub(crate) miss_limits: Option<Arc<MissLimits>>,
+}
+
+impl ViewerRequest {
+    /// A `GET` of this node without headers. It has the `scheme` of the viewer for whom it is sent,
+    /// or an origin might answer with a redirect to HTTPS.
+    pub(crate) fn internal(kind: Kind, resolved: Resolved, scheme: Scheme) -> ViewerRequest {
+        ViewerRequest {
+            kind,
+            allowed_io: Io::ALL,
+            method: Method::GET,
+            scheme,
+            port: None,
+            secured_for: None,
+            channel: Channel::default(),
+            viewer: None,
+            hides_forwarding: false,
+            sent: SentUrl::default(),
+            head_size: HeadSize::default(),
+            expectation: Expectation::Met,
+            resolved,
+            headers: HeaderMap::new(),
+            body: Body::Empty,
+            websocket: None,
+            interim: None,
+            rule_effects: None,
+            consistency: Consistency::Leased,
+        }
+    }
+
+    pub(crate) fn site(&self) -> &Distribution {
+        &self.resolved.distribution
+    }
+
+    pub(crate) fn behavior(&self) -> &CacheBehavior {
+        self.resolved.behavior()
+    }
+
+    /// The client that a fetch is counted for.
+    pub(crate) fn party(&self) -> Party {
+        self.viewer.map_or(Party::NOBODY, |viewer| Party::of(viewer.address()))
+    }
+
+    /// Its connection, for a request that is passed. Without credentials, it gets none if its
+    /// response `may_be_stored`, or if it came through a proxy, behind which two users can have one
+    /// address. The origin then asks for a new handshake.
+    pub(crate) fn connection(&self, may_be_stored: bool) -> Option<ViewerConnection> {
+        let needs_credentials = may_be_stored || self.channel.is_from_proxy;
+        if needs_credentials && !authenticates_connection(&self.headers) {
+            return None;
+        }
+        Some(ViewerConnection { id: self.channel.id?.get(), viewer: self.viewer? })
+    }
+
+    /// Its rate limits that apply if the cache has no answer.
+    pub(crate) fn miss_limits(&self) -> Option<&Arc<MissLimits>> {
+        self.rule_effects.as_ref()?.miss_limits.as_ref()
+    }
+
+    /// Whether a cache may answer the method (RFC 9110 §9.2.3, as far as caches implement it).
+    pub(crate) fn is_cacheable_method(&self) -> bool {
+        self.method == Method::GET || self.method == Method::HEAD
+    }
+
+    /// The request for the cache with its `headers`.
+    pub(crate) fn cache_request(
+        &self,
+        world: &World,
+        mut headers: HeaderMap,
+        arrived_at: Moment,
+    ) -> CacheRequest {
+        let behavior = self.behavior();
+        let slice = caching::first_byte(&self.method, &headers).map(caching::slice_of);
+        // The viewer's own preferences decide; requests to the next tier only name the codings.
+        let coding = caching::negotiate(&headers, &behavior.cache_policy);
+        policy::forwarded_within(self.site(), behavior, &mut headers);
+        if behavior.prefetch_segments {
+            headers.remove(policy::prefetch::PREFETCH);
+        }
+        CacheRequest {
+            mode: Mode::Collapse,
+            may_pass: matches!(self.kind, Kind::Viewer | Kind::Own | Kind::Fragment),
+            hedge_id: None,
+            tier: Tier::Edge,
+            asker: Asker::Viewer,
+            party: self.party(),
+            is_unasked: false,
+            resolved: self.resolved.clone(),
+            key: self.resolved.key(&headers),
+            headers: Arc::new(headers),
+            applied: LogPosition::ZERO,
+            since: viewer::since_now(world, self.consistency),
+            settles_for: None,
+            arrived_at,
+            consistency: self.consistency,
+            bypass: match self.consistency {
+                Consistency::Leased | Consistency::Confirmed => CacheBypass::None,
+                Consistency::Unconfirmed | Consistency::Changed => CacheBypass::All,
+            },
+            interim: self.interim.clone(),
+            asked: self.method.clone(),
+            missing: None,
+            occasion: Occasion::Wish,
+            slice: slice.filter(|number| *number < SLICED_BYTES_MAX / SLICE_BYTES),
+            coding,
+            miss_limits: self.miss_limits().cloned(),
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! What the steps of a response need of its request, copied before later steps change or take it.
+
+use http::{HeaderMap, Method, StatusCode};
+use model::{CacheKey, Viewer};
+use policy::{Asked, ErrorPage, Scheme};
+use ports::Account;
+use ports::resolved::Resolved;
+use serve::Refusal;
+
+use crate::Edge;
+use crate::functions::FunctionInput;
+use crate::request::{SentUrl, ViewerRequest};
+
+/// A request after its rules.
+pub(crate) struct Snapshot {
+    pub(crate) resolved: Resolved,
+    pub(crate) method: Method,
+    pub(crate) scheme: Scheme,
+    pub(crate) port: Option<u16>,
+    pub(crate) asked: Asked,
+    pub(crate) is_websocket: bool,
+    pub(crate) tells_timing: bool,
+    pub(crate) offers_http3: bool,
+    /// If the behavior has a fallback page: whether the viewer wants a page.
+    pub(crate) wants_page: Option<bool>,
+    /// Set if fragments or a guarded error page may need it.
+    pub(crate) original: Option<Box<Original>>,
+    /// Set if the behavior has a function for responses.
+    pub(crate) function: Option<Box<FunctionInput>>,
+}
+
+/// What a viewer has sent, with its credentials.
+pub(crate) struct Original {
+    pub(crate) viewer: Viewer,
+    pub(crate) headers: HeaderMap,
+    pub(crate) url: SentUrl,
+}
+
+impl Snapshot {
+    pub(crate) fn of(edge: &Edge, request: &ViewerRequest, account: &Account) -> Snapshot {
+        let behavior = request.behavior();
+        let timing = behavior.response_headers_policy.server_timing.as_ref();
+        let has_fallback = behavior.fallback_page.is_some() && request.is_cacheable_method();
+        let copy = |viewer| {
+            Box::new(Original {
+                viewer,
+                headers: request.headers.clone(),
+                url: request.sent.clone(),
+            })
+        };
+        Snapshot {
+            resolved: request.resolved.clone(),
+            method: request.method.clone(),
+            scheme: request.scheme,
+            port: request.port,
+            asked: Asked::of(&request.method, &request.headers),
+            is_websocket: request.websocket.is_some(),
+            tells_timing: timing.is_some()
+                && policy::is_told(timing, &request.headers, timing_draw(request, account)),
+            offers_http3: request.secured_for.is_some()
+                && policy::tls_terms(request.site()).http.has_http3(),
+            wants_page: has_fallback.then(|| policy::accept::wants_page(&request.headers)),
+            original: request.viewer.filter(|_| behavior.esi || may_guard_page(request)).map(copy),
+            function: FunctionInput::of(edge, request, account),
+        }
+    }
+
+    /// The error page in place of a response with `status`. A page means nothing to a program that
+    /// waits for a WebSocket.
+    pub(crate) fn error_page(&self, status: StatusCode) -> Option<ErrorPage<'_>> {
+        policy::error_page(&self.resolved.distribution, status).filter(|_| !self.is_websocket)
+    }
+
+    /// The same for a refusal. Only those get a page that say that the content is not available.
+    pub(crate) fn refusal_page(&self, refusal: &Refusal) -> Option<ErrorPage<'_>> {
+        let has_page = matches!(
+            refusal,
+            Refusal::Failed(_) | Refusal::Country | Refusal::NoAccess(_) | Refusal::BlockedByRule
+        );
+        self.error_page(refusal.status()).filter(|_| has_page)
+    }
+}
+
+/// Whether `request` may get an error page or a fallback page that needs credentials.
+#[inline]
+fn may_guard_page(request: &ViewerRequest) -> bool {
+    let site = request.site();
+    let has_pages = request.behavior().fallback_page.is_some()
+        || site.custom_error_responses.iter().any(|it| it.response_page_path.is_some());
+    has_pages && (site.has_restricted_behavior() || site.rules.iter().any(|it| it.auth().is_some()))
+}
+
+/// A number that viewers cannot choose. It decides which responses contain their timing.
+fn timing_draw(request: &ViewerRequest, account: &Account) -> u64 {
+    let nanos = account.began.since_start().as_nanos().to_le_bytes();
+    let path = request.resolved.asked.path.as_str().as_bytes();
+    CacheKey::of(&[b"timing", path, &nanos]).ring_point()
+}

@@ -1,0 +1,224 @@
+//! What each step does. The features that they call have the details.
+
+use caching::{Reach, RequestDirectives};
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use model::Freshness;
+use model::limits::CONFIRM;
+use policy::Unencryptable;
+use ports::authenticates_connection;
+use serve::{Consistency, Refusal, respond, trace, viewer};
+
+use super::{Context, Flow};
+use crate::decision::{Decision, Lookup, PassReason};
+use crate::request::{Io, Kind};
+use crate::rules::Rules;
+use crate::snapshot::Snapshot;
+use crate::{access, access_log, cloudfront, functions, headers, pass, purge, rollout, rules};
+
+const NEXT: Flow = Flow::Continue(());
+
+pub(super) fn rollout(cx: &mut Context<'_>) -> Flow {
+    rollout::choose(&cx.edge.world, cx.request, cx.account);
+    NEXT
+}
+
+/// Begins the request's trace and its line in the access log, and gives it an id.
+pub(super) fn logs(cx: &mut Context<'_>) -> Flow {
+    let trace_id = cx.account.record.as_ref().and_then(|record| record.trace_id);
+    cx.account.trace = trace::begin(&cx.edge.world, &mut cx.request.headers, trace_id);
+    cx.account.said = access_log::begin(cx.edge, cx.request);
+    if cx.request.site().cloudfront_headers {
+        cloudfront::begin(&cx.edge.world, cx.account);
+    }
+    NEXT
+}
+
+pub(super) fn enabled(cx: &mut Context<'_>) -> Flow {
+    if cx.request.site().enabled { NEXT } else { refuse(Refusal::Disabled) }
+}
+
+pub(super) fn blocked(cx: &mut Context<'_>) -> Flow {
+    check(access::blocked(&cx.edge.world, cx.request, cx.account))
+}
+
+pub(super) fn tls(cx: &mut Context<'_>) -> Flow {
+    check(access::connection(&cx.edge.world, cx.request))
+}
+
+pub(super) fn limits(cx: &mut Context<'_>) -> Flow {
+    check(access::limits(&cx.edge.world, cx.request))
+}
+
+pub(super) fn purge(cx: &mut Context<'_>) -> Flow {
+    match purge::recognize(cx.request) {
+        Ok(None) => NEXT,
+        Ok(Some(dialect)) => Flow::Break(Decision::Purge(Box::new(dialect))),
+        Err(refusal) => refuse(refusal),
+    }
+}
+
+/// Needs [`Io::Password`] or [`Io::AuthServer`] for a rule that authenticates.
+pub(super) fn rules<'a>(cx: &'a mut Context<'_>) -> Option<BoxFuture<'a, Flow>> {
+    if !cx.request.site().has_rules() {
+        return None;
+    }
+    let matches = rules::find(cx.edge, cx.request)?;
+    let apply = async move {
+        let rules = cx.rules.insert(Box::new(Rules::of(cx.request)));
+        let verdict = rules.apply(cx.edge, cx.request, matches, cx.account).await;
+        // The response of a rule gets the site's error page and headers too.
+        if verdict.is_err() && cx.request.kind != Kind::Fragment {
+            snapshot(cx)?;
+        }
+        check(verdict)
+    };
+    Some(apply.boxed())
+}
+
+pub(super) fn snapshot(cx: &mut Context<'_>) -> Flow {
+    cx.snapshot = Some(Snapshot::of(cx.edge, cx.request, cx.account));
+    NEXT
+}
+
+pub(super) fn country(cx: &mut Context<'_>) -> Flow {
+    check(access::country(cx.edge, cx.request, cx.account))
+}
+
+pub(super) fn method(cx: &mut Context<'_>) -> Flow {
+    check(access::scheme_and_method(cx.request))
+}
+
+pub(super) fn signature(cx: &mut Context<'_>) -> Flow {
+    check(access::signed::check(cx.edge, cx.request, cx.account))
+}
+
+pub(super) fn fixed_response(cx: &mut Context<'_>) -> Flow {
+    let Some(fixed) = &cx.request.behavior().fixed_response else { return NEXT };
+    let response = respond::fixed::answer(&cx.edge.world, fixed, cx.account);
+    Flow::Break(Decision::Answer(Box::new(response)))
+}
+
+pub(super) fn headers(cx: &mut Context<'_>) -> Flow {
+    headers::describe_viewer(cx.edge, cx.request);
+    rules::change_headers(cx.request);
+    NEXT
+}
+
+/// Needs [`Io::Function`].
+pub(super) fn function<'a>(cx: &'a mut Context<'_>) -> Option<BoxFuture<'a, Flow>> {
+    cx.request.behavior().functions.as_ref()?.viewer_request.as_ref()?;
+    require(cx, Io::Function)?;
+    let call = async move {
+        match functions::on_request(cx.edge, cx.request, cx.account).await {
+            Ok(None) => NEXT,
+            Ok(Some(response)) => Flow::Break(Decision::Answer(Box::new(response))),
+            Err(refusal) => refuse(refusal),
+        }
+    };
+    Some(call.boxed())
+}
+
+/// Prepares the headers for the tiers, and checks the final path and origin.
+pub(super) fn origin(cx: &mut Context<'_>) -> Flow {
+    rules::pack_headers(cx.request);
+    if cx.account.request_id.is_some() || cx.request.site().cloudfront_statuses {
+        cloudfront::rewrite(cx.request, cx.account);
+    }
+    check(access::origin(cx.request))
+}
+
+pub(super) fn websocket(cx: &mut Context<'_>) -> Flow {
+    if cx.request.websocket.is_none() {
+        NEXT
+    } else if cx.request.behavior().field_level_encryption.is_some() {
+        refuse(Refusal::Unencryptable(Unencryptable::ContentType))
+    } else {
+        Flow::Break(Decision::Pass(PassReason::WebSocket))
+    }
+}
+
+/// Passes what must not be repeated, or sent through another node.
+pub(super) fn write(cx: &mut Context<'_>) -> Flow {
+    let request = &mut *cx.request;
+    let reason = if !request.is_cacheable_method() {
+        PassReason::Method
+    } else if request.body.bytes() != Some(0) {
+        PassReason::Body
+    } else if authenticates_connection(&request.headers) {
+        PassReason::ConnectionAuth
+    } else {
+        return NEXT;
+    };
+    if caching::count_forward(&request.method, &mut request.headers) == Reach::Here {
+        let response = pass::answer_options(&cx.edge.world, cx.account);
+        return Flow::Break(Decision::Answer(Box::new(response)));
+    }
+    if request.body.bytes() > Some(request.behavior().origin_request_policy.body_bytes_max) {
+        return refuse(Refusal::Body);
+    }
+    Flow::Break(Decision::Pass(reason))
+}
+
+pub(super) fn bypass(cx: &mut Context<'_>) -> Flow {
+    let request = &*cx.request;
+    let matched = match &request.rule_effects {
+        Some(effects) if effects.bypasses_cache => Some(policy::bypass::Match::Rule),
+        _ => request.resolved.bypass(&request.headers),
+    };
+    matched.map_or(NEXT, |matched| Flow::Break(Decision::Pass(PassReason::Bypass(matched))))
+}
+
+pub(super) fn cache_policy(cx: &mut Context<'_>) -> Flow {
+    if !cx.request.behavior().cache_policy.is_disabled() {
+        NEXT
+    } else if RequestDirectives::of(&cx.request.headers).only_if_cached {
+        refuse(Refusal::OnlyIfCached)
+    } else {
+        Flow::Break(Decision::Pass(PassReason::CachingDisabled))
+    }
+}
+
+/// Needs [`Io::Voters`], if the distribution has every request confirmed (rule R22).
+pub(super) fn confirm<'a>(cx: &'a mut Context<'_>) -> Option<BoxFuture<'a, Flow>> {
+    if cx.request.site().purging.freshness == Freshness::Leased {
+        return None;
+    }
+    require(cx, Io::Voters)?;
+    let confirm = async move {
+        let is_confirmed = cx.edge.world.ledger.confirm(CONFIRM).await;
+        let (consistency, effect) = match is_confirmed {
+            true => (Consistency::Confirmed, "by the voters"),
+            false => (Consistency::Unconfirmed, "failed, so only the origin may answer"),
+        };
+        cx.request.consistency = consistency;
+        cx.account.explain(|| effect.into());
+        NEXT
+    };
+    Some(confirm.boxed())
+}
+
+pub(super) fn key(cx: &mut Context<'_>) -> Flow {
+    let lookup = Lookup::of(&cx.edge.world, cx.request, cx.account.began);
+    match viewer::refuses(&cx.edge.world, &lookup.request) {
+        true => refuse(Refusal::Fenced),
+        false => Flow::Break(Decision::Lookup(lookup)),
+    }
+}
+
+/// Nothing if the caller does not allow `io`.
+fn require(cx: &mut Context<'_>, io: Io) -> Option<()> {
+    let is_allowed = cx.request.allowed_io.contains(&io);
+    if !is_allowed {
+        cx.account.explain(|| "is skipped here, and done for viewers".into());
+    }
+    is_allowed.then_some(())
+}
+
+fn check(result: Result<(), Refusal>) -> Flow {
+    result.map_or_else(refuse, |()| NEXT)
+}
+
+fn refuse(refusal: Refusal) -> Flow {
+    Flow::Break(Decision::Refuse(refusal))
+}

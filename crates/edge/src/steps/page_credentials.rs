@@ -1,0 +1,49 @@
+//! Whether a viewer may have an error page or a fallback page: only if it would get that page at
+//! its own URL, as far as authentication and signatures go.
+
+use std::mem;
+use std::sync::Arc;
+
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use policy::NoAccess;
+use serve::Refusal;
+
+use super::{Context, Flow};
+use crate::access::signed;
+use crate::decision::Decision;
+use crate::request::{SentUrl, ViewerRequest};
+use crate::snapshot::Original;
+use crate::{Edge, rules};
+
+/// Needs the I/O of the page's rules for authentication.
+pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> Option<BoxFuture<'a, Flow>> {
+    let parent = cx.parent?;
+    let check = async move {
+        if let Some(original) = &parent.original
+            && !opens(cx.edge, original, cx.request).await
+        {
+            return Flow::Break(Decision::Refuse(Refusal::NoAccess(NoAccess::AccessDenied)));
+        }
+        // From here on the guards are checked, and a purge of the viewer's URL covers the page.
+        let page = cx.request.resolved.clone();
+        cx.request.resolved = page.rewritten_from(&parent.resolved.unsigned());
+        Flow::Continue(())
+    };
+    Some(check.boxed())
+}
+
+/// Whether what the viewer has sent opens `page`.
+async fn opens(edge: &Arc<Edge>, original: &Original, page: &mut ViewerRequest) -> bool {
+    // The query may have a signed policy that covers the page too.
+    let query = original.url.target.split_once('?').map_or("", |(_, query)| query);
+    let target = format!("{}?{query}", page.resolved.asked.path.without_query());
+    page.sent = SentUrl { host: original.url.host.clone(), target };
+    let own = mem::replace(&mut page.headers, original.headers.clone());
+    let is_signed = signed::is_admitted(edge, page, original.viewer);
+    let request = rules::request_of(page, original.viewer);
+    let is_open = is_signed && rules::is_authenticated(edge, request).await;
+    page.headers = own;
+    page.sent = SentUrl::default();
+    is_open
+}

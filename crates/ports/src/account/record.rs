@@ -1,0 +1,32 @@
+//! What each step did with a request. Only `explain`, `trace` and rehearsals ask for it.
+
+use model::Path;
+use model::explanation::{MatchedRule, Step};
+
+/// The steps of one request so far.
+#[derive(Clone, Debug, Default)]
+pub struct Record {
+    /// The id of its trace, if it is to be traced.
+    pub trace_id: Option<u128>,
+    /// The name of the step that is running.
+    pub current_step: &'static str,
+    /// The steps that have done something.
+    pub steps: Vec<Step>,
+    /// The rules that it meets, also those after one that refuses it.
+    pub rules: Vec<MatchedRule>,
+    /// The path to which one of these rewrites it.
+    pub rewritten_to: Option<Path>,
+    /// The prefix by which the viewer is in the set `blocked`.
+    pub blocked_by: Option<String>,
+    /// What the viewer has to show.
+    pub guards: Vec<&'static str>,
+    /// Whether credentials were taken as valid, since the caller allows no I/O to check them.
+    pub assumes_credentials: bool,
+}
+
+impl Record {
+    /// Adds what the running step has done.
+    pub fn add(&mut self, effect: String) {
+        self.steps.push(Step { step: self.current_step.to_owned(), effect });
+    }
+}

@@ -1,0 +1,86 @@
+//! Queries for what the steps of a request do.
+
+use std::net::IpAddr;
+use std::time::Duration;
+
+use bytes::Bytes;
+use model::behavior::PathPattern;
+use model::explanation::{Decision, ForwardedRequest, MatchedRule, NotCached, Step};
+use model::limits::URL_BYTES_MAX;
+use serde::{Deserialize, Serialize};
+
+use crate::query::{Limits, query};
+
+const LIMITS: Limits = Limits {
+    request_bytes: 16 * URL_BYTES_MAX,
+    response_bytes: 1024 * 1024,
+    // The site's function may have to be compiled first.
+    timeout: Duration::from_secs(3),
+};
+
+/// Has a node run the steps of a request without sending it. There is no explanation if the URL is
+/// of no distribution.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ExplainRequest {
+    /// The method.
+    pub method: String,
+    /// The URL.
+    pub url: String,
+    /// The name and value of each header.
+    pub headers: Vec<(String, Bytes)>,
+    /// The viewer's address.
+    pub address: Option<IpAddr>,
+}
+query!("explain.request", ExplainRequest => Option<Explanation>, LIMITS);
+
+/// What a node would do with a request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Explanation {
+    /// The distribution.
+    pub distribution: String,
+    /// The pattern of the behavior, if it is not the default.
+    pub pattern: Option<PathPattern>,
+    /// The directory by which advice groups the request.
+    pub directory: String,
+    /// The parts of the cache key.
+    pub key: Vec<String>,
+    /// The prefix by which the viewer's address is blocked.
+    pub blocked_by: Option<String>,
+    /// The rules that it meets.
+    pub rules: Vec<MatchedRule>,
+    /// The URL that is served, if a rule rewrites it.
+    pub rewritten_url: Option<String>,
+    /// What each step does.
+    pub steps: Vec<Step>,
+    /// The result of the steps.
+    pub decision: Decision,
+    /// The status of the response, if the node makes that itself.
+    pub status: Option<u16>,
+    /// What the origin gets.
+    pub origin_request: Option<ForwardedRequest>,
+    /// Why the response is not cached, as far as the node knows.
+    pub not_cached: Option<NotCached>,
+}
+
+/// Has an edge request a URL as a viewer, and record its steps.
+#[derive(Serialize, Deserialize)]
+pub struct TraceSteps {
+    /// The URL.
+    pub url: String,
+    /// The id of the trace.
+    pub trace: u128,
+}
+query!("explain.trace", TraceSteps => TracedSteps, LIMITS.with_timeout(Duration::from_secs(80)));
+
+/// What an edge did with a traced request.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TracedSteps {
+    /// The status of the response.
+    pub status: u16,
+    /// Bytes of its body.
+    pub bytes: u64,
+    /// What each step did.
+    pub steps: Vec<Step>,
+    /// Why the response was not cached.
+    pub not_cached: Option<NotCached>,
+}
