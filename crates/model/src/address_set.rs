@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::definitions::DefinitionName;
+use crate::definition_name::DefinitionName;
 use crate::prefix::Prefix;
 
 /// The set whose addresses get a 403 from every distribution.

@@ -8,14 +8,14 @@ mod fixed_response;
 use http::Method;
 use serde::{Deserialize, Serialize};
 
-use crate::definitions::DefinitionName;
+use crate::definition_name::DefinitionName;
 use crate::function::EdgeFunctions;
 use crate::limits::PATTERN_CHARS_MAX;
 use crate::media_type::MediaType;
 use crate::name::{Invalid, checked_text};
 use crate::origin::{ORIGIN_ID, origin_id};
 use crate::policy::{CachePolicy, OriginRequestPolicy, ResponseHeadersPolicy, managed, named};
-use crate::rollout::RolloutId;
+use crate::rollout_id::RolloutId;
 use crate::url::Path;
 
 pub use bypass::Bypass;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::distribution::Misfit;
+use crate::misfit::Misfit;
 
 /// Percent of memory that all minimums may reserve together. Mirrors may take an eighth, and new
 /// objects need room.

@@ -5,8 +5,8 @@ use std::num::NonZeroU32;
 
 use serde::{Deserialize, Serialize};
 
-use crate::distribution::Misfit;
 use crate::limits::orders::{AUTHORITY_ROOTS_BYTES_MAX, AUTHORITY_TEXT_BYTES_MAX};
+use crate::misfit::Misfit;
 
 /// The ACME CA from which the mesh orders certificates, and the account there.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -12,13 +12,14 @@ use crate::country::GeoRestriction;
 use crate::error_page::CustomErrorResponse;
 use crate::limits::{HEADER_BYTES_MAX, HEADER_FIELDS_MAX};
 use crate::logging::Logging;
+pub use crate::misfit::Misfit;
 use crate::name::{DistributionName, Invalid};
 use crate::name_pattern::NamePattern;
 use crate::origin::{self, Origin, OriginGroup};
 use crate::origin_response::OriginResponseRule;
 use crate::price_class::PriceClass;
 use crate::purging::Purging;
-use crate::rollout::RolloutId;
+use crate::rollout_id::RolloutId;
 use crate::rule::{Beyond, ChallengeSettings, Conditions, Crawler, Mode, OriginBudget, RuleList};
 use crate::url::{Host, Path};
 use crate::viewer_certificate::{CertificateChoice, HttpVersion, ViewerCertificate};
@@ -197,30 +198,6 @@ impl fmt::Debug for RootObject {
         fmt::Debug::fmt(&self.0, f)
     }
 }
-
-/// A key of a distribution whose value contradicts other keys or is out of range.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Misfit {
-    /// The key, as a path: `origins[1].id`.
-    pub key: String,
-    /// What was found and what was expected.
-    pub problem: String,
-}
-
-impl Misfit {
-    /// The same for a document that stands at `path` in a larger one.
-    pub fn within(self, path: &str) -> Misfit {
-        Misfit { key: format!("{path}.{}", self.key), ..self }
-    }
-}
-
-impl fmt::Display for Misfit {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.key, self.problem)
-    }
-}
-
-impl std::error::Error for Misfit {}
 
 impl Distribution {
     /// The site `name` with the origin at `url`, such as `http://127.0.0.1:3000`. It answers for

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::definitions::DefinitionName;
+use crate::definition_name::DefinitionName;
 
 /// The functions that edges run for requests to a cache behavior.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,6 +5,9 @@
 pub mod limits;
 pub mod redact;
 pub mod name;
+pub mod misfit;
+pub mod definition_name;
+pub mod rollout_id;
 pub mod percent;
 pub mod wildcard;
 pub mod name_pattern;
@@ -69,8 +72,9 @@ pub use certificate::{
 };
 pub use certificate_authority::CertificateAuthority;
 pub use country::{Country, GeoRestriction, RestrictionType};
+pub use definition_name::DefinitionName;
 pub use definitions::{
-    Definition, DefinitionName, Definitions, FieldLevelEncryption, FormType, KeyGroup, NamedKey,
+    Definition, Definitions, FieldLevelEncryption, FormType, KeyGroup, NamedKey,
 };
 pub use distribution::Distribution;
 pub use error_page::CustomErrorResponse;

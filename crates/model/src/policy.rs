@@ -10,7 +10,7 @@ use std::time::Duration;
 use http::HeaderName;
 use serde::{Deserialize, Serialize};
 
-use crate::definitions::DefinitionName;
+use crate::definition_name::DefinitionName;
 use crate::field::FieldName;
 use crate::wildcard::Wildcard;
 

@@ -3,8 +3,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::definitions::DefinitionName;
-use crate::distribution::Misfit;
+use crate::definition_name::DefinitionName;
+use crate::misfit::Misfit;
 use crate::name::{Invalid, checked_text};
 
 /// The fields that a record can have, in the order in which they stand in it.

@@ -4,9 +4,9 @@ use std::fmt;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::definitions::DefinitionName;
-use crate::distribution::Misfit;
+use crate::definition_name::DefinitionName;
 use crate::limits::rules::{REDIRECT_LIST_BYTES_MAX, REDIRECTS_MAX};
+use crate::misfit::Misfit;
 use crate::name::Invalid;
 use crate::rule::{REDIRECT_STATUSES, Target, permanent};
 use crate::url::{Host, Path, Url};

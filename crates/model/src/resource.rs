@@ -5,6 +5,7 @@
 
 mod definitions;
 mod key;
+mod policies;
 mod record;
 mod row;
 mod spec;
@@ -19,10 +20,9 @@ use serde::{Deserialize, Deserializer, Serialize};
 use crate::address_set::AddressSet;
 use crate::certificate::{CertificateName, NamedCertificate};
 use crate::certificate_authority::CertificateAuthority;
-use crate::definitions::{
-    DefinitionName, FieldLevelEncryption, KeyGroup, NamedKey, OriginAccessControl,
-};
-use crate::distribution::{Distribution, Misfit};
+use crate::definition_name::DefinitionName;
+use crate::definitions::{FieldLevelEncryption, KeyGroup, NamedKey, OriginAccessControl};
+use crate::distribution::Distribution;
 use crate::function::{FunctionStages, Store};
 use crate::limits::access::{KEY_GROUPS_MAX, PUBLIC_KEYS_MAX};
 use crate::limits::functions::{FUNCTIONS_MAX, STORES_MAX};
@@ -31,6 +31,7 @@ use crate::limits::rules::{ADDRESS_SETS_MAX, REDIRECT_LISTS_MAX};
 use crate::limits::secrets::CERTIFICATES_MAX;
 use crate::limits::{DISTRIBUTIONS_MAX, POLICIES_MAX};
 use crate::mesh_settings::MeshSettings;
+use crate::misfit::Misfit;
 use crate::name::{DistributionName, Invalid};
 use crate::policy::{CachePolicy, Named, OriginRequestPolicy, ResponseHeadersPolicy};
 use crate::real_time_log::RealTimeLogConfig;

@@ -11,21 +11,18 @@ use std::str::FromStr;
 use http::HeaderName;
 use serde::{Deserialize, Serialize};
 
-use crate::distribution::{Distribution, Misfit};
+use crate::distribution::Distribution;
 use crate::evidence;
 use crate::limits::rollouts::STAGES_MAX;
+use crate::misfit::Misfit;
 use crate::name::{Invalid, NodeName};
+pub use crate::rollout_id::RolloutId;
 use crate::viewer::Viewer;
 pub use counts::{Comparison, Counts};
 pub use lineage::Lineage;
 
 /// With a rollout's secret, it selects the candidate at every edge.
 pub const HEADER: HeaderName = HeaderName::from_static("shoal-rollout");
-
-/// The number of a rollout, and of the version that it brings. Zero stands for a version that came
-/// from no rollout.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct RolloutId(pub u64);
 
 /// How a candidate reaches all viewers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -158,20 +155,6 @@ impl fmt::Display for Stage {
             }
             Stage::Viewers(percent) => write!(f, "{percent} % of the viewers"),
         }
-    }
-}
-
-impl fmt::Display for RolloutId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
-    }
-}
-
-impl FromStr for RolloutId {
-    type Err = Invalid;
-
-    fn from_str(given: &str) -> Result<RolloutId, Invalid> {
-        given.parse().map(RolloutId).map_err(|_| Invalid::new("rollout", given, "its number"))
     }
 }
 

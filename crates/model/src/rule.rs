@@ -16,7 +16,7 @@ use std::ops::Not;
 
 use serde::{Deserialize, Serialize};
 
-use crate::definitions::DefinitionName;
+use crate::definition_name::DefinitionName;
 use crate::field::{FieldName, FieldValue};
 use crate::url::Authority;
 

@@ -6,9 +6,9 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::definitions::DefinitionName;
-use crate::distribution::Misfit;
+use crate::definition_name::DefinitionName;
 use crate::limits::management::TOKEN_DISTRIBUTIONS_MAX;
+use crate::misfit::Misfit;
 use crate::name::{DistributionName, Invalid};
 use crate::purging::Digest;
 

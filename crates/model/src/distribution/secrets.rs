@@ -4,7 +4,8 @@
 //! People read distributions, change them, and send them back. A value that was not shown then
 //! means the one that the mesh has.
 
-use crate::distribution::{Distribution, Misfit};
+use crate::distribution::Distribution;
+use crate::misfit::Misfit;
 use crate::origin::SecretValue;
 use crate::rule::{PasswordHash, Rule};
 

@@ -145,7 +145,7 @@ impl<'de, P: Policy + Deserialize<'de>> Visitor<'de> for TableOrName<P> {
     type Value = P;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "a table, or the name of a [[{}]]", P::KIND)?;
+        write!(f, "a table, or the name of a [[{}]]", P::KEY)?;
         match P::NAMES {
             [] => Ok(()),
             names => write!(f, " or of a managed policy: {}", names.join(", ")),
@@ -164,7 +164,7 @@ impl<'de, P: Policy + Deserialize<'de>> Visitor<'de> for TableOrName<P> {
         Err(Error::custom(format_args!(
             "a table in a behavior has no name: move it to a [[{kind}]], and write {kind} = \
              \"{name}\" here",
-            kind = P::KIND
+            kind = P::KEY
         )))
     }
 }

@@ -7,7 +7,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Names;
-use crate::definitions::DefinitionName;
+use crate::definition_name::DefinitionName;
 use crate::field::FieldName;
 use crate::limits::REQUEST_BODY_BYTES_MAX;
 

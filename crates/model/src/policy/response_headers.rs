@@ -4,7 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::definitions::DefinitionName;
+use crate::definition_name::DefinitionName;
 use crate::field::{FieldName, FieldValue};
 use crate::name::Invalid;
 

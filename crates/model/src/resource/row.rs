@@ -8,7 +8,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::{Document, Kind, Record};
-use crate::distribution::Misfit;
+use crate::misfit::Misfit;
 use crate::name::Invalid;
 
 /// Tags of one resource, as in CloudFront.

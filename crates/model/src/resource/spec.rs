@@ -5,16 +5,16 @@ use super::{Key, Kind};
 use crate::address_set::AddressSet;
 use crate::certificate::NamedCertificate;
 use crate::certificate_authority::CertificateAuthority;
-use crate::definitions::{
-    DefinitionName, FieldLevelEncryption, KeyGroup, NamedKey, OriginAccessControl,
-};
-use crate::distribution::{Distribution, Misfit};
+use crate::definition_name::DefinitionName;
+use crate::definitions::{FieldLevelEncryption, KeyGroup, NamedKey, OriginAccessControl};
+use crate::distribution::Distribution;
 use crate::function::{EdgeFunctions, FunctionStages, Store};
 use crate::limits::access::{ENCRYPTED_PATTERNS_MAX, KEYS_IN_GROUP_MAX, PROVIDER_BYTES_MAX};
 use crate::limits::functions::CODE_BYTES_MAX;
 use crate::limits::rules::FIXED_ADDRESSES_MAX;
 use crate::limits::secrets::CERTIFICATE_BYTES_MAX;
 use crate::mesh_settings::MeshSettings;
+use crate::misfit::Misfit;
 use crate::real_time_log::RealTimeLogConfig;
 use crate::redirect_list::RedirectList;
 use crate::token::Token;

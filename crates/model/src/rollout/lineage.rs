@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::RolloutId;
 use crate::behavior::CacheBehavior;
-use crate::definitions::DefinitionName;
+use crate::definition_name::DefinitionName;
 use crate::distribution::Distribution;
 use crate::origin::Origin;
 use crate::policy::{CachePolicy, OriginRequestPolicy};

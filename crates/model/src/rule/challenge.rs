@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::definitions::DefinitionName;
+use crate::definition_name::DefinitionName;
 
 /// How many requests the whole mesh sends to a distribution's origins. Hits do not count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::path::{PathRegex, PathWildcard};
 use super::values::{self, Value};
 use crate::country::Country;
-use crate::definitions::DefinitionName;
+use crate::definition_name::DefinitionName;
 use crate::field::FieldName;
 use crate::name::{Invalid, checked_text};
 use crate::prefix::Prefix;

@@ -5,7 +5,7 @@ use std::fmt;
 use serde::de::{Deserializer, Error, SeqAccess, Visitor};
 
 use crate::country::Country;
-use crate::definitions::DefinitionName;
+use crate::definition_name::DefinitionName;
 use crate::limits::rules::{RULE_TEXT_BYTES_MAX, RULE_VALUES_MAX};
 use crate::name::Invalid;
 use crate::prefix::{NoPrefix, Prefix};

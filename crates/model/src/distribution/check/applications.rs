@@ -2,8 +2,9 @@
 //! lists and rules for the origin's responses.
 
 use super::{OURS, count, misfit, within};
-use crate::distribution::{Distribution, Misfit};
+use crate::distribution::Distribution;
 use crate::limits::POLICY_NAMES_MAX;
+use crate::misfit::Misfit;
 use crate::origin_response::OriginResponseRule;
 use crate::purging::Purging;
 

@@ -1,12 +1,13 @@
 //! Checks of the origins and their groups.
 
 use super::{count, misfit, within};
-use crate::distribution::{Distribution, Misfit};
+use crate::distribution::Distribution;
 use crate::field::FieldName;
 use crate::limits::origins::{
     ORIGIN_GROUPS_MAX, ORIGIN_HEADERS_MAX, ORIGIN_REQUESTS_MAX, ORIGIN_ROOTS_BYTES_MAX,
     ORIGINS_MAX, QUIET_SECONDS_MAX,
 };
+use crate::misfit::Misfit;
 use crate::origin::{FAILOVER_CODES, HostHeader, Origin, OriginGroup};
 use crate::url::Host;
 

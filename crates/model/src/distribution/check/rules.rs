@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::{OURS, count, misfit, within};
-use crate::distribution::{Distribution, Misfit};
+use crate::distribution::Distribution;
 use crate::field::FieldName;
 use crate::limits::rules::{
     ORIGIN_BUDGET_MAX, RATE_LIMIT_REQUESTS_MAX, REGEXES_MAX, RULE_VALUES_MAX, RULES_MAX, USERS_MAX,
 };
+use crate::misfit::Misfit;
 use crate::rule::{
     Action, Auth, BasicAuth, Conditions, HeaderChanges, Jwt, JwtAlgorithm, REDIRECT_STATUSES,
     RateLimit, Redirect, Rule, Target,
