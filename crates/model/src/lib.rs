@@ -1,68 +1,36 @@
 //! The nouns that all crates share: plain data, parsed once into types that cannot be wrong.
 //!
 //! Nothing here takes decisions, waits or does I/O. Read the files in the order of the `mod` lines.
+//! The folders group them by subject, and are no part of their paths: `site/rule.rs` is [`rule`].
 
 pub mod limits;
-pub mod redact;
-pub mod name;
-pub mod misfit;
-pub mod definition_name;
-pub mod rollout_id;
-pub mod percent;
-pub mod wildcard;
-pub mod name_pattern;
-pub mod node;
-pub mod url;
-pub mod prefix;
-pub mod viewer;
-pub mod network;
-pub mod country;
-pub mod price_class;
-pub mod origin;
-pub mod field;
-pub mod media_type;
-pub mod policy;
-pub mod behavior;
-pub mod origin_response;
-pub mod error_page;
-pub mod certificate;
-pub mod viewer_certificate;
-pub mod certificate_authority;
-pub mod pem;
-pub mod site_key;
-pub mod definitions;
-pub mod date;
-pub mod duration;
-pub mod logging;
-pub mod real_time_log;
-pub mod function;
-pub mod traffic;
-pub mod evidence;
-pub mod purging;
-pub mod cache_share;
-pub mod rule;
-pub mod address_set;
-pub mod redirect_list;
-pub mod distribution;
-pub mod token;
-pub mod mesh_settings;
-pub mod cloudfront;
-pub mod resource;
-pub mod rollout;
-pub mod rehearsal;
-pub mod zone;
-pub mod position;
-pub mod secret;
-pub mod sealed;
-pub mod ticket_key;
-pub mod tag;
-pub mod glob;
-pub mod invalidation;
-pub mod key;
-pub mod party;
-pub mod moment;
-pub mod fields;
-pub mod object;
+mod base;
+mod message;
+mod viewers;
+mod mesh;
+mod pki;
+mod cache;
+mod site;
+mod reports;
+mod config;
+
+pub use base::{
+    date, definition_name, duration, misfit, moment, name, name_pattern, percent, redact,
+    rollout_id, wildcard,
+};
+pub use cache::{glob, invalidation, key, object, tag};
+pub use config::{
+    address_set, cloudfront, definitions, real_time_log, redirect_list, resource, rollout, token,
+};
+pub use mesh::{mesh_settings, node, position, secret, zone};
+pub use message::{field, fields, media_type, url};
+pub use pki::{certificate, certificate_authority, pem, sealed, site_key, ticket_key};
+pub use reports::{evidence, rehearsal, traffic};
+pub use site::{
+    behavior, cache_share, distribution, error_page, function, logging, origin, origin_response,
+    policy, price_class, purging, rule, viewer_certificate,
+};
+pub use viewers::{country, network, party, prefix, viewer};
 
 pub use address_set::AddressSet;
 pub use behavior::CacheBehavior;

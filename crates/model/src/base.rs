@@ -1,0 +1,13 @@
+//! Names, patterns, times and errors, of which all other subjects are made.
+
+pub mod redact;
+pub mod name;
+pub mod definition_name;
+pub mod rollout_id;
+pub mod misfit;
+pub mod percent;
+pub mod wildcard;
+pub mod name_pattern;
+pub mod date;
+pub mod duration;
+pub mod moment;

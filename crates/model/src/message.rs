@@ -1,0 +1,6 @@
+//! The parts of HTTP messages: URLs, headers and media types.
+
+pub mod url;
+pub mod field;
+pub mod fields;
+pub mod media_type;

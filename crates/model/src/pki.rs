@@ -1,0 +1,8 @@
+//! Keys, certificates and sealed secrets.
+
+pub mod pem;
+pub mod site_key;
+pub mod certificate;
+pub mod certificate_authority;
+pub mod sealed;
+pub mod ticket_key;

@@ -1,0 +1,5 @@
+//! What nodes report about the requests of viewers.
+
+pub mod traffic;
+pub mod evidence;
+pub mod rehearsal;

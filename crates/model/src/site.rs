@@ -1,0 +1,15 @@
+//! The settings of one site: a distribution, and all that it consists of.
+
+pub mod price_class;
+pub mod origin;
+pub mod policy;
+pub mod function;
+pub mod behavior;
+pub mod origin_response;
+pub mod error_page;
+pub mod viewer_certificate;
+pub mod logging;
+pub mod purging;
+pub mod cache_share;
+pub mod rule;
+pub mod distribution;
