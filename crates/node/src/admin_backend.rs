@@ -28,13 +28,14 @@ use wire::caches::Urls;
 use wire::enrol::{Short, SigningKey};
 use wire::gossip::{Canary, Facts};
 
-use crate::control::Control;
-use crate::foundation::Foundation;
-use crate::host::Machine;
+use crate::cluster::foundation::Foundation;
+use crate::lifecycle::control::Control;
 use crate::mesh::directory::Directory;
-use crate::renewal::Papers;
+use crate::pki::renewal::Papers;
+use crate::queries;
 use crate::services::Services;
-use crate::{queries, trial};
+use crate::serving::trial;
+use crate::system::host::Machine;
 
 /// The parts of this node that operators may ask about.
 struct Backend {

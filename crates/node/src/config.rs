@@ -29,8 +29,8 @@ use model::limits::{
 use model::{NodeName, Prefix, Region, Tiers};
 use wire::protocol::Protocols;
 
-use crate::advertise::Advertise;
-use crate::logging::Log;
+use crate::system::advertise::Advertise;
+use crate::system::logging::Log;
 pub use admin::AdminSettings;
 pub use cache::CacheSettings;
 pub use file::schemas;

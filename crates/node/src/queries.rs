@@ -22,10 +22,10 @@ use wire::query::QueryError;
 use wire::routing::{GetDistances, GetRoute};
 use wire::traffic::SendTraced;
 
-use crate::access_keys::AccessKeys;
-use crate::journal::Journal;
+use crate::data::access_keys::AccessKeys;
+use crate::pki::vault::Vault;
 use crate::routing::Routing;
-use crate::vault::Vault;
+use crate::serving::journal::Journal;
 
 /// What the handlers read.
 pub(crate) struct Sources {

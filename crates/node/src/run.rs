@@ -14,19 +14,23 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio_util::sync::CancellationToken;
 
 use crate::admin_backend;
-use crate::audit_file::AuditFile;
-use crate::certificates::{Sources, Supply};
-use crate::check::Files;
+use crate::cluster::foundation::Foundation;
+use crate::cluster::{join, leaving};
 use crate::config::Config;
-use crate::control::{Control, Signals};
-use crate::foundation::Foundation;
-use crate::ports::Ports;
-use crate::reload::Reloader;
+use crate::data::audit_file::AuditFile;
+use crate::data::member_file;
+use crate::lifecycle::check::Files;
+use crate::lifecycle::control::{Control, Signals};
+use crate::lifecycle::reload::Reloader;
+use crate::lifecycle::stopping::{self, Running};
+use crate::lifecycle::{background, restart};
+use crate::listeners::ports::Ports;
+use crate::listeners::sockets::Sockets;
+use crate::listeners::{name_server, viewers};
+use crate::pki::certificates::{Sources, Supply};
+use crate::pki::{enrol, session_keys};
 use crate::services::Services;
-use crate::sockets::Sockets;
-use crate::stopping::Running;
-use crate::{background, enrol, join, leaving, member_file, name_server, restart, session_keys};
-use crate::{stopping, systemd, viewers};
+use crate::system::systemd;
 
 /// Runs a node until it is told to stop.
 pub fn run(config: Config) -> LocalBoxFuture<'static, anyhow::Result<()>> {
@@ -130,7 +134,9 @@ fn stay_in_mesh(
     }
     let (data_dir, replica) = (config.data_dir.clone(), foundation.replica.clone());
     tasks.spawn(member_file::keep(data_dir, me, group.clone(), replica).map(Ok));
-    tasks.spawn(async move { group.lost().map(|()| Err(crate::exit::Restart.into())).await });
+    tasks.spawn(
+        async move { group.lost().map(|()| Err(crate::system::exit::Restart.into())).await },
+    );
 }
 
 /// How operators' connections are protected.

@@ -5,9 +5,9 @@ use telemetry::Readings;
 use wire::traffic::Calls;
 
 use super::Backend;
-use crate::host::Machine;
-use crate::logging;
 use crate::services::Services;
+use crate::system::host::Machine;
+use crate::system::logging;
 
 pub(super) fn encode(node: &Backend) -> String {
     let Services { follow, store, world, canary, journal, routing, metrics, .. } = &*node.services;

@@ -18,8 +18,8 @@ use super::raft::RaftTable;
 use super::routing::{AnycastTable, DnsTable, RoutingTable};
 use super::tcp::TcpTable;
 use super::tracing::TracingTable;
-use crate::advertise::Advertise;
-use crate::logging::{LogForm, LogLevel};
+use crate::system::advertise::Advertise;
+use crate::system::logging::{LogForm, LogLevel};
 
 /// The schemas of the file, under the name `File`, and of its tables.
 pub fn schemas() -> BTreeMap<String, RefOr<Schema>> {

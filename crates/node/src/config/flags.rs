@@ -6,9 +6,9 @@ use std::path::PathBuf;
 use model::duration::seconds;
 use model::{NodeName, Region, Tiers};
 
-use crate::advertise::Advertise;
 use crate::config::Distance;
-use crate::logging::{LogForm, LogLevel};
+use crate::system::advertise::Advertise;
+use crate::system::logging::{LogForm, LogLevel};
 
 /// Run a node.
 ///

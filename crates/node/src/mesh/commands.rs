@@ -12,7 +12,7 @@ use transport::{Channel, LinkError, Links, PeerIdentity, Refused, Sender, Target
 use wire::hello::Kind;
 use wire::log::{Ask, Fate, Submission, Subscribe, Told};
 
-use crate::host::Machine;
+use crate::system::host::Machine;
 
 /// The additional time for an answer to arrive, after the longest time that the peer may wait.
 const GRACE: Duration = Duration::from_secs(1);

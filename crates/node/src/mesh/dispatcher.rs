@@ -21,9 +21,9 @@ use wire::enrol::{Enrolment, Issued};
 use wire::hello::Kind;
 use wire::query::{Query, Request};
 
-use crate::certify::{Certifier, enrolment};
 use crate::mesh::directory::Directory;
 use crate::mesh::{commands, exchange};
+use crate::pki::certify::{Certifier, enrolment};
 
 /// What peers may talk to.
 pub(crate) struct Dispatcher {

@@ -15,7 +15,7 @@ use wire::backup::{ExportError, ExportKeys};
 use wire::query::QueryError;
 
 use super::Sources;
-use crate::vault::Vault;
+use crate::pki::vault::Vault;
 
 pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
     handlers.add(node, |node, query: ExportKeys| async move {

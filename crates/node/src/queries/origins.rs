@@ -10,7 +10,7 @@ use telemetry::OriginReading;
 use wire::origins::{GetOrigins, Seen, TimeOrigin, Trouble, Warm, Warmed};
 
 use super::Sources;
-use crate::host::Machine;
+use crate::system::host::Machine;
 
 pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
     handlers.add(node, |node, GetOrigins| async move {

@@ -11,8 +11,8 @@ use wire::traffic::{
     Health, SAMPLES_MAX,
 };
 
-use crate::host::Machine;
-use crate::journal::Journal;
+use crate::serving::journal::Journal;
+use crate::system::host::Machine;
 
 pub(super) fn register(handlers: &mut Handlers, journal: &Arc<Journal>) {
     handlers.add(journal, |journal, GetFigures { minutes, by }| async move {

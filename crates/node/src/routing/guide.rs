@@ -18,8 +18,8 @@ use wire::gossip::Facts;
 use wire::routing::{Route, Stop};
 
 use crate::config::RoutingSettings;
-use crate::countries::Atlas;
-use crate::host::Machine;
+use crate::serving::countries::Atlas;
+use crate::system::host::Machine;
 
 /// What the guide is made of.
 pub(crate) struct Guide {

@@ -15,8 +15,8 @@ use wire::gossip::{Facts, Front, Strain};
 use wire::routing::Distances;
 
 use crate::config::Config;
-use crate::host::Machine;
-use crate::journal::Journal;
+use crate::serving::journal::Journal;
+use crate::system::host::Machine;
 
 /// How often viewers' connections are looked at.
 const EVERY: Duration = Duration::from_secs(10);

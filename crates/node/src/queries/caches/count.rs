@@ -9,8 +9,8 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use wire::caches::COUNT_GRACE;
 
-use crate::host::Machine;
 use crate::queries::Sources;
+use crate::system::host::Machine;
 
 pub(super) async fn covered(node: Arc<Sources>, purge: Invalidation, purpose: Purpose) -> Found {
     let in_memory = follow::search(&node.follow, &purge, purpose).await;

@@ -8,8 +8,8 @@ use serve::Entry;
 use tokio::task::spawn_blocking;
 use wire::caches::Urls;
 
-use crate::host::Machine;
 use crate::queries::Sources;
+use crate::system::host::Machine;
 
 /// How long the disks are searched for rewritten copies. They have no index by the viewer's URL.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(30);

@@ -1,0 +1,9 @@
+//! This node as a member of its mesh: how it connects, joins, stays in touch and leaves.
+
+pub(crate) mod foundation;
+pub(crate) mod seeds;
+pub(crate) mod join;
+pub(crate) mod belonging;
+pub(crate) mod ways;
+pub(crate) mod news;
+pub(crate) mod leaving;

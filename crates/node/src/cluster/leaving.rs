@@ -1,0 +1,38 @@
+//! Lets go of the viewers of an edge that drains, once resolvers have forgotten it: their
+//! connections end after what they are doing, and the next ones lead elsewhere.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use follow::Follow;
+use gateway::Shutdown;
+
+use crate::system::host::Machine;
+
+const LOOK: Duration = Duration::from_secs(1);
+/// How long a connection may last that comes all the same.
+const AGAIN: Duration = Duration::from_secs(10);
+
+/// Does so for as long as the node runs.
+pub(crate) async fn keep(follow: Arc<Follow>, connections: Shutdown) {
+    let (mut since, mut last) = (None, None);
+    loop {
+        tokio::time::sleep(LOOK).await;
+        let now = Machine.now();
+        let patience = {
+            let state = follow.replica.state();
+            let ttl = state.zone().map_or(0, |zone| zone.ttl_seconds);
+            let drains = state.draining_since(&follow.name).is_some();
+            drains.then(|| Duration::from_secs(ttl.into()))
+        };
+        let Some(patience) = patience else {
+            (since, last) = (None, None);
+            continue;
+        };
+        let is_forgotten = now.since(*since.get_or_insert(now)) >= patience;
+        if is_forgotten && last.is_none_or(|last| now.since(last) >= AGAIN) {
+            last = Some(now);
+            connections.part();
+        }
+    }
+}

@@ -1,0 +1,106 @@
+//! Seeds: the addresses through which a node finds its mesh, at first and after nodes have moved.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use follow::Follow;
+use futures_util::future::join_all;
+use transport::{LinkError, Links, PeerIdentity, Target};
+use wire::hello::Reason;
+
+/// The pause between two rounds of connections.
+const ROUND: Duration = Duration::from_secs(2);
+
+/// The seeds of a node.
+#[derive(Clone)]
+pub(crate) struct Seeds {
+    /// `HOST:PORT`, from the operator.
+    pub(crate) configured: Vec<String>,
+    /// Where members were when this node last had a log. Anybody may be there by now.
+    pub(crate) remembered: Vec<SocketAddr>,
+    /// The connections to peers.
+    pub(crate) links: Links,
+}
+
+impl Seeds {
+    /// Whether there is none.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.configured.is_empty() && self.remembered.is_empty()
+    }
+
+    /// Who answers at each configured seed within `timeout`.
+    pub(crate) async fn identify(
+        &self,
+        timeout: Duration,
+    ) -> Vec<(SocketAddr, Result<PeerIdentity, LinkError>)> {
+        let one = |seed| async move { (seed, self.identify_one(seed, timeout).await) };
+        join_all(resolve(&self.configured).await.into_iter().map(one)).await
+    }
+
+    /// Connects to the seeds regularly, so that `follow` can join through them. Returns when one
+    /// says that this node must not join as it is.
+    pub(crate) async fn greet(&self, follow: &Follow) -> anyhow::Error {
+        let timeout = model::limits::HANDSHAKE;
+        loop {
+            let remembered = self.remembered.iter().map(|seed| async move {
+                if let Ok(peer) = self.identify_one(*seed, timeout).await {
+                    follow.add_seed(peer.name);
+                }
+            });
+            let configured = resolve(&self.configured).await.into_iter().map(|seed| async move {
+                match self.identify_one(seed, timeout).await {
+                    Ok(peer) => follow.add_seed(peer.name),
+                    Err(error) if is_final(&error) => return Some(error),
+                    Err(error) => {
+                        let error = anyhow::Error::new(error);
+                        tracing::warn!(%seed, "cannot join through this seed: {error:#}");
+                    }
+                }
+                None
+            });
+            let (refusals, _) = tokio::join!(join_all(configured), join_all(remembered));
+            if let Some(refusal) = refusals.into_iter().flatten().next() {
+                return refusal.into();
+            }
+            tokio::time::sleep(ROUND).await;
+        }
+    }
+
+    /// Looks the seeds up and connects to them whenever this node has no lease: all addresses in
+    /// the roster may be out of date, and a connection tells both ends the present ones.
+    pub(crate) async fn reconnect(self, follow: Arc<Follow>) {
+        loop {
+            tokio::time::sleep(ROUND).await;
+            if follow.valid_until().is_none_or(|until| until < follow.host.now()) {
+                self.identify(ROUND).await;
+            }
+        }
+    }
+
+    async fn identify_one(
+        &self,
+        seed: SocketAddr,
+        timeout: Duration,
+    ) -> Result<PeerIdentity, LinkError> {
+        let answer = tokio::time::timeout(timeout, self.links.identify(&Target::Seed(seed))).await;
+        answer.unwrap_or(Err(LinkError::Deadline))
+    }
+}
+
+fn is_final(error: &LinkError) -> bool {
+    use Reason::{Mesh, Name, Revoked, Twin};
+    matches!(error, LinkError::Unwelcome { reason: Twin | Mesh | Name | Revoked, .. })
+}
+
+/// The addresses for `HOST:PORT`. Names that do not resolve are skipped.
+pub(crate) async fn resolve(seeds: &[String]) -> Vec<SocketAddr> {
+    let mut addresses = Vec::new();
+    for seed in seeds {
+        match tokio::net::lookup_host(seed).await {
+            Ok(found) => addresses.extend(found),
+            Err(error) => tracing::warn!(seed, %error, "cannot resolve this seed"),
+        }
+    }
+    addresses
+}

@@ -1,0 +1,9 @@
+//! The files that a node keeps: its data directory, its part of the log, and the audit trail.
+
+pub mod directory;
+pub mod member_file;
+pub mod shelf;
+pub mod migration;
+pub mod lost_log;
+pub(crate) mod access_keys;
+pub(crate) mod audit_file;

@@ -1,0 +1,138 @@
+//! The secrets of tokens that sign AWS requests, which voters keep in the file `access-keys`.
+//!
+//! They never enter the log, which has their digests, and no node can ask for them: whoever has one
+//! gives it to the voters. A node that no longer votes does that once more, and deletes its file.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use anyhow::Context;
+use consensus::Group;
+use control::State;
+use follow::Follow;
+use follow::nodes::Nodes;
+use futures_util::future::join_all;
+use model::TokenSecret;
+use model::purging::Digest;
+use tokio::task::spawn_blocking;
+use wire::cloudfront::KeepSecrets;
+
+use crate::data::directory;
+
+const FILE: &str = "access-keys";
+const LOOK_EVERY: Duration = Duration::from_secs(2);
+
+/// By their digests.
+type Secrets = BTreeMap<[u8; 32], TokenSecret>;
+
+/// The secrets that this node has.
+pub(crate) struct AccessKeys {
+    data_dir: PathBuf,
+    follow: Arc<Follow>,
+    group: Group,
+    held: Mutex<Secrets>,
+}
+
+impl AccessKeys {
+    /// Reads the file, if there is one.
+    pub(crate) fn open(data_dir: &Path, follow: Arc<Follow>, group: Group) -> anyhow::Result<Self> {
+        let path = data_dir.join(FILE);
+        let text = match std::fs::read_to_string(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
+            read => read.with_context(|| format!("{} cannot be read", path.display()))?,
+        };
+        let secrets = text.lines().filter_map(TokenSecret::parse);
+        let held = Mutex::new(secrets.map(|secret| (secret.digest().0, secret)).collect());
+        Ok(AccessKeys { data_dir: data_dir.to_owned(), follow, group, held })
+    }
+
+    pub(crate) fn secret(&self, token: Digest) -> Option<TokenSecret> {
+        self.held().get(&token.0).copied()
+    }
+
+    /// Stores those of `offered` that belong to access keys. Returns whether all are stored.
+    pub(crate) fn accept(&self, offered: &[TokenSecret]) -> bool {
+        if !self.group.role().voter {
+            return false;
+        }
+        let known = digests(&self.follow.replica.state());
+        let offered: Secrets = offered.iter().map(|secret| (secret.digest().0, *secret)).collect();
+        let are_known = offered.keys().all(|digest| known.contains(digest));
+        let valid = offered.into_iter().filter(|(digest, _)| known.contains(digest));
+        self.change(|held| held.extend(valid)) && are_known
+    }
+
+    /// Returns whether the file has the result.
+    fn change(&self, change: impl FnOnce(&mut Secrets)) -> bool {
+        let mut held = self.held();
+        let mut next = held.clone();
+        change(&mut next);
+        let lines: String = next.values().map(|secret| secret.expose() + "\n").collect();
+        let written = match next.is_empty() {
+            _ if next == *held => Ok(()),
+            true => std::fs::remove_file(self.data_dir.join(FILE)).map_err(Into::into),
+            false => directory::write_secret(&self.data_dir, FILE, &lines),
+        };
+        match &written {
+            Ok(()) => *held = next,
+            Err(error) => tracing::warn!(error = format!("{error:#}"), "cannot store access keys"),
+        }
+        written.is_ok()
+    }
+
+    fn held(&self) -> MutexGuard<'_, Secrets> {
+        self.held.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Drops the secrets of revoked tokens, and gives the others to every voter that may lack them.
+pub(crate) async fn keep(keys: Arc<AccessKeys>, nodes: Arc<dyn Nodes>) {
+    let mut delivered = (Vec::new(), Vec::new());
+    loop {
+        tokio::time::sleep(LOOK_EVERY).await;
+        if keys.held().is_empty() {
+            continue;
+        }
+        // Without a lease, a token may only seem to be gone.
+        let own = keys.clone();
+        let retain = move |held: &mut Secrets| {
+            if let Some(known) = own.follow.leased_state().map(|state| digests(&state)) {
+                held.retain(|digest, _| known.contains(digest));
+            }
+        };
+        change(&keys, retain).await;
+        let others = manage::voters(keys.follow.members.peers());
+        // Gossip is only what a node says of itself.
+        let voters = keys.group.role().voters;
+        let others =
+            others.filter(|it| it.name != keys.follow.name && voters.contains(&it.instance));
+        let others: Vec<_> = others.map(|peer| (peer.name, peer.instance)).collect();
+        let due = (others, keys.held().values().copied().collect::<Vec<_>>());
+        if due != delivered {
+            let query = KeepSecrets(due.1.clone());
+            let kept = join_all(due.0.iter().map(|(name, _)| nodes.ask(name, &query))).await;
+            if kept.iter().any(|kept| *kept != Ok(true)) {
+                continue;
+            }
+            delivered = due;
+        }
+        if !delivered.0.is_empty() && !keys.group.role().voter {
+            let handed_on = std::mem::take(&mut delivered).1;
+            change(&keys, move |held| held.retain(|_, secret| !handed_on.contains(secret))).await;
+        }
+    }
+}
+
+async fn change(keys: &Arc<AccessKeys>, change: impl FnOnce(&mut Secrets) + Send + 'static) {
+    let keys = keys.clone();
+    // A failure is logged, and tried again in the next round.
+    _ = spawn_blocking(move || keys.change(change)).await;
+}
+
+fn digests(state: &State) -> BTreeSet<[u8; 32]> {
+    let signing = state.tokens().filter(|token| token.access_key_id.is_some());
+    signing.filter_map(|token| Some(token.digest?.0)).collect()
+}

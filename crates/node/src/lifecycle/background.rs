@@ -1,0 +1,231 @@
+//! Background tasks of a node: upkeep of the mesh, reports of failed connections, log messages, and
+//! removal of purged copies.
+
+use std::net::SocketAddr;
+use std::sync::{Arc, PoisonError};
+use std::time::Duration;
+
+use adapters::Node;
+use consensus::autopilot::Rules;
+use flow::Fault;
+use follow::Follow;
+use follow::nodes::Nodes;
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use membership::{Gossip, Neighbours};
+use model::{LogPosition, Tier};
+use serve::{Members, World};
+use storage::Store;
+use tokio::sync::broadcast::error::RecvError;
+use tokio::task::{JoinSet, spawn_blocking};
+use transport::Links;
+use wire::gossip::Facts;
+
+use crate::cluster::foundation::Foundation;
+use crate::cluster::{belonging, news, ways};
+use crate::config::Config;
+use crate::pki::certify::keyring;
+use crate::pki::{orders, renewal, vault};
+use crate::routing::measurements::{self, Bounds};
+use crate::routing::{paths, watch};
+use crate::services::Services;
+use crate::serving::cache_shares;
+use crate::system::allocator;
+use crate::system::host::Machine;
+
+/// The pause between two sweeps of the cache.
+const SWEEP: Duration = Duration::from_secs(5);
+
+/// The same for its disks, and the pause after each part, which is at most 128 MiB.
+const DISK_SWEEP: Duration = Duration::from_secs(60);
+const DISK_PAUSE: Duration = Duration::from_millis(100);
+
+/// How often hints about origins are read.
+const HINTS: Duration = Duration::from_millis(250);
+
+/// Starts all background tasks.
+pub(crate) fn start(
+    tasks: &mut JoinSet<anyhow::Result<()>>,
+    config: &Config,
+    foundation: &Foundation,
+    services: &Services,
+    doors: [SocketAddr; 2],
+) {
+    let Foundation { me, links, papers, replica, raft, .. } = foundation;
+    let Services { gossip, neighbours, follow, world, canary, certifier, .. } = services;
+    let mut endless = |task: BoxFuture<'static, ()>| {
+        tasks.spawn(task.map(Ok));
+    };
+    let node = Node {
+        group: raft.group.clone(),
+        gossip: gossip.clone(),
+        neighbours: neighbours.clone(),
+        follow: follow.clone(),
+    };
+    let rules = Rules { gone_after: config.gone_after, ..Rules::default() };
+    let upkeep = adapters::upkeep(&node, rules, counted(config, foundation, services, doors));
+    upkeep.into_iter().for_each(&mut endless);
+    endless(news::tell(follow.clone(), neighbours.clone(), me.name.clone()).boxed());
+    endless(hear_failures(links.clone(), neighbours.clone()).boxed());
+    endless(belonging::review(links.clone(), replica.clone()).boxed());
+    endless(ways::keep(links.clone(), neighbours.clone(), me.clone()).boxed());
+    let picked = services.picked.lock().unwrap_or_else(PoisonError::into_inner).take();
+    if let Some(picked) = picked.filter(|_| config.cache.canary) {
+        endless(canary.clone().watch(picked, follow.clone()).boxed());
+    }
+    endless(allocator::watch(config.cache.memory_bytes).boxed());
+    endless(cache_shares::keep(services.store.clone(), replica.clone()).boxed());
+    endless(sweep(world.clone()).boxed());
+    endless(sweep_disks(world.clone(), services.store.clone()).boxed());
+    endless(
+        crate::data::access_keys::keep(services.access_keys.clone(), services.nodes.clone())
+            .boxed(),
+    );
+    endless(keyring::keep(certifier.clone()).boxed());
+    endless(renewal::keep(papers.clone(), links.clone(), certifier.clone()).boxed());
+    if services.vault.is_for_edge() {
+        endless(vault::keep(services.vault.clone()).boxed());
+        let hook = config.dns_hook.clone();
+        endless(orders::keep(follow.clone(), services.vault.clone(), hook).boxed());
+    }
+    endless(supervise_rollouts(follow.clone(), services.nodes.clone()).boxed());
+    endless(serve::tend(world.clone()).boxed());
+    endless(serve::keep_nearest(world.clone()).boxed());
+    endless(hear_of_origins(world.clone(), gossip.clone()).boxed());
+    endless(services.journal.origins.clone().watch(replica.clone()).boxed());
+    route_viewers(&mut endless, config, foundation, services, doors[0]);
+}
+
+/// Measures how far viewers are if there are any, and whether they reach other edges.
+fn route_viewers(
+    endless: &mut impl FnMut(BoxFuture<'static, ()>),
+    config: &Config,
+    foundation: &Foundation,
+    services: &Services,
+    http: SocketAddr,
+) {
+    let (me, measurements) = (&foundation.me, &services.routing.measurements);
+    let (neighbours, gossip) = (services.neighbours.clone(), services.gossip.clone());
+    endless(watch::keep(measurements.clone(), neighbours, gossip, me.name.clone()).boxed());
+    if me.tiers.contains(Tier::Edge) {
+        let bounds = Bounds {
+            ports: [Some(http), config.https].into_iter().flatten().map(|at| at.port()).collect(),
+            viewers: services.viewer_settings.subscribe(),
+            connections: config.limits.connections,
+            uplink_mbps: config.routing.uplink_mbps,
+        };
+        let journal = services.journal.clone();
+        endless(measurements::keep(measurements.clone(), journal, Arc::new(bounds)).boxed());
+        endless(paths::keep(measurements.clone()).boxed());
+    }
+}
+
+/// Adds this node's addresses and counters to the facts that it publishes by gossip.
+fn counted(
+    config: &Config,
+    foundation: &Foundation,
+    services: &Services,
+    [http, admin]: [SocketAddr; 2],
+) -> impl Fn(&mut Facts) + Send + use<> {
+    let (protocol, papers) = (config.protocols.newest(), foundation.papers.clone());
+    let Services { world, journal, canary, delivery, routing, .. } = services;
+    let measurements = routing.measurements.clone();
+    let delivery = delivery.clone();
+    let (world, journal, canary) = (world.clone(), journal.clone(), canary.clone());
+    let (follow, vault) = (services.follow.clone(), services.vault.clone());
+    let certificate_wait = services.certificate_wait.clone();
+    move |facts| {
+        (facts.http, facts.admin, facts.protocol) = (Some(http), Some(admin), Some(protocol));
+        facts.certificate_expires = Some(papers.expires());
+        facts.certificates = delivery.load().as_deref().cloned();
+        facts.https_port = facts.certificates.is_some().then_some(world.https_port);
+        facts.served = journal.served();
+        // Rounded to a power of two: precise enough to compare nodes, and it rarely changes.
+        let code = |fault| Fault::ALL.iter().position(|one| *one == fault).unwrap_or(0) as u8;
+        let failing = world.standings.failing().into_iter();
+        facts.failing = failing.map(|(mark, fault)| (mark, code(fault))).collect();
+        facts.load = (world.fills.running() as u64).next_power_of_two();
+        let (samples, violations) = canary.counts();
+        facts.canary = wire::gossip::Canary { samples, violations };
+        measurements.publish(facts);
+        // Without addresses, no DNS answer names this edge.
+        if certificate_wait.reason(&follow, &vault, facts.certificates.as_ref()).is_some() {
+            facts.front.iter_mut().for_each(|front| front.addresses.clear());
+        }
+    }
+}
+
+/// Frees the memory of purged copies, page by page, whenever new log entries were applied.
+async fn sweep(world: Arc<World>) {
+    let mut swept_at = LogPosition::ZERO;
+    loop {
+        tokio::time::sleep(SWEEP).await;
+        let applied = world.ledger.state().applied();
+        if applied == swept_at {
+            continue;
+        }
+        world.rollouts.forget_ended(&world.ledger.state());
+        let (mut after, mut copies, mut bytes) = (None, 0, 0);
+        loop {
+            let swept = serve::sweep(&world, after);
+            copies += swept.copies;
+            bytes += swept.bytes;
+            after = swept.next;
+            if after.is_none() {
+                break;
+            }
+            tokio::time::sleep(SWEEP / 1_000).await;
+        }
+        if copies > 0 {
+            tracing::debug!(copies, bytes, "swept what purges had left");
+        }
+        swept_at = applied;
+    }
+}
+
+/// Forgets purged copies on disk, one part after another, whenever new log entries were applied.
+async fn sweep_disks(world: Arc<World>, store: Arc<Store>) {
+    let mut swept_at = LogPosition::ZERO;
+    loop {
+        tokio::time::sleep(DISK_SWEEP).await;
+        let applied = world.ledger.state().applied();
+        let mut next = Some((0, 0)).filter(|_| applied != swept_at);
+        while let Some(part) = next {
+            let (world, store) = (world.clone(), store.clone());
+            let sweep = move || store.sweep(part, |entry| serve::is_purged(&world, entry));
+            next = spawn_blocking(sweep).await.unwrap_or_default();
+            tokio::time::sleep(DISK_PAUSE).await;
+        }
+        swept_at = applied;
+    }
+}
+
+async fn supervise_rollouts(follow: Arc<Follow>, nodes: Arc<dyn Nodes>) {
+    follow::rollouts::supervise(&follow, &*nodes, || Machine.since_1970().as_secs()).await;
+}
+
+/// Takes the hints of other nodes about origins that fail.
+async fn hear_of_origins(world: Arc<World>, gossip: Arc<Gossip>) {
+    loop {
+        tokio::time::sleep(HINTS).await;
+        let heard = gossip.heard();
+        let live = heard.values().filter(|heard| heard.sign.live);
+        let failing = live.flat_map(|heard| &heard.facts.failing).filter_map(|(mark, code)| {
+            let fault = Fault::ALL.get(usize::from(*code))?;
+            Some((*mark, *fault))
+        });
+        world.standings.hear(world.host.now(), failing.collect());
+    }
+}
+
+/// Reports broken connections, so that a dead node is noticed before gossip notices it.
+async fn hear_failures(links: Links, neighbours: Arc<Neighbours>) {
+    let mut failures = links.failures();
+    loop {
+        match failures.recv().await {
+            Ok(name) => neighbours.doubt(&name),
+            Err(RecvError::Lagged(_)) => {}
+            Err(RecvError::Closed) => return,
+        }
+    }
+}

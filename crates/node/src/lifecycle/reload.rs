@@ -1,0 +1,101 @@
+//! Applies changed settings to a running node.
+//!
+//! Everything that can fail comes first, so a mistake changes nothing.
+
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use manage::view::Reloaded;
+use tokio::sync::watch;
+
+use crate::config::{Config, Effect};
+use crate::lifecycle::check::Files;
+use crate::pki::certificates::Supply;
+use crate::serving::countries::Atlas;
+use crate::serving::journal::Journal;
+use crate::system::logging;
+
+/// The keys that [`Reloader::apply`] puts into effect. All others need a restart.
+const RELOADABLE: [&str; 9] = [
+    "admin.token_file",
+    "http.connections_per_viewer_max",
+    "http.countries_file",
+    "http.drain_seconds",
+    "http.proxy_protocol",
+    "http.trusted_proxies",
+    "https.certificate",
+    "log.level",
+    "tracing.sampling_rate",
+];
+
+/// The parts of a node whose settings can change.
+pub(crate) struct Reloader {
+    /// What the node started with.
+    pub(crate) started: Arc<Config>,
+    /// What it last read. The lock also keeps reloads apart.
+    pub(crate) latest: Mutex<Arc<Config>>,
+    pub(crate) viewers: watch::Sender<gateway::Settings>,
+    pub(crate) admin_access: watch::Sender<admin::Access>,
+    pub(crate) certificates: Option<Arc<tokio::sync::Mutex<Supply>>>,
+    pub(crate) countries: Arc<Atlas>,
+    pub(crate) journal: Arc<Journal>,
+    pub(crate) is_edge: bool,
+}
+
+impl Reloader {
+    /// Reads the settings again. Blocks.
+    pub(crate) fn reload(&self) -> anyhow::Result<Reloaded> {
+        let mut latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
+        let config = self.started.source.load_again()?;
+        let files = Files::read_all(&config)?;
+        // The port stays where it is until a restart, and must not lose its token.
+        let access = admin::Access::at(self.started.admin.listen, files.admin_token.clone())?;
+        self.apply(&config, files, access);
+        let reloaded = self.report(&latest, &config);
+        *latest = Arc::new(config);
+        Ok(reloaded)
+    }
+
+    fn apply(&self, config: &Config, files: Files, access: admin::Access) {
+        logging::set_level(config.log.level);
+        self.admin_access.send_replace(access);
+        self.viewers
+            .send_modify(|viewers| *viewers = config.viewer_settings(viewers.limits.connections));
+        self.countries.replace(&files.countries);
+        let lacks_countries = self.is_edge && config.countries_file.is_none();
+        self.journal.lacks_countries.store(lacks_countries, Ordering::Relaxed);
+        if let (Some(_), Some(tracing)) = (&self.started.tracing, &config.tracing) {
+            self.journal.set_traced(tracing.share);
+        }
+        if let (Some(supply), Some(_)) = (&self.certificates, config.https) {
+            supply.blocking_lock().replace_files(files.certificates);
+        }
+    }
+
+    fn report(&self, latest: &Config, config: &Config) -> Reloaded {
+        let is_reloadable = |key: &str| match key.split_once('.') {
+            // These do nothing until their table is switched on or off, which takes a restart.
+            Some(("https", _)) if self.started.https.is_none() || config.https.is_none() => false,
+            Some(("tracing", _)) if self.started.tracing.is_none() || config.tracing.is_none() => {
+                false
+            }
+            Some(_) | None => RELOADABLE.contains(&key),
+        };
+        let mut reloaded = Reloaded {
+            node: self.started.name.to_string(),
+            file: config.source.file().map(|file| file.display().to_string()),
+            ..Reloaded::default()
+        };
+        for (key, effect) in config.changes_since(&self.started) {
+            match effect {
+                Effect::Overridden => reloaded.overridden.push(key),
+                Effect::Changed if !is_reloadable(&key) => reloaded.needs_restart.push(key),
+                Effect::Changed => {}
+            }
+        }
+        let recent = config.changes_since(latest).into_iter();
+        let applied =
+            recent.filter(|(key, effect)| *effect == Effect::Changed && is_reloadable(key));
+        Reloaded { applied: applied.map(|(key, _)| key).collect(), ..reloaded }
+    }
+}

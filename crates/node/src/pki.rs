@@ -1,0 +1,10 @@
+//! Certificates and keys: those of nodes, and those for viewers.
+
+pub mod enrol;
+pub mod certify;
+pub(crate) mod renewal;
+pub(crate) mod vault;
+pub(crate) mod certificates;
+pub(crate) mod certificate_wait;
+pub(crate) mod orders;
+pub(crate) mod session_keys;

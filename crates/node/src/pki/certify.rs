@@ -1,0 +1,239 @@
+//! Issues certificates: to new machines that are invited, and to members before their last one
+//! expires.
+//!
+//! Only nodes with the authority's key can do that; the others ask one of them. The log decides who
+//! may have a certificate, and its date (`control`, `state/certificates.rs`).
+
+pub(crate) mod enrolment;
+pub(crate) mod keyring;
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, UNIX_EPOCH};
+
+use bytes::Bytes;
+use consensus::Group;
+use control::{Command, Digest};
+use follow::{Follow, Members};
+use membership::Neighbours;
+use model::limits::{SUBMIT, TOKEN_ADDRESSES_MAX};
+use model::{Member, NodeName};
+use transport::{Authority, Identity, Links, PeerIdentity, Refused, Target, Validity};
+use wire::enrol::{Certified, Certify, Enrolment, Issued};
+use wire::hello::{Kind, Mesh};
+
+use crate::commit::commit;
+use crate::pki::certify::enrolment::SecretEnrolment;
+use crate::pki::certify::keyring::Keyring;
+use crate::system::host::Machine;
+
+/// Issues certificates, or has them issued.
+pub(crate) struct Certifier {
+    /// The mesh.
+    pub(crate) mesh: Mesh,
+    /// The roster entry of this node.
+    pub(crate) me: Member,
+    /// The authority's key, if it is here.
+    pub(crate) keyring: Keyring,
+    /// The authorities that this node trusts.
+    pub(crate) trusted: PathBuf,
+    /// How it answers machines with the join secret, if it has one.
+    pub(crate) secret_enrolment: Option<SecretEnrolment>,
+    /// The log.
+    pub(crate) follow: Arc<Follow>,
+    /// The Raft group.
+    pub(crate) group: Group,
+    /// The other nodes.
+    pub(crate) neighbours: Arc<Neighbours>,
+    /// The connections to them.
+    pub(crate) links: Links,
+}
+
+fn refused(reason: impl ToString) -> Refused {
+    Refused(reason.to_string())
+}
+
+/// The refusal of a token for `invited` on the data directory of `name`.
+pub fn other_name(invited: &NodeName, name: &NodeName) -> String {
+    format!(
+        "this token is for {invited}, but the data directory belongs to {name}: choose another \
+         --data-dir, or make a token with `shoal invite --name {name}`"
+    )
+}
+
+impl Certifier {
+    /// Issues a certificate to a new machine. If that has a `name`, the token must be for it.
+    pub(crate) async fn enrol(
+        &self,
+        request: Enrolment,
+        name: Option<NodeName>,
+    ) -> Result<Issued, Refused> {
+        if let Some(name) = name {
+            let state = self.follow.replica.state();
+            let invited = state.invited(&Digest::of(&request.secret.0));
+            let invited = &invited.ok_or_else(|| refused(control::Refusal::NoSuchInvite))?.name;
+            if *invited != name {
+                return Err(Refused(other_name(invited, &name)));
+            }
+        }
+        match self.keyring.authority() {
+            Some(authority) => self.admit(&authority, &request).await,
+            None => issued(self.ask(Certify::Enrol(request)).await),
+        }
+    }
+
+    /// Gets another certificate for this node's key. `lasts` is how long the present one does.
+    pub(crate) async fn renew(&self, key: Bytes, lasts: Duration) -> Result<Issued, Refused> {
+        match self.keyring.authority() {
+            Some(authority) => self.prolong(&authority, &self.me, &key, lasts).await,
+            None => issued(self.ask(Certify::Renew(key)).await),
+        }
+    }
+
+    /// Whether the mesh can issue certificates: the authority's key may also be offline.
+    pub(crate) async fn can_issue(&self) -> bool {
+        self.keyring.authority().is_some() || is_present(&self.ask(Certify::Presence).await)
+    }
+
+    /// Answers another node.
+    pub(crate) async fn answer(&self, from: PeerIdentity, asked: Bytes) -> Result<Bytes, Refused> {
+        let asked = Certify::decode(&asked).map_err(refused)?;
+        let Some(authority) = self.keyring.authority() else {
+            return Ok(Certified::Absent.encode());
+        };
+        let role = self.group.role();
+        let answer = match asked {
+            Certify::Enrol(request) => Certified::Issued(self.admit(&authority, &request).await?),
+            Certify::Renew(key) => {
+                let PeerIdentity { name, instance, region, tiers, address, validity, .. } = from;
+                let peer = Member { name, instance, region, tiers, capacity: 0, address };
+                Certified::Issued(self.prolong(&authority, &peer, &key, validity.lasts).await?)
+            }
+            Certify::Authority if role.voters.contains(&from.instance) => {
+                Certified::Authority(authority.to_send())
+            }
+            Certify::Authority => return Err(refused("only voters get the CA's key")),
+            // Who does not vote is about to delete its key.
+            Certify::Presence if role.voter => Certified::Present,
+            Certify::Presence => Certified::Absent,
+        };
+        Ok(answer.encode())
+    }
+
+    /// Asks the voters, one after the other, until one has the authority's key.
+    pub(crate) async fn ask(&self, asked: Certify) -> Option<Result<Certified, Refused>> {
+        let peers = self.neighbours.peers().into_iter();
+        let voters = peers.filter(|peer| peer.votes && peer.alive && peer.name != self.me.name);
+        for voter in voters {
+            let target = Target::Node(voter.name);
+            match self.links.call(&target, Kind::Certify, asked.encode(), SUBMIT).await {
+                Ok(answer) => match Certified::decode(&answer) {
+                    Ok(Certified::Absent) => {}
+                    Ok(answer) => return Some(Ok(answer)),
+                    Err(error) => return Some(Err(refused(error))),
+                },
+                Err(transport::LinkError::Refused(reason)) => return Some(Err(Refused(reason))),
+                Err(error) => tracing::debug!(%target, %error, "no answer about certificates"),
+            }
+        }
+        None
+    }
+
+    async fn admit(&self, authority: &Authority, from: &Enrolment) -> Result<Issued, Refused> {
+        let (secret, key) = (Digest::of(&from.secret.0), Digest::of(&from.key));
+        // Strangers who guess must not fill the log.
+        let known = self.follow.replica.state().invited(&secret).cloned();
+        known.ok_or_else(|| refused(control::Refusal::NoSuchInvite))?;
+        commit(&self.follow, Command::Enrol { secret, key, now: now() }).await?;
+        let invited = self.follow.replica.state().invited(&secret).cloned();
+        let invited = invited.ok_or_else(|| refused(control::Refusal::NoSuchInvite))?;
+        let control::Invited { name, region, tiers, .. } = invited;
+        let identity = Identity { mesh: self.mesh.clone(), name, region, tiers };
+        let lasts = Validity::of_node(UNIX_EPOCH).lasts;
+        tracing::info!(name = %identity.name, "a new node gets its certificate");
+        self.sign(authority, &identity, &from.key, lasts)
+    }
+
+    async fn prolong(
+        &self,
+        authority: &Authority,
+        node: &Member,
+        key: &[u8],
+        lasts: Duration,
+    ) -> Result<Issued, Refused> {
+        let (name, instance) = (node.name.clone(), node.instance);
+        commit(&self.follow, Command::Renew { node: name.clone(), instance, now: now() }).await?;
+        let (mesh, region, tiers) = (self.mesh.clone(), node.region.clone(), node.tiers);
+        self.sign(authority, &Identity { mesh, name, region, tiers }, key, lasts)
+    }
+
+    fn sign(
+        &self,
+        authority: &Authority,
+        identity: &Identity,
+        key: &[u8],
+        lasts: Duration,
+    ) -> Result<Issued, Refused> {
+        let date = self.follow.replica.state().issued(&identity.name);
+        let date = date.ok_or_else(|| refused("the log has no date for this certificate"))?;
+        let validity = Validity { from: UNIX_EPOCH + Duration::from_secs(date), lasts };
+        let certificate = authority.sign(identity, key, validity).map_err(refused)?;
+        let mut authorities = self.authorities()?;
+        if !authorities.contains(authority.certificate().trim()) {
+            authorities += authority.certificate();
+        }
+        Ok(Issued { certificate, authorities, seeds: self.seeds() })
+    }
+
+    /// The CA certificates that this node trusts, in PEM.
+    pub(crate) fn authorities(&self) -> Result<String, Refused> {
+        text::pem::read(&self.trusted).map_err(refused)
+    }
+
+    /// The addresses of a few live nodes, this one first.
+    pub(crate) fn seeds(&self) -> Vec<SocketAddr> {
+        let state = self.follow.replica.state();
+        let peers = self.neighbours.peers();
+        let is_alive = |name: &NodeName| peers.iter().any(|peer| peer.name == *name && peer.alive);
+        let others = state.roster().filter(|one| one.name != self.me.name && is_alive(&one.name));
+        let addresses = std::iter::once(&self.me).chain(others).map(|member| member.address);
+        addresses.take(TOKEN_ADDRESSES_MAX).collect()
+    }
+}
+
+fn issued(answer: Option<Result<Certified, Refused>>) -> Result<Issued, Refused> {
+    match answer {
+        Some(Ok(Certified::Issued(issued))) => Ok(issued),
+        Some(Err(refused)) => Err(refused),
+        Some(Ok(_)) => Err(refused("the answer of another node does not fit")),
+        None => Err(refused("no voter that can be reached has the key of the mesh's CA")),
+    }
+}
+
+/// Whether another node has said that it has the authority's key. One that refuses to say has not.
+fn is_present(answer: &Option<Result<Certified, Refused>>) -> bool {
+    matches!(answer, Some(Ok(Certified::Present)))
+}
+
+/// Seconds since 1970.
+fn now() -> u64 {
+    Machine.since_1970().as_secs()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_node_that_says_so_has_the_key_of_the_authority() {
+        for (answer, expect) in [
+            (Some(Ok(Certified::Present)), true),
+            (Some(Ok(Certified::Absent)), false),
+            (Some(Err(refused("only members may ask"))), false),
+            (None, false),
+        ] {
+            assert_eq!(is_present(&answer), expect, "{answer:?}");
+        }
+    }
+}

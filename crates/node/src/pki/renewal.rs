@@ -1,0 +1,147 @@
+//! Renews this node's certificate before it expires, and uses the new one without a restart.
+//!
+//! The mesh issues it after two thirds of the old one's life. If the authority is offline, an
+//! operator puts another certificate into the file, and the node notices.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use arc_swap::ArcSwap;
+use model::NodeName;
+use transport::{Credentials, Links, Refused, Validity};
+use wire::enrol::Short;
+
+use crate::pki::certify::Certifier;
+use crate::system::host::Machine;
+
+const LOOK_EVERY: Duration = Duration::from_secs(2);
+/// The longest pause between two attempts.
+const RETRY_MAX: Duration = Duration::from_secs(60 * 60);
+
+/// The certificate that this node uses.
+pub(crate) struct Papers {
+    directory: PathBuf,
+    name: NodeName,
+    current: ArcSwap<Credentials>,
+}
+
+impl Papers {
+    /// The files in `directory`, which hold `credentials`.
+    pub(crate) fn new(directory: PathBuf, credentials: Arc<Credentials>) -> Papers {
+        let name = credentials.identity().name.clone();
+        Papers { directory, name, current: ArcSwap::new(credentials) }
+    }
+
+    /// The certificate, its key and the authorities that this node trusts.
+    pub(crate) fn credentials(&self) -> Arc<Credentials> {
+        self.current.load_full()
+    }
+
+    /// When the certificate expires, in seconds since 1970.
+    pub(crate) fn expires(&self) -> u64 {
+        let until = end(self.credentials().validity()).duration_since(UNIX_EPOCH);
+        until.unwrap_or_default().as_secs()
+    }
+
+    /// The fingerprint of the authority that issued it, for join tokens.
+    pub(crate) fn authority(&self) -> Short {
+        self.credentials().fingerprint()
+    }
+}
+
+fn end(Validity { from, lasts }: Validity) -> SystemTime {
+    from + lasts
+}
+
+/// When a certificate should be renewed.
+fn due(Validity { from, lasts }: Validity) -> SystemTime {
+    from + lasts * 2 / 3
+}
+
+/// How long to wait after a failed attempt: there is time for thirty more.
+fn pause(validity: Validity) -> Duration {
+    (validity.lasts / 100).min(RETRY_MAX)
+}
+
+/// Keeps the certificate valid, for as long as the node runs.
+pub(crate) async fn keep(papers: Arc<Papers>, links: Links, certifier: Arc<Certifier>) {
+    let (mut used, mut told) = (String::new(), None);
+    let mut retry_at = UNIX_EPOCH;
+    loop {
+        let now = Machine.wall();
+        match Credentials::of_node(&papers.directory, &papers.name, now) {
+            Ok(credentials) => {
+                let credentials = Arc::new(credentials);
+                told = None;
+                if used != credentials.to_compare() {
+                    if !used.is_empty() {
+                        adopt(&papers, &links, &credentials);
+                    }
+                    used = credentials.to_compare();
+                }
+                if now >= due(credentials.validity()).max(retry_at) {
+                    retry_at = now + pause(credentials.validity());
+                    renew(&papers, &certifier, &credentials).await;
+                    continue;
+                }
+            }
+            Err(error) => {
+                let text = format!("{:#}", anyhow::Error::new(error));
+                if told.as_ref() != Some(&text) {
+                    tracing::warn!("still using the old certificate: {text}");
+                    told = Some(text);
+                }
+            }
+        }
+        tokio::time::sleep(LOOK_EVERY).await;
+    }
+}
+
+fn adopt(papers: &Papers, links: &Links, credentials: &Arc<Credentials>) {
+    match links.renew(credentials) {
+        Ok(()) => {
+            papers.current.store(credentials.clone());
+            tracing::info!(days = days_left(credentials), "using another certificate");
+        }
+        Err(error) => tracing::warn!(%error, "cannot use the new certificate"),
+    }
+}
+
+async fn renew(papers: &Papers, certifier: &Certifier, old: &Credentials) {
+    let key = old.key();
+    let issued = certifier.renew(key.public().into(), old.validity().lasts).await;
+    let installed = issued.and_then(|issued| {
+        let new = Credentials::install(&papers.directory, &key, &issued, Machine.wall());
+        new.map_err(|error| Refused(error.to_string()))
+    });
+    if let Err(Refused(reason)) = installed {
+        tracing::warn!(
+            "this node's certificate expires in {} days and was not renewed: {reason}. If the \
+             CA is offline, run `shoal ca renew` there, and copy the new \
+             certificate to {}",
+            days_left(old),
+            papers.directory.display()
+        );
+    }
+}
+
+fn days_left(credentials: &Credentials) -> u64 {
+    let left = end(credentials.validity()).duration_since(Machine.wall()).unwrap_or_default();
+    left.as_secs() / (24 * 60 * 60)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_certificate_is_renewed_after_two_thirds_of_its_life_with_time_for_more_attempts() {
+        let day = Duration::from_secs(24 * 60 * 60);
+        let year = Validity { from: UNIX_EPOCH + day, lasts: 360 * day };
+        assert_eq!(due(year), UNIX_EPOCH + 241 * day);
+        assert_eq!(pause(year), RETRY_MAX);
+        let short = Validity { lasts: Duration::from_secs(30), ..year };
+        assert_eq!(pause(short), Duration::from_millis(300));
+    }
+}

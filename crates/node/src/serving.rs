@@ -1,0 +1,8 @@
+//! What the node provides for requests of viewers, and what it records of them.
+
+pub(crate) mod authenticator;
+pub mod countries;
+pub(crate) mod cache_shares;
+pub mod trial;
+pub(crate) mod journal;
+pub(crate) mod canary;

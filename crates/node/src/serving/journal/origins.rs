@@ -1,0 +1,235 @@
+//! Counts the requests for the content of each origin and how it answers, and logs when one begins
+//! to fail and when it works again: two lines, however many requests fail.
+//!
+//! `flow::health` decides that once a second. Every origin of every distribution is listed from
+//! the start, so that a monitoring system sees the first failure as an increase from zero.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use arc_swap::ArcSwap;
+use control::State;
+use flow::health::{Change, Health, REVIEW, Tally};
+use follow::Replica;
+use model::limits::origins::ORIGINS_WATCHED_MAX;
+use model::{DistributionName, Moment, Tier};
+use serve::account::Target;
+use serve::{OriginError, OriginReport, Sight, World};
+use telemetry::{Answers, OriginReading};
+
+use crate::system::host::Machine;
+
+/// Stands for all origins that are not counted separately. No distribution can have this name.
+const OTHERS: &str = "(others)";
+
+/// What this node knows about origins.
+#[derive(Default)]
+pub(crate) struct Origins {
+    listed: ArcSwap<Listed>,
+    others: Arc<Record>,
+}
+
+/// The origins of each distribution, by id.
+type Listed = BTreeMap<DistributionName, BTreeMap<String, Arc<Record>>>;
+
+/// One origin.
+#[derive(Default)]
+struct Record {
+    /// Requests for its content, by the tier in which this node was asked.
+    asked: [AtomicU64; 3],
+    seen: Mutex<Seen>,
+}
+
+#[derive(Default)]
+struct Seen {
+    answers: Answers,
+    /// The answers to requests of the mesh itself.
+    checks: Answers,
+    /// The number of all answers at the last review, and of those that were failures.
+    reviewed: (u64, u64),
+    last_succeeded: bool,
+    health: Health,
+    /// The first failure since the last review.
+    problem: Option<String>,
+}
+
+impl Origins {
+    /// Counts a request for the content of an origin.
+    pub(crate) fn asked(&self, target: &Target, tier: Tier) {
+        let Some(origin) = target.origin() else { return };
+        self.on(&target.distribution.name, &origin.id, |record| {
+            record.asked[tier as usize].fetch_add(1, Ordering::Relaxed);
+        });
+    }
+
+    /// Calls `with` for one origin, which is listed if it is new, or for all others together.
+    fn on(&self, distribution: &DistributionName, id: &str, with: impl FnOnce(&Record)) {
+        let find = |listed: &Listed| listed.get(distribution)?.get(id).cloned();
+        let listed = self.listed.load();
+        if let Some(record) = listed.get(distribution).and_then(|all| all.get(id)) {
+            return with(record);
+        }
+        let is_full = listed.values().map(BTreeMap::len).sum::<usize>() >= ORIGINS_WATCHED_MAX;
+        if !is_full {
+            self.listed.rcu(|listed| {
+                let mut listed = Listed::clone(listed);
+                let origins = listed.entry(distribution.clone()).or_default();
+                origins.entry(id.to_owned()).or_default();
+                listed
+            });
+        }
+        with(find(&self.listed.load()).as_ref().unwrap_or(&self.others));
+    }
+
+    /// Counts how an origin answered one request.
+    pub(crate) fn count(&self, report: &OriginReport<'_>) {
+        let (status, problem) = match report.outcome {
+            // None is the origin's fault, and it may not even have been asked.
+            Err(
+                OriginError::Crowded
+                | OriginError::OverBudget
+                | OriginError::Unsent(_)
+                | OriginError::Avoided(_)
+                | OriginError::NotEntitled,
+            ) => return,
+            Err(
+                OriginError::Unreachable(why)
+                | OriginError::Unusable(why)
+                | OriginError::LargeHead(why)
+                | OriginError::Unconnected(why)
+                | OriginError::Misnamed(why)
+                | OriginError::TimedOut(why),
+            ) => (None, Some(why.clone())),
+            Err(error @ OriginError::Overloaded) => (None, Some(error.to_string())),
+            Ok(status) => (Some(status), status.is_server_error().then(|| status.to_string())),
+        };
+        self.on(report.distribution, report.origin, |record| {
+            let mut seen = record.seen();
+            match report.is_check {
+                true => seen.checks.count(status),
+                false => seen.answers.count(status),
+            }
+            seen.last_succeeded = problem.is_none();
+            if let Some(problem) = problem {
+                seen.problem.get_or_insert(problem);
+            }
+        });
+    }
+
+    /// The present values, for operators and metrics.
+    pub(crate) fn readings(&self, world: &World, now: Moment) -> Vec<OriginReading> {
+        let state = world.ledger.state();
+        let sight = |distribution: &str, id: &str| -> Option<Sight> {
+            let distribution = state.distribution(&distribution.parse().ok()?)?;
+            Some(world.standings.sight(&distribution.name, distribution.origin_called(id)?, now))
+        };
+        self.each(|distribution, origin, record| {
+            let seen = record.seen();
+            OriginReading {
+                distribution: distribution.to_owned(),
+                origin: origin.to_owned(),
+                asked: record.asked.each_ref().map(|count| count.load(Ordering::Relaxed)),
+                answers: seen.answers,
+                is_failing: seen.health.is_failing(),
+                sight: sight(distribution, origin).unwrap_or_default(),
+            }
+        })
+    }
+
+    /// The origins that fail: distribution, id, and since when, in seconds since 1970.
+    pub(crate) fn outages(&self) -> Vec<(String, String, u64)> {
+        let (now, wall) = (Machine.now(), Machine.since_1970());
+        let all = self.each(|distribution, origin, record| {
+            let since = wall.saturating_sub(now.since(record.seen().health.failing_since(now)?));
+            Some((distribution.to_owned(), origin.to_owned(), since.as_secs()))
+        });
+        all.into_iter().flatten().collect()
+    }
+
+    /// Reviews all origins once a second, for as long as the node runs.
+    pub(crate) async fn watch(self: Arc<Self>, replica: Arc<Replica>) {
+        loop {
+            self.list(&replica.state());
+            tokio::time::sleep(REVIEW).await;
+            self.review();
+        }
+    }
+
+    /// Lists the origins of all distributions, and forgets those that are gone.
+    pub(crate) fn list(&self, state: &State) {
+        let before = self.listed.load();
+        let mut room = ORIGINS_WATCHED_MAX;
+        let mut listed = Listed::new();
+        for distribution in state.distributions() {
+            let known = before.get(&distribution.name);
+            let ids = distribution.origins.iter().map(|origin| &origin.id).take(room);
+            let record = |id: &String| {
+                let record = known.and_then(|known| known.get(id)).cloned();
+                (id.clone(), record.unwrap_or_default())
+            };
+            let origins: BTreeMap<_, _> = ids.map(record).collect();
+            room -= origins.len();
+            listed.insert(distribution.name.clone(), origins);
+        }
+        let is_same = listed.len() == before.len()
+            && listed.iter().all(|(name, origins)| {
+                before.get(name).is_some_and(|known| known.keys().eq(origins.keys()))
+            });
+        if !is_same {
+            self.listed.store(Arc::new(listed));
+        }
+    }
+
+    fn review(&self) {
+        let now = Machine.now();
+        self.each(|distribution, origin, record| {
+            let seen = &mut *record.seen();
+            let all = seen.answers.all() + seen.checks.all();
+            let failed = seen.answers.failed() + seen.checks.failed();
+            let (all_before, failed_before) = std::mem::replace(&mut seen.reviewed, (all, failed));
+            let tally = Tally {
+                requests: all - all_before,
+                failed: failed - failed_before,
+                ends_well: all > all_before && seen.last_succeeded,
+            };
+            let problem = seen.problem.take().unwrap_or_default();
+            match seen.health.review(now, tally) {
+                Some(Change::Fails { requests, failed }) => tracing::warn!(
+                    %distribution, %origin, failed, requests,
+                    "an origin fails: {problem}"
+                ),
+                Some(Change::Works { requests, failed, lasted }) => tracing::info!(
+                    %distribution, %origin, failed, requests,
+                    "an origin works again after {}", model::duration::format_compact(lasted)
+                ),
+                None => {}
+            }
+        });
+    }
+
+    /// Calls `with` for every origin, and for all others together if any of them was asked.
+    fn each<T>(&self, mut with: impl FnMut(&str, &str, &Record) -> T) -> Vec<T> {
+        let listed = self.listed.load();
+        let mut all = Vec::new();
+        for (distribution, origins) in &**listed {
+            let origins = origins.iter();
+            all.extend(origins.map(|(id, record)| with(distribution.as_str(), id, record)));
+        }
+        if self.others.is_used() {
+            all.push(with(OTHERS, OTHERS, &self.others));
+        }
+        all
+    }
+}
+
+impl Record {
+    fn is_used(&self) -> bool {
+        let is_asked = self.asked.iter().any(|count| count.load(Ordering::Relaxed) > 0);
+        is_asked || self.seen().answers.all() > 0
+    }
+
+    fn seen(&self) -> MutexGuard<'_, Seen> {
+        self.seen.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
