@@ -27,8 +27,8 @@ pub use message::{field, fields, media_type, url};
 pub use pki::{certificate, certificate_authority, pem, sealed, site_key, ticket_key};
 pub use reports::{evidence, rehearsal, traffic};
 pub use site::{
-    behavior, cache_share, distribution, error_page, function, logging, origin, origin_response,
-    policy, price_class, purging, rule, viewer_certificate,
+    behavior, cache_share, classification, distribution, error_page, function, logging, origin,
+    origin_response, policy, price_class, purging, rule, viewer_certificate,
 };
 pub use viewers::{country, network, party, prefix, viewer};
 

@@ -13,3 +13,4 @@ pub mod purging;
 pub mod cache_share;
 pub mod rule;
 pub mod distribution;
+pub mod classification;

@@ -7,11 +7,9 @@ use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use model::origin::{HostHeader, OriginHeader};
+use model::origin::HostHeader;
 use model::resource::{Document, Key, Kind};
-use model::{
-    CacheShare, Distribution, Host, Invalidation, Origin, Right, Token, certificate_names,
-};
+use model::{Distribution, Host, Invalidation, Right, Token, certificate_names};
 
 use crate::acme;
 use crate::command::{Batch, Change, Command};
@@ -228,27 +226,14 @@ impl State {
     /// Checks the settings by which one site could take something from another.
     fn authorize_site(&self, token: &Token, site: &Distribution) -> Result<(), Denial> {
         let known = self.distribution(&site.name);
-        let is_new = |alias: &&Host| known.is_none_or(|known| !known.aliases.contains(alias));
-        if let Some(alias) = site.aliases.iter().filter(is_new).find(|it| self.is_taken(token, it))
-        {
-            return Err(Denial::Host(alias.clone()));
+        let old = known.map(Arc::as_ref);
+        if let Some(host) = site.new_hosts(old).into_iter().find(|it| self.is_taken(token, it)) {
+            return Err(Denial::Host(host.clone()));
         }
-        let setting =
-            |key: &str| Err(Denial::Setting(format!("distribution {}: {key}", site.name)));
-        if let Some(key) = changed_grant(site, known) {
-            return setting(key);
+        match changed_grant(site, known).or_else(|| site.changed_mesh_setting(old)) {
+            Some(key) => Err(Denial::Setting(format!("distribution {}: {key}", site.name))),
+            None => Ok(()),
         }
-        if site.cache_share != known.map_or_else(CacheShare::default, |it| it.cache_share) {
-            return setting("cache_share");
-        }
-        let prefix = |site: &Distribution| {
-            site.logging.as_ref().map(|it| it.prefix.clone()).unwrap_or_default()
-        };
-        if site.logging.is_some() && prefix(site) != known.map(|it| prefix(it)).unwrap_or_default()
-        {
-            return setting("logging.prefix");
-        }
-        Ok(())
     }
 
     /// Whether another site answers for `alias`, or has a certificate that would serve it.
@@ -278,13 +263,12 @@ fn changed_grant(site: &Distribution, known: Option<&Arc<Distribution>>) -> Opti
     // A secret that is missing is an error of the write, which names its key.
     drop(whole.complete_from(Some(&Document::Distribution(known.clone()))));
     let site = whole.as_distribution()?;
-    let has_new_alias = site.aliases.iter().any(|alias| !known.aliases.contains(alias));
+    let has_new_alias = !site.new_hosts(Some(known)).is_empty();
     site.origins.iter().filter(|origin| origin.access.is_some()).find_map(|origin| {
-        let mut granted = known.origins.iter().filter(|it| signs_alike(it, origin)).peekable();
-        if granted.peek().is_none() {
-            Some(address)
-        } else if !granted.any(|it| amz_headers(it) == amz_headers(origin)) {
-            Some("an x-amz-* header of an origin with `access`")
+        let granted: Vec<_> = known.origins.iter().filter(|it| it.signs_alike(origin)).collect();
+        let Some(first) = granted.first() else { return Some(address) };
+        if granted.iter().all(|it| origin.changed_signed_part(it).is_some()) {
+            origin.changed_signed_part(first)
         } else if has_new_alias && matches!(origin.host, None | Some(HostHeader::Viewer)) {
             // The viewer's `Host` names the bucket.
             Some("a new alias, while an origin with `access` has no `host`,")
@@ -292,22 +276,6 @@ fn changed_grant(site: &Distribution, known: Option<&Arc<Distribution>>) -> Opti
             None
         }
     })
-}
-
-/// The custom headers that are signed.
-fn amz_headers(origin: &Origin) -> Vec<&OriginHeader> {
-    let all = origin.custom_headers.iter();
-    all.filter(|header| header.name.as_header().as_str().starts_with("x-amz-")).collect()
-}
-
-/// Whether requests to both origins are signed for the same objects.
-fn signs_alike(one: &Origin, other: &Origin) -> bool {
-    let address = |origin: &Origin| {
-        let Origin { domain_name, http_port, https_port, origin_path, host, access, .. } =
-            origin.clone();
-        (domain_name, http_port, https_port, origin_path, host, access)
-    };
-    address(one) == address(other)
 }
 
 fn authorize_purge(token: &Token, purge: &Invalidation) -> Result<(), Denial> {

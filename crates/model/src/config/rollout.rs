@@ -11,7 +11,6 @@ use std::str::FromStr;
 use http::HeaderName;
 use serde::{Deserialize, Serialize};
 
-use crate::distribution::Distribution;
 use crate::evidence;
 use crate::limits::rollouts::STAGES_MAX;
 use crate::misfit::Misfit;
@@ -120,29 +119,6 @@ impl Stage {
                 evidence::number(&(id.0, viewer.subscriber())) % 100 < u32::from(*percent)
             }
         }
-    }
-}
-
-impl Distribution {
-    /// A key in which `candidate` differs, and that cannot have two values at once: it is read
-    /// before a request has a version, or by the whole mesh.
-    pub fn unstageable_key(&self, candidate: &Distribution) -> Option<&'static str> {
-        macro_rules! first_different {
-            ($($key:ident),+) => {
-                None$(.or((self.$key != candidate.$key).then_some(stringify!($key))))+
-            };
-        }
-        first_different!(
-            aliases,
-            aliases_share_cache,
-            merge_slashes,
-            purging,
-            viewer_certificate,
-            http_version,
-            price_class,
-            cache_share,
-            origin_budget
-        )
     }
 }
 

@@ -133,6 +133,16 @@ impl CacheBehavior {
         }
     }
 
+    /// The function that runs before the cache is searched.
+    pub fn request_function(&self) -> Option<&DefinitionName> {
+        self.functions.as_ref()?.viewer_request.as_ref()
+    }
+
+    /// The function that runs before a response is sent.
+    pub fn response_function(&self) -> Option<&DefinitionName> {
+        self.functions.as_ref()?.viewer_response.as_ref()
+    }
+
     /// The default behavior of a distribution that has no such table.
     pub(crate) fn unwritten() -> CacheBehavior {
         CacheBehavior { allowed_methods: Methods::Unlisted, ..CacheBehavior::default() }

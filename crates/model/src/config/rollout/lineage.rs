@@ -10,10 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use super::RolloutId;
 use crate::behavior::CacheBehavior;
+use crate::classification::fetches_alike;
 use crate::definition_name::DefinitionName;
 use crate::distribution::Distribution;
-use crate::origin::Origin;
-use crate::policy::{CachePolicy, OriginRequestPolicy};
 
 /// What rollouts add to the document of a distribution.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,7 +44,7 @@ impl Lineage {
             });
             let salts = olds.map(|(_, old)| {
                 let is_same = fetches_alike((current, old), (candidate, new))
-                    && !request_function(new).is_some_and(&is_changed);
+                    && !new.request_function().is_some_and(&is_changed);
                 if is_same { old.salt } else { id }
             });
             salts.reduce(|one, other| if one == other { one } else { id }).unwrap_or(id)
@@ -78,10 +77,6 @@ fn pattern(behavior: &CacheBehavior) -> &str {
     behavior.path_pattern.as_ref().map_or("", |pattern| pattern.as_str())
 }
 
-fn request_function(behavior: &CacheBehavior) -> Option<&DefinitionName> {
-    behavior.functions.as_ref()?.viewer_request.as_ref()
-}
-
 /// False only if no path matches both patterns, by their literal beginnings and ends.
 fn may_overlap(one: &str, other: &str) -> bool {
     fn agree(one: impl Iterator<Item = u8>, other: impl Iterator<Item = u8>) -> bool {
@@ -92,47 +87,11 @@ fn may_overlap(one: &str, other: &str) -> bool {
     agree(one.clone(), other.clone()) && agree(one.rev(), other.rev())
 }
 
-/// Whether origins get the same requests, and their responses are stored on the same terms.
-fn fetches_alike(
-    one: (&Distribution, &CacheBehavior),
-    other: (&Distribution, &CacheBehavior),
-) -> bool {
-    fn settings<'a>(
-        (site, behavior): (&'a Distribution, &'a CacheBehavior),
-    ) -> impl PartialEq + 'a {
-        let targets: Vec<_> = site.origins_of(behavior).map(addressing).collect();
-        // A function may choose any origin or group by its id.
-        let choices = request_function(behavior).map(|_| {
-            let origins: Vec<_> = site.origins.iter().map(|it| (&it.id, addressing(it))).collect();
-            (origins, &site.origin_groups)
-        });
-        let errors = site.custom_error_responses.iter();
-        let errors: Vec<_> =
-            errors.map(|it| (it.error_code, it.error_caching_min_ttl_seconds)).collect();
-        let policies = (
-            CachePolicy { name: None, ..behavior.cache_policy.clone() },
-            OriginRequestPolicy { name: None, ..behavior.origin_request_policy.clone() },
-        );
-        let failover = site.group_of(behavior).map(|group| &group.failover_status_codes);
-        let ignored = (&site.ignore_cookies, &site.ignore_headers);
-        let rules = (&site.origin_responses, errors, site.cloudfront_headers);
-        (targets, choices, failover, policies, request_function(behavior), ignored, rules)
-    }
-    settings(one) == settings(other)
-}
-
-/// What decides which response an origin sends; not its timeouts and limits.
-fn addressing(origin: &Origin) -> impl PartialEq + '_ {
-    let Origin { domain_name, http_port, https_port, protocol_policy, origin_path, .. } = origin;
-    let Origin { host, sni, roots, custom_headers, access, rewrite_location, .. } = origin;
-    let server = (domain_name, http_port, https_port, protocol_policy, sni, roots);
-    (server, origin_path, host, custom_headers, access, rewrite_location)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::behavior::PathPattern;
+    use crate::origin::Origin;
 
     const ID: RolloutId = RolloutId(7);
 
