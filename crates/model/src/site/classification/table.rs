@@ -74,7 +74,7 @@ classify! {
     limits:                 Shared,               Staged, Shown,              Allowed;
     geo_restriction:        Shared,               Staged, Shown,              Allowed;
     logging:                Shared,               Staged, Blind(Operations),  DeniedPart(PREFIX);
-    cloudfront_headers:     Salted,               Staged, Shown,              Allowed;
+    cloudfront_headers:     Salted,               Staged, Blind(Responses),   Allowed;
     cloudfront_statuses:    Shared,               Staged, Shown,              Allowed;
 }
 
@@ -98,8 +98,8 @@ classify! {
     bypass:                  Shared,                   Staged, Shown,                  Allowed;
     fallback_page:           Shared,                   Staged, Blind(Responses),       Allowed;
     esi:                     Keyed,                    Staged, Blind(Responses),       Allowed;
-    esi_content_types:       Keyed,                    Staged, Shown,                  Allowed;
-    prefetch_segments:       Shared,                   Staged, Shown,                  Allowed;
+    esi_content_types:       Keyed,                    Staged, Blind(Responses),       Allowed;
+    prefetch_segments:       Shared,                   Staged, Blind(Origins),         Allowed;
 }
 
 classify! {

@@ -80,3 +80,14 @@ fn log_prefix_needs_a_token_for_the_mesh_unless_it_stays() {
     assert_eq!(logged("").changed_mesh_setting(Some(&known)), Some("logging.prefix"));
     assert_eq!(site(|_| {}).changed_mesh_setting(Some(&known)), None);
 }
+
+#[test]
+fn rehearsal_is_blind_to_esi_types_cloudfront_headers_and_prefetches() {
+    let spots = |candidate| Vec::from_iter(site(|_| {}).blind_spots(&candidate));
+    let html = "text/html".to_owned().try_into().unwrap();
+    let with_types = site(|it| it.default_cache_behavior.esi_content_types.push(html));
+    let with_prefetches = site(|it| it.default_cache_behavior.prefetch_segments = true);
+    assert_eq!(spots(with_types), [BlindSpot::Responses]);
+    assert_eq!(spots(site(|it| it.cloudfront_headers = true)), [BlindSpot::Responses]);
+    assert_eq!(spots(with_prefetches), [BlindSpot::Origins]);
+}
