@@ -66,7 +66,7 @@ classify! {
     default_root_object:    Keyed,                Staged, Shown,              Allowed;
     index_file:             Keyed,                Staged, Shown,              Allowed;
     origin_responses:       Salted,               Staged, Blind(Origins),     Allowed;
-    rules:                  Keyed,                Staged, BlindTo(rules),     Allowed;
+    rules:                  SaltedIf(bypasses),   Staged, BlindTo(rules),     Allowed;
     challenge:              Shared,               Staged, Shown,              Allowed;
     crawlers:               Shared,               Staged, Shown,              Allowed;
     ignore_cookies:         Salted,               Staged, Shown,              Allowed;
@@ -95,7 +95,7 @@ classify! {
     field_level_encryption:  Shared,                   Staged, Blind(Operations),      Allowed;
     real_time_log_config:    Shared,                   Staged, Blind(Operations),      Allowed;
     functions:               SaltedIf(viewer_request), Staged, BlindTo(on_response),     Allowed;
-    bypass:                  Shared,                   Staged, Shown,                  Allowed;
+    bypass:                  Salted,                   Staged, Shown,                  Allowed;
     fallback_page:           Shared,                   Staged, Blind(Responses),       Allowed;
     esi:                     Keyed,                    Staged, Blind(Responses),       Allowed;
     esi_content_types:       Keyed,                    Staged, Blind(Responses),       Allowed;
@@ -162,6 +162,15 @@ fn error_ttls(old: &Distribution, new: &Distribution) -> bool {
         errors.map(|it| (it.error_code, it.error_caching_min_ttl_seconds)).collect()
     };
     ttls(old) != ttls(new)
+}
+
+/// What one version keeps out of the cache, the other must not store for it. The paths and headers
+/// that rules set are in the cache key.
+fn bypasses(old: &Distribution, new: &Distribution) -> bool {
+    fn bypassing(site: &Distribution) -> impl Iterator<Item = impl PartialEq> {
+        site.rules.iter().filter(|rule| rule.bypass_cache).map(|rule| (&rule.when, rule.mode))
+    }
+    bypassing(old).ne(bypassing(new))
 }
 
 fn rules(old: &Distribution, new: &Distribution) -> Vec<BlindSpot> {

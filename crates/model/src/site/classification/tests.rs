@@ -5,6 +5,7 @@ use serde::de::{Deserialize, Deserializer, Error as _, Visitor};
 
 use super::*;
 use crate::logging::{LogFormat, Logging};
+use crate::rule::Rule;
 
 /// Notes the keys that a struct accepts.
 struct KeysOf<'a>(&'a mut BTreeSet<&'static str>);
@@ -90,4 +91,17 @@ fn rehearsal_is_blind_to_esi_types_cloudfront_headers_and_prefetches() {
     assert_eq!(spots(with_types), [BlindSpot::Responses]);
     assert_eq!(spots(site(|it| it.cloudfront_headers = true)), [BlindSpot::Responses]);
     assert_eq!(spots(with_prefetches), [BlindSpot::Origins]);
+}
+
+#[test]
+fn versions_that_bypass_the_cache_differently_share_no_copies() {
+    let plain = site(|_| {});
+    let shares = |old: Distribution| {
+        fetches_alike((&old, &old.default_cache_behavior), (&plain, &plain.default_cache_behavior))
+    };
+    let session = "session".to_owned().try_into().unwrap();
+    let with_rule = |rule| site(|it| it.rules = vec![rule].into());
+    assert!(!shares(site(|it| it.default_cache_behavior.bypass.cookies.push(session))));
+    assert!(!shares(with_rule(Rule { bypass_cache: true, ..Rule::default() })));
+    assert!(shares(with_rule(Rule { block: true, ..Rule::default() })));
 }
