@@ -3,28 +3,24 @@
 //! Without TLS, HTTP/1 and HTTP/2 with prior knowledge (RFC 9113 §3.3) share the port; the first
 //! bytes tell which one a viewer uses. With TLS, the handshake decides.
 
+use std::io;
 use std::net::SocketAddr;
-use std::num::NonZeroU64;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::{fmt, io};
 
 use bytes::{Buf, BytesMut};
 use http_core::tls::HTTP_2;
-use model::{Host, Viewer};
-use serve::{Channel, Scheme};
 use tokio::io::AsyncReadExt;
 use tokio::time::{self, Instant};
 
-use crate::places::{Place, Seat};
+use crate::caller::Caller;
+use crate::http2::PREFACE;
+use crate::places::Place;
 use crate::socket::Socket;
 use crate::terms::Terms;
 use crate::tls::handshake::{self, Security};
 use crate::tls::settings;
 use crate::{http1, http2, proxy_header};
 
-/// The first bytes of an HTTP/2 connection (RFC 9113 §3.4).
-pub(crate) const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 /// Bytes to read at first to detect the protocol; they may already contain the first request.
 const FIRST_BYTES: usize = 8 * 1024;
 
@@ -33,53 +29,6 @@ pub(crate) struct Guest<S> {
     pub(crate) stream: S,
     pub(crate) viewer: SocketAddr,
     pub(crate) place: Place,
-}
-
-/// Who is at the other end of a connection, and how it was made.
-#[derive(Clone, Debug)]
-pub(crate) struct Caller {
-    /// Tells it from a later connection with the same address and port.
-    id: Option<NonZeroU64>,
-    pub(crate) address: SocketAddr,
-    /// The host for which TLS was negotiated; none without TLS.
-    pub(crate) secured_for: Option<Host>,
-    /// The version of TLS and its cipher.
-    pub(crate) tls: Option<(&'static str, &'static str)>,
-    pub(crate) seat: Arc<Seat>,
-}
-
-impl Caller {
-    pub(crate) fn new(
-        address: SocketAddr,
-        secured_for: Option<Host>,
-        tls: Option<(&'static str, &'static str)>,
-        seat: Arc<Seat>,
-    ) -> Caller {
-        static NEXT_ID: AtomicU64 = AtomicU64::new(1);
-        let id = NonZeroU64::new(NEXT_ID.fetch_add(1, Relaxed));
-        Caller { id, address, secured_for, tls, seat }
-    }
-
-    pub(crate) fn viewer(&self) -> Viewer {
-        Viewer::at(self.address.ip())
-    }
-
-    pub(crate) fn channel(&self) -> Channel {
-        Channel { id: self.id, is_from_proxy: false, port: self.address.port(), tls: self.tls }
-    }
-
-    pub(crate) fn scheme(&self) -> Scheme {
-        match self.secured_for {
-            Some(_) => Scheme::Https,
-            None => Scheme::Http,
-        }
-    }
-}
-
-impl fmt::Display for Caller {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(&self.address, f)
-    }
 }
 
 /// Why a connection ended before its first request.

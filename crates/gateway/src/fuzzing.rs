@@ -13,17 +13,20 @@ use model::Prefix;
 use tokio::io::DuplexStream;
 use tokio_util::sync::CancellationToken;
 
-use crate::connection::{Guest, PREFACE};
-use crate::http1::{chunked, request, target::Target};
+use crate::connection::Guest;
+use crate::http1::{chunked, request};
+use crate::http2::PREFACE;
 use crate::http2::{aliases::Aliases, frames};
 use crate::http3::frame::{self, Found, Frames, Kind};
 use crate::http3::inbound::{self, Stage, Stop};
 use crate::http3::qpack::instructions::{Instructions, Speaker};
 use crate::http3::{control, head, input::Input, qpack};
+use crate::limits::Limits;
 use crate::places::Places;
 use crate::refusal::Refusal;
 use crate::socket::Socket;
-use crate::terms::{Limits, Tasks, Terms, Visit};
+use crate::target::Target;
+use crate::terms::{Tasks, Terms, Visit};
 
 /// A part of a request.
 #[derive(Debug, PartialEq, Eq)]

@@ -7,9 +7,9 @@ use http_core::fields::{PROXY_CONNECTION, disconnect};
 use http_core::websocket::{self, WEBSOCKET};
 use serve::Body;
 
-use crate::http1::answer::{self, Delimiter};
-use crate::http1::target;
 use crate::refusal::Refusal;
+use crate::response::{self, Delimiter};
+use crate::target;
 
 /// The host of a request. If there are both `:authority` and `Host`, they must be equal (RFC 9113
 /// §8.3.1, RFC 9114 §4.3.1).
@@ -76,10 +76,10 @@ pub(crate) fn settle(method: &Method, answer: serve::Response) -> serve::Respons
         StatusCode::SWITCHING_PROTOCOLS => StatusCode::OK,
         status => status,
     };
-    let delimiter = answer::delimiter(method, Version::HTTP_2, status, &body);
-    answer::settle(&mut headers, method, status, &body, delimiter);
+    let delimiter = response::delimiter(method, Version::HTTP_2, status, &body);
+    response::settle(&mut headers, method, status, &body, delimiter);
     if !headers.contains_key(DATE)
-        && let Ok(date) = HeaderValue::try_from(answer::date())
+        && let Ok(date) = HeaderValue::try_from(response::date())
     {
         headers.insert(DATE, date);
     }

@@ -13,9 +13,7 @@ pub(crate) mod chunked;
 pub(crate) mod connection;
 pub(crate) mod exchange;
 pub(crate) mod link;
-pub(crate) mod output;
 pub(crate) mod request;
-pub(crate) mod target;
 pub(crate) mod upload;
 
 #[cfg(test)]

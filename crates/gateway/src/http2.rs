@@ -34,7 +34,7 @@ use model::limits::streams::{
 use model::limits::{CHUNK_BYTES_MAX, HEADER_BYTES_MAX, HEADER_FIELDS_MAX, URL_BYTES_MAX};
 use tokio::time::{self, Instant};
 
-use crate::connection::Caller;
+use crate::caller::Caller;
 use crate::http2::connection::Connection;
 use crate::http2::pulse::Pulse;
 use crate::http2::watched::Watched;
@@ -91,3 +91,6 @@ fn handshake<S: Socket>(socket: Watched<S>) -> Handshake<Watched<S>, Bytes> {
         .max_send_buffer_size(CHUNK_BYTES_MAX)
         .handshake(socket)
 }
+
+/// The first bytes of an HTTP/2 connection (RFC 9113 §3.4).
+pub(crate) const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";

@@ -3,10 +3,12 @@
 //!
 //! The connection that has been idle the longest is closed; if one viewer has too many, one of its
 //! own. A connection is idle while no request on it is being answered, even if a head arrives
-//! slowly. If none is idle, one is closed that has [long waited](crate::waiting) for a response.
+//! slowly. If none is idle, one is closed that has [long waited](waiting) for a response.
 //! Otherwise a new one has to wait, or is refused if its viewer has too many.
 //!
 //! Connections of trusted proxies count towards the total, but not towards any viewer's limit.
+
+pub(crate) mod waiting;
 
 use std::collections::BTreeMap;
 use std::ops::RangeBounds;
@@ -19,8 +21,8 @@ use model::Subscriber;
 use tokio::task::AbortHandle;
 use tokio::time::{self, Instant};
 
-use crate::terms::Limits;
-use crate::waiting::{self, Stalled, Waiting};
+use crate::limits::Limits;
+use crate::places::waiting::{Stalled, Waiting};
 
 /// The smallest default limit of connections per viewer: a few browsers behind one address.
 const EACH_MIN: usize = 100;
@@ -308,7 +310,7 @@ mod tests {
     use model::limits::origins::VIEWER_WAIT_MIN;
 
     use super::*;
-    use crate::waiting::ResponseFuture;
+    use crate::places::waiting::ResponseFuture;
 
     fn subscriber(last: u8) -> Option<Subscriber> {
         Some(Viewer::at([192, 0, 2, last].into()).subscriber())

@@ -9,7 +9,6 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use futures_util::{StreamExt, stream};
 use http::StatusCode;
-use model::limits::{VIEWER_CONNECTIONS_MAX, VIEWER_DRAIN, VIEWER_HEAD, VIEWER_IDLE, VIEWER_STALL};
 use model::{Host, Prefix, Subscriber, Viewer};
 use policy::TlsTerms;
 use serve::{Body, BodyError, Response, World};
@@ -18,42 +17,12 @@ use tokio::time;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::connection::Caller;
-use crate::http1::target;
+use crate::caller::Caller;
+use crate::limits::Limits;
+use crate::places::waiting::{self, ResponseFuture};
 use crate::refusal::Refusal;
 use crate::shutdown::Shutdown;
-use crate::waiting::{self, ResponseFuture};
-
-/// A listener's limits for viewers.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Limits {
-    /// Connections at once.
-    pub connections: usize,
-    /// Connections of one viewer at once; unless given, a tenth of all.
-    pub connections_per_viewer: Option<usize>,
-    /// Time to receive a request's head: for the first request since the connection was accepted,
-    /// for later ones since their first byte.
-    pub head: Duration,
-    /// Time that a connection may stay open between requests.
-    pub idle: Duration,
-    /// How long a body may wait for its viewer before that must have read or sent enough of it.
-    pub stall: Duration,
-    /// Time for running responses to finish after shutdown began.
-    pub drain: Duration,
-}
-
-impl Default for Limits {
-    fn default() -> Limits {
-        Limits {
-            connections: VIEWER_CONNECTIONS_MAX,
-            connections_per_viewer: None,
-            head: VIEWER_HEAD,
-            idle: VIEWER_IDLE,
-            stall: VIEWER_STALL,
-            drain: VIEWER_DRAIN,
-        }
-    }
-}
+use crate::target;
 
 /// How viewers' connections are treated.
 #[derive(Clone, Debug, Default)]

@@ -13,6 +13,7 @@ pub(crate) mod watched;
 pub(crate) mod operators;
 pub(crate) mod tickets;
 pub(crate) mod settings;
+pub(crate) mod error;
 mod chain;
 pub(crate) mod challenge;
 pub(crate) mod handshake;

@@ -1,91 +1,11 @@
-//! Writes the head of a response to a viewer, and decides how its body is delimited.
-
-use std::time::SystemTime;
+//! Writes the head of a response to a viewer.
 
 use bytes::{BufMut, BytesMut};
-use http::header::{
-    CONNECTION, CONTENT_LENGTH, DATE, HeaderName, HeaderValue, TRANSFER_ENCODING, UPGRADE,
-};
-use http::{HeaderMap, Method, StatusCode, Version};
+use http::header::DATE;
+use http::{HeaderMap, StatusCode, Version};
 use model::fields::{Common, Patched};
-use serve::Body;
 
-use crate::http1::request::After;
-
-/// Fields about the connection.
-static OURS: [HeaderName; 4] =
-    [CONNECTION, TRANSFER_ENCODING, UPGRADE, HeaderName::from_static("keep-alive")];
-
-/// How the body of a response is delimited (RFC 9112 §6.3).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Delimiter {
-    /// There is no body, whatever the fields say: a response to `HEAD`, or a 204 or 304.
-    NoBody,
-    /// By its length.
-    Length(u64),
-    /// By chunked coding.
-    Chunks,
-    /// By the end of the connection: a WebSocket, or in HTTP/1.0 a body of unknown length.
-    Close,
-}
-
-/// How a response with `status` and `body` to `method` is delimited.
-pub(crate) fn delimiter(
-    method: &Method,
-    version: Version,
-    status: StatusCode,
-    body: &Body,
-) -> Delimiter {
-    match body.bytes() {
-        _ if has_no_body(status) || *method == Method::HEAD => Delimiter::NoBody,
-        _ if status == StatusCode::SWITCHING_PROTOCOLS => Delimiter::Close,
-        Some(bytes) => Delimiter::Length(bytes),
-        None if version == Version::HTTP_10 => Delimiter::Close,
-        None => Delimiter::Chunks,
-    }
-}
-
-/// Removes the fields about the connection from `headers`, and corrects those about the body's
-/// length. Returns whether the fields asked to close the connection.
-pub(crate) fn settle(
-    headers: &mut HeaderMap,
-    method: &Method,
-    status: StatusCode,
-    body: &Body,
-    delimiter: Delimiter,
-) -> After {
-    let closes = headers.get(CONNECTION).is_some_and(|value| value == "close");
-    if headers.keys().any(|name| OURS.contains(name)) {
-        OURS.iter().for_each(|name| drop(headers.remove(name)));
-    }
-    match delimiter {
-        Delimiter::Length(bytes) => caching::set_length(headers, bytes),
-        Delimiter::NoBody if *method == Method::HEAD && !has_no_body(status) => {
-            announce(headers, body);
-        }
-        Delimiter::NoBody | Delimiter::Chunks | Delimiter::Close => {
-            headers.remove(CONTENT_LENGTH);
-        }
-    }
-    if closes { After::Close } else { After::Keep }
-}
-
-/// Whether a response with this status has no body and no length (RFC 9110 §8.6).
-fn has_no_body(status: StatusCode) -> bool {
-    [StatusCode::NO_CONTENT, StatusCode::NOT_MODIFIED].contains(&status)
-}
-
-/// Adds the length that the body would have to a response to `HEAD` (RFC 9110 §9.3.2), unless the
-/// fields already state one.
-pub(crate) fn announce(headers: &mut HeaderMap, body: &Body) {
-    match body {
-        Body::Empty => {}
-        Body::Whole { bytes, .. } | Body::Stream { bytes: Some(bytes), .. } => {
-            headers.entry(CONTENT_LENGTH).or_insert_with(|| HeaderValue::from(*bytes));
-        }
-        Body::Stream { bytes: None, .. } => {}
-    }
-}
+use crate::response::{After, Delimiter, date};
 
 /// Writes the final head.
 pub(crate) fn write(
@@ -106,7 +26,8 @@ pub(crate) fn write(
     end(out, version, after);
 }
 
-/// Whether the head of a plain hit needs no [`settle`]: it states how the body is delimited.
+/// Whether the head of a plain hit needs no [`settle`](crate::response::settle): it states how the
+/// body is delimited.
 pub(crate) fn is_settled(head: &Patched, delimiter: Delimiter) -> bool {
     let stated = head.get(const { Common::named("content-length") });
     let stated = stated.and_then(|digits| str::from_utf8(digits).ok()?.parse().ok());
@@ -175,18 +96,16 @@ fn field(out: &mut BytesMut, name: &[u8], value: &[u8]) {
     out.put_slice(b"\r\n");
 }
 
-/// The value of `Date` for a response that has none (RFC 9110 §6.6.1).
-#[expect(clippy::disallowed_methods, reason = "for answers of ours, which `serve` never dated")]
-pub(crate) fn date() -> String {
-    httpdate::fmt_http_date(SystemTime::now())
-}
-
 #[cfg(test)]
 mod tests {
     use bytes::Bytes;
     use futures_util::{StreamExt, stream};
+    use http::Method;
+    use http::header::{CONTENT_LENGTH, HeaderValue};
+    use serve::Body;
 
     use super::*;
+    use crate::response::{delimiter, settle};
 
     fn streamed() -> Body {
         Body::Stream { stream: stream::empty().boxed(), bytes: None }

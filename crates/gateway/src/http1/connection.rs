@@ -14,9 +14,8 @@ use serve::Body;
 use tokio::io::AsyncWriteExt;
 use tokio::time::{self, Instant};
 
-use crate::connection::Caller;
+use crate::caller::Caller;
 use crate::handover::IDLE_GRACE;
-use crate::http1::answer::Delimiter;
 use crate::http1::chunked::{Decoder, Found};
 use crate::http1::exchange::{self, End, Exchange};
 use crate::http1::link::{Came, Link};
@@ -24,6 +23,7 @@ use crate::http1::request::{self, Head};
 use crate::http1::upload::upload;
 use crate::places::Place;
 use crate::refusal::Refusal;
+use crate::response::Delimiter;
 use crate::socket::Socket;
 use crate::terms::Terms;
 

@@ -25,14 +25,15 @@ use model::limits::websockets;
 use serve::{Body, Chunk, Delivery, Headers, Response};
 
 use crate::clock::Pace;
-use crate::http1::answer::{self, Delimiter};
+use crate::http1::answer;
 use crate::http1::chunked::Decoder;
 use crate::http1::link::Link;
-use crate::http1::request::{After, Head, Trailers, Upfront};
+use crate::http1::request::{Head, Trailers, Upfront};
 use crate::http1::upload::Upload;
+use crate::places::waiting::ResponseFuture;
 use crate::refusal::Refusal;
+use crate::response::{self, After, Delimiter};
 use crate::socket::Socket;
-use crate::waiting::ResponseFuture;
 
 const CONTINUE: &[u8] = b"HTTP/1.1 100 Continue\r\n\r\n";
 const LINE_END: &[u8] = b"\r\n";
@@ -222,7 +223,7 @@ impl<'a, S: Socket> Exchange<'a, S> {
     fn begin(&mut self, response: Response) {
         let Response { status, headers, body, delivery } = response;
         self.delivery = delivery;
-        let delimiter = answer::delimiter(&self.method, self.version, status, &body);
+        let delimiter = response::delimiter(&self.method, self.version, status, &body);
         if delimiter == Delimiter::Close || self.link.is_closing() || !self.can_skip() {
             self.after = After::Close;
         }
@@ -249,7 +250,7 @@ impl<'a, S: Socket> Exchange<'a, S> {
         body: &Body,
         delimiter: Delimiter,
     ) {
-        if answer::settle(&mut headers, &self.method, status, body, delimiter) == After::Close {
+        if response::settle(&mut headers, &self.method, status, body, delimiter) == After::Close {
             self.after = After::Close;
         }
         if status == StatusCode::SWITCHING_PROTOCOLS

@@ -12,10 +12,11 @@ use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, WaitForCancellationFutureOwned};
 
 use crate::clock::Clock;
-use crate::http1::output::Output;
 use crate::interims::Interims;
+use crate::limits::Limits;
+use crate::output::Output;
 use crate::socket::Socket;
-use crate::terms::{Limits, Terms};
+use crate::terms::Terms;
 
 /// Bytes to read at once while waiting for a head.
 pub(crate) const READ_BYTES: usize = 8 * 1024;

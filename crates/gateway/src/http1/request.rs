@@ -6,12 +6,12 @@ use http::{HeaderMap, HeaderValue, Method, Version};
 use http_core::fields::{self, lists};
 use http_core::flaw::Flaw;
 use http_core::framing::{self, Length};
-use http_core::scan;
 use http_core::start_line::words;
-use http_core::websocket;
+use http_core::{scan, websocket};
 
-use crate::http1::target::{self, Target};
 use crate::refusal::Refusal;
+use crate::response::After;
+use crate::target::{self, Target};
 
 /// A request without its body.
 #[derive(Debug)]
@@ -34,17 +34,6 @@ pub(crate) struct Head {
     pub(crate) trailers: Trailers,
     /// The `Sec-WebSocket-Accept` to answer with, if it asks for a WebSocket.
     pub(crate) websocket: Option<HeaderValue>,
-}
-
-/// Whether a connection stays open after an exchange.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum After {
-    /// It stays open for the next request.
-    Keep,
-    /// It is closed.
-    Close,
-    /// It is a WebSocket from then on, and closed behind that.
-    Switch,
 }
 
 /// Whether a viewer sends its body at once.

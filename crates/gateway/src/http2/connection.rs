@@ -19,8 +19,8 @@ use model::limits::streams::{VIEWER_CONNECTION_WINDOW, VIEWER_WINDOW};
 use tokio::time::Instant;
 use tokio_util::sync::WaitForCancellationFutureOwned;
 
+use crate::caller::Caller;
 use crate::clock::Clock;
-use crate::connection::Caller;
 use crate::http2::alarm::Alarm;
 use crate::http2::batched::Flusher;
 use crate::http2::exchange;

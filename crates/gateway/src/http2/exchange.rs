@@ -15,13 +15,13 @@ use http::Request;
 use model::limits::streams::RESET_DELAY;
 use tokio::time::sleep;
 
-use crate::connection::Caller;
+use crate::caller::Caller;
 use crate::http2::body::{End, Outbody};
 use crate::http2::inbound;
 use crate::http2::pulse::Pulse;
 use crate::interims::Interims;
+use crate::places::waiting::ResponseFuture;
 use crate::terms::Terms;
-use crate::waiting::ResponseFuture;
 
 /// Answers `request`.
 pub(crate) async fn run(

@@ -10,9 +10,9 @@ use bytes::{BufMut, BytesMut};
 use http::uri::PathAndQuery;
 use model::limits::URL_BYTES_MAX;
 
-use crate::connection::PREFACE;
+use crate::http2::PREFACE;
 use crate::http2::aliases::Aliases;
-use crate::http3::qpack::huffman;
+use crate::huffman;
 
 /// Bytes of a frame before its payload (RFC 9113 §4.1).
 const HEADER: usize = 9;

@@ -6,8 +6,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::StreamExt;
-use futures_util::stream;
+use futures_util::{StreamExt, stream};
 use h2::RecvStream;
 use h2::ext::Protocol;
 use http::header::{CONTENT_LENGTH, EXPECT};
@@ -19,14 +18,13 @@ use model::limits::{HEADER_BYTES_MAX, HEADER_FIELDS_MAX, URL_BYTES_MAX};
 use serve::{Body, BodyError, BodyStream, Chunk, Delivery, Interim};
 use tokio::time;
 
+use crate::caller::Caller;
 use crate::clock::Pace;
-use crate::connection::Caller;
-use crate::heads;
-use crate::http1::target;
 use crate::http2::aliases::Aliases;
 use crate::http2::intake::Reading;
 use crate::http2::pulse::Pulse;
 use crate::refusal::Refusal;
+use crate::{heads, target};
 
 /// Converts a request; `stall` is how long its body may wait for the viewer.
 pub(crate) fn request(

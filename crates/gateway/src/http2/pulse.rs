@@ -17,7 +17,7 @@ use crate::clock::Pace;
 use crate::http2::aliases::Aliases;
 use crate::http2::intake::Intake;
 use crate::http2::outflow::Outflow;
-use crate::terms::Limits;
+use crate::limits::Limits;
 
 /// The shortest time between two checks, however short the limits are.
 const LOOK_AGAIN_MIN: Duration = Duration::from_millis(10);

@@ -16,10 +16,10 @@ use model::limits::{CHUNK_BYTES_MAX, PACE_BYTES_PER_SECOND_MIN};
 use serve::{BodyError, Chunk, Delivery};
 use tokio::time;
 
-use crate::http1::output::Output;
 use crate::http3::link::Link;
 use crate::http3::outbound::Outbound;
 use crate::http3::{frame, qpack};
+use crate::output::Output;
 use crate::uptake::Patience;
 
 /// Bytes of the head of a `DATA` frame.

@@ -3,12 +3,11 @@
 //! There is one control stream, and one each for the QPACK encoder and decoder. They must not end.
 //! Streams of unknown types are not read.
 
-use std::collections::VecDeque;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
-use std::sync::{Mutex, PoisonError};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::SeqCst;
 
 use bytes::Bytes;
-use model::limits::streams::{CONTROL_FRAME_BYTES_MAX, VIEWER_STREAMS_MAX};
+use model::limits::streams::CONTROL_FRAME_BYTES_MAX;
 use quinn::{ReadError, RecvStream};
 
 use crate::http3::code::Code;
@@ -172,38 +171,6 @@ pub(crate) fn update(mut content: Bytes) -> Result<(u64, Priority), Code> {
     if is_request { Ok((id / 4, Priority::parse(&content))) } else { Err(Code::IdError) }
 }
 
-/// Priorities that the viewer changed, until their responses know.
-#[derive(Default)]
-pub(crate) struct Urgencies {
-    count: AtomicUsize,
-    changed: Mutex<VecDeque<(u64, Priority)>>,
-}
-
-impl Urgencies {
-    /// The new rank of the response on the stream `index`, if it changed since the last call.
-    pub(crate) fn changed(&self, index: u64) -> Option<i32> {
-        if self.count.load(SeqCst) == 0 {
-            return None;
-        }
-        let mut changed = self.changed.lock().unwrap_or_else(PoisonError::into_inner);
-        let place = changed.iter().position(|(changed, _)| *changed == index)?;
-        let (_, priority) = changed.remove(place)?;
-        self.count.store(changed.len(), SeqCst);
-        Some(priority.rank(index))
-    }
-
-    fn change(&self, index: u64, priority: Priority) {
-        let mut changed = self.changed.lock().unwrap_or_else(PoisonError::into_inner);
-        changed.retain(|(known, _)| *known != index);
-        changed.push_back((index, priority));
-        // The oldest are about responses that are long over.
-        if changed.len() > VIEWER_STREAMS_MAX as usize {
-            changed.pop_front();
-        }
-        self.count.store(changed.len(), SeqCst);
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -243,17 +210,8 @@ mod tests {
     }
 
     #[test]
-    fn a_response_learns_its_new_priority_once() {
-        let urgencies = Urgencies::default();
+    fn priority_update_names_a_request_stream() {
         assert_eq!(update(Bytes::from_static(b"\x02u=1")), Err(Code::IdError));
-        let (index, priority) = update(Bytes::from_static(b"\x08u=1")).unwrap();
-        assert_eq!(index, 2);
-        urgencies.change(2, Priority::default());
-        urgencies.change(index, priority);
-        assert_eq!(urgencies.changed(1), None);
-        assert_eq!(urgencies.changed(2), Some(Priority::parse(b"u=1").rank(2)));
-        assert_eq!(urgencies.changed(2), None);
-        (0..1_000).for_each(|index| urgencies.change(index, priority));
-        assert_eq!(urgencies.count.load(SeqCst), VIEWER_STREAMS_MAX as usize);
+        assert_eq!(update(Bytes::from_static(b"\x08u=1")), Ok((2, Priority::parse(b"u=1"))));
     }
 }

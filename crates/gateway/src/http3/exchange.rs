@@ -17,9 +17,8 @@ use serve::{Body, Interim};
 use tokio::time;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
-use crate::connection::Caller;
+use crate::caller::Caller;
 use crate::heads;
-use crate::http1::output::Output;
 use crate::http3::body::{End, Outbody};
 use crate::http3::code::Code;
 use crate::http3::head::{self, Head};
@@ -30,9 +29,10 @@ use crate::http3::priority::Priority;
 use crate::http3::upload::{self, News};
 use crate::http3::{frame, qpack};
 use crate::interims::Interims;
+use crate::output::Output;
 use crate::places::Busy;
+use crate::places::waiting::ResponseFuture;
 use crate::refusal::Refusal;
-use crate::waiting::ResponseFuture;
 
 const PRIORITY: HeaderName = HeaderName::from_static("priority");
 /// How long a request without `Content-Length` may take to show whether it has a body: enough for a

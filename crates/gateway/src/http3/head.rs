@@ -10,12 +10,11 @@ use http_core::framing::{self, Length};
 use model::limits::streams::FIELD_SECTION_BYTES_MAX;
 use model::limits::{HEADER_BYTES_MAX, HEADER_FIELDS_MAX, URL_BYTES_MAX};
 
-use crate::heads;
-use crate::http1::target;
 use crate::http3::code::Code;
 use crate::http3::inbound::Stop;
 use crate::http3::qpack::{Line, Lines, Undecodable};
 use crate::refusal::Refusal;
+use crate::{heads, target};
 
 /// Lines of a section within the size that we announce: each counts 32 bytes (RFC 9114 §4.2.2).
 const LINES_MAX: usize = FIELD_SECTION_BYTES_MAX / 32;

@@ -10,9 +10,9 @@ use model::limits::streams::{
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
 
-use crate::connection::Caller;
+use crate::caller::Caller;
 use crate::http3::code::Code;
-use crate::http3::control::Urgencies;
+use crate::http3::priority::Urgencies;
 use crate::terms::Terms;
 use crate::uptake::Uptake;
 

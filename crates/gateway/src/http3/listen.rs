@@ -25,7 +25,7 @@ use socket2::{Domain, Protocol, SockRef, Socket, Type};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time;
 
-use crate::connection::Caller;
+use crate::caller::Caller;
 use crate::error::GatewayError;
 use crate::http3::code::Code;
 use crate::http3::connection;

@@ -7,8 +7,8 @@ use std::task::{Context, Poll, ready};
 use futures_util::future::BoxFuture;
 use quinn::{SendStream, WriteError};
 
-use crate::http1::output::Output;
 use crate::http3::code::Code;
+use crate::output::Output;
 
 /// Our half of a request stream.
 pub(crate) struct Outbound {

@@ -1,5 +1,10 @@
 //! How urgent a response is to its viewer (RFC 9218).
 
+use std::collections::VecDeque;
+use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
+use std::sync::{Mutex, PoisonError};
+
+use model::limits::streams::VIEWER_STREAMS_MAX;
 use sfv::{Dictionary, ListEntry, Parser};
 
 /// Streams that are ranked apart within one urgency; all later ones share a rank.
@@ -52,6 +57,38 @@ impl Priority {
     }
 }
 
+/// Priorities that the viewer changed, until their responses know.
+#[derive(Default)]
+pub(crate) struct Urgencies {
+    count: AtomicUsize,
+    changed: Mutex<VecDeque<(u64, Priority)>>,
+}
+
+impl Urgencies {
+    /// The new rank of the response on the stream `index`, if it changed since the last call.
+    pub(crate) fn changed(&self, index: u64) -> Option<i32> {
+        if self.count.load(SeqCst) == 0 {
+            return None;
+        }
+        let mut changed = self.changed.lock().unwrap_or_else(PoisonError::into_inner);
+        let place = changed.iter().position(|(changed, _)| *changed == index)?;
+        let (_, priority) = changed.remove(place)?;
+        self.count.store(changed.len(), SeqCst);
+        Some(priority.rank(index))
+    }
+
+    pub(crate) fn change(&self, index: u64, priority: Priority) {
+        let mut changed = self.changed.lock().unwrap_or_else(PoisonError::into_inner);
+        changed.retain(|(known, _)| *known != index);
+        changed.push_back((index, priority));
+        // The oldest are about responses that are long over.
+        if changed.len() > VIEWER_STREAMS_MAX as usize {
+            changed.pop_front();
+        }
+        self.count.store(changed.len(), SeqCst);
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -92,5 +129,18 @@ mod tests {
         ];
         assert!(order.is_sorted_by(|one, next| one > next), "{order:?}");
         assert_eq!([rank("i", 0), rank("i", 9)], [0, 0]);
+    }
+
+    #[test]
+    fn a_response_learns_its_new_priority_once() {
+        let urgencies = Urgencies::default();
+        let priority = Priority::parse(b"u=1");
+        urgencies.change(2, Priority::default());
+        urgencies.change(2, priority);
+        assert_eq!(urgencies.changed(1), None);
+        assert_eq!(urgencies.changed(2), Some(Priority::parse(b"u=1").rank(2)));
+        assert_eq!(urgencies.changed(2), None);
+        (0..1_000).for_each(|index| urgencies.change(index, priority));
+        assert_eq!(urgencies.count.load(SeqCst), VIEWER_STREAMS_MAX as usize);
     }
 }

@@ -4,7 +4,6 @@
 //! other. Without it, each field section stands for itself: it refers to the static table or has
 //! its text. We write text as it is, since Huffman's code saves less than it costs.
 
-pub(crate) mod huffman;
 pub(crate) mod instructions;
 mod table;
 
@@ -13,6 +12,7 @@ use http::header::{self, HeaderName};
 use http::{HeaderMap, StatusCode};
 
 use crate::http3::qpack::table::TABLE;
+use crate::huffman;
 
 /// A field section that is not one, or that refers to a dynamic table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -7,7 +7,7 @@ use rustls::pki_types::CertificateDer;
 use rustls::sign::SigningKey;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
-use crate::tls::certificate::CertificateError;
+use crate::tls::error::CertificateError;
 
 /// The certificates of a file, parsed.
 pub(crate) struct Chain<'a> {

@@ -10,7 +10,8 @@ use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::time::SystemTime;
 
-use crate::tls::certificate::{Certificate, CertificateError};
+use crate::tls::certificate::Certificate;
+use crate::tls::error::CertificateError;
 
 /// The two files of a certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -6,7 +6,8 @@ use std::time::{Duration, SystemTime};
 use model::{CertificateOrigin, Host};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
-use crate::tls::certificate::{Certificate, CertificateError, from_pem};
+use crate::tls::certificate::{Certificate, from_pem};
+use crate::tls::error::CertificateError;
 
 /// A certificate with its private key.
 #[derive(Clone, PartialEq, Eq)]

@@ -15,9 +15,10 @@ use serve::Chunk;
 use super::{Answer, CONTINUE, Exchange};
 use crate::http1::chunked::{Decoder, Found};
 use crate::http1::link::READ_BYTES;
-use crate::http1::request::{After, Upfront};
+use crate::http1::request::Upfront;
 use crate::http1::upload::{Upload, Wish};
 use crate::refusal::Refusal;
+use crate::response::After;
 use crate::socket::Socket;
 
 impl<S: Socket> Exchange<'_, S> {

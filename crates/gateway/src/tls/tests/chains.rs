@@ -5,7 +5,8 @@ use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 use text::pem::PemError;
 
 use super::now;
-use crate::tls::certificate::{Certificate, CertificateError};
+use crate::tls::certificate::Certificate;
+use crate::tls::error::CertificateError;
 use crate::tls::files::{CertificateFile, CertificateFiles};
 use crate::tls::pair::Pair;
 use crate::tls::watched::WatchedCertificate;

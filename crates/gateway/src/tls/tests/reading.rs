@@ -5,7 +5,7 @@ use std::time::Duration;
 use model::CertificateOrigin;
 
 use super::*;
-use crate::tls::certificate::CertificateError;
+use crate::tls::error::CertificateError;
 use crate::tls::pair::Pair;
 
 #[test]

@@ -131,8 +131,9 @@ impl<'a> Absolute<'a> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use http_core::fields;
+
+    use super::*;
 
     fn check(
         line: &'static str,
