@@ -13,7 +13,7 @@ use instant_acme::{Error, Order, OrderStatus, Problem};
 use model::limits::orders::AUTHORITY_POLL;
 use tokio::time::sleep;
 
-use crate::error::{is_of, said};
+use crate::problem::{is_of, said};
 
 /// The pause after a rate limit without `Retry-After`. Such limits are for hours or a week.
 const RATE_LIMITED: Duration = Duration::from_secs(60 * 60);

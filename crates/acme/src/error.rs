@@ -10,6 +10,7 @@ use model::limits::orders::{ORDER_RETRY_MAX, ORDER_TIME};
 
 use crate::busy::Busy;
 use crate::hook::HookError;
+use crate::problem::said;
 
 /// Why an order does not go on.
 #[derive(Debug, thiserror::Error)]
@@ -93,27 +94,11 @@ impl OrderError {
     }
 }
 
-/// Whether a problem is of this type (RFC 8555 §6.7).
-pub(crate) fn is_of(problem: &Problem, kind: &str) -> bool {
-    let named = problem.r#type.as_deref().and_then(|name| name.rsplit(':').next());
-    named == Some(kind)
-}
-
 fn over(proof: Proof) -> &'static str {
     match proof {
         Proof::Http => "HTTP on port 80",
         Proof::Tls => "TLS on port 443",
         Proof::Dns => "DNS",
-    }
-}
-
-/// The problem in the authority's words.
-pub(crate) fn said(problem: &Problem) -> String {
-    let details = problem.subproblems.iter().filter_map(|one| one.detail.as_deref());
-    let all: Vec<&str> = problem.detail.as_deref().into_iter().chain(details).collect();
-    match all.is_empty() {
-        true => problem.r#type.clone().unwrap_or_else(|| "it gives no reason".into()),
-        false => all.join("; "),
     }
 }
 

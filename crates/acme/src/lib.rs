@@ -10,6 +10,7 @@
 
 mod http;
 mod busy;
+mod problem;
 mod error;
 mod account;
 mod place;
@@ -23,8 +24,8 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
 use control::State;
-use control::acme::next::{self, Stage};
 use control::acme::{Change, Failure, Kind};
+use control::orders::next::{self, Stage};
 use follow::{AcmeClient, Follow, change_orders};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -36,7 +37,8 @@ use tokio::time::timeout;
 pub use account::read_eab_key;
 
 use account::Session;
-use error::{OrderError, is_of};
+use error::OrderError;
+use problem::is_of;
 
 /// What the client needs of its node, beside the log.
 pub trait Safe: Send + Sync {

@@ -2,7 +2,8 @@
 //! URL, its challenges, and the private key of the new certificate.
 
 use control::State;
-use control::acme::{Challenge, Change, Order, Proof, next};
+use control::acme::{Challenge, Change, Order, Proof};
+use control::orders::next;
 use instant_acme::{
     Account, AuthorizationStatus, CertificateIdentifier, ChallengeType, Error, Identifier, NewOrder,
 };

@@ -7,7 +7,8 @@
 use std::time::Duration;
 
 use control::State;
-use control::acme::{Placed, Proof, next};
+use control::acme::{Placed, Proof};
+use control::orders::next;
 use follow::reach;
 use futures_util::TryFutureExt;
 use http_client::Call;
@@ -18,9 +19,10 @@ use model::{Host, Level, LogPosition};
 
 use crate::account::account;
 use crate::busy::poll_while;
-use crate::error::{OrderError, is_of};
+use crate::error::OrderError;
 use crate::hook::{self, Action};
 use crate::http::connect;
+use crate::problem::is_of;
 use crate::{Claimed, Client};
 
 /// How long nodes may take to apply a challenge.

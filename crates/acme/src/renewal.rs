@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use control::State;
-use control::acme::{Change, next};
+use control::acme::Change;
+use control::orders::next;
 use follow::Follow;
 use instant_acme::{CertificateIdentifier, Error, RenewalInfo};
 use model::{Certificate, Host, Tier};

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use control::State;
-use control::acme::{Change, next};
+use control::acme::Change;
+use control::orders::next;
 use instant_acme::{Error, RevocationReason, RevocationRequest};
 use rustls::pki_types::CertificateDer;
 use tokio::time::sleep;

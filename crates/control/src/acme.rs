@@ -3,13 +3,11 @@
 //! An edge claims the order for one host, and works on it until it has the certificate. What it
 //! would need to continue is in the log: the order's URL at the authority, the challenges, which
 //! all edges answer, and the private key, in the vault. So any edge can continue the order when the
-//! claim has expired. Here is only what the mesh agrees on; [`next`] decides what an edge does, and
-//! the crate `acme` does it.
+//! claim has expired. Here is only what the mesh agrees on; [`crate::orders`] decides what an edge
+//! does, and the crate `acme` does it.
 
 mod claim;
 mod trouble;
-mod rate_limit;
-pub mod next;
 
 use imbl::OrdMap;
 use model::{Certificate, CertificateAuthority, Host, LogPosition, Sealed, SecretName};
@@ -20,7 +18,6 @@ use crate::invites::Digest;
 use crate::maps;
 
 pub use claim::{Claim, Claimant, Tenure, Watch};
-pub use rate_limit::{FirstIssued, RateLimit};
 pub use trouble::{Failure, Kind, Trouble};
 
 impl Document for CertificateAuthority {

@@ -5,9 +5,8 @@
 //! They are kept in two generations. When the younger one is full, the older one is dropped, and
 //! every copy fetched before its end counts as invalidated, which is always safe (rule R15). To
 //! keep this rare, an edge logs many URLs with one path or directory as that prefix ([`Widener`]).
-//! Until it has applied its viewers' changes, it keeps them as [`Pending`].
+//! Until it has applied its viewers' changes, it keeps them as [`Pending`](crate::Pending).
 
-mod pending;
 mod prefix;
 mod widening;
 
@@ -16,7 +15,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::epochs::{Names, Purged, names};
 
-pub use pending::Pending;
 pub use prefix::Prefix;
 pub use widening::{Room, Widener, Widening};
 

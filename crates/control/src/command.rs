@@ -3,8 +3,8 @@
 mod batch;
 mod envelope;
 mod id;
-mod refusal;
 mod released;
+mod rollout;
 mod settings;
 
 use model::cloudfront::InvalidationBatch;
@@ -15,20 +15,18 @@ use model::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::acme;
 use crate::changes::Changed;
-use crate::document;
-use crate::functions;
 use crate::invites::{Digest, Invitation};
 use crate::owners::Assignment;
-use crate::rollouts::Step;
+pub use crate::refusal::Refusal;
 use crate::times::Times;
 use crate::vault::NewVault;
+use crate::{acme, document, functions};
 
 pub use batch::{Batch, Change, Condition, Restore};
 pub use envelope::{Actor, Envelope};
 pub use id::{CommandId, Fingerprint};
-pub use refusal::Refusal;
+pub use rollout::{Step, Target};
 
 /// A change of the replicated state. Add new kinds at the end, since bincode stores a kind as its
 /// index. Never change an existing kind; only documents such as [`Distribution`] can get new keys.

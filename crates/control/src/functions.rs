@@ -9,8 +9,8 @@ use model::limits::functions::{KEY_BYTES_MAX, STORE_BYTES_MAX, VALUE_BYTES_MAX};
 use model::{DefinitionName, FunctionCode, FunctionStages, LogPosition};
 use serde::{Deserialize, Serialize};
 
-use crate::command::Refusal;
 use crate::maps;
+use crate::refusal::Refusal;
 
 /// The code of a function at one time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

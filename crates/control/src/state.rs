@@ -13,6 +13,7 @@ mod downgrade;
 mod events;
 mod functions;
 mod distributions;
+pub(crate) mod ordered_hosts;
 mod outcomes;
 mod owners;
 mod purges;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use model::limits::{LEASE, LEASE_MAX, LEASE_MIN, RECHECK, RECHECK_MAX, RECHECK_MIN};
 use serde::{Deserialize, Serialize};
 
-use crate::command::Refusal;
+use crate::refusal::Refusal;
 
 /// How long nodes may serve cached copies without confirmation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -14,8 +14,8 @@ use model::limits::secrets::{ANNOUNCEMENT_BYTES_MAX, SECRET_BYTES_MAX, SECRETS_B
 use model::{LogPosition, NodeName, PublicKey, Sealed, SecretName, SignedKey};
 use serde::{Deserialize, Serialize};
 
-use crate::command::Refusal;
 use crate::maps;
+use crate::refusal::Refusal;
 
 pub use duty::{Duty, Trust};
 

@@ -16,8 +16,8 @@ use model::{LogPosition, Moment};
 use wire::log::{Ask, Told};
 
 use crate::Follow;
+use crate::leader::{HOPS_MAX, RETRY, toward_leader};
 use crate::signal::Signal;
-use crate::submit::{HOPS_MAX, RETRY, toward_leader};
 
 /// The timeout of the node's own questions while nobody answers.
 const PATIENCE: Duration = Duration::from_secs(1);

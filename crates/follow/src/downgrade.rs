@@ -11,8 +11,9 @@ use model::Moment;
 
 use crate::Follow;
 use crate::encoding::encode_envelope;
+use crate::error::SubmitError;
+use crate::leader::RETRY;
 use crate::ports::Peer;
-use crate::submit::{RETRY, SubmitError};
 
 /// How long gossip may take to tell the protocol of a node that has just started.
 const GOSSIP_WAIT: Duration = Duration::from_secs(3);

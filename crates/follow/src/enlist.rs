@@ -15,7 +15,8 @@ use model::{Level, LogPosition, Moment};
 use wire::log::Fate;
 
 use crate::encoding::encode_envelope;
-use crate::submit::{HOPS_MAX, carry_once, submit};
+use crate::leader::HOPS_MAX;
+use crate::submit::{carry_once, submit};
 use crate::{Follow, gather};
 
 /// The timeout of one attempt to enter.

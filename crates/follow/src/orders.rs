@@ -7,8 +7,9 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use control::acme::next::{self, Edge, Now, Take};
-use control::acme::{Change, Claimant, FirstIssued, Tenure, Watch};
+use control::acme::{Change, Claimant, Tenure, Watch};
+use control::orders::FirstIssued;
+use control::orders::next::{self, Edge, Now, Take};
 use control::{Command, CommandId};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, poll_fn, select};

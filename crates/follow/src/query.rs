@@ -12,8 +12,8 @@ use wire::log::{Ask, Progressed, Told};
 
 use crate::early_purge::Origin;
 use crate::encoding::decode_envelope;
+use crate::leader::{HOPS_MAX, RETRY, toward_leader};
 use crate::search::{Purpose, search};
-use crate::submit::{HOPS_MAX, RETRY, toward_leader};
 use crate::{Follow, confirm, early_purge, receipt};
 
 /// The timeout for a question about the end of the log.

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use control::{Actor, Command, CommandId, Refusal};
+use control::{Actor, Command, CommandId};
 use futures_util::future::{Either, select};
 use model::limits::COMMAND_BYTES_MAX;
 use model::{DistributionName, Level, Moment, NodeName, TokenSecret, WhenFenced};
@@ -14,14 +14,12 @@ use wire::log::{Fate, Progressed, Submission};
 
 use crate::apply::read_outcome;
 use crate::early_purge::Origin;
+use crate::error::SubmitError;
+use crate::leader::{HOPS_MAX, RETRY, toward_leader};
 use crate::ports::ProposeError;
 use crate::receipt::Began;
 use crate::{Follow, batch, downgrade, early_purge, receipt, staging};
 
-/// The number of nodes that may forward a command before it must reach the leader.
-pub(crate) const HOPS_MAX: u8 = 2;
-/// The pause between two tries to find a leader.
-pub(crate) const RETRY: Duration = Duration::from_millis(50);
 /// The result of a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Receipt {
@@ -29,28 +27,6 @@ pub struct Receipt {
     pub id: CommandId,
     /// How far it has come.
     pub progressed: Progressed,
-}
-
-/// Why there is no receipt.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum SubmitError {
-    /// Refused when it was applied: nothing changed.
-    #[error("{0}")]
-    Refused(Refusal),
-    /// Refused before it reached the log: nothing changed.
-    #[error("{0}")]
-    Unacceptable(String),
-    /// It is unknown whether the command took effect. With the same id it is safe to send again.
-    #[error(
-        "unknown: {reason}. The command may or may not take effect; \
-         repeat it with idempotency key {id} to be sure"
-    )]
-    Unknown {
-        /// The id to send it with again.
-        id: CommandId,
-        /// What happened.
-        reason: String,
-    },
 }
 
 /// Who sends a command.
@@ -245,25 +221,6 @@ pub(crate) async fn carry_once(
         }
     }
     Fate::NoLeader
-}
-
-/// The nodes to send a command to: first the supposed leader, then voters, then the seeds.
-pub(crate) fn toward_leader(node: &Follow) -> Vec<NodeName> {
-    let role = node.group.role();
-    let peers = node.members.peers();
-    let mut found: Vec<NodeName> = Vec::new();
-    let known = peers.iter().filter(|peer| Some(peer.instance) == role.leader);
-    let mut leading: Vec<_> = peers.iter().filter(|peer| peer.leads.is_some()).collect();
-    leading.sort_by_key(|peer| std::cmp::Reverse(peer.leads));
-    let voting = peers.iter().filter(|peer| peer.votes);
-    let alive = known.chain(leading).chain(voting).filter(|peer| peer.alive);
-    let names = alive.map(|peer| peer.name.clone()).chain(node.seeds());
-    for name in names {
-        if name != node.name && !found.contains(&name) {
-            found.push(name);
-        }
-    }
-    found
 }
 
 /// The leader's part: puts the command into the log, and waits until it has reached `level`.

@@ -17,7 +17,7 @@ pub struct Prefix {
 impl Prefix {
     /// The longest prefix of a URL. It is never the root directory, and has no `*`, which a purge
     /// would read as a wildcard.
-    pub(super) fn of(host: &Host, path: &Path) -> Option<Prefix> {
+    pub(crate) fn of(host: &Host, path: &Path) -> Option<Prefix> {
         let with_mark = path.without_query().len() + usize::from(path.query().is_some());
         let text = path.as_str().get(..with_mark.min(BYTES_MAX))?;
         Prefix::within(host, text.split('*').next()?)
@@ -39,7 +39,7 @@ impl Prefix {
     }
 
     /// Whether this URL begins with it.
-    pub(super) fn covers(&self, host: &Host, path: &Path) -> bool {
+    pub(crate) fn covers(&self, host: &Host, path: &Path) -> bool {
         self.host == *host && path.as_str().starts_with(&self.text)
     }
 
@@ -49,7 +49,7 @@ impl Prefix {
     }
 
     /// The scope of a purge that covers it.
-    pub(super) fn scope(&self) -> Scope {
+    pub(crate) fn scope(&self) -> Scope {
         let host = Some(self.host.clone());
         let scope = match self.is_path() {
             true => {

@@ -3,9 +3,8 @@
 
 use model::resource::Document;
 
-use crate::command::{Change, Command, Condition};
+use crate::command::{Change, Command, Condition, Step, Target};
 use crate::functions;
-use crate::rollouts::{Step, Target};
 
 impl Command {
     /// The settings of people that it changes; `None` for purges, and for what nodes do themselves.

@@ -7,12 +7,12 @@ use model::limits::orders::ORDER_TEXT_BYTES_MAX;
 use model::limits::secrets::CERTIFICATES_MAX;
 use model::{Certificate, CertificateAuthority, CertificateName, Host, LogPosition, Sealed};
 
-use crate::acme::next::{certificate, is_ordered, ordered_hosts};
 use crate::acme::{Account, Acme, Change, Claim, Failure, Kind, Order, Placed, Trouble};
 use crate::command::{self, Command, Refusal};
 use crate::invites::Digest;
 use crate::owners::Writer;
 use crate::state::State;
+use crate::state::ordered_hosts::{certificate, is_ordered, ordered_hosts};
 use crate::state::table::Source;
 
 impl State {

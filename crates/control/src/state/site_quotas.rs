@@ -14,11 +14,11 @@ use model::limits::rules::{ALL_ADDRESS_ENTRIES_MAX, REDIRECT_LISTS_BYTES_MAX};
 use model::limits::secrets::SECRETS_BYTES_MAX;
 use model::resource::{Document, Key, Kind};
 
-use crate::acme::next::{certificate, ordered_hosts};
 use crate::command::{Actor, Command, Refusal};
 use crate::document::any::VersionedDocument;
 use crate::owners::{Sites, token_for};
 use crate::rollouts::{Rollout, Step, Target};
+use crate::state::ordered_hosts::{certificate, ordered_hosts};
 use crate::state::table::Source;
 use crate::state::{Denial, State};
 use crate::vault;

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
-use control::changes::{Pending, Prefix, Room, Widener, Widening, url_mark};
-use control::{Changed, Command, State};
+use control::changes::{Prefix, Room, Widener, Widening, url_mark};
+use control::{Changed, Command, Pending, State};
 use model::limits::DISTRIBUTIONS_MAX;
 use model::{
     Attributes, DistributionName, Host, Invalidation, LogPosition, Moment, Path, Scope, Secret,

@@ -10,7 +10,8 @@ use model::{Level, LogPosition};
 
 use super::backlog::{Batch, Kind};
 use crate::Follow;
-use crate::submit::{SubmitError, submit};
+use crate::error::SubmitError;
+use crate::submit::submit;
 
 /// The pause before a command is sent again that the leader has not taken.
 const RETRY: Duration = Duration::from_secs(1);

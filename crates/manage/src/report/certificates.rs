@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use control::acme::{FirstIssued, RateLimit, next};
+use control::orders::{FirstIssued, RateLimit, next};
 use control::{Held, State};
 use model::{CertificateOrigin, Host, NodeName, SecretName};
 use wire::gossip::Delivery;

@@ -15,7 +15,7 @@ pub(super) fn encode(node: &Backend) -> String {
     let applied = follow.replica.applied();
     let peers = follow.members.peers();
     let date = Machine.since_1970().as_secs();
-    let late = control::acme::next::late(&follow.replica.state(), date);
+    let late = control::orders::next::late(&follow.replica.state(), date);
     let disks = store.disks();
     let all = |count: fn(&DiskStatus) -> u64| disks.iter().map(count).sum();
     let readings = Readings {

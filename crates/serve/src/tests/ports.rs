@@ -11,7 +11,7 @@ use std::time::{Duration, SystemTime};
 use arc_swap::{ArcSwap, Guard};
 use bytes::Bytes;
 use caching::Coding;
-use control::changes::Pending;
+use control::Pending;
 use control::{Changed, State, Tentative};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};

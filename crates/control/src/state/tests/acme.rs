@@ -8,8 +8,9 @@ use model::{
 };
 
 use super::*;
-use crate::acme::next::{self, Edge, Now, Stage, Take};
-use crate::acme::{Account, Change, Claimant, Failure, FirstIssued, Kind, Proof, Watch};
+use crate::acme::{Account, Change, Claimant, Failure, Kind, Proof, Watch};
+use crate::orders::FirstIssued;
+use crate::orders::next::{self, Edge, Now, Stage, Take};
 use crate::vault::{Drawn, NewVault};
 
 mod rate_limit;

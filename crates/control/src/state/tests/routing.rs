@@ -1,7 +1,7 @@
 use model::Zone;
 
 use super::*;
-use crate::acme::next;
+use crate::orders::next;
 
 fn host(name: &str) -> Host {
     Host::parse(name).unwrap()

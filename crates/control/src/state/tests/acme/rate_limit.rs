@@ -3,7 +3,7 @@
 use model::Zone;
 
 use super::*;
-use crate::acme::RateLimit;
+use crate::orders::RateLimit;
 
 const LETS_ENCRYPT: &str = "https://acme-v02.api.letsencrypt.org/directory";
 /// A week for 50 certificates: about 202 minutes.

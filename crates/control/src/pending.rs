@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use model::limits::{CHANGES_QUEUED_MAX, SCOPES_MAX};
 use model::{Attributes, DistributionName, Effect, Invalidation, Secret, Tags};
 
-use super::{Changed, Prefix, url_mark};
+use crate::changes::{Changed, Prefix, url_mark};
 use crate::command::Command;
 use crate::epochs::names;
 

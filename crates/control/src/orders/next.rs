@@ -3,13 +3,14 @@
 
 use std::collections::BTreeSet;
 
-use model::{
-    Certificate, CertificateName, CertificateOrigin, Host, LogPosition, Moment, SecretName,
-};
+use model::{Certificate, Host, LogPosition, Moment};
 
-use crate::acme::{Account, Claimant, FirstIssued, Order, Placed, RateLimit, Watch};
+use crate::acme::{Account, Claimant, Order, Placed, Watch};
 use crate::invites::Digest;
+use crate::orders::{FirstIssued, RateLimit};
 use crate::state::State;
+pub use crate::state::ordered_hosts::{certificate, ordered_hosts};
+use crate::state::ordered_hosts::{is_cname_target, is_ordered};
 
 /// Attempts without a refusal after which a first certificate is late: a few minutes.
 const ATTEMPTS: u32 = 5;
@@ -117,35 +118,6 @@ fn has_account(state: &State) -> bool {
     state.acme().account().is_some() && state.vault().secret(&Account::key_name()).is_some()
 }
 
-/// The hosts for which the mesh orders certificates: those of distributions with
-/// `certificate = "auto"` that no imported certificate covers. What viewers ask for plays no part.
-pub fn ordered_hosts(state: &State) -> Vec<Host> {
-    let certificates = state.certificates().map(|(_, held)| &held.certificate);
-    let imported = certificates.filter(|one| one.origin == CertificateOrigin::Imported);
-    let covered: BTreeSet<&str> =
-        imported.flat_map(|one| one.hosts.iter().map(Host::as_str)).collect();
-    let is_covered = |host: &Host| {
-        model::certificate_names(host.as_str()).any(|name| covered.contains(name.as_str()))
-    };
-    let automatic = state.distributions().filter(|distribution| distribution.orders_certificates());
-    let hosts = automatic.flat_map(|distribution| {
-        let in_zone = state.zone().and_then(|zone| zone.host_of(&distribution.name));
-        distribution.aliases.iter().cloned().chain(in_zone)
-    });
-    hosts.filter(|host| is_orderable(host) && !is_covered(host)).collect()
-}
-
-/// Whether `host` is one of them.
-pub(crate) fn is_ordered(state: &State, host: &Host) -> bool {
-    let found = state.alias_for(host).filter(|(alias, _)| *alias == host);
-    let is_imported = |one: &Certificate| one.origin == CertificateOrigin::Imported;
-    is_orderable(host)
-        && found.is_some_and(|(_, distribution)| distribution.orders_certificates())
-        && !state
-            .certificates()
-            .any(|(_, held)| is_imported(&held.certificate) && held.certificate.covers(host))
-}
-
 /// Whether the DNS must change to prove that `host` is ours: it is a wildcard (RFC 8555 §7.1.3).
 pub fn needs_dns(host: &Host) -> bool {
     host.as_str().starts_with("*.")
@@ -155,13 +127,6 @@ pub fn needs_dns(host: &Host) -> bool {
 /// ask our name servers for the TXT record (RFC 8555 §8.4), and they have none.
 pub fn allows_dns(state: &State, host: &Host) -> bool {
     !state.zone().is_some_and(|zone| zone.contains(host))
-}
-
-/// Whether `host` is the name in the zone of a distribution that viewers know by its aliases.
-pub(super) fn is_cname_target(state: &State, host: &Host) -> bool {
-    state.alias_for(host).is_some_and(|(_, distribution)| {
-        !distribution.aliases.contains(host) && distribution.aliases.iter().any(is_orderable)
-    })
 }
 
 /// The certificates that the authority should revoke now: somebody may know their private keys, and
@@ -189,26 +154,6 @@ pub fn late(state: &State, date: u64) -> usize {
         }
     };
     ordered_hosts(state).into_iter().filter(is_late).count()
-}
-
-/// Whether an authority can issue a certificate for this alias: it is a full name, maybe with a
-/// wildcard for its first label, and no address.
-fn is_orderable(host: &Host) -> bool {
-    let name = host.as_str().strip_prefix("*.").unwrap_or(host.as_str());
-    let last = name.rsplit_once('.').map(|(_, last)| last);
-    let is_letter = |byte: u8| byte.is_ascii_alphanumeric() || b"-.".contains(&byte);
-    last.is_some_and(|last| last.bytes().any(|byte| byte.is_ascii_alphabetic()))
-        && name.len() <= 253
-        && !model::cloudfront::is_local_name(host)
-        && name.bytes().all(is_letter)
-}
-
-/// The present certificate that was ordered for `host`, if edges have its private key.
-pub fn certificate<'a>(state: &'a State, host: &Host) -> Option<&'a Certificate> {
-    let name: CertificateName = host.as_str().parse().ok()?;
-    let held = state.certificate(&name)?;
-    state.vault().secret(&SecretName::of_certificate(&name))?;
-    Some(&*held.certificate).filter(|certificate| certificate.covers(host))
 }
 
 /// When the certificate for `host` should be renewed, in seconds since 1970; none if there is none.

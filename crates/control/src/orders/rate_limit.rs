@@ -12,8 +12,8 @@ use std::num::NonZeroU32;
 
 use model::{CertificateAuthority, CertificateOrigin, Host};
 
-use crate::acme::next::{certificate, is_cname_target};
 use crate::state::State;
+use crate::state::ordered_hosts::{certificate, is_cname_target};
 
 const WEEK_SECONDS: u64 = 7 * 24 * 60 * 60;
 /// By how much Let's Encrypt backdates certificates.
