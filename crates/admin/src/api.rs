@@ -34,12 +34,10 @@ use model::limits::{ADMIN_ANSWERS_MAX, COMMAND_BYTES_MAX};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::Instant;
 
-use crate::auth::{self, Access};
-use crate::aws;
-use crate::console;
-use crate::entrance;
+use crate::access::Access;
 use crate::problem::{Fault, Problem};
 use crate::routes::Routes;
+use crate::{admission, auth, aws, console};
 
 /// The OpenAPI document, as `/openapi.json` serves it.
 pub fn openapi() -> &'static str {
@@ -59,7 +57,7 @@ pub(crate) fn router(manager: Manager, access: watch::Receiver<Access>) -> Route
         .with_state(manager.clone())
         .layer(DefaultBodyLimit::max(COMMAND_BYTES_MAX))
         .layer(from_fn_with_state((manager.clone(), access), auth::guard))
-        .layer(from_fn_with_state(turns, entrance::attend))
+        .layer(from_fn_with_state(turns, admission::attend))
         .layer(from_fn_with_state(manager, aws::as_xml))
         .layer(from_fn(log))
 }

@@ -7,7 +7,7 @@
 //! that change something. A cache or proxy on this machine may forward anybody's requests, and adds
 //! `Via` or similar fields. Probes are open to everybody.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 
 use axum::extract::{ConnectInfo, MatchedPath, Request, State};
 use axum::middleware::Next;
@@ -20,10 +20,9 @@ use model::token::ACCESS_KEY_PREFIX;
 use model::{Right, TokenSecret};
 use tokio::sync::watch;
 
-use crate::error::AdminError;
+use crate::access::Access;
 use crate::problem::{Fault, Problem};
 use crate::rules::Rule;
-use crate::token::Token;
 use crate::{console, entrance};
 
 const WRONG: &str = "the token is wrong";
@@ -42,25 +41,7 @@ pub(crate) fn is_open(path: &str) -> bool {
     Rule::of(&Method::GET, path) == Some(Rule::Open)
 }
 
-/// The rule for access.
-#[derive(Clone, Debug)]
-pub enum Access {
-    /// Requests with the token.
-    Bearer(Token),
-    /// Requests from this machine, except from web pages.
-    Loopback,
-}
-
 impl Access {
-    /// The rule for a port at `address`. A token is required if other machines can reach it.
-    pub fn at(address: SocketAddr, token: Option<Token>) -> Result<Access, AdminError> {
-        match token {
-            Some(token) => Ok(Access::Bearer(token)),
-            None if address.ip().to_canonical().is_loopback() => Ok(Access::Loopback),
-            None => Err(AdminError::Unprotected(address)),
-        }
-    }
-
     /// Whether a request for CloudFront's API is admitted by its signature alone. Without a token
     /// file, a key that is not Shoal's is like none: AWS clients always sign.
     fn goes_by_signature(&self, path: &str, headers: &HeaderMap) -> bool {

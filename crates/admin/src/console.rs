@@ -16,7 +16,7 @@ use http::header::{
 use http::{HeaderMap, StatusCode};
 use tokio::sync::watch;
 
-use crate::auth::Access;
+use crate::access::Access;
 use crate::entrance::Caller;
 use crate::problem::{Fault, Problem};
 

@@ -12,11 +12,10 @@ use model::limits::ADMIN_DRAIN;
 use tokio::net::TcpListener;
 use tokio::sync::{oneshot, watch};
 use tokio::time::sleep;
-use tokio_rustls::TlsAcceptor;
 
+use crate::access::Access;
 use crate::api;
-use crate::auth::Access;
-use crate::entrance::{Caller, Entrance};
+use crate::entrance::{Caller, Entrance, Protection};
 use crate::error::AdminError;
 
 /// A bound address with its rule for access.
@@ -25,15 +24,6 @@ pub struct Door {
     listener: TcpListener,
     address: SocketAddr,
     access: watch::Sender<Access>,
-}
-
-/// How connections to the admin port are protected.
-#[derive(Clone)]
-pub struct Protection {
-    /// Accepts TLS.
-    pub tls: TlsAcceptor,
-    /// Whether other machines may do without it.
-    pub is_optional: bool,
 }
 
 impl Door {

@@ -13,24 +13,16 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use axum::extract::connect_info::{ConnectInfo, Connected};
-use axum::extract::{Request, State};
-use axum::middleware::Next;
-use axum::response::{IntoResponse, Redirect, Response};
+use axum::extract::connect_info::Connected;
 use axum::serve::{IncomingStream, Listener};
 use futures_util::task::AtomicWaker;
-use http::header::HOST;
-use http::uri::Authority;
 use model::limits::{ADMIN_CONNECTIONS_MAX, ADMIN_SILENCE};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpListener;
-use tokio::sync::Semaphore;
 use tokio::time::{Instant, Sleep, sleep};
+use tokio_rustls::TlsAcceptor;
 
-use crate::door::Protection;
 use crate::line::{Line, Stream};
-use crate::problem::{Fault, Problem};
-use crate::{auth, console};
 
 /// How often a new connection checks for a free place while all others are busy.
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
@@ -195,16 +187,16 @@ impl Caller {
         self.0.cover.get() == Some(&Cover::Encrypted)
     }
 
-    fn is_exposed(&self) -> bool {
+    pub(crate) fn is_exposed(&self) -> bool {
         self.0.cover.get() == Some(&Cover::Exposed)
     }
 }
 
 /// Marks a connection as busy until it is dropped.
-struct Answering(Arc<Seat>);
+pub(crate) struct Answering(Arc<Seat>);
 
 impl Answering {
-    fn on(Caller(seat, _): &Caller) -> Answering {
+    pub(crate) fn on(Caller(seat, _): &Caller) -> Answering {
         *lock(&seat.doing) = Doing::Answering;
         Answering(Arc::clone(seat))
     }
@@ -213,43 +205,6 @@ impl Answering {
 impl Drop for Answering {
     fn drop(&mut self) {
         *lock(&self.0.doing) = Doing::Nothing(Instant::now());
-    }
-}
-
-/// Answers a request, if not too many are being answered. Probes are not limited.
-pub(crate) async fn attend(
-    State(turns): State<Arc<Semaphore>>,
-    request: Request,
-    next: Next,
-) -> Response {
-    let caller = request.extensions().get::<ConnectInfo<Caller>>();
-    let _answering = caller.map(|ConnectInfo(caller)| Answering::on(caller));
-    if caller.is_some_and(|ConnectInfo(caller)| caller.is_exposed())
-        && !auth::is_open(request.uri().path())
-    {
-        return insist_on_tls(&request);
-    }
-    let turn = turns.try_acquire();
-    if turn.is_err() && !auth::is_open(request.uri().path()) {
-        let detail = "too many concurrent admin requests: try again";
-        return Problem::new(Fault::Busy, detail).into_response();
-    }
-    next.run(request).await
-}
-
-/// Sends browsers to the same address with HTTPS, and tells programs to use it.
-fn insist_on_tls(request: &Request) -> Response {
-    let host = request.headers().get(HOST).and_then(|host| host.to_str().ok());
-    let host = host.and_then(|host| host.parse::<Authority>().ok());
-    match (host, request.uri().path()) {
-        (Some(host), path) if request.method().is_safe() && console::has(path) => {
-            Redirect::permanent(&format!("https://{host}{path}")).into_response()
-        }
-        _ => {
-            let detail = "other machines must use https:// at this port, unless \
-                admin.allow_http is set on this node";
-            Problem::new(Fault::Exposed, detail).into_response()
-        }
     }
 }
 
@@ -305,6 +260,15 @@ impl AsyncWrite for Guest {
     }
 }
 
+/// How connections to the admin port are protected.
+#[derive(Clone)]
+pub struct Protection {
+    /// Accepts TLS.
+    pub tls: TlsAcceptor,
+    /// Whether other machines may do without it.
+    pub is_optional: bool,
+}
+
 #[cfg(test)]
 mod tests {
     use std::time::Duration;
@@ -332,20 +296,6 @@ mod tests {
         assert!(began.elapsed() >= ADMIN_SILENCE);
         drop(guest);
         assert!(lock(&entrance.inside.0).is_empty());
-    }
-
-    #[test]
-    fn who_comes_without_tls_is_told_to_use_it() {
-        let request = |method: &str, path: &str| {
-            let request = Request::builder().method(method).uri(path).header(HOST, "n1:7480");
-            insist_on_tls(&request.body(axum::body::Body::empty()).unwrap())
-        };
-        let page = request("GET", "/");
-        assert_eq!(page.status(), 308);
-        assert_eq!(page.headers()["location"], "https://n1:7480/");
-        for (method, path) in [("POST", "/login"), ("GET", "/v1/status")] {
-            assert_eq!(request(method, path).status(), 403, "{method} {path}");
-        }
     }
 
     #[tokio::test(start_paused = true)]

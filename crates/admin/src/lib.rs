@@ -5,7 +5,9 @@
 
 mod door;
 mod entrance;
+mod admission;
 mod line;
+mod access;
 mod auth;
 mod rules;
 mod token;
@@ -21,9 +23,10 @@ mod error;
 #[cfg(test)]
 mod testing;
 
+pub use access::Access;
 pub use api::openapi;
-pub use auth::Access;
-pub use door::{Door, Protection};
+pub use door::Door;
+pub use entrance::Protection;
 pub use error::AdminError;
 pub use problem::Problem;
 pub use token::Token;

@@ -37,7 +37,7 @@ use wire::gossip::{Facts, Served};
 use wire::origins::{GetOrigins, Seen};
 use wire::query::{Query, QueryError, Request};
 
-use crate::door::Protection;
+use crate::entrance::Protection;
 
 pub(crate) use caller::{Answer, Caller};
 pub(crate) use mesh::distribution;

@@ -5,6 +5,8 @@
 //! (§5.2.3). A targeted field such as `CDN-Cache-Control` replaces `Cache-Control` (see
 //! `targeted`). `Pragma` is ignored: RFC 9111 §5.4 deprecates it.
 
+pub mod targeted;
+
 use std::time::Duration;
 
 use http::HeaderMap;
@@ -15,7 +17,7 @@ use http::header::{
 use model::FieldName;
 use model::limits::WITHHELD_FIELDS_MAX;
 
-use crate::{field, targeted};
+use crate::field;
 
 /// A delta-seconds value (RFC 9111 §1.2.2).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,13 +1,14 @@
 //! What browsers and other caches after this one are told, where that is not what the origin said.
 
-use http::header::{ACCEPT_RANGES, AGE, CACHE_CONTROL, CONTENT_LENGTH, ETAG, EXPIRES};
-use http::header::{LAST_MODIFIED, PRAGMA};
+use http::header::{
+    ACCEPT_RANGES, AGE, CACHE_CONTROL, CONTENT_LENGTH, ETAG, EXPIRES, LAST_MODIFIED, PRAGMA,
+};
 use http::{HeaderMap, HeaderName, HeaderValue};
 use model::CachePolicy;
 
 use crate::directive::CacheControl;
+use crate::directive::targeted::CDN_CACHE_CONTROL;
 use crate::field;
-use crate::targeted::CDN_CACHE_CONTROL;
 
 /// Headers that describe the bytes or the lifetime of a template, and not of its page.
 static OF_A_TEMPLATE: [HeaderName; 10] = [

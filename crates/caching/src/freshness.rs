@@ -13,7 +13,6 @@ use model::CachePolicy;
 
 use crate::directive::{CacheControl, Seconds};
 use crate::field;
-use crate::storable::Rules;
 
 /// The longest lifetime of an error without an explicit one: CloudFront's default
 /// `ErrorCachingMinTTL`. A policy's default is meant for content and may be a day; the heuristic of
@@ -114,6 +113,24 @@ fn expires(response: &HeaderMap) -> Option<Duration> {
     let after_date = |value| field::parse_date(value)?.duration_since(date?).ok();
     let lifetimes = response.get_all(EXPIRES).iter();
     lifetimes.map(|value| after_date(value).unwrap_or_default()).min()
+}
+
+/// A distribution's settings for the lifetime of a response.
+#[derive(Clone, Copy, Debug)]
+pub struct Rules<'a> {
+    /// The cache policy of the behavior that covers the request.
+    pub policy: &'a CachePolicy,
+    /// The minimum lifetime of the response, if it is an error with a custom error response.
+    pub error_min_ttl: Option<Duration>,
+    /// The lifetime of the response if it states none, in place of the policy's.
+    pub default_ttl: Option<Duration>,
+}
+
+impl<'a> Rules<'a> {
+    /// The rules for a response without a custom error response.
+    pub fn of(policy: &'a CachePolicy) -> Rules<'a> {
+        Rules { policy, error_min_ttl: None, default_ttl: None }
+    }
 }
 
 #[cfg(test)]

@@ -7,8 +7,8 @@
 //! logs or touches a body.
 
 pub mod directive;
-pub mod targeted;
 pub mod storable;
+mod unstorable;
 pub mod freshness;
 pub mod plan;
 pub mod variant;
@@ -31,14 +31,14 @@ mod field;
 #[cfg(test)]
 mod testing;
 
-pub use directive::{CacheControl, RequestDirectives, Seconds};
+pub use directive::{CacheControl, RequestDirectives, Seconds, targeted};
 pub use downstream::{set_assembled, set_browser_ttl};
 pub use encode::{
     Coding, Encoding, Unencodable, add_vary, encodable, encode_fields, encoded_key, encoding,
     negotiate, varies_by_coding,
 };
 pub use forward::{CDN_LOOP, Expectation, Passage, Reach, count_forward, meet_expectation};
-pub use freshness::{ensure_date, initial_age, said_age, states_lifetime};
+pub use freshness::{Rules, ensure_date, initial_age, said_age, states_lifetime};
 pub use hop::{is_hop_by_hop, set_length, stated_length, strip_hop_by_hop};
 pub use invalidate::{invalidated, is_safe};
 pub use multipart::Multipart;
@@ -57,10 +57,9 @@ pub use slice::{
     slice_of, slice_range, version,
 };
 pub use status::{CacheStatus, Handling};
-pub use storable::{
-    Rules, Terms, Unstorable, is_public, is_shareable_error, reusable, storable, storable_post,
-};
+pub use storable::{Terms, is_public, is_shareable_error, reusable, storable, storable_post};
 pub use tags::{TAG_FIELDS, tag_names, tags};
+pub use unstorable::Unstorable;
 pub use variant::{
     IMPLICIT_VARY, Vary, implicit_vary, selectors, set_implicit_vary, variant_key, vary,
 };

@@ -14,11 +14,11 @@ use http::header::{
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use model::object::Head;
 
+use crate::directive::targeted::CDN_CACHE_CONTROL;
 use crate::etag::{self, EntityTag};
 use crate::field;
 use crate::groups::CACHE_GROUPS;
 use crate::hop::strip_hop_by_hop;
-use crate::targeted::CDN_CACHE_CONTROL;
 
 /// The validators with which the origin is asked about a copy.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

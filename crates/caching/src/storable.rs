@@ -13,11 +13,11 @@ use model::policy::{SetCookie, ShareDespiteCookie};
 use model::{Attributes, CachePolicy};
 
 use crate::directive::{CacheControl, RequestDirectives, Seconds};
-use crate::freshness;
-use crate::invalidate;
+use crate::freshness::{self, Rules};
 use crate::revalidate::Validators;
-use crate::tags;
+use crate::unstorable::Unstorable;
 use crate::variant::{Vary, selectors, vary};
+use crate::{invalidate, tags};
 
 /// How a stored response may be served.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,77 +93,6 @@ impl Terms {
         let opens = |window: Option<Duration>| window.is_some_and(|length| !length.is_zero());
         let is_ever_fresh = !self.no_cache && !self.lifetime.is_zero();
         is_ever_fresh || opens(self.stale_while_revalidate) || opens(self.stale_if_error)
-    }
-}
-
-/// A distribution's settings for the lifetime of a response.
-#[derive(Clone, Copy, Debug)]
-pub struct Rules<'a> {
-    /// The cache policy of the behavior that covers the request.
-    pub policy: &'a CachePolicy,
-    /// The minimum lifetime of the response, if it is an error with a custom error response.
-    pub error_min_ttl: Option<Duration>,
-    /// The lifetime of the response if it states none, in place of the policy's.
-    pub default_ttl: Option<Duration>,
-}
-
-impl<'a> Rules<'a> {
-    /// The rules for a response without a custom error response.
-    pub fn of(policy: &'a CachePolicy) -> Rules<'a> {
-        Rules { policy, error_min_ttl: None, default_ttl: None }
-    }
-}
-
-/// Why a response is not stored.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Unstorable {
-    /// Only responses to GET are stored.
-    Method,
-    /// The cache policy's maximum is zero.
-    Disabled,
-    /// A part of a representation (206).
-    Partial,
-    /// An interim status, one that depends on the request's conditions, or one that is neither
-    /// explicitly nor by default cacheable.
-    Status,
-    /// `no-store` in the request or the response.
-    NoStore,
-    /// `private`.
-    Private,
-    /// The request has `Authorization`, and the response does not allow sharing.
-    Authorization,
-    /// `Vary: *`, or an invalid field name.
-    VaryAny,
-    /// More `Vary` fields than [`VARY_FIELDS_MAX`].
-    VaryTooMany,
-    /// It sets a cookie, which the policy neither strips nor shares.
-    SetCookie,
-    /// The request has a cookie, and the response does not say that it is for everybody.
-    Cookie,
-    /// More tags than [`model::limits::TAGS_MAX`], or an invalid one, which no purge could name.
-    Tags,
-    /// Never fresh and without a validator: it could never be served.
-    NeverFresh,
-}
-
-impl Unstorable {
-    /// The reason for `detail` in `Cache-Status`, logs and metrics.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Unstorable::Method => "method",
-            Unstorable::Disabled => "disabled",
-            Unstorable::Partial => "partial",
-            Unstorable::Status => "status",
-            Unstorable::NoStore => "no-store",
-            Unstorable::Private => "private",
-            Unstorable::Authorization => "authorization",
-            Unstorable::VaryAny => "vary-any",
-            Unstorable::VaryTooMany => "vary-too-many",
-            Unstorable::SetCookie => "set-cookie",
-            Unstorable::Cookie => "cookie",
-            Unstorable::Tags => "tags",
-            Unstorable::NeverFresh => "never-fresh",
-        }
     }
 }
 

@@ -12,7 +12,7 @@ use model::limits::TAGS_MAX;
 use model::{Host, Secret, Tag, Tags};
 
 use crate::groups::{self, CACHE_GROUPS};
-use crate::storable::Unstorable;
+use crate::unstorable::Unstorable;
 
 /// Its tags are separated by spaces.
 static SURROGATE_KEY: HeaderName = HeaderName::from_static("surrogate-key");

@@ -9,6 +9,7 @@
 //! dirty pages, so a later success proves nothing. A database that does not open is never deleted
 //! or repaired.
 
+pub(crate) mod identity;
 mod rewrite;
 
 use std::fs::{self, File, TryLockError};
@@ -21,9 +22,11 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 use wire::gossip::LogFault;
 
+use crate::directory::sync_directory;
 use crate::error::{ConsensusError, is_damage};
 use crate::mark::Mark;
-use crate::medium::{Medium, MemoryDisk};
+use crate::medium::Medium;
+use crate::memory::MemoryDisk;
 use crate::tree::Tree;
 
 /// The directory of the database.
@@ -186,11 +189,6 @@ pub(crate) async fn released(in_use: &Weak<()>) {
     if timeout(RELEASE, released).await.is_err() {
         tracing::debug!("the data directory is still in use after its last user should be gone");
     }
-}
-
-/// Makes the names in `directory` durable: a new or renamed file is safe only after this.
-pub(crate) fn sync_directory(directory: &Path) -> io::Result<()> {
-    File::open(directory)?.sync_all()
 }
 
 impl Files {

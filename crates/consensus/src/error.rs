@@ -9,8 +9,6 @@ use std::path::{Path, PathBuf};
 
 use model::Instance;
 
-use crate::identity::Distrust;
-
 /// Why a group or its journal cannot be opened or kept.
 #[derive(Debug, thiserror::Error)]
 pub enum ConsensusError {
@@ -145,4 +143,21 @@ pub enum ChangeError {
     /// The group has stopped.
     #[error("the raft group has stopped")]
     Stopped,
+}
+
+/// Why a log that can be read must not be used under this id.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Distrust {
+    /// The id was used before, but there is no log.
+    #[error("is missing")]
+    Missing,
+    /// The log was written under another id.
+    #[error("belongs to another instance")]
+    OtherInstance,
+    /// The files are not those that the node wrote.
+    #[error("is a copy, and may be older than what this node acknowledged")]
+    Copied,
+    /// A leader found that the log lacks entries which this node had acknowledged.
+    #[error("is older than what this node acknowledged")]
+    RolledBack,
 }

@@ -12,9 +12,8 @@ use bytes::Bytes;
 use openraft::EntryPayload;
 use wire::codec;
 
-use crate::disk::{self, Disk};
-use crate::error::ConsensusError;
-use crate::identity::{self, Distrust};
+use crate::disk::{self, Disk, identity};
+use crate::error::{ConsensusError, Distrust};
 use crate::journal::{Journal, Kept};
 use crate::log_store::LogStore;
 use crate::machine::{SNAPSHOT_FILE, Saved};

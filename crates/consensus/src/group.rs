@@ -23,21 +23,21 @@ use model::Instance;
 use model::limits::COMMAND_BYTES_MAX;
 use openraft::error::{CheckIsLeaderError, ClientWriteError, InitializeError, RaftError};
 use openraft::{ChangeMembers, EmptyNode, LogIdOptionExt, Raft};
+use session::Session;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
 
+use crate::disk::identity::Claim;
 use crate::disk::{self, Disk};
 use crate::error::{ChangeError, ConsensusError, ProposeError};
-use crate::identity::Claim;
 use crate::journal::Journal;
 use crate::machine::Machine;
-use crate::medium::MemoryDisk;
+use crate::memory::MemoryDisk;
 use crate::network::Network;
 use crate::raft::TypeConfig;
 use crate::role::{self, Role};
 use crate::timings::Timings;
 use crate::transfer::Assembly;
-use session::Session;
 
 /// Proposals in progress at once; further ones wait.
 const PROPOSALS_MAX: usize = 1_024;

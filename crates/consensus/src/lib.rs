@@ -13,17 +13,18 @@
 
 pub mod autopilot;
 pub mod compaction;
+mod directory;
 mod disk;
 mod error;
 mod export;
 mod fault;
 mod group;
-mod identity;
 mod journal;
 mod log_store;
 mod machine;
 mod mark;
 mod medium;
+mod memory;
 mod network;
 mod raft;
 mod records;
@@ -39,13 +40,13 @@ mod tree;
 #[cfg(test)]
 mod mesh;
 
-pub use error::{ChangeError, ConsensusError, ProposeError};
+pub use disk::identity::Claim;
+pub use error::{ChangeError, ConsensusError, Distrust, ProposeError};
 pub use export::Export;
 pub use group::{Group, Options};
-pub use identity::{Claim, Distrust};
 pub use journal::{Journal, Kept};
 pub use machine::Machine;
-pub use medium::MemoryDisk;
+pub use memory::MemoryDisk;
 pub use network::{Network, Unreachable};
 pub use recovery::Remains;
 pub use role::Role;

@@ -141,7 +141,8 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::medium::{Medium, MemoryDisk};
+    use crate::medium::Medium;
+    use crate::memory::MemoryDisk;
 
     /// Both kinds of tree, with the database that must stay open for them.
     fn trees() -> (sled::Db, [Tree; 2]) {

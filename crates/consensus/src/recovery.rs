@@ -16,13 +16,13 @@ use model::Instance;
 use openraft::storage::{RaftLogStorage, RaftStateMachine};
 use openraft::{CommittedLeaderId, LogIdOptionExt, Membership};
 
+use crate::disk::identity::{Claim, Stamp};
 use crate::disk::{self, Disk};
-use crate::error::ConsensusError;
-use crate::identity::{Claim, Distrust, Stamp};
+use crate::error::{ConsensusError, Distrust};
 use crate::journal::Journal;
 use crate::log_store::LogStore;
 use crate::machine::{Machine, Replica};
-use crate::medium::MemoryDisk;
+use crate::memory::MemoryDisk;
 use crate::raft::{LogId, StorageError, StoredMembership, Vote};
 
 /// Bytes of entries applied at once.

@@ -17,8 +17,8 @@ use serde::de::DeserializeOwned;
 use wire::codec;
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::disk;
-use crate::medium::Memory;
+use crate::directory::sync_directory;
+use crate::memory::Memory;
 
 /// Bytes of a snapshot besides the state itself: its membership.
 const ENVELOPE_BYTES_MAX: usize = 64 * 1024;
@@ -75,7 +75,7 @@ impl SnapshotFile {
         file.write_all(&checksum)?;
         file.sync_all()?;
         fs::rename(&next, directory.join(self.name))?;
-        disk::sync_directory(directory)
+        sync_directory(directory)
     }
 
     fn bytes(&self) -> io::Result<Option<Bytes>> {

@@ -7,7 +7,7 @@ use std::ops::{Bound, Deref, RangeBounds};
 
 use bytes::Bytes;
 
-use crate::medium::Memory;
+use crate::memory::Memory;
 
 /// A tree.
 #[derive(Clone)]

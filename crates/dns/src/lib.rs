@@ -8,12 +8,14 @@ mod zone;
 mod sites;
 mod answer;
 mod pace;
+mod desk;
 mod udp;
 mod tcp;
 mod server;
 
 pub use answer::Transport;
-pub use server::{Counts, DnsError, Server};
+pub use desk::Counts;
+pub use server::{DnsError, Server};
 pub use sites::{Sites, Told, Wanted};
 pub use zone::{BadZone, Zone};
 

@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use crate::answer::Transport;
-use crate::server::Desk;
+use crate::desk::Desk;
 
 /// How long a client may take for a query, and to read the response.
 const PATIENCE: Duration = Duration::from_secs(10);

@@ -8,7 +8,7 @@ use tokio::io::Interest;
 use tokio::net::UdpSocket;
 
 use crate::answer::Transport;
-use crate::server::Desk;
+use crate::desk::Desk;
 
 /// Datagrams that are read at once, or groups of them.
 const BATCH: usize = 8;

@@ -4,6 +4,7 @@
 //! The tests of the program, its benches and the testbed use it.
 
 mod mesh;
+mod spec;
 mod process;
 mod panics;
 mod ports;
@@ -19,7 +20,7 @@ pub mod demo;
 pub use bottleneck::{Bottleneck, Counters, Protocol, Queue};
 pub use http_client as client;
 pub use matrix::{Arrival, Link, Matrix, Pace, Route, Shape, Way};
-pub use mesh::{LocalMesh, Spec};
+pub use mesh::LocalMesh;
 pub use names::resolve;
 pub use origin::{Asked, Etag, Hold, Manner, Origin, Ranges};
 pub use panics::{CheckedChild, PanicCheck, first_panic};
@@ -27,3 +28,4 @@ pub use ports::free as free_port;
 pub use process::Process;
 pub use relay::Wires;
 pub use sight::{End, Sight, look};
+pub use spec::Spec;

@@ -4,67 +4,19 @@
 //! The demo and the integration tests use it. It only starts and ends its own processes.
 
 use std::fmt;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context, bail};
-use model::{NodeName, Region, Tiers};
+use model::NodeName;
 use transport::{Authority, Validity};
 use wire::hello::Mesh;
 
 use crate::client::{self, Call};
 use crate::process::Process;
 use crate::relay::Wires;
-
-/// A node to be started.
-#[derive(Clone, Debug)]
-pub struct Spec {
-    /// Its name.
-    pub name: NodeName,
-    /// The region that it claims to be in.
-    pub region: Region,
-    /// Its tiers.
-    pub tiers: Tiers,
-    /// What only its command line has.
-    pub flags: Vec<String>,
-    /// Variables that only its environment has.
-    pub environment: Vec<(String, String)>,
-    /// The address of this machine that it uses.
-    pub address: Ipv4Addr,
-    /// Threads that answer requests; `None`: one for each processor.
-    pub workers: Option<usize>,
-}
-
-impl Spec {
-    /// Creates a node from constants.
-    ///
-    /// # Panics
-    /// If one of them is invalid.
-    pub fn new(name: &str, region: &str, tiers: &str) -> Spec {
-        let known = "a name written in our own code";
-        Spec {
-            name: name.parse().expect(known),
-            region: region.parse().expect(known),
-            tiers: tiers.parse().expect(known),
-            flags: Vec::new(),
-            environment: Vec::new(),
-            address: Ipv4Addr::LOCALHOST,
-            workers: None,
-        }
-    }
-
-    /// Uses another address of this machine.
-    pub fn at(self, address: impl Into<Ipv4Addr>) -> Spec {
-        Spec { address: address.into(), ..self }
-    }
-
-    /// Adds a flag to its command line.
-    pub fn with(mut self, flag: &str) -> Spec {
-        self.flags.push(flag.to_owned());
-        self
-    }
-}
+use crate::spec::Spec;
 
 /// A mesh of processes.
 pub struct LocalMesh {

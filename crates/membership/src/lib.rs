@@ -12,6 +12,7 @@ pub mod datagrams;
 mod beginnings;
 mod digest;
 pub mod facts;
+mod options;
 mod life;
 pub mod members;
 pub mod mesh;
@@ -20,8 +21,9 @@ pub use addresses::Addresses;
 pub use datagrams::Datagrams;
 pub use facts::{Heard, Hearsay};
 pub use liveness::{Liveness, Sign};
-pub use members::{Gossip, Options};
+pub use members::Gossip;
 pub use mesh::Neighbours;
+pub use options::Options;
 
 #[cfg(test)]
 mod tests;

@@ -23,7 +23,7 @@ use wire::gossip::Facts;
 
 use crate::datagrams::DatagramSocket;
 use crate::facts::{Hearsay, Listener, Memory, say};
-use crate::members::Options;
+use crate::options::Options;
 
 /// The same for all meshes: their certificates keep them apart before any gossip.
 const CLUSTER: &str = "shoal";

@@ -12,7 +12,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use follow::Replica;
 use model::limits::{GOSSIP_BYTES_MAX, GOSSIP_QUEUED_MAX};
-use model::{Instance, Moment, NodeName};
+use model::{Moment, NodeName};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -22,23 +22,7 @@ use wire::gossip::Facts;
 use crate::datagrams::{Datagram, DatagramSocket, Datagrams};
 use crate::facts::Hearsay;
 use crate::life::{Life, keep_alive};
-
-/// The settings of this node's gossip.
-#[derive(Clone, Debug)]
-pub struct Options {
-    /// This node's name.
-    pub name: NodeName,
-    /// The identity of its data directory.
-    pub instance: Instance,
-    /// When it was started, in Unix milliseconds: a later start must have a greater number.
-    pub generation: u64,
-    /// The address at which peers reach it.
-    pub address: SocketAddr,
-    /// The first nodes to gossip with. Members in the roster need not be listed.
-    pub seeds: Vec<SocketAddr>,
-    /// Time between two rounds, usually [`Gossip::INTERVAL`].
-    pub interval: Duration,
-}
+use crate::options::Options;
 
 /// The handle of this node's gossip, which runs until the handle is dropped.
 #[derive(Debug)]

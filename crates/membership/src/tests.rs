@@ -19,7 +19,8 @@ use wire::log::Entry;
 
 use crate::datagrams::Datagrams;
 use crate::facts::Hearsay;
-use crate::members::{Gossip, Options};
+use crate::members::Gossip;
+use crate::options::Options;
 
 /// Longer than any test waits.
 const PATIENCE: Duration = Duration::from_secs(3_600);

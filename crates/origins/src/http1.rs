@@ -26,9 +26,8 @@ use super::affinity::Owner;
 use super::replay::Spare;
 use super::wait::{Timeouts, Wait};
 use super::{Fetch, chain, large_head};
-use crate::dial;
 use crate::message::{Message, Upload, relay_interims, verbatim_start};
-use crate::pool::{Lane, Lease, Link};
+use crate::pool::{Lane, Lease, Link, dial};
 use crate::strict::{Due, Strict, flaw_in};
 
 pub(super) async fn fetch(fetch: Fetch) -> Result<OriginAnswer, OriginError> {

@@ -25,10 +25,10 @@ use tokio::time;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::replay::Spare;
-use super::shared::Seat;
 use super::wait::Wait;
 use super::{Fetch, chain, large_head};
 use crate::message::{Message, Outgoing, Upload};
+use crate::pool::shared::Seat;
 use crate::pool::{Lane, Slot};
 
 pub(super) async fn fetch(fetch: Fetch) -> Result<OriginAnswer, OriginError> {

@@ -9,9 +9,10 @@
 
 mod ways;
 mod names;
+mod destination;
 mod tls;
 mod trust;
-mod dial;
+mod stream;
 mod pool;
 mod affinity;
 mod message;
@@ -20,7 +21,6 @@ mod wait;
 mod strict;
 mod http1;
 mod http2;
-mod shared;
 mod tunnel;
 
 #[cfg(test)]
@@ -41,8 +41,9 @@ use serve::{Interim, OriginAnswer, OriginError, OriginRequest, Origins};
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::affinity::Affinity;
+use crate::destination::Purpose;
 use crate::message::{Message, Upload, Verbatim, X_FORWARDED_HOST, compose};
-use crate::pool::{Lane, Pool, Purpose};
+use crate::pool::{Lane, Pool};
 use crate::replay::Replay;
 use crate::wait::Timeouts;
 use crate::ways::Ways;

@@ -11,6 +11,8 @@
 //! WebSockets. A connection with TLS is only used for the `Host` that it was opened for. An unused
 //! lane without idle connections is removed. A connection is closed when its holder drops it.
 
+pub(crate) mod shared;
+pub(crate) mod dial;
 mod slots;
 
 use std::collections::BTreeMap;
@@ -20,7 +22,7 @@ use std::time::Duration;
 use http::HeaderMap;
 use http_core::lock;
 use hyper::client::conn::http1::SendRequest;
-use model::origin::{OriginHttpVersion, is_event_stream};
+use model::origin::is_event_stream;
 use model::{Host, Origin, Party};
 use serve::OriginError;
 use tokio::sync::Semaphore;
@@ -28,10 +30,11 @@ use tokio::time::{self, Instant};
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::affinity::{Affinity, Owner};
+use crate::destination::{Destination, Purpose};
 use crate::message::{Outgoing, Upload};
 use crate::names::Name;
+use crate::pool::shared::SharedLinks;
 use crate::pool::slots::{Permit, Slots};
-use crate::shared::SharedLinks;
 use crate::strict::Due;
 use crate::ways::Ways;
 
@@ -47,16 +50,6 @@ pub(crate) struct Pool {
     lanes: Mutex<BTreeMap<String, Vec<Arc<Lane>>>>,
     ways: Arc<Ways>,
     by_viewer_max: usize,
-}
-
-/// What a lane's connections are for. The two are counted apart: WebSockets stay open for long, and
-/// must not keep fetches waiting.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Purpose {
-    /// One request after another.
-    Fetches,
-    /// One WebSocket each, so that none is ever idle.
-    WebSockets,
 }
 
 impl Pool {
@@ -110,42 +103,6 @@ impl Pool {
                 lanes.retain(|lane| lane.is_needed_at(now));
                 !lanes.is_empty()
             });
-        }
-    }
-}
-
-/// Where the connections of a lane lead, and what is spoken there.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Destination {
-    /// The origin's `domain_name`.
-    pub(crate) name: String,
-    pub(crate) port: u16,
-    pub(crate) tls: bool,
-    pub(crate) version: OriginHttpVersion,
-    /// The authorities in the origin's settings, if it uses TLS.
-    pub(crate) roots: Option<String>,
-}
-
-impl Destination {
-    fn of(origin: &Origin, tls: bool, purpose: Purpose) -> Destination {
-        Destination {
-            name: origin.domain_name.clone(),
-            port: Destination::port(origin, tls),
-            tls,
-            version: Destination::version(origin, purpose),
-            roots: origin.roots.clone().filter(|_| tls),
-        }
-    }
-
-    fn port(origin: &Origin, tls: bool) -> u16 {
-        if tls { origin.https_port } else { origin.http_port }
-    }
-
-    /// WebSockets are asked for with HTTP/1.1, which every server of them supports.
-    fn version(origin: &Origin, purpose: Purpose) -> OriginHttpVersion {
-        match purpose {
-            Purpose::Fetches => origin.http_version,
-            Purpose::WebSockets => OriginHttpVersion::Http1,
         }
     }
 }

@@ -16,14 +16,13 @@ use std::task::{Context, Poll, ready};
 
 use bytes::{Buf, Bytes, BytesMut};
 use http_core::flaw::Flaw;
-use http_core::lock;
-use http_core::poll_write_slices;
 use http_core::response::{self, Kind};
 use http_core::scan::{Hopeless, Scan};
+use http_core::{lock, poll_write_slices};
 use model::limits::CHUNK_BYTES_MAX;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 
-use crate::dial::Stream;
+use crate::stream::Stream;
 
 /// Bytes of one read. hyper doubles its buffer whenever a read fills it, up to the largest head; it
 /// stays at the size of a chunk if reads are just shorter than that.

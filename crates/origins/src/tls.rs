@@ -22,7 +22,7 @@ use tokio::sync::OnceCell;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-use crate::pool::Destination;
+use crate::destination::Destination;
 use crate::trust::{Distrust, Trust};
 
 /// The settings for all origins.

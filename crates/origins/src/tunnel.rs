@@ -30,8 +30,8 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::Fetch;
 use super::http1::{answer, connect, send};
-use crate::dial::Stream;
 use crate::pool::Slot;
+use crate::stream::Stream;
 use crate::strict::Strict;
 
 /// Asks an origin for a WebSocket, through which it then gets what the viewer has `sent`.

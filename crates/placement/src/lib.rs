@@ -7,6 +7,7 @@
 //! the `mod` lines. Nothing here waits, uses randomness or reads a clock.
 
 mod owner;
+mod seat;
 mod ring;
 pub mod view;
 pub mod walk;
@@ -15,5 +16,6 @@ pub mod routing;
 
 pub use owner::Shields;
 pub use run::{RUN_SLICES, is_spread, run_key};
-pub use view::{Seat, View};
+pub use seat::Seat;
+pub use view::View;
 pub use walk::{Hop, Walk, walk};

@@ -13,7 +13,8 @@ use std::ops::Bound;
 use model::{CacheKey, Region, Tier};
 
 use crate::ring::Ring;
-use crate::view::{Seat, View};
+use crate::seat::Seat;
+use crate::view::View;
 
 /// The shields that ask an origin for all others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

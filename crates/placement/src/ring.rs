@@ -14,7 +14,7 @@ use model::limits::{CAPACITY_MAX, OWNERS_MAX};
 use model::{CacheKey, Member};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::view::Seat;
+use crate::seat::Seat;
 
 /// Tokens of a member of ordinary capacity. Shares deviate from the mean by about 1/sqrt(tokens),
 /// the largest of 20 by twice that. Measured over 200 sets of names, the largest share of 20 equal

@@ -11,18 +11,7 @@ use model::limits::MEMBERS_MAX;
 use model::{LogPosition, Member, NodeName, Region, Tier};
 
 use crate::ring::Ring;
-
-/// A member's number within one view, in the order of names. It may have another number in another
-/// view.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Seat(pub(crate) u16);
-
-impl Seat {
-    /// The seat as an index into [`View::members`].
-    pub const fn index(self) -> usize {
-        self.0 as usize
-    }
-}
+use crate::seat::Seat;
 
 /// The members of the mesh, and the rings that determine the owners.
 pub struct View {

@@ -10,7 +10,8 @@ use model::limits::TIER_ATTEMPTS_MAX;
 use model::{CacheKey, Region, Tier};
 
 use crate::owner::Shields;
-use crate::view::{Seat, View};
+use crate::seat::Seat;
+use crate::view::View;
 
 /// The most peers in a walk: the attempts at the two tiers that have owners.
 const PEERS_MAX: usize = 2 * TIER_ATTEMPTS_MAX;

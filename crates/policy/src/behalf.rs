@@ -19,28 +19,8 @@ use model::policy::origin_request::ForwardedHeaders;
 use model::{CacheBehavior, CacheKey, Distribution, Path};
 
 use crate::context::{self, CONTEXT};
-use crate::forward::forwarded_target;
+use crate::forward::{Behalf, forwarded_target};
 use crate::{cloudfront, rules};
-
-/// On whose behalf an origin is asked.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Behalf {
-    /// Everybody's: the response may be stored and shared.
-    Everybody,
-    /// That of the one viewer who sent the request.
-    OneViewer,
-}
-
-impl Behalf {
-    /// On whose behalf a `GET` is sent that `behavior` covers. With a maximum lifetime of zero,
-    /// nothing is stored, so each request is one viewer's own.
-    pub fn of(behavior: &CacheBehavior) -> Behalf {
-        match behavior.cache_policy.is_disabled() {
-            true => Behalf::OneViewer,
-            false => Behalf::Everybody,
-        }
-    }
-}
 
 /// Fields that may be sent on everybody's behalf without being in the cache key.
 static FOR_EVERYBODY: [HeaderName; 24] = [

@@ -5,11 +5,6 @@
 use http::HeaderMap;
 use http::header::{COOKIE, HeaderValue};
 use model::policy::Names;
-use model::{CacheBehavior, Distribution};
-
-use crate::access::is_signed_cookie;
-use crate::behalf::Behalf;
-use crate::rules::challenge;
 
 /// One cookie, as sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,36 +48,6 @@ pub(crate) fn is_selected(names: &Names, cookie: &Cookie<'_>) -> bool {
     }
 }
 
-/// Removes the cookies that `distribution` ignores from a `GET` or `HEAD` that `behavior` covers,
-/// unless one of its policies lists them, and those with which viewers get restricted content. If
-/// no response is ever stored, the origin gets them all. Returns the `Cookie` lines as they were
-/// sent, if it changes them.
-pub fn ignore(
-    distribution: &Distribution,
-    behavior: &CacheBehavior,
-    headers: &mut HeaderMap,
-) -> Vec<HeaderValue> {
-    if !headers.contains_key(COOKIE) || Behalf::of(behavior) == Behalf::OneViewer {
-        return Vec::new();
-    }
-    let policies = [&behavior.cache_policy.cookies, &behavior.origin_request_policy.cookies];
-    let is_listed = |cookie: &Cookie<'_>| {
-        let mut lists = policies.iter().filter(|names| matches!(names, Names::Whitelist(_)));
-        lists.any(|names| is_selected(names, cookie))
-    };
-    let is_ignored = |cookie: &Cookie<'_>| {
-        let mut ignored = distribution.ignore_cookies.iter();
-        let is_ours = is_signed_cookie(cookie.name) || cookie.name == challenge::COOKIE.as_bytes();
-        is_ours || ignored.any(|pattern| pattern.matches(cookie.name)) && !is_listed(cookie)
-    };
-    if !all(headers).any(|cookie| is_ignored(&cookie)) {
-        return Vec::new();
-    }
-    let sent = headers.get_all(COOKIE).iter().cloned().collect();
-    retain(headers, |cookie| !is_ignored(cookie));
-    sent
-}
-
 /// Keeps only the cookies that `key` or `origin` selects.
 pub(crate) fn keep(headers: &mut HeaderMap, key: &Names, origin: &Names) {
     if *key == Names::All || *origin == Names::All {
@@ -103,34 +68,7 @@ pub(crate) fn retain(headers: &mut HeaderMap, is_kept: impl Fn(&Cookie<'_>) -> b
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{distribution, fields, listed};
-
-    #[test]
-    fn ignored_cookies_count_as_not_sent_unless_a_policy_lists_them() {
-        let shop = distribution(Vec::new());
-        let sent = "cookie:_ga=1; session=2|cookie:_ga_X=3; _fbp=4";
-        let with = |change: &dyn Fn(&mut CacheBehavior)| {
-            let mut behavior = CacheBehavior::to_origin("main");
-            change(&mut behavior);
-            behavior
-        };
-        let named = || Names::Whitelist(listed(&["_fbp"]));
-        for (behavior, expect) in [
-            (with(&|_| {}), "cookie:session=2"),
-            (with(&|one| one.cache_policy.cookies = Names::All), "cookie:session=2"),
-            (with(&|one| one.cache_policy.cookies = named()), "cookie:session=2; _fbp=4"),
-            (with(&|one| one.origin_request_policy.cookies = named()), "cookie:session=2; _fbp=4"),
-            (with(&|one| one.cache_policy.max_ttl_seconds = 0), sent),
-        ] {
-            let mut headers = fields(sent);
-            ignore(&shop, &behavior, &mut headers);
-            assert_eq!(headers, fields(expect), "{behavior:?}");
-        }
-        let all_count = Distribution { ignore_cookies: Vec::new(), ..shop };
-        let mut headers = fields("cookie:_ga=1");
-        ignore(&all_count, &CacheBehavior::to_origin("main"), &mut headers);
-        assert_eq!(headers, fields("cookie:_ga=1"));
-    }
+    use crate::testing::{fields, listed};
 
     #[test]
     fn cookies_are_kept_by_name_from_either_policy() {

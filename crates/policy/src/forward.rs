@@ -17,7 +17,6 @@ use model::policy::Names;
 use model::policy::origin_request::{ForwardedHeaders, ForwardedQueries};
 use model::{CacheBehavior, Distribution, FieldName, Path};
 
-use crate::behalf::Behalf;
 use crate::cloudfront::{REQUEST_ID, US};
 use crate::proxies::PROTO;
 use crate::{accept, cookies, encoding, query, rules};
@@ -183,6 +182,26 @@ pub(crate) fn strictest() -> model::OriginRequestPolicy {
         headers: ForwardedHeaders::None,
         cookies: Names::None,
         ..model::OriginRequestPolicy::default()
+    }
+}
+
+/// On whose behalf an origin is asked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Behalf {
+    /// Everybody's: the response may be stored and shared.
+    Everybody,
+    /// That of the one viewer who sent the request.
+    OneViewer,
+}
+
+impl Behalf {
+    /// On whose behalf a `GET` is sent that `behavior` covers. With a maximum lifetime of zero,
+    /// nothing is stored, so each request is one viewer's own.
+    pub fn of(behavior: &CacheBehavior) -> Behalf {
+        match behavior.cache_policy.is_disabled() {
+            true => Behalf::OneViewer,
+            false => Behalf::Everybody,
+        }
     }
 }
 

@@ -18,6 +18,7 @@ pub mod sigv4;
 pub mod encoding;
 pub mod accept;
 pub mod cookies;
+mod ignored_cookies;
 pub mod query;
 pub mod key;
 pub mod cloudfront;
@@ -41,20 +42,20 @@ pub mod rules;
 mod testing;
 
 pub use access::{NoAccess, guards, is_blocked};
-pub use behalf::{Behalf, SharedRequest, brings_only_content, drop_viewer_via};
+pub use behalf::{SharedRequest, brings_only_content, drop_viewer_via};
 pub use behavior::{matches, place};
 pub use context::CONTEXT;
-pub use cookies::ignore as ignore_cookies;
 pub use cors::Asked;
 pub use country::{CountryConflict, CountryRow, CountryTable};
 pub use derived::derive;
 pub use encryption::Unencryptable;
 pub use error_page::{ErrorPage, error_min_ttl, error_page};
 pub use forward::{
-    beyond_the_key, drop_credentials, forwarded_handshake, forwarded_headers, forwarded_target,
-    forwarded_within, withhold_cookies,
+    Behalf, beyond_the_key, drop_credentials, forwarded_handshake, forwarded_headers,
+    forwarded_target, forwarded_within, withhold_cookies,
 };
 pub use headers::{Dressing, dress};
+pub use ignored_cookies::ignore as ignore_cookies;
 pub use key::{is_by_url_alone, kept_path, key, parts, salted};
 pub use proxies::{Arrival, arrival, came_with_tls, drop_url_overrides, tell_arrival};
 pub use readings::{Readings, leaves_origin_path};

@@ -6,6 +6,7 @@
 mod table;
 mod evicted;
 mod admission;
+mod weigh;
 mod lingering;
 pub mod memory;
 mod disk;
@@ -15,5 +16,6 @@ mod store;
 pub use disk::fuzzing;
 pub use disk::{Condition, DiskOptions, DiskStatus, Surroundings, Verified};
 pub use evicted::Eviction;
-pub use memory::{Memory, Weigh};
+pub use memory::Memory;
 pub use store::Store;
+pub use weigh::Weigh;

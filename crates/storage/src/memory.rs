@@ -13,17 +13,18 @@ mod mirrors;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
+use mirrors::{Mirror, Mirrors};
 use model::cache_share::Percentages;
 use model::limits::{OBJECT_BYTES_MAX, OBJECTS_PER_SHARD_MIN};
 use model::{CacheKey, DistributionName};
+use queues::{Kept, Queues};
 use serve::{HITS_MAX, Mirrored};
+use shares::Site;
 
 use crate::evicted::{Evicted, Eviction};
 use crate::lingering::{self, Lingering};
 use crate::table::Table;
-use mirrors::{Mirror, Mirrors};
-use queues::{Kept, Queues};
-use shares::Site;
+use crate::weigh::Weigh;
 
 /// The additional memory for evicted values that are still being read is the budget divided by
 /// this.
@@ -32,42 +33,6 @@ const LINGERING_SHARE: u64 = 8;
 const MIRRORS_SHARE: u64 = 8;
 /// Bytes that an entry costs besides its value: up to 88 in the table, its ticket and a ghost.
 const ENTRY_BYTES: u64 = 128;
-
-/// The memory that a value uses.
-pub trait Weigh {
-    /// Bytes of memory that dropping the value would free; always the same.
-    fn weight(&self) -> u64;
-
-    /// Whether its readers do not own it, and rely on the store to hold it for them.
-    fn is_lent(&self) -> bool {
-        false
-    }
-
-    /// Its body, if that is lent.
-    fn lent_body(&self) -> &[Bytes] {
-        &[]
-    }
-
-    /// When a reader last read a part of it, in seconds of any clock.
-    fn read_at(&self) -> u32 {
-        0
-    }
-
-    /// Host and path of its URL, if people know it by one.
-    fn url(&self) -> Option<(&str, &str)> {
-        None
-    }
-
-    /// The distribution towards whose share it counts.
-    fn distribution(&self) -> Option<&DistributionName> {
-        None
-    }
-
-    /// How many requests it has answered.
-    fn hits(&self) -> u8 {
-        0
-    }
-}
 
 /// The memory store, which evicts the least useful values when the budget is used up.
 pub struct Memory<V> {

@@ -4,7 +4,6 @@ use std::fmt::Display;
 use std::io;
 
 use crate::DecodeError;
-use crate::pem::PemError;
 
 /// A file that was not read.
 #[derive(Debug, thiserror::Error)]
@@ -63,4 +62,21 @@ fn size(bytes: usize) -> String {
     let fitting = units.into_iter().find(|(unit, _)| bytes.is_multiple_of(*unit));
     let (unit, name) = fitting.unwrap_or((1, "bytes"));
     format!("{} {name}", bytes / unit)
+}
+
+/// A damaged or unusable block.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum PemError {
+    /// The block that begins on this line does not end.
+    #[error("line {0}: -----BEGIN has no matching -----END line: copy the whole block again")]
+    NoEnd(usize),
+    /// The block that ends on this line does not begin.
+    #[error("line {0}: -----END has no matching -----BEGIN line: copy the whole block again")]
+    NoBegin(usize),
+    /// This line is within a block, and has other characters than those of base64.
+    #[error("line {0}: expected base64 between -----BEGIN and -----END: copy the block again")]
+    NotBase64(usize),
+    /// The key that begins on this line needs a passphrase.
+    #[error("line {0}: the private key is encrypted: decrypt it with `openssl pkey -in FILE`")]
+    Encrypted(usize),
 }

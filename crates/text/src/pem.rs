@@ -6,6 +6,7 @@
 use std::path::Path;
 
 use crate::decode::line_after;
+pub use crate::error::PemError;
 use crate::{Cause, DecodeError, Error};
 
 /// Bytes of a PEM file: a system's bundle of all public CAs has about 250 KB.
@@ -16,23 +17,6 @@ const END: &str = "-----END ";
 const DASHES: &str = "-----";
 /// RFC 7468 §2.
 const LINE_LENGTH: usize = 64;
-
-/// A damaged or unusable block.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum PemError {
-    /// The block that begins on this line does not end.
-    #[error("line {0}: -----BEGIN has no matching -----END line: copy the whole block again")]
-    NoEnd(usize),
-    /// The block that ends on this line does not begin.
-    #[error("line {0}: -----END has no matching -----BEGIN line: copy the whole block again")]
-    NoBegin(usize),
-    /// This line is within a block, and has other characters than those of base64.
-    #[error("line {0}: expected base64 between -----BEGIN and -----END: copy the block again")]
-    NotBase64(usize),
-    /// The key that begins on this line needs a passphrase.
-    #[error("line {0}: the private key is encrypted: decrypt it with `openssl pkey -in FILE`")]
-    Encrypted(usize),
-}
 
 /// Reads a file and [normalizes](normalize) it.
 pub fn read(path: impl AsRef<Path>) -> Result<String, Error> {

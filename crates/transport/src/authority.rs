@@ -16,8 +16,7 @@ use rcgen::{
 };
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
-use sha2::{Digest, Sha256};
-use wire::enrol::{Short, SigningKey};
+use wire::enrol::SigningKey;
 use wire::hello::Mesh;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
@@ -25,35 +24,12 @@ use crate::credentials::Credentials;
 use crate::error::TransportError;
 use crate::files::{self, NewFile, Readers};
 use crate::identity::{COMMON_NAME, Identity};
-
-/// The file of the authority's certificate, stored with its own key and with every node's.
-pub(crate) const AUTHORITY_FILE: &str = "ca.pem";
+use crate::trust::AUTHORITY_FILE;
+use crate::validity::Validity;
 
 const KEY_FILE: &str = "ca.key";
 const TITLE: &str = "shoal authority of ";
-const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 const CENTURY: Duration = Duration::from_secs(100 * 365 * 24 * 60 * 60);
-
-/// The period in which a certificate is valid.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Validity {
-    /// The start; certificates are dated a little earlier, for nodes whose clocks are slow.
-    pub from: SystemTime,
-    /// How long it lasts.
-    pub lasts: Duration,
-}
-
-impl Validity {
-    /// For a node's certificate issued now: one year.
-    pub fn of_node(now: SystemTime) -> Validity {
-        Validity { from: now, lasts: 365 * DAY }
-    }
-
-    /// For an authority created now: ten years.
-    pub fn of_authority(now: SystemTime) -> Validity {
-        Validity { from: now, lasts: 3652 * DAY }
-    }
-}
 
 /// A certificate authority: its certificate and private key.
 #[derive(Debug)]
@@ -206,13 +182,6 @@ impl Authority {
     }
 }
 
-/// The fingerprint of an authority's certificate in a join token.
-pub(crate) fn fingerprint(certificate: &CertificateDer<'_>) -> Short {
-    let [start @ .., _, _, _, _, _, _, _, _, _, _, _, _, _, _, _, _]: [u8; 32] =
-        Sha256::digest(certificate).into();
-    Short(start)
-}
-
 fn mesh_of(certificate: &X509Certificate<'_>) -> Option<Mesh> {
     let title = certificate.subject().iter_common_name().next()?.as_str().ok()?;
     title.strip_prefix(TITLE)?.parse().ok().filter(|_| certificate.is_ca())
@@ -234,6 +203,7 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     use super::*;
+    use crate::validity::DAY;
 
     fn now() -> SystemTime {
         SystemTime::UNIX_EPOCH + Duration::from_secs(1_800_000_000)

@@ -18,11 +18,11 @@ use rustls::sign::CertifiedKey;
 use wire::enrol::{Issued, Short};
 use x509_parser::prelude::{ASN1Time, FromDer, X509Certificate};
 
-use crate::authority::{AUTHORITY_FILE, Validity, fingerprint};
 use crate::error::TransportError;
 use crate::files::{self, NewFile, Readers};
 use crate::identity::{Certified, Identity};
-use crate::tls;
+use crate::trust::{self, AUTHORITY_FILE, fingerprint};
+use crate::validity::Validity;
 
 /// A node's certificate and key, and the authorities that it trusts.
 pub struct Credentials {
@@ -110,10 +110,12 @@ impl Credentials {
             TransportError::Content { file: key.into(), expected: "a private key in PEM" }
         })?;
         check_dates(certificate, &chain[0], now)?;
-        CertifiedKey::from_der(chain.clone(), private_key.clone_key(), &tls::provider()).map_err(
-            |_| TransportError::KeyMismatch { key: key.into(), certificate: certificate.into() },
-        )?;
-        tls::verify(&chain, &authorities, now).map_err(|source| TransportError::Issuer {
+        CertifiedKey::from_der(chain.clone(), private_key.clone_key(), &trust::provider())
+            .map_err(|_| TransportError::KeyMismatch {
+                key: key.into(),
+                certificate: certificate.into(),
+            })?;
+        trust::verify(&chain, &authorities, now).map_err(|source| TransportError::Issuer {
             certificate: certificate.into(),
             authority: authority.into(),
             source,
@@ -150,7 +152,7 @@ impl Credentials {
     /// The certificate with its key, for connections of others than nodes.
     pub fn to_show(&self) -> Arc<CertifiedKey> {
         let shown =
-            CertifiedKey::from_der(self.chain.clone(), self.key.clone_key(), &tls::provider());
+            CertifiedKey::from_der(self.chain.clone(), self.key.clone_key(), &trust::provider());
         Arc::new(shown.expect("the key was checked before"))
     }
 
@@ -182,7 +184,7 @@ impl Credentials {
     fn issuer(&self) -> &CertificateDer<'static> {
         let validity = self.validity();
         let issued_all = |authority: &&CertificateDer<'static>| {
-            tls::verify(&self.chain, &[(**authority).clone()], validity.from).is_ok()
+            trust::verify(&self.chain, &[(**authority).clone()], validity.from).is_ok()
         };
         self.authorities.iter().find(issued_all).unwrap_or(&self.authorities[0])
     }

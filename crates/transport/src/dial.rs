@@ -21,12 +21,11 @@ use wire::hello::{Kind, Lane};
 
 use crate::code;
 use crate::credit::{self, Outbox};
-use crate::error::LinkError;
+use crate::error::{LinkError, Refused};
 use crate::greet::{self, Acquaintance};
 use crate::identity::{COMMON_NAME, canonical};
 use crate::presence::Presence;
 use crate::pulse::Pulse;
-use crate::service::Refused;
 use crate::slot::{Link, Past, Slot};
 use crate::window::Budget;
 

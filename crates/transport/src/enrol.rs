@@ -4,14 +4,13 @@
 //! secret. A node lets such strangers do nothing else: one short request, one at a time from each
 //! address.
 
-pub(crate) mod message;
-pub(crate) mod secret;
 pub(crate) mod listener;
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard};
 
+use message::Request;
 use model::limits::{ENROLMENT, ENROLMENT_PAUSE, ENROLMENTS_MAX};
 use model::{NodeName, Viewer};
 use quinn::Connection;
@@ -22,10 +21,10 @@ use wire::enrol::{Enrolled, Enrolment, Issued, JOIN_ALPN, JoinToken};
 
 use crate::code;
 use crate::credentials::NewKey;
-use crate::error::LinkError;
-use crate::service::{Refused, Service};
-use crate::tls;
-use message::Request;
+use crate::error::{LinkError, Refused};
+use crate::join::{message, secret};
+use crate::service::Service;
+use crate::tls::{self, ENROL_ALPN};
 
 /// Asks the node at `address` for a certificate. With the same key it is safe to ask again.
 ///
@@ -37,7 +36,7 @@ pub async fn enrol(
     name: Option<&NodeName>,
 ) -> Result<Issued, LinkError> {
     let enrolment = Enrolment { secret: token.secret, key: key.public().into() };
-    let request = |connection: &Connection| match message::alpn(connection) == message::ALPN {
+    let request = |connection: &Connection| match message::alpn(connection) == ENROL_ALPN {
         true => codec::encode(&Request::Token { enrolment, name: name.cloned() }),
         false => enrolment.encode(),
     };
@@ -86,7 +85,7 @@ pub(crate) async fn receive(porch: &Porch, service: &Arc<dyn Service>, connectio
         debug!(%address, "connection refused: {why}");
         connection.close(code::UNWELCOME, why.as_bytes());
     };
-    if ![message::ALPN, JOIN_ALPN].contains(&message::alpn(&connection).as_slice()) {
+    if ![ENROL_ALPN, JOIN_ALPN].contains(&message::alpn(&connection).as_slice()) {
         return refuse("nodes of a mesh need a certificate");
     }
     let Some(_place) = porch.enter(address.ip()) else {

@@ -237,3 +237,8 @@ impl From<quinn::WriteError> for LinkError {
         }
     }
 }
+
+/// A refusal, with a reason that is sent to the peer.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct Refused(pub String);

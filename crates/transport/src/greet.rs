@@ -20,9 +20,9 @@ use wire::introduction::Introduction;
 use wire::protocol::{Form, PREFIX_BYTES, Prefix, Protocols};
 
 use crate::code;
-use crate::error::LinkError;
+use crate::error::{LinkError, Refused};
 use crate::identity::{Certified, Identity, PeerIdentity, canonical};
-use crate::service::{Directory, Refused, WallClock};
+use crate::service::{Directory, WallClock};
 
 /// What this node knows about itself, for its hello.
 pub(crate) struct Ourselves {

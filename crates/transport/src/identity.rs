@@ -17,7 +17,7 @@ use wire::introduction::Introduction;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{ASN1Time, FromDer, X509Certificate};
 
-use crate::authority::Validity;
+use crate::validity::Validity;
 
 /// The DNS name in every certificate, which every dialling side requires.
 pub const COMMON_NAME: &str = "mesh.shoal";

@@ -18,15 +18,14 @@ use wire::hello::{Kind, Shape};
 
 use crate::batch::Batch;
 use crate::channel::{Channel, Receiver, Verdict};
-use crate::code;
 use crate::credit::{self, Inbox};
 use crate::enrol::{self, Porch};
-use crate::error::LinkError;
+use crate::error::{LinkError, Refused};
 use crate::greet::{self, Acquaintance};
 use crate::presence::{Left, Presence};
-use crate::service::{Refused, Service};
-use crate::tls;
+use crate::service::Service;
 use crate::window::Budget;
+use crate::{code, tls};
 
 /// Streams that share a task, and so one thread: about a millisecond of work.
 const BATCH_STREAMS_MAX: usize = 16;

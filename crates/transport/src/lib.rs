@@ -9,6 +9,7 @@
 
 pub mod error;
 
+mod validity;
 pub mod identity;
 
 pub mod authority;
@@ -16,8 +17,10 @@ pub mod credentials;
 pub mod sealing;
 pub mod localhost;
 mod files;
+mod trust;
 mod tls;
 
+mod join;
 pub mod service;
 
 pub mod links;
@@ -42,22 +45,24 @@ mod batch;
 pub mod channel;
 mod code;
 
-pub use authority::{Authority, Validity};
+pub use authority::Authority;
 pub use batch::spawn;
 pub use channel::{Channel, Receiver, Sender};
 pub use congestion::BbrFactory;
 pub use credentials::{Credentials, NewKey};
 pub use enrol::enrol;
 pub use enrol::listener::JoinListener;
-#[doc(hidden)]
-pub use enrol::message::Request as EnrolmentRequest;
-pub use enrol::secret::{Applicant, JoinRequest, JoinResponse, JoinSecret};
-pub use error::{LinkError, TransportError};
+pub use error::{LinkError, Refused, TransportError};
 pub use identity::{COMMON_NAME, Identity, PeerIdentity};
+#[doc(hidden)]
+pub use join::message::Request as EnrolmentRequest;
+pub use join::message::{Applicant, JoinRequest, JoinResponse};
+pub use join::secret::JoinSecret;
 pub use links::{Links, Local, Target};
 pub use localhost::Localhost;
 pub use sealing::{NotOpened, SealingKey, has_signed, seal};
-pub use service::{Directory, Refused, Service, WallClock};
+pub use service::{Directory, Service, WallClock};
+pub use validity::Validity;
 
 #[cfg(test)]
 mod tests;

@@ -10,8 +10,9 @@ use rcgen::{
     KeyUsagePurpose,
 };
 
-use crate::authority::{Validity, dated};
+use crate::authority::dated;
 use crate::error::TransportError;
+use crate::validity::Validity;
 
 /// The hosts that it is for.
 const HOSTS: [&str; 2] = ["localhost", "*.localhost"];

@@ -13,9 +13,9 @@ use model::{Instance, NodeName};
 use tokio::sync::{broadcast, watch};
 use tracing::{error, warn};
 
+use crate::error::Refused;
 use crate::greet::{Acquaintance, Clock, Ourselves};
 use crate::identity::{PeerIdentity, canonical};
-use crate::service::Refused;
 
 /// The connected peers of this node.
 pub(crate) struct Presence {
@@ -170,9 +170,9 @@ mod tests {
     use wire::protocol::Protocols;
 
     use super::*;
-    use crate::authority::Validity;
     use crate::identity::Certified;
     use crate::tests::fixture::Nobody;
+    use crate::validity::Validity;
 
     fn presence() -> Arc<Presence> {
         let identity = "shoal://m/eu/one?tiers=edge".parse().unwrap();

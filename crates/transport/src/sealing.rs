@@ -16,12 +16,12 @@ use rustls::crypto::hpke::{EncapsulatedSecret, Hpke, HpkePrivateKey, HpkePublicK
 use rustls::pki_types::CertificateDer;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
-use crate::authority::Validity;
 use crate::credentials::Credentials;
 use crate::error::TransportError;
 use crate::files::{self, NewFile, Readers};
 use crate::identity::Certified;
-use crate::tls;
+use crate::validity::Validity;
+use crate::{tls, trust};
 
 /// Separates these keys from all other uses of HPKE.
 const INFO: &[u8] = b"shoal secret 1";
@@ -133,7 +133,7 @@ impl Credentials {
         now: SystemTime,
     ) -> Option<Validity> {
         let certificate = CertificateDer::from(key.certificate.as_slice()).into_owned();
-        tls::verify(&[certificate], &self.authorities, now).ok()?;
+        trust::verify(&[certificate], &self.authorities, now).ok()?;
         let Certified { identity, validity } =
             Certified::from_certificate(&key.certificate).ok()?;
         let is_edge = identity.mesh == self.identity().mesh
@@ -145,7 +145,7 @@ impl Credentials {
 
     /// The signature of `message` by this node's certificate.
     pub fn sign(&self, message: &[u8]) -> Result<Vec<u8>, TransportError> {
-        let key = tls::provider().key_provider.load_private_key(self.key.clone_key());
+        let key = trust::provider().key_provider.load_private_key(self.key.clone_key());
         let key = key.map_err(tls::refused)?;
         let signer = key.choose_scheme(&[SignatureScheme::ED25519]);
         let signer = signer.expect("all keys of a mesh are Ed25519");
@@ -158,7 +158,7 @@ impl Credentials {
 pub fn has_signed(certificate: &[u8], message: &[u8], signature: &[u8]) -> bool {
     let Ok((_, certificate)) = X509Certificate::from_der(certificate) else { return false };
     let key = &certificate.public_key().subject_public_key.data;
-    let algorithms = tls::provider().signature_verification_algorithms;
+    let algorithms = trust::provider().signature_verification_algorithms;
     let known = algorithms.mapping.iter().filter(|(scheme, _)| *scheme == SignatureScheme::ED25519);
     let mut known = known.flat_map(|(_, algorithms)| *algorithms);
     known.any(|algorithm| algorithm.verify_signature(key, message, signature).is_ok())

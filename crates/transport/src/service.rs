@@ -17,18 +17,15 @@ use wire::hello::Kind;
 use wire::introduction::Introduction;
 
 use crate::channel::Channel;
-use crate::enrol::secret::{JoinRequest, JoinResponse, JoinSecret};
+use crate::error::Refused;
 use crate::identity::PeerIdentity;
+use crate::join::message::{JoinRequest, JoinResponse};
+use crate::join::secret::JoinSecret;
 
 const NO_ENROLMENT: &str = "this node takes no new machines";
 
 /// Reads the wall clock.
 pub type WallClock = Arc<dyn Fn() -> SystemTime + Send + Sync>;
-
-/// A refusal, with a reason that is sent to the peer.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub struct Refused(pub String);
 
 /// Knows the addresses of peers, and which peers to accept.
 pub trait Directory: Send + Sync + 'static {

@@ -17,22 +17,19 @@ use quinn::{
     AckFrequencyConfig, ClientConfig, Connection, IdleTimeout, MtuDiscoveryConfig, ServerConfig,
     TransportConfig, VarInt,
 };
-use rustls::client::WebPkiServerVerifier;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{CryptoProvider, verify_tls13_signature};
+use rustls::crypto::verify_tls13_signature;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
 use rustls::version::TLS13;
-use rustls::{CipherSuite, DigitallySignedStruct, RootCertStore, SignatureScheme};
+use rustls::{DigitallySignedStruct, SignatureScheme};
 use wire::enrol::{JOIN_ALPN, Short};
 use wire::protocol::{Form, Protocols};
 
-use crate::authority::fingerprint;
 use crate::congestion::BbrFactory;
 use crate::credentials::Credentials;
-use crate::enrol::message;
 use crate::error::TransportError;
-use crate::identity::COMMON_NAME;
+use crate::trust::{fingerprint, provider, roots, verify};
 
 /// The assumed round trip before the first measurement. With QUIC's default of 333 ms, it would
 /// take 3 s to give up on a dead peer.
@@ -44,29 +41,6 @@ pub(crate) const DATAGRAM_BYTES_MAX: u16 = 6_500;
 /// acknowledgements cannot wait for the next question or answer, and cost a datagram of their own.
 const UNACKNOWLEDGED_MAX: u32 = 9;
 const ACK_DELAY_MAX: Duration = Duration::from_millis(5);
-
-pub(crate) fn provider() -> Arc<CryptoProvider> {
-    let mut provider = rustls::crypto::aws_lc_rs::default_provider();
-    // The cipher that browsers prefer, too: it takes a fifth less time than AES-256.
-    provider.cipher_suites.sort_by_key(|one| one.suite() != CipherSuite::TLS13_AES_128_GCM_SHA256);
-    Arc::new(provider)
-}
-
-/// Checks that `chain` was issued by one of `authorities` and is valid at `now`.
-pub(crate) fn verify(
-    chain: &[CertificateDer<'static>],
-    authorities: &[CertificateDer<'static>],
-    now: SystemTime,
-) -> Result<(), rustls::Error> {
-    let (leaf, between) = chain.split_first().ok_or(rustls::Error::NoCertificatesPresented)?;
-    let roots = roots(authorities)?;
-    let verifier = WebPkiServerVerifier::builder_with_provider(roots.into(), provider())
-        .build()
-        .map_err(|error| rustls::Error::General(error.to_string()))?;
-    let now = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    let now = UnixTime::since_unix_epoch(now);
-    verifier.verify_server_cert(leaf, between, &common_name(), &[], now).map(|_| ())
-}
 
 /// The settings of the accepting side.
 pub(crate) fn accepting(
@@ -82,7 +56,7 @@ pub(crate) fn accepting(
         .with_single_cert(credentials.with_issuer(), credentials.key.clone_key())
         .map_err(refused)?;
     tls.alpn_protocols = forms(protocols);
-    tls.alpn_protocols.extend([message::ALPN.to_vec(), JOIN_ALPN.to_vec()]);
+    tls.alpn_protocols.extend([ENROL_ALPN.to_vec(), JOIN_ALPN.to_vec()]);
     tls.session_storage = Arc::new(NoServerSessionStorage {});
     tls.send_tls13_tickets = 0;
     let quic = QuicServerConfig::try_from(tls).map_err(refused)?;
@@ -111,7 +85,7 @@ pub(crate) fn joining(authority: Option<Short>) -> ClientConfig {
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(Pinned(authority)))
         .with_no_client_auth();
-    tls.alpn_protocols = vec![message::ALPN.to_vec()];
+    tls.alpn_protocols = vec![ENROL_ALPN.to_vec()];
     tls.alpn_protocols.extend(authority.map(|_| JOIN_ALPN.to_vec()));
     tls.resumption = rustls::client::Resumption::disabled();
     let mut config = ClientConfig::new(Arc::new(QuicClientConfig::try_from(tls).expect(expected)));
@@ -215,18 +189,10 @@ fn forms(protocols: Protocols) -> Vec<Vec<u8>> {
     Form::known_to(protocols).iter().map(|form| form.alpn().to_vec()).collect()
 }
 
-fn roots(authorities: &[CertificateDer<'static>]) -> Result<RootCertStore, rustls::Error> {
-    let mut roots = RootCertStore::empty();
-    for authority in authorities {
-        roots.add(authority.clone())?;
-    }
-    Ok(roots)
-}
-
-fn common_name() -> ServerName<'static> {
-    ServerName::try_from(COMMON_NAME).expect("a constant host name")
-}
-
 pub(crate) fn refused(error: impl std::error::Error + Send + Sync + 'static) -> TransportError {
     TransportError::Tls(Box::new(error))
 }
+
+/// The ALPN name of connections that carry the request of a new machine. With
+/// [`JOIN_ALPN`], which is all that older programs know, they carry a bare `Enrolment`.
+pub(crate) const ENROL_ALPN: &[u8] = b"shoal-join-2";

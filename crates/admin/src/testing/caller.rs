@@ -10,8 +10,8 @@ use serde_json::Value;
 use tower::ServiceExt;
 
 use super::FakeBackend;
+use crate::access::Access;
 use crate::api::router;
-use crate::auth::Access;
 
 /// A complete response.
 #[derive(Debug)]

@@ -4,12 +4,11 @@
 //! The old one is renamed first, and counts for as long as it has that name: a crash at any moment
 //! leaves one complete database. All calls block.
 
-use std::fs;
-use std::io;
 use std::path::Path;
+use std::{fs, io};
 
 use super::{HOME, config, created, settle, sync_directory};
-use crate::identity;
+use crate::disk::identity;
 
 const OLD: &str = "sled.old";
 const REPLACED: &str = "sled.replaced";
@@ -84,8 +83,8 @@ mod tests {
     use model::Instance;
 
     use super::*;
+    use crate::disk::identity::Stamp;
     use crate::disk::{Disk, released};
-    use crate::identity::Stamp;
 
     #[tokio::test]
     async fn a_database_that_is_mostly_unused_is_rewritten_and_is_no_copy_afterwards() {

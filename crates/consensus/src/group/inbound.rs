@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use wire::gossip::LogFault;
 
 use super::Group;
-use crate::identity::Stamp;
+use crate::disk::identity::Stamp;
 use crate::raft::Vote;
 use crate::rpc::{Answer, Message, Part, Refusal};
 use crate::transfer::{Assembly, Progress};

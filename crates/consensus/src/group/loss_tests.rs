@@ -6,7 +6,7 @@ use tempfile::TempDir;
 use wire::gossip::LogFault;
 
 use super::*;
-use crate::identity::Distrust;
+use crate::error::Distrust;
 use crate::mesh::{self, Links, PATIENCE, Tape};
 
 async fn refusal(home: &TempDir, number: u64) -> Option<Distrust> {

@@ -17,9 +17,9 @@ use wire::gossip::LogFault;
 
 use super::session::Session;
 use super::{Group, Options};
+use crate::disk::identity::Claim;
 use crate::disk::{self, Disk};
 use crate::error::ConsensusError;
-use crate::identity::Claim;
 
 /// The pause between two attempts to reopen the log.
 const RETRY: Duration = Duration::from_secs(2);

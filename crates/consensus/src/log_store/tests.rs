@@ -9,7 +9,7 @@ use openraft::{CommittedLeaderId, EntryPayload};
 
 use super::*;
 use crate::machine::Replica;
-use crate::medium::MemoryDisk;
+use crate::memory::MemoryDisk;
 use crate::mesh::Tape;
 
 struct Builder;

@@ -7,10 +7,10 @@ use model::policy::{KeyHeaders, QueryOrder};
 use proptest::prelude::*;
 
 use super::*;
-use crate::behalf::{Behalf, SharedRequest};
+use crate::behalf::SharedRequest;
 use crate::cors::Asked;
 use crate::derived::derive;
-use crate::forward::{forwarded_headers, forwarded_target};
+use crate::forward::{Behalf, forwarded_headers, forwarded_target};
 use crate::testing::{distribution, fields, listed, names};
 
 fn attributes(policy: &CachePolicy, host: &str, path: &str) -> Attributes {

@@ -14,8 +14,9 @@ use std::sync::atomic::{AtomicU8, Ordering::Relaxed};
 use model::CacheKey;
 
 use crate::memory::shares::{SiteId, Sites, Usage};
-use crate::memory::{Weigh, weigh};
+use crate::memory::weigh;
 use crate::table::Table;
+use crate::weigh::Weigh;
 
 /// The small queue has the budget divided by this.
 const SMALL_SHARE: u64 = 10;

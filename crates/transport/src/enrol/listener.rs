@@ -14,11 +14,11 @@ use quinn::{Endpoint, Incoming};
 use tokio::time::{sleep, timeout};
 use wire::protocol::Protocols;
 
-use crate::authority::{Authority, Validity};
-use crate::enrol::message::{self, Request};
-use crate::enrol::secret::{self, JoinResponse, JoinSecret};
-use crate::error::{LinkError, TransportError};
-use crate::service::Refused;
+use crate::authority::Authority;
+use crate::error::{LinkError, Refused, TransportError};
+use crate::join::message::{self, JoinResponse, Request};
+use crate::join::secret::{self, JoinSecret};
+use crate::validity::Validity;
 use crate::{code, tls};
 
 /// The mesh, region and name in the listener's certificate, which nobody trusts.

@@ -13,8 +13,8 @@ use wire::hello::Kind;
 use wire::protocol::Protocols;
 
 use super::fixture::{Nobody, anywhere, authority, certify, identity, now, wall};
-use crate::enrol::message::{self, Request};
-use crate::enrol::secret;
+use crate::join::message::{self, Request};
+use crate::join::secret;
 use crate::{
     Authority, Channel, Credentials, JoinListener, JoinRequest, JoinResponse, JoinSecret,
     LinkError, Links, Local, NewKey, PeerIdentity, Refused, Service, Target, Validity, enrol, tls,

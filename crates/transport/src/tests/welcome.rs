@@ -17,7 +17,7 @@ use super::fixture::{
 };
 use crate::greet::{introduce, receive};
 use crate::identity::COMMON_NAME;
-use crate::{Credentials, LinkError, Target, Validity, tls};
+use crate::{Credentials, LinkError, Target, Validity, trust};
 
 const ONE: &str = "shoal://m/eu/one?tiers=edge";
 const TWO: &str = "shoal://m/eu/two?tiers=edge";
@@ -38,7 +38,7 @@ async fn knock(endpoint: &Endpoint, at: &Target) -> Result<(), ConnectionError> 
 fn without_certificate(trusted: &Credentials) -> Endpoint {
     let mut roots = RootCertStore::empty();
     roots.add(trusted.authorities[0].clone()).unwrap();
-    let mut config = rustls::ClientConfig::builder_with_provider(tls::provider())
+    let mut config = rustls::ClientConfig::builder_with_provider(trust::provider())
         .with_protocol_versions(&[&TLS13])
         .unwrap()
         .with_root_certificates(roots)

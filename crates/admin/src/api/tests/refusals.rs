@@ -9,7 +9,7 @@ use model::limits::COMMAND_BYTES_MAX;
 use model::{Instance, NodeName};
 use serde_json::json;
 
-use crate::auth::Access;
+use crate::access::Access;
 use crate::testing::{Caller, FakeBackend};
 use crate::token::Token;
 

@@ -6,7 +6,8 @@ use model::CacheKey;
 use proptest::prelude::*;
 
 use super::*;
-use crate::memory::{ENTRY_BYTES, Memory, Weigh};
+use crate::memory::{ENTRY_BYTES, Memory};
+use crate::weigh::Weigh;
 
 const GIB: u64 = 1 << 30;
 /// A thousand of these fill a GiB.

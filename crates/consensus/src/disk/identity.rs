@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use wire::codec;
 
 use crate::disk::Disk;
+use crate::error::Distrust;
 
 /// Where the stamp is among the facts.
 pub(crate) const KEY: &[u8] = b"identity";
@@ -30,23 +31,6 @@ pub enum Claim {
     Used,
     /// The id was used before, and a copy of its log will do: no other node can depend on it.
     UsedOrCopied,
-}
-
-/// Why a log that can be read must not be used under this id.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Distrust {
-    /// The id was used before, but there is no log.
-    #[error("is missing")]
-    Missing,
-    /// The log was written under another id.
-    #[error("belongs to another instance")]
-    OtherInstance,
-    /// The files are not those that the node wrote.
-    #[error("is a copy, and may be older than what this node acknowledged")]
-    Copied,
-    /// A leader found that the log lacks entries which this node had acknowledged.
-    #[error("is older than what this node acknowledged")]
-    RolledBack,
 }
 
 /// The record in the database.

@@ -17,13 +17,10 @@ use serve::OriginError;
 use socket2::SockRef;
 use tokio::net::TcpStream;
 use tokio::time::{self, Instant};
-use tokio_rustls::client::TlsStream;
 use tokio_util::either::Either;
 
 use crate::pool::Lane;
-
-/// A connection to an origin: TCP, or TLS on top of it.
-pub(crate) type Stream = Either<TcpStream, Box<TlsStream<TcpStream>>>;
+use crate::stream::Stream;
 
 /// How long one address is tried alone (RFC 8305 §5).
 const STAGGER: Duration = Duration::from_millis(250);

@@ -10,15 +10,11 @@ use std::path::Path;
 
 use bytes::Bytes;
 use model::limits::CERTIFY_BYTES_MAX;
-use model::{NodeName, Region, Tiers};
 use quinn::Connection;
-use serde::{Deserialize, Serialize};
 use wire::codec;
-use wire::enrol::Issued;
 
-use crate::enrol::message::{self, Request};
-use crate::error::{LinkError, TransportError};
-use crate::service::Refused;
+use crate::error::{LinkError, Refused, TransportError};
+use crate::join::message::{self, JoinRequest, JoinResponse, Proof, Request};
 use crate::{files, tls};
 
 /// Whoever gets a client to connect can test guesses against its proof offline.
@@ -29,52 +25,8 @@ const KEY_CONTEXT: &str = "shoal 2026-12-27 join secret";
 const CLIENT: &[u8] = b"EXPORTER-shoal-join-client";
 const SERVER: &[u8] = b"EXPORTER-shoal-join-server";
 
-/// Shows that one side of one connection knows the secret.
-pub(crate) type Proof = [u8; 32];
-
 /// A response with the server's proof, or why the server did not accept the client's.
 type Response = Result<(Proof, JoinResponse), String>;
-
-/// What the holder of a join secret asks.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum JoinRequest {
-    /// Whether the node is in a mesh.
-    Probe,
-    /// A certificate.
-    Enrol(Applicant),
-}
-
-/// A node that wants a certificate.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Applicant {
-    /// Its name.
-    pub name: NodeName,
-    /// Its region.
-    pub region: Region,
-    /// Its tiers.
-    pub tiers: Tiers,
-    /// Its public key (SubjectPublicKeyInfo in DER).
-    pub key: Bytes,
-}
-
-/// The answer to a [`JoinRequest`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum JoinResponse {
-    /// The node has never been in a mesh.
-    NoMesh {
-        /// Its name, if it is configured to form one.
-        founder: Option<NodeName>,
-    },
-    /// The node is in a mesh.
-    Member {
-        /// The CA certificates that it trusts, in PEM.
-        authorities: String,
-    },
-    /// The applicant's certificate.
-    Issued(Issued),
-    /// The node cannot do that, at least not now.
-    Refused(String),
-}
 
 /// The secret that nodes of a mesh share with machines that may join it.
 pub struct JoinSecret([u8; 32]);

@@ -3,23 +3,19 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use bytes::Bytes;
-use model::NodeName;
 use model::limits::{CERTIFY_BYTES_MAX, ENROLMENT, ENROLMENT_BYTES_MAX, HANDSHAKE};
+use model::{NodeName, Region, Tiers};
 use quinn::crypto::rustls::HandshakeData;
 use quinn::{ClientConfig, Connection, Endpoint, ReadToEndError, SendStream};
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 use wire::codec;
-use wire::enrol::Enrolment;
+use wire::enrol::{Enrolment, Issued};
 
 use crate::code;
-use crate::enrol::secret::{JoinRequest, Proof};
 use crate::error::LinkError;
 use crate::identity::COMMON_NAME;
-
-/// The ALPN name of connections that carry a [`Request`]. With [`wire::enrol::JOIN_ALPN`], which
-/// is all that older programs know, they carry a bare [`Enrolment`].
-pub(crate) const ALPN: &[u8] = b"shoal-join-2";
+use crate::tls::ENROL_ALPN;
 
 /// What a machine without a certificate sends.
 #[derive(Serialize, Deserialize)]
@@ -68,7 +64,7 @@ pub(crate) async fn accept(peer: &Connection) -> Result<(Request, SendStream), L
     let (send, mut receive) = peer.accept_bi().await.map_err(LinkError::Lost)?;
     let bytes = receive.read_to_end(ENROLMENT_BYTES_MAX).await;
     let bytes = bytes.map_err(|_| LinkError::Malformed)?;
-    let request = match alpn(peer) == ALPN {
+    let request = match alpn(peer) == ENROL_ALPN {
         true => codec::decode(&bytes, ENROLMENT_BYTES_MAX),
         false => {
             Enrolment::decode(&bytes).map(|enrolment| Request::Token { enrolment, name: None })
@@ -88,4 +84,48 @@ pub(crate) fn alpn(connection: &Connection) -> Vec<u8> {
     let handshake = connection.handshake_data();
     let handshake = handshake.and_then(|data| data.downcast::<HandshakeData>().ok());
     handshake.and_then(|data| data.protocol).unwrap_or_default()
+}
+
+/// Shows that one side of one connection knows the secret.
+pub(crate) type Proof = [u8; 32];
+
+/// What the holder of a join secret asks.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum JoinRequest {
+    /// Whether the node is in a mesh.
+    Probe,
+    /// A certificate.
+    Enrol(Applicant),
+}
+
+/// A node that wants a certificate.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Applicant {
+    /// Its name.
+    pub name: NodeName,
+    /// Its region.
+    pub region: Region,
+    /// Its tiers.
+    pub tiers: Tiers,
+    /// Its public key (SubjectPublicKeyInfo in DER).
+    pub key: Bytes,
+}
+
+/// The answer to a [`JoinRequest`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum JoinResponse {
+    /// The node has never been in a mesh.
+    NoMesh {
+        /// Its name, if it is configured to form one.
+        founder: Option<NodeName>,
+    },
+    /// The node is in a mesh.
+    Member {
+        /// The CA certificates that it trusts, in PEM.
+        authorities: String,
+    },
+    /// The applicant's certificate.
+    Issued(Issued),
+    /// The node cannot do that, at least not now.
+    Refused(String),
 }

@@ -22,8 +22,7 @@ use tokio::time::{self, Instant};
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::affinity::{Affinity, Owner};
-use crate::dial;
-use crate::pool::Lane;
+use crate::pool::{Lane, dial};
 use crate::wait::Timeouts;
 
 /// Bytes of a header list that h2 decodes (RFC 9113 §6.5.2). It is well above our own limit, since
@@ -54,14 +53,14 @@ struct SharedLink {
 }
 
 /// The place of one request on a connection.
-pub(super) struct Seat {
+pub(crate) struct Seat {
     link: Arc<SharedLink>,
     keep: Duration,
 }
 
 impl SharedLinks {
     /// A place for a request to `host`, on a new connection if there is no room.
-    pub(super) async fn seat(
+    pub(crate) async fn seat(
         &self,
         lane: &Lane,
         host: &Host,
@@ -136,12 +135,12 @@ impl Seat {
     }
 
     /// What sends requests on the connection.
-    pub(super) fn sender(&self) -> SendRequest<Bytes> {
+    pub(crate) fn sender(&self) -> SendRequest<Bytes> {
         self.link.sender.clone()
     }
 
     /// Lets no further requests use the connection.
-    pub(super) fn retire(&self) {
+    pub(crate) fn retire(&self) {
         self.link.is_closing.store(true, SeqCst);
     }
 }

@@ -1,0 +1,50 @@
+//! Where connections to an origin lead, and what they are for.
+
+use model::Origin;
+use model::origin::OriginHttpVersion;
+
+/// What a lane's connections are for. The two are counted apart: WebSockets stay open for long, and
+/// must not keep fetches waiting.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// One request after another.
+    Fetches,
+    /// One WebSocket each, so that none is ever idle.
+    WebSockets,
+}
+
+/// Where the connections of a lane lead, and what is spoken there.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Destination {
+    /// The origin's `domain_name`.
+    pub(crate) name: String,
+    pub(crate) port: u16,
+    pub(crate) tls: bool,
+    pub(crate) version: OriginHttpVersion,
+    /// The authorities in the origin's settings, if it uses TLS.
+    pub(crate) roots: Option<String>,
+}
+
+impl Destination {
+    pub(crate) fn of(origin: &Origin, tls: bool, purpose: Purpose) -> Destination {
+        Destination {
+            name: origin.domain_name.clone(),
+            port: Destination::port(origin, tls),
+            tls,
+            version: Destination::version(origin, purpose),
+            roots: origin.roots.clone().filter(|_| tls),
+        }
+    }
+
+    pub(crate) fn port(origin: &Origin, tls: bool) -> u16 {
+        if tls { origin.https_port } else { origin.http_port }
+    }
+
+    /// WebSockets are asked for with HTTP/1.1, which every server of them supports.
+    pub(crate) fn version(origin: &Origin, purpose: Purpose) -> OriginHttpVersion {
+        match purpose {
+            Purpose::Fetches => origin.http_version,
+            Purpose::WebSockets => OriginHttpVersion::Http1,
+        }
+    }
+}

@@ -1,0 +1,8 @@
+//! The socket of a connection to an origin.
+
+use tokio::net::TcpStream;
+use tokio_rustls::client::TlsStream;
+use tokio_util::either::Either;
+
+/// A connection to an origin: TCP, or TLS on top of it.
+pub(crate) type Stream = Either<TcpStream, Box<TlsStream<TcpStream>>>;

@@ -1,0 +1,74 @@
+//! The cookies that count as not sent: those that a site ignores, and our own.
+
+use http::HeaderMap;
+use http::header::{COOKIE, HeaderValue};
+use model::policy::Names;
+use model::{CacheBehavior, Distribution};
+
+use crate::access::is_signed_cookie;
+use crate::cookies::{Cookie, all, is_selected, retain};
+use crate::forward::Behalf;
+use crate::rules::challenge;
+
+/// Removes the cookies that `distribution` ignores from a `GET` or `HEAD` that `behavior` covers,
+/// unless one of its policies lists them, and those with which viewers get restricted content. If
+/// no response is ever stored, the origin gets them all. Returns the `Cookie` lines as they were
+/// sent, if it changes them.
+pub fn ignore(
+    distribution: &Distribution,
+    behavior: &CacheBehavior,
+    headers: &mut HeaderMap,
+) -> Vec<HeaderValue> {
+    if !headers.contains_key(COOKIE) || Behalf::of(behavior) == Behalf::OneViewer {
+        return Vec::new();
+    }
+    let policies = [&behavior.cache_policy.cookies, &behavior.origin_request_policy.cookies];
+    let is_listed = |cookie: &Cookie<'_>| {
+        let mut lists = policies.iter().filter(|names| matches!(names, Names::Whitelist(_)));
+        lists.any(|names| is_selected(names, cookie))
+    };
+    let is_ignored = |cookie: &Cookie<'_>| {
+        let mut ignored = distribution.ignore_cookies.iter();
+        let is_ours = is_signed_cookie(cookie.name) || cookie.name == challenge::COOKIE.as_bytes();
+        is_ours || ignored.any(|pattern| pattern.matches(cookie.name)) && !is_listed(cookie)
+    };
+    if !all(headers).any(|cookie| is_ignored(&cookie)) {
+        return Vec::new();
+    }
+    let sent = headers.get_all(COOKIE).iter().cloned().collect();
+    retain(headers, |cookie| !is_ignored(cookie));
+    sent
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{distribution, fields, listed};
+
+    #[test]
+    fn ignored_cookies_count_as_not_sent_unless_a_policy_lists_them() {
+        let shop = distribution(Vec::new());
+        let sent = "cookie:_ga=1; session=2|cookie:_ga_X=3; _fbp=4";
+        let with = |change: &dyn Fn(&mut CacheBehavior)| {
+            let mut behavior = CacheBehavior::to_origin("main");
+            change(&mut behavior);
+            behavior
+        };
+        let named = || Names::Whitelist(listed(&["_fbp"]));
+        for (behavior, expect) in [
+            (with(&|_| {}), "cookie:session=2"),
+            (with(&|one| one.cache_policy.cookies = Names::All), "cookie:session=2"),
+            (with(&|one| one.cache_policy.cookies = named()), "cookie:session=2; _fbp=4"),
+            (with(&|one| one.origin_request_policy.cookies = named()), "cookie:session=2; _fbp=4"),
+            (with(&|one| one.cache_policy.max_ttl_seconds = 0), sent),
+        ] {
+            let mut headers = fields(sent);
+            ignore(&shop, &behavior, &mut headers);
+            assert_eq!(headers, fields(expect), "{behavior:?}");
+        }
+        let all_count = Distribution { ignore_cookies: Vec::new(), ..shop };
+        let mut headers = fields("cookie:_ga=1");
+        ignore(&all_count, &CacheBehavior::to_origin("main"), &mut headers);
+        assert_eq!(headers, fields("cookie:_ga=1"));
+    }
+}
