@@ -21,10 +21,11 @@ PATTERNS = {
     "TLS, aws-lc": r"rustls|tokio_rustls|aws_lc|gateway::tls",
     "h2": r"h2::",
     "gateway": r"gateway::",
-    "advice": r"advice::|serve::(account::)?clue|model::evidence|telemetry::samples",
-    "logs, metrics": r"telemetry::|node::journal|serve::(account|access_log|delivery|trace)",
+    "advice": r"advice::|serve::(account::)?clue|model::reports::evidence|telemetry::samples",
+    "logs, metrics": r"telemetry::|node::serving::journal"
+    r"|serve::(account|access_log|delivery|trace)",
     "admit, policy": r"serve::(admit|parse|resolve|enforce|rewrite|rule|limits|visit::)",
-    "key, look-up, gate": r"policy::(key|cookies)|serve::cacheable::Cacheable::of"
+    "key, look-up, gate": r"policy::(key|(ignored_)?cookies)|serve::cacheable::Cacheable::of"
     r"|serve::cache::(lookup|gate)|serve::world::(marks|flights)",
     "unknown headers": r"policy::behalf|serve::origin::behalf",
     "fill, store": r"serve::(fill|fetch|entry|cache::keep|world::fills)",
@@ -37,7 +38,7 @@ PATTERNS = {
 # Anywhere in a chain: the mesh, and tasks that run on a timer.
 BACKGROUND_FRAME = re.compile(
     r"<*(openraft|chitchat|consensus|membership|sled|transport|quinn|adapters::(upkeep|voters)"
-    r"|node::(allocator|background|news|orders|renewal|routing)|serve::origin::check::"
+    r"|node::(\w+::)?(allocator|background|news|orders|renewal|routing)|serve::origin::check::"
     r"|origins::pool::Pool::sweep|background_thread_entry)"
 )
 RUNTIME_FRAME = re.compile(r"<*(tokio|mio)::")
