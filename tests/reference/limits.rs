@@ -30,8 +30,8 @@ const SECTIONS: [(&str, &str); 13] = [
         "Caching",
         "OBJECT_BYTES_MAX SLICE_BYTES SLICED_BYTES_MIN SLICED_BYTES_MAX ENCODED_BYTES_MIN
         ENCODED_BYTES_MAX VARY_FIELDS_MAX HIT_FOR_MISS origins::RELOADS_MAX origins::RELOAD_WINDOW
-        model/cache_share::MEMORY_RESERVED_PERCENT_MAX
-        model/cache_share::DISK_RESERVED_PERCENT_MAX",
+        model/site/cache_share::MEMORY_RESERVED_PERCENT_MAX
+        model/site/cache_share::DISK_RESERVED_PERCENT_MAX",
     ),
     (
         "Origins",
@@ -47,8 +47,9 @@ const SECTIONS: [(&str, &str); 13] = [
         POLICIES_MAX POLICY_NAMES_MAX POLICY_NAMES_BYTES_MAX NAME_PATTERN_BYTES_MAX
         FIELD_NAME_BYTES_MAX FIELD_VALUE_BYTES_MAX FIXED_BODY_BYTES_MAX
         access::DEFINITION_NAME_BYTES_MAX
-        model/resource/row::TAGS_MAX model/resource/row::TAG_KEY_BYTES_MAX
-        model/resource/row::TAG_VALUE_BYTES_MAX node/config::FILE_BYTES_MAX COUNTRIES_BYTES_MAX
+        model/config/resource/row::TAGS_MAX model/config/resource/row::TAG_KEY_BYTES_MAX
+        model/config/resource/row::TAG_VALUE_BYTES_MAX node/config::FILE_BYTES_MAX
+        COUNTRIES_BYTES_MAX
         COUNTRIES_LINES_MAX",
     ),
     (
@@ -60,7 +61,7 @@ const SECTIONS: [(&str, &str); 13] = [
     (
         "Certificates",
         "secrets::CERTIFICATES_MAX secrets::CERTIFICATE_BYTES_MAX secrets::SECRET_BYTES_MAX
-        secrets::SECRETS_BYTES_MAX gateway/tls/certificate::CHAIN_LENGTH_MAX text/pem::BYTES_MAX
+        secrets::SECRETS_BYTES_MAX gateway/tls/error::CHAIN_LENGTH_MAX text/pem::BYTES_MAX
         orders::ORDER_TIME orders::ORDER_REFUSALS_MAX orders::ORDER_REFUSALS_WINDOW
         orders::DNS_HOOK",
     ),
