@@ -82,9 +82,8 @@ fn site(format: Option<&str>) -> Arc<Distribution> {
 fn account(keeper: &Keeper, site: &Arc<Distribution>, at: usize) -> Account {
     let path = Path::parse(&format!("/img/{}.png?v=3", at % URLS)).expect("a path");
     let host = Host::parse("shop.example").expect("a host");
-    let mut clue = Clue::default();
-    clue.stem = evidence::stem(&host, &path);
-    clue.parts = vec![(KeyPart::Query("v".to_owned()), 3)];
+    let parts = vec![(KeyPart::Query("v".to_owned()), 3)];
+    let clue = Clue { stem: evidence::stem(&host, &path), parts, ..Clue::default() };
     let is_wanted = keeper.samples().want(clue.stem);
     let said = site.logging.as_ref().map(|_| {
         let fields = [

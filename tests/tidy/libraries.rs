@@ -14,6 +14,7 @@ const PURE: &[&str] = &[
     "bincode",
     "blake3",
     "bytes",
+    "futures-channel",
     "futures-util",
     "hashring",
     "hex",

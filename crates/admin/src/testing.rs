@@ -38,7 +38,7 @@ use wire::gossip::{Facts, Served};
 use wire::origins::{GetOrigins, Seen};
 use wire::query::{Query, QueryError, Request};
 
-use crate::door::Protection;
+use crate::entrance::Protection;
 
 pub(crate) use caller::{Answer, Caller};
 pub(crate) use mesh::distribution;
@@ -257,7 +257,7 @@ impl FakeBackend {
     fn explanation(&self, request: &ExplainRequest) -> Option<Explanation> {
         let host = Url::parse(&request.url).ok()?.authority.host;
         Some(Explanation {
-            distribution: Log::state(self).distribution_for(&host)?.name.to_string(),
+            distribution: manage::Log::state(self).distribution_for(&host)?.name.to_string(),
             pattern: None,
             directory: "/".into(),
             key: vec!["host".into(), "path".into()],

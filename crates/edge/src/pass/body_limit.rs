@@ -59,16 +59,9 @@ mod tests {
     }
 
     fn passes(body: Body, bytes_max: u64) -> (bool, bool) {
-        let (body, overrun) = at_most(body, bytes_max).unwrap();
+        let (body, overrun) = at_most(body, bytes_max);
         let chunks = body.into_stream().collect::<Vec<_>>().now_or_never().unwrap();
         (chunks.iter().all(Result::is_ok), overrun.has_happened())
-    }
-
-    #[test]
-    fn a_body_of_known_length_is_refused_before_it_is_read() {
-        let body = || Body::from_bytes(Bytes::from_static(b"abcd"));
-        assert!(at_most(body(), 3).is_none());
-        assert!(at_most(body(), 4).is_some());
     }
 
     #[test]

@@ -19,14 +19,13 @@ use ports::{Body, BodyError, BodyStream, Chunk, Interim};
 use serve::Delivery;
 use tokio::time;
 
+use crate::caller::Caller;
 use crate::clock::Pace;
-use crate::connection::Caller;
-use crate::heads;
-use crate::http1::target;
 use crate::http2::aliases::Aliases;
 use crate::http2::intake::Reading;
 use crate::http2::pulse::Pulse;
 use crate::refusal::Refusal;
+use crate::{heads, target};
 
 /// Converts a request; `stall` is how long its body may wait for the viewer.
 pub(crate) fn request(

@@ -17,10 +17,10 @@ use ports::{BodyError, Chunk};
 use serve::Delivery;
 use tokio::time;
 
-use crate::http1::output::Output;
 use crate::http3::link::Link;
 use crate::http3::outbound::Outbound;
 use crate::http3::{frame, qpack};
+use crate::output::Output;
 use crate::uptake::Patience;
 
 /// Bytes of the head of a `DATA` frame.

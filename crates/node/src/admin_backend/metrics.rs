@@ -5,9 +5,9 @@ use telemetry::Readings;
 use wire::traffic::Calls;
 
 use super::Backend;
-use crate::host::Machine;
-use crate::logging;
 use crate::services::Services;
+use crate::system::host::Machine;
+use crate::system::logging;
 
 pub(super) fn encode(node: &Backend) -> String {
     let Services { follow, store, world, canary, journal, routing, metrics, .. } = &*node.services;
@@ -15,7 +15,7 @@ pub(super) fn encode(node: &Backend) -> String {
     let applied = follow.replica.applied();
     let peers = follow.members.peers();
     let date = Machine.since_1970().as_secs();
-    let late = control::acme::next::late(&follow.replica.state(), date);
+    let late = control::orders::next::late(&follow.replica.state(), date);
     let disks = store.disks();
     let all = |count: fn(&DiskStatus) -> u64| disks.iter().map(count).sum();
     let readings = Readings {
