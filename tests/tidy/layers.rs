@@ -12,7 +12,7 @@ const LAYERS: &[&[&str]] = &[
     &["ports"],
     &["serve", "follow"],
     &["edge"],
-    &["manage"],
+    &["manage", "lab"],
     &["cloudfront"],
     &["allocator", "text", "http-core", "http-client", "terminal"],
     &["sitefile"],

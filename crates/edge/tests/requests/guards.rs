@@ -1,0 +1,243 @@
+//! Guards where features meet: generated sites with rules, rewrites, signed policies and error
+//! pages, before models of how common servers read a path. No protected file is served without its
+//! guard.
+
+use http::Method;
+use lab::{Ask, Lab, Reply, Stamps};
+use model::percent;
+use policy::access::{encode, written};
+use proptest::prelude::*;
+use proptest::sample::select;
+use serde_json::{Value, json};
+
+use super::access::{good, restricted};
+
+const ORIGIN_PATH: &str = "/site";
+const SERVICE: &str = "http://sso.example/auth";
+
+/// How a server finds a file. These do not share code with `policy::readings`.
+#[derive(Clone, Copy, Debug)]
+enum Server {
+    /// Decodes, merges slashes, and removes dot segments.
+    Nginx,
+    /// Removes dot segments, in which an empty segment counts, and then merges slashes.
+    Rfc,
+    /// Drops parameters first.
+    Tomcat,
+    /// Takes `\` for `/`, and ignores case.
+    Iis,
+    /// `new URL()`, then `decodeURIComponent` and `path.join`.
+    Node,
+    /// Only decodes.
+    S3,
+}
+
+impl Server {
+    fn file(self, target: &str) -> String {
+        let path = target.split('?').next().unwrap();
+        let decode = |path: &str| String::from_utf8(percent::decode(path.as_bytes())).unwrap();
+        let resolve = |path: &str, is_merged: bool| {
+            let mut kept = Vec::new();
+            for segment in path.split('/').skip(1) {
+                match segment {
+                    "" if is_merged => {}
+                    "." => {}
+                    ".." => drop(kept.pop()),
+                    segment => kept.push(segment),
+                }
+            }
+            format!("/{}", kept.join("/"))
+        };
+        match self {
+            Server::Nginx => resolve(&decode(path), true),
+            Server::Rfc => resolve(&resolve(&decode(path), false), true),
+            Server::Tomcat => {
+                let segments = path.split('/').map(|segment| segment.split(';').next().unwrap());
+                resolve(&decode(&Vec::from_iter(segments).join("/")), true)
+            }
+            Server::Iis => resolve(&decode(path).replace('\\', "/").to_lowercase(), true),
+            Server::Node => resolve(&decode(&resolve(&path.replace('\\', "/"), false)), true),
+            Server::S3 => decode(path),
+        }
+    }
+}
+
+/// Ways to keep `/admin/` from strangers.
+fn guard() -> impl Strategy<Value = Vec<Value>> {
+    let auth = json!({ "url": SERVICE });
+    let open = json!(["/pub/*", "/static/*", "/film/*", "/go/*"]);
+    select(vec![
+        vec![json!({ "when": { "path": "/admin/*" }, "block": true })],
+        vec![json!({ "when": { "path_regex": "^/admin/" }, "block": true })],
+        vec![json!({ "when": { "path": "/admin/*" }, "forward_auth": auth })],
+        vec![json!({ "when": { "not": { "path": open } }, "forward_auth": auth })],
+        vec![json!({ "when": { "path": open }, "allow": true }), json!({ "block": true })],
+        vec![
+            json!({ "when": { "path_regex": "^/(static|pub)/" }, "allow": true }),
+            json!({ "when": { "path": "/admin/*" }, "block": true }),
+        ],
+    ])
+}
+
+fn rewrite() -> impl Strategy<Value = Option<Value>> {
+    proptest::option::of(select(vec![
+        json!({ "when": { "path": "/static/*/*" }, "rewrite": "/$2" }),
+        json!({ "when": { "path_regex": "^/go/(.*)$" }, "rewrite": "/$1" }),
+        json!({ "when": { "path": "/go/*" }, "rewrite": "/pub/$1" }),
+    ]))
+}
+
+/// A harmless start, a way back, and something that is protected, all in odd spellings.
+fn target() -> impl Strategy<Value = String> {
+    let separator = || {
+        let odd =
+            select(vec!["//", "%2F", "%2f", "\\", "%5C", ";a/", ";a%2F", "%3Ba/", "/./", "/;/"]);
+        prop_oneof![3 => Just("/"), 2 => odd]
+    };
+    let start = select(vec!["", "/pub", "/pub/a", "/static/v1", "/go", "/film/1", "/film/1/a"]);
+    let step = select(vec!["..", "..", "..", "%2e%2e", ".%2E", ".", "a", "site"]);
+    let end = select(vec![
+        ["admin", "a"],
+        ["ADMIN", "a"],
+        ["%61dmin", ""],
+        ["film", "2"],
+        ["Film", "2"],
+        ["2", "a"],
+        ["pub", "missing"],
+        ["pub", "a"],
+    ]);
+    let steps = proptest::collection::vec((separator(), step), 0..5);
+    (start, steps, end, [separator(), separator()]).prop_map(|(start, steps, end, separators)| {
+        let rest = steps.into_iter().chain(separators.into_iter().zip(end));
+        let path: String = [start].into_iter().chain(rest.flat_map(<[&str; 2]>::from)).collect();
+        if path.starts_with('/') { path } else { format!("/{path}") }
+    })
+}
+
+/// The origin sends the name of the file. `/film/*` is restricted.
+fn lab(rules: Vec<Value>, error_page: Option<&str>, server: Server) -> Lab {
+    let page = |code| json!({ "error_code": code, "response_page_path": error_page, "response_code": 200 });
+    let lab = restricted(|shop| {
+        shop.rules = serde_json::from_value(json!(rules)).unwrap();
+        shop.index_file = serde_json::from_value(json!("index.html")).unwrap();
+        shop.cache_behaviors[0].path_pattern = serde_json::from_value(json!("/film/*")).unwrap();
+        shop.origins[0].origin_path = serde_json::from_value(json!(ORIGIN_PATH)).unwrap();
+        let pages = error_page.map_or(json!([]), |_| json!([page(403), page(404)]));
+        shop.custom_error_responses = serde_json::from_value(pages).unwrap();
+    });
+    lab.origin.by("/auth", |seen| match seen.headers.contains_key("x-staff") {
+        true => Reply::new("", ""),
+        false => Reply::status(401, "", ""),
+    });
+    lab.origin.otherwise(move |seen| match server.file(&seen.target) {
+        file if file.ends_with("missing") => Reply::status(404, "", ""),
+        file => Reply::new("cache-control:public, max-age=60", &format!("file {file}")),
+    });
+    lab
+}
+
+fn cookies(resource: &str) -> String {
+    let policy = encode(&written(resource, 900_000_000, None, None));
+    let signature = encode(Stamps::GOOD);
+    format!(
+        "cookie:CloudFront-Policy={policy}; CloudFront-Key-Pair-Id=signer; \
+         CloudFront-Signature={signature}"
+    )
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(200))]
+
+    #[test]
+    fn no_protected_file_is_served_without_its_guard(
+        (mut rules, rewrite, place) in (guard(), rewrite(), 0..3_usize),
+        error_page in proptest::option::of(select(vec!["/admin/sorry", "/film/sorry", "/pub/sorry"])),
+        server in select(vec![
+            Server::Nginx, Server::Rfc, Server::Tomcat, Server::Iis, Server::Node, Server::S3,
+        ]),
+        targets in proptest::collection::vec(target(), 60),
+    ) {
+        // A block also lets its own viewers see the error page; only credentials are demanded.
+        let has_login = rules.iter().any(|rule| rule.get("forward_auth").is_some());
+        let error_page = error_page.filter(|page| has_login || !page.starts_with("/admin"));
+        rules.splice(place.min(rules.len())..place.min(rules.len()), rewrite);
+        let lab = lab(rules, error_page, server);
+        let first_film = cookies("http://shop.example/film/1/*");
+        let everything = format!("x-staff:1|{}", cookies("*"));
+        for target in &targets {
+            // What the privileged get is in every cache then.
+            lab.ask("e1", Ask::get(target).with(&everything));
+            for (headers, may_get) in [("", "/no film"), (first_film.as_str(), "/site/film/1")] {
+                let body = lab.ask("e1", Ask::get(target).with(headers)).body();
+                let Some(file) = body.strip_prefix("file ") else { continue };
+                let is_below = |directory: &str| file.starts_with(&format!("{directory}/"));
+                prop_assert!(is_below(ORIGIN_PATH) || file == ORIGIN_PATH, "{target} gives {file}");
+                prop_assert!(!is_below("/site/admin"), "{target} gives {file}");
+                let is_signed = is_below(may_get) || file == may_get;
+                prop_assert!(!is_below("/site/film") || is_signed, "{target} gives {file}");
+            }
+        }
+        let body = |target, headers| lab.ask("e1", Ask::get(target).with(headers)).body();
+        prop_assert_eq!(body("/pub/a", ""), "file /site/pub/a");
+        prop_assert_eq!(body("/film/1/a", &first_film), "file /site/film/1/a");
+    }
+}
+
+#[test]
+fn error_page_goes_to_those_who_could_get_it_at_its_own_url() {
+    let login = json!({ "when": { "path": "/admin/*" }, "forward_auth": { "url": SERVICE } });
+    for (page, credentials) in [("/admin/sorry", "x-staff:1"), ("/film/sorry", &cookies("*"))] {
+        let lab = lab(vec![login.clone()], Some(page), Server::Nginx);
+        let answer = |headers| lab.ask("e1", Ask::get("/pub/missing").with(headers)).answer();
+        assert_eq!(answer(credentials), (200, format!("file /site{page}")));
+        assert_eq!(answer(""), (404, String::new()));
+    }
+}
+
+#[test]
+fn signed_urls_work_with_rewrites_and_index_files() {
+    let rules = vec![
+        json!({ "when": { "path": "/go/*" }, "rewrite": "/film/$1" }),
+        json!({ "when": { "path": "/film/old/*" }, "rewrite": "/pub/$1" }),
+    ];
+    let lab = lab(rules, None, Server::Nginx);
+    for (target, file) in
+        [("/go/1", "/film/1"), ("/film/old/a", "/pub/a"), ("/film/1/", "/film/1/index.html")]
+    {
+        assert_eq!(lab.get("e1", target).status(), 403, "{target}");
+        assert_eq!(lab.get("e1", &good(target)).body(), format!("file /site{file}"));
+        let signed = cookies(&format!("http://shop.example{target}*"));
+        assert_eq!(lab.ask("e1", Ask::get(target).with(&signed)).status(), 200, "{target}");
+    }
+    assert!(lab.origin.seen().iter().all(|seen| !seen.target.contains("Signature")));
+}
+
+#[test]
+fn bypass_holds_for_every_reading_and_the_path_before_a_rewrite() {
+    let rules = json!([{ "when": { "path": "/me" }, "rewrite": "/index.php" }]);
+    let bypass = json!({ "bypass": { "paths": ["/cart/*", "/me"] } });
+    let lab = Lab::with_keys(json!({ "rules": rules }), bypass);
+    lab.origin.otherwise(|_| Reply::new("cache-control:max-age=60", ""));
+    for target in ["/cart/1", "//cart/1", "/Cart/1", "/cart%2F1", "/a/..;/cart/1", "/me"] {
+        assert!(lab.get("e1", target).header("cache-status").contains("bypass-path"), "{target}");
+    }
+    assert!(lab.get("e1", "/carts").header("cache-status").contains("stored"));
+}
+
+#[test]
+fn origin_gets_no_address_or_url_that_a_viewer_has_made_up() {
+    let claims = "x-real-ip:10.0.0.1|true-client-ip:10.0.0.1|x_real_ip:10.0.0.1|\
+        x_forwarded_for:10.0.0.1|x-original-url:/admin|x_rewrite_url:/admin|x-host:other";
+    let named = json!({ "cache_policy": { "headers": { "whitelist": ["X-Original-URL"] } } });
+    let all = json!({ "origin_request_policy": "AllViewer" });
+    for (behavior, url) in [(json!({}), None), (all, None), (named, Some("/admin"))] {
+        let lab = Lab::with_keys(json!({}), behavior);
+        lab.origin.on("/a", Reply::new("", ""));
+        lab.ask("e1", Ask::with_method(Method::POST, "/a").with(claims));
+        let mut headers = lab.origin.seen().remove(0).headers;
+        assert_eq!(headers.remove("x-original-url").as_ref().map(|it| it.to_str().unwrap()), url);
+        assert_eq!([&headers["x-real-ip"], &headers["true-client-ip"]], ["192.0.2.1"; 2]);
+        let rest = format!("{headers:?}");
+        assert!(["10.0.0.1", "/admin", "other"].iter().all(|it| !rest.contains(it)), "{rest}");
+    }
+}

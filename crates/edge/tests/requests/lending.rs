@@ -1,0 +1,49 @@
+//! Entries that are evicted while somebody reads them: the store holds them as long as it can, and
+//! after that the edge fetches the rest.
+
+use bytes::Bytes;
+use lab::{Ask, Gate, Lab, Reply, Viewer};
+
+const NAMED: &str = "cache-control:max-age=600|etag:\"1\"";
+const CHUNK: usize = 64 * 1024;
+const CHUNKS: u64 = 9;
+
+fn lab(lines: &str) -> Lab {
+    let lab = Lab::alone();
+    let chunk = Bytes::from(vec![b'x'; CHUNK]);
+    let reply = (0..CHUNKS).fold(Reply::new(lines, ""), |reply, _| reply.then_bytes(chunk.clone()));
+    lab.origin.on("/a", reply);
+    lab
+}
+
+/// Viewers who have begun to read: one whose request fetched it, one with a hit, one with a range.
+fn slow_readers(lab: &Lab, gate: &Gate) -> Vec<Viewer> {
+    let asks = ["", "", "range:bytes=70000-400000"];
+    asks.map(|lines| lab.ask("n1", Ask::get("/a").with(lines).reading_after(gate))).into()
+}
+
+#[test]
+fn a_reader_holds_no_more_of_a_large_body_than_a_piece() {
+    let (lab, gate) = (lab(NAMED), Gate::default());
+    let readers = slow_readers(&lab, &gate);
+    let entry = lab.evict("n1", "/a");
+    assert_eq!(std::sync::Arc::strong_count(&entry), 1, "nobody holds it but the store");
+    drop(entry);
+    gate.open();
+    lab.run();
+    let sizes: Vec<u64> = readers.iter().map(Viewer::bytes_so_far).collect();
+    assert_eq!(sizes, [CHUNKS * CHUNK as u64, CHUNKS * CHUNK as u64, 330_001]);
+    assert!(readers.iter().all(|viewer| viewer.end() == Some(Ok(()))));
+    assert_eq!(lab.origin.count(), 2, "one fetch for all who had to look again");
+}
+
+#[test]
+fn two_versions_are_not_mixed_when_a_body_has_to_be_found_again() {
+    let (lab, gate) = (lab(NAMED), Gate::default());
+    let readers = slow_readers(&lab, &gate);
+    drop(lab.evict("n1", "/a"));
+    lab.origin.on("/a", Reply::new("cache-control:max-age=600|etag:\"2\"", "another"));
+    gate.open();
+    lab.run();
+    assert!(readers.iter().all(Viewer::is_broken));
+}

@@ -1,0 +1,400 @@
+//! The stand-in ports of one node: clock and tasks, cache, replicated state, accounts.
+//!
+//! Each is a value behind a lock that the test can read. None of them makes decisions.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::net::IpAddr;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, SystemTime};
+
+use arc_swap::{ArcSwap, Guard};
+use bytes::Bytes;
+use caching::Coding;
+use control::{Changed, Pending, State, Tentative};
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, ready};
+use model::limits::SLICE_BYTES;
+use model::{
+    Attributes, CacheKey, Country, FieldLevelEncryption, Invalidation, Level, LogPosition, Moment,
+    NodeName, Object, SiteKey, Tags,
+};
+use policy::access::Claim;
+use ports::{Account, CachedResponse, Entry, Knowledge, Mesh, Noted, Outline, Purged};
+
+use crate::origin::Gate;
+
+/// Waits up to this pass at once.
+const SHORT: Duration = Duration::from_millis(200);
+
+/// The clock, which the test moves, and the spawned tasks.
+#[derive(Default)]
+pub struct Desk {
+    pub now: Mutex<Duration>,
+    /// Who sleeps, and until when.
+    asleep: Mutex<Vec<(Duration, Gate)>>,
+    pub spawned: Mutex<Vec<BoxFuture<'static, ()>>>,
+}
+
+impl Desk {
+    /// Moves the clock, and wakes those whose time has come.
+    pub fn pass(&self, time: Duration) {
+        let mut now = self.now.lock().unwrap();
+        *now += time;
+        let due = |(until, _): &mut (Duration, Gate)| *until <= *now;
+        self.asleep.lock().unwrap().extract_if(.., due).for_each(|(_, gate)| gate.open());
+    }
+}
+
+impl ports::Host for Desk {
+    fn now(&self) -> Moment {
+        Moment::at(*self.now.lock().unwrap())
+    }
+
+    fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
+        if time <= SHORT {
+            return ready(()).boxed();
+        }
+        let gate = Gate::default();
+        let until = *self.now.lock().unwrap() + time;
+        self.asleep.lock().unwrap().push((until, gate.clone()));
+        async move { gate.passed().await }.boxed()
+    }
+
+    fn dice(&self) -> u128 {
+        0
+    }
+
+    fn wall(&self) -> SystemTime {
+        SystemTime::UNIX_EPOCH + Duration::from_secs(784_111_777) + *self.now.lock().unwrap()
+    }
+
+    fn spawn(&self, task: BoxFuture<'static, ()>) {
+        self.spawned.lock().unwrap().push(task);
+    }
+}
+
+/// Viewers with addresses that begin with 198 are in Switzerland, those with 203 in Germany.
+pub struct Atlas;
+
+impl ports::Countries for Atlas {
+    fn of(&self, viewer: IpAddr) -> Option<Country> {
+        let IpAddr::V4(viewer) = viewer else { return None };
+        match viewer.octets()[0] {
+            198 => Country::parse("CH").ok(),
+            203 => Country::parse("DE").ok(),
+            _ => None,
+        }
+    }
+}
+
+/// A signature is correct if it is this word. An encrypted text has parentheses.
+pub struct Stamps;
+
+impl Stamps {
+    pub const GOOD: &[u8] = b"good";
+}
+
+impl ports::SiteKeys for Stamps {
+    fn has_signed(&self, _: &SiteKey, claim: &Claim) -> bool {
+        claim.signature == Stamps::GOOD
+    }
+
+    fn encrypt(&self, _: &FieldLevelEncryption, _: &SiteKey, text: &[u8]) -> Option<Vec<u8>> {
+        Some([b"(", text, b")"].concat())
+    }
+}
+
+/// A cache without a limit, with a disk. It holds evicted entries until the test drops them.
+#[derive(Default)]
+pub struct Shelf {
+    kept: Arc<Mutex<Entries>>,
+    pub lent: Mutex<Vec<Arc<Entry>>>,
+    disk: Mutex<Entries>,
+    /// The keys that were read from the disk. Reads wait until the gate `spins` is open.
+    pub reads: Arc<Mutex<Vec<CacheKey>>>,
+    pub spins: Gate,
+}
+
+type Entries = BTreeMap<CacheKey, Arc<Entry>>;
+
+impl Shelf {
+    /// Brings entries into memory as the disk does.
+    fn reader(&self) -> impl Fn(CacheKey, Arc<Entry>) -> BoxFuture<'static, ()> + use<> {
+        let parts = (self.kept.clone(), self.reads.clone(), self.spins.clone());
+        move |key, entry| {
+            let (kept, reads, spins) = parts.clone();
+            async move {
+                reads.lock().unwrap().push(key);
+                spins.passed().await;
+                kept.lock().unwrap().insert(key, entry);
+            }
+            .boxed()
+        }
+    }
+
+    /// Moves all entries from memory to the disk.
+    pub fn leave_memory(&self) {
+        self.disk.lock().unwrap().append(&mut self.kept.lock().unwrap());
+    }
+}
+
+impl ports::Store for Shelf {
+    fn find(&self, key: &CacheKey) -> Option<Arc<Entry>> {
+        self.kept.lock().unwrap().get(key).cloned()
+    }
+
+    fn outline(&self, key: &CacheKey) -> Option<BoxFuture<'static, Option<Outline>>> {
+        let whole = self.disk.lock().unwrap().get(key).cloned()?;
+        let copy = whole.copy().filter(|_| whole.content_bytes() > SLICE_BYTES)?;
+        let (object, terms) = (copy.object.clone(), copy.terms);
+        let head = Arc::new(Entry::Manifest(CachedResponse::new(object.clone(), terms)));
+        let (shelf, body) = (self.reader(), object.body().concat());
+        let load = move |number, key| {
+            let slice = body.chunks(SLICE_BYTES as usize).nth(number as usize).unwrap().to_vec();
+            let Object { attributes, tags, head, .. } = object.clone();
+            let slice = Object::new(attributes, tags, &head.unpacked(), vec![slice.into()]);
+            shelf(key, Arc::new(Entry::Slice(CachedResponse::new(slice, terms))))
+        };
+        Some(ready(Some(Outline { head, generation: *key, load: Box::new(load) })).boxed())
+    }
+
+    fn load(&self, key: &CacheKey) -> Option<BoxFuture<'static, ()>> {
+        Some(self.reader()(*key, self.disk.lock().unwrap().get(key).cloned()?))
+    }
+
+    fn keep(&self, key: CacheKey, entry: Arc<Entry>) {
+        self.disk.lock().unwrap().remove(&key);
+        let before = self.kept.lock().unwrap().insert(key, entry);
+        self.lent.lock().unwrap().extend(before);
+    }
+
+    fn lend(&self, entry: Arc<Entry>) {
+        self.lent.lock().unwrap().push(entry);
+    }
+
+    fn page(&self, after: Option<CacheKey>, max: usize) -> Vec<(CacheKey, Arc<Entry>)> {
+        let kept = self.kept.lock().unwrap();
+        let following = kept.iter().filter(|(key, _)| after.is_none_or(|after| **key > after));
+        following.take(max).map(|(key, entry)| (*key, entry.clone())).collect()
+    }
+
+    fn drop_if(&self, key: &CacheKey, entry: &Arc<Entry>) {
+        let mut kept = self.kept.lock().unwrap();
+        if kept.get(key).is_some_and(|there| Arc::ptr_eq(there, entry)) {
+            self.lent.lock().unwrap().extend(kept.remove(key));
+        }
+    }
+}
+
+/// A stand-in encoder whose output can be read: it writes capital letters.
+pub struct Capitals;
+
+impl ports::Encoders for Capitals {
+    fn begin(&self, _: Coding) -> io::Result<Box<dyn ports::Encoder>> {
+        Ok(Box::new(Capitals))
+    }
+}
+
+impl ports::Encoder for Capitals {
+    fn push(&mut self, piece: &[u8]) -> io::Result<Bytes> {
+        Ok(piece.to_ascii_uppercase().into())
+    }
+
+    fn flush(&mut self) -> io::Result<Bytes> {
+        Ok(Bytes::new())
+    }
+
+    fn finish(self: Box<Self>) -> io::Result<Bytes> {
+        Ok(Bytes::new())
+    }
+}
+
+/// What one node knows of the log, and how fresh that is.
+pub struct Facts {
+    pub desk: Arc<Desk>,
+    pub state: ArcSwap<State>,
+    pub tentative: ArcSwap<Tentative>,
+    /// The purges that viewers have requested.
+    pub purged: Mutex<Vec<Invalidation>>,
+    /// Viewers' changes that are not applied here.
+    pub pending: Mutex<Pending>,
+    /// Opens when they are. Without it, waiting for them times out at once.
+    pub changes_applied: Mutex<Option<Gate>>,
+    /// The log positions, and when each was applied.
+    pub history: Mutex<Vec<(Moment, LogPosition)>>,
+    pub lease: Mutex<Granted>,
+    /// Whether the voters confirm. They answer when the gate is open.
+    pub voters: Mutex<(bool, Gate)>,
+}
+
+/// The lease of one node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Granted {
+    /// It is always renewed.
+    Always,
+    /// It ends at this time.
+    Until(Moment),
+    /// There was none since the process started.
+    Never,
+}
+
+impl Facts {
+    /// A node with an empty state and a lease.
+    pub fn new(desk: &Arc<Desk>) -> Facts {
+        let gate = Gate::default();
+        gate.open();
+        Facts {
+            purged: Mutex::default(),
+            pending: Mutex::default(),
+            changes_applied: Mutex::default(),
+            desk: desk.clone(),
+            state: ArcSwap::from_pointee(State::default()),
+            tentative: ArcSwap::from_pointee(Tentative::default()),
+            history: Mutex::default(),
+            lease: Mutex::new(Granted::Always),
+            voters: Mutex::new((true, gate)),
+        }
+    }
+
+    fn await_changes(&self) -> BoxFuture<'static, bool> {
+        let Some(gate) = self.changes_applied.lock().unwrap().clone() else {
+            return ready(false).boxed();
+        };
+        async move { gate.passed().await }.map(|()| true).boxed()
+    }
+
+    /// Replaces the state.
+    pub fn apply(&self, state: State) {
+        let now = ports::Host::now(&*self.desk);
+        self.history.lock().unwrap().push((now, state.applied()));
+        self.state.store(Arc::new(state));
+    }
+}
+
+impl ports::Ledger for Facts {
+    fn knowledge(&self) -> Knowledge {
+        let lease = self.state.load().lease();
+        let valid_until = match *self.lease.lock().unwrap() {
+            Granted::Always => Some(ports::Host::now(&*self.desk).plus(lease)),
+            Granted::Until(moment) => Some(moment),
+            Granted::Never => None,
+        };
+        Knowledge { valid_until, state: self.state.load(), tentative: self.tentative.load() }
+    }
+
+    fn state(&self) -> Guard<Arc<State>> {
+        self.state.load()
+    }
+
+    fn reach(&self, position: LogPosition, _patience: Duration) -> BoxFuture<'static, bool> {
+        ready(self.state.load().applied() >= position).boxed()
+    }
+
+    fn confirm(&self, _patience: Duration) -> BoxFuture<'static, bool> {
+        let (answers, gate) = self.voters.lock().unwrap().clone();
+        async move {
+            gate.passed().await;
+            answers
+        }
+        .boxed()
+    }
+
+    fn purge(
+        &self,
+        purge: Invalidation,
+        _: ports::Purger,
+        level: Level,
+        _: Duration,
+    ) -> BoxFuture<'static, Purged> {
+        self.purged.lock().unwrap().push(purge);
+        ready(Purged::Reached { id: "7".into(), level }).boxed()
+    }
+
+    fn change(&self, purge: Invalidation, _: Duration) -> BoxFuture<'static, Option<Noted>> {
+        let state = self.state.load();
+        self.pending.lock().unwrap().add(Changed::of(state.secret(), &purge), None);
+        self.purged.lock().unwrap().push(purge);
+        let position = LogPosition::new(state.applied().epoch(), state.applied().index() + 1);
+        let noted = Noted { position, is_alone: true };
+        self.await_changes().map(move |is_applied| is_applied.then_some(noted)).boxed()
+    }
+
+    fn has_pending_changes(&self) -> bool {
+        !self.pending.lock().unwrap().is_empty()
+    }
+
+    fn pending_change(
+        &self,
+        url: &Attributes,
+        tags: Option<&Tags>,
+        _: Duration,
+    ) -> Option<BoxFuture<'static, bool>> {
+        let covers = self.pending.lock().unwrap().covers(self.state.load().secret(), url, tags);
+        covers.then(|| self.await_changes())
+    }
+
+    fn applied_at(&self, moment: Moment) -> LogPosition {
+        let history = self.history.lock().unwrap();
+        let before = history.iter().rev().find(|(from, _)| *from <= moment);
+        before.map_or(LogPosition::ZERO, |(_, position)| *position)
+    }
+}
+
+/// The members, which of them seem alive to one node, and which it doubted.
+pub struct Roster {
+    pub mesh: ArcSwap<Mesh>,
+    pub doubted: Mutex<Vec<NodeName>>,
+    pub oldest_protocol: Mutex<Option<u16>>,
+}
+
+impl Roster {
+    /// Makes the node `name` count as dead from now on.
+    pub fn leave_out(&self, name: &NodeName) {
+        self.set_alive(name, false);
+    }
+
+    /// Sets whether the node `name` counts as alive.
+    pub fn set_alive(&self, name: &NodeName, is_alive: bool) {
+        let mesh = self.mesh.load();
+        let seat = mesh.view.seat_of(name).expect("only members are asked");
+        let mut alive = mesh.alive.clone();
+        alive[seat.index()] = is_alive;
+        self.mesh.store(Arc::new(Mesh { view: mesh.view.clone(), alive }));
+    }
+}
+
+impl ports::Members for Roster {
+    fn mesh(&self) -> Guard<Arc<Mesh>> {
+        self.mesh.load()
+    }
+
+    fn oldest_protocol(&self) -> Option<u16> {
+        *self.oldest_protocol.lock().unwrap()
+    }
+
+    fn doubt(&self, node: &NodeName) {
+        self.doubted.lock().unwrap().push(node.clone());
+        self.leave_out(node);
+    }
+}
+
+/// The accounts of one node.
+#[derive(Default)]
+pub struct Notes(pub Mutex<Vec<Account>>);
+
+impl ports::Journal for Notes {
+    fn record(&self, account: Account) {
+        self.0.lock().unwrap().push(account);
+    }
+
+    fn wants_clue(&self, _: u64) -> Option<u32> {
+        Some(1)
+    }
+
+    fn wants_sample(&self) -> bool {
+        false
+    }
+
+    fn sample(&self, _: NodeName, _: wire::exchange::Sample) {}
+}

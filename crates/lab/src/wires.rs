@@ -1,0 +1,166 @@
+//! The connections between the nodes of a lab: a question is encoded, decoded and answered by
+//! `peer::answer` of the node it was sent to, and the answer is encoded and decoded too.
+//!
+//! Faults are queued per node; each affects one exchange.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use futures_util::future::{BoxFuture, ready};
+use futures_util::{FutureExt, StreamExt, stream};
+use model::{NodeName, Tier};
+use ports::{Body, BodyError, Chunk, PeerAnswer, PeerError};
+use serve::World;
+use wire::exchange::{Answer, Question};
+
+use crate::origin::Gate;
+use crate::viewer::fields;
+
+/// The connections between the nodes.
+#[derive(Default)]
+pub struct Wires {
+    worlds: Mutex<BTreeMap<NodeName, Arc<World>>>,
+    faults: Mutex<BTreeMap<String, VecDeque<Fault>>>,
+    asked: Mutex<Vec<Asked>>,
+    /// How long each asker would wait for the head.
+    pub timeouts: Mutex<Vec<Duration>>,
+    /// What an exchange between two regions takes.
+    pub rtt: Mutex<Duration>,
+    /// The protocol of all connections, if it is not the newest.
+    pub protocol: Mutex<Option<u16>>,
+}
+
+/// A question that was sent.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Asked {
+    /// The node that sent it.
+    pub from: String,
+    /// The node that it was sent to.
+    pub to: String,
+    /// The tier in which that node was asked.
+    pub tier: Tier,
+}
+
+/// A fault of one exchange.
+#[derive(Clone, Debug)]
+pub enum Fault {
+    /// There is no connection.
+    Unreachable,
+    /// The connection works, but the exchange fails.
+    Broken,
+    /// The question waits until this gate is open.
+    Late(Gate),
+    /// The body breaks off after this many bytes.
+    BreaksAfter(usize),
+    /// The node gives this answer instead.
+    Says(Answer, &'static str),
+}
+
+impl Wires {
+    /// Connects a node.
+    pub fn attach(&self, world: Arc<World>) {
+        self.worlds.lock().unwrap().insert(world.name.clone(), world);
+    }
+
+    /// The port of the node `from`.
+    pub fn end_at(self: &Arc<Self>, from: &NodeName) -> Arc<dyn ports::Peers> {
+        Arc::new(End { wires: Arc::downgrade(self), from: from.to_string() })
+    }
+
+    /// Makes the next question to `to` without a fault meet `fault`.
+    pub fn spoil(&self, to: &str, fault: Fault) {
+        self.faults.lock().unwrap().entry(to.into()).or_default().push_back(fault);
+    }
+
+    /// All questions so far.
+    pub fn asked(&self) -> Vec<Asked> {
+        self.asked.lock().unwrap().clone()
+    }
+
+    /// The nodes that the node `from` asked.
+    pub fn asked_by(&self, from: &str) -> Vec<String> {
+        let by = self.asked().into_iter().filter(|asked| asked.from == from);
+        by.map(|asked| asked.to).collect()
+    }
+
+    fn note(&self, from: &str, to: &NodeName, tier: Tier) -> Option<Fault> {
+        let asked = Asked { from: from.into(), to: to.to_string(), tier };
+        self.asked.lock().unwrap().push(asked);
+        self.faults.lock().unwrap().get_mut(to.as_str())?.pop_front()
+    }
+}
+
+struct End {
+    wires: std::sync::Weak<Wires>,
+    from: String,
+}
+
+impl ports::Peers for End {
+    fn ask(
+        &self,
+        to: &NodeName,
+        question: Question,
+        timeout: Duration,
+        interim: Option<ports::Interim>,
+    ) -> BoxFuture<'static, Result<PeerAnswer, PeerError>> {
+        let wires = self.wires.upgrade().expect("the lab still stands");
+        wires.timeouts.lock().unwrap().push(timeout);
+        let fault = wires.note(&self.from, to, question.tier);
+        let world = wires.worlds.lock().unwrap()[to].clone();
+        let protocol = wires.protocol.lock().unwrap().unwrap_or(u16::MAX);
+        let question = Question::decode(&question.encode_for(protocol).unwrap()).unwrap();
+        let is_far = wires.worlds.lock().unwrap()[&self.from.parse::<NodeName>().unwrap()].region
+            != world.region;
+        let delay = world.host.sleep(*wires.rtt.lock().unwrap() * u32::from(is_far));
+        async move {
+            delay.await;
+            let cut = match fault {
+                None => usize::MAX,
+                Some(Fault::Late(gate)) => {
+                    gate.passed().await;
+                    usize::MAX
+                }
+                Some(Fault::BreaksAfter(bytes)) => bytes,
+                Some(Fault::Unreachable) => return Err(PeerError::Unreachable("cut".into())),
+                Some(Fault::Broken) => return Err(PeerError::Broken("reset".into())),
+                Some(Fault::Says(answer, content)) => {
+                    let body = Body::from_bytes(content.into()).into_stream();
+                    return Ok(PeerAnswer { answer, body });
+                }
+            };
+            let (answer, body) = serve::peer::answer(&world, question, interim).await;
+            let answer = Answer::decode(&answer.encode()).unwrap();
+            let body = body.into_stream();
+            let body = match cut {
+                usize::MAX => body,
+                bytes => {
+                    let beginning = body.scan(bytes, |left, piece| {
+                        let Ok(Chunk::Data(mut data)) = piece else { return ready(None) };
+                        data.truncate(*left);
+                        *left -= data.len();
+                        ready((!data.is_empty()).then_some(Ok(Chunk::Data(data))))
+                    });
+                    let end = stream::iter([Err(BodyError::Broken("the peer is gone".into()))]);
+                    beginning.chain(end).boxed()
+                }
+            };
+            Ok(PeerAnswer { answer, body })
+        }
+        .boxed()
+    }
+}
+
+/// The head of a response, as a peer might send it.
+pub fn head(lines: &str, as_of: model::LogPosition, body_bytes: u64) -> Answer {
+    Answer::Response(wire::exchange::AnswerHead {
+        status: http::StatusCode::OK,
+        headers: fields(lines),
+        as_of,
+        age: Duration::ZERO,
+        proof_age: Duration::ZERO,
+        body_bytes: Some(body_bytes),
+        trail: String::new(),
+        privacy: wire::exchange::Privacy::Shared,
+    })
+}
