@@ -12,19 +12,17 @@
 //!
 //! `cargo bench -p edge --bench hit`
 
-mod world;
+mod site;
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use control::{Command, Site, State};
+use control::{Command, Site};
 use divan::{AllocProfiler, Bencher};
-use edge::Edge;
-use futures_util::future::FutureExt;
 use http::StatusCode;
+use lab::{Lab, Stamps};
 use model::limits::URL_BYTES_MAX;
 
-use world::{deep, distribution, purge, purge_of, request, say, target, visit, world};
+use site::{NODE, apply, deep, lab, other, request, target};
 
 #[global_allocator]
 static ALLOCATOR: AllocProfiler = AllocProfiler::system();
@@ -38,21 +36,19 @@ fn main() {
     divan::main();
 }
 
-/// Times a hit of every object in a world without purges and in one with many, in turn, and
+/// Times a hit of every object on a node without purges and on one with many, in turn, and
 /// compares the middle times: with the log at rest, and with one purge before each turn.
 #[expect(clippy::print_stdout, reason = "a bench reports to whoever runs it")]
 fn print_ratios() {
-    let worlds = [world(0), world(PURGES_MAX)];
+    let labs = [lab(0), lab(PURGES_MAX)];
     for (log, moves) in [("at rest", false), ("moving", true)] {
         let mut times = [const { Vec::new() }; 2];
         for turn in 0..201 {
-            for ((world, ports), times) in worlds.iter().zip(&mut times) {
+            for (lab, times) in labs.iter().zip(&mut times) {
                 if moves {
-                    let mut state = State::clone(&ports.state.load());
-                    say(&mut state, purge_of(turn % 2));
-                    ports.state.store(Arc::new(state));
+                    lab.purge(&other(turn % 2));
                 }
-                times.push(time(world));
+                times.push(time(lab));
             }
         }
         let [without, with] = times.map(|mut times| {
@@ -68,9 +64,9 @@ fn print_ratios() {
 }
 
 #[expect(clippy::disallowed_methods, reason = "a bench measures only for itself")]
-fn time(world: &Arc<Edge>) -> Duration {
+fn time(lab: &Lab) -> Duration {
     let began = Instant::now();
-    (0..OBJECTS).for_each(|object| drop(visit(world, &target(object))));
+    (0..OBJECTS).for_each(|object| drop(site::hit(lab, request(&target(object)))));
     began.elapsed()
 }
 
@@ -79,17 +75,15 @@ fn time(world: &Arc<Edge>) -> Duration {
 #[expect(clippy::print_stdout, reason = "a bench reports to whoever runs it")]
 #[expect(clippy::disallowed_methods, reason = "a bench measures only for itself")]
 fn print_depths() {
-    let (deep, worlds) = (deep(), [world(0), world(0)]);
+    let (deep, labs) = (deep(), [lab(0), lab(0)]);
     let mut times = [const { Vec::new() }; 2];
     for turn in 0..2_001 {
-        for (purges, ((world, ports), times)) in worlds.iter().zip(&mut times).enumerate() {
+        for (purges, (lab, times)) in labs.iter().zip(&mut times).enumerate() {
             if purges > 0 {
-                let mut state = State::clone(&ports.state.load());
-                say(&mut state, purge(&format!("{}other/*", "/".repeat(1 + turn % 64))));
-                ports.state.store(Arc::new(state));
+                lab.purge(&format!("{}other/*", "/".repeat(1 + turn % 64)));
             }
             let began = Instant::now();
-            drop(visit(world, &deep));
+            drop(site::hit(lab, request(&deep)));
             times.push(began.elapsed());
         }
     }
@@ -108,50 +102,52 @@ fn print_depths() {
 /// A hit on restricted content by a viewer who has shown the same signature before.
 #[divan::bench(sample_size = 100)]
 fn signed_hit(bencher: Bencher<'_, '_>) {
-    let (world, ports) = world(0);
-    let mut state = State::clone(&ports.state.load());
-    say(&mut state, restricted());
-    ports.state.store(Arc::new(state));
-    ask(bencher, &world, &signed("Signature"));
+    let lab = lab(0);
+    apply(&lab, restricted(&lab));
+    ask(bencher, &lab, &signed("Signature"));
 }
 
 /// A hit with a URL of the same length, on content that everybody may have.
 #[divan::bench(sample_size = 100)]
 fn long_hit(bencher: Bencher<'_, '_>) {
-    let (world, _) = world(0);
-    ask(bencher, &world, &signed("signature"));
+    let lab = lab(0);
+    ask(bencher, &lab, &signed("signature"));
 }
 
 fn signed(name: &str) -> String {
-    format!("{}&Expires=4000000000&{name}={}&Key-Pair-Id=k", target(0), "A".repeat(344))
+    // As long as one of RSA-2048.
+    let signature = policy::access::encode(&Stamps::GOOD.repeat(64));
+    format!("{}&Expires=4000000000&{name}={signature}&Key-Pair-Id=k", target(0))
 }
 
-fn ask(bencher: Bencher<'_, '_>, world: &Arc<Edge>, target: &str) {
-    bencher.with_inputs(|| request(target)).bench_values(|request| {
-        let response = edge::handle(world, request).now_or_never().expect("an answer at once");
+fn ask(bencher: Bencher<'_, '_>, lab: &Lab, target: &str) {
+    bencher.with_inputs(|| request(target)).bench_local_values(|request| {
+        let response = site::hit(lab, request);
         assert_eq!(response.status, StatusCode::OK);
         response
     });
 }
 
 /// From now on, every request for the site needs a signature.
-fn restricted() -> Command {
+fn restricted(lab: &Lab) -> Command {
     let pem = include_str!("../../crates/control/tests/rsa.pem");
     let definitions = serde_json::json!({
         "public_keys": [{ "name": "k", "pem": pem }],
         "key_groups": [{ "name": "g", "keys": ["k"] }],
     });
-    let mut site = distribution();
+    let known =
+        lab.world(NODE).ledger.state().distributions().next().expect("a site").as_ref().clone();
+    let mut site = known.clone();
     site.default_cache_behavior.trusted_key_groups = vec!["g".parse().expect("a letter")];
     let definitions = serde_json::from_value(definitions).expect("definitions");
     Command::PutSite {
         given: Site { definitions, distributions: vec![site] },
-        known: Site { distributions: vec![distribution()], ..Site::default() },
+        known: Site { distributions: vec![known], ..Site::default() },
     }
 }
 
 #[divan::bench(args = [0, 1_000, 100_000, PURGES_MAX], sample_size = 100)]
 fn hit(bencher: Bencher<'_, '_>, purges: u64) {
-    let (world, _) = world(purges);
-    ask(bencher, &world, &target(0));
+    let lab = lab(purges);
+    ask(bencher, &lab, &target(0));
 }

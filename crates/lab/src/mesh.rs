@@ -23,11 +23,13 @@ use model::{
 };
 use placement::View;
 use ports::{Account, Entry, Mesh};
-use serve::{Fills, Flights, Standings, World};
+use serve::{Standings, World};
 use wire::exchange::{Answer, Mode, Question};
 
+use crate::node::{NodeParts, node};
 use crate::origin::Script;
-use crate::stand_ins::{Atlas, Capitals, Desk, Facts, Notes, Roster, Shelf, Stamps};
+use crate::stand_ins::{Capitals, Desk, Facts, Notes, Roster};
+use crate::store::MemoryStore;
 use crate::viewer::{Ask, Viewer};
 use crate::wires::Wires;
 
@@ -36,7 +38,9 @@ mod events;
 /// A lease of ten seconds, and a recheck of another length, so that tests can tell them apart.
 const TIMES: Times = Times { lease_ms: 10_000, recheck_ms: 3_000 };
 const DISTRIBUTION: &str = "shop";
+/// The host of a lab's distribution.
 pub const ALIAS: &str = "shop.example";
+/// The secret of a lab's mesh.
 pub const SECRET: Secret = Secret::new(42);
 const ROUNDS_MAX: usize = 100_000;
 
@@ -60,7 +64,7 @@ struct Node {
     facts: Arc<Facts>,
     roster: Arc<Roster>,
     notes: Arc<Notes>,
-    shelf: Arc<Shelf>,
+    store: Arc<MemoryStore>,
 }
 
 impl Lab {
@@ -111,34 +115,21 @@ impl Lab {
         let (mesh, (doubted, oldest_protocol)) = (ArcSwap::from_pointee(mesh), Default::default());
         let roster = Arc::new(Roster { mesh, doubted, oldest_protocol });
         let notes = Arc::new(Notes::default());
-        let shelf = Arc::new(Shelf::default());
-        let world = World {
-            name: member.name.clone(),
-            region: member.region.clone(),
-            tiers: member.tiers,
-            https_port: 443,
+        let store = Arc::new(MemoryStore::gated());
+        let parts = NodeParts {
             host: self.desk.clone(),
-            store: shelf.clone(),
+            store: store.clone(),
             peers: self.wires.end_at(&member.name),
             origins: self.origin.reached_from(&member.name),
-            standings: Standings::default(),
             members: roster.clone(),
             ledger: facts.clone(),
             journal: notes.clone(),
-            fills: Fills::new(retained_bytes_max),
-            flights: Flights::default(),
-            ask_self: serve::peer::answer_self,
-            limiter: Default::default(),
             encoders: Some(Arc::new(Capitals)),
+            standings: Standings::default(),
+            retained_bytes_max,
         };
-        let world = Arc::new(world);
-        let ports = edge::Ports {
-            countries: Arc::new(Atlas),
-            site_keys: Arc::new(Stamps),
-            authenticator: None,
-            functions: None,
-        };
-        Node { edge: Edge::new(world.clone(), ports, 1_000), world, facts, roster, notes, shelf }
+        let edge = node(member, parts);
+        Node { world: edge.world.clone(), edge, facts, roster, notes, store }
     }
 
     /// The world of the node `name`.
@@ -151,9 +142,19 @@ impl Lab {
         &self.nodes[name].edge
     }
 
+    /// The store of the node `name`.
+    pub fn store(&self, name: &str) -> &MemoryStore {
+        &self.nodes[name].store
+    }
+
     /// The accounts that the node `name` recorded.
     pub fn accounts(&self, name: &str) -> Vec<Account> {
-        self.nodes[name].notes.0.lock().unwrap().clone()
+        self.nodes[name].notes.accounts.lock().unwrap().clone()
+    }
+
+    /// Stops recording accounts, and sampling requests for advice.
+    pub fn stop_recording(&self) {
+        self.nodes.values().for_each(|node| node.notes.is_off.store(true, Ordering::Relaxed));
     }
 
     /// The purges that viewers requested from the node `name`.
@@ -205,20 +206,20 @@ impl Lab {
 
     /// Evicts `target` from the store of the node `name`, with all entries held for readers.
     pub fn evict(&self, name: &str, target: &str) -> Arc<Entry> {
-        let Node { world, shelf, .. } = &self.nodes[name];
+        let Node { world, store, .. } = &self.nodes[name];
         let key = key_of(target);
         let entry = world.store.find(&key).expect("it is kept");
         world.store.drop_if(&key, &entry);
-        shelf.lent.lock().unwrap().clear();
+        store.drop_lent();
         entry
     }
 
-    /// Moves everything that the node `name` stores to its disk. Reads from there wait until the
-    /// gate `spins` is open.
-    pub fn leave_memory(&self, name: &str) -> &Shelf {
-        let shelf = &self.nodes[name].shelf;
-        shelf.leave_memory();
-        shelf
+    /// Moves everything that the node `name` stores to its disk. Reads from there wait until its
+    /// `disk_gate` is open.
+    pub fn leave_memory(&self, name: &str) -> &MemoryStore {
+        let store = &self.nodes[name].store;
+        store.leave_memory();
+        store
     }
 
     /// Changes the distribution, on every node.
@@ -252,7 +253,7 @@ impl Lab {
         for (at, envelope) in log.iter().enumerate().skip(behind) {
             let entry = [(envelope.clone(), Fingerprint::default())];
             let outcomes = state.apply(LogPosition::new(0, at as u64 + 1), &entry);
-            assert!(outcomes.iter().all(|outcome| outcome.verdict == Ok(())));
+            outcomes.iter().for_each(|outcome| assert_eq!(outcome.verdict, Ok(())));
         }
         if state.applied() > facts.state.load().applied() {
             facts.apply(state);

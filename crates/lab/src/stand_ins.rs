@@ -1,10 +1,10 @@
-//! The stand-in ports of one node: clock and tasks, cache, replicated state, accounts.
+//! The stand-in ports of one node: clock and tasks, replicated state, accounts.
 //!
 //! Each is a value behind a lock that the test can read. None of them makes decisions.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::net::IpAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
@@ -14,13 +14,12 @@ use caching::Coding;
 use control::{Changed, Pending, State, Tentative};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
-use model::limits::SLICE_BYTES;
 use model::{
-    Attributes, CacheKey, Country, FieldLevelEncryption, Invalidation, Level, LogPosition, Moment,
-    NodeName, Object, SiteKey, Tags,
+    Attributes, Country, FieldLevelEncryption, Invalidation, Level, LogPosition, Moment, NodeName,
+    SiteKey, Tags,
 };
 use policy::access::Claim;
-use ports::{Account, CachedResponse, Entry, Knowledge, Mesh, Noted, Outline, Purged};
+use ports::{Account, Knowledge, Mesh, Noted, Purged};
 
 use crate::origin::Gate;
 
@@ -29,16 +28,16 @@ const SHORT: Duration = Duration::from_millis(200);
 
 /// The clock, which the test moves, and the spawned tasks.
 #[derive(Default)]
-pub struct Desk {
-    pub now: Mutex<Duration>,
+pub(crate) struct Desk {
+    pub(crate) now: Mutex<Duration>,
     /// Who sleeps, and until when.
     asleep: Mutex<Vec<(Duration, Gate)>>,
-    pub spawned: Mutex<Vec<BoxFuture<'static, ()>>>,
+    pub(crate) spawned: Mutex<Vec<BoxFuture<'static, ()>>>,
 }
 
 impl Desk {
     /// Moves the clock, and wakes those whose time has come.
-    pub fn pass(&self, time: Duration) {
+    pub(crate) fn pass(&self, time: Duration) {
         let mut now = self.now.lock().unwrap();
         *now += time;
         let due = |(until, _): &mut (Duration, Gate)| *until <= *now;
@@ -75,7 +74,7 @@ impl ports::Host for Desk {
 }
 
 /// Viewers with addresses that begin with 198 are in Switzerland, those with 203 in Germany.
-pub struct Atlas;
+pub(crate) struct Atlas;
 
 impl ports::Countries for Atlas {
     fn of(&self, viewer: IpAddr) -> Option<Country> {
@@ -88,16 +87,17 @@ impl ports::Countries for Atlas {
     }
 }
 
-/// A signature is correct if it is this word. An encrypted text has parentheses.
+/// A signature is correct if it begins with a certain word. An encrypted text has parentheses.
 pub struct Stamps;
 
 impl Stamps {
+    /// What a correct signature begins with.
     pub const GOOD: &[u8] = b"good";
 }
 
 impl ports::SiteKeys for Stamps {
     fn has_signed(&self, _: &SiteKey, claim: &Claim) -> bool {
-        claim.signature == Stamps::GOOD
+        claim.signature.starts_with(Stamps::GOOD)
     }
 
     fn encrypt(&self, _: &FieldLevelEncryption, _: &SiteKey, text: &[u8]) -> Option<Vec<u8>> {
@@ -105,90 +105,8 @@ impl ports::SiteKeys for Stamps {
     }
 }
 
-/// A cache without a limit, with a disk. It holds evicted entries until the test drops them.
-#[derive(Default)]
-pub struct Shelf {
-    kept: Arc<Mutex<Entries>>,
-    pub lent: Mutex<Vec<Arc<Entry>>>,
-    disk: Mutex<Entries>,
-    /// The keys that were read from the disk. Reads wait until the gate `spins` is open.
-    pub reads: Arc<Mutex<Vec<CacheKey>>>,
-    pub spins: Gate,
-}
-
-type Entries = BTreeMap<CacheKey, Arc<Entry>>;
-
-impl Shelf {
-    /// Brings entries into memory as the disk does.
-    fn reader(&self) -> impl Fn(CacheKey, Arc<Entry>) -> BoxFuture<'static, ()> + use<> {
-        let parts = (self.kept.clone(), self.reads.clone(), self.spins.clone());
-        move |key, entry| {
-            let (kept, reads, spins) = parts.clone();
-            async move {
-                reads.lock().unwrap().push(key);
-                spins.passed().await;
-                kept.lock().unwrap().insert(key, entry);
-            }
-            .boxed()
-        }
-    }
-
-    /// Moves all entries from memory to the disk.
-    pub fn leave_memory(&self) {
-        self.disk.lock().unwrap().append(&mut self.kept.lock().unwrap());
-    }
-}
-
-impl ports::Store for Shelf {
-    fn find(&self, key: &CacheKey) -> Option<Arc<Entry>> {
-        self.kept.lock().unwrap().get(key).cloned()
-    }
-
-    fn outline(&self, key: &CacheKey) -> Option<BoxFuture<'static, Option<Outline>>> {
-        let whole = self.disk.lock().unwrap().get(key).cloned()?;
-        let copy = whole.copy().filter(|_| whole.content_bytes() > SLICE_BYTES)?;
-        let (object, terms) = (copy.object.clone(), copy.terms);
-        let head = Arc::new(Entry::Manifest(CachedResponse::new(object.clone(), terms)));
-        let (shelf, body) = (self.reader(), object.body().concat());
-        let load = move |number, key| {
-            let slice = body.chunks(SLICE_BYTES as usize).nth(number as usize).unwrap().to_vec();
-            let Object { attributes, tags, head, .. } = object.clone();
-            let slice = Object::new(attributes, tags, &head.unpacked(), vec![slice.into()]);
-            shelf(key, Arc::new(Entry::Slice(CachedResponse::new(slice, terms))))
-        };
-        Some(ready(Some(Outline { head, generation: *key, load: Box::new(load) })).boxed())
-    }
-
-    fn load(&self, key: &CacheKey) -> Option<BoxFuture<'static, ()>> {
-        Some(self.reader()(*key, self.disk.lock().unwrap().get(key).cloned()?))
-    }
-
-    fn keep(&self, key: CacheKey, entry: Arc<Entry>) {
-        self.disk.lock().unwrap().remove(&key);
-        let before = self.kept.lock().unwrap().insert(key, entry);
-        self.lent.lock().unwrap().extend(before);
-    }
-
-    fn lend(&self, entry: Arc<Entry>) {
-        self.lent.lock().unwrap().push(entry);
-    }
-
-    fn page(&self, after: Option<CacheKey>, max: usize) -> Vec<(CacheKey, Arc<Entry>)> {
-        let kept = self.kept.lock().unwrap();
-        let following = kept.iter().filter(|(key, _)| after.is_none_or(|after| **key > after));
-        following.take(max).map(|(key, entry)| (*key, entry.clone())).collect()
-    }
-
-    fn drop_if(&self, key: &CacheKey, entry: &Arc<Entry>) {
-        let mut kept = self.kept.lock().unwrap();
-        if kept.get(key).is_some_and(|there| Arc::ptr_eq(there, entry)) {
-            self.lent.lock().unwrap().extend(kept.remove(key));
-        }
-    }
-}
-
 /// A stand-in encoder whose output can be read: it writes capital letters.
-pub struct Capitals;
+pub(crate) struct Capitals;
 
 impl ports::Encoders for Capitals {
     fn begin(&self, _: Coding) -> io::Result<Box<dyn ports::Encoder>> {
@@ -211,21 +129,21 @@ impl ports::Encoder for Capitals {
 }
 
 /// What one node knows of the log, and how fresh that is.
-pub struct Facts {
-    pub desk: Arc<Desk>,
-    pub state: ArcSwap<State>,
-    pub tentative: ArcSwap<Tentative>,
+pub(crate) struct Facts {
+    pub(crate) desk: Arc<Desk>,
+    pub(crate) state: ArcSwap<State>,
+    pub(crate) tentative: ArcSwap<Tentative>,
     /// The purges that viewers have requested.
-    pub purged: Mutex<Vec<Invalidation>>,
+    pub(crate) purged: Mutex<Vec<Invalidation>>,
     /// Viewers' changes that are not applied here.
-    pub pending: Mutex<Pending>,
+    pub(crate) pending: Mutex<Pending>,
     /// Opens when they are. Without it, waiting for them times out at once.
-    pub changes_applied: Mutex<Option<Gate>>,
+    pub(crate) changes_applied: Mutex<Option<Gate>>,
     /// The log positions, and when each was applied.
-    pub history: Mutex<Vec<(Moment, LogPosition)>>,
-    pub lease: Mutex<Granted>,
+    pub(crate) history: Mutex<Vec<(Moment, LogPosition)>>,
+    pub(crate) lease: Mutex<Granted>,
     /// Whether the voters confirm. They answer when the gate is open.
-    pub voters: Mutex<(bool, Gate)>,
+    pub(crate) voters: Mutex<(bool, Gate)>,
 }
 
 /// The lease of one node.
@@ -241,7 +159,7 @@ pub enum Granted {
 
 impl Facts {
     /// A node with an empty state and a lease.
-    pub fn new(desk: &Arc<Desk>) -> Facts {
+    pub(crate) fn new(desk: &Arc<Desk>) -> Facts {
         let gate = Gate::default();
         gate.open();
         Facts {
@@ -265,7 +183,7 @@ impl Facts {
     }
 
     /// Replaces the state.
-    pub fn apply(&self, state: State) {
+    pub(crate) fn apply(&self, state: State) {
         let now = ports::Host::now(&*self.desk);
         self.history.lock().unwrap().push((now, state.applied()));
         self.state.store(Arc::new(state));
@@ -342,20 +260,20 @@ impl ports::Ledger for Facts {
 }
 
 /// The members, which of them seem alive to one node, and which it doubted.
-pub struct Roster {
-    pub mesh: ArcSwap<Mesh>,
-    pub doubted: Mutex<Vec<NodeName>>,
-    pub oldest_protocol: Mutex<Option<u16>>,
+pub(crate) struct Roster {
+    pub(crate) mesh: ArcSwap<Mesh>,
+    pub(crate) doubted: Mutex<Vec<NodeName>>,
+    pub(crate) oldest_protocol: Mutex<Option<u16>>,
 }
 
 impl Roster {
     /// Makes the node `name` count as dead from now on.
-    pub fn leave_out(&self, name: &NodeName) {
+    pub(crate) fn leave_out(&self, name: &NodeName) {
         self.set_alive(name, false);
     }
 
     /// Sets whether the node `name` counts as alive.
-    pub fn set_alive(&self, name: &NodeName, is_alive: bool) {
+    pub(crate) fn set_alive(&self, name: &NodeName, is_alive: bool) {
         let mesh = self.mesh.load();
         let seat = mesh.view.seat_of(name).expect("only members are asked");
         let mut alive = mesh.alive.clone();
@@ -381,15 +299,21 @@ impl ports::Members for Roster {
 
 /// The accounts of one node.
 #[derive(Default)]
-pub struct Notes(pub Mutex<Vec<Account>>);
+pub(crate) struct Notes {
+    pub(crate) accounts: Mutex<Vec<Account>>,
+    /// Set for benches, which would measure the recording too.
+    pub(crate) is_off: AtomicBool,
+}
 
 impl ports::Journal for Notes {
     fn record(&self, account: Account) {
-        self.0.lock().unwrap().push(account);
+        if !self.is_off.load(Ordering::Relaxed) {
+            self.accounts.lock().unwrap().push(account);
+        }
     }
 
     fn wants_clue(&self, _: u64) -> Option<u32> {
-        Some(1)
+        (!self.is_off.load(Ordering::Relaxed)).then_some(1)
     }
 
     fn wants_sample(&self) -> bool {

@@ -11,10 +11,10 @@ use control::{Command, Site};
 use http::{HeaderMap, Method, StatusCode, Version};
 use model::behavior::FixedResponse;
 use model::{
-    CacheBehavior, Definition, DefinitionName, Definitions, Distribution, FieldLevelEncryption,
-    Host, KeyGroup, NamedKey, Purging, SiteKey, Viewer, WhenFenced,
+    CacheBehavior, Definition, DefinitionName, Definitions, Distribution, Host, KeyGroup, NamedKey,
+    Purging, SiteKey, Viewer, WhenFenced,
 };
-use policy::access::{Claim, encode};
+use policy::access::encode;
 use ports::{Body, Scheme};
 use serve::Request;
 
@@ -31,19 +31,6 @@ const PEM: &str = "-----BEGIN PUBLIC KEY-----\n\
     MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAEet/4nRJnf0vZA6SLr8PsM1N14yrs\n\
     nI4H6KpBdmggk9KIUHxzz+TFsU9M8hESEIoRtFtxp9b3E37h0bnnNttBdg==\n\
     -----END PUBLIC KEY-----\n";
-
-/// Every signature is correct: what matters is whether its key still counts.
-pub(crate) struct Lenient;
-
-impl ports::SiteKeys for Lenient {
-    fn has_signed(&self, _: &SiteKey, _: &Claim) -> bool {
-        true
-    }
-
-    fn encrypt(&self, _: &FieldLevelEncryption, _: &SiteKey, _: &[u8]) -> Option<Vec<u8>> {
-        None
-    }
-}
 
 fn name(key: usize) -> DefinitionName {
     format!("key-{key}").parse().expect("letters and digits")
@@ -105,7 +92,7 @@ pub(crate) async fn work(stage: Arc<Stage>, mut dice: Dice, until: Duration) {
 async fn show(stage: &Arc<Stage>, node: usize, key: usize, revoked_at: Option<Duration>) {
     let Some(process) = stage.process(node).filter(|process| process.is_open()) else { return };
     let at = stage.setting.now();
-    let (expires, signature) = (u64::MAX, encode(b"signed"));
+    let (expires, signature) = (u64::MAX, encode(lab::Stamps::GOOD));
     let query = format!("Expires={expires}&Signature={signature}&Key-Pair-Id={}", name(key));
     let request = Request {
         version: Version::HTTP_11,

@@ -21,24 +21,23 @@ use consensus::autopilot::Rules;
 use control::CommandId;
 use edge::Edge;
 use follow::{Follow, Ports, Shelf};
+use lab::{MemoryStore, NodeParts};
 use membership::Neighbours;
+use model::Tier;
 use model::limits::{OBJECT_BYTES_MAX, SILENCE};
-use model::{Member, Tier};
-use ports::NoCountries;
-use serve::{Fills, Flights, World};
+use serve::World;
 
 use crate::content::DISTRIBUTIONS;
 use crate::dice::Dice;
 use crate::executor::Owner;
 use crate::host::{self, Counts, Host, Machine};
-use crate::keys::Lenient;
 use crate::mutants::{Dress, Mutant, without_map};
 use crate::network::{Caller, Listener, Network, Real};
 use crate::origin::{Origin, Road};
 use crate::raft::Station;
 use crate::scenario::{Caches, Level, Profile, Shelves};
 use crate::setting::Setting;
-use crate::store::{self, Watched};
+use crate::store::Watched;
 use crate::{gossip, orders};
 
 use disks::Disks;
@@ -265,7 +264,7 @@ impl Stage {
     fn process_of(&self, station: &Station, host: &Arc<Host>, under: &Under) -> Process {
         let Station { setting, network, node, owner, replica } = station.clone();
         let Setting { scenario, .. } = &*setting;
-        let Member { name, instance, region, tiers, .. } = network.member(node);
+        let member = network.member(node);
         let left = *self.disks[node].last_lease();
         let last_lease = left.map(|left| ports::Host::now(&**host).plus(left));
         let dress = Dress { mutant: self.mutant, node, replica: replica.clone(), last_lease };
@@ -279,17 +278,14 @@ impl Stage {
             shelf: dress.shelf(self.disks[node].shelf.clone()),
             cache: dress.cache(cache.clone()),
         };
-        let follow = Follow::new((name.clone(), instance), ports, replica.clone());
+        let follow = Follow::new((member.name.clone(), member.instance), ports, replica.clone());
         follow.add_seed(setting.name(0).clone());
         follow.set_purge_quota(crate::sites::quota());
         let kept = match scenario.caches {
             Caches::Warm => self.disks[node].cache.clone(),
-            Caches::Cold => Arc::new(store::Memory::new(scenario.store_entries_max)),
+            Caches::Cold => Arc::new(MemoryStore::bounded(scenario.store_entries_max)),
         };
-        let world = Arc::new(World {
-            name,
-            region,
-            tiers,
+        let parts = NodeParts {
             host: host.clone(),
             store: dress.store(Arc::new(Watched { inner: kept, node, setting: setting.clone() })),
             peers: dress.serve_peers(caller),
@@ -297,22 +293,13 @@ impl Stage {
             members: dress.members(under.placing.clone()),
             ledger: dress.ledger(&follow),
             journal: Arc::new(dress.journal(setting.clone())),
-            fills: Fills::new(4 * OBJECT_BYTES_MAX),
-            standings: self.standings(node, &follow),
-            flights: Flights::default(),
-            ask_self: serve::peer::answer_self,
-            https_port: 443,
-            limiter: Default::default(),
             encoders: None,
-        });
-        cache.connect(&world);
-        let ports = edge::Ports {
-            countries: Arc::new(NoCountries),
-            site_keys: Arc::new(Lenient),
-            authenticator: None,
-            functions: None,
+            standings: self.standings(node, &follow),
+            retained_bytes_max: 4 * OBJECT_BYTES_MAX,
         };
-        let edge = Edge::new(world.clone(), ports, 1);
+        let edge = lab::node(&member, parts);
+        let world = edge.world.clone();
+        cache.connect(&world);
         let (group, real) = (under.group.clone(), under.real.clone());
         let is_open = Arc::new(AtomicBool::new(true));
         Process { owner, world, edge, follow, group, real, is_open, host: host.clone() }

@@ -144,7 +144,7 @@ fn slices_on_the_former_owners_disk_are_not_fetched_again_after_an_upgrade() {
         (lab.owner(Tier::Regional, "/big", 0), lab.owner(Tier::Shield, "/big", 0));
     assert_eq!([&regional, &shield].map(|name| stored_slices(&lab, name)), [48, 48]);
     lab.set_oldest_protocol(4);
-    lab.leave_memory(&shield).spins.open();
+    lab.leave_memory(&shield).disk_gate.open();
     lab.bury(&regional);
     lab.wait(61);
     assert_whole(&ask(&lab, "e2", ALL), &large);

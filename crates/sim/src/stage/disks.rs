@@ -7,9 +7,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use consensus::MemoryDisk;
+use lab::MemoryStore;
 
 use crate::disk::Disk;
-use crate::store;
 
 /// The data of a node that survives its process.
 pub(super) struct Disks {
@@ -22,7 +22,7 @@ pub(super) struct Disks {
     /// The end of the last process's lease, which only a mutant uses.
     last_lease: Mutex<Option<Duration>>,
     /// The cache, if it survives its process.
-    pub(super) cache: Arc<store::Memory>,
+    pub(super) cache: Arc<MemoryStore>,
     /// Whether they came in place of lost ones, after the mesh was formed.
     pub(super) are_new: AtomicBool,
     /// Whether the node's instance has been used with a log.
@@ -37,7 +37,7 @@ impl Disks {
             relapse: Mutex::default(),
             shelf: Arc::default(),
             last_lease: Mutex::default(),
-            cache: Arc::new(store::Memory::new(entries_max)),
+            cache: Arc::new(MemoryStore::bounded(entries_max)),
             are_new: AtomicBool::new(false),
             is_instance_used: AtomicBool::new(false),
         }
