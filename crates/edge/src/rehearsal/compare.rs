@@ -169,9 +169,10 @@ fn parameters(request: &ForwardedRequest) -> BTreeSet<String> {
 }
 
 /// `names` of a `class` in words, unless there are none.
-fn list(class: &str, names: Vec<&String>) -> Option<String> {
+fn list(class: &str, mut names: Vec<&String>) -> Option<String> {
+    names.sort_by_key(|name| name.is_empty());
     let quote = |name: &&String| match name.is_empty() {
-        true => "without a value".to_owned(),
+        true => "(one without a value)".to_owned(),
         false => format!("`{}`", name[..name.floor_char_boundary(NAME_BYTES_MAX)].escape_debug()),
     };
     let shown: Vec<_> = names.iter().take(NAMES_MAX).map(quote).collect();

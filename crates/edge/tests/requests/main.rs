@@ -63,3 +63,4 @@ mod rules;
 mod rewrites;
 mod sessions;
 mod guards;
+mod predictions;
