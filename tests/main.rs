@@ -6,5 +6,6 @@ mod cluster;
 mod conformance;
 mod instructions;
 mod reference;
+mod scripted_origin;
 mod skip;
 mod tidy;

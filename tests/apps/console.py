@@ -6,7 +6,6 @@ import json
 import re
 import threading
 import time
-from http.server import ThreadingHTTPServer
 from pathlib import Path
 
 import console_large
@@ -14,6 +13,7 @@ import kit
 import rules_kit
 from console_kit import Browser, Keys
 from rules_kit import Mesh, request
+from scripted_origin import Reply
 
 MARKUP = "<img/src=x/onerror=document.title='run'>"
 PAGE = b"<p>Hello</p>" * 1000
@@ -30,20 +30,14 @@ block = true
 EDITOR, HISTORY = "/resources/distribution/shop", "/resources/distribution/shop/history"
 
 
-class Origin(rules_kit.Origin):
-    def do_GET(self):
-        """A page does not depend on its query, which gives advice."""
-        self.send_response(200)
-        self.send_header("Content-Length", str(len(PAGE)))
-        self.send_header("Cache-Control", "max-age=600")
-        with rules_kit.LOG.open("a") as log:
-            log.write(json.dumps({"target": self.path}) + "\n")
-        self.end_headers()
-        self.wfile.write(PAGE)
+def script(received):
+    """A page does not depend on its query, which gives advice."""
+    rules_kit.log(received)
+    return Reply(200, {"Cache-Control": "max-age=600"}, PAGE)
 
 
 def serve(port):
-    ThreadingHTTPServer(("127.0.0.1", port), Origin).serve_forever()
+    rules_kit.serve(port, script)
 
 
 class Day:
@@ -214,7 +208,9 @@ def inspect_and_tail(day, browser):
     browser.go("/inspect")
     browser.until("the waterfall", is_traced_to_the_origin)
     browser.check("inspect")
-    browser.go("/inspect?url=http://shop.example/admin/x", "no-admin: refuses with 403", "Not cached")
+    browser.go(
+        "/inspect?url=http://shop.example/admin/x", "no-admin: refuses with 403", "Not cached"
+    )
     browser.go("/tail", "shop.example/a.css")
     browser.check("tail")
     browser.type("Status", "4xx")

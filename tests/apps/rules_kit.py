@@ -3,44 +3,34 @@
 import http.client
 import json
 import subprocess
-import time
 from dataclasses import dataclass
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import kit
+from scripted_origin import Reply, ScriptedOrigin
 
 LOG = Path("requests.log")
 
 
-class Origin(BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
-    disable_nagle_algorithm = True
-
-    def do_GET(self):
-        headers = {name.lower(): value for name, value in self.headers.items()}
-        line = json.dumps({"target": self.path, "headers": headers, "at": time.monotonic()})
-        with LOG.open("a") as log:
-            log.write(line + "\n")
-        body = (Path("jwks.json").read_text() if self.path == "/jwks.json" else line).encode()
-        self.send_response(200)
-        self.send_header("Content-Type", "text/plain")
-        self.send_header("Content-Length", str(len(body)))
-        self.send_header("Cache-Control", "max-age=600")
-        self.send_header("X-Powered-By", "Python")
-        self.end_headers()
-        self.wfile.write(body)
-
-    do_POST = do_GET
-
-    def log_message(self, *_):
-        pass
+def log(request):
+    """Notes a request for the process that checks it. Its time makes each line unique."""
+    headers = {name.lower(): value for name, value in request.headers.items()}
+    line = json.dumps({"target": request.target, "headers": headers, "at": request.at})
+    with LOG.open("a") as file:
+        file.write(line + "\n")
+    return line
 
 
-def serve(port):
+def echo(request):
+    line = log(request)
+    body = Path("jwks.json").read_text() if request.target == "/jwks.json" else line
+    headers = {"Content-Type": "text/plain", "Cache-Control": "max-age=600"}
+    return Reply(200, headers | {"X-Powered-By": "Python"}, body.encode())
+
+
+def serve(port, script=echo):
     LOG.touch()
-    ThreadingHTTPServer.request_queue_size = 256
-    ThreadingHTTPServer(("127.0.0.1", port), Origin).serve_forever()
+    ScriptedOrigin(script, port).serve_forever()
 
 
 def fetched(start):

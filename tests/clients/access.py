@@ -8,11 +8,9 @@ import json
 import os
 import subprocess
 import sys
-import threading
 import urllib.error
 import urllib.parse
 import urllib.request
-from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import aws_encryption_sdk
 from aws_encryption_sdk.identifiers import CommitmentPolicy, EncryptionKeyType, WrappingAlgorithm
@@ -21,6 +19,7 @@ from aws_encryption_sdk.key_providers.raw import RawMasterKeyProvider
 from botocore.signers import CloudFrontSigner
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, padding
+from scripted_origin import Reply, ScriptedOrigin
 
 door, origin, directory = int(sys.argv[1]), int(sys.argv[2]), sys.argv[3]
 site = f"http://127.0.0.1:{door}"
@@ -28,23 +27,11 @@ later = datetime.datetime(2090, 1, 1)
 received = []
 
 
-class Origin(BaseHTTPRequestHandler):
-    def do_GET(self):
-        received.append((self.path, self.headers.get("cookie"), None))
-        self.send_response(200)
-        self.send_header("cache-control", "max-age=60")
-        self.send_header("content-length", "4")
-        self.end_headers()
-        self.wfile.write(b"film")
-
-    def do_POST(self):
-        body = self.rfile.read(int(self.headers["content-length"]))
-        received.append((self.path, None, body))
-        self.send_response(204)
-        self.end_headers()
-
-    def log_message(self, *_):
-        pass
+def script(request):
+    received.append((request.target, request.headers["cookie"], request.body))
+    if request.method == "POST":
+        return Reply(204)
+    return Reply(200, {"cache-control": "max-age=60"}, b"film")
 
 
 def key(name):
@@ -76,7 +63,7 @@ def expect(what, found, status, words=""):
     assert found[0] == status and words in found[1], f"{what}: {found}"
 
 
-threading.Thread(target=HTTPServer(("127.0.0.1", origin), Origin).serve_forever, daemon=True).start()
+ScriptedOrigin(script, origin).start()
 
 # Signed URLs.
 film = site + "/video/a?b=1"

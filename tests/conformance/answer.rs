@@ -2,9 +2,10 @@
 
 use std::time::SystemTime;
 
-use crate::conformance::case::{Object, Step, Then};
+use crate::conformance::case::{Object, Step};
 use crate::conformance::message::Head;
 use crate::conformance::template::{Template, bytes_of};
+use crate::scripted_origin::Then;
 
 /// Bytes, and what comes behind them.
 pub(crate) struct Answer {

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use serde::Deserialize;
 
 use crate::conformance::viewer::Version;
+use crate::scripted_origin::Then;
 
 /// Bytes of a large body that number one place of it.
 const PLACE_BYTES: usize = 8;
@@ -111,18 +112,6 @@ pub(crate) struct Step {
     pub(crate) ends: Option<End>,
     /// Seconds within which the step may be tried again until it holds.
     pub(crate) within: f64,
-}
-
-/// What the origin does behind its bytes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum Then {
-    /// Closes the connection.
-    Close,
-    /// Keeps it open and takes the next request.
-    Keep,
-    /// Keeps it open and says nothing more.
-    Stall,
 }
 
 /// A large body that tells every place of it.

@@ -11,23 +11,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::Result;
-use tokio::io::AsyncWriteExt;
-use tokio::net::{TcpListener, TcpStream};
 
 use crate::conformance::answer::{self, Answer};
-use crate::conformance::case::{Step, Then};
-use crate::conformance::message::{Body, Head, Reader};
+use crate::conformance::case::Step;
 use crate::conformance::template::Template;
+use crate::scripted_origin::{Received, Reply, ScriptedOrigin};
 
-/// How long an origin that stalls does nothing.
-const STALL: Duration = Duration::from_secs(30);
-
-/// A request that came.
-#[derive(Clone, Debug)]
-pub(crate) struct Asked {
-    pub(crate) head: Head,
-    pub(crate) body: Body,
-}
+type Scenes = Arc<Mutex<BTreeMap<String, Scene>>>;
 
 /// What one host does, and what it was asked since that was said.
 #[derive(Default)]
@@ -35,31 +25,24 @@ struct Scene {
     step: Step,
     number: usize,
     fill: Option<Template>,
-    asked: Vec<Asked>,
+    asked: Vec<Received>,
 }
 
 /// The origin; clones are the same.
 #[derive(Clone)]
 pub(crate) struct Origin {
     pub(crate) address: SocketAddr,
-    scenes: Arc<Mutex<BTreeMap<String, Scene>>>,
+    scenes: Scenes,
+    _server: Arc<ScriptedOrigin>,
 }
 
 impl Origin {
-    /// Starts it on a free port, for as long as the program runs.
+    /// Starts it on a free port.
     pub(crate) async fn start() -> Result<Origin> {
-        let listener = TcpListener::bind(("127.0.0.1", 0)).await?;
-        let address = listener.local_addr()?;
-        let origin = Origin { address, scenes: Arc::default() };
-        let accepting = origin.clone();
-        tokio::spawn(async move {
-            while let Ok((stream, _)) = listener.accept().await {
-                let origin = accepting.clone();
-                // A connection that breaks is the node's business.
-                tokio::spawn(async move { origin.serve(stream).await.ok() });
-            }
-        });
-        Ok(origin)
+        let scenes = Scenes::default();
+        let shared = scenes.clone();
+        let server = ScriptedOrigin::start(move |received| reply(&shared, received)).await?;
+        Ok(Origin { address: server.address, scenes, _server: Arc::new(server) })
     }
 
     /// From now on the host does what `step`, the `number`th of its case, says.
@@ -79,55 +62,26 @@ impl Origin {
     }
 
     /// What the host was asked in the present step.
-    pub(crate) fn asked(&self, host: &str) -> Vec<Asked> {
+    pub(crate) fn asked(&self, host: &str) -> Vec<Received> {
         let scenes = self.scenes.lock().unwrap_or_else(PoisonError::into_inner);
         scenes.get(host).map(|scene| scene.asked.clone()).unwrap_or_default()
     }
-
-    /// Takes note of a request, and says what to do about it.
-    fn hear(&self, asked: Asked) -> Reaction {
-        let host = asked.head.field("host").unwrap_or_default();
-        let host = host.split(':').next().unwrap_or_default().to_owned();
-        let mut scenes = self.scenes.lock().unwrap_or_else(PoisonError::into_inner);
-        let place = format!("{host}{}", asked.head.target());
-        let known = if scenes.contains_key(&place) { &place } else { &host };
-        let Some(scene) = scenes.get_mut(known) else {
-            return Reaction { delay: Duration::ZERO, answer: answer::unknown(&host) };
-        };
-        let (turn, head) = (scene.asked.len(), asked.head.clone());
-        scene.asked.push(asked);
-        let fill = scene.fill.as_ref().expect("a scene is made with what fills its places");
-        let answer = answer::make(&scene.step, scene.number, turn, fill, &head);
-        Reaction { delay: Duration::from_millis(scene.step.origin_delay_ms), answer }
-    }
-
-    async fn serve(&self, stream: TcpStream) -> Result<()> {
-        let mut reader = Reader::new(stream);
-        while let Some(head) = reader.head().await? {
-            if head.field("expect").is_some() {
-                reader.stream.write_all(b"HTTP/1.1 100 Continue\r\n\r\n").await?;
-            }
-            let body = reader.request_body(&head).await;
-            let Reaction { delay, answer } = self.hear(Asked { head, body });
-            tokio::time::sleep(delay).await;
-            reader.stream.write_all(&answer.bytes).await?;
-            match answer.then {
-                Then::Keep => {}
-                Then::Close => {
-                    reader.stream.shutdown().await?;
-                    return Ok(());
-                }
-                Then::Stall => {
-                    tokio::time::sleep(STALL).await;
-                    return Ok(());
-                }
-            }
-        }
-        Ok(())
-    }
 }
 
-struct Reaction {
-    delay: Duration,
-    answer: Answer,
+/// Takes note of a request, and says what to do about it.
+fn reply(scenes: &Scenes, received: Received) -> Reply {
+    let host = received.head.field("host").unwrap_or_default();
+    let host = host.split(':').next().unwrap_or_default().to_owned();
+    let mut scenes = scenes.lock().unwrap_or_else(PoisonError::into_inner);
+    let place = format!("{host}{}", received.head.target());
+    let known = if scenes.contains_key(&place) { &place } else { &host };
+    let Some(scene) = scenes.get_mut(known) else {
+        let Answer { bytes, then } = answer::unknown(&host);
+        return Reply { delay: Duration::ZERO, bytes, then };
+    };
+    let fill = scene.fill.as_ref().expect("a scene is made with what fills its places");
+    let Answer { bytes, then } =
+        answer::make(&scene.step, scene.number, scene.asked.len(), fill, &received.head);
+    scene.asked.push(received);
+    Reply { delay: Duration::from_millis(scene.step.origin_delay_ms), bytes, then }
 }

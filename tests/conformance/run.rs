@@ -137,7 +137,7 @@ async fn asked(
     shape: &Shape,
     step: &Step,
     fill: &Template,
-) -> Vec<crate::conformance::origin::Asked> {
+) -> Vec<crate::scripted_origin::Received> {
     let began = Instant::now();
     loop {
         let asked = shape.origin.asked(&fill.host);

@@ -4,15 +4,15 @@ use crate::conformance::answer;
 use crate::conformance::case::{Case, End, Status, Step};
 use crate::conformance::fields::breaches;
 use crate::conformance::message::Head;
-use crate::conformance::origin::Asked;
 use crate::conformance::template::{Template, text_of};
 use crate::conformance::viewer::{Reply, method};
+use crate::scripted_origin::Received;
 
 /// Characters of a body that a failure shows.
 const SHOWN_CHARS_MAX: usize = 120;
 
 /// What the origin should have been asked and was not, or the other way round.
-pub(crate) fn of_origin(step: &Step, asked: &[Asked], fill: &Template) -> Vec<String> {
+pub(crate) fn of_origin(step: &Step, asked: &[Received], fill: &Template) -> Vec<String> {
     let mut wrong = Vec::new();
     let count = step.expected_asks();
     if !(count.least()..=count.most()).contains(&asked.len()) {

@@ -8,13 +8,13 @@ import re
 import socket
 import subprocess
 import tempfile
-import threading
 import time
 from collections.abc import Callable
 from contextlib import ExitStack, closing, suppress
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
+
+from scripted_origin import Reply, Request, ScriptedOrigin
 
 HERE = Path(__file__).parent
 HOST = "demo.example"
@@ -87,17 +87,15 @@ def content(path: str, version: int) -> bytes:
     return (line * (size // len(line) + 1))[:size]
 
 
-class Origin(ThreadingHTTPServer):
+class Origin(ScriptedOrigin):
     """Serves `content` with ranges. A response never expires, and its tag is its file name."""
 
-    request_queue_size = 128
-
     def __init__(self) -> None:
-        super().__init__(("127.0.0.1", 0), OriginHandler)
+        super().__init__(self.reply)
         self.version = 1
         # Paths whose copies get a 304, whatever their version.
         self.always_valid: list[str] = []
-        threading.Thread(target=self.serve_forever, daemon=True).start()
+        self.start()
 
     def distribution(self, name: str = "demo", host: str = HOST) -> str:
         """A distribution for it, in a form that every release reads."""
@@ -111,45 +109,27 @@ target_origin_id = "web"
 cache_policy = {{ max_ttl_seconds = 2000000000 }}
 """
 
-    def handle_error(self, *_: object) -> None:
-        """A node that stops breaks its connections, which is no error of the origin."""
-
-
-class OriginHandler(BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
-    server: Origin
-
-    def do_GET(self) -> None:
-        version = version_of(self.path, self.server.version)
-        status, body, etag = 200, content(self.path, version), f'"{version}"'
+    def reply(self, request: Request) -> Reply:
+        if request.method == "DELETE":
+            return Reply(204)
+        version = version_of(request.target, self.version)
+        body = content(request.target, version)
+        etag = f'"{version}"'
         headers = {
             "ETag": etag,
             "Cache-Control": "max-age=2000000000",
             "Accept-Ranges": "bytes",
-            "Cache-Tag": self.path.rsplit("/", 1)[1],
+            "Cache-Tag": request.target.rsplit("/", 1)[1],
         }
-        wanted = re.fullmatch(r"bytes=(\d+)-(\d*)", self.headers.get("Range", ""))
-        known = self.headers.get("If-None-Match")
-        if known == etag or (known and self.path in self.server.always_valid):
-            status, body, headers["ETag"] = 304, b"", known
-        elif wanted and self.headers.get("If-Range", etag) == etag:
+        wanted = re.fullmatch(r"bytes=(\d+)-(\d*)", request.headers.get("Range", ""))
+        known = request.headers.get("If-None-Match")
+        if known and (known == etag or request.target in self.always_valid):
+            return Reply(304, headers | {"ETag": known})
+        if wanted and request.headers.get("If-Range", etag) == etag:
             first, last = int(wanted[1]), min(int(wanted[2] or len(body)), len(body) - 1)
             headers["Content-Range"] = f"bytes {first}-{last}/{len(body)}"
-            status, body = 206, body[first : last + 1]
-        if status != 304:
-            headers["Content-Length"] = str(len(body))
-        self.send_response(status)
-        for name, value in headers.items():
-            self.send_header(name, value)
-        self.end_headers()
-        self.wfile.write(body)
-
-    def do_DELETE(self) -> None:
-        self.send_response(204)
-        self.end_headers()
-
-    def log_message(self, *_: object) -> None:
-        pass
+            return Reply(206, headers, body[first : last + 1])
+        return Reply(200, headers, body)
 
 
 class Mesh(ExitStack):

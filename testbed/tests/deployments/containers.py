@@ -10,8 +10,9 @@ import tempfile
 import threading
 import time
 import urllib.request
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+
+from scripted_origin import Reply, ScriptedOrigin
 
 TIMEOUT_SECONDS = 180
 PROGRAM = Path(sys.argv[1]).resolve()
@@ -63,16 +64,6 @@ class Container:
         return text in self.log.read_text()
 
 
-class Origin(BaseHTTPRequestHandler):
-    def do_GET(self):
-        self.send_response(200)
-        self.end_headers()
-        self.wfile.write(b"from the origin")
-
-    def log_message(self, *_):
-        pass
-
-
 def set_up():
     """Expects a network namespace of its own, in which all ports are free."""
     run("ip", "link", "set", "lo", "up")
@@ -82,8 +73,7 @@ def set_up():
     (HOME / "etc/nsswitch.conf").write_text("hosts: files\n")
     (HOME / "etc/host.conf").write_text("multi on\n")
     (HOME / "shoal").symlink_to(PROGRAM)
-    origin = ThreadingHTTPServer(("127.0.0.1", 3000), Origin)
-    threading.Thread(target=origin.serve_forever, daemon=True).start()
+    ScriptedOrigin(lambda _: Reply(body=b"from the origin"), 3000).start()
 
 
 def publish(records):

@@ -64,7 +64,7 @@ def verdicts_equal_those_after_applying(site):
 
     report, responses = site.rehearse(change, requests, REHEARSAL_FAILED, seconds=4)
     uncached = Counter(it.target for it in requests if it.target.startswith("/api/"))
-    received = Counter(target for target, _ in site.origin.requests)
+    received = Counter(request.target for request in site.origin.requests)
     assert received == uncached, (received, uncached)
     assert not other.requests, other.requests
     assert not any(map(verdict, responses)), "viewers got the candidate"

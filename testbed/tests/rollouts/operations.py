@@ -97,8 +97,8 @@ def secret_header_selects_the_candidate_at_any_edge(site):
     (name,) = secret
     assert not edges_with(site) and not edges_with(site, headers={name: "0" * 32})
     site.send(site.everywhere("/static/a.css", headers=secret))
-    assert "/static/a.css" in dict(site.origin.requests)
-    assert not [target for target, headers in site.origin.requests if name in headers]
+    assert "/static/a.css" in [request.target for request in site.origin.requests]
+    assert not [request for request in site.origin.requests if name in request.headers]
 
 
 def purge_covers_both_versions(site):

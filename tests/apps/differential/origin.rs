@@ -6,16 +6,13 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::ops::Range;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
-use tokio::io::AsyncWriteExt;
-use tokio::net::{TcpListener, TcpStream};
-use tokio::task::JoinSet;
-use tokio_util::task::AbortOnDropHandle;
+use anyhow::Result;
 
 use super::message::{Headers, Request, Response};
-use crate::conformance::message::Reader;
 use crate::conformance::template::bytes_of;
+use crate::scripted_origin::{Received, Reply, ScriptedOrigin, Then};
 
 /// What is at a URL.
 #[derive(Clone, Debug)]
@@ -147,21 +144,24 @@ pub(super) struct Origin {
     hosts: Hosts,
     /// Requests for a host that had no resource: those that came after the viewer had its response.
     stray: Arc<Mutex<Vec<Request>>>,
-    _listener: AbortOnDropHandle<()>,
+    _server: ScriptedOrigin,
 }
 
 impl Origin {
     pub(super) async fn start() -> Result<Origin> {
-        let listener = TcpListener::bind(("127.0.0.1", 0)).await?;
-        let (address, hosts, stray) = (listener.local_addr()?, Hosts::default(), Arc::default());
-        let shared = (hosts.clone(), Arc::clone(&stray));
-        let _listener = AbortOnDropHandle::new(tokio::spawn(async move {
-            let mut connections = JoinSet::new();
-            while let Ok((stream, _)) = listener.accept().await {
-                connections.spawn(answer(stream, shared.0.clone(), Arc::clone(&shared.1)));
+        let hosts = Hosts::default();
+        let stray = Arc::<Mutex<Vec<Request>>>::default();
+        let script = {
+            let hosts = hosts.clone();
+            let stray = stray.clone();
+            move |received| {
+                let bytes = respond(received, &hosts, &stray);
+                let then = if bytes.is_some() { Then::Keep } else { Then::Close };
+                Reply { delay: Duration::ZERO, bytes: bytes.unwrap_or_default(), then }
             }
-        }));
-        Ok(Origin { address, hosts, stray, _listener })
+        };
+        let server = ScriptedOrigin::start(script).await?;
+        Ok(Origin { address: server.address, hosts, stray, _server: server })
     }
 
     /// From now on `host` has `resource`.
@@ -188,29 +188,26 @@ impl Origin {
     }
 }
 
-async fn answer(stream: TcpStream, hosts: Hosts, stray: Arc<Mutex<Vec<Request>>>) -> Result<()> {
-    let mut reader = Reader::new(stream);
-    while let Some(head) = reader.head().await? {
-        let body = reader.request_body(&head).await;
-        ensure!(body.is_whole, "the request broke off");
-        let (method, host) = (head.method().to_owned(), head.field("host").unwrap_or_default());
-        let target = String::from_utf8_lossy(&bytes_of(head.target())).into_owned();
-        let mut headers = Headers(head.fields);
-        headers.remove("host");
-        let request = Request { method, host, target, headers, body: body.bytes.into() };
-        let response = hosts.lock().expect("not poisoned").get_mut(&request.host).map(
-            |(resource, requests)| {
-                requests.push(request.clone());
-                resource.respond(&request)
-            },
-        );
-        if response.is_none() {
-            stray.lock().expect("not poisoned").push(request.clone());
-        }
-        let Response { status, headers, body } = response.context("no resource")?;
-        let mut bytes = format!("HTTP/1.1 {status} Status\r\n").into_bytes();
-        bytes.extend(headers.encode_with((request.method != "HEAD").then_some(&body)));
-        reader.stream.write_all(&bytes).await?;
+/// The response; none if the request broke off, or its host has no resource.
+fn respond(received: Received, hosts: &Hosts, stray: &Mutex<Vec<Request>>) -> Option<Vec<u8>> {
+    let Received { head, body } = received;
+    if !body.is_whole {
+        return None;
     }
-    Ok(())
+    let method = head.method().to_owned();
+    let host = head.field("host").unwrap_or_default();
+    let target = String::from_utf8_lossy(&bytes_of(head.target())).into_owned();
+    let mut headers = Headers(head.fields);
+    headers.remove("host");
+    let request = Request { method, host, target, headers, body: body.bytes.into() };
+    let mut hosts = hosts.lock().expect("not poisoned");
+    let Some((resource, requests)) = hosts.get_mut(&request.host) else {
+        stray.lock().expect("not poisoned").push(request);
+        return None;
+    };
+    let Response { status, headers, body } = resource.respond(&request);
+    let mut bytes = format!("HTTP/1.1 {status} Status\r\n").into_bytes();
+    bytes.extend(headers.encode_with((request.method != "HEAD").then_some(&body)));
+    requests.push(request);
+    Some(bytes)
 }

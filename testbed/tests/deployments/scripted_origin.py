@@ -1,0 +1,1 @@
+../../../tests/scripted_origin.py
