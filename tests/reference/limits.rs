@@ -12,6 +12,31 @@ use super::{compare_page, path, read};
 
 const MODEL_LIMITS: &str = "crates/model/src/limits";
 
+/// The first table: what is limited, its constant as in [`SECTIONS`], and what happens beyond it.
+const COMMON: [(&str, &str, &str); 21] = [
+    ("Length of a URL", "URL_BYTES_MAX", "414"),
+    ("Size of a request's headers", "HEADER_BYTES_MAX", "431"),
+    ("Number of a request's headers", "HEADER_FIELDS_MAX", "431"),
+    ("Size of a request's body", "REQUEST_BODY_BYTES_MAX", "413"),
+    ("Idle time of a WebSocket", "websockets::IDLE", "it is closed"),
+    ("Size of a response's headers", "origins::RESPONSE_HEADER_BYTES_MAX", "502"),
+    ("Object from an origin without ranges", "OBJECT_BYTES_MAX", "not cached"),
+    ("Response to compress", "ENCODED_BYTES_MAX", "not compressed"),
+    ("Tags of a response", "TAGS_MAX", "not cached"),
+    ("Wait in an origin's queue", "origins::ORIGIN_QUEUE", "503"),
+    ("Paths and tags of a purge", "SCOPES_MAX", "refused"),
+    ("Purge records of a distribution", "EPOCHS_MAX", "all its copies are purged"),
+    ("Distributions", "DISTRIBUTIONS_MAX", "refused"),
+    ("Aliases of a distribution", "ALIASES_MAX", "refused"),
+    ("Cache behaviors of a distribution", "BEHAVIORS_MAX", "refused"),
+    ("Origins of a distribution", "origins::ORIGINS_MAX", "refused"),
+    ("Code of a function", "functions::CODE_BYTES_MAX", "refused"),
+    ("Memory of a function", "functions::MEMORY_BYTES", "503"),
+    ("Size of a key-value store", "functions::STORE_BYTES_MAX", "refused"),
+    ("Nodes", "MEMBERS_MAX", "the node cannot join"),
+    ("Versions of a resource", "management::VERSIONS_MAX", "the oldest is dropped"),
+];
+
 /// The limits that users meet: `NAME` and `MODULE::NAME` in `model::limits`, or `CRATE/FILE::NAME`.
 const SECTIONS: [(&str, &str); 13] = [
     (
@@ -113,7 +138,8 @@ const SECTIONS: [(&str, &str); 13] = [
 #[test]
 fn limits_are_current() -> Result<()> {
     let model = model_limits()?;
-    let (mut page, headers) = (String::new(), ["limit", "value", "constant"]);
+    let mut page = common_limits(&model)?;
+    let headers = ["limit", "value", "constant"];
     for (heading, names) in SECTIONS {
         let rows = names.split_whitespace().map(|name| find(name, &model)?.row(&model));
         let rows = rows.collect::<Result<Vec<_>>>()?;
@@ -147,6 +173,15 @@ struct Constant {
     name: String,
     doc: String,
     expression: String,
+}
+
+fn common_limits(model: &[Constant]) -> Result<String> {
+    let mut rows = Vec::new();
+    for (what, name, beyond) in COMMON {
+        let [_, value, _] = find(name, model)?.row(model)?;
+        rows.push([what.to_owned(), value, beyond.to_owned()]);
+    }
+    Ok(format!("## Common limits\n\n{}", table(["limit", "value", "beyond it"], &rows)))
 }
 
 fn model_limits() -> Result<Vec<Constant>> {
