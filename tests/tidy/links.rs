@@ -14,12 +14,23 @@ const OPENINGS: [(&str, char); 4] = [("](", ')'), ("]: ", ' '), ("href=\"", '"')
 /// Has the rules (R1, R2, …) and promises (I1, I2, …) that comments cite.
 const PROTOCOL: &str = "docs/internals/purge-protocol.md";
 
+/// The navigation of the manual's site, which leaves out every page that is not listed there.
+const NAVIGATION: &str = "docs/SUMMARY.md";
+
 #[test]
 fn every_link_leads_somewhere() {
     let mut report = Report::default();
     for file in documents() {
         dead_links(file, |path| tree::root().join(path).exists(), &mut report);
     }
+    report.finish();
+}
+
+#[test]
+fn every_page_of_the_manual_is_in_the_navigation() {
+    let mut report = Report::default();
+    let navigation = tree::file(NAVIGATION).map_or("", |file| &file.text);
+    documents().for_each(|file| unlisted_page(&file.path, navigation, &mut report));
     report.finish();
 }
 
@@ -44,6 +55,13 @@ fn no_file_names_a_directory_of_a_development_machine() {
         }
     }
     report.finish();
+}
+
+fn unlisted_page(path: &str, navigation: &str, report: &mut Report) {
+    let Some(page) = path.strip_prefix("docs/") else { return };
+    if path != NAVIGATION && !navigation.contains(&format!("]({page})")) {
+        report.add(path, 1, format!("the site lacks this page: list it in {NAVIGATION}"));
+    }
 }
 
 fn unwritten_rules(file: &File, protocol: &str, report: &mut Report) {
@@ -120,6 +138,15 @@ fn a_link_to_nowhere_is_found() {
     let mut report = Report::default();
     dead_links(&file, |path| there.iter().any(|known| Path::new(known) == path), &mut report);
     report.expect(&["1: `gone.md#x", "6: `gone.md`", "7: `gone.png`"]);
+}
+
+#[test]
+fn a_page_outside_the_navigation_is_found() {
+    let mut report = Report::default();
+    for path in ["README.md", NAVIGATION, "docs/guides/a.md", "docs/a.md"] {
+        unlisted_page(path, "- [A](guides/a.md)\n", &mut report);
+    }
+    report.expect(&["docs/a.md:1: the site lacks"]);
 }
 
 #[test]
