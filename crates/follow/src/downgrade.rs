@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use control::rollouts::Step;
 use control::{Actor, Command, CommandId, DowngradeError, Envelope, Fingerprint, State};
 use model::Moment;
 
@@ -23,14 +24,19 @@ const BATCH_PROTOCOL: u16 = 4;
 pub const OWNERS_PROTOCOL: u16 = 5;
 
 /// Whether the leader must log [`Command::Owners`] before `commands`. It waits for the first
-/// command of a site's token: until then, the mesh owns everything anyway.
+/// command that protocol 5 applies differently: one of a site's token, since until then the mesh
+/// owns everything anyway, or the start of a rollout, whose salts differ.
 pub(crate) fn begins_owners(
     state: &State,
     members: impl FnOnce() -> Vec<Peer>,
     commands: &[Envelope],
 ) -> bool {
+    let needs_protocol_5 = |one: &Envelope| {
+        state.is_site_token(one.actor.as_ref())
+            || matches!(one.command, Command::Rollout(Step::Start { .. }))
+    };
     !state.has_owners()
-        && commands.iter().any(|one| state.is_site_token(one.actor.as_ref()))
+        && commands.iter().any(needs_protocol_5)
         && behind(&members(), OWNERS_PROTOCOL).is_none()
 }
 

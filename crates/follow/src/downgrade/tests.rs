@@ -138,4 +138,13 @@ fn owners_are_recorded_only_when_every_member_is_known_to_record_them() {
         assert_eq!(encoded.is_ok(), expect, "{protocols:?}");
     }
     assert!(!begins_owners(&state, || peers(&[Some(5)]), &[of_mesh]));
+    let plan = model::rollout::Plan {
+        stages: vec![model::rollout::Stage::Header],
+        stage_seconds: 1,
+        requests_min: 1,
+        tolerated: Default::default(),
+        is_manual: true,
+    };
+    let start = Command::Rollout(Step::Start { changes: vec![put()], plan });
+    assert!(begins_owners(&state, || peers(&[Some(5)]), &[Envelope::new(CommandId(5), start)]));
 }
