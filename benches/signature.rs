@@ -1,7 +1,7 @@
 //! What signed URLs and encrypted fields cost in processor time: `cargo bench -p keys`.
 //!
 //! A viewer's first request costs a verification, and later ones with the same signature do not:
-//! `cargo bench -p serve --bench hit` shows those.
+//! `cargo bench -p edge --bench hit` shows those.
 
 use std::process::Command;
 

@@ -21,19 +21,20 @@ PATTERNS = {
     "TLS, aws-lc": r"rustls|tokio_rustls|aws_lc|gateway::tls",
     "h2": r"h2::",
     "gateway": r"gateway::",
-    "advice": r"advice::|serve::(account::)?clue|model::reports::evidence|telemetry::samples",
+    "advice": r"advice::|edge::advice|ports::account::clue|model::reports::evidence|telemetry::samples",
     "logs, metrics": r"telemetry::|node::serving::journal"
-    r"|serve::(account|access_log|delivery|trace)",
-    "admit, policy": r"serve::(admit|parse|resolve|enforce|rewrite|rule|limits|visit::)",
-    "key, look-up, gate": r"policy::(key|(ignored_)?cookies)|serve::cacheable::Cacheable::of"
+    r"|ports::account|edge::access_log|serve::(delivery|trace)",
+    "admit, policy": r"edge::(describe|steps|access|headers|rules|request)|ports::resolved"
+    r"|serve::limits",
+    "key, look-up, gate": r"policy::(key|(ignored_)?cookies)|edge::decision::Lookup::of"
     r"|serve::cache::(lookup|gate)|serve::world::(marks|flights)",
     "unknown headers": r"policy::behalf|serve::origin::behalf",
-    "fill, store": r"serve::(fill|fetch|entry|cache::keep|world::fills)",
+    "fill, store": r"serve::(fill|fetch|cache::keep|world::fills)|ports::entry",
     "origin choice, shares": r"serve::(origin|shares|quota|race|route|world::standing)",
     "origin client": r"origins::(http1|http2|strict|message|replay)|hyper",
     "pool": r"origins::",
-    "response head": r"serve::(respond|finish)",
-    "rest of serve": r"serve::",
+    "response head": r"serve::respond|edge::(response|snapshot)",
+    "rest of serve": r"(edge|serve|ports)::",
 }
 # Anywhere in a chain: the mesh, and tasks that run on a timer.
 BACKGROUND_FRAME = re.compile(
