@@ -21,7 +21,8 @@ PATTERNS = {
     "TLS, aws-lc": r"rustls|tokio_rustls|aws_lc|gateway::tls",
     "h2": r"h2::",
     "gateway": r"gateway::",
-    "advice": r"advice::|edge::advice|ports::account::clue|model::reports::evidence|telemetry::samples",
+    "advice": r"advice::|edge::advice|ports::account::clue|model::reports::evidence"
+    r"|telemetry::samples",
     "logs, metrics": r"telemetry::|node::serving::journal"
     r"|ports::account|edge::access_log|serve::(delivery|trace)",
     "admit, policy": r"edge::(describe|steps|access|headers|rules|request)|ports::resolved"

@@ -17,7 +17,7 @@ use crate::client::Globals;
 
 const DEADLINE: Duration = Duration::from_secs(90);
 
-/// Show what the steps of a request do with a URL, and what the caches of all nodes have of it.
+/// Show how a request for a URL is handled, and what the caches have of it.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     /// The URL, as viewers use it.

@@ -128,8 +128,8 @@ async fn an_append_message_stays_small_but_always_holds_an_entry() {
     assert_eq!(std::fs::read_dir(blobs).unwrap().count(), 0, "sled never syncs its blobs");
 }
 
-#[test]
-fn a_reader_never_sees_half_of_an_entry_that_is_being_written_or_removed() {
+#[tokio::test]
+async fn a_reader_never_sees_half_of_an_entry_that_is_being_written_or_removed() {
     let log = LogStore::open(Disk::in_memory(Path::new("here"), &MemoryDisk::default())).unwrap();
     std::thread::scope(|scope| {
         let writer = scope.spawn(|| {
