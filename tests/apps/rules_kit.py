@@ -24,7 +24,9 @@ def log(request):
 def echo(request):
     line = log(request)
     body = Path("jwks.json").read_text() if request.target == "/jwks.json" else line
-    headers = {"Content-Type": "text/plain", "Cache-Control": "max-age=600"}
+    # A cookie chooses this variant, and only a public response to a cookie is shared at once.
+    control = "public, max-age=600" if request.target == "/variant" else "max-age=600"
+    headers = {"Content-Type": "text/plain", "Cache-Control": control}
     return Reply(200, headers | {"X-Powered-By": "Python"}, body.encode())
 
 

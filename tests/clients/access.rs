@@ -6,7 +6,7 @@ use crate::cluster::program::shoal_at;
 use crate::cluster::stage::{Stage, get};
 use local::Spec;
 
-const CLIENTS: &str = include_str!("access.py");
+const CLIENTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/clients/access.py");
 
 /// The Python that has the AWS programs, which `tests/packages` installs.
 fn python() -> String {
@@ -57,7 +57,7 @@ fn signers_and_readers_for_cloudfront_work_unchanged() {
         shoal_at(node.admin, &["apply", "-f", &file]).await?.well()?;
         let (door, origin) = (node.http.port().to_string(), origin.to_string());
         let home = directory.display().to_string();
-        let said = run(&python, &["-c", CLIENTS, &door, &origin, &home], &directory).await?;
+        let said = run(&python, &["-B", CLIENTS, &door, &origin, &home], &directory).await?;
         let error = String::from_utf8_lossy(&said.stderr);
         ensure!(said.stdout == b"good\n", "{error}");
 
