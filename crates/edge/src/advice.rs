@@ -32,16 +32,16 @@ fn labelled(request: &CacheRequest, head: &Head) -> Option<Content> {
     Some(Content::Labelled(hash(&[&told(request, head).to_le_bytes(), etag.as_bytes()])))
 }
 
-/// Begins one if the URL is in the sample.
-pub(crate) fn begin(world: &World, request: &ViewerRequest) -> Option<Clue> {
-    let kept = &request.resolved.kept;
-    let stem = evidence::stem(&kept.host, &kept.path);
+/// Begins one if the URL is in the sample. `viewer` is the result of [`viewer`].
+pub(crate) fn begin(world: &World, request: &CacheRequest, viewer: u32) -> Option<Clue> {
     // What the function of a site has chosen, settings do not change.
-    if request.resolved.detour().is_some() || request.viewer.is_none() {
+    if request.resolved.detour().is_some() {
         return None;
     }
-    let others = world.journal.wants_clue(stem)?.saturating_sub(1);
-    Some(Clue { stem, viewer: viewer(request), others, ..Clue::default() })
+    let kept = &request.resolved.kept;
+    let stem = evidence::stem(&kept.host, &kept.path);
+    let weight = world.journal.wants_clue(stem, &request.key, request.arrived_at)?;
+    Some(Clue { stem, viewer, others: weight.saturating_sub(1), ..Clue::default() })
 }
 
 /// Adds what was asked, and what was `obtained` for it. Returns nothing if another hit stands
@@ -53,9 +53,8 @@ pub(crate) fn complete(
     account: &Account,
     obtained: Option<&mut Obtained>,
 ) -> Option<Box<Clue>> {
-    let stands = |others| (world.host.dice() as u64).is_multiple_of(u64::from(others) + 1);
     match account.verdict {
-        Verdict::Hit if clue.others > 0 && !stands(clue.others) => return None,
+        Verdict::Hit if !is_chosen(world, &clue) => return None,
         Verdict::Hit => {}
         Verdict::None | Verdict::Stale | Verdict::Revalidated(_) | Verdict::Forwarded(_) => {
             clue.others = 0;
@@ -78,9 +77,17 @@ pub(crate) fn complete(
     Some(Box::new(clue))
 }
 
-/// Adds what was asked, and the `answer` that it got on the pass path.
-pub(crate) fn passed(mut clue: Clue, request: &CacheRequest, answer: &mut Answered) -> Box<Clue> {
-    clue.others = 0;
+/// Adds what was asked, and the `answer` that it got on the pass path. Returns nothing if another
+/// request stands for this one.
+pub(crate) fn passed(
+    mut clue: Clue,
+    world: &World,
+    request: &CacheRequest,
+    answer: &mut Answered,
+) -> Option<Box<Clue>> {
+    if !is_chosen(world, &clue) {
+        return None;
+    }
     ask(&mut clue, request);
     add(&mut clue, request, &answer.head, answer.body_bytes, None);
     clue.content = labelled(request, &answer.head).unwrap_or_else(|| {
@@ -95,7 +102,12 @@ pub(crate) fn passed(mut clue: Clue, request: &CacheRequest, answer: &mut Answer
             .boxed();
         Content::Read(told(request, &answer.head), reading)
     });
-    Box::new(clue)
+    Some(Box::new(clue))
+}
+
+/// Whether this is the one of several equal requests that stands for all.
+fn is_chosen(world: &World, clue: &Clue) -> bool {
+    clue.others == 0 || (world.host.dice() as u64).is_multiple_of(u64::from(clue.others) + 1)
 }
 
 /// Adds what is in the key of the request.
@@ -139,13 +151,17 @@ fn told(request: &CacheRequest, head: &Head) -> u64 {
     hash(&[&status, &fields[0], &fields[1]])
 }
 
-fn viewer(request: &ViewerRequest) -> u32 {
-    let of = |name| request.headers.get_all(name).iter().map(|value| value.as_bytes());
-    let told: Vec<&[u8]> = of(COOKIE).chain(of(AUTHORIZATION)).collect();
-    if told.is_empty() {
-        return 0;
+/// What tells the viewer of `request` from others: 0 without credentials, and nothing if this node
+/// has made the request.
+pub(crate) fn viewer(request: &ViewerRequest) -> Option<u32> {
+    let address = request.viewer?.address();
+    let mut told: Vec<&[u8]> = Vec::new();
+    for name in [COOKIE, AUTHORIZATION] {
+        for value in request.headers.get_all(name) {
+            told.push(value.as_bytes());
+        }
     }
-    evidence::number(&(told, request.viewer.map(|viewer| viewer.address()))).max(1)
+    Some(if told.is_empty() { 0 } else { evidence::number(&(told, Some(address))).max(1) })
 }
 
 /// How long the response may be served from a cache, where it was `kept` on these terms; if it was

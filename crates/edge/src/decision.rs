@@ -125,9 +125,10 @@ impl Lookup {
     ) -> Box<Lookup> {
         let cookies = headers::ignore_cookies(request);
         let directives = headers::ignore_cache_control(request);
-        let clue = advice::begin(world, request);
+        let viewer = advice::viewer(request);
         let headers = mem::take(&mut request.headers);
         let request = request.cache_request(world, headers, arrived_at);
+        let clue = viewer.and_then(|viewer| advice::begin(world, &request, viewer));
         Box::new(Lookup { variant: request.key, request, clue, cookies, directives })
     }
 

@@ -15,8 +15,8 @@ use control::{Changed, Pending, State, Tentative};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use model::{
-    Attributes, Country, FieldLevelEncryption, Invalidation, Level, LogPosition, Moment, NodeName,
-    SiteKey, Tags,
+    Attributes, CacheKey, Country, FieldLevelEncryption, Invalidation, Level, LogPosition, Moment,
+    NodeName, SiteKey, Tags,
 };
 use policy::access::Claim;
 use ports::{Account, Knowledge, Mesh, Noted, Purged};
@@ -312,7 +312,7 @@ impl ports::Journal for Notes {
         }
     }
 
-    fn wants_clue(&self, _: u64) -> Option<u32> {
+    fn wants_clue(&self, _: u64, _: &CacheKey, _: Moment) -> Option<u32> {
         (!self.is_off.load(Ordering::Relaxed)).then_some(1)
     }
 

@@ -21,8 +21,8 @@ use flow::Change;
 use futures_util::future::BoxFuture;
 use http::StatusCode;
 use model::{
-    Attributes, Country, DistributionName, FieldLevelEncryption, Invalidation, Level, LogPosition,
-    Moment, NodeName, Region, SiteKey, Tags,
+    Attributes, CacheKey, Country, DistributionName, FieldLevelEncryption, Invalidation, Level,
+    LogPosition, Moment, NodeName, Region, SiteKey, Tags,
 };
 use placement::{Seat, View};
 use policy::access::Claim;
@@ -306,9 +306,9 @@ pub trait Journal: Send + Sync {
     fn wants_trace(&self) -> bool {
         false
     }
-    /// Whether requests for URLs with this hash are remembered, for advice on settings: all of
-    /// them, or one hit in so many.
-    fn wants_clue(&self, _stem: u64) -> Option<u32> {
+    /// Whether requests for URLs with the hash `stem` are remembered, for advice on settings: all of
+    /// them, or one in so many for a `key` that is requested often just `now`.
+    fn wants_clue(&self, _stem: u64, _key: &CacheKey, _now: Moment) -> Option<u32> {
         None
     }
     /// Whether the next hit should be checked by another node.

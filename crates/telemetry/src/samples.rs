@@ -3,24 +3,25 @@
 //! Either all requests for a URL are remembered, or none, so that a cache can be simulated with
 //! them. Under load, half of the URLs are dropped, and again half, until the rest fits and covers
 //! some time. Very popular URLs stay: without one of them, the sample would be no picture of the
-//! whole. They take little room, since repeated hits are only counted, and little time, since one
-//! hit stands for many.
+//! whole. They take little room, since repeated hits are only counted. Of the requests for a key that
+//! has many in one second, one is looked at for several.
 
 mod popular;
+mod repeats;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::mem;
 use std::sync::atomic::AtomicU32;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use model::evidence::{self, Area, Counts, Evidence, KeyPart, Outcome, Room, Sample};
-use model::{Distribution, DistributionName, Path};
+use model::{CacheKey, Distribution, DistributionName, Moment, Path};
 use ports::Account;
 use ports::account::{Clue, Target};
 
 use popular::Popular;
+use repeats::Repeats;
 
 /// Requests that are remembered. With their keys, they need about 4 MB.
 const SAMPLES_MAX: usize = 32_768;
@@ -32,8 +33,6 @@ const HALVINGS_MAX: u32 = 6;
 const HALVINGS_ASKED_MAX: u32 = 16;
 /// Requests that are remembered in one second, which takes less than a hundredth of it.
 const PER_SECOND_MAX: u32 = 2_000;
-/// Hits for which one stands at most, unless their URL is popular.
-const RATE_MAX: u32 = 16;
 /// Names of directories, and of parts of keys.
 const NAMES_MAX: usize = 1_024;
 /// Parts of one key.
@@ -44,9 +43,8 @@ const PARTS_MAX: usize = 16;
 pub struct Samples {
     room: Room,
     halvings: AtomicU32,
-    /// Hits for which one stands, of a URL that is not popular.
-    rate: AtomicU32,
     popular: Popular,
+    repeats: Repeats,
     inside: Mutex<Inside>,
 }
 
@@ -56,8 +54,6 @@ struct Inside {
     requests: u32,
     /// The last second, and what was remembered in it.
     lately: (u64, u32),
-    /// Hits in that second of URLs that are not popular.
-    hits: u32,
     areas: Names<Area, Counts>,
     parts: Names<KeyPart>,
     /// The settings under which the requests were answered.
@@ -105,16 +101,15 @@ impl Samples {
         Samples { room, ..Samples::default() }
     }
 
-    /// How many hits of a URL with this hash one stands for; none if its requests are not
-    /// remembered.
-    pub fn rate(&self, stem: u64) -> Option<u32> {
-        let is_sampled = || evidence::is_sampled(stem, self.halvings.load(Relaxed));
-        self.popular.rate(stem).or_else(|| is_sampled().then(|| self.rate.load(Relaxed).max(1)))
+    /// Counts a request for `key`, and returns for how many a sample of it would stand; nothing if
+    /// requests for URLs with the hash `stem` are not remembered.
+    pub fn weight(&self, stem: u64, key: &CacheKey, now: Moment) -> Option<u32> {
+        self.want(stem).then(|| self.repeats.weight(key, now))
     }
 
     /// Whether requests for URLs with this hash are remembered.
     pub fn want(&self, stem: u64) -> bool {
-        self.rate(stem).is_some()
+        evidence::is_sampled(stem, self.halvings.load(Relaxed)) || self.popular.has(stem)
     }
 
     /// Up to `most` of the requests after the one with the number `after`, and of fewer URLs if all
@@ -164,12 +159,7 @@ impl Samples {
                 && self.want(clue.stem)
             {
                 inside.forget_before(&target.distribution);
-                if let Some(hits) = inside.enter(ended.as_secs()) {
-                    self.rate.store((hits / PER_SECOND_MAX).min(RATE_MAX), Relaxed);
-                }
-                if account.is_hit() && self.popular.rate(clue.stem).is_none() {
-                    inside.hits = inside.hits.saturating_add(1 + clue.others);
-                }
+                inside.enter(ended.as_secs());
                 let is_new = inside.add(account, clue, (at_ms, area, before));
                 if is_new && inside.is_too_fast(*ended) {
                     self.remember_less(&mut inside);
@@ -250,19 +240,27 @@ impl Inside {
             values,
             viewer: clue.viewer,
             outcome,
-            repeated: clue.others,
+            repeated: if outcome == Outcome::Hit { clue.others } else { 0 },
             content: clue.content(account),
             bytes: u32::try_from(clue.bytes.max(account.sent_bytes)).unwrap_or(u32::MAX),
             age_ms: evidence::milliseconds(clue.age),
             shelf_life: clue.shelf_life,
         };
+        // A replay has to see each request that went to the origin. Their content was not read.
+        for _ in 0..clue.others - sample.repeated {
+            self.push(Sample { content: None, ..sample.clone() });
+        }
+        self.push(sample);
+        self.latest.insert(key, self.gone + self.samples.len() as u64 - 1);
+        true
+    }
+
+    fn push(&mut self, sample: Sample) {
         if self.samples.len() == SAMPLES_MAX {
             self.samples.pop_front();
             self.gone += 1;
         }
-        self.latest.insert(key, self.gone + self.samples.len() as u64);
         self.samples.push_back(sample);
-        true
     }
 
     /// Counts a hit, and those for which it stands, if there was a request with the same key in the
@@ -292,13 +290,12 @@ impl Inside {
         }
     }
 
-    /// Begins to count anew if this is a later second. Returns the hits of the one before.
-    fn enter(&mut self, second: u64) -> Option<u32> {
-        (second > self.lately.0).then(|| {
+    /// Begins to count anew if this is a later second.
+    fn enter(&mut self, second: u64) {
+        if second > self.lately.0 {
             self.lately = (second, 0);
             self.latest.clear();
-            mem::take(&mut self.hits)
-        })
+        }
     }
 
     /// Whether fewer URLs should be remembered: there is too much to do, or not enough room for

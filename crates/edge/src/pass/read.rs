@@ -55,7 +55,7 @@ pub(super) async fn send(
         }
         _ => Some(reason.as_str()),
     };
-    account.clue = clue.map(|clue| advice::passed(clue, for_cache, &mut answer));
+    account.clue = clue.and_then(|clue| advice::passed(clue, world, for_cache, &mut answer));
     Ok(passed::to_viewer(world, for_cache, *answer, account))
 }
 

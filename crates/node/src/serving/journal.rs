@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use flow::Change;
 use functions::Counts;
-use model::{NodeName, Tier};
+use model::{CacheKey, Moment, NodeName, Tier};
 use ports::{Account, OriginReport};
 use wire::exchange::Sample;
 use wire::gossip::Served;
@@ -101,8 +101,8 @@ impl ports::Journal for Journal {
         share > 0.0 && rand::random::<f64>() < share
     }
 
-    fn wants_clue(&self, stem: u64) -> Option<u32> {
-        self.access_logs.samples().rate(stem)
+    fn wants_clue(&self, stem: u64, key: &CacheKey, now: Moment) -> Option<u32> {
+        self.access_logs.samples().weight(stem, key, now)
     }
 
     fn wants_sample(&self) -> bool {

@@ -27,7 +27,7 @@ pub struct Clue {
     pub bytes: u64,
     /// How long it may be served from a cache.
     pub shelf_life: ShelfLife,
-    /// The number of other hits for which this one stands.
+    /// The number of other requests for the same key for which this one stands.
     pub others: u32,
     /// What is known of the content.
     pub content: Content,

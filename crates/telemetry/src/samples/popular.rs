@@ -4,7 +4,7 @@
 //! all counters lose one. So every URL that gets more than one request in [`COUNTERS`] has one.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU32, AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -18,23 +18,13 @@ const ONE_IN: u32 = 100;
 const ROUND: Duration = Duration::from_secs(10);
 /// Requests without which none is.
 const REQUESTS_MIN: u32 = 1_000;
-/// Hits of one popular URL that are remembered in a round: the others are only counted.
-const REMEMBERED: u32 = 1_000;
-/// Hits for which one stands at least, and at most.
-const RATES: (u32, u32) = (16, 1_024);
 
 /// The most popular URLs.
 #[derive(Default)]
 pub(super) struct Popular {
-    chosen: [Chosen; POPULAR_MAX],
+    /// Zero where there is none.
+    chosen: [AtomicU64; POPULAR_MAX],
     counts: Mutex<Counts>,
-}
-
-/// A popular URL, or the place for one.
-#[derive(Default)]
-struct Chosen {
-    stem: AtomicU64,
-    rate: AtomicU32,
 }
 
 #[derive(Default)]
@@ -45,20 +35,19 @@ struct Counts {
 }
 
 impl Popular {
-    /// How many hits of the URL with this hash one stands for, if it is one of them.
-    pub(super) fn rate(&self, stem: u64) -> Option<u32> {
-        let found = self.chosen.iter().find(|one| one.stem.load(Relaxed) == stem);
-        found.filter(|_| stem != 0).map(|one| one.rate.load(Relaxed).max(RATES.0))
+    /// Whether the URL with this hash is one of them.
+    pub(super) fn has(&self, stem: u64) -> bool {
+        stem != 0 && self.chosen.iter().any(|one| one.load(Relaxed) == stem)
     }
 
     /// All of them.
     pub(super) fn all(&self) -> Vec<u64> {
-        self.chosen.iter().map(|one| one.stem.load(Relaxed)).filter(|stem| *stem != 0).collect()
+        self.chosen.iter().map(|one| one.load(Relaxed)).filter(|stem| *stem != 0).collect()
     }
 
     /// Forgets them until the next choice.
     pub(super) fn clear(&self) {
-        self.chosen.iter().for_each(|one| one.stem.store(0, Relaxed));
+        self.chosen.iter().for_each(|one| one.store(0, Relaxed));
     }
 
     /// Counts a hit.
@@ -88,15 +77,14 @@ impl Popular {
         found.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
         found.truncate(POPULAR_MAX);
         let is_popular = |stem: u64| found.iter().any(|(one, _)| **one == stem);
-        for place in self.chosen.iter().filter(|one| !is_popular(one.stem.load(Relaxed))) {
-            place.stem.store(0, Relaxed);
+        for place in self.chosen.iter().filter(|one| !is_popular(one.load(Relaxed))) {
+            place.store(0, Relaxed);
         }
-        for (stem, count) in found {
-            let is_at = |wanted: u64| move |one: &&Chosen| one.stem.load(Relaxed) == wanted;
+        for (stem, _) in found {
+            let is_at = |wanted: u64| move |one: &&AtomicU64| one.load(Relaxed) == wanted;
             let place = self.chosen.iter().find(is_at(*stem));
             if let Some(place) = place.or_else(|| self.chosen.iter().find(is_at(0))) {
-                place.rate.store((count / REMEMBERED).clamp(RATES.0, RATES.1), Relaxed);
-                place.stem.store(*stem, Relaxed);
+                place.store(*stem, Relaxed);
             }
         }
     }

@@ -57,19 +57,17 @@ fn one_hit_may_stand_for_several() {
 }
 
 #[test]
-fn of_many_hits_on_few_urls_one_stands_for_several() {
+fn passed_request_that_stands_for_several_is_replayed_as_several() {
     let (samples, site) = (Samples::default(), site(0));
-    let ask = |second, hits| {
-        for at in 0..hits {
-            samples.add(&[request(&site, &format!("/{}", at % 200), second, true)]);
-        }
-    };
-    ask(1, 20_000);
-    ask(2, 1);
-    let stem = evidence::stem(&Host::parse("shop.example").unwrap(), &Path::parse("/7").unwrap());
-    assert_eq!(samples.rate(stem), Some(10));
-    ask(3, 1);
-    assert_eq!(samples.rate(stem), Some(1));
+    let mut passed = request(&site, "/account", 1, false);
+    let clue = passed.0.clue.as_mut().unwrap();
+    clue.others = 2;
+    clue.content = ports::account::clue::Content::Labelled(7);
+    samples.add(&[passed]);
+    let kept = samples.evidence(None, 9, 9).samples;
+    let kept: Vec<_> = kept.iter().map(|one| (one.outcome, one.repeated, one.content)).collect();
+    let unread = (Outcome::Miss, 0, None);
+    assert_eq!(kept, [unread, unread, (Outcome::Miss, 0, Some(7))]);
 }
 
 #[test]
