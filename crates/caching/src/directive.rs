@@ -150,6 +150,9 @@ impl RequestDirectives {
     /// Reads all `Cache-Control` fields of a request, without allocating.
     pub fn of(request: &HeaderMap) -> RequestDirectives {
         let mut asked = RequestDirectives::default();
+        if !request.contains_key(CACHE_CONTROL) {
+            return asked;
+        }
         each_directive(request, |name, argument| match name {
             b"no-store" => asked.no_store = true,
             b"no-cache" => asked.no_cache = true,
@@ -186,7 +189,8 @@ const NAME_BYTES_MAX: usize = "stale-while-revalidate".len();
 
 /// Calls `read` with each directive's name in lower case and its argument without quotes.
 fn each_directive(headers: &HeaderMap, mut read: impl FnMut(&[u8], Option<&[u8]>)) {
-    for member in field::all_members(headers, &CACHE_CONTROL) {
+    let lines = headers.get_all(CACHE_CONTROL).into_iter();
+    lines.flat_map(field::members).for_each(|member| {
         let mut parts = member.splitn(2, |byte| *byte == b'=');
         let spaced = parts.next().unwrap_or_default();
         let name = spaced.trim_ascii_end();
@@ -200,7 +204,7 @@ fn each_directive(headers: &HeaderMap, mut read: impl FnMut(&[u8], Option<&[u8]>
             lowered.make_ascii_lowercase();
             read(lowered, argument);
         }
-    }
+    });
 }
 
 /// RFC 9111 §5.2: a recipient accepts both the token and the quoted form of an argument.

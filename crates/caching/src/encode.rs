@@ -207,6 +207,9 @@ pub fn negotiate(request: &HeaderMap, policy: &CachePolicy) -> Option<Coding> {
 
 /// A coding and its weight in thousandths (RFC 9110 §12.4.2); none if the weight is malformed.
 fn weighted(member: &[u8]) -> Option<(&[u8], u16)> {
+    if !member.contains(&b';') {
+        return Some((member, 1_000));
+    }
     let mut parts = member.split(|byte| *byte == b';').map(|part| part.trim_ascii());
     let name = parts.next().filter(|name| !name.is_empty())?;
     let mut weight = 1_000;

@@ -20,16 +20,25 @@ const DISTRIBUTION: &str = "distribution";
 /// One pass of a request through a mesh, for one of its distributions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Passage {
-    id: String,
-    distribution: String,
+    /// `ID; distribution=NAME`.
+    member: String,
+    id_bytes: usize,
+    /// Where the name begins.
+    name_at: usize,
 }
 
 impl Passage {
     /// A pass through the mesh called `mesh` for `distribution`.
     pub fn new(mesh: &str, distribution: &DistributionName) -> Passage {
         let plain = |c: char| if c.is_ascii_alphanumeric() || c == '-' { c } else { '-' };
-        let id = format!("{}.shoal", mesh.chars().map(plain).collect::<String>());
-        Passage { id, distribution: distribution.as_str().to_owned() }
+        let mut member = String::with_capacity(mesh.len() + distribution.as_str().len() + 32);
+        member.extend(mesh.chars().map(plain));
+        member.push_str(".shoal");
+        let id_bytes = member.len();
+        member.extend(["; ", DISTRIBUTION, "="]);
+        let name_at = member.len();
+        member.push_str(distribution.as_str());
+        Passage { member, id_bytes, name_at }
     }
 
     /// Whether a request with these fields has already passed this distribution, or has passed the
@@ -41,13 +50,12 @@ impl Passage {
 
     /// The `CDN-Loop` member for this pass, to be added to the forwarded request.
     pub fn field_value(&self) -> HeaderValue {
-        let text = format!("{}; {DISTRIBUTION}={}", self.id, self.distribution);
-        HeaderValue::try_from(text).expect("labels and punctuation are a value")
+        HeaderValue::from_str(&self.member).expect("labels and punctuation are a value")
     }
 
     fn is_by_us(&self, member: &[u8]) -> bool {
         let id = member.split(|byte| *byte == b';').next().unwrap_or_default();
-        id.trim_ascii().eq_ignore_ascii_case(self.id.as_bytes())
+        id.trim_ascii().eq_ignore_ascii_case(&self.member.as_bytes()[..self.id_bytes])
     }
 
     fn is_ours(&self, member: &[u8]) -> bool {
@@ -57,7 +65,7 @@ impl Passage {
             let name = sides.next().unwrap_or_default().trim_ascii();
             let value = sides.next().unwrap_or_default().trim_ascii();
             name.eq_ignore_ascii_case(DISTRIBUTION.as_bytes())
-                && value.eq_ignore_ascii_case(self.distribution.as_bytes())
+                && value.eq_ignore_ascii_case(&self.member.as_bytes()[self.name_at..])
         })
     }
 }
@@ -100,6 +108,9 @@ pub enum Expectation {
 
 /// Reads and removes `Expect`, which applies only to this hop once it is met here.
 pub fn meet_expectation(request: &mut HeaderMap) -> Expectation {
+    if !request.contains_key(EXPECT) {
+        return Expectation::Met;
+    }
     let is_known = |member: &[u8]| member.eq_ignore_ascii_case(b"100-continue");
     let is_met = field::all_members(request, &EXPECT).all(is_known);
     if !is_met {

@@ -9,12 +9,13 @@ use http::header::{
     CACHE_CONTROL, CONNECTION, CONTENT_LENGTH, HOST, HeaderName, HeaderValue, PROXY_AUTHENTICATE,
     PROXY_AUTHORIZATION, TE, TRANSFER_ENCODING, UPGRADE,
 };
+use model::fields::NameSet;
 
 use crate::field;
 use crate::forward::CDN_LOOP;
 
 /// Fields that are always removed, whether or not `Connection` lists them.
-static HOP_BY_HOP: [HeaderName; 9] = [
+static HOP_BY_HOP: NameSet<9> = NameSet::new([
     // Lists the others; each hop writes its own.
     CONNECTION,
     // Timeouts of one connection (RFC 9112 §9.3); never registered, so often not listed.
@@ -31,7 +32,7 @@ static HOP_BY_HOP: [HeaderName; 9] = [
     TRANSFER_ENCODING,
     // Offers another protocol on this connection (RFC 9110 §7.8).
     UPGRADE,
-];
+]);
 
 /// Fields for all recipients, which `Connection` must not list (RFC 9110 §7.6.1). Without
 /// `Cache-Control`, a `no-store` would be lost; without `Host`, the request would have no target.
@@ -49,6 +50,7 @@ fn is_end_to_end(name: &HeaderName) -> bool {
 }
 
 /// Whether a field called `name` always ends at this hop.
+#[inline]
 pub fn is_hop_by_hop(name: &HeaderName) -> bool {
     HOP_BY_HOP.contains(name)
 }
@@ -64,13 +66,20 @@ pub fn set_length(headers: &mut HeaderMap, bytes: u64) {
 /// Removes the fields that `Connection` lists and those that end at this hop anyway. Returns the
 /// listed names.
 pub fn strip_hop_by_hop(headers: &mut HeaderMap) -> Vec<HeaderName> {
+    // Searched before removing: messages have few fields, and hardly ever one of these.
+    let mut ending = Vec::new();
+    for name in headers.keys() {
+        if is_hop_by_hop(name) {
+            ending.push(name.clone());
+        }
+    }
+    if ending.is_empty() {
+        return ending;
+    }
     let listed: Vec<HeaderName> = field::all_members(headers, &CONNECTION)
         .filter_map(|option| HeaderName::from_bytes(option).ok())
         .filter(|name| !is_end_to_end(name))
         .collect();
-    // Searched before removing: messages have few fields, and hardly ever one of these.
-    let ending: Vec<HeaderName> =
-        headers.keys().filter(|name| is_hop_by_hop(name)).cloned().collect();
     for name in listed.iter().chain(&ending) {
         headers.remove(name);
     }

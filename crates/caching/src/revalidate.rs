@@ -187,7 +187,8 @@ pub fn evaluate(
 /// The fields that a 304 made from this response carries (RFC 9110 §15.4.5). `Last-Modified` is
 /// only needed where there is no entity tag.
 pub fn not_modified_fields(response: &HeaderMap) -> HeaderMap {
-    let mut fields = HeaderMap::new();
+    // With room for what a cache adds.
+    let mut fields = HeaderMap::with_capacity(12);
     let last_modified = EntityTag::of(response).is_none().then_some(LAST_MODIFIED);
     let required = [CACHE_CONTROL, CONTENT_LOCATION, DATE, ETAG, EXPIRES, VARY];
     // Extensions that direct downstream caches as Cache-Control does (RFC 9213, RFC 9875).

@@ -120,7 +120,7 @@ impl Context {
             secured_for: None,
             host: source.authority.to_string(),
             target: source.path.to_string(),
-            headers: model::fields::with_room(&self.headers),
+            headers: self.headers.clone(),
             body: Body::Empty,
             websocket: None,
             viewer: self.viewer,

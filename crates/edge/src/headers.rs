@@ -22,8 +22,8 @@ pub(crate) fn describe_viewer(edge: &Edge, request: &mut ViewerRequest) {
 
 /// The same with `headers` of the request.
 pub(crate) fn describe(edge: &Edge, request: &ViewerRequest, headers: &mut HeaderMap) {
-    policy::tell_arrival(request.viewer, (request.scheme, request.port), headers);
     policy::drop_url_overrides(request.resolved.behavior(), headers);
+    policy::tell_arrival(request.viewer, (request.scheme, request.port), headers);
     if !request.sent.target.is_ascii() && has_raw_query(&request.sent.target) {
         headers.insert(&RAW_QUERY, HeaderValue::from_static("1"));
     }

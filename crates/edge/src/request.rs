@@ -182,7 +182,8 @@ impl ViewerRequest {
         let behavior = self.behavior();
         let slice = caching::first_byte(&self.method, &headers).map(caching::slice_of);
         // The viewer's own preferences decide; requests to the next tier only name the codings.
-        let coding = caching::negotiate(&headers, &behavior.cache_policy);
+        let negotiate = || caching::negotiate(&headers, &behavior.cache_policy);
+        let coding = behavior.compress.then(negotiate).flatten();
         policy::forwarded_within(self.site(), behavior, &mut headers);
         if behavior.prefetch_segments {
             headers.remove(policy::prefetch::PREFETCH);

@@ -15,6 +15,7 @@
 
 use http::header::{self, COOKIE, ORIGIN};
 use http::{HeaderMap, HeaderName};
+use model::fields::NameSet;
 use model::policy::origin_request::ForwardedHeaders;
 use model::{CacheBehavior, CacheKey, Distribution, Path};
 
@@ -23,7 +24,7 @@ use crate::forward::{Behalf, forwarded_target};
 use crate::{cloudfront, rules};
 
 /// Fields that may be sent on everybody's behalf without being in the cache key.
-static FOR_EVERYBODY: [HeaderName; 24] = [
+static FOR_EVERYBODY: NameSet<24> = NameSet::new([
     // Negotiation (RFC 9110 §12.5, §10.1.5).
     header::ACCEPT,
     header::ACCEPT_CHARSET,
@@ -55,7 +56,7 @@ static FOR_EVERYBODY: [HeaderName; 24] = [
     // The first is in the key, and no origin gets the second.
     rules::headers::PACKED,
     rules::headers::UNKNOWN_VIEWER,
-];
+]);
 
 /// Those of them that select a copy if a policy with `vary_by_headers` lists them.
 static NEGOTIATED: [HeaderName; 4] =
@@ -63,7 +64,7 @@ static NEGOTIATED: [HeaderName; 4] =
 
 /// Headers that differ between equal requests: they describe the way that a request has taken, or
 /// the asker's own copy, which the origin is not told about.
-static INCIDENTAL: [HeaderName; 8] = [
+static INCIDENTAL: NameSet<8> = NameSet::new([
     rules::headers::UNKNOWN_VIEWER,
     cloudfront::REQUEST_ID,
     header::VIA,
@@ -72,10 +73,10 @@ static INCIDENTAL: [HeaderName; 8] = [
     HeaderName::from_static("tracestate"),
     header::IF_MODIFIED_SINCE,
     header::IF_NONE_MATCH,
-];
+]);
 
 /// Fields about the content of a request.
-static ABOUT_CONTENT: [HeaderName; 7] = [
+static ABOUT_CONTENT: NameSet<7> = NameSet::new([
     header::CONTENT_ENCODING,
     header::CONTENT_LANGUAGE,
     header::CONTENT_LENGTH,
@@ -83,11 +84,11 @@ static ABOUT_CONTENT: [HeaderName; 7] = [
     header::TRAILER,
     HeaderName::from_static("content-digest"),
     HeaderName::from_static("repr-digest"),
-];
+]);
 
 /// Headers that make an origin answer for another URL or method, and those that mean nothing in a
 /// `GET` without content.
-static WITHHELD: [HeaderName; 12] = [
+static WITHHELD: NameSet<12> = NameSet::new([
     HeaderName::from_static("x-host"),
     HeaderName::from_static("x-original-host"),
     HeaderName::from_static("x-original-uri"),
@@ -100,7 +101,7 @@ static WITHHELD: [HeaderName; 12] = [
     header::MAX_FORWARDS,
     CONTEXT,
     crate::prefetch::PREFETCH,
-];
+]);
 
 /// A request whose response may be shared, with the settings that apply to it.
 #[derive(Clone, Copy, Debug)]

@@ -16,12 +16,23 @@ pub(crate) struct Cookie<'a> {
 
 /// All cookies of a request, in the order sent.
 pub(crate) fn all(headers: &HeaderMap) -> impl Iterator<Item = Cookie<'_>> {
-    let lines = headers.get_all(COOKIE).iter().map(HeaderValue::as_bytes);
-    let pairs = lines.flat_map(|line| line.split(|byte| *byte == b';'));
-    pairs.map(<[u8]>::trim_ascii).filter(|pair| !pair.is_empty()).map(|whole| {
-        let end = whole.iter().position(|byte| *byte == b'=').unwrap_or(whole.len());
-        let (name, value) = whole.split_at(end);
-        Cookie { name, value, whole }
+    headers.get_all(COOKIE).into_iter().flat_map(of_line)
+}
+
+fn of_line(line: &HeaderValue) -> impl Iterator<Item = Cookie<'_>> {
+    let mut rest = line.as_bytes();
+    std::iter::from_fn(move || {
+        while !rest.is_empty() {
+            let (pair, after) = rest.split_at(memchr::memchr(b';', rest).unwrap_or(rest.len()));
+            rest = after.get(1..).unwrap_or_default();
+            let whole = pair.trim_ascii();
+            if !whole.is_empty() {
+                let end = whole.iter().position(|byte| *byte == b'=').unwrap_or(whole.len());
+                let (name, value) = whole.split_at(end);
+                return Some(Cookie { name, value, whole });
+            }
+        }
+        None
     })
 }
 
@@ -57,8 +68,36 @@ pub(crate) fn keep(headers: &mut HeaderMap, key: &Names, origin: &Names) {
 }
 
 pub(crate) fn retain(headers: &mut HeaderMap, is_kept: impl Fn(&Cookie<'_>) -> bool) {
-    let kept: Vec<&[u8]> = all(headers).filter(is_kept).map(|cookie| cookie.whole).collect();
-    let value = HeaderValue::from_bytes(&kept.join(&b"; "[..])).ok();
+    let (line, _) = filtered(headers, is_kept);
+    replace(headers, &line);
+}
+
+/// The cookies that `is_kept` accepts in one line, and whether there are others.
+pub(crate) fn filtered(
+    headers: &HeaderMap,
+    is_kept: impl Fn(&Cookie<'_>) -> bool,
+) -> (Vec<u8>, bool) {
+    let mut kept = Vec::new();
+    let mut has_others = false;
+    for line in headers.get_all(COOKIE) {
+        for cookie in of_line(line) {
+            if !is_kept(&cookie) {
+                has_others = true;
+                continue;
+            }
+            match kept.is_empty() {
+                true => kept.reserve(line.len()),
+                false => kept.extend_from_slice(b"; "),
+            }
+            kept.extend_from_slice(cookie.whole);
+        }
+    }
+    (kept, has_others)
+}
+
+/// Replaces all cookies by those in `line`.
+pub(crate) fn replace(headers: &mut HeaderMap, line: &[u8]) {
+    let value = HeaderValue::from_bytes(line).ok();
     match value.filter(|value| !value.is_empty()) {
         Some(value) => drop(headers.insert(COOKIE, value)),
         None => drop(headers.remove(COOKIE)),

@@ -5,7 +5,8 @@
 //! counts as a desktop.
 
 use http::header::USER_AGENT;
-use http::{HeaderMap, HeaderName, HeaderValue};
+use http::{HeaderMap, HeaderValue};
+use model::fields::remove_where;
 use model::policy::FORWARDED_PROTO;
 use model::{CacheBehavior, Country};
 
@@ -70,7 +71,7 @@ pub fn derive(
     country: impl Fn() -> Option<Country>,
     headers: &mut HeaderMap,
 ) {
-    strip(headers);
+    remove_where(headers, |name| name.as_str().starts_with(PREFIX));
     let keyed = behavior.cache_policy.headers.listed().iter();
     let wanted = keyed.chain(behavior.origin_request_policy.headers.listed());
     let country = || HeaderValue::from_str(country().as_ref().map_or(UNKNOWN, Country::as_str));
@@ -105,12 +106,6 @@ fn said(fact: bool) -> Result<HeaderValue, http::header::InvalidHeaderValue> {
 fn of_viewer(headers: &HeaderMap) -> Device {
     let said = headers.get(USER_AGENT).and_then(|value| value.to_str().ok());
     device(said.unwrap_or_default())
-}
-
-fn strip(headers: &mut HeaderMap) {
-    let is_ours = |name: &&HeaderName| name.as_str().starts_with(PREFIX);
-    let claimed: Vec<HeaderName> = headers.keys().filter(is_ours).cloned().collect();
-    claimed.iter().for_each(|name| drop(headers.remove(name)));
 }
 
 #[cfg(test)]

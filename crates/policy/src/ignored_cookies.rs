@@ -6,7 +6,7 @@ use model::policy::Names;
 use model::{CacheBehavior, Distribution};
 
 use crate::access::is_signed_cookie;
-use crate::cookies::{Cookie, all, is_selected, retain};
+use crate::cookies::{Cookie, filtered, is_selected, replace};
 use crate::forward::Behalf;
 use crate::rules::challenge;
 
@@ -19,7 +19,7 @@ pub fn ignore(
     behavior: &CacheBehavior,
     headers: &mut HeaderMap,
 ) -> Vec<HeaderValue> {
-    if !headers.contains_key(COOKIE) || Behalf::of(behavior) == Behalf::OneViewer {
+    if Behalf::of(behavior) == Behalf::OneViewer {
         return Vec::new();
     }
     let policies = [&behavior.cache_policy.cookies, &behavior.origin_request_policy.cookies];
@@ -32,11 +32,12 @@ pub fn ignore(
         let is_ours = is_signed_cookie(cookie.name) || cookie.name == challenge::COOKIE.as_bytes();
         is_ours || ignored.any(|pattern| pattern.matches(cookie.name)) && !is_listed(cookie)
     };
-    if !all(headers).any(|cookie| is_ignored(&cookie)) {
+    let (kept, has_ignored) = filtered(headers, |cookie| !is_ignored(cookie));
+    if !has_ignored {
         return Vec::new();
     }
     let sent = headers.get_all(COOKIE).iter().cloned().collect();
-    retain(headers, |cookie| !is_ignored(cookie));
+    replace(headers, &kept);
     sent
 }
 

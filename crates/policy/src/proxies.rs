@@ -12,6 +12,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use http::header::InvalidHeaderValue;
 use http::{HeaderMap, HeaderName, HeaderValue};
+use model::fields::remove_where;
 use model::policy::origin_request::ForwardedHeaders;
 use model::url::VIEWER_PORT;
 use model::{CacheBehavior, FieldName, Prefix, Viewer};
@@ -90,10 +91,13 @@ pub fn tell_arrival(
     headers: &mut HeaderMap,
 ) {
     let address = viewer.and_then(|viewer| spelled(viewer).ok());
-    let is_hearsay = |name: &&HeaderName| {
-        is_read_as(name, |it| is_about_arrival(it) || states_address(it)) || **name == VIEWER_PORT
-    };
-    let hearsay: Vec<HeaderName> = headers.keys().filter(is_hearsay).cloned().collect();
+    let mut hearsay = Vec::new();
+    for name in headers.keys() {
+        if is_read_as(name, |it| is_about_arrival(it) || states_address(it)) || name == VIEWER_PORT
+        {
+            hearsay.push(name.clone());
+        }
+    }
     for name in hearsay {
         match address.as_ref().filter(|_| states_address(name.as_str())) {
             Some(address) => headers.insert(name, address.clone()),
@@ -118,9 +122,7 @@ pub fn drop_url_overrides(behavior: &CacheBehavior, headers: &mut HeaderMap) {
         lists(behavior.cache_policy.headers.listed())
             || !matches!(forwarded, ForwardedHeaders::AllExcept(_)) && lists(forwarded.listed())
     };
-    let is_dropped = |name: &&HeaderName| is_read_as(name, overrides_url) && !is_named(name);
-    let dropped: Vec<HeaderName> = headers.keys().filter(is_dropped).cloned().collect();
-    dropped.iter().for_each(|name| drop(headers.remove(name)));
+    remove_where(headers, |name| is_read_as(name, overrides_url) && !is_named(name));
 }
 
 /// Whether `matches` holds for `name` as a CGI program gets it, to which `_` and `.` are `-`.
@@ -128,8 +130,10 @@ pub fn drop_url_overrides(behavior: &CacheBehavior, headers: &mut HeaderMap) {
 fn is_read_as(name: &HeaderName, matches: impl Fn(&str) -> bool) -> bool {
     let name = name.as_str();
     // No such name begins otherwise, and most that browsers send do.
-    if !matches!(name.as_bytes(), [b'x' | b'f' | b't' | b'p' | b'w', ..] | [b'c', b'f' | b'l', ..])
-    {
+    if !matches!(
+        name.as_bytes(),
+        [b'x' | b'f' | b't' | b'w', ..] | [b'c', b'f' | b'l', ..] | [b'p', b'r', b'o', ..]
+    ) {
         return false;
     }
     match name.bytes().any(|byte| matches!(byte, b'_' | b'.')) {

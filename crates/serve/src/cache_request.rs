@@ -10,6 +10,7 @@ use http::header::{
     IF_UNMODIFIED_SINCE, ORIGIN, RANGE,
 };
 use http::{HeaderMap, HeaderName, Method, StatusCode};
+use model::fields::{NameSet, remove_where};
 use model::object::Head;
 use model::{
     Attributes, CacheBehavior, CacheKey, DistributionName, LogPosition, Moment, Party, Tags, Tier,
@@ -127,8 +128,14 @@ pub enum Asker {
     Peer,
 }
 
-static ABOUT_THE_ASKERS_COPY: [http::HeaderName; 6] =
-    [IF_MATCH, IF_NONE_MATCH, IF_MODIFIED_SINCE, IF_UNMODIFIED_SINCE, IF_RANGE, RANGE];
+static ABOUT_THE_ASKERS_COPY: NameSet<6> = NameSet::new([
+    IF_MATCH,
+    IF_NONE_MATCH,
+    IF_MODIFIED_SINCE,
+    IF_UNMODIFIED_SINCE,
+    IF_RANGE,
+    RANGE,
+]);
 
 /// Which requests may share a fetch. `Authorization` and `no-store` can make any response
 /// uncacheable (RFC 9111 §3.5 and §5.2.1.5), so requests with them share no fetches or marks with
@@ -353,7 +360,7 @@ impl CacheRequest {
     /// The request without conditions, ranges, and the headers that select a copy, except `kept`.
     pub(crate) fn selecting_only(&self, kept: &[HeaderName]) -> CacheRequest {
         let mut headers = self.shared().selecting_only(kept);
-        ABOUT_THE_ASKERS_COPY.iter().for_each(|name| drop(headers.remove(name)));
+        remove_where(&mut headers, |name| ABOUT_THE_ASKERS_COPY.contains(name));
         CacheRequest { headers: Arc::new(headers), ..self.clone() }
     }
 
@@ -371,10 +378,8 @@ impl CacheRequest {
 
     /// The header fields for the next tier: all except those about the asker's own copy.
     pub fn upward_headers(&self) -> HeaderMap {
-        let mut headers = model::fields::with_room(&self.headers);
-        if self.speaks_of_a_copy() {
-            ABOUT_THE_ASKERS_COPY.iter().for_each(|name| drop(headers.remove(name)));
-        }
+        let mut headers = HeaderMap::clone(&self.headers);
+        remove_where(&mut headers, |name| ABOUT_THE_ASKERS_COPY.contains(name));
         headers
     }
 

@@ -12,12 +12,14 @@ pub(crate) mod check;
 pub(crate) mod nearest;
 pub(crate) mod behalf;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use caching::Validators;
 use control::lease::wait_for;
 use http::header::{CACHE_CONTROL, RANGE};
 use http::{HeaderMap, HeaderValue, StatusCode};
+use model::limits::CHUNK_BYTES_MAX;
 use model::object::Head;
 use model::{Fields, LogPosition, Moment, Origin};
 use policy::Behalf;
@@ -74,8 +76,10 @@ pub(crate) async fn ask(
     let answer = behalf::ask(world, request, outgoing).await.map_err(failure)?;
     let mut answered = answered(world, request, answer, (as_of, requested_at));
     let head = &mut answered.head;
-    // Copies the fields out of the connection's read buffer, which they would keep in memory.
-    head.headers = Fields::pack(&head.headers).unpack();
+    // During a long download, the fields would keep the connection's first read buffer in memory.
+    if answered.body_bytes.is_none_or(|bytes| bytes > CHUNK_BYTES_MAX as u64) {
+        head.headers = Fields::pack(&head.headers).unpack();
+    }
     if let (Some(missing), StatusCode::PARTIAL_CONTENT) = (&request.missing, head.status)
         && let Some(whole) = missing.whole(&head.headers)
     {
@@ -112,16 +116,18 @@ pub fn preview<'a>(
 }
 
 fn outgoing(world: &World, request: &CacheRequest, validators: Option<&Validators>) -> Outgoing {
-    let mut headers = request.upward_headers();
+    let mut headers = request.shared_upward_headers();
     if let Some(validators) = validators {
-        validators.add_to(&mut headers);
+        validators.add_to(Arc::make_mut(&mut headers));
     }
-    add_range(world, request, &mut headers);
+    if let Some(number) = request.slice {
+        add_range(world, request, number, Arc::make_mut(&mut headers));
+    }
     if let Some(missing) = &request.missing {
-        missing.add_to(&mut headers);
+        missing.add_to(Arc::make_mut(&mut headers));
     }
     if request.bypass != CacheBypass::None {
-        headers.append(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
+        Arc::make_mut(&mut headers).append(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     }
     let mut outgoing = Outgoing::new(request.method(), headers, request.party);
     outgoing.interim = request.interim.clone();
@@ -132,8 +138,7 @@ fn outgoing(world: &World, request: &CacheRequest, validators: Option<&Validator
 
 /// Asks for the slices that the request needs. If the response cannot be stored, it still has all
 /// bytes that the viewer wants.
-fn add_range(world: &World, request: &CacheRequest, headers: &mut HeaderMap) {
-    let Some(number) = request.slice else { return };
+fn add_range(world: &World, request: &CacheRequest, number: u64, headers: &mut HeaderMap) {
     if !request.has_range() {
         return caching::ask_for_slice(headers, number);
     }

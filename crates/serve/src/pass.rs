@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use http::Method;
 use model::limits::{HIT_FOR_MISS, RELAY_MEMORY};
 use model::origin::ShieldChoice;
@@ -23,8 +24,7 @@ pub use crate::fetch::share::take as take_share;
 
 /// The request for the origin, with the headers of `request`.
 pub fn outgoing(request: &CacheRequest) -> Outgoing {
-    let headers = model::fields::with_room(&request.headers);
-    let mut outgoing = Outgoing::new(request.asked.clone(), headers, request.party);
+    let mut outgoing = Outgoing::new(request.asked.clone(), request.headers.clone(), request.party);
     outgoing.interim = request.interim.clone();
     outgoing
 }
@@ -93,14 +93,22 @@ async fn directly(
     Ok(origin::answered(world, request, answer, sent))
 }
 
-/// The answer of the first shield that has one; `None` if there is none to ask.
-async fn through_shield(world: &World, request: &CacheRequest, origin: &Origin) -> route::Verdict {
+/// The answer of the first shield that has one; `None` if there is none to ask. It is boxed, since
+/// few requests need it, and a future is moved with all that it may hold.
+fn through_shield<'a>(
+    world: &'a World,
+    request: &'a CacheRequest,
+    origin: &'a Origin,
+) -> BoxFuture<'a, route::Verdict> {
     let mode = if request.asked == Method::HEAD { Mode::PassHead } else { Mode::PassGet };
-    for name in shields::relays(world, origin, &request.key) {
-        let question = route::question(world, request, request.headers.clone(), Tier::Shield, mode);
-        if let Some(answered) = route::ask_peer(world, request, name, question).await {
-            return Some(answered);
+    Box::pin(async move {
+        for name in shields::relays(world, origin, &request.key) {
+            let headers = request.headers.clone();
+            let question = route::question(world, request, headers, Tier::Shield, mode);
+            if let Some(answered) = route::ask_peer(world, request, name, question).await {
+                return Some(answered);
+            }
         }
-    }
-    None
+        None
+    })
 }

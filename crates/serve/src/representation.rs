@@ -93,8 +93,8 @@ impl Representation {
     }
 
     /// Takes the header fields, to turn them into those sent. A cached head was unpacked for this
-    /// response only, and has no fields afterwards. Other heads are shared, and need a `copy`.
-    pub(crate) fn take_headers(&mut self, copy: fn(&HeaderMap) -> HeaderMap) -> HeaderMap {
+    /// response only, and has no fields afterwards. Other heads are shared, and are copied.
+    pub(crate) fn take_headers(&mut self) -> HeaderMap {
         match self {
             Representation::Stored(entry, head, _) => {
                 let stored = &Representation::copy(entry).object.head;
@@ -102,7 +102,7 @@ impl Representation {
                 let unpacked = mem::replace(head, bare).into_inner();
                 unpacked.map_or_else(|| stored.headers.unpack(), |head| head.headers)
             }
-            Representation::Filling(..) | Representation::Sliced(..) => copy(&self.head().headers),
+            Representation::Filling(..) | Representation::Sliced(..) => self.head().headers.clone(),
         }
     }
 

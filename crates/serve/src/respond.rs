@@ -23,7 +23,6 @@ use http::header::{
     RETRY_AFTER, SET_COOKIE,
 };
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
-use model::fields::with_room;
 use model::{CacheKey, Distribution, Moment};
 use policy::{Denied, NoAccess};
 use ports::body::Cut;
@@ -77,7 +76,7 @@ fn evaluated(
     let mut headers = match encoding {
         // These fields are still needed, to find the compressed body in the cache.
         Some(Encoding::As(_)) => representation.head().headers.clone(),
-        Some(Encoding::Plain | Encoding::Never(_)) | None => representation.take_headers(with_room),
+        Some(Encoding::Plain | Encoding::Never(_)) | None => representation.take_headers(),
     };
     hide_tags(&request.resolved.distribution, &mut headers);
     headers.remove(&caching::IMPLICIT_VARY);

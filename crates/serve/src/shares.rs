@@ -10,7 +10,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::task::{Poll, Waker};
+use std::task::{Poll, Waker, ready};
 
 use futures_util::future::{Either, poll_fn, select};
 use futures_util::{StreamExt, stream};
@@ -159,13 +159,14 @@ impl Shares {
 }
 
 impl Share {
-    /// Attaches the share to `body`, until that is dropped.
-    pub fn during(self, body: BodyStream) -> BodyStream {
-        let next = |(mut body, share): (BodyStream, Share)| async move {
-            let piece = body.next().await?;
-            Some((piece, (body, share)))
-        };
-        stream::unfold((body, self), next).boxed()
+    /// Attaches the share to `body`, until that ends or is dropped.
+    pub fn during(self, mut body: BodyStream) -> BodyStream {
+        let mut share = Some(self);
+        Box::pin(stream::poll_fn(move |context| {
+            let piece = ready!(body.poll_next_unpin(context));
+            share.take_if(|_| piece.is_none());
+            Poll::Ready(piece)
+        }))
     }
 }
 

@@ -98,7 +98,7 @@ pub(super) async fn open(
 pub(super) fn outgoing(request: &mut ViewerRequest) -> Outgoing {
     let mut headers = mem::take(&mut request.headers);
     policy::forwarded_handshake(request.site(), request.behavior(), &mut headers);
-    let mut outgoing = Outgoing::new(request.method.clone(), headers, request.party());
+    let mut outgoing = Outgoing::new(request.method.clone(), headers.into(), request.party());
     outgoing.interim = request.interim.take();
     outgoing
 }

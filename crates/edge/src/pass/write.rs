@@ -40,7 +40,13 @@ pub(super) async fn send(
     let bytes_max = resolved.behavior().origin_request_policy.body_bytes_max;
     let (body, overrun) =
         body_limit::at_most(mem::replace(&mut request.body, Body::Empty), bytes_max);
-    outgoing.body = encrypt::fields(edge, &resolved, &mut outgoing.headers, body, account).await?;
+    outgoing.body = match resolved.behavior().field_level_encryption {
+        Some(_) => {
+            let headers = Arc::make_mut(&mut outgoing.headers);
+            Box::pin(encrypt::fields(edge, &resolved, headers, body, account)).await?
+        }
+        None => body,
+    };
     let why = if request.is_cacheable_method() { Why::Bypass } else { Why::Method };
     account.source = Source::Origin;
     account.verdict = Verdict::Forwarded(why);
@@ -65,7 +71,7 @@ pub(super) async fn send(
     })?;
     let mut headers = answer.headers;
     let stored = match posted {
-        Some(posted) => posted.answered(world, (answer.status, &headers), purge).await,
+        Some(posted) => Box::pin(posted.answered(world, (answer.status, &headers), purge)).await,
         None => None,
     };
     account.stored = stored.is_some();
@@ -83,15 +89,15 @@ pub(super) async fn send(
 pub(super) fn outgoing(request: &mut ViewerRequest) -> Outgoing {
     let mut headers = mem::take(&mut request.headers);
     policy::forwarded_within(request.site(), request.behavior(), &mut headers);
-    let mut outgoing = Outgoing::new(request.method.clone(), headers, request.party());
+    let mut outgoing = Outgoing::new(request.method.clone(), headers.into(), request.party());
     outgoing.interim = request.interim.take();
     outgoing
 }
 
 /// Set if `request` is a `POST` whose response may be stored for others.
-fn posted(world: &World, request: &ViewerRequest, began: Moment) -> Option<Posted> {
+fn posted(world: &World, request: &ViewerRequest, began: Moment) -> Option<Box<Posted>> {
     let may_be_stored = request.method == Method::POST
         && policy::brings_only_content(request.behavior(), &request.headers);
     let for_cache = || request.cache_request(world, request.headers.clone(), began);
-    may_be_stored.then(|| Posted::leaving(world, for_cache()))
+    may_be_stored.then(|| Box::new(Posted::leaving(world, for_cache())))
 }

@@ -34,11 +34,13 @@ impl NamePattern {
     }
 
     /// Whether it covers the header called `name`, in which case does not matter.
+    #[inline]
     pub fn matches_header(&self, name: &http::HeaderName) -> bool {
-        Wildcard::StarIgnoringCase.matches(&self.0, name)
+        Wildcard::StarIgnoringCase.matches(&self.0, name.as_str())
     }
 
     /// Whether it covers `name`.
+    #[inline]
     pub fn matches(&self, name: &[u8]) -> bool {
         Wildcard::Star.matches(&self.0, name)
     }

@@ -17,7 +17,15 @@ impl Wildcard {
     /// Whether `pattern` matches all of `text`. Takes at most pattern × text steps.
     #[inline]
     pub fn matches(self, pattern: impl AsRef<[u8]>, text: impl AsRef<[u8]>) -> bool {
-        let (pattern, text) = (pattern.as_ref(), text.as_ref());
+        match (pattern.as_ref(), text.as_ref()) {
+            // Lists of patterns are searched for every request, and most differ at once.
+            ([own, ..], [byte, ..]) if *own != b'*' && !self.same(*own, *byte) => false,
+            (pattern, text) => self.matches_bytes(pattern, text),
+        }
+    }
+
+    #[inline]
+    fn matches_bytes(self, pattern: &[u8], text: &[u8]) -> bool {
         let pairs = pattern.iter().zip(text);
         let head =
             pairs.take_while(|(own, byte)| **own != b'*' && self.same(**own, **byte)).count();
@@ -33,18 +41,27 @@ impl Wildcard {
     }
 
     /// What follows the first occurrence of `part` in `text`.
+    #[inline]
     fn after<'a>(self, part: &[u8], text: &'a [u8]) -> Option<&'a [u8]> {
-        let at = match self == Wildcard::Star || part.is_empty() {
-            true => memchr::memmem::find(text, part),
-            false => text.windows(part.len()).position(|window| self.all_same(part, window)),
+        let begins =
+            |at: &usize| text[*at..].get(..part.len()).is_some_and(|it| self.all_same(part, it));
+        let at = match (self, part.first()) {
+            (Wildcard::Star, _) | (_, None) => memchr::memmem::find(text, part),
+            (_, Some(b'?')) => (0..text.len()).find(begins),
+            (_, Some(first)) => {
+                let [lower, upper] = [first.to_ascii_lowercase(), first.to_ascii_uppercase()];
+                memchr::memchr2_iter(lower, upper, text).find(begins)
+            }
         };
         Some(&text[at? + part.len()..])
     }
 
+    #[inline]
     fn all_same(self, part: &[u8], text: &[u8]) -> bool {
         part.iter().zip(text).all(|(own, byte)| self.same(*own, *byte))
     }
 
+    #[inline]
     fn same(self, own: u8, byte: u8) -> bool {
         match self {
             Wildcard::Star => own == byte,

@@ -30,8 +30,7 @@ impl CacheKey {
 
     /// The key's place on a hash ring.
     pub fn ring_point(&self) -> u64 {
-        let (first, _) = self.0.split_at(8);
-        first.iter().fold(0, |word, byte| word << 8 | u64::from(*byte))
+        u64::from_be_bytes(self.0.as_chunks().0[0])
     }
 }
 
@@ -76,10 +75,11 @@ impl Default for KeyHasher {
 
 impl KeyHasher {
     /// Adds one part.
+    #[inline]
     pub fn part(&mut self, place: Place, bytes: &[u8]) {
         self.0.push(place as u8);
-        self.0.extend((bytes.len() as u64).to_le_bytes());
-        self.0.extend(bytes);
+        self.0.extend_from_slice(&(bytes.len() as u64).to_le_bytes());
+        self.0.extend_from_slice(bytes);
     }
 
     /// The key of all parts.

@@ -5,6 +5,7 @@
 //! copies no values: they point into the packed bytes. A small body is stored in the same
 //! allocation, behind the fields. Caches on disk have this form too.
 
+mod name_set;
 mod patched;
 
 use std::sync::LazyLock;
@@ -12,6 +13,7 @@ use std::sync::LazyLock;
 use bytes::{BufMut, Bytes};
 use http::header::{HeaderMap, HeaderName, HeaderValue};
 
+pub use name_set::NameSet;
 pub use patched::{Common, Patched};
 
 /// Spare capacity of an unpacked map, for the fields that are added before a response is sent.
@@ -109,8 +111,8 @@ const NAMES: &[&str] = &[
     "x-xss-protection",
 ];
 
-static KNOWN: LazyLock<Vec<HeaderName>> =
-    LazyLock::new(|| NAMES.iter().copied().map(HeaderName::from_static).collect());
+static KNOWN: LazyLock<NameSet<{ NAMES.len() }>> =
+    LazyLock::new(|| NameSet::new(std::array::from_fn(|at| HeaderName::from_static(NAMES[at]))));
 
 /// Packed fields: first their number in one byte (255 for more) and their length, then each field,
 /// then the body if it is small.
@@ -134,9 +136,8 @@ impl Fields {
         packed.put_u8(u8::try_from(headers.len()).unwrap_or(u8::MAX));
         packed.put_u32_le(0);
         for (name, value) in headers {
-            match KNOWN.iter().position(|known| known == name) {
-                Some(number) => packed
-                    .put_u8(u8::try_from(number).expect("there are fewer than 255 known names")),
+            match KNOWN.position(name) {
+                Some(number) => packed.push(number),
                 None => {
                     packed.put_u8(SPELLED_OUT);
                     put(&mut packed, name.as_str().as_bytes());
@@ -190,6 +191,7 @@ impl Fields {
     }
 
     /// The fields as they were packed, in a map with spare capacity.
+    #[inline]
     pub fn unpack(&self) -> HeaderMap {
         let mut headers = HeaderMap::with_capacity(self.count() + ROOM);
         unpack_into(&mut headers, &self.0, self.parts());
@@ -197,9 +199,10 @@ impl Fields {
     }
 
     /// The value of the first field called `name`.
+    #[inline]
     pub fn get(&self, name: &HeaderName) -> Option<&[u8]> {
         let is_named = |given: &Name<'_>| match given {
-            Name::Known(number) => KNOWN[usize::from(*number)] == *name,
+            Name::Known(number) => KNOWN.names()[usize::from(*number)] == *name,
             Name::Spelled(spelled) => *spelled == name.as_str().as_bytes(),
         };
         self.parts().find(|(given, _)| is_named(given)).map(|(_, value)| value)
@@ -219,16 +222,23 @@ impl Fields {
     }
 }
 
-/// A copy of `headers` that need not grow for the fields that are added before it is sent.
-pub fn with_room(headers: &HeaderMap) -> HeaderMap {
-    let mut copy = HeaderMap::with_capacity(headers.len() + ROOM);
-    for (name, value) in headers {
-        copy.append(name, value.clone());
+/// Removes the headers whose names `is_removed` accepts.
+#[inline]
+pub fn remove_where(headers: &mut HeaderMap, is_removed: impl Fn(&HeaderName) -> bool) {
+    // Most messages have none of them.
+    let mut removed = Vec::new();
+    for name in headers.keys() {
+        if is_removed(name) {
+            removed.push(name.clone());
+        }
     }
-    copy
+    for name in removed {
+        headers.remove(name);
+    }
 }
 
 /// Appends `fields`, which lie in `packed`, without copying their values.
+#[inline]
 fn unpack_into<'a>(
     headers: &mut HeaderMap,
     packed: &Bytes,
@@ -236,7 +246,7 @@ fn unpack_into<'a>(
 ) {
     for (name, value) in fields {
         let name = match name {
-            Name::Known(number) => KNOWN[usize::from(number)].clone(),
+            Name::Known(number) => KNOWN.names()[usize::from(number)].clone(),
             Name::Spelled(name) => {
                 HeaderName::from_lowercase(name).expect("it was a name when it was packed")
             }
@@ -251,6 +261,7 @@ fn parts(mut packed: &[u8]) -> impl Iterator<Item = (Name<'_>, &[u8])> {
 }
 
 /// Takes one field off the start of `rest`.
+#[inline]
 fn part<'a>(rest: &mut &'a [u8]) -> Option<(Name<'a>, &'a [u8])> {
     let (number, after) = rest.split_first()?;
     *rest = after;
@@ -269,6 +280,7 @@ enum Name<'a> {
 /// Bytes of the longest encoded length, with seven bits in each byte.
 const LENGTH_BYTES_MAX: usize = 5;
 
+#[inline]
 fn put(packed: &mut Vec<u8>, text: &[u8]) {
     let mut length = text.len();
     while length >= 0x80 {
@@ -279,6 +291,7 @@ fn put(packed: &mut Vec<u8>, text: &[u8]) {
     packed.put_slice(text);
 }
 
+#[inline]
 fn take<'a>(packed: &mut &'a [u8]) -> Option<&'a [u8]> {
     let mut length = 0;
     for place in 0..LENGTH_BYTES_MAX {

@@ -179,9 +179,10 @@ fn is_canonical(path: &str) -> bool {
     !bytes.contains(&b'%') && !bytes.windows(2).any(|pair| pair == b"/.")
 }
 
-/// Path and query. Paths are short, so a loop is done before `split_once` has begun.
+/// Path and query.
+#[inline]
 fn split_query(target: &str) -> (&str, Option<&str>) {
-    let mark = target.bytes().position(|byte| byte == b'?');
+    let mark = memchr::memchr(b'?', target.as_bytes());
     mark.map_or((target, None), |at| (&target[..at], Some(&target[at + 1..])))
 }
 

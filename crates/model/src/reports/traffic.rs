@@ -53,9 +53,14 @@ impl Times {
 
     /// Those that took longer than [`SLOW`] to begin.
     pub fn slow(&self) -> u64 {
-        let classes = TIMES_MS.iter().zip(self.0);
-        let slow = classes.filter(|(bound, _)| Duration::from_millis(**bound) > SLOW);
-        slow.map(|(_, count)| count).sum()
+        const FIRST: usize = {
+            let mut class = 0;
+            while TIMES_MS[class] as u128 <= SLOW.as_millis() {
+                class += 1;
+            }
+            class
+        };
+        self.0[FIRST..].iter().sum()
     }
 
     /// The time within which `share` of them began, rounded up; none without any.

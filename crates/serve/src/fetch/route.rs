@@ -56,8 +56,10 @@ pub(crate) async fn first_answer(
                 // The first peer may have asked the origin, and the next one must be able to.
                 route.hedge_id = None;
                 let verdict = match tier {
-                    Tier::Regional => hedged(world, request, route, name, question).await,
-                    Tier::Edge | Tier::Shield => ask_peer(world, request, name, question).await,
+                    Tier::Regional => Box::pin(hedged(world, request, route, name, question)).await,
+                    Tier::Edge | Tier::Shield => {
+                        Box::pin(ask_peer(world, request, name, question)).await
+                    }
                 };
                 if let Some(verdict) = verdict {
                     return verdict;

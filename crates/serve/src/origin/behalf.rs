@@ -24,14 +24,14 @@ const ASKS_MAX: usize = 3;
 pub(crate) async fn ask(
     world: &World,
     request: &CacheRequest,
-    mut outgoing: Outgoing,
+    outgoing: Outgoing,
 ) -> Result<OriginAnswer, OriginError> {
     if outgoing.behalf == Behalf::OneViewer {
         return origin::send(world, &request.resolved, outgoing).await;
     }
-    let (own, mut shown) = withhold(world, request, &mut outgoing);
+    let (own, mut shown) = withheld(world, request);
     for asks_left in (0..ASKS_MAX).rev() {
-        let outgoing = with(&outgoing, &own, &shown);
+        let outgoing = without(request, &outgoing, &own, &shown);
         let answer = origin::send(world, &request.resolved, outgoing).await?;
         let named = match caching::vary(&answer.headers) {
             // A 304 need not repeat the `Vary` of its 200.
@@ -55,45 +55,42 @@ pub(crate) async fn ask(
 }
 
 /// What [`ask`] sends first.
-pub(super) fn first(world: &World, request: &CacheRequest, mut outgoing: Outgoing) -> Outgoing {
+pub(super) fn first(world: &World, request: &CacheRequest, outgoing: Outgoing) -> Outgoing {
     if outgoing.behalf == Behalf::OneViewer {
         return outgoing;
     }
-    let (own, shown) = withhold(world, request, &mut outgoing);
-    with(&outgoing, &own, &shown)
+    let (own, shown) = withheld(world, request);
+    without(request, &outgoing, &own, &shown)
 }
 
-/// Takes the viewer's own headers out of `outgoing`. Returns them, and the names of those that the
-/// origin is known to use.
-fn withhold(
-    world: &World,
-    request: &CacheRequest,
-    outgoing: &mut Outgoing,
-) -> (HeaderMap, Vec<HeaderName>) {
-    let mut own = HeaderMap::new();
-    for name in request.shared().withheld() {
-        own.extend(outgoing.headers.get_all(&name).iter().map(|it| (name.clone(), it.clone())));
-        outgoing.headers.remove(name);
-    }
-    policy::drop_viewer_via(request.behavior(), &mut outgoing.headers);
-    own.remove(policy::CONTEXT);
+/// The names of the viewer's own headers, and of those that the origin is known to use.
+fn withheld(world: &World, request: &CacheRequest) -> (Vec<HeaderName>, Vec<HeaderName>) {
+    let own = request.shared().withheld();
     let shown = looked_at(&own, &lookup::selectors(world, &request.key));
     (own, shown)
 }
 
-/// Those of the viewer's own fields that are named in `fields`.
-fn looked_at(own: &HeaderMap, fields: &[HeaderName]) -> Vec<HeaderName> {
-    fields.iter().filter(|name| own.contains_key(*name)).cloned().collect()
+/// Those of the viewer's own fields that are named in `fields`, and may be sent.
+fn looked_at(own: &[HeaderName], fields: &[HeaderName]) -> Vec<HeaderName> {
+    fields.iter().filter(|name| own.contains(name) && **name != policy::CONTEXT).cloned().collect()
 }
 
-/// The request with those of the viewer's own fields that are in `shown`.
-fn with(outgoing: &Outgoing, own: &HeaderMap, shown: &[HeaderName]) -> Outgoing {
-    let mut outgoing = outgoing.again().expect("a GET without content may be repeated");
-    for name in shown {
-        let values = own.get_all(name).iter().map(|value| (name.clone(), value.clone()));
-        outgoing.headers.extend(values);
+/// `outgoing` without the viewer's own fields, except those in `shown`.
+fn without(
+    request: &CacheRequest,
+    outgoing: &Outgoing,
+    own: &[HeaderName],
+    shown: &[HeaderName],
+) -> Outgoing {
+    let mut headers = HeaderMap::with_capacity(outgoing.headers.len());
+    for (name, value) in outgoing.headers.iter() {
+        if !own.contains(name) || shown.contains(name) {
+            headers.append(name, value.clone());
+        }
     }
-    outgoing
+    policy::drop_viewer_via(request.behavior(), &mut headers);
+    let again = outgoing.again().expect("a GET without content may be repeated");
+    Outgoing { headers: headers.into(), ..again }
 }
 
 /// Makes the `response` say which headers select it besides those in its `Vary`: those that the

@@ -156,7 +156,7 @@ pub async fn works(world: &World, resolved: &Resolved, arrival: (Scheme, Option<
 }
 
 fn own_request(method: Method, headers: HeaderMap) -> Outgoing {
-    Outgoing::new(method, headers, Party::NOBODY)
+    Outgoing::new(method, headers.into(), Party::NOBODY)
 }
 
 /// Notes changes of the roster, and lets requests continue whose turn has come by them.

@@ -161,14 +161,22 @@ impl Line<'_> {
 
     /// Sends a request. If the origin allows it, sends it again if there is no response within the
     /// usual time.
-    async fn hedged(&self, origin: &Origin, outgoing: Outgoing) -> Answered {
+    fn hedged<'a>(
+        &'a self,
+        origin: &'a Origin,
+        outgoing: Outgoing,
+    ) -> impl Future<Output = Answered> + 'a {
         // A request that only waits for its turn gains nothing from a second one.
-        if !origin.hedge
-            || may_be_quiet(origin, &outgoing.headers)
-            || self.world.standings.limits.is_reached(origin)
-        {
-            return self.once(origin, outgoing).await;
+        let may_hedge = origin.hedge
+            && !may_be_quiet(origin, &outgoing.headers)
+            && !self.world.standings.limits.is_reached(origin);
+        match may_hedge {
+            true => Either::Left(Box::pin(self.twice_if_late(origin, outgoing))),
+            false => Either::Right(self.once(origin, outgoing)),
         }
+    }
+
+    async fn twice_if_late(&self, origin: &Origin, outgoing: Outgoing) -> Answered {
         let standing = self.standing(origin, &outgoing);
         let usual = standing.hedge_after(self.world.host.now());
         let Some((patience, again)) = usual.and_then(|usual| Some((usual, outgoing.again()?)))
@@ -185,8 +193,12 @@ impl Line<'_> {
         }
     }
 
-    async fn once(&self, origin: &Origin, outgoing: Outgoing) -> Answered {
-        exchange::with(self.world, self.resolved, origin, outgoing, Purpose::Viewers).await
+    fn once<'a>(
+        &'a self,
+        origin: &'a Origin,
+        outgoing: Outgoing,
+    ) -> impl Future<Output = Answered> + 'a {
+        exchange::with(self.world, self.resolved, origin, outgoing, Purpose::Viewers)
     }
 }
 

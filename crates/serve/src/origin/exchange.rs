@@ -1,6 +1,7 @@
 //! One request to one origin, and what it says about that origin.
 
 use std::sync::Arc;
+use std::task::{Poll, ready};
 
 use flow::{Change, Fault};
 use futures_util::{StreamExt, stream};
@@ -36,7 +37,7 @@ pub(crate) async fn with(
     purpose: Purpose,
 ) -> Result<OriginAnswer, OriginError> {
     let place = match world.limit(origin) {
-        Some(limit) => Some(limit.take(&world.host, outgoing.party).await?),
+        Some(limit) => Some(Box::pin(limit.take(&world.host, outgoing.party)).await?),
         None => None,
     };
     let occasion = outgoing.occasion;
@@ -106,15 +107,17 @@ struct Watch {
 }
 
 impl Watch {
-    fn over(self, body: BodyStream) -> BodyStream {
-        let next = |(mut body, watch): (BodyStream, Watch)| async move {
-            let piece = body.next().await?;
-            if piece.is_err() {
-                watch.broke_off();
+    fn over(self, mut body: BodyStream) -> BodyStream {
+        let mut watch = Some(self);
+        Box::pin(stream::poll_fn(move |context| {
+            let piece = ready!(body.poll_next_unpin(context));
+            match (&piece, &watch) {
+                (Some(Err(_)), Some(watch)) => watch.broke_off(),
+                (Some(_), _) => {}
+                (None, _) => watch = None,
             }
-            Some((piece, (body, watch)))
-        };
-        stream::unfold((body, self), next).boxed()
+            Poll::Ready(piece)
+        }))
     }
 
     fn broke_off(&self) {

@@ -19,8 +19,8 @@ use crate::world::World;
 pub struct Outgoing {
     /// The method.
     pub method: Method,
-    /// End-to-end header fields of the viewer.
-    pub headers: HeaderMap,
+    /// End-to-end header fields of the viewer, which repetitions share.
+    pub headers: Arc<HeaderMap>,
     /// The body.
     pub body: Body,
     /// What the origin gets through the WebSocket that it is asked for, if it is.
@@ -41,7 +41,7 @@ pub struct Outgoing {
 
 impl Outgoing {
     /// A request without a body, for one viewer.
-    pub fn new(method: Method, headers: HeaderMap, party: Party) -> Outgoing {
+    pub fn new(method: Method, headers: Arc<HeaderMap>, party: Party) -> Outgoing {
         Outgoing {
             method,
             headers,
@@ -93,7 +93,8 @@ impl Outgoing {
         resolved: &Resolved,
     ) -> OriginRequest {
         let tls = self.uses_tls(origin);
-        let Outgoing { method, mut headers, body, websocket, interim, party, behalf, .. } = self;
+        let Outgoing { method, headers, body, websocket, interim, party, behalf, .. } = self;
+        let mut headers = Arc::unwrap_or_clone(headers);
         headers.append(VIA, via(world));
         let Resolved { distribution, asked, .. } = resolved;
         let requested = Authority::requested(&asked.host, &headers);

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use http::header::{CONTENT_LENGTH, CONTENT_RANGE};
-use http::{HeaderMap, HeaderValue, StatusCode};
+use http::{HeaderValue, StatusCode};
 use ports::{Account, Body};
 use wire::exchange::{Answer, AnswerHead, Failure, Mode, Privacy};
 
@@ -63,7 +63,7 @@ fn head(
     account: &Account,
 ) -> AnswerHead {
     let now = world.host.now();
-    let mut headers = representation.take_headers(HeaderMap::clone);
+    let mut headers = representation.take_headers();
     headers.remove(&REWRITTEN_FROM);
     let privacy = if request.mode == Mode::Legacy {
         legacy::make_vary_explicit(request, &mut headers);

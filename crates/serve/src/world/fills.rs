@@ -1,7 +1,7 @@
 //! The fetches in progress on one node, so that requests for the same response can share one.
 
 use std::collections::HashMap;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use caching::Unstorable;
@@ -109,6 +109,8 @@ pub struct Fills {
     /// The large objects that are arriving.
     pub(crate) downloads: Downloads,
     hedges: AtomicU64,
+    /// Whether any origin was ever marked as relayed.
+    has_relayed: AtomicBool,
 }
 
 impl Fills {
@@ -126,6 +128,7 @@ impl Fills {
             loads: Loads::default(),
             downloads: Downloads::default(),
             hedges: AtomicU64::new(0),
+            has_relayed: AtomicBool::new(false),
         }
     }
 
@@ -261,10 +264,14 @@ impl Fills {
     pub(crate) fn relay_until(&self, origin: &Origin, until: Moment) {
         let key = CacheKey::of(&[origin.server().as_bytes()]);
         self.shard(&key).relayed.set(key, (), until);
+        self.has_relayed.store(true, Ordering::Relaxed);
     }
 
     /// Whether they are at `now`.
     pub(crate) fn needs_relay(&self, origin: &Origin, now: Moment) -> bool {
+        if !self.has_relayed.load(Ordering::Relaxed) {
+            return false;
+        }
         let key = CacheKey::of(&[origin.server().as_bytes()]);
         self.shard(&key).relayed.has(&key, now)
     }

@@ -99,7 +99,7 @@ impl Span {
             Rank::Slow => counts.times.slow(),
         });
         let name = account.distribution.as_ref().map_or("", DistributionName::as_str);
-        let url = short(host.as_str(), path.without_query()) + " " + name;
+        let url = item(host.as_str(), path.without_query(), name);
         for (urls, weight) in self.urls.iter_mut().zip(weights) {
             urls.update_with_weight_ref(url.as_str(), weight);
         }
@@ -177,12 +177,14 @@ impl Distributions {
     }
 }
 
-/// A URL without its scheme and query, and not too long.
-fn short(host: &str, path: &str) -> String {
-    let mut url = [host, path].concat();
+/// A URL without its scheme and query, and not too long, with its distribution.
+fn item(host: &str, path: &str, distribution: &str) -> String {
+    let mut url = String::with_capacity(host.len() + path.len() + 1 + distribution.len());
+    url.push_str(host);
+    url.push_str(path);
     if url.len() > URL_BYTES {
         url.truncate(url.floor_char_boundary(URL_BYTES - "…".len()));
         url.push('…');
     }
-    url
+    url + " " + distribution
 }

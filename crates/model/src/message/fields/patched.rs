@@ -28,7 +28,7 @@ impl Common {
 
     /// The name for a map.
     pub fn as_header(self) -> &'static HeaderName {
-        &KNOWN[usize::from(self.0)]
+        &KNOWN.names()[usize::from(self.0)]
     }
 }
 
@@ -43,16 +43,19 @@ pub struct Patched {
 
 impl Patched {
     /// The `stored` fields, without a change yet.
+    #[inline]
     pub fn of(stored: Fields) -> Patched {
         Patched { stored, hidden: 0, added: Vec::with_capacity(ADDED_BYTES) }
     }
 
     /// Leaves out the stored fields called `name`.
+    #[inline]
     pub fn hide(&mut self, name: Common) {
         self.hidden |= 1 << name.0;
     }
 
     /// Adds a field after all others. The `value` is our own text, and must be printable ASCII.
+    #[inline]
     pub fn append(&mut self, name: Common, value: &str) {
         let is_printable = value.bytes().fold(true, |all, byte| all & matches!(byte, b' '..=b'~'));
         assert!(is_printable, "{value:?} is not a valid header value");
@@ -61,12 +64,14 @@ impl Patched {
     }
 
     /// Adds a field in place of the stored ones called `name`.
+    #[inline]
     pub fn replace(&mut self, name: Common, value: &str) {
         self.hide(name);
         self.append(name, value);
     }
 
     /// The value of the first field called `name`.
+    #[inline]
     pub fn get(&self, name: Common) -> Option<&[u8]> {
         let is_named = |given: &Name<'_>| matches!(given, Name::Known(number) if *number == name.0);
         self.parts().find(|(given, _)| is_named(given)).map(|(_, value)| value)
