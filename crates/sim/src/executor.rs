@@ -186,7 +186,11 @@ impl Clock {
         state.stopped.remove(&owner);
         state.held.retain(|(held, _)| *held != owner);
         drop(state);
-        end(gone);
+        // What is dropped may spawn a task to finish its work.
+        if !gone.is_empty() {
+            end(gone);
+            self.kill(owner);
+        }
     }
 
     /// Pauses every task of `owner`, like SIGSTOP.

@@ -1,19 +1,20 @@
-//! Change: sends a request with an unsafe method to the origin, in its own task.
+//! Change: sends a request with an unsafe method to the origin.
 //!
-//! The request may take effect even if its viewer leaves. So the head of the response is awaited in
-//! any case, within the origin's timeouts, and what it invalidates is purged (RFC 9111 §4.4).
+//! The request may take effect even if its viewer leaves. A task then awaits the head of the
+//! response, within the origin's timeouts, and purges what it invalidates (RFC 9111 §4.4).
 //! Bodies are still streamed: a viewer that leaves while sending breaks the request off, and a
 //! response without a reader is dropped.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::future::poll_fn;
+use std::sync::Arc;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use http::Method;
 use model::limits::{CHANGES_MAX, SCOPES_MAX};
 use model::{Attributes, DistributionName, Scope};
 use ports::resolved::Resolved;
-use ports::{Noted, OriginAnswer, OriginError};
+use ports::{Host, Noted, OriginAnswer, OriginError};
+use serve::origin::{self, Outgoing};
 use serve::{Quota, QuotaPermit, World};
 
 use crate::Edge;
@@ -41,14 +42,6 @@ impl Changes {
     }
 }
 
-/// A request that may change something at the origin.
-pub(crate) struct Change {
-    /// The method.
-    pub(crate) method: Method,
-    /// The URL, with its distribution and behavior.
-    pub(crate) resolved: Resolved,
-}
-
 /// The origin's response, and the result of the purge that it caused.
 pub(crate) struct Changed {
     /// The response.
@@ -57,34 +50,48 @@ pub(crate) struct Changed {
     pub(crate) purge: Option<BoxFuture<'static, Option<Noted>>>,
 }
 
-/// Awaits the response of `exchange`, and purges what it invalidates, even if the viewer leaves.
+/// Sends `outgoing` for `resolved`, and purges what its response invalidates, even if the viewer
+/// leaves.
 pub(crate) async fn make(
-    edge: &Arc<Edge>,
-    change: Change,
-    exchange: BoxFuture<'static, Result<OriginAnswer, OriginError>>,
+    edge: &Edge,
+    resolved: &Resolved,
+    outgoing: Outgoing,
 ) -> Result<Changed, OriginError> {
-    let site = &change.resolved.distribution.name;
-    let underway = edge.changes.begin(site).ok_or(OriginError::Overloaded)?;
-    let task = exchange_and_purge(edge.world.clone(), change, exchange);
-    let task = async move {
-        let outcome = task.await;
-        drop(underway);
-        Arc::new(Mutex::new(Some(outcome)))
-    };
-    let task = task.boxed().shared();
-    edge.world.host.spawn(task.clone().map(drop).boxed());
-    let outcome = task.await;
-    let outcome = outcome.lock().unwrap_or_else(PoisonError::into_inner).take();
-    outcome.expect("only the request that waits takes the outcome")
+    let permit = edge.changes.begin(&resolved.distribution.name).ok_or(OriginError::Overloaded)?;
+    let exchange = exchange_and_purge(edge.world.clone(), resolved.clone(), outgoing, permit);
+    let mut unfinished = Unfinished { host: &*edge.world.host, exchange: Some(exchange.boxed()) };
+    poll_fn(|context| {
+        // If it panics, no task polls it again.
+        let mut exchange = unfinished.exchange.take().expect("it is not polled after its end");
+        let outcome = exchange.poll_unpin(context);
+        unfinished.exchange = outcome.is_pending().then_some(exchange);
+        outcome
+    })
+    .await
+}
+
+/// An exchange that goes on in a task if this is dropped.
+struct Unfinished<'a> {
+    host: &'a dyn Host,
+    exchange: Option<BoxFuture<'static, Result<Changed, OriginError>>>,
+}
+
+impl Drop for Unfinished<'_> {
+    fn drop(&mut self) {
+        if let Some(exchange) = self.exchange.take() {
+            self.host.spawn(exchange.map(drop).boxed());
+        }
+    }
 }
 
 async fn exchange_and_purge(
     world: Arc<World>,
-    change: Change,
-    exchange: BoxFuture<'static, Result<OriginAnswer, OriginError>>,
+    resolved: Resolved,
+    outgoing: Outgoing,
+    _permit: QuotaPermit,
 ) -> Result<Changed, OriginError> {
-    let answer = exchange.await?;
-    let Change { method, resolved } = change;
+    let method = outgoing.method.clone();
+    let answer = origin::send(&world, &resolved, outgoing).await?;
     let invalidated =
         |url: &Attributes| caching::invalidated(&method, answer.status, &answer.headers, url);
     let mut scopes = invalidated(&resolved.kept);

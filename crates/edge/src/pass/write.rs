@@ -8,7 +8,6 @@ use std::mem;
 use std::sync::Arc;
 
 use caching::Why;
-use futures_util::FutureExt;
 use http::Method;
 use model::{Moment, UnsafeMethods};
 use ports::account::{Source, Verdict};
@@ -19,7 +18,7 @@ use serve::respond::{self, cache_status};
 use serve::{Refusal, Response, World};
 use wire::exchange::Failure;
 
-use super::change::{self, Change, Changed};
+use super::change::{self, Changed};
 use super::{body_limit, encrypt};
 use crate::Edge;
 use crate::request::ViewerRequest;
@@ -52,18 +51,13 @@ pub(super) async fn send(
     account.verdict = Verdict::Forwarded(why);
     let share =
         serve::pass::take_share(world, &site.name, outgoing.party, &outgoing.headers).await?;
-    let exchange = {
-        let world = world.clone();
-        let resolved = resolved.clone();
-        async move { origin::send(&world, &resolved, outgoing).await }.boxed()
-    };
     let may_invalidate = site.purging.unsafe_methods == UnsafeMethods::Invalidate
         && !caching::is_safe(&request.method);
     let changed = if may_invalidate {
-        let change = Change { method: request.method.clone(), resolved: resolved.clone() };
-        change::make(edge, change, exchange).await
+        change::make(edge, &resolved, outgoing).await
     } else {
-        exchange.await.map(|answer| Changed { answer, purge: None })
+        let answer = Box::pin(origin::send(world, &resolved, outgoing)).await;
+        answer.map(|answer| Changed { answer, purge: None })
     };
     let Changed { answer, purge } = changed.map_err(|error| match overrun.has_happened() {
         true => Refusal::Body,
