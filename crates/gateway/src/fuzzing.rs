@@ -8,13 +8,14 @@ use std::sync::{Arc, Once};
 
 use bytes::{Bytes, BytesMut};
 use http::{HeaderMap, Method, StatusCode};
+use http_core::chunked;
 use http_core::scan::Scan;
 use model::Prefix;
 use tokio::io::DuplexStream;
 use tokio_util::sync::CancellationToken;
 
 use crate::connection::Guest;
-use crate::http1::{chunked, request};
+use crate::http1::request;
 use crate::http2::PREFACE;
 use crate::http2::{aliases::Aliases, frames};
 use crate::http3::frame::{self, Found, Frames, Kind};

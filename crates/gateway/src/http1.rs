@@ -9,7 +9,6 @@
 //! line end, hides a `Content-Length` next to `Transfer-Encoding`, and cannot send `103`.
 
 pub(crate) mod answer;
-pub(crate) mod chunked;
 pub(crate) mod connection;
 pub(crate) mod exchange;
 pub(crate) mod link;

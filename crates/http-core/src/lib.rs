@@ -6,6 +6,7 @@ pub mod scan;
 pub mod start_line;
 pub mod fields;
 pub mod framing;
+pub mod chunked;
 pub mod response;
 pub mod body;
 pub mod websocket;

@@ -7,6 +7,7 @@ use std::future::poll_fn;
 
 use bytes::{Buf, BytesMut};
 use futures_util::StreamExt;
+use http_core::chunked::{Decoder, Found};
 use http_core::flaw::Flaw;
 use http_core::scan::Scan;
 use model::limits::LINGER;
@@ -16,7 +17,6 @@ use tokio::time::{self, Instant};
 
 use crate::caller::Caller;
 use crate::handover::IDLE_GRACE;
-use crate::http1::chunked::{Decoder, Found};
 use crate::http1::exchange::{self, End, Exchange};
 use crate::http1::link::{Came, Link};
 use crate::http1::request::{self, Head};

@@ -17,6 +17,7 @@ use futures_util::FutureExt;
 use http::header::{SEC_WEBSOCKET_ACCEPT, UPGRADE};
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
 use http_core::body::Measured;
+use http_core::chunked::Decoder;
 use http_core::fields;
 use http_core::framing::Length;
 use http_core::websocket::WEBSOCKET;
@@ -27,7 +28,6 @@ use serve::{Delivery, Headers, Response};
 
 use crate::clock::Pace;
 use crate::http1::answer;
-use crate::http1::chunked::Decoder;
 use crate::http1::link::Link;
 use crate::http1::request::{Head, Trailers, Upfront};
 use crate::http1::upload::Upload;

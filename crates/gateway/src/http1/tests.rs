@@ -4,12 +4,12 @@
 //! the same on every machine. Set `SHOAL_FUZZ_ROUNDS` for more rounds.
 
 use bytes::{Buf, Bytes, BytesMut};
+use http_core::chunked::{Decoder, Found};
 use http_core::framing::Length;
 use http_core::response;
 use http_core::scan::Scan;
 use proptest::prelude::*;
 
-use super::chunked::{Decoder, Found};
 use super::request;
 use crate::refusal::Refusal;
 

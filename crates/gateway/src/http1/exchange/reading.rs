@@ -8,12 +8,12 @@
 use std::task::{Context, Poll};
 
 use bytes::Bytes;
+use http_core::chunked::{Decoder, Found};
 use http_core::flaw::Flaw;
 use model::limits::{CHUNK_BYTES_MAX, READ_AHEAD_BYTES_MAX, UNREAD_BODY_BYTES_MAX};
 use ports::Chunk;
 
 use super::{Answer, CONTINUE, Exchange};
-use crate::http1::chunked::{Decoder, Found};
 use crate::http1::link::READ_BYTES;
 use crate::http1::request::Upfront;
 use crate::http1::upload::{Upload, Wish};

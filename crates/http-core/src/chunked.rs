@@ -5,15 +5,16 @@
 
 use bytes::{Buf, Bytes, BytesMut};
 use http::HeaderMap;
-use http_core::fields;
-use http_core::flaw::Flaw;
-use http_core::framing::Length;
-use http_core::scan::{Hopeless, Scan};
 use model::limits::{CHUNK_BYTES_MAX, CHUNK_EXTENSIONS_BYTES_MAX, CHUNK_LINE_BYTES_MAX};
+
+use crate::fields;
+use crate::flaw::Flaw;
+use crate::framing::Length;
+use crate::scan::{Hopeless, Scan};
 
 /// What a decoder found.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Found {
+pub enum Found {
     /// Content.
     Data(Bytes),
     /// Trailers after the last chunk; the body is complete.
@@ -26,7 +27,7 @@ pub(crate) enum Found {
 
 /// Reads one body.
 #[derive(Debug)]
-pub(crate) struct Decoder {
+pub struct Decoder {
     state: State,
     /// Bytes of all chunk extensions so far.
     extension_bytes: usize,
@@ -53,7 +54,7 @@ enum State {
 
 impl Decoder {
     /// A decoder for a body of this length; a message without one has no body.
-    pub(crate) fn of(length: Length) -> Decoder {
+    pub fn of(length: Length) -> Decoder {
         let state = match length {
             Length::Unsaid | Length::Bytes(0) => State::Over,
             Length::Bytes(bytes) => State::Sized(bytes),
@@ -63,22 +64,22 @@ impl Decoder {
     }
 
     /// A decoder for everything that follows, until the connection ends.
-    pub(crate) fn endless() -> Decoder {
+    pub fn endless() -> Decoder {
         Decoder { state: State::Endless, extension_bytes: 0 }
     }
 
     /// Whether the end of the connection completes the body.
-    pub(crate) fn is_endless(&self) -> bool {
+    pub fn is_endless(&self) -> bool {
         matches!(self.state, State::Endless)
     }
 
     /// Whether the body was read completely.
-    pub(crate) fn is_over(&self) -> bool {
+    pub fn is_over(&self) -> bool {
         matches!(self.state, State::Over)
     }
 
     /// The number of bytes left, if known.
-    pub(crate) fn left(&self) -> Option<u64> {
+    pub fn left(&self) -> Option<u64> {
         match self.state {
             State::Over => Some(0),
             State::Sized(left) => Some(left),
@@ -92,7 +93,7 @@ impl Decoder {
     }
 
     /// The next piece at the front of `input`. After an error, every call returns that error.
-    pub(crate) fn next(&mut self, input: &mut BytesMut) -> Result<Found, Flaw> {
+    pub fn next(&mut self, input: &mut BytesMut) -> Result<Found, Flaw> {
         self.decode(input).inspect_err(|flaw| self.state = State::Failed(*flaw))
     }
 
