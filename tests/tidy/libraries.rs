@@ -56,7 +56,7 @@ const CONFINED: &[(&str, &[&str])] = &[
     ("hashring", &["placement"]),
     ("hickory-proto", &["dns"]),
     ("hickory-resolver", &["origins"]),
-    ("hyper", &["http-client", "local", "origins", "testbed"]),
+    ("hyper", &["http-client", "local", "testbed"]),
     ("idna", &["model"]),
     ("imbl", &["control"]),
     ("instant-acme", &["acme"]),

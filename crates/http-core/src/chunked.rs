@@ -29,8 +29,17 @@ pub enum Found {
 #[derive(Debug)]
 pub struct Decoder {
     state: State,
+    message: Message,
     /// Bytes of all chunk extensions so far.
     extension_bytes: usize,
+}
+
+/// What the body belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Message {
+    Request,
+    /// Servers pad the sizes of chunks with zeros or spaces, and trailers may be larger.
+    Response,
 }
 
 #[derive(Debug)]
@@ -45,7 +54,7 @@ enum State {
     ChunkEnd,
     /// After the last chunk.
     Trailers(Scan),
-    /// In what a viewer sends through a WebSocket, until it closes the connection.
+    /// In a WebSocket or a response without a length, until the connection ends.
     Endless,
     Over,
     /// After an error, when it is not known where the body ends.
@@ -53,19 +62,28 @@ enum State {
 }
 
 impl Decoder {
-    /// A decoder for a body of this length; a message without one has no body.
+    /// A decoder for the body of a request; one without a length has no body.
     pub fn of(length: Length) -> Decoder {
         let state = match length {
             Length::Unsaid | Length::Bytes(0) => State::Over,
             Length::Bytes(bytes) => State::Sized(bytes),
             Length::Chunked => State::Size,
         };
-        Decoder { state, extension_bytes: 0 }
+        Decoder { state, message: Message::Request, extension_bytes: 0 }
+    }
+
+    /// A decoder for the body of a response; one without a length ends with the connection.
+    pub(crate) fn of_response(length: Length) -> Decoder {
+        let decoder = match length {
+            Length::Unsaid => Decoder::endless(),
+            Length::Bytes(_) | Length::Chunked => Decoder::of(length),
+        };
+        Decoder { message: Message::Response, ..decoder }
     }
 
     /// A decoder for everything that follows, until the connection ends.
     pub fn endless() -> Decoder {
-        Decoder { state: State::Endless, extension_bytes: 0 }
+        Decoder { state: State::Endless, message: Message::Request, extension_bytes: 0 }
     }
 
     /// Whether the end of the connection completes the body.
@@ -115,7 +133,12 @@ impl Decoder {
                 }
                 State::Size => match self.size(input)? {
                     None => return Ok(Found::More),
-                    Some(0) => self.state = State::Trailers(Scan::trailers()),
+                    Some(0) => {
+                        self.state = State::Trailers(match self.message {
+                            Message::Request => Scan::trailers(),
+                            Message::Response => Scan::response_trailers(),
+                        });
+                    }
                     Some(bytes) => self.state = State::Chunk(bytes),
                 },
                 State::Chunk(left) => {
@@ -134,7 +157,9 @@ impl Decoder {
                     _ => return Err(Flaw::ChunkEnd),
                 },
                 State::Trailers(scan) => {
-                    let Some(section) = trailers(scan, input)? else { return Ok(Found::More) };
+                    let Some(section) = trailers(scan, input, self.message)? else {
+                        return Ok(Found::More);
+                    };
                     self.state = State::Over;
                     return Ok(section.map_or(Found::End, Found::Trailers));
                 }
@@ -144,17 +169,24 @@ impl Decoder {
 
     /// The size of the chunk that `input` begins with, once its line is complete.
     fn size(&mut self, input: &mut BytesMut) -> Result<Option<u64>, Flaw> {
-        let seen = &input[..input.len().min(CHUNK_LINE_BYTES_MAX)];
+        let line_max = match self.message {
+            Message::Request => CHUNK_LINE_BYTES_MAX,
+            Message::Response => CHUNK_LINE_BYTES_MAX + CHUNK_EXTENSIONS_BYTES_MAX,
+        };
+        let seen = &input[..input.len().min(line_max)];
         check_first(seen)?;
-        let Some(length) = seen.iter().position(|byte| *byte == b'\n') else {
-            let is_long = input.len() > CHUNK_LINE_BYTES_MAX;
+        let Some(length) = memchr::memchr(b'\n', seen) else {
+            let is_long = input.len() > line_max;
             return if is_long { Err(Flaw::ChunkExtension) } else { Ok(None) };
         };
         let line = seen[..length].strip_suffix(b"\r").ok_or(Flaw::LineEnd)?;
         let digits = line.iter().take_while(|byte| byte.is_ascii_hexdigit()).count();
-        let size = hexadecimal(&line[..digits])?;
-        extensions(&line[digits..])?;
-        self.extension_bytes += line.len() - digits;
+        let (digits, rest) = line.split_at(digits);
+        let (size, extension_bytes) = match self.message {
+            Message::Request => (hexadecimal(digits)?, extensions(rest).map(|()| rest.len())?),
+            Message::Response => (hexadecimal(unpadded(digits))?, opaque_extensions(rest)?),
+        };
+        self.extension_bytes += extension_bytes;
         if self.extension_bytes > CHUNK_EXTENSIONS_BYTES_MAX {
             return Err(Flaw::ChunkExtension);
         }
@@ -187,6 +219,23 @@ fn hexadecimal(digits: &[u8]) -> Result<u64, Flaw> {
     let text = std::str::from_utf8(digits).map_err(|_| Flaw::ChunkSize)?;
     let size = u64::from_str_radix(text, 16).map_err(|_| Flaw::ChunkSize)?;
     if size <= i64::MAX.unsigned_abs() { Ok(size) } else { Err(Flaw::ChunkSize) }
+}
+
+/// `digits` without leading zeros.
+fn unpadded(mut digits: &[u8]) -> &[u8] {
+    while let [b'0', _, ..] = digits {
+        digits = &digits[1..];
+    }
+    digits
+}
+
+/// The length of the extensions after a size and its padding. They may be anything but a line end.
+fn opaque_extensions(rest: &[u8]) -> Result<usize, Flaw> {
+    match blanks(rest) {
+        [] => Ok(0),
+        all @ [b';', ..] if !all.contains(&b'\r') => Ok(all.len()),
+        _ => Err(Flaw::ChunkExtension),
+    }
 }
 
 /// RFC 9112 §7.1.1: `; name [= token or quoted string]`, any number of times. They are checked and
@@ -236,15 +285,29 @@ fn is_text(byte: u8) -> bool {
 }
 
 /// The trailer section at the front of `input`, once it is complete; it may have no fields.
-fn trailers(scan: &mut Scan, input: &mut BytesMut) -> Result<Option<Option<HeaderMap>>, Flaw> {
+fn trailers(
+    scan: &mut Scan,
+    input: &mut BytesMut,
+    message: Message,
+) -> Result<Option<Option<HeaderMap>>, Flaw> {
     let found = scan.advance(input).map_err(|hopeless| match hopeless {
         Hopeless::LongStart => Flaw::LargeHead,
         Hopeless::Flawed(flaw) => flaw,
     })?;
     let Some(range) = found else { return Ok(None) };
-    let lines = input.split_to(range.end).freeze();
-    let mut trailers = fields::parse(&lines.slice(..lines.len() - b"\r\n".len()))?;
-    fields::clean_trailers(&mut trailers);
+    if range.end == b"\r\n".len() {
+        input.advance(range.end);
+        return Ok(Some(None));
+    }
+    let lines = input.split_to(range.end).freeze().slice(..range.end - b"\r\n".len());
+    let trailers = match message {
+        Message::Request => {
+            let mut trailers = fields::parse(&lines)?;
+            fields::clean_trailers(&mut trailers);
+            trailers
+        }
+        Message::Response => fields::parse_response_trailers(&lines)?,
+    };
     Ok(Some((!trailers.is_empty()).then_some(trailers)))
 }
 

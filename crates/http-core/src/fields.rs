@@ -32,44 +32,75 @@ static NEVER_TRAILERS: [HeaderName; 13] = [
     header::CONTENT_RANGE,
 ];
 
+/// Room in the map of a response for the fields that a node adds, so that it need not grow.
+const ADDED_FIELDS: usize = 8;
+
 /// The fields of `lines`, each of which ends in CRLF.
 pub fn parse(lines: &Bytes) -> Result<HeaderMap, Flaw> {
-    let (mut fields, mut bytes) = (HeaderMap::with_capacity(16), 0);
-    for line in split(lines) {
-        let (name, value) = line?;
-        bytes += name.len() + value.len();
-        let name = HeaderName::from_bytes(name).map_err(|_| Flaw::FieldName)?;
-        append(&mut fields, name, lines.slice_ref(value))?;
-    }
+    let mut fields = HeaderMap::with_capacity(16);
+    let bytes = append_all(&mut fields, lines, exact_name)?;
     let fits = fields.len() <= HEADER_FIELDS_MAX && bytes <= HEADER_BYTES_MAX;
     if fits { Ok(fields) } else { Err(Flaw::LargeHead) }
 }
 
-/// Checks the `lines` of a response, and returns only the fields that delimit its body. A proxy
-/// removes spaces before a colon (RFC 9112 §5.1). In these fields they stay a flaw: a proxy before
-/// us may have ignored such a field.
-pub fn framing_of_response(lines: &Bytes) -> Result<HeaderMap, Flaw> {
-    let (mut framing, mut count, mut bytes) = (HeaderMap::new(), 0, 0);
-    for line in split(lines) {
-        let (given, value) = line?;
-        let name = &given[..given.iter().rposition(|it| !is_blank(*it)).map_or(0, |last| last + 1)];
-        (count, bytes) = (count + 1, bytes + name.len() + value.len());
-        let mut delimiters = [header::CONTENT_LENGTH, header::TRANSFER_ENCODING].into_iter();
-        match delimiters.find(|known| name.eq_ignore_ascii_case(known.as_ref())) {
-            Some(known) if name == given => append(&mut framing, known, lines.slice_ref(value))?,
-            Some(_) => return Err(Flaw::FieldName),
-            None if name.is_empty() || !name.iter().all(|byte| is_token(*byte)) => {
-                return Err(Flaw::FieldName);
-            }
-            // Without an early exit, it is vectorized.
-            None if value.iter().fold(false, |any, byte| any | is_control(*byte)) => {
-                return Err(Flaw::FieldValue);
-            }
-            None => {}
-        }
+/// The same for the head of a response.
+pub(crate) fn parse_response(lines: &Bytes) -> Result<HeaderMap, Flaw> {
+    parse_large(lines, padded_name)
+}
+
+/// The same for the trailers of a response.
+pub(crate) fn parse_response_trailers(lines: &Bytes) -> Result<HeaderMap, Flaw> {
+    parse_large(lines, exact_name)
+}
+
+/// Parses `lines` within the limits for a response.
+fn parse_large(
+    lines: &Bytes,
+    parse_name: impl Fn(&[u8]) -> Result<HeaderName, Flaw>,
+) -> Result<HeaderMap, Flaw> {
+    let count = memchr::memchr_iter(b'\n', lines).count();
+    if count > RESPONSE_FIELDS_MAX {
+        return Err(Flaw::LargeHead);
     }
-    let fits = count <= RESPONSE_FIELDS_MAX && bytes <= RESPONSE_HEADER_BYTES_MAX;
-    if fits { Ok(framing) } else { Err(Flaw::LargeHead) }
+    let mut fields = HeaderMap::with_capacity(count + ADDED_FIELDS);
+    let bytes = append_all(&mut fields, lines, parse_name)?;
+    if bytes <= RESPONSE_HEADER_BYTES_MAX { Ok(fields) } else { Err(Flaw::LargeHead) }
+}
+
+/// Adds `lines` to `fields`, and returns the bytes of their names and values.
+fn append_all(
+    fields: &mut HeaderMap,
+    lines: &Bytes,
+    parse_name: impl Fn(&[u8]) -> Result<HeaderName, Flaw>,
+) -> Result<usize, Flaw> {
+    let mut bytes = 0;
+    for line in split(lines) {
+        let (name, value) = line?;
+        let name = parse_name(name)?;
+        bytes += name.as_str().len() + value.len();
+        let value = HeaderValue::from_maybe_shared(lines.slice_ref(value));
+        let value = value.map_err(|_| Flaw::FieldValue)?;
+        fields.try_append(name, value).map_err(|_| Flaw::LargeHead)?;
+    }
+    Ok(bytes)
+}
+
+fn exact_name(name: &[u8]) -> Result<HeaderName, Flaw> {
+    HeaderName::from_bytes(name).map_err(|_| match u16::try_from(name.len()) {
+        Ok(_) => Flaw::FieldName,
+        // More than a `HeaderName` holds.
+        Err(_) => Flaw::LargeHead,
+    })
+}
+
+/// A proxy removes spaces before a colon from a response (RFC 9112 §5.1). In the fields that
+/// delimit the body they stay a flaw: a proxy before us may have ignored such a field.
+fn padded_name(given: &[u8]) -> Result<HeaderName, Flaw> {
+    let length = given.iter().rposition(|byte| !is_blank(*byte)).map_or(0, |last| last + 1);
+    let name = exact_name(&given[..length])?;
+    let is_ambiguous = length < given.len()
+        && (name == header::CONTENT_LENGTH || name == header::TRANSFER_ENCODING);
+    if is_ambiguous { Err(Flaw::FieldName) } else { Ok(name) }
 }
 
 /// Whether `fields` are within the limits for a response.
@@ -89,21 +120,6 @@ fn split(mut rest: &[u8]) -> impl Iterator<Item = Result<(&[u8], &[u8]), Flaw>> 
         Ok((&line[..colon], &line[trimmed(line, colon + 1)]))
     }
     std::iter::from_fn(move || (!rest.is_empty()).then(|| take(&mut rest)))
-}
-
-fn append(fields: &mut HeaderMap, name: HeaderName, value: Bytes) -> Result<(), Flaw> {
-    let value = HeaderValue::from_maybe_shared(value).map_err(|_| Flaw::FieldValue)?;
-    fields.try_append(name, value).map(drop).map_err(|_| Flaw::LargeHead)
-}
-
-/// RFC 9110 §5.6.2.
-fn is_token(byte: u8) -> bool {
-    byte.is_ascii_alphanumeric() || b"-_!#$%&'*+.^`|~".contains(&byte)
-}
-
-/// RFC 9110 §5.5.
-fn is_control(byte: u8) -> bool {
-    (byte < b' ' && byte != b'\t') || byte == 0x7f
 }
 
 /// Removes fields from `trailers` that must not come after a body.
@@ -200,6 +216,18 @@ mod tests {
             (b"A: b", Flaw::LineEnd),
         ] {
             check(lines, Err(flaw));
+        }
+    }
+
+    #[test]
+    fn response_has_only_tokens_in_names_and_no_controls_in_values() {
+        // RFC 9110 §5.6.2 and §5.5.
+        for byte in (0..=u8::MAX).filter(|byte| *byte != b':') {
+            let is_valid = |line: &[u8]| parse_response(&Bytes::copy_from_slice(line)).is_ok();
+            let is_token = byte.is_ascii_alphanumeric() || b"-_!#$%&'*+.^`|~".contains(&byte);
+            let is_control = byte.is_ascii_control() && byte != b'\t';
+            assert_eq!(is_valid(&[b'a', byte, b'b', b':', b'\r', b'\n']), is_token, "{byte}");
+            assert_eq!(is_valid(&[b'a', b':', byte, b'b', b'\r', b'\n']), !is_control, "{byte}");
         }
     }
 

@@ -1,4 +1,4 @@
-//! What the server for viewers and the client for origins share: the strict syntax of HTTP/1 heads,
+//! What the server for viewers and the client for origins share: the strict syntax of HTTP/1,
 //! bodies that are checked against their length, the WebSocket handshake, and TLS and TCP settings.
 
 pub mod flaw;
@@ -22,7 +22,7 @@ use tokio::io::AsyncWrite;
 
 pub use congestion::TcpCongestion;
 
-/// Writes `slices`. rustls and hyper pass a list even for one, which takes the system longer.
+/// Writes `slices`. A vectored write of a single one would take the kernel longer.
 pub fn poll_write_slices(
     stream: Pin<&mut impl AsyncWrite>,
     cx: &mut Context<'_>,

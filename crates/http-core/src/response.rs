@@ -1,29 +1,83 @@
-//! Checks the head of an origin's response (RFC 9112 §4) almost as strictly as that of a request.
+//! Parses the head of an origin's response (RFC 9112 §4) almost as strictly as that of a request.
 //!
-//! hyper parses responses; this module only checks that a head is unambiguous. It must be stricter
-//! than hyper: a head that both accept but read differently would be a risk.
+//! On a reused connection, the bytes after an ambiguous response could be taken for the response to
+//! another request (RFC 9112 §11.2).
 
-use bytes::Bytes;
-use http::{StatusCode, Version};
+use bytes::{Buf, Bytes, BytesMut};
+use http::header::CONNECTION;
+use http::{HeaderMap, Method, StatusCode, Version};
 
+use crate::chunked::Decoder;
 use crate::flaw::Flaw;
 use crate::framing::{self, Length};
+use crate::scan::{Hopeless, Scan};
 use crate::{fields, start_line};
+
+/// The head of a response.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Head {
+    /// The status.
+    pub status: StatusCode,
+    /// The fields, whose values share the memory of the bytes that were read.
+    pub headers: HeaderMap,
+    version: Version,
+    length: Length,
+}
+
+impl Head {
+    /// Takes the next head from the front of `input`, once it is complete. `scan` begins as
+    /// [`Scan::response`], and is ready for another head afterwards.
+    pub fn take(scan: &mut Scan, input: &mut BytesMut) -> Result<Option<Head>, Flaw> {
+        let found = scan.advance(input).map_err(|hopeless| match hopeless {
+            Hopeless::LongStart => Flaw::StartLine,
+            Hopeless::Flawed(flaw) => flaw,
+        })?;
+        let Some(range) = found else { return Ok(None) };
+        *scan = Scan::response();
+        input.advance(range.start);
+        Head::parse(input.split_to(range.len()).freeze()).map(Some)
+    }
+
+    /// Whether another head follows.
+    pub fn kind(&self) -> Kind {
+        match self.status.is_informational() && self.status != StatusCode::SWITCHING_PROTOCOLS {
+            true => Kind::Interim,
+            false => Kind::Final,
+        }
+    }
+
+    /// The decoder for the body, if the request had this `method` (RFC 9112 §6.3).
+    pub fn decoder(&self, method: &Method) -> Decoder {
+        let is_empty = method == Method::HEAD || matches!(self.status.as_u16(), ..200 | 204 | 304);
+        Decoder::of_response(if is_empty { Length::Bytes(0) } else { self.length })
+    }
+
+    /// Whether the origin takes another request on the connection (RFC 9112 §9.3).
+    pub fn is_persistent(&self) -> bool {
+        let lists = |option| fields::lists(&self.headers, &CONNECTION, option);
+        !lists("close") && (self.version == Version::HTTP_11 || lists("keep-alive"))
+    }
+
+    /// Parses `head`, which ends in an empty line.
+    fn parse(mut head: Bytes) -> Result<Head, Flaw> {
+        let end = memchr::memchr(b'\n', &head).ok_or(Flaw::LineEnd)? + 1;
+        let line = head[..end].strip_suffix(b"\r\n").ok_or(Flaw::LineEnd)?;
+        let (version, status) = status_line(line)?;
+        head.advance(end);
+        head.truncate(head.len().saturating_sub(b"\r\n".len()));
+        let headers = fields::parse_response(&head)?;
+        let length = framing::length(&headers, version)?;
+        // RFC 9110 §8.6 and RFC 9112 §6.1: interim responses have no body.
+        if status.is_informational() && length != Length::Unsaid {
+            return Err(Flaw::Length);
+        }
+        Ok(Head { status, headers, version, length })
+    }
+}
 
 /// Checks `head`, which ends in an empty line; returns whether it is the final one.
 pub fn check(head: &Bytes) -> Result<Kind, Flaw> {
-    let end = head.iter().position(|byte| *byte == b'\n').ok_or(Flaw::LineEnd)? + 1;
-    let line = head[..end].strip_suffix(b"\r\n").ok_or(Flaw::LineEnd)?;
-    let (version, status) = status_line(line)?;
-    let headers = fields::framing_of_response(&head.slice(end..head.len() - b"\r\n".len()))?;
-    let length = framing::length(&headers, version)?;
-    match (status.is_informational(), length) {
-        // RFC 9110 §8.6 and RFC 9112 §6.1: interim responses have no body.
-        (true, Length::Bytes(_) | Length::Chunked) => Err(Flaw::Length),
-        (true, Length::Unsaid) if status == StatusCode::SWITCHING_PROTOCOLS => Ok(Kind::Final),
-        (true, Length::Unsaid) => Ok(Kind::Interim),
-        (false, _) => Ok(Kind::Final),
-    }
+    Head::parse(head.clone()).map(|head| head.kind())
 }
 
 /// Whether another head follows.
@@ -56,6 +110,20 @@ fn status_line(line: &[u8]) -> Result<(Version, StatusCode), Flaw> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn connection_persists_by_version_unless_the_head_says_otherwise() {
+        for (head, expect) in [
+            ("HTTP/1.1 200 OK\r\n", true),
+            ("HTTP/1.1 200 OK\r\nConnection: a, Close\r\n", false),
+            ("HTTP/1.0 200 OK\r\n", false),
+            ("HTTP/1.0 200 OK\r\nConnection: Keep-Alive\r\n", true),
+            ("HTTP/1.0 200 OK\r\nConnection: close\r\nConnection: keep-alive\r\n", false),
+        ] {
+            let parsed = Head::parse(format!("{head}\r\n").into()).unwrap();
+            assert_eq!(parsed.is_persistent(), expect, "{head:?}");
+        }
+    }
 
     #[test]
     fn only_an_unambiguous_head_is_accepted() {

@@ -20,8 +20,6 @@ const FIELDS_MAX: usize = HEADER_BYTES_MAX + HEADER_FIELDS_MAX * FIELD_LINE_BYTE
 /// The same for a response.
 const RESPONSE_LINES_MAX: usize =
     RESPONSE_HEADER_BYTES_MAX + RESPONSE_FIELDS_MAX * FIELD_LINE_BYTES;
-/// Bytes of the largest head of a response.
-pub const RESPONSE_MAX: usize = START_MAX + RESPONSE_LINES_MAX;
 
 /// Why these bytes cannot become a valid head.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -89,6 +87,11 @@ impl Scan {
     /// Scans field lines only.
     pub fn trailers() -> Scan {
         Scan { part: Part::Fields, ..Scan::head(|_| Ok(())) }
+    }
+
+    /// Scans the trailers of a response, which may be as large as its head.
+    pub(crate) fn response_trailers() -> Scan {
+        Scan { part: Part::Fields, ..Scan::response() }
     }
 
     /// The range of the head in `input`, with the final empty line; `None` while it is incomplete.

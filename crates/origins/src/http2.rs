@@ -20,6 +20,7 @@ use http::{HeaderMap, Request, Response, Version};
 use http_body::Body as _;
 use http_body_util::BodyExt;
 use http_core::fields::{disconnect, fit_a_response};
+use model::origin::is_event_stream;
 use ports::{BodyError, BodyStream, Chunk, Interim, OriginAnswer, OriginError};
 use tokio::time;
 use tokio_util::task::AbortOnDropHandle;
@@ -27,13 +28,17 @@ use tokio_util::task::AbortOnDropHandle;
 use super::replay::Spare;
 use super::wait::Wait;
 use super::{Fetch, chain, large_head};
-use crate::message::{Message, Outgoing, Upload};
+use crate::message::{self, Message, Outgoing, Upload};
 use crate::pool::shared::Seat;
 use crate::pool::{Lane, Slot};
 
-pub(super) async fn fetch(fetch: Fetch) -> Result<OriginAnswer, OriginError> {
-    let Fetch { lane, timeouts, tls_name, party, affinity, message, upload, replay, interim } =
-        fetch;
+pub(super) async fn fetch(
+    fetch: Fetch,
+    request: message::Request,
+) -> Result<OriginAnswer, OriginError> {
+    let Fetch { lane, timeouts, tls_name, party, affinity, replay, interim } = fetch;
+    let upload = Upload::default();
+    let message = request.into_message(&lane.address, &upload)?;
     let slot = lane.slot(party, timeouts.connection).await?;
     let spare = replay.map(|replay| replay.with_head(&message));
     let mut seat = lane.shared.seat(&lane, &tls_name, affinity, timeouts).await?;
@@ -59,7 +64,9 @@ pub(super) async fn fetch(fetch: Fetch) -> Result<OriginAnswer, OriginError> {
         true => Some(0),
         false => length(&head.headers),
     };
-    let (slot, wait) = (slot.for_body(&head.headers), timeouts.for_body(wait, &head.headers));
+    let is_stream = is_event_stream(&head.headers);
+    let slot = slot.for_body(is_stream);
+    let wait = timeouts.for_body(wait, is_stream);
     let held = Held { lane, wait, seat, upload, _sending: sending, _slot: slot };
     let body = receive(incoming, held);
     Ok(OriginAnswer { status: head.status, headers: head.headers, body_bytes, body })

@@ -13,12 +13,12 @@ mod destination;
 mod tls;
 mod trust;
 mod stream;
+mod connection;
 mod pool;
 mod affinity;
 mod message;
 mod replay;
 mod wait;
-mod strict;
 mod http1;
 mod http2;
 mod tunnel;
@@ -32,6 +32,7 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use futures_util::future::BoxFuture;
+use http::header::HOST;
 use model::limits::origins::{RESPONSE_FIELDS_MAX, RESPONSE_HEADER_BYTES_MAX};
 use model::limits::{VIEWER_FETCHES_MAX, VIEWER_STREAMS_OPEN_MAX};
 use model::origin::OriginHttpVersion;
@@ -42,7 +43,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::affinity::Affinity;
 use crate::destination::Purpose;
-use crate::message::{Message, Upload, Verbatim, X_FORWARDED_HOST, compose};
+use crate::message::{Request, X_FORWARDED_HOST};
 use crate::pool::{Lane, Pool};
 use crate::replay::Replay;
 use crate::wait::Timeouts;
@@ -71,6 +72,44 @@ impl Outbound {
         let sweeper = AbortOnDropHandle::new(tokio::spawn(Arc::clone(&pool).sweep()));
         Outbound { pool, _sweeper: Arc::new(sweeper) }
     }
+
+    /// Does what needs no waiting, and returns the rest.
+    fn begin(
+        &self,
+        origin: &Origin,
+        request: OriginRequest,
+    ) -> Result<BoxFuture<'static, Result<OriginAnswer, OriginError>>, OriginError> {
+        let OriginRequest {
+            method,
+            tls,
+            host,
+            forwarded_host,
+            target,
+            headers,
+            body,
+            websocket,
+            interim,
+            party,
+            connection,
+        } = request;
+        let purpose = if websocket.is_some() { Purpose::WebSockets } else { Purpose::Fetches };
+        let lane = self.pool.lane(origin, tls, purpose);
+        let tls_name = origin.sni.as_ref().unwrap_or(&host.host).clone();
+        let (body, replay) = Replay::of(&method, body);
+        let mut request = Request { method, host, forwarded_host, target, headers, body };
+        authorize(&mut request, origin, &lane)?;
+        let timeouts = Timeouts::of(origin, &request.headers);
+        let affinity = Affinity::of(connection, &request.headers);
+        let fetch = Fetch { lane, timeouts, tls_name, party, affinity, replay, interim };
+        Ok(match (websocket, fetch.lane.to.version) {
+            (Some(sent), _) => Box::pin(tunnel::open(fetch, request, sent)),
+            (None, OriginHttpVersion::Http1) => {
+                let sender = http1::Sender::new(request, &fetch.lane.address)?;
+                Box::pin(http1::fetch(fetch, sender))
+            }
+            (None, OriginHttpVersion::Http2) => Box::pin(http2::fetch(fetch, request)),
+        })
+    }
 }
 
 impl Default for Outbound {
@@ -83,24 +122,13 @@ impl Origins for Outbound {
     fn fetch(
         &self,
         origin: &Origin,
-        mut request: OriginRequest,
+        request: OriginRequest,
     ) -> BoxFuture<'static, Result<OriginAnswer, OriginError>> {
-        let sent = request.websocket.take();
-        let purpose = if sent.is_some() { Purpose::WebSockets } else { Purpose::Fetches };
-        let lane = self.pool.lane(origin, request.tls, purpose);
-        let fetch = match Fetch::of(origin, lane, request) {
-            Ok(fetch) => fetch,
-            Err(error) => return Box::pin(ready(Err(error))),
-        };
-        match (sent, fetch.lane.to.version) {
-            (Some(sent), _) => Box::pin(tunnel::open(fetch, sent)),
-            (None, OriginHttpVersion::Http1) => Box::pin(http1::fetch(fetch)),
-            (None, OriginHttpVersion::Http2) => Box::pin(http2::fetch(fetch)),
-        }
+        self.begin(origin, request).unwrap_or_else(|error| Box::pin(ready(Err(error))))
     }
 }
 
-/// A request that is ready to be sent.
+/// What sending a request takes, beside the request itself.
 struct Fetch {
     lane: Arc<Lane>,
     timeouts: Timeouts,
@@ -108,34 +136,12 @@ struct Fetch {
     tls_name: Host,
     party: Party,
     affinity: Affinity,
-    message: Message,
-    upload: Upload,
     replay: Option<Replay>,
     interim: Option<Interim>,
 }
 
-impl Fetch {
-    fn of(
-        origin: &Origin,
-        lane: Arc<Lane>,
-        mut request: OriginRequest,
-    ) -> Result<Fetch, OriginError> {
-        let tls_name = origin.sni.as_ref().unwrap_or(&request.host.host).clone();
-        let (party, viewer) = (request.party, request.connection);
-        let (interim, upload) = (request.interim.take(), Upload::default());
-        let (body, replay) = Replay::of(&request.method, request.body);
-        let mut message = compose(&lane.address, OriginRequest { body, ..request }, &upload)?;
-        if origin.access.is_some() {
-            authorize(&mut message, origin, &lane)?;
-        }
-        let timeouts = Timeouts::of(origin, message.headers());
-        let affinity = Affinity::of(viewer, message.headers());
-        Ok(Fetch { lane, timeouts, tls_name, party, affinity, message, upload, replay, interim })
-    }
-}
-
-/// Signs `message` for an origin that answers nobody else.
-fn authorize(message: &mut Message, origin: &Origin, lane: &Lane) -> Result<(), OriginError> {
+/// Signs `request` for an origin that answers nobody else.
+fn authorize(request: &mut Request, origin: &Origin, lane: &Lane) -> Result<(), OriginError> {
     let refuse = |why: &str| OriginError::Unreachable(format!("{}: {why}", lane.address));
     let Some(access) = &origin.access else { return Ok(()) };
     let key = lane.ways.credentials.current();
@@ -143,20 +149,22 @@ fn authorize(message: &mut Message, origin: &Origin, lane: &Lane) -> Result<(), 
     let is_ours = |name: &http::HeaderName| {
         origin.custom_headers.iter().any(|custom| custom.name.as_header() == name)
     };
-    let (method, uri) = (message.method().clone(), message.uri().clone());
-    let has_body = !http_body::Body::is_end_stream(message.body());
-    let target = uri.path_and_query().map_or("/", |target| target.as_str());
-    let (headers, plus) = (message.headers_mut(), origin.plus());
+    let target = request.escaped_target(&lane.address)?;
+    request.headers.insert(HOST, message::host_value(&request.host, &lane.address)?);
     // Some services check the signature against this host instead of `Host`.
-    headers.remove(X_FORWARDED_HOST);
-    let request = S3Request { method: &method, target, plus, headers, has_body };
+    request.headers.remove(X_FORWARDED_HOST);
+    request.forwarded_host = None;
+    let unsigned = S3Request {
+        method: &request.method,
+        target: target.as_str(),
+        plus: origin.plus(),
+        headers: &mut request.headers,
+        has_body: request.body.bytes() != Some(0),
+    };
     #[expect(clippy::disallowed_methods, reason = "the service compares the date with its clock")]
     let now = SystemTime::now();
-    let signed = sign_s3(request, &key, &access.region, now, is_ours);
-    let target = signed.map_err(|_| refuse("the node's AWS key is not valid in a header"))?;
-    let target = target.parse().map_err(|_| refuse("the target cannot be signed"))?;
-    *message.uri_mut() = target;
-    message.extensions_mut().remove::<Verbatim>();
+    let signed = sign_s3(unsigned, &key, &access.region, now, is_ours);
+    request.target = signed.map_err(|_| refuse("the node's AWS key is not valid in a header"))?;
     Ok(())
 }
 

@@ -1,8 +1,8 @@
 //! A request to an origin: it has a target in origin form, our `Host`, the framing for its body,
 //! and otherwise the fields that `serve` gave it.
 //!
-//! This module also tracks whether its body still moves, so that a slow upload does not count as a
-//! slow origin.
+//! For HTTP/2, this module also tracks whether its body still moves, so that a slow upload does not
+//! count as a slow origin.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -11,32 +11,87 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
-use http::header::{CONTENT_LENGTH, HOST, HeaderValue, TRANSFER_ENCODING};
+use http::header::{CONTENT_LENGTH, HOST, HeaderValue};
 use http::uri::{PathAndQuery, Uri};
-use http::{HeaderMap, HeaderName, Method, Request};
+use http::{HeaderMap, HeaderName, Method};
 use http_body::{Frame, SizeHint};
 use http_core::body::Measured;
+use http_core::framing::Length;
 use model::Authority;
 use model::url::escape;
-use ports::{Body, BodyError, Chunk, Interim, OriginError, OriginRequest};
+use ports::{Body, BodyError, Chunk, OriginError};
 
 pub(crate) const X_FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 
-/// A request to an origin, for hyper.
-pub(crate) type Message = Request<Outgoing>;
+/// A request in any version of HTTP. Its hosts and its length replace those in `headers`.
+pub(crate) struct Request {
+    pub(crate) method: Method,
+    pub(crate) host: Authority,
+    pub(crate) forwarded_host: Option<Authority>,
+    pub(crate) target: String,
+    pub(crate) headers: HeaderMap,
+    pub(crate) body: Body,
+}
 
-/// The target of a message whose `Uri` has characters escaped that the viewer did not escape, since
-/// a `Uri` cannot hold them.
-#[derive(Clone)]
-pub(crate) struct Verbatim(String);
+/// A request for HTTP/2.
+pub(crate) type Message = http::Request<Outgoing>;
 
-/// Gives `message` a placeholder that is as long as its [`Verbatim`] target, if it has one. Returns
-/// the bytes to write in place of the start of its request line.
-pub(crate) fn verbatim_start(message: &mut Message) -> Option<Bytes> {
-    let Verbatim(target) = message.extensions().get()?;
-    let start = [message.method().as_str(), " ", target].concat();
-    *message.uri_mut() = "/".repeat(target.len()).parse::<PathAndQuery>().ok()?.into();
-    Some(start.into())
+impl Request {
+    /// The length to state (RFC 9112 §6.3).
+    pub(crate) fn length(&self) -> Length {
+        match self.body {
+            // RFC 9110 §8.6: methods that expect content state that there is none.
+            Body::Empty if matches!(self.method, Method::POST | Method::PUT | Method::PATCH) => {
+                Length::Bytes(0)
+            }
+            Body::Empty => Length::Unsaid,
+            Body::Whole { bytes, .. } | Body::Stream { bytes: Some(bytes), .. } => {
+                Length::Bytes(bytes)
+            }
+            Body::Stream { bytes: None, .. } => Length::Chunked,
+        }
+    }
+
+    /// The target, with the characters escaped that a `Uri` cannot hold.
+    pub(crate) fn escaped_target(&self, address: &str) -> Result<PathAndQuery, OriginError> {
+        PathAndQuery::try_from(self.target.as_str())
+            .or_else(|_| escape(self.target.as_bytes(), b"\"<>`").try_into())
+            .map_err(|_| unfit("the target", address))
+    }
+
+    /// Converts it for HTTP/2 with the origin at `address`.
+    pub(crate) fn into_message(
+        self,
+        address: &str,
+        upload: &Upload,
+    ) -> Result<Message, OriginError> {
+        let target = self.escaped_target(address)?;
+        let length = self.length();
+        let Request { method, host, forwarded_host, target: _, mut headers, body } = self;
+        headers.insert(HOST, host_value(&host, address)?);
+        if let Some(asked) = forwarded_host {
+            headers.insert(X_FORWARDED_HOST, host_value(&asked, address)?);
+        }
+        match length {
+            Length::Bytes(bytes) => headers.insert(CONTENT_LENGTH, HeaderValue::from(bytes)),
+            Length::Unsaid | Length::Chunked => headers.remove(CONTENT_LENGTH),
+        };
+        let mut message = Message::new(Outgoing::new(body, upload.witness()));
+        *message.method_mut() = method;
+        *message.uri_mut() = Uri::from(target);
+        *message.headers_mut() = headers;
+        Ok(message)
+    }
+}
+
+/// `host` as a header for the origin at `address`.
+pub(crate) fn host_value(host: &Authority, address: &str) -> Result<HeaderValue, OriginError> {
+    HeaderValue::try_from(host.to_string()).map_err(|_| unfit("the host", address))
+}
+
+/// The error for a `part` of a request that cannot be sent to the origin at `address`.
+pub(crate) fn unfit(part: &str, address: &str) -> OriginError {
+    OriginError::Unreachable(format!("{part} for {address} is unfit"))
 }
 
 /// Tracks the progress of a request's body.
@@ -51,21 +106,16 @@ impl Upload {
         self.moved.swap(false, Relaxed)
     }
 
-    /// Whether hyper has finished with the body.
-    pub(crate) fn is_over(&self) -> bool {
-        Arc::strong_count(&self.moved) == 1
-    }
-
     /// The part that is attached to the body.
     pub(crate) fn witness(&self) -> Moved {
         Moved(Arc::clone(&self.moved))
     }
 }
 
-/// Attached to the body: it records each frame, and its drop means that the body is finished.
+/// Attached to the body: it records each frame.
 pub(crate) struct Moved(Arc<AtomicBool>);
 
-/// A body for hyper.
+/// The body of a [`Message`].
 pub(crate) struct Outgoing {
     body: Measured,
     witness: Moved,
@@ -102,64 +152,6 @@ impl http_body::Body for Outgoing {
 
     fn size_hint(&self) -> SizeHint {
         self.body.left().map_or_else(SizeHint::new, SizeHint::with_exact)
-    }
-}
-
-/// Converts `request` for the origin at `address`.
-pub(crate) fn compose(
-    address: &str,
-    request: OriginRequest,
-    upload: &Upload,
-) -> Result<Message, OriginError> {
-    let OriginRequest { method, host, forwarded_host, target, mut headers, body, .. } = request;
-    let refuse = |what| OriginError::Unreachable(format!("{what} for {address} is unfit"));
-    let (target, verbatim) = match PathAndQuery::try_from(target.as_str()) {
-        Ok(target) => (Ok(target), None),
-        Err(_) => (escape(target.as_bytes(), b"\"<>`").try_into(), Some(Verbatim(target))),
-    };
-    let target = target.map_err(|_| refuse("the target"))?;
-    let value =
-        |host: Authority| HeaderValue::try_from(host.to_string()).map_err(|_| refuse("the host"));
-    headers.insert(HOST, value(host)?);
-    if let Some(asked) = forwarded_host {
-        headers.insert(X_FORWARDED_HOST, value(asked)?);
-    }
-    frame(&mut headers, &method, &body);
-    let mut message = Request::new(Outgoing::new(body, upload.witness()));
-    *message.method_mut() = method;
-    *message.uri_mut() = Uri::from(target);
-    *message.headers_mut() = headers;
-    if let Some(verbatim) = verbatim {
-        message.extensions_mut().insert(verbatim);
-    }
-    Ok(message)
-}
-
-/// Has `interim` called with every interim response to `message` over HTTP/1.1.
-pub(crate) fn relay_interims(message: &mut Message, interim: Interim) {
-    hyper::ext::on_informational(message, move |head| {
-        interim(head.status(), head.headers().clone());
-    });
-}
-
-/// Sets the fields that delimit the body (RFC 9112 §6.3); without them, hyper would drop the
-/// chunked body of a `GET`.
-fn frame(headers: &mut HeaderMap, method: &Method, body: &Body) {
-    headers.remove(CONTENT_LENGTH);
-    headers.remove(TRANSFER_ENCODING);
-    match body {
-        Body::Empty => {
-            // RFC 9110 §8.6: methods that expect content state that there is none.
-            if [Method::POST, Method::PUT, Method::PATCH].contains(method) {
-                headers.insert(CONTENT_LENGTH, HeaderValue::from(0));
-            }
-        }
-        Body::Whole { bytes, .. } | Body::Stream { bytes: Some(bytes), .. } => {
-            headers.insert(CONTENT_LENGTH, HeaderValue::from(*bytes));
-        }
-        Body::Stream { bytes: None, .. } => {
-            headers.insert(TRANSFER_ENCODING, HeaderValue::from_static("chunked"));
-        }
     }
 }
 

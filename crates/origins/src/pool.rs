@@ -1,5 +1,5 @@
 //! The pool of connections to origins: it limits their number, and keeps idle ones for later
-//! requests. hyper-util's pools have no limit on connections and no queue.
+//! requests.
 //!
 //! Each origin has a lane, with a semaphore of slots and a stack of idle connections. A fetch takes
 //! a slot before it takes or opens a connection, and an idle connection is returned before its
@@ -19,30 +19,23 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use http::HeaderMap;
 use http_core::lock;
-use hyper::client::conn::http1::SendRequest;
-use model::origin::is_event_stream;
 use model::{Host, Origin, Party};
 use ports::OriginError;
 use tokio::sync::Semaphore;
 use tokio::time::{self, Instant};
-use tokio_util::task::AbortOnDropHandle;
 
 use crate::affinity::{Affinity, Owner};
+use crate::connection::Connection;
 use crate::destination::{Destination, Purpose};
-use crate::message::{Outgoing, Upload};
 use crate::names::Name;
 use crate::pool::shared::SharedLinks;
 use crate::pool::slots::{Permit, Slots};
-use crate::strict::Due;
+use crate::wait::Deadline;
 use crate::ways::Ways;
 
-/// How often expired idle connections are closed.
+/// How often idle connections are closed that have expired, or that the origin has closed.
 const SWEEP: Duration = Duration::from_secs(1);
-/// How long an idle connection may take to be ready: its task may not yet know that the last
-/// exchange is over.
-const READY: Duration = Duration::from_millis(10);
 
 /// All lanes.
 pub(crate) struct Pool {
@@ -156,20 +149,20 @@ impl Lane {
         party: Party,
         wait: Duration,
     ) -> Result<Slot, OriginError> {
-        let permit = self.slots.take(party, wait).await?;
+        let permit = match self.slots.try_take(party) {
+            Some(permit) => permit,
+            // Boxed, so that its timers do not enlarge the future of every request.
+            None => Box::pin(self.slots.take(party, wait)).await?,
+        };
         Ok(Slot { lane: Arc::clone(self), party, is_stream: false, permit })
     }
 
     /// An idle connection for requests to `host` that seems to be alive.
-    pub(crate) async fn reuse(&self, host: &Host, affinity: Affinity) -> Option<Link> {
+    pub(crate) fn reuse(&self, host: &Host, affinity: Affinity) -> Option<Box<Link>> {
         loop {
             let kept = self.take_idle(host, affinity)?;
-            if !kept.is_usable_at(Instant::now()) {
-                continue;
-            }
-            let mut link = kept.link;
-            if let Ok(Ok(())) = time::timeout(READY, link.sender.ready()).await {
-                return Some(link);
+            if kept.is_usable_at(Instant::now()) {
+                return Some(kept.link);
             }
         }
     }
@@ -195,31 +188,27 @@ pub(crate) struct Slot {
 }
 
 impl Slot {
-    /// The slot for the body of `response`: one for streams if it is one, and if there is room.
-    pub(crate) fn for_body(mut self, response: &HeaderMap) -> Slot {
-        if is_event_stream(response)
-            && let Some(permit) = self.lane.streams.try_take(self.party)
-        {
+    /// The slot for the body of a response: one for event streams if it is one, and there is room.
+    pub(crate) fn for_body(mut self, is_stream: bool) -> Slot {
+        if is_stream && let Some(permit) = self.lane.streams.try_take(self.party) {
             (self.permit, self.is_stream) = (permit, true);
         }
         self
     }
 
     /// Uses `link` with this right, and keeps it afterwards for as long as `keep`.
-    pub(crate) fn lease(self, link: Link, upload: Upload, keep: Duration) -> Lease {
-        Lease { link, upload, keep, slot: self }
+    pub(crate) fn lease(self, link: Box<Link>, keep: Duration) -> Lease {
+        Lease { link, keep, slot: self }
     }
 }
 
-/// An open connection and the task that drives it. Dropping it closes the connection.
+/// An open connection with HTTP/1.1. Dropping it closes the connection.
 pub(crate) struct Link {
     /// The host whose requests it is for; with TLS, other hosts may need another certificate.
     pub(crate) host: Option<Host>,
     pub(crate) owner: Owner,
-    pub(crate) sender: SendRequest<Outgoing>,
-    /// Must be notified before every request.
-    pub(crate) due: Due,
-    pub(crate) _driver: AbortOnDropHandle<()>,
+    pub(crate) connection: Connection,
+    pub(crate) deadline: Deadline,
 }
 
 impl Link {
@@ -230,8 +219,7 @@ impl Link {
 
 /// A connection in use. If it is dropped before its response was read completely, it is closed.
 pub(crate) struct Lease {
-    link: Link,
-    upload: Upload,
+    pub(crate) link: Box<Link>,
     keep: Duration,
     slot: Slot,
 }
@@ -243,12 +231,13 @@ impl Lease {
     }
 
     /// Returns the connection to the pool after its response was read completely, unless the origin
-    /// answered before it had received the whole request.
+    /// answered before it had received the whole request, or sent more than the response.
     pub(crate) fn give_back(self) {
-        let Lease { link, upload, keep, slot } = self;
+        let Lease { link, keep, slot } = self;
         // A stream's connection may be one more than the lane keeps.
         let has_room = !slot.is_stream || lock(&slot.lane.idle).len() < slot.lane.slots.free();
-        if upload.is_over() && !keep.is_zero() && link.owner != Owner::Nobody && has_room {
+        let is_wanted = !keep.is_zero() && link.owner != Owner::Nobody && has_room;
+        if is_wanted && link.connection.is_between_messages() {
             let kept = Idle { link, until: Instant::now() + keep };
             lock(&slot.lane.idle).push(kept);
         }
@@ -256,12 +245,12 @@ impl Lease {
 }
 
 struct Idle {
-    link: Link,
+    link: Box<Link>,
     until: Instant,
 }
 
 impl Idle {
     fn is_usable_at(&self, now: Instant) -> bool {
-        now < self.until && !self.link.sender.is_closed()
+        now < self.until && self.link.connection.is_quiet()
     }
 }

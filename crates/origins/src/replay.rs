@@ -32,7 +32,7 @@ struct Recording {
     rest: stream::Fuse<BodyStream>,
 }
 
-/// A request that may be repeated.
+/// A request over HTTP/2 that may be repeated.
 pub(super) struct Spare {
     head: Parts,
     body: Replay,
@@ -64,13 +64,24 @@ impl Replay {
         (body, Some(Replay(kept)))
     }
 
-    /// Copies the head of `message`, whose body this is.
+    /// The body again, unless too much of it is gone.
+    pub(super) fn body(self) -> Option<Body> {
+        match self.0 {
+            Kept::Copy(body) => Some(body),
+            Kept::Recorded(shared, bytes) => {
+                let Recording { read, rest, .. } = lock(&shared).take()?;
+                let stream = stream::iter(read?).map(Ok).chain(rest).boxed();
+                Some(Body::Stream { stream, bytes })
+            }
+        }
+    }
+
+    /// Copies the head of `message`, whose body this is, since h2 consumes it.
     pub(super) fn with_head(self, message: &Message) -> Spare {
         let (mut head, ()) = Request::new(()).into_parts();
         head.method = message.method().clone();
         head.uri = message.uri().clone();
         head.headers = message.headers().clone();
-        head.extensions = message.extensions().clone();
         Spare { head, body: self }
     }
 }
@@ -78,14 +89,7 @@ impl Replay {
 impl Spare {
     /// The request again, unless too much of its body is gone.
     pub(super) fn message(self, upload: &Upload) -> Option<Message> {
-        let body = match self.body.0 {
-            Kept::Copy(body) => body,
-            Kept::Recorded(shared, bytes) => {
-                let Recording { read, rest, .. } = lock(&shared).take()?;
-                let stream = stream::iter(read?).map(Ok).chain(rest).boxed();
-                Body::Stream { stream, bytes }
-            }
-        };
+        let body = self.body.body()?;
         Some(Request::from_parts(self.head, Outgoing::new(body, upload.witness())))
     }
 }

@@ -16,6 +16,8 @@ use tokio::time::timeout;
 
 use self::support::*;
 
+mod differential;
+mod exchanges;
 mod fetches;
 mod origins;
 mod origins_http2;

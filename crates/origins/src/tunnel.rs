@@ -16,59 +16,50 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
+use http::StatusCode;
 use http::header::SEC_WEBSOCKET_ACCEPT;
-use http::{Response, StatusCode};
 use http_core::websocket;
-use hyper::body::Incoming;
-use hyper_util::rt::TokioIo;
 use model::limits::websockets;
 use ports::{BodyError, BodyStream, Chunk, OriginAnswer, OriginError};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{self, Instant};
-use tokio_util::either::Either;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::Fetch;
-use super::http1::{answer, connect, send};
+use super::http1::{Sender, answer, connect, exchange};
+use crate::message::Request;
 use crate::pool::Slot;
-use crate::stream::Stream;
-use crate::strict::Strict;
+use crate::stream::{Stream, tcp};
 
 /// Asks an origin for a WebSocket, through which it then gets what the viewer has `sent`.
-pub(super) async fn open(fetch: Fetch, sent: BodyStream) -> Result<OriginAnswer, OriginError> {
-    let Fetch { lane, timeouts, tls_name, party, mut message, upload, .. } = fetch;
-    let accept = websocket::ask(message.headers_mut());
+pub(super) async fn open(
+    fetch: Fetch,
+    mut request: Request,
+    sent: BodyStream,
+) -> Result<OriginAnswer, OriginError> {
+    let Fetch { lane, timeouts, tls_name, party, .. } = fetch;
+    let accept = websocket::ask(&mut request.headers);
+    let mut sender = Sender::new(request, &lane.address)?;
     let slot = lane.slot(party, timeouts.connection).await?;
     let mut link = connect(&lane, &tls_name, timeouts).await?;
     let wait = timeouts.begin();
-    let response = send(&mut link, message, &upload, wait).await;
-    let response = response.map_err(|failure| failure.explain(&lane))?;
-    if response.status() != StatusCode::SWITCHING_PROTOCOLS {
-        return answer(slot.lease(link, upload, Duration::ZERO), response, wait);
+    let head = exchange(&mut link, &mut sender, None, &wait).await;
+    let head = head.map_err(|failure| failure.explain(&lane, &wait))?;
+    if head.status != StatusCode::SWITCHING_PROTOCOLS {
+        return answer(slot.lease(link, Duration::ZERO), sender, head, wait);
     }
-    if !websocket::is_opened(response.headers(), &accept) {
+    if !websocket::is_opened(&head.headers, &accept) {
         let why = format!("{} switched to another protocol than WebSocket", lane.address);
         return Err(OriginError::Unusable(why));
     }
-    let mut headers = response.headers().clone();
+    let mut headers = head.headers;
     headers.remove(SEC_WEBSOCKET_ACCEPT);
-    let (stream, first) = taken_over(response).await.map_err(|error| {
-        OriginError::Unusable(format!("{} left after its 101: {error}", lane.address))
-    })?;
+    let (stream, first) = link.connection.into_parts();
     let tunnel = Arc::new(Tunnel::new(stream, slot));
     let body = tunnel.receive(first, Arc::clone(&tunnel).begin_to_send(sent));
     let status = StatusCode::SWITCHING_PROTOCOLS;
     Ok(OriginAnswer { status, headers, body_bytes: None, body })
-}
-
-/// The connection behind a 101, with the bytes that have already arrived after it.
-async fn taken_over(response: Response<Incoming>) -> hyper::Result<(Stream, Bytes)> {
-    let upgraded = hyper::upgrade::on(response).await?;
-    let parts = upgraded.downcast::<TokioIo<Strict>>().expect("`connect` made it");
-    // Copied, since it would keep hyper's buffer in memory.
-    let first = Bytes::copy_from_slice(&parts.read_buf);
-    Ok((parts.io.into_inner().into_stream(), first))
 }
 
 /// Both directions share the connection; the last one closes it.
@@ -205,10 +196,7 @@ impl Drop for Tunnel {
     fn drop(&mut self) {
         if self.ended.load(Relaxed) < 2 {
             // The origin gets a reset. Fails only if the connection is already gone.
-            let _ = match &*self.stream() {
-                Either::Left(tcp) => tcp.set_zero_linger(),
-                Either::Right(tls) => tls.get_ref().0.set_zero_linger(),
-            };
+            let _ = tcp(&self.stream()).set_zero_linger();
         }
     }
 }

@@ -1,12 +1,13 @@
 //! How long we wait for an origin.
 
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use http::HeaderMap;
 use http_core::fields::KEEP_ALIVE;
 use model::Origin;
-use model::origin::is_event_stream;
-use tokio::time::Instant;
+use tokio::time::{self, Instant, Sleep};
 
 /// How much earlier than the origin we give up an idle connection, so that no request is on its way
 /// when the origin closes it.
@@ -59,9 +60,9 @@ impl Timeouts {
         Wait { response: self.head, end }
     }
 
-    /// The wait for the body, once `wait` has brought a head with the headers `response`.
-    pub(crate) fn for_body(self, wait: Wait, response: &HeaderMap) -> Wait {
-        Wait { response: if is_event_stream(response) { self.events } else { self.body }, ..wait }
+    /// The wait for the body, once `wait` has brought the head of an event stream or another response.
+    pub(crate) fn for_body(self, wait: Wait, is_stream: bool) -> Wait {
+        Wait { response: if is_stream { self.events } else { self.body }, ..wait }
     }
 }
 
@@ -76,7 +77,11 @@ pub(crate) struct Wait {
 impl Wait {
     /// Until when the next piece must arrive, if we begin to wait for it now.
     pub(crate) fn due(&self) -> Instant {
-        let due = Instant::now() + self.response;
+        self.due_from(Instant::now())
+    }
+
+    fn due_from(&self, now: Instant) -> Instant {
+        let due = now + self.response;
         self.end.map_or(due, |(end, _)| due.min(end))
     }
 
@@ -96,9 +101,57 @@ impl Wait {
     }
 }
 
+/// The deadline of one connection, which costs nothing until there is something to wait for.
+///
+/// Its timer stays queued while the deadline only moves later, and is set again if it fires early.
+#[derive(Default)]
+pub(crate) struct Deadline {
+    due: Option<Instant>,
+    timer: Option<Pin<Box<Sleep>>>,
+}
+
+impl Deadline {
+    /// Lets the time count from the next poll.
+    pub(crate) fn restart(&mut self) {
+        self.due = None;
+    }
+
+    /// Ready once `wait` has run out.
+    pub(crate) fn poll_expired(&mut self, wait: &Wait, cx: &mut Context<'_>) -> Poll<()> {
+        let now = Instant::now();
+        let due = *self.due.get_or_insert_with(|| wait.due_from(now));
+        // A timer is never ready in a task that has used up tokio's budget on a busy socket.
+        if due <= now {
+            return Poll::Ready(());
+        }
+        let timer = self.timer.get_or_insert_with(|| Box::pin(time::sleep_until(due)));
+        if timer.deadline() <= due {
+            ready!(timer.as_mut().poll(cx));
+        }
+        timer.as_mut().reset(due);
+        timer.as_mut().poll(cx)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn reused_deadline_expires_on_time_whether_it_moves_earlier_or_later() {
+        let mut deadline = Deadline::default();
+        let wait = |seconds| Wait { response: Duration::from_secs(seconds), end: None };
+        for (abandoned, awaited) in [(5, 9), (9, 5), (5, 5)] {
+            deadline.restart();
+            let mut cx = Context::from_waker(std::task::Waker::noop());
+            assert!(deadline.poll_expired(&wait(abandoned), &mut cx).is_pending());
+            time::advance(Duration::from_secs(1)).await;
+            deadline.restart();
+            let start = Instant::now();
+            std::future::poll_fn(|cx| deadline.poll_expired(&wait(awaited), cx)).await;
+            assert_eq!(start.elapsed().as_secs(), awaited);
+        }
+    }
 
     #[test]
     fn keep_alive_timeout_of_the_origin_only_shortens_ours() {

@@ -136,3 +136,34 @@ fn a_body_of_known_length_ends_after_that_many_bytes() {
     assert_eq!((&input[..], decoder.is_over()), (&b"ef"[..], true));
     assert!(Decoder::of(Length::Unsaid).is_over() && Decoder::of(Length::Bytes(0)).is_over());
 }
+
+#[test]
+fn response_may_pad_sizes_and_have_any_extensions_within_the_limit() {
+    let extension = End::Flawed(Flaw::ChunkExtension);
+    let long = |bytes: usize| format!("1;{}", "a".repeat(bytes - 1));
+    for (line, expect) in [
+        ("1 \t", End::Over),
+        ("00000000000000000001", End::Over),
+        ("1 ;", End::Over),
+        ("1;a=\"", End::Over),
+        (&long(CHUNK_EXTENSIONS_BYTES_MAX), End::Over),
+        (&long(CHUNK_EXTENSIONS_BYTES_MAX + 1), extension),
+        (&"0".repeat(2 * CHUNK_EXTENSIONS_BYTES_MAX), extension),
+        ("1 1", extension),
+        ("1;a\rb", extension),
+        ("1;a\nb", End::Flawed(Flaw::LineEnd)),
+        (" 1", End::Flawed(Flaw::ChunkSize)),
+        ("10000000000000001", End::Flawed(Flaw::ChunkSize)),
+    ] {
+        let mut input = BytesMut::from(format!("{line}\r\nx\r\n0\r\n\r\n").as_bytes());
+        let (_, _, end) = read(&mut Decoder::of_response(Length::Chunked), &mut input);
+        assert_eq!(end, expect, "{line:.40}");
+    }
+}
+
+#[test]
+fn padding_in_a_response_does_not_count_as_extensions() {
+    let body = "1  \r\nx\r\n".repeat(CHUNK_EXTENSIONS_BYTES_MAX) + "0\r\n\r\n";
+    let mut input = BytesMut::from(body.as_bytes());
+    assert_eq!(read(&mut Decoder::of_response(Length::Chunked), &mut input).2, End::Over);
+}

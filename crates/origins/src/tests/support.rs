@@ -25,7 +25,7 @@ pub(super) fn chunks(parts: &[&'static str]) -> Vec<Result<Chunk, BodyError>> {
 pub(super) fn broken_stream(parts: &[&'static str]) -> BodyStream {
     let mut chunks = chunks(parts);
     chunks.push(Err(BodyError::Broken("on purpose".into())));
-    // hyper writes its buffer when it has to wait, so the viewer gets the parts.
+    // A sender writes its buffer when it has to wait, so the peer gets the parts.
     stream::iter(chunks)
         .then(|chunk| async move {
             tokio::task::yield_now().await;
