@@ -1,9 +1,12 @@
-//! HTTP/1: requests with their bodies, and the heads of responses.
+//! HTTP/1: requests and responses, with their bodies.
 
-use bytes::{Buf, Bytes, BytesMut};
+use bytes::{Bytes, BytesMut};
 use gateway::fuzzing::{Event, http1_requests};
-use http_core::response;
-use http_core::scan::{Hopeless, Scan};
+use http::{HeaderMap, Method};
+use http_core::chunked::{Decoder, Found};
+use http_core::flaw::Flaw;
+use http_core::response::Head;
+use http_core::scan::Scan;
 use model::limits::HEADER_FIELDS_MAX;
 use model::limits::origins::RESPONSE_FIELDS_MAX;
 
@@ -27,15 +30,15 @@ pub fn check(input: &[u8]) {
             assert_eq!(fields.count(), headers.len(), "httparse finds other fields");
         }
     }
-    if let Ok(Some(bytes)) = parse_in_pieces(input, response_head) {
-        // hyper reads the head with httparse once we have accepted it.
-        let mut fields = [httparse::EMPTY_HEADER; RESPONSE_FIELDS_MAX];
-        let mut config = httparse::ParserConfig::default();
-        config.allow_spaces_after_header_name_in_responses(true);
-        if let Ok(theirs) = config.parse_response(&mut httparse::Response::new(&mut fields), input)
-        {
-            assert_eq!(theirs, httparse::Status::Complete(bytes), "httparse finds another end");
-        }
+    let (responses, _) = parse_in_pieces(input, |pieces| {
+        let mut responses = Vec::new();
+        let end = read_responses(pieces, &mut responses);
+        (responses, end)
+    });
+    let mut start = 0;
+    for response in &responses {
+        check_response(response, &input[start..]);
+        start = response.end.unwrap_or(input.len());
     }
 }
 
@@ -61,17 +64,93 @@ pub(crate) fn check_request(event: &Event) {
     assert!(!headers.contains_key("content-length") || !headers.contains_key("transfer-encoding"));
 }
 
-/// Where the first head of a response ends, if it is complete.
-fn response_head(pieces: &[Bytes]) -> Result<Option<usize>, Hopeless> {
-    let (mut scan, mut input) = (Scan::response(), BytesMut::new());
+/// A response as far as it has arrived.
+#[derive(Debug, PartialEq)]
+struct Response {
+    head: Head,
+    head_bytes: usize,
+    content: Vec<u8>,
+    trailers: Option<HeaderMap>,
+    /// Its end in the input, once it is complete.
+    end: Option<usize>,
+}
+
+/// Reads `pieces` as the responses to `GET`s on one connection.
+fn read_responses(pieces: &[Bytes], responses: &mut Vec<Response>) -> Result<(), Flaw> {
+    let mut scan = Scan::response();
+    let mut input = BytesMut::new();
+    let mut body: Option<Decoder> = None;
+    let mut arrived = 0;
     for piece in pieces {
         input.extend_from_slice(piece);
-        if let Some(range) = scan.advance(&input)? {
-            input.truncate(range.end);
-            input.advance(range.start);
-            response::check(&input.freeze()).map_err(Hopeless::Flawed)?;
-            return Ok(Some(range.end));
+        arrived += piece.len();
+        loop {
+            let (Some(decoder), Some(response)) = (&mut body, responses.last_mut()) else {
+                let Some(head) = Head::take(&mut scan, &mut input)? else { break };
+                let start = responses.last().and_then(|last| last.end).unwrap_or(0);
+                let head_bytes = arrived - input.len() - start;
+                body = Some(head.decoder(&Method::GET));
+                responses.push(Response {
+                    head,
+                    head_bytes,
+                    content: Vec::new(),
+                    trailers: None,
+                    end: None,
+                });
+                continue;
+            };
+            match decoder.next(&mut input)? {
+                Found::Data(data) => response.content.extend_from_slice(&data),
+                Found::Trailers(trailers) => response.trailers = Some(trailers),
+                Found::End => {
+                    response.end = Some(arrived - input.len());
+                    body = None;
+                }
+                Found::More => break,
+            }
         }
     }
-    Ok(None)
+    Ok(())
+}
+
+/// Checks that httparse finds `response` at the start of `input` too.
+fn check_response(response: &Response, input: &[u8]) {
+    let Response { head, head_bytes, content, end, .. } = response;
+    let mut fields = [httparse::EMPTY_HEADER; RESPONSE_FIELDS_MAX];
+    let mut theirs = httparse::Response::new(&mut fields);
+    let mut config = httparse::ParserConfig::default();
+    config.allow_spaces_after_header_name_in_responses(true);
+    let parsed = config.parse_response(&mut theirs, input);
+    assert_eq!(parsed, Ok(httparse::Status::Complete(*head_bytes)), "httparse finds another end");
+    assert_eq!(theirs.code, Some(head.status.as_u16()));
+    assert_eq!(theirs.headers.len(), head.headers.len(), "httparse finds other fields");
+    for field in &*theirs.headers {
+        assert!(head.headers.get_all(field.name).iter().any(|value| value == field.value));
+    }
+    let body = &input[*head_bytes..];
+    let decoder = head.decoder(&Method::GET);
+    match (decoder.left(), end) {
+        (Some(bytes), Some(_)) => {
+            assert!(content.len() as u64 == bytes && body.starts_with(content));
+        }
+        (None, Some(_)) => assert!(dechunk(body).is_none_or(|theirs| theirs == *content)),
+        (_, None) => assert!(!decoder.is_endless() || body == content),
+    }
+}
+
+/// The content of a complete chunked `body`, unless httparse refuses one of its sizes.
+fn dechunk(mut body: &[u8]) -> Option<Vec<u8>> {
+    let mut content = Vec::new();
+    loop {
+        let httparse::Status::Complete((line, size)) = httparse::parse_chunk_size(body).ok()?
+        else {
+            panic!("httparse finds no last chunk");
+        };
+        if size == 0 {
+            return Some(content);
+        }
+        let (data, rest) = body[line..].split_at(usize::try_from(size).ok()?);
+        content.extend_from_slice(data);
+        body = rest.strip_prefix(b"\r\n").expect("a chunk ends in CRLF");
+    }
 }
