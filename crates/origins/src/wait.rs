@@ -60,7 +60,7 @@ impl Timeouts {
         Wait { response: self.head, end }
     }
 
-    /// The wait for the body, once `wait` has brought the head of an event stream or another response.
+    /// The wait for the body, which may be an event stream, once `wait` has brought its head.
     pub(crate) fn for_body(self, wait: Wait, is_stream: bool) -> Wait {
         Wait { response: if is_stream { self.events } else { self.body }, ..wait }
     }
