@@ -1,6 +1,8 @@
 //! Parses field lines strictly (RFC 9112 §5): no folding, no control characters, and in a
 //! request no space before the colon. Values share the memory of the bytes that were read.
 
+mod common;
+
 use bytes::Bytes;
 use http::header::{self, HeaderName};
 use http::{HeaderMap, HeaderValue};
@@ -38,7 +40,10 @@ pub fn parse(lines: &Bytes) -> Result<HeaderMap, Flaw> {
     for line in split(lines) {
         let (name, value) = line?;
         bytes += name.len() + value.len();
-        let name = HeaderName::from_bytes(name).map_err(|_| Flaw::FieldName)?;
+        let name = match common::request_name(name) {
+            Some(name) => name,
+            None => HeaderName::from_bytes(name).map_err(|_| Flaw::FieldName)?,
+        };
         append(&mut fields, name, lines.slice_ref(value))?;
     }
     let fits = fields.len() <= HEADER_FIELDS_MAX && bytes <= HEADER_BYTES_MAX;
