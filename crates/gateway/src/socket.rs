@@ -12,6 +12,7 @@ use ports::Mirrored;
 use rustix::fs::sendfile;
 use rustix::io::retry_on_intr;
 use rustix::net::{SendFlags, send};
+use rustls::ServerConnection;
 use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf};
 use tokio::net::TcpStream;
@@ -27,6 +28,12 @@ pub(crate) trait Socket: AsyncRead + AsyncWrite + Unpin + Send + 'static {
 
     /// The TCP connection, if no layer changes what is written.
     fn plain(&self) -> Option<&Tcp> {
+        None
+    }
+
+    /// The TLS connection, if that is the top layer. What is written to it leaves with the next
+    /// write or flush of the socket.
+    fn tls(&mut self) -> Option<&mut ServerConnection> {
         None
     }
 }
@@ -131,5 +138,9 @@ impl<S: Socket> Socket for TlsStream<S> {
 
     fn keep_unsent(&self, bytes: u32) {
         self.get_ref().0.keep_unsent(bytes);
+    }
+
+    fn tls(&mut self) -> Option<&mut ServerConnection> {
+        Some(self.get_mut().1)
     }
 }

@@ -3,9 +3,12 @@
 //! h2 writes and flushes each DATA frame by itself, which would cost a TLS record and a system call
 //! for every response. So its flushes are ignored, and the connection's task flushes once h2 has
 //! nothing more to do.
+//!
+//! rustls copies what it encrypts. So with TLS, each record is encrypted as soon as it is full,
+//! straight from h2's slices, and only what is left over is copied here.
 
 use std::cell::Cell;
-use std::io::{self, IoSlice};
+use std::io::{self, IoSlice, Write};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, ready};
@@ -15,8 +18,12 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use crate::socket::Socket;
 
-/// Four full TLS records, which is what rustls takes at once.
-const BATCH_BYTES: usize = 64 * 1024;
+/// Bytes of content in a full TLS record (RFC 8446 §5.1).
+const RECORD_BYTES: usize = 16 * 1024;
+/// Bytes for one write.
+const BATCH_BYTES: usize = 4 * RECORD_BYTES;
+/// Bytes that rustls may keep: a batch, with the headers and tags of its records.
+const ENCRYPTED_BYTES_MAX: usize = BATCH_BYTES + 256;
 
 thread_local! {
     /// A connection borrows the buffer while it has output, so an idle one has none.
@@ -34,12 +41,17 @@ struct Shared<S> {
     batch: Vec<u8>,
     /// Bytes of `batch` that `stream` has taken.
     written: usize,
+    /// Bytes that were encrypted since `stream` was last flushed.
+    encrypted: usize,
     is_flushed: bool,
 }
 
 /// Both ends of `stream`.
-pub(crate) fn split<S: Socket>(stream: S) -> (Batched<S>, Flusher<S>) {
-    let shared = Shared { stream, batch: Vec::new(), written: 0, is_flushed: true };
+pub(crate) fn split<S: Socket>(mut stream: S) -> (Batched<S>, Flusher<S>) {
+    if let Some(tls) = stream.tls() {
+        tls.set_buffer_limit(Some(ENCRYPTED_BYTES_MAX));
+    }
+    let shared = Shared { stream, batch: Vec::new(), written: 0, encrypted: 0, is_flushed: true };
     let shared = Arc::new(Mutex::new(shared));
     (Batched(Arc::clone(&shared)), Flusher(shared))
 }
@@ -56,10 +68,41 @@ impl<S: Socket> Shared<S> {
         if !self.is_flushed {
             ready!(self.poll_drain(cx))?;
             SPARE.set(std::mem::take(&mut self.batch));
-            ready!(Pin::new(&mut self.stream).poll_flush(cx))?;
+            ready!(self.poll_flush_stream(cx))?;
             self.is_flushed = true;
         }
         Poll::Ready(Ok(()))
+    }
+
+    fn poll_flush_stream(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        ready!(Pin::new(&mut self.stream).poll_flush(cx))?;
+        self.encrypted = 0;
+        Poll::Ready(Ok(()))
+    }
+
+    /// Encrypts the full records that the batch and `slices` make, and returns how many bytes of
+    /// `slices` are in them.
+    fn encrypt(&mut self, slices: &[IoSlice<'_>]) -> io::Result<usize> {
+        let Some(tls) = self.stream.tls() else { return Ok(0) };
+        // h2 passes at most two: what it has encoded, and the content of a DATA frame.
+        let slice = |at: usize| slices.get(at).map_or(&[][..], |slice| &slice[..]);
+        let parts = [&self.batch[self.written..], slice(0), slice(1)];
+        let bytes = parts.iter().map(|part| part.len()).sum::<usize>();
+        let mut left = (bytes - bytes % RECORD_BYTES).min(BATCH_BYTES - self.encrypted);
+        if left == 0 {
+            return Ok(0);
+        }
+        let records = parts.map(|part| {
+            let part = &part[..part.len().min(left)];
+            left -= part.len();
+            IoSlice::new(part)
+        });
+        let taken = tls.writer().write_vectored(&records)?;
+        let of_batch = taken.min(parts[0].len());
+        self.encrypted += taken;
+        self.batch.drain(..self.written + of_batch);
+        self.written = 0;
+        Ok(taken - of_batch)
     }
 
     fn poll_drain(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -100,6 +143,9 @@ impl<S: Socket> AsyncWrite for Batched<S> {
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let shared = &mut *lock(&self.0);
+        if shared.encrypted == BATCH_BYTES {
+            ready!(shared.poll_flush_stream(cx))?;
+        }
         if shared.batch.len() == BATCH_BYTES {
             ready!(shared.poll_drain(cx))?;
         }
@@ -107,13 +153,17 @@ impl<S: Socket> AsyncWrite for Batched<S> {
             shared.batch = SPARE.take();
             shared.batch.reserve_exact(BATCH_BYTES);
         }
-        let before = shared.batch.len();
-        for slice in slices {
-            let room = BATCH_BYTES - shared.batch.len();
-            shared.batch.extend_from_slice(&slice[..slice.len().min(room)]);
-        }
         shared.is_flushed = false;
-        Poll::Ready(Ok(shared.batch.len() - before))
+        let encrypted = shared.encrypt(slices)?;
+        let before = shared.batch.len();
+        let mut skip = encrypted;
+        for slice in slices {
+            let rest = slice.get(skip..).unwrap_or_default();
+            skip = skip.saturating_sub(slice.len());
+            let room = BATCH_BYTES - shared.batch.len();
+            shared.batch.extend_from_slice(&rest[..rest.len().min(room)]);
+        }
+        Poll::Ready(Ok(encrypted + shared.batch.len() - before))
     }
 
     fn is_write_vectored(&self) -> bool {
