@@ -1,12 +1,13 @@
 //! What the heads of HTTP/2 and HTTP/3 have in common: no start line, no fields about a connection,
 //! and cookies in several fields.
 
-use http::header::{COOKIE, DATE, EXPECT, HOST, HeaderValue, TE};
+use http::header::{COOKIE, DATE, EXPECT, HOST, HeaderValue};
 use http::{HeaderMap, Method, StatusCode, Version};
-use http_core::fields::{PROXY_CONNECTION, disconnect};
+use http_core::fields::disconnect;
 use http_core::websocket::{self, WEBSOCKET};
 use ports::Body;
 
+use crate::names::Present;
 use crate::refusal::Refusal;
 use crate::response::{self, Delimiter};
 use crate::target;
@@ -77,8 +78,9 @@ pub(crate) fn settle(method: &Method, answer: serve::Response) -> serve::Respons
         status => status,
     };
     let delimiter = response::delimiter(method, Version::HTTP_2, status, &body);
-    response::settle(&mut headers, method, status, &body, delimiter);
-    if !headers.contains_key(DATE)
+    let present = Present::of(&headers);
+    response::settle(&mut headers, present, method, status, &body, delimiter);
+    if !present.date
         && let Ok(date) = HeaderValue::try_from(response::date())
     {
         headers.insert(DATE, date);
@@ -88,7 +90,7 @@ pub(crate) fn settle(method: &Method, answer: serve::Response) -> serve::Respons
         Delimiter::Length(_) | Delimiter::Chunks | Delimiter::Close => body,
     };
     // The other fields about the connection are already gone.
-    if headers.keys().any(|name| name == TE || name == PROXY_CONNECTION) {
+    if present.hop {
         disconnect(&mut headers);
     }
     serve::Response { status, headers: headers.into(), body, delivery }

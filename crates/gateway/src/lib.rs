@@ -23,6 +23,7 @@ mod refusal;
 mod clock;
 mod uptake;
 mod interims;
+mod names;
 mod target;
 mod output;
 mod huffman;

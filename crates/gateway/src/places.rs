@@ -284,10 +284,9 @@ impl Seat {
 
     /// Records the end of a response.
     fn rest(&self) {
-        let now = self.now();
         let end = |answers| match answers {
             GONE => None,
-            1 => Some(RESTS | now),
+            1 => Some(RESTS | self.now()),
             answers => Some(answers - 1),
         };
         let _ = self.doing.fetch_update(AcqRel, Acquire, end);

@@ -9,6 +9,8 @@ use http::header::{
 use http::{HeaderMap, Method, StatusCode, Version};
 use ports::Body;
 
+use crate::names::Present;
+
 /// Fields about the connection.
 static OURS: [HeaderName; 4] =
     [CONNECTION, TRANSFER_ENCODING, UPGRADE, HeaderName::from_static("keep-alive")];
@@ -46,13 +48,15 @@ pub(crate) fn delimiter(
 /// length. Returns whether the fields asked to close the connection.
 pub(crate) fn settle(
     headers: &mut HeaderMap,
+    present: Present,
     method: &Method,
     status: StatusCode,
     body: &Body,
     delimiter: Delimiter,
 ) -> After {
-    let closes = headers.get(CONNECTION).is_some_and(|value| value == "close");
-    if headers.keys().any(|name| OURS.contains(name)) {
+    let closes =
+        present.connection && headers.get(CONNECTION).is_some_and(|value| value == "close");
+    if present.connection {
         OURS.iter().for_each(|name| drop(headers.remove(name)));
     }
     match delimiter {
@@ -61,7 +65,9 @@ pub(crate) fn settle(
             announce(headers, body);
         }
         Delimiter::NoBody | Delimiter::Chunks | Delimiter::Close => {
-            headers.remove(CONTENT_LENGTH);
+            if present.content_length {
+                headers.remove(CONTENT_LENGTH);
+            }
         }
     }
     if closes { After::Close } else { After::Keep }

@@ -5,7 +5,6 @@
 
 use std::borrow::Cow;
 
-use bytes::Bytes;
 use http::{HeaderMap, Method, Version, header};
 use model::limits::URL_BYTES_MAX;
 
@@ -22,7 +21,7 @@ pub(crate) struct Target {
 
 /// Parses the target of a request with `method` and `headers`.
 pub(crate) fn parse(
-    target: &Bytes,
+    target: &[u8],
     method: &Method,
     version: Version,
     headers: &HeaderMap,
@@ -131,6 +130,7 @@ impl<'a> Absolute<'a> {
 
 #[cfg(test)]
 mod tests {
+    use bytes::Bytes;
     use http_core::fields;
 
     use super::*;

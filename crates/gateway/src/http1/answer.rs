@@ -1,6 +1,6 @@
 //! Writes the head of a response to a viewer.
 
-use bytes::{BufMut, BytesMut};
+use bytes::BytesMut;
 use http::header::DATE;
 use http::{HeaderMap, StatusCode, Version};
 use model::fields::{Common, Patched};
@@ -21,7 +21,7 @@ pub(crate) fn write(
         field(out, b"date", date().as_bytes());
     }
     if delimiter == Delimiter::Chunks {
-        out.put_slice(b"transfer-encoding: chunked\r\n");
+        out.extend_from_slice(b"transfer-encoding: chunked\r\n");
     }
     end(out, version, after);
 }
@@ -49,18 +49,18 @@ pub(crate) fn write_patched(
 
 fn end(out: &mut BytesMut, version: Version, after: After) {
     match (after, version) {
-        (After::Close, _) => out.put_slice(b"connection: close\r\n"),
-        (After::Switch, _) => out.put_slice(b"connection: upgrade\r\n"),
-        (After::Keep, Version::HTTP_10) => out.put_slice(b"connection: keep-alive\r\n"),
+        (After::Close, _) => out.extend_from_slice(b"connection: close\r\n"),
+        (After::Switch, _) => out.extend_from_slice(b"connection: upgrade\r\n"),
+        (After::Keep, Version::HTTP_10) => out.extend_from_slice(b"connection: keep-alive\r\n"),
         (After::Keep, _) => {}
     }
-    out.put_slice(b"\r\n");
+    out.extend_from_slice(b"\r\n");
 }
 
 /// Writes an interim head (RFC 9110 §15.2).
 pub(crate) fn write_interim(out: &mut BytesMut, status: StatusCode, headers: &HeaderMap) {
     start(out, status, headers);
-    out.put_slice(b"\r\n");
+    out.extend_from_slice(b"\r\n");
 }
 
 /// Writes the trailers and the end of a chunked body.
@@ -68,13 +68,10 @@ pub(crate) fn write_trailers(out: &mut BytesMut, trailers: &HeaderMap) {
     for (name, value) in trailers {
         field(out, name.as_ref(), value.as_bytes());
     }
-    out.put_slice(b"\r\n");
+    out.extend_from_slice(b"\r\n");
 }
 
 fn start(out: &mut BytesMut, status: StatusCode, headers: &HeaderMap) {
-    let bytes: usize =
-        headers.iter().map(|(name, value)| name.as_str().len() + value.len() + 4).sum();
-    out.reserve(bytes + 192);
     status_line(out, status);
     for (name, value) in headers {
         field(out, name.as_ref(), value.as_bytes());
@@ -82,18 +79,18 @@ fn start(out: &mut BytesMut, status: StatusCode, headers: &HeaderMap) {
 }
 
 fn status_line(out: &mut BytesMut, status: StatusCode) {
-    out.put_slice(b"HTTP/1.1 ");
-    out.put_slice(status.as_str().as_bytes());
-    out.put_slice(b" ");
-    out.put_slice(status.canonical_reason().unwrap_or_default().as_bytes());
-    out.put_slice(b"\r\n");
+    out.extend_from_slice(b"HTTP/1.1 ");
+    out.extend_from_slice(status.as_str().as_bytes());
+    out.extend_from_slice(b" ");
+    out.extend_from_slice(status.canonical_reason().unwrap_or_default().as_bytes());
+    out.extend_from_slice(b"\r\n");
 }
 
 fn field(out: &mut BytesMut, name: &[u8], value: &[u8]) {
-    out.put_slice(name);
-    out.put_slice(b": ");
-    out.put_slice(value);
-    out.put_slice(b"\r\n");
+    out.extend_from_slice(name);
+    out.extend_from_slice(b": ");
+    out.extend_from_slice(value);
+    out.extend_from_slice(b"\r\n");
 }
 
 #[cfg(test)]
@@ -105,6 +102,7 @@ mod tests {
     use ports::Body;
 
     use super::*;
+    use crate::names::Present;
     use crate::response::{delimiter, settle};
 
     fn streamed() -> Body {
@@ -138,7 +136,7 @@ mod tests {
         for (status, length) in [(200, Some("3")), (404, Some("3")), (204, None), (304, None)] {
             let (mut headers, status) = (HeaderMap::new(), StatusCode::from_u16(status).unwrap());
             let delimiter = delimiter(&Method::HEAD, Version::HTTP_11, status, &whole);
-            settle(&mut headers, &Method::HEAD, status, &whole, delimiter);
+            settle(&mut headers, Present::default(), &Method::HEAD, status, &whole, delimiter);
             let said = headers.get(CONTENT_LENGTH).map(|value| value.to_str().unwrap());
             assert_eq!(said, length, "{status}");
         }
@@ -173,7 +171,8 @@ mod tests {
             headers.append(name, HeaderValue::from_static(value));
         }
         let ok = StatusCode::OK;
-        let after = settle(&mut headers, &Method::GET, ok, &streamed(), Delimiter::Chunks);
+        let present = Present::of(&headers);
+        let after = settle(&mut headers, present, &Method::GET, ok, &streamed(), Delimiter::Chunks);
         assert_eq!((after, headers.len()), (After::Close, 1));
         let mut out = BytesMut::new();
         write(&mut out, Version::HTTP_11, ok, &headers, Delimiter::Chunks, after);

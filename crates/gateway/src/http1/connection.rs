@@ -51,7 +51,7 @@ pub(crate) async fn serve<S: Socket>(
         };
         match end {
             End::Keep(decoder) => {
-                if !link.skip(decoder).await {
+                if !decoder.is_over() && !link.skip(decoder).await {
                     return;
                 }
             }
@@ -73,15 +73,19 @@ impl<S: Socket> Link<S> {
     async fn head(&mut self, terms: &Terms, due: Option<Instant>) -> Result<Option<Head>, Refusal> {
         let mut scan = Scan::request();
         let mut has_begun = !self.input.is_empty();
-        let patience = if has_begun { self.limits.head } else { self.limits.idle };
         let is_first = due.is_some();
-        let mut due = due.unwrap_or_else(|| Instant::now() + patience);
+        let mut deadline = due;
         loop {
-            if let Some(range) = scan.advance(&self.input)? {
+            if !self.input.is_empty()
+                && let Some(range) = scan.advance(&self.input)?
+            {
                 let mut head = self.input.split_to(range.end);
                 head.advance(range.start);
                 return request::parse(&head.freeze()).map(Some);
             }
+            // The clock is only read to wait: most heads arrive in one piece.
+            let timeout = if has_begun { self.limits.head } else { self.limits.idle };
+            let due = *deadline.get_or_insert_with(|| Instant::now() + timeout);
             let came = match self.read(due).await {
                 // The node goes on serving, so a request that is on its way is not lost.
                 Came::Closing if !terms.shutdown.all.is_cancelled() => {
@@ -91,7 +95,7 @@ impl<S: Socket> Link<S> {
             };
             match came {
                 Came::Bytes if has_begun || is_first => {}
-                Came::Bytes => due = Instant::now() + self.limits.head,
+                Came::Bytes => deadline = None,
                 Came::End | Came::Late | Came::Closing if self.input.is_empty() => {
                     return Ok(None);
                 }

@@ -31,6 +31,7 @@ use crate::http1::chunked::Decoder;
 use crate::http1::link::Link;
 use crate::http1::request::{Head, Trailers, Upfront};
 use crate::http1::upload::Upload;
+use crate::names::Present;
 use crate::places::waiting::ResponseFuture;
 use crate::refusal::Refusal;
 use crate::response::{self, After, Delimiter};
@@ -251,7 +252,9 @@ impl<'a, S: Socket> Exchange<'a, S> {
         body: &Body,
         delimiter: Delimiter,
     ) {
-        if response::settle(&mut headers, &self.method, status, body, delimiter) == After::Close {
+        let present = Present::of(&headers);
+        let after = response::settle(&mut headers, present, &self.method, status, body, delimiter);
+        if after == After::Close {
             self.after = After::Close;
         }
         if status == StatusCode::SWITCHING_PROTOCOLS

@@ -9,6 +9,7 @@ use http_core::framing::{self, Length};
 use http_core::start_line::words;
 use http_core::{scan, websocket};
 
+use crate::names::Present;
 use crate::refusal::Refusal;
 use crate::response::After;
 use crate::target::{self, Target};
@@ -57,16 +58,26 @@ pub(crate) enum Trailers {
 /// Parses `head`, which ends in an empty line.
 pub(crate) fn parse(head: &Bytes) -> Result<Head, Refusal> {
     let end = head.iter().position(|byte| *byte == b'\n').ok_or(Flaw::LineEnd)? + 1;
-    let (method, target, version) = start_line(&head.slice(..end))?;
+    let (method, target, version) = start_line(&head[..end])?;
     let mut headers = fields::parse(&head.slice(end..head.len() - b"\r\n".len()))?;
-    let length = framing::length(&headers, version)?;
-    let target = target::parse(&target, &method, version, &headers)?;
-    let body = expectation(&headers, version, length)?;
-    headers.remove(EXPECT);
-    let after = persistence(&headers, version);
-    let takes_trailers = lists(&headers, &TE, "trailers");
+    let present = Present::of(&headers);
+    let length = match present.content_length || present.connection {
+        true => framing::length(&headers, version)?,
+        false => Length::Unsaid,
+    };
+    let target = target::parse(target, &method, version, &headers)?;
+    let mut body = Upfront::Sent;
+    if present.expect {
+        body = expectation(&headers, version, length)?;
+        headers.remove(EXPECT);
+    }
+    let after = persistence(&headers, present, version);
+    let takes_trailers = present.hop && lists(&headers, &TE, "trailers");
     let trailers = if takes_trailers { Trailers::Taken } else { Trailers::Dropped };
-    let websocket = websocket::asked(&method, version, &headers, length);
+    let websocket = match present.connection {
+        true => websocket::asked(&method, version, &headers, length),
+        false => None,
+    };
     Ok(Head { method, version, target, headers, length, after, body, trailers, websocket })
 }
 
@@ -86,10 +97,10 @@ impl From<scan::Hopeless> for Refusal {
 }
 
 /// Parses three words with one space between them (RFC 9112 §3).
-fn start_line(line: &Bytes) -> Result<(Method, Bytes, Version), Flaw> {
+fn start_line(line: &[u8]) -> Result<(Method, &[u8], Version), Flaw> {
     let (method, target, version) = words(line.strip_suffix(b"\r\n").ok_or(Flaw::LineEnd)?)?;
     let method = Method::from_bytes(method).map_err(|_| Flaw::StartLine)?;
-    Ok((method, line.slice_ref(target), version))
+    Ok((method, target, version))
 }
 
 /// Reads `Expect` (RFC 9110 §10.1.1): only `100-continue` is known, and HTTP/1.0 has no
@@ -108,8 +119,8 @@ fn expectation(headers: &HeaderMap, version: Version, length: Length) -> Result<
 }
 
 /// Whether the connection stays open (RFC 9112 §9.3).
-fn persistence(headers: &HeaderMap, version: Version) -> After {
-    let asks = |option| lists(headers, &CONNECTION, option);
+fn persistence(headers: &HeaderMap, present: Present, version: Version) -> After {
+    let asks = |option| present.connection && lists(headers, &CONNECTION, option);
     match version {
         _ if asks("close") => After::Close,
         Version::HTTP_10 if !asks("keep-alive") => After::Close,
