@@ -11,6 +11,7 @@ pub(crate) mod aliases;
 mod batched;
 mod body;
 mod connection;
+mod deferral;
 mod exchange;
 mod exchanges;
 pub(crate) mod frames;
@@ -49,7 +50,7 @@ const PSEUDO_FIELDS: usize = 1024;
 
 /// Serves a connection that was accepted at `accepted`; `input` has the bytes read so far.
 pub(crate) async fn serve<S: Socket>(
-    terms: &Arc<Terms>,
+    terms: &Terms,
     stream: S,
     caller: Caller,
     place: &Place,

@@ -37,6 +37,7 @@ mod parting;
 mod support;
 mod viewers;
 mod websockets;
+pub(crate) mod writes;
 
 struct Answering<F>(F);
 

@@ -44,6 +44,11 @@ impl Alarm {
         self.shared.has_rung.load(SeqCst) && self.shared.has_rung.swap(false, SeqCst)
     }
 
+    /// Makes the next [`Alarm::has_rung`] true, without waking anybody.
+    pub(crate) fn ring(&self) {
+        self.shared.has_rung.store(true, SeqCst);
+    }
+
     /// The context in which to poll what it watches.
     pub(crate) fn context(&self) -> Context<'_> {
         Context::from_waker(&self.waker)

@@ -5,8 +5,7 @@
 //! viewer is busy with others on the connection. A body that had to wait is stopped if a purge
 //! covers it meanwhile.
 
-use std::future::poll_fn;
-use std::sync::Arc;
+use std::mem;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
@@ -41,7 +40,7 @@ pub(crate) struct Outbody {
     held: Option<Bytes>,
     delivery: Delivery,
     patience: Patience,
-    outflow: Arc<Outflow>,
+    was_polled: bool,
 }
 
 impl Outbody {
@@ -49,10 +48,10 @@ impl Outbody {
         body: Body,
         delivery: Delivery,
         stall: Duration,
-        outflow: Arc<Outflow>,
+        outflow: &Outflow,
     ) -> Outbody {
         let patience = Patience::new(&outflow.uptake, stall);
-        Outbody { body: Measured::new(body), held: None, delivery, patience, outflow }
+        Outbody { body: Measured::new(body), held: None, delivery, patience, was_polled: false }
     }
 
     /// Whether the body was sent completely.
@@ -61,14 +60,28 @@ impl Outbody {
     }
 
     /// Sends all of it.
-    pub(crate) async fn send(mut self, stream: &mut SendStream<Bytes>) -> End {
-        let end = poll_fn(|cx| self.poll_send(stream, cx)).await;
+    pub(crate) fn poll_send(
+        &mut self,
+        stream: &mut SendStream<Bytes>,
+        outflow: &Outflow,
+        cx: &mut Context<'_>,
+    ) -> Poll<End> {
+        // h2 has just taken the head, so the first poll looks for a reset only if it has to wait.
+        let is_first = !mem::replace(&mut self.was_polled, true);
+        if !is_first && stream.poll_reset(cx).is_ready() {
+            return Poll::Ready(End::Left);
+        }
+        let end = match self.poll_pieces(stream, outflow, cx) {
+            Poll::Ready(end) => end,
+            Poll::Pending if is_first => return stream.poll_reset(cx).map(|_| End::Left),
+            Poll::Pending => return Poll::Pending,
+        };
         match &end {
             End::Sent => self.delivery.finish(),
             End::Broken(error) => self.delivery.failed(error),
             End::Left | End::Stalled | End::Recalled => {}
         }
-        end
+        Poll::Ready(end)
     }
 
     /// Ends the delivery of a response without a body.
@@ -76,16 +89,18 @@ impl Outbody {
         self.delivery.finish();
     }
 
-    fn poll_send(&mut self, stream: &mut SendStream<Bytes>, cx: &mut Context<'_>) -> Poll<End> {
-        if stream.poll_reset(cx).is_ready() {
-            return Poll::Ready(End::Left);
-        }
+    fn poll_pieces(
+        &mut self,
+        stream: &mut SendStream<Bytes>,
+        outflow: &Outflow,
+        cx: &mut Context<'_>,
+    ) -> Poll<End> {
         if self.patience.has_waited() && self.delivery.poll_recall(cx).is_ready() {
             return Poll::Ready(End::Recalled);
         }
         loop {
             if let Some(data) = self.held.take() {
-                if let Err(end) = ready!(self.poll_hand_over(data, stream, cx)) {
+                if let Err(end) = ready!(self.poll_hand_over(data, stream, outflow, cx)) {
                     return Poll::Ready(end);
                 }
                 if self.is_over() {
@@ -111,34 +126,35 @@ impl Outbody {
         &mut self,
         mut data: Bytes,
         stream: &mut SendStream<Bytes>,
+        outflow: &Outflow,
         cx: &mut Context<'_>,
     ) -> Poll<Result<(), End>> {
         // Only when there are bytes to send; otherwise this stream would reserve the connection's
         // window without need.
         stream.reserve_capacity(data.len());
-        let mut has_room = self.outflow.poll_room(cx).is_ready();
-        while has_room && stream.capacity() == 0 {
-            match stream.poll_capacity(cx) {
-                Poll::Ready(Some(Ok(_))) => {}
-                Poll::Ready(Some(Err(_)) | None) => return Poll::Ready(Err(End::Left)),
-                Poll::Pending => has_room = false,
+        let mut capacity = 0;
+        if outflow.poll_room(cx).is_ready() {
+            capacity = stream.capacity();
+            while capacity == 0 {
+                match stream.poll_capacity(cx) {
+                    Poll::Ready(Some(Ok(bytes))) => capacity = bytes,
+                    Poll::Ready(Some(Err(_)) | None) => return Poll::Ready(Err(End::Left)),
+                    Poll::Pending => break,
+                }
             }
         }
-        if !has_room {
+        if capacity == 0 {
             self.held = Some(data);
             return self.poll_delay(cx).map(Err);
         }
-        let room = data.split_to(stream.capacity().min(data.len()));
-        self.note_moved(room.len() as u64);
+        let room = data.split_to(capacity.min(data.len()));
+        let bytes = room.len() as u64;
+        self.delivery.sent(bytes);
+        outflow.hand_over(bytes);
+        self.patience.note_moved(bytes);
         let is_last = data.is_empty() && self.body.is_over();
         self.held = (!data.is_empty()).then_some(data);
         Poll::Ready(stream.send_data(room, is_last).map_err(|_| End::Left))
-    }
-
-    fn note_moved(&mut self, bytes: u64) {
-        self.delivery.sent(bytes);
-        self.outflow.hand_over(bytes);
-        self.patience.note_moved(bytes);
     }
 
     /// Waits for the viewer, until it is too slow or a purge covers the body.

@@ -9,7 +9,7 @@ use std::future::poll_fn;
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll, Waker};
+use std::task::{Context, Poll, Waker, ready};
 
 use bytes::Bytes;
 use h2::server::SendResponse;
@@ -23,9 +23,10 @@ use crate::caller::Caller;
 use crate::clock::Clock;
 use crate::http2::alarm::Alarm;
 use crate::http2::batched::Flusher;
-use crate::http2::exchange;
-use crate::http2::exchanges::Exchanges;
-use crate::http2::pulse::{Exchange, Pulse, Verdict};
+use crate::http2::deferral::Deferral;
+use crate::http2::exchange::Exchange;
+use crate::http2::exchanges::{Exchanges, Progress, Running};
+use crate::http2::pulse::{self, Pulse, Verdict};
 use crate::http2::watched::Watched;
 use crate::places::Place;
 use crate::socket::Socket;
@@ -38,12 +39,13 @@ type Accepted = (Request<RecvStream>, SendResponse<Bytes>);
 
 /// A connection after its handshake.
 pub(crate) struct Connection<'a, S> {
-    terms: &'a Arc<Terms>,
-    caller: Arc<Caller>,
+    terms: &'a Terms,
+    caller: Caller,
     place: &'a Place,
     streams: h2::server::Connection<Watched<S>, Bytes>,
     flusher: Flusher<S>,
-    /// h2's waker. It is muted while exchanges run, since h2 is polled right after them.
+    deferral: Deferral,
+    /// The waker of h2 and the socket. It is muted while the task runs, which then looks at it.
     alarm: Alarm,
     exchanges: Exchanges,
     pings: Option<PingPong>,
@@ -75,7 +77,7 @@ enum Event {
 
 impl<'a, S: Socket> Connection<'a, S> {
     pub(crate) fn new(
-        terms: &'a Arc<Terms>,
+        terms: &'a Terms,
         (caller, place): (Caller, &'a Place),
         (mut streams, flusher): (h2::server::Connection<Watched<S>, Bytes>, Flusher<S>),
         pulse: Arc<Pulse>,
@@ -83,9 +85,10 @@ impl<'a, S: Socket> Connection<'a, S> {
         let look = Instant::now();
         Connection {
             terms,
-            caller: Arc::new(caller),
+            caller,
             place,
             flusher,
+            deferral: Deferral::default(),
             alarm: Alarm::default(),
             exchanges: Exchanges::default(),
             pings: streams.ping_pong(),
@@ -101,8 +104,11 @@ impl<'a, S: Socket> Connection<'a, S> {
 
     /// Runs until the connection ends or is closed.
     pub(crate) async fn run(mut self) {
-        let viewer = Arc::clone(&self.caller);
+        let viewer = self.caller.address;
         loop {
+            // h2 does not wake itself for what it is told here, such as to close.
+            self.alarm.ring();
+            self.exchanges.shrink();
             match poll_fn(|cx| self.poll_event(cx)).await {
                 Event::Over(Ok(())) => return,
                 Event::Over(Err(error)) => {
@@ -129,7 +135,10 @@ impl<'a, S: Socket> Connection<'a, S> {
         if let Poll::Ready(end) = self.poll_streams(cx) {
             return Poll::Ready(Event::Over(end.map_err(io::Error::other)));
         }
-        if let Poll::Ready(Err(error)) = self.flusher.poll_flush(cx) {
+        // With h2's waker: the socket keeps only one, and h2 may be waiting for it too.
+        if self.deferral.is_over(cx)
+            && let Poll::Ready(Err(error)) = self.flusher.poll_flush(&mut self.alarm.context())
+        {
             return Poll::Ready(Event::Over(Err(error)));
         }
         if self.stage == Stage::Open && self.stopping.as_mut().poll(cx).is_ready() {
@@ -142,16 +151,21 @@ impl<'a, S: Socket> Connection<'a, S> {
     fn poll_streams(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), h2::Error>> {
         for _ in 0..TURNS_MAX {
             self.alarm.mute();
-            self.exchanges.run();
-            let mut has_started = false;
-            while let Poll::Ready(asked) = self.poll_accept(cx) {
-                let Some((request, respond)) = asked.transpose()? else {
-                    return Poll::Ready(Ok(()));
-                };
-                self.alarm.mute();
-                has_started |= self.answer(request, respond);
+            let progress = self.exchanges.run(&self.caller, &self.pulse);
+            if self.exchanges.is_empty() {
+                self.deferral.cancel();
+            } else if progress == Progress::Ended {
+                self.deferral.begin();
             }
-            if !self.exchanges.is_due(cx) && !has_started {
+            if (self.alarm.has_rung() || progress != Progress::Idle)
+                && let Poll::Ready(end) = self.poll_requests()
+            {
+                return Poll::Ready(end);
+            }
+            self.alarm.set(cx);
+            if self.alarm.has_rung() {
+                self.alarm.ring();
+            } else if !self.exchanges.is_due(cx) {
                 return Poll::Pending;
             }
         }
@@ -159,8 +173,19 @@ impl<'a, S: Socket> Connection<'a, S> {
         Poll::Pending
     }
 
-    fn poll_accept(&mut self, cx: &Context<'_>) -> Poll<Option<Result<Accepted, h2::Error>>> {
-        self.alarm.set(cx);
+    /// Lets h2 read and write, and begins to answer the new requests.
+    fn poll_requests(&mut self) -> Poll<Result<(), h2::Error>> {
+        // Requests that are answered at once share it, since its end reads the clock.
+        let mut running = None;
+        while let Some(accepted) = ready!(self.poll_accept()).transpose()? {
+            running = self.answer(accepted, running);
+            // What the answer has woken h2 for is done by the next poll.
+            self.alarm.has_rung();
+        }
+        Poll::Ready(Ok(()))
+    }
+
+    fn poll_accept(&mut self) -> Poll<Option<Result<Accepted, h2::Error>>> {
         match self.streams.poll_accept(&mut self.alarm.context()) {
             // Polls again, so that the new window is sent.
             Poll::Pending if self.has_fitted_window() => {
@@ -182,17 +207,19 @@ impl<'a, S: Socket> Connection<'a, S> {
         is_due
     }
 
-    /// Begins to answer a request, and returns whether that has to wait.
-    fn answer(&mut self, request: Request<RecvStream>, respond: SendResponse<Bytes>) -> bool {
-        // None if the connection was just closed to make room for another.
-        let Some(busy) = self.place.busy() else { return false };
-        let running = Exchange::begin(&self.pulse);
-        let terms = Arc::clone(self.terms);
-        let (caller, pulse) = (Arc::clone(&self.caller), Arc::clone(&self.pulse));
-        self.exchanges.start(Box::pin(async move {
-            exchange::run(&terms, &caller, request, respond, &pulse).await;
-            drop((running, busy));
-        }))
+    /// Begins to answer a request. Returns `running`, or a new one, unless the answer has to wait.
+    fn answer(&mut self, accepted: Accepted, running: Option<Running>) -> Option<Running> {
+        let running = match running {
+            Some(running) => running,
+            // None if the connection was just closed to make room for another.
+            None => (pulse::Exchange::begin(&self.pulse), self.place.busy()?),
+        };
+        let viewer = (&self.caller, &*self.pulse);
+        let begin = |interim| Exchange::begin(self.terms, viewer, accepted, interim);
+        let running = self.exchanges.start(viewer, running, begin)?;
+        // A hit does not wait for responses from origins.
+        self.deferral.cancel();
+        Some(running)
     }
 
     fn close(&mut self) {

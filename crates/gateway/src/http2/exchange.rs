@@ -3,17 +3,17 @@
 //! When the viewer resets the stream or leaves, the request is cancelled. An incomplete response
 //! ends in RST_STREAM, never in END_STREAM.
 
-use std::future::poll_fn;
-use std::sync::Arc;
-use std::task::Poll;
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
 use futures_util::FutureExt;
 use h2::server::SendResponse;
-use h2::{Reason, RecvStream};
-use http::Request;
+use h2::{Reason, RecvStream, SendStream};
+use http::{Method, Request};
 use model::limits::streams::RESET_DELAY;
-use tokio::time::sleep;
+use ports::Interim;
+use tokio::time::{Sleep, sleep};
 
 use crate::caller::Caller;
 use crate::http2::body::{End, Outbody};
@@ -21,71 +21,109 @@ use crate::http2::inbound;
 use crate::http2::pulse::Pulse;
 use crate::interims::Interims;
 use crate::places::waiting::ResponseFuture;
+use crate::refusal::Refusal;
 use crate::terms::Terms;
 
-/// Answers `request`.
-pub(crate) async fn run(
-    terms: &Terms,
-    caller: &Caller,
-    request: Request<RecvStream>,
-    mut respond: SendResponse<Bytes>,
-    pulse: &Pulse,
-) {
-    let method = request.method().clone();
-    let mut interims = Interims::default();
-    let stall = terms.limits.stall;
-    let request = inbound::request(request, caller, stall, interims.teller(), pulse);
-    let answer = match request.and_then(|request| terms.answer(caller, request)) {
-        Ok(visit) => {
-            let Some(answer) = visited(visit, &interims, &mut respond).await else { return };
-            answer
-        }
-        Err(refusal) => refusal.response(),
-    };
-    let (head, body, delivery) = inbound::response(&method, answer);
-    let body = Outbody::new(body, delivery, stall, Arc::clone(&pulse.outflow));
-    let mut stream = match respond.send_response(head, body.is_over()) {
-        Ok(stream) => stream,
-        Err(error) => {
-            tracing::debug!(viewer = %caller, %error, "answer not begun");
-            return respond.send_reset(Reason::INTERNAL_ERROR);
-        }
-    };
-    if body.is_over() {
-        return body.finish();
-    }
-    let end = body.send(&mut stream).await;
-    match &end {
-        End::Sent | End::Left => {}
-        End::Broken(_) => {
-            sleep(RESET_DELAY).await;
-            stream.send_reset(Reason::INTERNAL_ERROR);
-        }
-        // This also drops the data that h2 has buffered for the stream.
-        End::Recalled => stream.send_reset(Reason::INTERNAL_ERROR),
-        End::Stalled => stream.send_reset(Reason::CANCEL),
-    }
-    if end != End::Sent {
-        tracing::debug!(viewer = %caller, ?end, "answer broken off");
-    }
+/// An exchange in progress.
+pub(crate) struct Exchange {
+    method: Method,
+    respond: SendResponse<Bytes>,
+    stage: Stage,
 }
 
-/// Sends the interim responses and returns the final one; none if the viewer left.
-async fn visited(
-    mut visit: ResponseFuture,
-    interims: &Interims,
-    respond: &mut SendResponse<Bytes>,
-) -> Option<serve::Response> {
-    poll_fn(|cx| {
-        let answer = visit.poll_unpin(cx);
-        for (status, headers) in interims.take(cx.waker()) {
-            // Ignored, since these are only hints; an error of the stream is noticed below.
-            let _ = respond.send_informational(inbound::interim(status, headers));
+enum Stage {
+    Refused(Refusal),
+    /// Waits for the head of the response.
+    Visiting(ResponseFuture),
+    Sending(Outbody, SendStream<Bytes>),
+    /// The body broke off. What was sent of it gets some time to leave before the reset.
+    Broken(Pin<Box<Sleep>>),
+}
+
+impl Exchange {
+    /// Passes `request` to the handler, unless it is refused.
+    pub(crate) fn begin(
+        terms: &Terms,
+        (caller, pulse): (&Caller, &Pulse),
+        (request, respond): (Request<RecvStream>, SendResponse<Bytes>),
+        interim: Interim,
+    ) -> Exchange {
+        let method = request.method().clone();
+        let request = inbound::request(request, caller, interim, pulse);
+        let visit = request.and_then(|request| terms.answer(caller, request));
+        Exchange { method, respond, stage: visit.map_or_else(Stage::Refused, Stage::Visiting) }
+    }
+
+    /// Answers the request.
+    pub(crate) fn poll(
+        &mut self,
+        interims: &Interims,
+        caller: &Caller,
+        pulse: &Pulse,
+        cx: &mut Context<'_>,
+    ) -> Poll<()> {
+        loop {
+            let next = match &mut self.stage {
+                Stage::Refused(refusal) => {
+                    let answer = refusal.response();
+                    self.send_head(answer, caller, pulse)
+                }
+                Stage::Visiting(visit) => {
+                    let answer = visit.poll_unpin(cx);
+                    for (status, headers) in interims.take(cx.waker()) {
+                        // Only hints, so errors are ignored; one of the stream is noticed below.
+                        let _ = self.respond.send_informational(inbound::interim(status, headers));
+                    }
+                    match answer {
+                        Poll::Ready(answer) => self.send_head(answer, caller, pulse),
+                        Poll::Pending => return self.respond.poll_reset(cx).map(drop),
+                    }
+                }
+                Stage::Sending(body, stream) => {
+                    let end = ready!(body.poll_send(stream, &pulse.outflow, cx));
+                    self.end(&end, caller)
+                }
+                Stage::Broken(delay) => {
+                    ready!(delay.poll_unpin(cx));
+                    self.respond.send_reset(Reason::INTERNAL_ERROR);
+                    None
+                }
+            };
+            let Some(next) = next else { return Poll::Ready(()) };
+            self.stage = next;
         }
-        match answer {
-            Poll::Ready(answer) => Poll::Ready(Some(answer)),
-            Poll::Pending => respond.poll_reset(cx).map(|_| None),
+    }
+
+    fn send_head(
+        &mut self,
+        answer: serve::Response,
+        caller: &Caller,
+        pulse: &Pulse,
+    ) -> Option<Stage> {
+        let (head, body, delivery) = inbound::response(&self.method, answer);
+        let body = Outbody::new(body, delivery, pulse.stall, &pulse.outflow);
+        match self.respond.send_response(head, body.is_over()) {
+            Ok(_) if body.is_over() => body.finish(),
+            Ok(stream) => return Some(Stage::Sending(body, stream)),
+            Err(error) => {
+                tracing::debug!(viewer = %caller, %error, "answer not begun");
+                self.respond.send_reset(Reason::INTERNAL_ERROR);
+            }
         }
-    })
-    .await
+        None
+    }
+
+    fn end(&mut self, end: &End, caller: &Caller) -> Option<Stage> {
+        if *end != End::Sent {
+            tracing::debug!(viewer = %caller, ?end, "answer broken off");
+        }
+        match end {
+            End::Sent | End::Left => {}
+            End::Broken(_) => return Some(Stage::Broken(Box::pin(sleep(RESET_DELAY)))),
+            // This also drops the data that h2 has buffered for the stream.
+            End::Recalled => self.respond.send_reset(Reason::INTERNAL_ERROR),
+            End::Stalled => self.respond.send_reset(Reason::CANCEL),
+        }
+        None
+    }
 }

@@ -6,10 +6,10 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::{StreamExt, stream};
+use futures_util::{FutureExt, StreamExt, stream};
 use h2::RecvStream;
 use h2::ext::Protocol;
-use http::header::{CONTENT_LENGTH, EXPECT};
+use http::header::{CONTENT_LENGTH, COOKIE, EXPECT};
 use http::request::Parts;
 use http::{HeaderMap, Method, StatusCode, Version};
 use http_core::fields;
@@ -24,36 +24,36 @@ use crate::clock::Pace;
 use crate::http2::aliases::Aliases;
 use crate::http2::intake::Reading;
 use crate::http2::pulse::Pulse;
+use crate::names::Present;
 use crate::refusal::Refusal;
 use crate::{heads, target};
 
-/// Converts a request; `stall` is how long its body may wait for the viewer.
+/// Converts a request.
 pub(crate) fn request(
     request: http::Request<RecvStream>,
     caller: &Caller,
-    stall: Duration,
     interim: Interim,
     pulse: &Pulse,
 ) -> Result<serve::Request, Refusal> {
     let (mut head, body) = request.into_parts();
     let protocol = head.extensions.get().map(Protocol::as_str);
     let is_for_websocket = heads::asks_for_websocket(&head.method, protocol, &head.headers)?;
-    heads::join_cookies(&mut head.headers);
-    check_size(&head.headers)?;
-    let authority = head.uri.authority().map(http::uri::Authority::as_str);
-    let host = heads::host(authority, &head.headers)?;
+    let present = inspect(&mut head.headers)?;
+    let host = match head.uri.authority().map(http::uri::Authority::as_str) {
+        Some(authority) if !present.host => target::authority(authority)?.to_owned(),
+        authority => heads::host(authority, &head.headers)?,
+    };
     let target = asked(&head, &pulse.aliases)?;
     let (method, body, websocket) = match is_for_websocket {
         true => (Method::GET, Body::Empty, Some(tunnelled(body))),
-        false => {
-            let body = incoming_body(&head.headers, body, stall, pulse.intake.begin());
-            (head.method, body, None)
-        }
+        false => (head.method, incoming_body(&head.headers, body, pulse), None),
     };
     let Parts { mut headers, .. } = head;
-    // The viewer sends the body after a while if nobody asks for it.
-    heads::expects_continue(&headers)?;
-    headers.remove(EXPECT);
+    if present.expect {
+        // The viewer sends the body after a while if nobody asks for it.
+        heads::expects_continue(&headers)?;
+        headers.remove(EXPECT);
+    }
     Ok(serve::Request {
         version: Version::HTTP_2,
         method,
@@ -93,10 +93,22 @@ fn head(status: StatusCode, headers: HeaderMap) -> http::Response<()> {
     response
 }
 
-fn check_size(headers: &HeaderMap) -> Result<(), Refusal> {
-    let bytes: usize = headers.iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
+/// Joins the cookies, checks the size of the result, and finds the fields that need more.
+fn inspect(headers: &mut HeaderMap) -> Result<Present, Refusal> {
+    let mut present = Present::default();
+    let mut cookies: usize = 0;
+    let mut bytes = 0;
+    for (name, value) in &*headers {
+        present.note(name);
+        cookies += usize::from(*name == COOKIE);
+        bytes += name.as_str().len() + value.len();
+    }
+    if cookies > 1 {
+        heads::join_cookies(headers);
+        bytes -= (cookies - 1) * ("cookie".len() - "; ".len());
+    }
     let fits = headers.len() <= HEADER_FIELDS_MAX && bytes <= HEADER_BYTES_MAX;
-    if fits { Ok(()) } else { Err(Refusal::Malformed(Flaw::LargeHead)) }
+    if fits { Ok(present) } else { Err(Refusal::Malformed(Flaw::LargeHead)) }
 }
 
 /// The path and query of a request. h2 has already removed a fragment (RFC 9113 §8.3.1 has none).
@@ -119,11 +131,12 @@ fn asked(head: &Parts, aliases: &Aliases) -> Result<String, Refusal> {
     }
 }
 
-fn incoming_body(headers: &HeaderMap, body: RecvStream, stall: Duration, reading: Reading) -> Body {
+fn incoming_body(headers: &HeaderMap, body: RecvStream, pulse: &Pulse) -> Body {
     if body.is_end_stream() {
         return Body::Empty;
     }
-    Body::Stream { bytes: announced(headers), stream: incoming_stream(body, stall, reading) }
+    let stream = incoming_stream(body, pulse.stall, pulse.intake.begin());
+    Body::Stream { bytes: announced(headers), stream }
 }
 
 /// The announced length of a body, which h2 enforces (RFC 9113 §8.1.1).
@@ -139,7 +152,12 @@ fn incoming_stream(body: RecvStream, stall: Duration, reading: Reading) -> BodyS
     stream::unfold(Some((body, Pace::default(), reading)), move |state| async move {
         let (mut body, mut pace, mut reading) = state?;
         let broken = |reason: String| Some((Err(BodyError::Broken(reason)), None));
-        match time::timeout_at(pace.due(stall), piece(&mut body)).await {
+        // Most pieces have arrived already, and need neither the clock nor a timer.
+        let next = match piece(&mut body).now_or_never() {
+            Some(next) => Ok(next),
+            None => time::timeout_at(pace.due(stall), piece(&mut body)).await,
+        };
+        match next {
             Err(_) => broken("the viewer sent too little for too long".into()),
             Ok(Ok(None)) => None,
             Ok(Err(error)) => broken(format!("the viewer left: {error}")),

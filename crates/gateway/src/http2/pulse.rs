@@ -35,11 +35,12 @@ pub(crate) struct Pulse {
     asked_at: AtomicU64,
     /// How fast the viewer reads from the socket, for all streams together.
     reading: Mutex<Pace>,
-    stall: Duration,
+    /// How long a body may wait for the viewer.
+    pub(crate) stall: Duration,
     /// The receive window for uploads.
     pub(crate) intake: Arc<Intake>,
     /// The output of all streams.
-    pub(crate) outflow: Arc<Outflow>,
+    pub(crate) outflow: Outflow,
     /// The paths for which h2 got an alias.
     pub(crate) aliases: Aliases,
 }
@@ -68,7 +69,7 @@ impl Pulse {
             reading: Mutex::default(),
             stall,
             intake: Arc::default(),
-            outflow: Arc::default(),
+            outflow: Outflow::default(),
             aliases: Aliases::default(),
         })
     }
@@ -145,7 +146,7 @@ impl Pulse {
     }
 }
 
-/// A request and its response, from the request's head to the response's last frame.
+/// Held from a request's head to its response's last frame.
 pub(crate) struct Exchange {
     pulse: Arc<Pulse>,
 }

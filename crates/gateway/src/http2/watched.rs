@@ -1,5 +1,8 @@
 //! A viewer's socket that records its activity in the connection's `Pulse`. It first returns the
 //! bytes that were read to detect the protocol. All input passes through `Frames`.
+//!
+//! h2 tries to read whenever it is polled, which is at least once for each request. A socket that
+//! had nothing is only asked again after it has woken us.
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
@@ -9,6 +12,7 @@ use std::task::{Context, Poll, ready};
 use bytes::BytesMut;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
+use crate::http2::alarm::Alarm;
 use crate::http2::batched::Batched;
 use crate::http2::frames::Frames;
 use crate::http2::pulse::Pulse;
@@ -19,11 +23,15 @@ pub(crate) struct Watched<S> {
     stream: Batched<S>,
     frames: Frames,
     pulse: Arc<Pulse>,
+    /// Has rung if a read may find something.
+    readable: Alarm,
 }
 
 impl<S: Socket> Watched<S> {
     pub(crate) fn new(stream: Batched<S>, first: BytesMut, pulse: Arc<Pulse>) -> Watched<S> {
-        Watched { stream, frames: Frames::new(first, &pulse.aliases), pulse }
+        let readable = Alarm::default();
+        readable.ring();
+        Watched { stream, frames: Frames::new(first, &pulse.aliases), pulse, readable }
     }
 }
 
@@ -33,10 +41,16 @@ impl<S: Socket> AsyncRead for Watched<S> {
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let Watched { stream, frames, pulse } = &mut *self;
+        let Watched { stream, frames, pulse, readable } = &mut *self;
         let before = buffer.filled().len();
         while frames.ready.is_empty() {
-            ready!(Pin::new(&mut *stream).poll_read(cx, buffer))?;
+            readable.set(cx);
+            if !readable.has_rung() {
+                return Poll::Pending;
+            }
+            let read = ready!(Pin::new(&mut *stream).poll_read(&mut readable.context(), buffer));
+            readable.ring();
+            read?;
             if buffer.filled().len() == before {
                 return Poll::Ready(Ok(()));
             }

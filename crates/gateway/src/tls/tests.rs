@@ -37,6 +37,7 @@ use crate::terms::{Tasks, Terms, Visit};
 
 mod chains;
 mod reading;
+mod records;
 
 const YEARS: [i32; 2] = [2020, 2090];
 
