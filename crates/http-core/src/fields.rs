@@ -85,13 +85,14 @@ pub fn fit_a_response(fields: &HeaderMap) -> bool {
 
 /// The name and the trimmed value of each line.
 fn split(mut rest: &[u8]) -> impl Iterator<Item = Result<(&[u8], &[u8]), Flaw>> {
+    #[inline]
     fn take<'a>(rest: &mut &'a [u8]) -> Result<(&'a [u8], &'a [u8]), Flaw> {
         let all = std::mem::take(rest);
         let length = memchr::memchr(b'\n', all).ok_or(Flaw::LineEnd)?;
         let line = all[..length].strip_suffix(b"\r").ok_or(Flaw::LineEnd)?;
         let colon = colon(line)?;
         *rest = &all[length + 1..];
-        Ok((&line[..colon], &line[trimmed(line, colon + 1)]))
+        Ok((&line[..colon], trimmed(&line[colon + 1..])))
     }
     std::iter::from_fn(move || (!rest.is_empty()).then(|| take(&mut rest)))
 }
@@ -139,15 +140,30 @@ fn colon(line: &[u8]) -> Result<usize, Flaw> {
     if line.first().is_some_and(|first| is_blank(*first)) {
         return Err(Flaw::Folded);
     }
-    line.iter().position(|byte| *byte == b':').ok_or(Flaw::FieldName)
+    // Eight bytes at once, since names are too short for `memchr`: the first byte that XOR makes
+    // zero is the first that borrows in the subtraction.
+    const ONES: u64 = u64::from_le_bytes([1; 8]);
+    let mut at = 0;
+    while let Some(word) = line[at..].first_chunk() {
+        let word = u64::from_le_bytes(*word) ^ (ONES * u64::from(b':'));
+        let zeros = word.wrapping_sub(ONES) & !word & (ONES << 7);
+        if zeros != 0 {
+            return Ok(at + zeros.trailing_zeros() as usize / 8);
+        }
+        at += 8;
+    }
+    line[at..].iter().position(|byte| *byte == b':').map(|rest| at + rest).ok_or(Flaw::FieldName)
 }
 
-/// The range of `line` from `begin` on, without surrounding spaces.
-fn trimmed(line: &[u8], begin: usize) -> std::ops::Range<usize> {
-    let end = line.iter().rposition(|byte| !is_blank(*byte)).map_or(begin, |last| last + 1);
-    let end = end.max(begin);
-    let blanks = line[begin..end].iter().take_while(|byte| is_blank(**byte)).count();
-    begin + blanks..end
+/// `value` without surrounding spaces.
+fn trimmed(mut value: &[u8]) -> &[u8] {
+    while let [b' ' | b'\t', rest @ ..] = value {
+        value = rest;
+    }
+    while let [rest @ .., b' ' | b'\t'] = value {
+        value = rest;
+    }
+    value
 }
 
 fn is_blank(byte: u8) -> bool {
@@ -179,6 +195,19 @@ mod tests {
         check(b"A:\r\nB: \t \r\n", Ok(&[("a", b""), ("b", b"")]));
         check(b"A: b\xe9\r\n", Ok(&[("a", b"b\xe9")]));
         check(b"A: b:c\r\n", Ok(&[("a", b"b:c")]));
+    }
+
+    #[test]
+    fn the_first_colon_ends_the_name_wherever_it_is() {
+        for byte in (0..=u8::MAX).filter(|byte| *byte != b':' && !is_blank(*byte)) {
+            for length in 0..26 {
+                let name = vec![byte; length];
+                assert_eq!(colon(&name), Err(Flaw::FieldName));
+                for value in [&b":"[..], b":;:;:;:;:"] {
+                    assert_eq!(colon(&[&name, value].concat()), Ok(length));
+                }
+            }
+        }
     }
 
     #[test]
