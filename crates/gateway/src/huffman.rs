@@ -99,6 +99,11 @@ impl Decoder {
 /// Adds the text that `coded` stands for to `out`.
 pub(crate) fn decode(coded: &[u8], out: &mut BytesMut) -> Result<(), Undecodable> {
     out.reserve(coded.len() * 8 / SHORTEST);
+    for_each(coded, |byte| out.put_u8(byte))
+}
+
+/// Passes each byte of the text that `coded` stands for to `take`.
+pub(crate) fn for_each(coded: &[u8], mut take: impl FnMut(u8)) -> Result<(), Undecodable> {
     // The next bits, aligned to the left, and how many there are.
     let (mut bits, mut count, mut rest) = (0_u64, 0_usize, coded.iter());
     loop {
@@ -106,6 +111,15 @@ pub(crate) fn decode(coded: &[u8], out: &mut BytesMut) -> Result<(), Undecodable
             let Some(byte) = rest.next() else { break };
             bits |= u64::from(*byte) << (56 - count);
             count += 8;
+        }
+        // Short codes, as long as enough bits are left for any other.
+        while count >= LONGEST + QUICK || (count >= QUICK && rest.as_slice().is_empty()) {
+            let (symbol, length @ 1..) = DECODER.quick[(bits >> (64 - QUICK)) as usize] else {
+                break;
+            };
+            take(symbol);
+            bits <<= length;
+            count -= usize::from(length);
         }
         // What is missing at the end is as if filled with ones, which are the end's code.
         let filled = (bits >> 32) as u32 | u32::MAX.checked_shr(count as u32).unwrap_or(0);
@@ -118,7 +132,7 @@ pub(crate) fn decode(coded: &[u8], out: &mut BytesMut) -> Result<(), Undecodable
         if symbol == END {
             return Err(Undecodable);
         }
-        out.put_u8(symbol as u8);
+        take(symbol as u8);
         (bits, count) = (bits << length, count - length);
     }
 }

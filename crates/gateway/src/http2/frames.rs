@@ -93,14 +93,19 @@ impl Frames {
     /// Where `frame` has a path that h2 would refuse, which is then in `self.path`.
     fn refused(&mut self, frame: &[u8]) -> Option<Range<usize>> {
         let (start, content) = find_path(frame)?;
+        let coded = &frame[content.clone()];
+        let is_odd = |byte: u8| matches!(byte, b'"' | b'<' | b'>' | b'`' | 0x80..);
         self.path.clear();
-        match frame[start] & 0x80 {
-            0 => self.path.extend_from_slice(&frame[content.clone()]),
-            _ => huffman::decode(&frame[content.clone()], &mut self.path).ok()?,
+        // Hardly any path has such a byte, and the others need not be kept.
+        if frame[start] & 0x80 == 0 {
+            coded.iter().copied().any(is_odd).then(|| self.path.extend_from_slice(coded))?;
+        } else {
+            let mut has_odd = false;
+            huffman::for_each(coded, |byte| has_odd |= is_odd(byte)).ok()?;
+            has_odd.then(|| huffman::decode(coded, &mut self.path))?.ok()?;
         }
         let path = &self.path[..];
-        let is_odd = |byte: &u8| matches!(byte, b'"' | b'<' | b'>' | b'`' | 0x80..);
-        let is_refused = path.iter().any(is_odd) && PathAndQuery::try_from(path).is_err();
+        let is_refused = PathAndQuery::try_from(path).is_err();
         (is_refused && path[0] == b'/' && path.len() <= URL_BYTES_MAX).then_some(start..content.end)
     }
 
