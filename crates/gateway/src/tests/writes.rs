@@ -177,3 +177,20 @@ async fn a_stream_that_is_always_ready_starves_neither_streams_nor_connections()
     busy.origin.add_permits(1);
     timeout(LONG, response).await.unwrap().unwrap();
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 3)]
+async fn no_wake_up_is_lost_between_threads() {
+    let mut client = Client::connect().await;
+    let _hanging = client.get("/hanging");
+    for _ in 0..300 {
+        let responses = ["/origin", "/hit", "/origin", "/origin"].map(|path| client.get(path));
+        for _ in 0..3 {
+            let origin = Arc::clone(&client.origin);
+            tokio::spawn(async move { origin.add_permits(1) });
+        }
+        for response in responses {
+            let mut body = timeout(LONG, response).await.unwrap().unwrap().into_body();
+            assert_eq!(timeout(LONG, body.data()).await.unwrap().unwrap().unwrap(), "served");
+        }
+    }
+}
