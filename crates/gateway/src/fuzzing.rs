@@ -68,7 +68,10 @@ pub fn http1_requests(
         input.extend_from_slice(piece);
         loop {
             let Some(decoder) = &mut body else {
-                let Some(range) = scan.advance(&input)? else { break };
+                let sole = request::take_sole(&mut input.clone()).map(|_| 0..input.len());
+                let scanned = scan.advance(&input);
+                assert!(sole.is_none() || scanned == Ok(sole), "a head was taken without a scan");
+                let Some(range) = scanned? else { break };
                 let head = request::parse(&input.split_to(range.end).freeze().slice(range))?;
                 (scan, body) = (Scan::request(), Some(chunked::Decoder::of(head.length)));
                 let request::Head { method, target: Target { host, path }, headers, .. } = head;

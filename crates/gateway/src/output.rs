@@ -56,7 +56,7 @@ impl Output {
     }
 
     /// Adds what `write` writes.
-    pub(crate) fn text(&mut self, write: impl FnOnce(&mut BytesMut)) {
+    pub(crate) fn text<T>(&mut self, write: impl FnOnce(&mut BytesMut) -> T) -> T {
         if self.text.len() >= JOINED_BYTES_MAX {
             self.seal();
         }
@@ -64,8 +64,9 @@ impl Output {
         if before == 0 {
             self.text.reserve(JOINED_BYTES);
         }
-        write(&mut self.text);
+        let outcome = write(&mut self.text);
         self.bytes += self.text.len() - before;
+        outcome
     }
 
     fn seal(&mut self) {

@@ -4,6 +4,7 @@
 //! So the distribution, the cache key and the origin always use the same host.
 
 use std::borrow::Cow;
+use std::net::Ipv6Addr;
 
 use http::{HeaderMap, Method, Version, header};
 use model::limits::URL_BYTES_MAX;
@@ -82,28 +83,18 @@ pub(crate) fn path(given: &str) -> Result<&str, Refusal> {
 
 /// Checks a host with an optional port (RFC 9110 §4.2); user information is an error (§4.2.4).
 pub(crate) fn authority(given: &str) -> Result<&str, Refusal> {
-    let (name, port) = split_port(given);
-    let is_port = port.len() <= 5 && port.bytes().all(|byte| byte.is_ascii_digit());
-    let is_name = match name.strip_prefix('[') {
-        Some(rest) => rest
-            .strip_suffix(']')
-            .is_some_and(|address| address.parse::<std::net::Ipv6Addr>().is_ok()),
-        None => {
-            let is_of_a_name = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
-            !name.is_empty() && name.bytes().all(is_of_a_name)
-        }
+    let is_of_a_name =
+        |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.' | b'_' | b'~');
+    let name_bytes = match given.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
+        Some((address, _)) if address.parse::<Ipv6Addr>().is_ok() => address.len() + "[]".len(),
+        Some(_) | None => given.bytes().take_while(is_of_a_name).count(),
     };
-    if is_name && is_port { Ok(given) } else { Err(Refusal::UnclearHost) }
-}
-
-fn split_port(authority: &str) -> (&str, &str) {
-    let after_address = authority.rfind(']').map_or(0, |end| end + 1);
-    match authority[after_address..].find(':') {
-        Some(colon) => {
-            (&authority[..after_address + colon], &authority[after_address + colon + 1..])
-        }
-        None => (authority, ""),
-    }
+    let is_port = match &given.as_bytes()[name_bytes..] {
+        [] => true,
+        [b':', port @ ..] => port.len() <= 5 && port.iter().all(u8::is_ascii_digit),
+        _ => false,
+    };
+    if name_bytes > 0 && is_port { Ok(given) } else { Err(Refusal::UnclearHost) }
 }
 
 /// A target in absolute form.
@@ -202,6 +193,9 @@ mod tests {
             ("Host: a:999999\r\n", Err(Refusal::UnclearHost)),
             ("Host: [::1\r\n", Err(Refusal::UnclearHost)),
             ("Host: [x]\r\n", Err(Refusal::UnclearHost)),
+            ("Host: [::1]a\r\n", Err(Refusal::UnclearHost)),
+            ("Host: [::1]]\r\n", Err(Refusal::UnclearHost)),
+            ("Host: :80\r\n", Err(Refusal::UnclearHost)),
             ("Host: \u{e9}\r\n", Err(Refusal::UnclearHost)),
         ] {
             check("GET /", hosts, Version::HTTP_11, expect);

@@ -3,7 +3,7 @@
 use bytes::BytesMut;
 use http::header::DATE;
 use http::{HeaderMap, StatusCode, Version};
-use model::fields::{Common, Patched};
+use model::fields::Patched;
 
 use crate::response::{After, Delimiter, date};
 
@@ -26,25 +26,32 @@ pub(crate) fn write(
     end(out, version, after);
 }
 
-/// Whether the head of a plain hit needs no [`settle`](crate::response::settle): it states how the
-/// body is delimited.
-pub(crate) fn is_settled(head: &Patched, delimiter: Delimiter) -> bool {
-    let stated = head.get(const { Common::named("content-length") });
-    let stated = stated.and_then(|digits| str::from_utf8(digits).ok()?.parse().ok());
-    stated.map(Delimiter::Length) == Some(delimiter)
-}
-
-/// Writes the head of a plain hit that [is settled](is_settled).
+/// Writes the head of a plain hit, if that needs no [`settle`](crate::response::settle): it states
+/// how the body is delimited. Returns whether it does.
 pub(crate) fn write_patched(
     out: &mut BytesMut,
     version: Version,
     status: StatusCode,
     head: &Patched,
+    delimiter: Delimiter,
     after: After,
-) {
+) -> bool {
+    let Delimiter::Length(bytes) = delimiter else { return false };
+    let before = out.len();
+    let mut stated = None;
     status_line(out, status);
-    head.lines().for_each(|(name, value)| field(out, name, value));
-    end(out, version, after);
+    head.lines().for_each(|(name, value)| {
+        if name == b"content-length" {
+            stated.get_or_insert(value);
+        }
+        field(out, name, value);
+    });
+    let is_settled = stated.and_then(|it| str::from_utf8(it).ok()?.parse().ok()) == Some(bytes);
+    match is_settled {
+        true => end(out, version, after),
+        false => out.truncate(before),
+    }
+    is_settled
 }
 
 fn end(out: &mut BytesMut, version: Version, after: After) {
@@ -86,6 +93,7 @@ fn status_line(out: &mut BytesMut, status: StatusCode) {
     out.extend_from_slice(b"\r\n");
 }
 
+#[inline]
 fn field(out: &mut BytesMut, name: &[u8], value: &[u8]) {
     out.extend_from_slice(name);
     out.extend_from_slice(b": ");
@@ -99,11 +107,20 @@ mod tests {
     use futures_util::{StreamExt, stream};
     use http::Method;
     use http::header::{CONTENT_LENGTH, HeaderValue};
+    use model::fields::Common;
     use ports::Body;
 
     use super::*;
     use crate::names::Present;
     use crate::response::{delimiter, settle};
+
+    fn is_settled(head: &Patched, delimiter: Delimiter) -> bool {
+        let mut out = BytesMut::from("before");
+        let is_written =
+            write_patched(&mut out, Version::HTTP_11, StatusCode::OK, head, delimiter, After::Keep);
+        assert_eq!(out != "before", is_written);
+        is_written
+    }
 
     fn streamed() -> Body {
         Body::Stream { stream: stream::empty().boxed(), bytes: None }
@@ -152,7 +169,8 @@ mod tests {
         assert!(is_settled(&head, Delimiter::Length(3)));
         assert!(!others.into_iter().any(|delimiter| is_settled(&head, delimiter)));
         let mut out = BytesMut::new();
-        write_patched(&mut out, Version::HTTP_10, StatusCode::OK, &head, After::Keep);
+        let length = Delimiter::Length(3);
+        write_patched(&mut out, Version::HTTP_10, StatusCode::OK, &head, length, After::Keep);
         let expect = "HTTP/1.1 200 OK\r\ndate: x\r\ncontent-length: 3\r\n\
             connection: keep-alive\r\n\r\n";
         assert_eq!(out, expect.as_bytes());

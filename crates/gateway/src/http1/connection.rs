@@ -75,13 +75,20 @@ impl<S: Socket> Link<S> {
         let mut has_begun = !self.input.is_empty();
         let is_first = due.is_some();
         let mut deadline = due;
+        // Tried once, and not in a pipeline, since a failure copies the input.
+        let mut may_be_sole = is_first || !has_begun;
         loop {
-            if !self.input.is_empty()
-                && let Some(range) = scan.advance(&self.input)?
-            {
-                let mut head = self.input.split_to(range.end);
-                head.advance(range.start);
-                return request::parse(&head.freeze()).map(Some);
+            if !self.input.is_empty() {
+                if std::mem::take(&mut may_be_sole)
+                    && let Some(head) = request::take_sole(&mut self.input)
+                {
+                    return Ok(Some(head));
+                }
+                if let Some(range) = scan.advance(&self.input)? {
+                    let mut head = self.input.split_to(range.end);
+                    head.advance(range.start);
+                    return request::parse(&head.freeze()).map(Some);
+                }
             }
             // The clock is only read to wait: most heads arrive in one piece.
             let timeout = if has_begun { self.limits.head } else { self.limits.idle };

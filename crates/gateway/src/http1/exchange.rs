@@ -229,13 +229,14 @@ impl<'a, S: Socket> Exchange<'a, S> {
         if delimiter == Delimiter::Close || self.link.is_closing() || !self.can_skip() {
             self.after = After::Close;
         }
-        match headers {
-            Headers::Patched(head) if answer::is_settled(&head, delimiter) => {
-                let (version, after) = (self.version, self.after);
-                let head = |out: &mut _| answer::write_patched(out, version, status, &head, after);
-                self.link.output.text(head);
-            }
-            headers => self.write_head(status, headers.into_map(), &body, delimiter),
+        let is_written = match &headers {
+            Headers::Patched(head) => self.link.output.text(|out| {
+                answer::write_patched(out, self.version, status, head, delimiter, self.after)
+            }),
+            Headers::Map(_) => false,
+        };
+        if !is_written {
+            self.write_head(status, headers.into_map(), &body, delimiter);
         }
         self.answer = match delimiter {
             Delimiter::NoBody => Answer::Sent,

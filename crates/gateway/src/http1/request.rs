@@ -1,6 +1,6 @@
 //! Parses the head of a request (RFC 9112 §3), and refuses ambiguous ones.
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use http::header::{CONNECTION, EXPECT, TE};
 use http::{HeaderMap, HeaderValue, Method, Version};
 use http_core::fields::{self, lists};
@@ -8,6 +8,7 @@ use http_core::flaw::Flaw;
 use http_core::framing::{self, Length};
 use http_core::start_line::words;
 use http_core::{scan, websocket};
+use model::limits::URL_BYTES_MAX;
 
 use crate::names::Present;
 use crate::refusal::Refusal;
@@ -53,6 +54,17 @@ pub(crate) enum Trailers {
     Taken,
     /// It did not say so; trailers are dropped.
     Dropped,
+}
+
+/// Takes the request out of `input` if that is one valid head and nothing else, as it mostly is.
+/// Otherwise `input` stays as it is, and a [`scan::Scan`] must find the head or its flaw.
+pub(crate) fn take_sole(input: &mut BytesMut) -> Option<Head> {
+    // So few bytes are within the scan's limits of size, and `parse` checks all else that it does.
+    if input.len() > URL_BYTES_MAX || !input.ends_with(b"\r\n\r\n") {
+        return None;
+    }
+    let all = input.split().freeze();
+    parse(&all).inspect_err(|_| input.extend_from_slice(&all)).ok()
 }
 
 /// Parses `head`, which ends in an empty line.
@@ -130,10 +142,37 @@ fn persistence(headers: &HeaderMap, present: Present, version: Version) -> After
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+
     use super::*;
 
     fn read(head: &str) -> Result<Head, Refusal> {
         parse(&Bytes::from(format!("{head}\r\n")))
+    }
+
+    proptest! {
+        #[test]
+        fn only_what_the_scan_accepts_whole_is_taken_without_it(
+            before in "(\r\n|\n|\r| )?",
+            rest in "(\r\n|\r\nA: b|\r\nHost: a|\r\nGET / HTTP/1\\.1|\n|\r|A:| ){0,4}",
+        ) {
+            let sent = format!("{before}GET / HTTP/1.1\r\nHost: a{rest}\r\n\r\n");
+            let is_sole = scan::Scan::request().advance(sent.as_bytes()) == Ok(Some(0..sent.len()))
+                && parse(&Bytes::from(sent.clone())).is_ok();
+            let mut input = BytesMut::from(&*sent);
+            prop_assert_eq!(take_sole(&mut input).is_some(), is_sole);
+            prop_assert_eq!(input, if is_sole { "" } else { &sent });
+        }
+    }
+
+    #[test]
+    fn a_larger_head_is_left_to_the_scan_with_its_limits() {
+        const { assert!(URL_BYTES_MAX <= model::limits::HEADER_BYTES_MAX) };
+        let head = |bytes: usize| {
+            BytesMut::from(&*format!("{:1$}\r\n\r\n", "GET / HTTP/1.1\r\nHost: a", bytes - 4))
+        };
+        assert!(take_sole(&mut head(URL_BYTES_MAX)).is_some());
+        assert!(take_sole(&mut head(URL_BYTES_MAX + 1)).is_none());
     }
 
     #[test]
