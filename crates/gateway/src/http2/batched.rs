@@ -2,7 +2,7 @@
 //!
 //! h2 writes and flushes each DATA frame by itself, which would cost a TLS record and a system call
 //! for every response. So its flushes are ignored, and the connection's task flushes once h2 has
-//! nothing more to do.
+//! nothing more to do, or a little later ([`super::deferral`]).
 //!
 //! rustls copies what it encrypts. So with TLS, each record is encrypted as soon as it is full,
 //! straight from h2's slices, and only what is left over is copied here.

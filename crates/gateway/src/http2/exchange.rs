@@ -31,6 +31,7 @@ pub(crate) struct Exchange {
     stage: Stage,
 }
 
+#[expect(clippy::large_enum_variant, reason = "a box would cost every hit an allocation")]
 enum Stage {
     Refused(Refusal),
     /// Waits for the head of the response.
