@@ -1,9 +1,9 @@
 //! Writes the head of a response to a viewer.
 
-use bytes::{BufMut, BytesMut};
+use bytes::BytesMut;
 use http::header::DATE;
 use http::{HeaderMap, StatusCode, Version};
-use model::fields::{Common, Patched};
+use model::fields::Patched;
 
 use crate::response::{After, Delimiter, date};
 
@@ -21,46 +21,53 @@ pub(crate) fn write(
         field(out, b"date", date().as_bytes());
     }
     if delimiter == Delimiter::Chunks {
-        out.put_slice(b"transfer-encoding: chunked\r\n");
+        out.extend_from_slice(b"transfer-encoding: chunked\r\n");
     }
     end(out, version, after);
 }
 
-/// Whether the head of a plain hit needs no [`settle`](crate::response::settle): it states how the
-/// body is delimited.
-pub(crate) fn is_settled(head: &Patched, delimiter: Delimiter) -> bool {
-    let stated = head.get(const { Common::named("content-length") });
-    let stated = stated.and_then(|digits| str::from_utf8(digits).ok()?.parse().ok());
-    stated.map(Delimiter::Length) == Some(delimiter)
-}
-
-/// Writes the head of a plain hit that [is settled](is_settled).
+/// Writes the head of a plain hit, if that needs no [`settle`](crate::response::settle): it states
+/// how the body is delimited. Returns whether it does.
 pub(crate) fn write_patched(
     out: &mut BytesMut,
     version: Version,
     status: StatusCode,
     head: &Patched,
+    delimiter: Delimiter,
     after: After,
-) {
+) -> bool {
+    let Delimiter::Length(bytes) = delimiter else { return false };
+    let before = out.len();
+    let mut stated = None;
     status_line(out, status);
-    head.lines().for_each(|(name, value)| field(out, name, value));
-    end(out, version, after);
+    head.lines().for_each(|(name, value)| {
+        if name == b"content-length" {
+            stated.get_or_insert(value);
+        }
+        field(out, name, value);
+    });
+    let is_settled = stated.and_then(|it| str::from_utf8(it).ok()?.parse().ok()) == Some(bytes);
+    match is_settled {
+        true => end(out, version, after),
+        false => out.truncate(before),
+    }
+    is_settled
 }
 
 fn end(out: &mut BytesMut, version: Version, after: After) {
     match (after, version) {
-        (After::Close, _) => out.put_slice(b"connection: close\r\n"),
-        (After::Switch, _) => out.put_slice(b"connection: upgrade\r\n"),
-        (After::Keep, Version::HTTP_10) => out.put_slice(b"connection: keep-alive\r\n"),
+        (After::Close, _) => out.extend_from_slice(b"connection: close\r\n"),
+        (After::Switch, _) => out.extend_from_slice(b"connection: upgrade\r\n"),
+        (After::Keep, Version::HTTP_10) => out.extend_from_slice(b"connection: keep-alive\r\n"),
         (After::Keep, _) => {}
     }
-    out.put_slice(b"\r\n");
+    out.extend_from_slice(b"\r\n");
 }
 
 /// Writes an interim head (RFC 9110 §15.2).
 pub(crate) fn write_interim(out: &mut BytesMut, status: StatusCode, headers: &HeaderMap) {
     start(out, status, headers);
-    out.put_slice(b"\r\n");
+    out.extend_from_slice(b"\r\n");
 }
 
 /// Writes the trailers and the end of a chunked body.
@@ -68,13 +75,10 @@ pub(crate) fn write_trailers(out: &mut BytesMut, trailers: &HeaderMap) {
     for (name, value) in trailers {
         field(out, name.as_ref(), value.as_bytes());
     }
-    out.put_slice(b"\r\n");
+    out.extend_from_slice(b"\r\n");
 }
 
 fn start(out: &mut BytesMut, status: StatusCode, headers: &HeaderMap) {
-    let bytes: usize =
-        headers.iter().map(|(name, value)| name.as_str().len() + value.len() + 4).sum();
-    out.reserve(bytes + 192);
     status_line(out, status);
     for (name, value) in headers {
         field(out, name.as_ref(), value.as_bytes());
@@ -82,18 +86,19 @@ fn start(out: &mut BytesMut, status: StatusCode, headers: &HeaderMap) {
 }
 
 fn status_line(out: &mut BytesMut, status: StatusCode) {
-    out.put_slice(b"HTTP/1.1 ");
-    out.put_slice(status.as_str().as_bytes());
-    out.put_slice(b" ");
-    out.put_slice(status.canonical_reason().unwrap_or_default().as_bytes());
-    out.put_slice(b"\r\n");
+    out.extend_from_slice(b"HTTP/1.1 ");
+    out.extend_from_slice(status.as_str().as_bytes());
+    out.extend_from_slice(b" ");
+    out.extend_from_slice(status.canonical_reason().unwrap_or_default().as_bytes());
+    out.extend_from_slice(b"\r\n");
 }
 
+#[inline]
 fn field(out: &mut BytesMut, name: &[u8], value: &[u8]) {
-    out.put_slice(name);
-    out.put_slice(b": ");
-    out.put_slice(value);
-    out.put_slice(b"\r\n");
+    out.extend_from_slice(name);
+    out.extend_from_slice(b": ");
+    out.extend_from_slice(value);
+    out.extend_from_slice(b"\r\n");
 }
 
 #[cfg(test)]
@@ -102,10 +107,20 @@ mod tests {
     use futures_util::{StreamExt, stream};
     use http::Method;
     use http::header::{CONTENT_LENGTH, HeaderValue};
+    use model::fields::Common;
     use ports::Body;
 
     use super::*;
+    use crate::names::Present;
     use crate::response::{delimiter, settle};
+
+    fn is_settled(head: &Patched, delimiter: Delimiter) -> bool {
+        let mut out = BytesMut::from("before");
+        let is_written =
+            write_patched(&mut out, Version::HTTP_11, StatusCode::OK, head, delimiter, After::Keep);
+        assert_eq!(out != "before", is_written);
+        is_written
+    }
 
     fn streamed() -> Body {
         Body::Stream { stream: stream::empty().boxed(), bytes: None }
@@ -138,7 +153,7 @@ mod tests {
         for (status, length) in [(200, Some("3")), (404, Some("3")), (204, None), (304, None)] {
             let (mut headers, status) = (HeaderMap::new(), StatusCode::from_u16(status).unwrap());
             let delimiter = delimiter(&Method::HEAD, Version::HTTP_11, status, &whole);
-            settle(&mut headers, &Method::HEAD, status, &whole, delimiter);
+            settle(&mut headers, Present::default(), &Method::HEAD, status, &whole, delimiter);
             let said = headers.get(CONTENT_LENGTH).map(|value| value.to_str().unwrap());
             assert_eq!(said, length, "{status}");
         }
@@ -154,7 +169,8 @@ mod tests {
         assert!(is_settled(&head, Delimiter::Length(3)));
         assert!(!others.into_iter().any(|delimiter| is_settled(&head, delimiter)));
         let mut out = BytesMut::new();
-        write_patched(&mut out, Version::HTTP_10, StatusCode::OK, &head, After::Keep);
+        let length = Delimiter::Length(3);
+        write_patched(&mut out, Version::HTTP_10, StatusCode::OK, &head, length, After::Keep);
         let expect = "HTTP/1.1 200 OK\r\ndate: x\r\ncontent-length: 3\r\n\
             connection: keep-alive\r\n\r\n";
         assert_eq!(out, expect.as_bytes());
@@ -173,7 +189,8 @@ mod tests {
             headers.append(name, HeaderValue::from_static(value));
         }
         let ok = StatusCode::OK;
-        let after = settle(&mut headers, &Method::GET, ok, &streamed(), Delimiter::Chunks);
+        let present = Present::of(&headers);
+        let after = settle(&mut headers, present, &Method::GET, ok, &streamed(), Delimiter::Chunks);
         assert_eq!((after, headers.len()), (After::Close, 1));
         let mut out = BytesMut::new();
         write(&mut out, Version::HTTP_11, ok, &headers, Delimiter::Chunks, after);

@@ -1,6 +1,6 @@
 //! Parses the head of a request (RFC 9112 §3), and refuses ambiguous ones.
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use http::header::{CONNECTION, EXPECT, TE};
 use http::{HeaderMap, HeaderValue, Method, Version};
 use http_core::fields::{self, lists};
@@ -8,7 +8,9 @@ use http_core::flaw::Flaw;
 use http_core::framing::{self, Length};
 use http_core::start_line::words;
 use http_core::{scan, websocket};
+use model::limits::URL_BYTES_MAX;
 
+use crate::names::Present;
 use crate::refusal::Refusal;
 use crate::response::After;
 use crate::target::{self, Target};
@@ -54,19 +56,40 @@ pub(crate) enum Trailers {
     Dropped,
 }
 
+/// Takes the request out of `input` if that is one valid head and nothing else, as it mostly is.
+/// Otherwise `input` stays as it is, and a [`scan::Scan`] must find the head or its flaw.
+pub(crate) fn take_sole(input: &mut BytesMut) -> Option<Head> {
+    // So few bytes are within the scan's limits of size, and `parse` checks all else that it does.
+    if input.len() > URL_BYTES_MAX || !input.ends_with(b"\r\n\r\n") {
+        return None;
+    }
+    let all = input.split().freeze();
+    parse(&all).inspect_err(|_| input.extend_from_slice(&all)).ok()
+}
+
 /// Parses `head`, which ends in an empty line.
 pub(crate) fn parse(head: &Bytes) -> Result<Head, Refusal> {
     let end = head.iter().position(|byte| *byte == b'\n').ok_or(Flaw::LineEnd)? + 1;
-    let (method, target, version) = start_line(&head.slice(..end))?;
+    let (method, target, version) = start_line(&head[..end])?;
     let mut headers = fields::parse(&head.slice(end..head.len() - b"\r\n".len()))?;
-    let length = framing::length(&headers, version)?;
-    let target = target::parse(&target, &method, version, &headers)?;
-    let body = expectation(&headers, version, length)?;
-    headers.remove(EXPECT);
-    let after = persistence(&headers, version);
-    let takes_trailers = lists(&headers, &TE, "trailers");
+    let present = Present::of(&headers);
+    let length = match present.content_length || present.connection {
+        true => framing::length(&headers, version)?,
+        false => Length::Unsaid,
+    };
+    let target = target::parse(target, &method, version, &headers)?;
+    let mut body = Upfront::Sent;
+    if present.expect {
+        body = expectation(&headers, version, length)?;
+        headers.remove(EXPECT);
+    }
+    let after = persistence(&headers, present, version);
+    let takes_trailers = present.hop && lists(&headers, &TE, "trailers");
     let trailers = if takes_trailers { Trailers::Taken } else { Trailers::Dropped };
-    let websocket = websocket::asked(&method, version, &headers, length);
+    let websocket = match present.connection {
+        true => websocket::asked(&method, version, &headers, length),
+        false => None,
+    };
     Ok(Head { method, version, target, headers, length, after, body, trailers, websocket })
 }
 
@@ -86,10 +109,10 @@ impl From<scan::Hopeless> for Refusal {
 }
 
 /// Parses three words with one space between them (RFC 9112 §3).
-fn start_line(line: &Bytes) -> Result<(Method, Bytes, Version), Flaw> {
+fn start_line(line: &[u8]) -> Result<(Method, &[u8], Version), Flaw> {
     let (method, target, version) = words(line.strip_suffix(b"\r\n").ok_or(Flaw::LineEnd)?)?;
     let method = Method::from_bytes(method).map_err(|_| Flaw::StartLine)?;
-    Ok((method, line.slice_ref(target), version))
+    Ok((method, target, version))
 }
 
 /// Reads `Expect` (RFC 9110 §10.1.1): only `100-continue` is known, and HTTP/1.0 has no
@@ -108,8 +131,8 @@ fn expectation(headers: &HeaderMap, version: Version, length: Length) -> Result<
 }
 
 /// Whether the connection stays open (RFC 9112 §9.3).
-fn persistence(headers: &HeaderMap, version: Version) -> After {
-    let asks = |option| lists(headers, &CONNECTION, option);
+fn persistence(headers: &HeaderMap, present: Present, version: Version) -> After {
+    let asks = |option| present.connection && lists(headers, &CONNECTION, option);
     match version {
         _ if asks("close") => After::Close,
         Version::HTTP_10 if !asks("keep-alive") => After::Close,
@@ -119,10 +142,37 @@ fn persistence(headers: &HeaderMap, version: Version) -> After {
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+
     use super::*;
 
     fn read(head: &str) -> Result<Head, Refusal> {
         parse(&Bytes::from(format!("{head}\r\n")))
+    }
+
+    proptest! {
+        #[test]
+        fn only_what_the_scan_accepts_whole_is_taken_without_it(
+            before in "(\r\n|\n|\r| )?",
+            rest in "(\r\n|\r\nA: b|\r\nHost: a|\r\nGET / HTTP/1\\.1|\n|\r|A:| ){0,4}",
+        ) {
+            let sent = format!("{before}GET / HTTP/1.1\r\nHost: a{rest}\r\n\r\n");
+            let is_sole = scan::Scan::request().advance(sent.as_bytes()) == Ok(Some(0..sent.len()))
+                && parse(&Bytes::from(sent.clone())).is_ok();
+            let mut input = BytesMut::from(&*sent);
+            prop_assert_eq!(take_sole(&mut input).is_some(), is_sole);
+            prop_assert_eq!(input, if is_sole { "" } else { &sent });
+        }
+    }
+
+    #[test]
+    fn a_larger_head_is_left_to_the_scan_with_its_limits() {
+        const { assert!(URL_BYTES_MAX <= model::limits::HEADER_BYTES_MAX) };
+        let head = |bytes: usize| {
+            BytesMut::from(&*format!("{:1$}\r\n\r\n", "GET / HTTP/1.1\r\nHost: a", bytes - 4))
+        };
+        assert!(take_sole(&mut head(URL_BYTES_MAX)).is_some());
+        assert!(take_sole(&mut head(URL_BYTES_MAX + 1)).is_none());
     }
 
     #[test]
