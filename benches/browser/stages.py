@@ -32,7 +32,7 @@ PATTERNS = {
     "unknown headers": r"policy::behalf|serve::origin::behalf",
     "fill, store": r"serve::(fill|fetch|cache::keep|world::fills)|ports::entry",
     "origin choice, shares": r"serve::(origin|shares|quota|race|route|world::standing)",
-    "origin client": r"origins::(http1|http2|strict|message|replay)|hyper",
+    "origin client": r"origins::(http1|http2|connection|message|replay)",
     "pool": r"origins::",
     "response head": r"serve::respond|edge::(response|snapshot)",
     "rest of serve": r"(edge|serve|ports)::",

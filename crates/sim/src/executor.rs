@@ -292,8 +292,13 @@ impl Clock {
             state.verdict.unwrap_or(Err(late))
         });
         // Drops all tasks, so that no reference cycles remain.
-        let tasks = std::mem::take(&mut self.lock().tasks);
-        end(tasks.into_values().collect());
+        loop {
+            let tasks = std::mem::take(&mut self.lock().tasks);
+            if tasks.is_empty() {
+                break;
+            }
+            end(tasks.into_values().collect());
+        }
         drop(runtime);
         verdict
     }
