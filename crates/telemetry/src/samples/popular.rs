@@ -109,21 +109,9 @@ mod tests {
         assert!(popular.all().is_empty());
         asked(10_000, 10_001, 10);
         assert_eq!(popular.all(), [1, 2]);
-        let has = |stem| popular.rate(stem).is_some();
-        assert!(has(2) && !has(0) && !has(1_001));
+        assert!(popular.has(2) && !popular.has(0) && !popular.has(1_001));
         asked(1, 100, 15);
         asked(1, 2, 20);
         assert!(popular.all().is_empty(), "too few requests");
-    }
-
-    #[test]
-    fn the_more_hits_a_url_gets_the_more_of_them_one_stands_for() {
-        let popular = Popular::default();
-        for (second, hits, rate) in [(0, 2_000, 16), (10, 300_000, 300), (20, 2_000_000, 1_024)] {
-            (1..hits).for_each(|_| popular.count(7, Duration::from_secs(second)));
-            popular.count(7, Duration::from_secs(second + 10));
-            assert_eq!(popular.rate(7), Some(rate), "{hits}");
-        }
-        assert_eq!((popular.rate(8), popular.rate(0)), (None, None));
     }
 }
