@@ -48,7 +48,7 @@ pub fn parse(lines: &Bytes) -> Result<HeaderMap, Flaw> {
 
 /// The same for the head of a response.
 pub(crate) fn parse_response(lines: &Bytes) -> Result<HeaderMap, Flaw> {
-    parse_large(lines, padded_name)
+    parse_large(lines, |name| common::response_name(name).map_or_else(|| padded_name(name), Ok))
 }
 
 /// The same for the trailers of a response.

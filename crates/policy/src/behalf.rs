@@ -139,10 +139,13 @@ impl SharedRequest<'_> {
     /// The headers that the origin only gets if it names them in `Vary`.
     pub fn withheld(&self) -> Vec<HeaderName> {
         let sends_context = self.sends_context();
-        let is_withheld = |name: &&HeaderName| {
-            self.role(name) == Role::Withheld && !(sends_context && context::is_part(name))
-        };
-        self.headers.keys().filter(is_withheld).cloned().collect()
+        let mut withheld = Vec::with_capacity(self.headers.keys_len());
+        for name in self.headers.keys() {
+            if !(sends_context && context::is_part(name)) && self.role(name) == Role::Withheld {
+                withheld.push(name.clone());
+            }
+        }
+        withheld
     }
 
     /// The headers with [`CONTEXT`], by which a copy is selected.

@@ -56,7 +56,7 @@ pub(super) async fn send(
     let changed = if may_invalidate {
         change::make(edge, &resolved, outgoing).await
     } else {
-        let answer = Box::pin(origin::send(world, &resolved, outgoing)).await;
+        let answer = origin::send(world, &resolved, outgoing).await;
         answer.map(|answer| Changed { answer, purge: None })
     };
     let Changed { answer, purge } = changed.map_err(|error| match overrun.has_happened() {

@@ -50,7 +50,7 @@ pub(crate) async fn first_answer(
                 let question = next_question(route, world, request, validators, Tier::Shield);
                 return Box::pin(ask_itself(world, request, question)).await;
             }
-            Next::Origin => return Box::pin(origin::ask(world, request, validators)).await,
+            Next::Origin => return origin::ask(world, request, validators).await,
             Next::Peer(name, tier) => {
                 let question = next_question(route, world, request, validators, tier);
                 // The first peer may have asked the origin, and the next one must be able to.

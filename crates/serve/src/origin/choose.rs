@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use flow::{Admission, Choice, backoff, choose};
 use futures_util::FutureExt;
-use futures_util::future::Either;
+use futures_util::future::{BoxFuture, Either};
 use http::HeaderMap;
 use model::limits::PEER_FIRST_BYTE;
 use model::limits::origins::PEER_MARGIN;
@@ -30,7 +30,15 @@ use crate::world::standing::Standing;
 type Answered = Result<OriginAnswer, OriginError>;
 
 /// Sends `outgoing` to the origin of `resolved`, or to the other one of its group.
-pub async fn send(world: &World, resolved: &Resolved, outgoing: Outgoing) -> Answered {
+pub fn send<'a>(
+    world: &'a World,
+    resolved: &'a Resolved,
+    outgoing: Outgoing,
+) -> BoxFuture<'a, Answered> {
+    choose_and_send(world, resolved, outgoing).boxed()
+}
+
+async fn choose_and_send(world: &World, resolved: &Resolved, outgoing: Outgoing) -> Answered {
     let (distribution, behavior) = (&resolved.distribution, resolved.behavior());
     let Some(first) = distribution.origin_of(behavior) else {
         return Err(OriginError::Unreachable("the distribution has no such origin".into()));

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use http::header::{ACCEPT, CONTENT_TYPE};
-use http::{HeaderMap, HeaderName};
+use http::{HeaderMap, HeaderName, HeaderValue};
 
 use crate::limits::origins::STREAM_IDLE;
 use crate::origin::Origin;
@@ -33,9 +33,12 @@ pub fn is_event_stream(response: &HeaderMap) -> bool {
 }
 
 fn names_event_stream(headers: &HeaderMap, name: &HeaderName) -> bool {
-    let lines = headers.get_all(name).iter();
-    let mut parts = lines.flat_map(|line| line.as_bytes().split(|byte| b",;".contains(byte)));
-    parts.any(|part| part.trim_ascii().eq_ignore_ascii_case(b"text/event-stream"))
+    let is_type = |part: &[u8]| part.trim_ascii().eq_ignore_ascii_case(b"text/event-stream");
+    // Few media types have a hyphen, and finding one is much quicker than splitting a line.
+    headers.get_all(name).iter().map(HeaderValue::as_bytes).any(|line| {
+        memchr::memchr(b'-', line).is_some()
+            && line.split(|byte| matches!(byte, b',' | b';')).any(is_type)
+    })
 }
 
 #[cfg(test)]

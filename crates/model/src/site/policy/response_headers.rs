@@ -2,6 +2,8 @@
 //! removed. Then those for CORS, for security and the custom ones are set; `override` says whether
 //! a field replaces the origin's or is only set where the origin has none.
 
+use std::sync::LazyLock;
+
 use serde::{Deserialize, Serialize};
 
 use crate::definition_name::DefinitionName;
@@ -31,7 +33,8 @@ pub struct ResponseHeadersPolicy {
 impl ResponseHeadersPolicy {
     /// Whether it is the default.
     pub fn changes_nothing(&self) -> bool {
-        *self == ResponseHeadersPolicy::default()
+        static DEFAULT: LazyLock<ResponseHeadersPolicy> = LazyLock::new(Default::default);
+        *self == *DEFAULT
     }
 }
 
