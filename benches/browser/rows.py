@@ -71,6 +71,8 @@ class Row:
     # Whether each connection has only one request.
     reconnects: bool = False
     site: Site = Site()
+    # Requests per second over HTTP/2. Without it, each stream sends the next one at once.
+    rate: float | None = None
 
     def __post_init__(self) -> None:
         if self.reaches_origin and self.connections * self.streams > VIEWER_FETCHES_MAX:
@@ -106,6 +108,14 @@ HTTP1 = Row(
 )
 ROWS = [
     HIT,
+    replace(
+        HIT,
+        name="one-stream",
+        what="hit of 4 KiB, one stream for each connection",
+        requests=19_200,
+        connections=64,
+        streams=1,
+    ),
     Row(
         "mix",
         "hits on 200 objects of 1 to 256 KiB",

@@ -104,6 +104,8 @@ def h2load(row: Row, server: Server, origin: Origin, requests: int) -> list[floa
     # Chrome's windows and cipher.
     options += ["-w23", "-W24", "--tls13-ciphers=TLS_AES_128_GCM_SHA256", "--groups=X25519"]
     options += [f"-n{requests}", f"-c{row.connections}", f"-m{row.streams}"]
+    if row.rate:
+        options.append(f"--rps={row.rate / row.connections}")
     options += [f"--connect-to=127.0.0.1:{server.ports.https}", f"-N{TIMEOUT_SECONDS}"]
     urls = [f"https://{HOST}{path}" for path in row.paths]
     with tempfile.NamedTemporaryFile("r") as log:
