@@ -62,7 +62,7 @@ impl Head {
     fn parse(mut head: Bytes) -> Result<Head, Flaw> {
         let end = memchr::memchr(b'\n', &head).ok_or(Flaw::LineEnd)? + 1;
         let line = head[..end].strip_suffix(b"\r\n").ok_or(Flaw::LineEnd)?;
-        let (version, status) = status_line(line)?;
+        let (version, status) = start_line::status(line)?;
         head.advance(end);
         head.truncate(head.len().saturating_sub(b"\r\n".len()));
         let headers = fields::parse_response(&head)?;
@@ -87,24 +87,6 @@ pub enum Kind {
     Interim,
     /// No: the body follows, if there is one.
     Final,
-}
-
-/// Checks whether `line` can be the first line of a response.
-pub fn check_start(line: &[u8]) -> Result<(), Flaw> {
-    status_line(line).map(drop)
-}
-
-/// Parses a status line (RFC 9112 §4). The space before an empty reason may be missing, as it often
-/// is.
-fn status_line(line: &[u8]) -> Result<(Version, StatusCode), Flaw> {
-    let (version, rest) = line.split_at_checked(b"HTTP/1.1".len()).ok_or(Flaw::StartLine)?;
-    let version = start_line::version(version)?;
-    let rest = rest.strip_prefix(b" ").ok_or(Flaw::StartLine)?;
-    let (code, reason) = rest.split_at_checked(3).ok_or(Flaw::StartLine)?;
-    let is_text = |byte: &u8| *byte == b'\t' || (*byte >= b' ' && *byte != 0x7f);
-    let is_reason = reason.is_empty() || reason[0] == b' ' && reason.iter().all(is_text);
-    let status = StatusCode::from_bytes(code).map_err(|_| Flaw::StartLine)?;
-    if is_reason { Ok((version, status)) } else { Err(Flaw::StartLine) }
 }
 
 #[cfg(test)]

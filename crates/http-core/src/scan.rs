@@ -11,7 +11,7 @@ use model::limits::{
 };
 
 use crate::flaw::Flaw;
-use crate::{response, start_line};
+use crate::start_line;
 
 /// Bytes of the longest start line.
 const START_MAX: usize = URL_BYTES_MAX + START_LINE_BYTES;
@@ -80,7 +80,7 @@ impl Scan {
 
     /// Scans the head of a response, which may be larger.
     pub fn response() -> Scan {
-        let scan = Scan::head(response::check_start);
+        let scan = Scan::head(|line| start_line::status(line).map(drop));
         Scan { lines_left: RESPONSE_FIELDS_MAX, fields_max: RESPONSE_LINES_MAX, ..scan }
     }
 

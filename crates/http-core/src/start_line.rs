@@ -1,6 +1,6 @@
-//! The words of a request line (RFC 9112 §3), and the version, which a status line has too.
+//! The request line (RFC 9112 §3) and the status line (§4).
 
-use http::Version;
+use http::{StatusCode, Version};
 
 use crate::flaw::Flaw;
 
@@ -14,6 +14,19 @@ pub fn words(line: &[u8]) -> Result<(&[u8], &[u8], Version), Flaw> {
     };
     let is_there = !method.is_empty() && !target.is_empty();
     if is_there { Ok((method, target, self::version(version)?)) } else { Err(Flaw::StartLine) }
+}
+
+/// Parses a status line (RFC 9112 §4). The space before an empty reason may be missing, as it often
+/// is.
+pub(crate) fn status(line: &[u8]) -> Result<(Version, StatusCode), Flaw> {
+    let (version, rest) = line.split_at_checked(b"HTTP/1.1".len()).ok_or(Flaw::StartLine)?;
+    let version = self::version(version)?;
+    let rest = rest.strip_prefix(b" ").ok_or(Flaw::StartLine)?;
+    let (code, reason) = rest.split_at_checked(3).ok_or(Flaw::StartLine)?;
+    let is_text = |byte: &u8| *byte == b'\t' || (*byte >= b' ' && *byte != 0x7f);
+    let is_reason = reason.is_empty() || reason[0] == b' ' && reason.iter().all(is_text);
+    let status = StatusCode::from_bytes(code).map_err(|_| Flaw::StartLine)?;
+    if is_reason { Ok((version, status)) } else { Err(Flaw::StartLine) }
 }
 
 /// Parses a version (RFC 9112 §2.3): case matters, and both digits are required.
