@@ -7,7 +7,7 @@ FILE = Path(__file__).with_name("budget.json")
 # How far a row may exceed its recorded ratio.
 MARGIN = 0.05
 # A row, the row that it is compared with, and by how much it may exceed that one.
-BOUNDS = [("twenty-rules", "hit", 0.18), ("large-lists", "small-lists", 0.10)]
+BOUNDS = [("twenty-rules", "hit", 0.10), ("large-lists", "small-lists", 0.10)]
 
 
 def record(ratios: dict[str, float]) -> None:
