@@ -8,7 +8,7 @@ import socket
 import subprocess
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from string import Template
@@ -16,6 +16,7 @@ from string import Template
 CONFIGS = Path(__file__).parent / "configs"
 # Long enough for a server under valgrind on a busy machine.
 TIMEOUT_SECONDS = 300
+STOP_SECONDS = 20
 OPEN_FILES = 16_384
 # Debian's packages, where they are not named after the program.
 PACKAGES = {
@@ -61,12 +62,18 @@ def running(command: list[str], home: Path) -> Iterator[Process]:
     try:
         yield Process(child, home / "log")
     finally:
+        stop(child)
+
+
+def stop(child: subprocess.Popen[bytes]) -> None:
+    """Repeats SIGTERM, since nginx misses one that arrives just before it waits for events."""
+    for _ in range(TIMEOUT_SECONDS // STOP_SECONDS):
         child.terminate()
-        try:
-            child.wait(TIMEOUT_SECONDS)
-        except subprocess.TimeoutExpired:
-            child.kill()
-            child.wait()
+        with suppress(subprocess.TimeoutExpired):
+            child.wait(STOP_SECONDS)
+            return
+    child.kill()
+    child.wait()
 
 
 def run(command: list[str]) -> str:
