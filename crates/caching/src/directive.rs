@@ -189,8 +189,7 @@ const NAME_BYTES_MAX: usize = "stale-while-revalidate".len();
 
 /// Calls `read` with each directive's name in lower case and its argument without quotes.
 fn each_directive(headers: &HeaderMap, mut read: impl FnMut(&[u8], Option<&[u8]>)) {
-    let lines = headers.get_all(CACHE_CONTROL).into_iter();
-    lines.flat_map(field::members).for_each(|member| {
+    field::all_members(headers, &CACHE_CONTROL).for_each(|member| {
         let mut parts = member.splitn(2, |byte| *byte == b'=');
         let spaced = parts.next().unwrap_or_default();
         let name = spaced.trim_ascii_end();
