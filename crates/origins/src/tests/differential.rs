@@ -244,7 +244,8 @@ fn has_strict_heads(response: &[u8]) -> bool {
     let mut framing = HeaderMap::new();
     for line in lines.filter_map(|line| line.strip_suffix(b"\r")).filter(|line| !line.is_empty()) {
         let Some(colon) = line.iter().position(|byte| *byte == b':') else { return false };
-        let (given, value) = (&line[..colon], &line[colon + 1..]);
+        let given = &line[..colon];
+        let value = &line[colon + 1..];
         let blanks = given.iter().rev().take_while(|byte| b" \t".contains(byte)).count();
         let name = &given[..colon - blanks];
         let is_token =
