@@ -45,15 +45,25 @@ impl Pending {
     /// Adds what one response invalidates. With `prefix`, that is logged in place of its URLs.
     pub fn add(&mut self, changed: Changed, prefix: Option<Prefix>) {
         let Changed { distribution, urls, tags, hosts } = changed;
-        let [urls, tags, hosts] = [urls, tags, hosts].map(BTreeSet::from_iter);
-        let (prefixes, extent) = (prefix.into_iter().collect(), Extent::Marks);
-        self.add_marks(distribution, Marks { urls, tags, hosts, prefixes, extent, changes: 1 });
+        self.change(distribution, Extent::Marks, |marks| {
+            marks.urls.extend(urls);
+            marks.tags.extend(tags);
+            marks.hosts.extend(hosts);
+            marks.prefixes.extend(prefix);
+            marks.changes += 1;
+        });
     }
 
     /// Adds all of `other`.
     pub fn merge(&mut self, other: Pending) {
-        for (distribution, marks) in other.distributions {
-            self.add_marks(distribution, marks);
+        for (distribution, added) in other.distributions {
+            self.change(distribution, added.extent, |marks| {
+                marks.urls.extend(added.urls);
+                marks.tags.extend(added.tags);
+                marks.hosts.extend(added.hosts);
+                marks.prefixes.extend(added.prefixes);
+                marks.changes += added.changes;
+            });
         }
     }
 
@@ -132,16 +142,13 @@ impl Pending {
         commands
     }
 
-    fn add_marks(&mut self, distribution: DistributionName, added: Marks) {
-        let marks = self.distributions.entry(distribution).or_default();
+    /// Lets `add` add to the marks of a distribution, which then cover at least `extent`.
+    fn change(&mut self, name: DistributionName, extent: Extent, add: impl FnOnce(&mut Marks)) {
+        let marks = self.distributions.entry(name).or_default();
         self.marks -= marks.len();
-        marks.urls.extend(added.urls);
-        marks.tags.extend(added.tags);
-        marks.hosts.extend(added.hosts);
-        marks.prefixes.extend(added.prefixes);
-        marks.changes += added.changes;
+        add(marks);
         let fits_one_purge = marks.prefixes.len() <= SCOPES_MAX;
-        marks.extend_to(if fits_one_purge { added.extent } else { Extent::Everything });
+        marks.extend_to(if fits_one_purge { extent } else { Extent::Everything });
         self.marks += marks.len();
     }
 }

@@ -86,9 +86,12 @@ impl Backlog {
         if !purge.scopes.is_empty() {
             self.queue_mut(Kind::Exact).add(Changed::of(state.secret(), &purge), None, now);
         }
-        let whole = self.queues.iter_mut().flat_map(|queue| queue.next.shrink());
-        let own = widenings.into_iter().map(|widening| (name.clone(), widening));
-        let widenings = own.chain(whole.map(|name| (name, Widening::Site))).collect();
+        let mut widenings: Vec<_> = widenings.into_iter().map(|it| (name.clone(), it)).collect();
+        for queue in &mut self.queues {
+            for whole in queue.next.shrink() {
+                widenings.push((whole, Widening::Site));
+            }
+        }
         Queued { ticket: Ticket { kind, batch: self.queue(kind).last_taken + 1 }, widenings }
     }
 
