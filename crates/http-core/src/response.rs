@@ -3,9 +3,13 @@
 //! On a reused connection, the bytes after an ambiguous response could be taken for the response to
 //! another request (RFC 9112 §11.2).
 
+use std::sync::LazyLock;
+
 use bytes::{Buf, Bytes, BytesMut};
 use http::header::CONNECTION;
 use http::{HeaderMap, Method, StatusCode, Version};
+use memchr::memmem::Finder;
+use model::limits::URL_BYTES_MAX;
 
 use crate::chunked::Decoder;
 use crate::flaw::Flaw;
@@ -28,6 +32,12 @@ impl Head {
     /// Takes the next head from the front of `input`, once it is complete. `scan` begins as
     /// [`Scan::response`], and is ready for another head afterwards.
     pub fn take(scan: &mut Scan, input: &mut BytesMut) -> Result<Option<Head>, Flaw> {
+        if scan.is_new()
+            && input.starts_with(b"HTTP/")
+            && let Some(head) = Head::take_whole(input)
+        {
+            return Ok(Some(head));
+        }
         let found = scan.advance(input).map_err(|hopeless| match hopeless {
             Hopeless::LongStart => Flaw::StartLine,
             Hopeless::Flawed(flaw) => flaw,
@@ -56,6 +66,20 @@ impl Head {
     pub fn is_persistent(&self) -> bool {
         let lists = |option| fields::lists(&self.headers, &CONNECTION, option);
         !lists("close") && (self.version == Version::HTTP_11 || lists("keep-alive"))
+    }
+
+    /// Takes a valid head that has arrived at once, as most do. Otherwise `input` has the same
+    /// bytes afterwards, and the scan must wait for the rest or name the flaw.
+    fn take_whole(input: &mut BytesMut) -> Option<Head> {
+        static END: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(b"\r\n\r\n"));
+        // So few bytes are within the scan's limits of size, and `parse` checks all else.
+        let length = END.find(&input[..input.len().min(URL_BYTES_MAX)])? + END.needle().len();
+        let bytes = input.split_to(length).freeze();
+        let head = Head::parse(bytes.clone()).ok();
+        if head.is_none() {
+            *input = BytesMut::from_iter(bytes.iter().chain(&input[..]));
+        }
+        head
     }
 
     /// Parses `head`, which ends in an empty line.
@@ -145,6 +169,26 @@ mod tests {
             ("HTTP/1.1 103 Early Hints\r\nContent-Length: 1\r\n", Err(Flaw::Length)),
         ] {
             assert_eq!(check(&Bytes::from(format!("{head}\r\n"))), expect, "{head:?}");
+        }
+    }
+
+    #[test]
+    fn a_head_is_read_alike_whether_it_arrives_at_once_or_byte_by_byte() {
+        let parts = ["HTTP/1.1 200 OK\r\n", "A: b\r\n", "\r\n", "\n", "\r", " c\r\n", "body"];
+        for number in 0..parts.len().pow(5) {
+            let part = |place| parts[number / parts.len().pow(place) % parts.len()];
+            let text: String = (0..5).map(part).collect();
+            let mut input = BytesMut::from(text.as_str());
+            let at_once = Head::take(&mut Scan::response(), &mut input);
+            let (mut scan, mut arrived, mut rest) =
+                (Scan::response(), BytesMut::new(), text.bytes());
+            let mut in_pieces = Ok(None);
+            while let (Ok(None), true) = (&in_pieces, rest.len() > 0) {
+                arrived.extend(rest.next());
+                in_pieces = Head::take(&mut scan, &mut arrived);
+            }
+            assert_eq!(at_once, in_pieces, "{text:?}");
+            assert!(at_once.is_err() || input.iter().copied().eq(arrived.into_iter().chain(rest)));
         }
     }
 }

@@ -94,6 +94,11 @@ impl Scan {
         Scan { part: Part::Fields, ..Scan::response() }
     }
 
+    /// Whether it has read nothing yet.
+    pub(crate) fn is_new(&self) -> bool {
+        self.seen == 0
+    }
+
     /// The range of the head in `input`, with the final empty line; `None` while it is incomplete.
     /// `input` must begin with the bytes of the previous call.
     pub fn advance(&mut self, input: &[u8]) -> Result<Option<Range<usize>>, Hopeless> {
