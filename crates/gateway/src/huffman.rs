@@ -102,6 +102,19 @@ pub(crate) fn decode(coded: &[u8], out: &mut BytesMut) -> Result<(), Undecodable
     for_each(coded, |byte| out.put_u8(byte))
 }
 
+/// False if `coded` has no `"`, whose code is `1111111001`, and no code that begins with nine ones,
+/// as those of more than eleven bits do.
+pub(crate) fn may_have_rare(coded: &[u8]) -> bool {
+    // Each piece is seen behind the last two bytes of the one before.
+    let mut bits = 0_u64;
+    coded.chunks(6).any(|piece| {
+        bits = piece.iter().fold(bits, |bits, byte| bits << 8 | u64::from(*byte));
+        let seven_ones = (0..7).fold(u64::MAX, |ones, shift| ones & bits << shift);
+        let (eighth, ninth, tenth) = (bits << 7, bits << 8, bits << 9);
+        seven_ones & ((eighth & ninth) | (!eighth & !ninth & tenth)) != 0
+    })
+}
+
 /// Passes each byte of the text that `coded` stands for to `take`.
 pub(crate) fn for_each(coded: &[u8], mut take: impl FnMut(u8)) -> Result<(), Undecodable> {
     // The next bits, aligned to the left, and how many there are.
@@ -236,5 +249,19 @@ mod tests {
         ] {
             assert_eq!(decoded(coded), Err(Undecodable), "{coded:02x?}");
         }
+    }
+
+    #[test]
+    fn a_rare_code_is_noticed_at_every_bit() {
+        for byte in (0..=255).filter(|byte| LENGTHS[usize::from(*byte)] > 11 || *byte == b'"') {
+            // `a` has five bits.
+            for before in 0..48 {
+                for after in [&b""[..], b"a"] {
+                    let text = [&b"a".repeat(before), &[byte][..], after].concat();
+                    assert!(may_have_rare(&encode(&text)), "{text:?}");
+                }
+            }
+        }
+        assert!(!may_have_rare(&encode(b"/img/0.webp")));
     }
 }

@@ -100,6 +100,7 @@ impl Frames {
         if frame[start] & 0x80 == 0 {
             coded.iter().copied().any(is_odd).then(|| self.path.extend_from_slice(coded))?;
         } else {
+            huffman::may_have_rare(coded).then_some(())?;
             let mut has_odd = false;
             huffman::for_each(coded, |byte| has_odd |= is_odd(byte)).ok()?;
             has_odd.then(|| huffman::decode(coded, &mut self.path))?.ok()?;
