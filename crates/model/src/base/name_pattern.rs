@@ -4,7 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::limits::NAME_PATTERN_BYTES_MAX;
 use crate::name::{Invalid, checked_text};
-use crate::wildcard::Wildcard;
+
+/// The bit in which the two cases of a letter differ.
+const CASE_BIT: u8 = b'a' ^ b'A';
 
 /// The name of a cookie, a header, a query parameter or a form's field. One `*` in it stands for
 /// any characters. Case matters, except for headers.
@@ -12,7 +14,17 @@ use crate::wildcard::Wildcard;
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema), schema(value_type = String))]
 #[cfg_attr(feature = "schema", schema(examples("_ga_*")))]
 #[serde(try_from = "String", into = "String")]
-pub struct NamePattern(String);
+pub struct NamePattern(Parsed);
+
+#[derive(Clone, PartialEq, Eq)]
+struct Parsed {
+    text: String,
+    /// Where the `*` is.
+    star: Option<usize>,
+    /// The bits of the first byte that every covered name has too, and which bits these are. Lists
+    /// of patterns are searched for every request, and most differ there.
+    first: (u8, u8),
+}
 
 impl NamePattern {
     /// Parses a pattern.
@@ -22,27 +34,43 @@ impl NamePattern {
         let fits = (1..=NAME_PATTERN_BYTES_MAX).contains(&given.len())
             && given.bytes().all(known)
             && given.matches('*').count() <= 1;
-        match fits {
-            true => Ok(NamePattern(given.to_owned())),
-            false => Err(Invalid::new("name", given, expected)),
+        if !fits {
+            return Err(Invalid::new("name", given, expected));
         }
+        let mask = if given.starts_with('*') { 0 } else { !CASE_BIT };
+        let first = (given.as_bytes()[0] & mask, mask);
+        Ok(NamePattern(Parsed { text: given.to_owned(), star: given.find('*'), first }))
     }
 
     /// The pattern as written.
     pub fn as_str(&self) -> &str {
-        &self.0
+        &self.0.text
     }
 
     /// Whether it covers the header called `name`, in which case does not matter.
     #[inline]
     pub fn matches_header(&self, name: &http::HeaderName) -> bool {
-        Wildcard::StarIgnoringCase.matches(&self.0, name.as_str())
+        self.covers(name.as_str().as_bytes(), <[u8]>::eq_ignore_ascii_case)
     }
 
     /// Whether it covers `name`.
     #[inline]
     pub fn matches(&self, name: &[u8]) -> bool {
-        Wildcard::Star.matches(&self.0, name)
+        self.covers(name, <[u8]>::eq)
+    }
+
+    #[inline]
+    fn covers(&self, name: &[u8], is_same: impl Fn(&[u8], &[u8]) -> bool) -> bool {
+        let Parsed { text, star, first: (bits, mask) } = &self.0;
+        if name.first().unwrap_or(&0) & mask != *bits {
+            return false;
+        }
+        let text = text.as_bytes();
+        let Some(star) = *star else { return is_same(text, name) };
+        let (start, end) = (&text[..star], &text[star + 1..]);
+        name.len() >= start.len() + end.len()
+            && is_same(start, &name[..start.len()])
+            && is_same(end, &name[name.len() - end.len()..])
     }
 }
 
@@ -64,6 +92,11 @@ mod tests {
             ("mp_*_mixpanel", "mp_mixpanel", false),
             ("mp_*_mixpanel", "mp_basket", false),
             ("*", "session", true),
+            ("*", "", true),
+            ("a*a", "a", false),
+            ("*_id", "user_id", true),
+            ("AMP_*", "AMP_1", true),
+            ("AMP_*", "amp_1", false),
         ] {
             let pattern = NamePattern::parse(pattern).unwrap();
             assert_eq!(pattern.matches(name.as_bytes()), expect, "{pattern} {name}");

@@ -12,8 +12,8 @@ impl CacheKey {
     pub fn of(parts: &[&[u8]]) -> CacheKey {
         let mut all = Vec::with_capacity(parts.iter().map(|part| 8 + part.len()).sum());
         for part in parts {
-            all.extend((part.len() as u64).to_le_bytes());
-            all.extend(*part);
+            all.extend_from_slice(&(part.len() as u64).to_le_bytes());
+            all.extend_from_slice(part);
         }
         CacheKey(blake3::hash(&all).into())
     }

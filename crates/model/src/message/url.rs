@@ -95,7 +95,15 @@ pub struct Path(Arc<str>);
 impl Path {
     /// Parses the origin-form of a request target (RFC 9112 §3.2.1) or the path of a purge. Bytes
     /// beyond ASCII are percent-encoded (RFC 3987 §3.1).
+    #[inline]
     pub fn parse(given: &str) -> Result<Path, Invalid> {
+        match is_plain(given.as_bytes()) {
+            true => Ok(Path(given.into())),
+            false => Path::parse_any(given),
+        }
+    }
+
+    fn parse_any(given: &str) -> Result<Path, Invalid> {
         let expected = "printable characters starting with /, at most 8 KiB when percent-encoded";
         let refuse = || Invalid::new("path", given, expected);
         let printable = given.bytes().all(|byte| (0x21..=0x7e).contains(&byte) && byte != b'#');
@@ -128,6 +136,7 @@ impl Path {
     }
 
     /// The path without its query.
+    #[inline]
     pub fn without_query(&self) -> &str {
         split_query(&self.0).0
     }
@@ -172,6 +181,34 @@ impl Path {
 }
 
 checked_text!(Path);
+
+/// Whether a target is valid and canonical at first sight, as most are.
+#[inline]
+fn is_plain(target: &[u8]) -> bool {
+    const OTHER: u8 = 1;
+    const DOT: u8 = 2;
+    /// Shifted, it is [`DOT`].
+    const SLASH: u8 = DOT << 1;
+    static CLASSES: [u8; 256] = {
+        let mut classes = [OTHER; 256];
+        let mut byte = b'!';
+        while byte <= b'~' {
+            classes[byte as usize] = match byte {
+                b'#' | b'%' => OTHER,
+                b'.' => DOT,
+                b'/' => SLASH,
+                _ => 0,
+            };
+            byte += 1;
+        }
+        classes
+    };
+    let (found, _) = target.iter().fold((0, 0), |(found, before), byte| {
+        let class = CLASSES[usize::from(*byte)];
+        (found | (class & OTHER) | (class & (before >> 1) & DOT), class)
+    });
+    found == 0 && target.first() == Some(&b'/') && target.len() <= URL_BYTES_MAX
+}
 
 /// Whether a path has neither an escape nor a dot segment, which is the case for nearly all.
 fn is_canonical(path: &str) -> bool {
@@ -305,6 +342,11 @@ mod tests {
             let is_dot = |segment: &str| segment == "." || segment == "..";
             prop_assert!(!path.without_query().split('/').any(is_dot), "{path}");
             prop_assert_eq!(path.query(), given.split_once('?').map(|(_, query)| query));
+        }
+
+        #[test]
+        fn a_plain_target_is_one_that_parsing_leaves_as_it_is(given in "/?[a./%?# é]{0,8}") {
+            prop_assert_eq!(Path::parse(&given), Path::parse_any(&given));
         }
 
         #[test]

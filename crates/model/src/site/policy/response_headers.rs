@@ -2,8 +2,6 @@
 //! removed. Then those for CORS, for security and the custom ones are set; `override` says whether
 //! a field replaces the origin's or is only set where the origin has none.
 
-use std::sync::LazyLock;
-
 use serde::{Deserialize, Serialize};
 
 use crate::definition_name::DefinitionName;
@@ -32,9 +30,20 @@ pub struct ResponseHeadersPolicy {
 
 impl ResponseHeadersPolicy {
     /// Whether it is the default.
+    #[inline]
     pub fn changes_nothing(&self) -> bool {
-        static DEFAULT: LazyLock<ResponseHeadersPolicy> = LazyLock::new(Default::default);
-        *self == *DEFAULT
+        let ResponseHeadersPolicy {
+            name: None,
+            cors: None,
+            security_headers,
+            custom_headers,
+            remove_headers,
+            server_timing: None,
+        } = self
+        else {
+            return false;
+        };
+        custom_headers.is_empty() && remove_headers.is_empty() && security_headers.is_empty()
     }
 }
 
@@ -93,6 +102,23 @@ pub struct SecurityHeaders {
     pub content_security_policy: Option<ContentSecurity>,
     /// `X-XSS-Protection`.
     pub xss_protection: Option<XssProtection>,
+}
+
+impl SecurityHeaders {
+    #[inline]
+    fn is_empty(&self) -> bool {
+        matches!(
+            self,
+            SecurityHeaders {
+                strict_transport_security: None,
+                content_type_options: None,
+                frame_options: None,
+                referrer_policy: None,
+                content_security_policy: None,
+                xss_protection: None,
+            }
+        )
+    }
 }
 
 /// A header with a fixed value.
