@@ -39,7 +39,7 @@ fn main() {
             let accounts: Vec<_> =
                 (0..REQUESTS).map(|at| account(&keeper, &site, round * 37 + at)).collect();
             let before = [ClockId::ThreadCPUTime, ClockId::ProcessCPUTime].map(used);
-            accounts.into_iter().for_each(|account| keeper.record(account));
+            accounts.into_iter().for_each(|account| keeper.record(Box::new(account)));
             own.push(used(ClockId::ThreadCPUTime) - before[0]);
             let expected = ((round + 1) * REQUESTS) as u64;
             while keeper.traffic().figures(1, Default::default()).total.requests < expected {

@@ -72,7 +72,7 @@ pub(crate) fn request(target: &str) -> Request {
         secured_for: None,
         host: lab::ALIAS.to_owned(),
         target: target.to_owned(),
-        headers,
+        headers: headers.into(),
         body: Body::Empty,
         websocket: None,
         viewer: model::Viewer::at([127, 0, 0, 1].into()),

@@ -14,8 +14,8 @@ use http::header::{
     AGE, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_RANGE, CONTENT_TYPE, DATE, ETAG,
     EXPIRES, HeaderName, LAST_MODIFIED, VARY,
 };
-use model::FieldName;
 use model::limits::WITHHELD_FIELDS_MAX;
+use model::{FieldName, RequestHeaders};
 
 use crate::field;
 
@@ -147,6 +147,15 @@ pub struct RequestDirectives {
 }
 
 impl RequestDirectives {
+    /// The same as [`RequestDirectives::of`], and quicker if there are none.
+    #[inline]
+    pub fn of_indexed(request: &RequestHeaders) -> RequestDirectives {
+        match request.may_have(&CACHE_CONTROL) {
+            true => RequestDirectives::of(request),
+            false => RequestDirectives::default(),
+        }
+    }
+
     /// Reads all `Cache-Control` fields of a request, without allocating.
     pub fn of(request: &HeaderMap) -> RequestDirectives {
         let mut asked = RequestDirectives::default();

@@ -4,10 +4,11 @@
 //! `no-store`. They accept any value and take linear time, so no viewer or origin can make one
 //! panic or slow it down.
 
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use http::header::HeaderName;
 use http::{HeaderMap, HeaderValue};
+use time::{Date, Month};
 
 /// The members of one field line (RFC 9110 §5.6.1), trimmed and without empty ones. A comma inside
 /// a quoted string separates nothing; a quote without a closing one is an ordinary character.
@@ -26,8 +27,9 @@ pub(crate) fn all_members<'a>(
 /// The lines of the structured field called `name` as one value (RFC 9651 §4.2); none when there is
 /// no line.
 pub(crate) fn joined(headers: &HeaderMap, name: &HeaderName) -> Option<Vec<u8>> {
+    headers.get(name)?;
     let lines: Vec<&[u8]> = headers.get_all(name).iter().map(HeaderValue::as_bytes).collect();
-    (!lines.is_empty()).then(|| lines.join(&b", "[..]))
+    Some(lines.join(&b", "[..]))
 }
 
 /// The date in the field `name`; none if the field is absent, repeated or malformed.
@@ -73,8 +75,34 @@ const DATE_BYTES_MAX: usize = 33;
 
 /// Parses the three date formats of RFC 9110 §5.6.7, in any case (RFC 9111 §4.2).
 pub(crate) fn parse_date(value: &HeaderValue) -> Option<SystemTime> {
+    usual_date(value.as_bytes()).or_else(|| any_date(value))
+}
+
+fn any_date(value: &HeaderValue) -> Option<SystemTime> {
     let text = value.to_str().ok().filter(|text| text.len() <= DATE_BYTES_MAX)?;
     httpdate::parse_http_date(text).or_else(|_| httpdate::parse_http_date(&cased(text))).ok()
+}
+
+/// Parses `Sun, 06 Nov 1994 08:49:37 GMT`. Every response has such a date, and [`any_date`] takes
+/// five times as long.
+fn usual_date(text: &[u8]) -> Option<SystemTime> {
+    const WEEKDAYS: [[u8; 3]; 7] = [*b"Mon", *b"Tue", *b"Wed", *b"Thu", *b"Fri", *b"Sat", *b"Sun"];
+    const MONTHS: &[[u8; 3]] = b"JanFebMarAprMayJunJulAugSepOctNovDec".as_chunks().0;
+    let text: &[u8; 29] = text.try_into().ok()?;
+    let marks = [3, 4, 7, 11, 16, 19, 22, 25, 26, 27, 28].map(|at| text[at]);
+    let pair = |at: usize| {
+        let [tens, ones] = [text[at], text[at + 1]].map(|digit| digit.wrapping_sub(b'0'));
+        (tens < 10 && ones < 10).then(|| 10 * tens + ones)
+    };
+    let month = MONTHS.iter().position(|name| *name == text[8..11])?;
+    let month = Month::try_from(month as u8 + 1).ok()?;
+    let year = 100 * i32::from(pair(12)?) + i32::from(pair(14)?);
+    let date = Date::from_calendar_date(year, month, pair(5)?).ok()?;
+    let time = date.with_hms(pair(17)?, pair(20)?, pair(23)?).ok()?;
+    let seconds = u64::try_from(time.as_utc().unix_timestamp()).ok()?;
+    let weekday = WEEKDAYS[usize::from(date.weekday().number_days_from_monday())];
+    let is_valid = marks == *b",    :: GMT" && weekday == text[..3];
+    is_valid.then(|| SystemTime::UNIX_EPOCH + Duration::from_secs(seconds))
 }
 
 /// A date with letters in the case of the standard: `GMT`, and names with one capital.
@@ -216,6 +244,22 @@ mod tests {
             if let Ok(value) = HeaderValue::from_str(&text) {
                 parse_date(&value);
             }
+        }
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn the_quick_parser_of_dates_agrees_with_the_general_one(
+            seconds in 0..253_402_300_800_u64,
+            at in 0..29_usize,
+            byte in b' '..=b'~',
+        ) {
+            let time = SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
+            let mut text = httpdate::fmt_http_date(time).into_bytes();
+            proptest::prop_assert_eq!(usual_date(&text), Some(time));
+            text[at] = byte;
+            let value = HeaderValue::from_bytes(&text).unwrap();
+            proptest::prop_assert_eq!(parse_date(&value), any_date(&value));
         }
     }
 }

@@ -7,8 +7,8 @@
 
 use http::header::{EXPECT, HeaderName, HeaderValue, MAX_FORWARDS};
 use http::{HeaderMap, Method};
-use model::DistributionName;
 use model::limits::CDN_LOOPS_MAX;
+use model::{DistributionName, RequestHeaders};
 
 use crate::field;
 
@@ -21,7 +21,7 @@ const DISTRIBUTION: &str = "distribution";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Passage {
     /// `ID; distribution=NAME`.
-    member: String,
+    member: Vec<u8>,
     id_bytes: usize,
     /// Where the name begins.
     name_at: usize,
@@ -30,14 +30,20 @@ pub struct Passage {
 impl Passage {
     /// A pass through the mesh called `mesh` for `distribution`.
     pub fn new(mesh: &str, distribution: &DistributionName) -> Passage {
-        let plain = |c: char| if c.is_ascii_alphanumeric() || c == '-' { c } else { '-' };
-        let mut member = String::with_capacity(mesh.len() + distribution.as_str().len() + 32);
-        member.extend(mesh.chars().map(plain));
-        member.push_str(".shoal");
+        let name = distribution.as_str().as_bytes();
+        let mut member = Vec::with_capacity(mesh.len() + name.len() + 32);
+        let plain = |byte: u8| if byte.is_ascii_alphanumeric() { byte } else { b'-' };
+        match mesh.is_ascii() {
+            true => member.extend(mesh.bytes().map(plain)),
+            false => member.extend(mesh.chars().map(|it| u8::try_from(it).map_or(b'-', plain))),
+        }
+        member.extend_from_slice(b".shoal");
         let id_bytes = member.len();
-        member.extend(["; ", DISTRIBUTION, "="]);
+        member.extend_from_slice(b"; ");
+        member.extend_from_slice(DISTRIBUTION.as_bytes());
+        member.push(b'=');
         let name_at = member.len();
-        member.push_str(distribution.as_str());
+        member.extend_from_slice(name);
         Passage { member, id_bytes, name_at }
     }
 
@@ -50,12 +56,12 @@ impl Passage {
 
     /// The `CDN-Loop` member for this pass, to be added to the forwarded request.
     pub fn field_value(&self) -> HeaderValue {
-        HeaderValue::from_str(&self.member).expect("labels and punctuation are a value")
+        HeaderValue::from_bytes(&self.member).expect("labels and punctuation are a value")
     }
 
     fn is_by_us(&self, member: &[u8]) -> bool {
         let id = member.split(|byte| *byte == b';').next().unwrap_or_default();
-        id.trim_ascii().eq_ignore_ascii_case(&self.member.as_bytes()[..self.id_bytes])
+        id.trim_ascii().eq_ignore_ascii_case(&self.member[..self.id_bytes])
     }
 
     fn is_ours(&self, member: &[u8]) -> bool {
@@ -65,7 +71,7 @@ impl Passage {
             let name = sides.next().unwrap_or_default().trim_ascii();
             let value = sides.next().unwrap_or_default().trim_ascii();
             name.eq_ignore_ascii_case(DISTRIBUTION.as_bytes())
-                && value.eq_ignore_ascii_case(&self.member.as_bytes()[self.name_at..])
+                && value.eq_ignore_ascii_case(&self.member[self.name_at..])
         })
     }
 }
@@ -81,7 +87,7 @@ pub enum Reach {
 
 /// Reads `Max-Forwards` and decrements it. It applies only to `OPTIONS` and `TRACE`, and is ignored
 /// when it is not a number (RFC 9110 §7.6.2).
-pub fn count_forward(method: &Method, request: &mut HeaderMap) -> Reach {
+pub fn count_forward(method: &Method, request: &mut RequestHeaders) -> Reach {
     if !matches!(*method, Method::OPTIONS | Method::TRACE) {
         return Reach::Onward;
     }
@@ -107,7 +113,8 @@ pub enum Expectation {
 }
 
 /// Reads and removes `Expect`, which applies only to this hop once it is met here.
-pub fn meet_expectation(request: &mut HeaderMap) -> Expectation {
+#[inline]
+pub fn meet_expectation(request: &mut RequestHeaders) -> Expectation {
     if !request.contains_key(EXPECT) {
         return Expectation::Met;
     }
@@ -186,12 +193,12 @@ mod tests {
             ("GET", "0", Reach::Onward, "0"),
             ("POST", "5", Reach::Onward, "5"),
         ] {
-            let mut request = fields(&format!("max-forwards:{given}"));
+            let mut request = RequestHeaders::from(fields(&format!("max-forwards:{given}")));
             let method = Method::from_bytes(method.as_bytes()).unwrap();
             assert_eq!(count_forward(&method, &mut request), reach, "{method} {given}");
             assert_eq!(request.get(MAX_FORWARDS).unwrap(), left, "{method} {given}");
         }
-        assert_eq!(count_forward(&Method::OPTIONS, &mut HeaderMap::new()), Reach::Onward);
+        assert_eq!(count_forward(&Method::OPTIONS, &mut RequestHeaders::default()), Reach::Onward);
     }
 
     #[test]
@@ -206,7 +213,7 @@ mod tests {
             ("expect:100-continue, x=y", Expectation::Unknown),
             ("expect:100-continue|expect:x", Expectation::Unknown),
         ] {
-            let mut request = fields(lines);
+            let mut request = RequestHeaders::from(fields(lines));
             assert_eq!(meet_expectation(&mut request), expect, "{lines}");
             assert_eq!(request.contains_key(EXPECT), expect == Expectation::Unknown, "{lines}");
         }
@@ -215,7 +222,8 @@ mod tests {
     proptest! {
         #[test]
         fn any_fields_are_read(value in "[ -~]{0,40}") {
-            let mut request = fields(&format!("cdn-loop:{}", value.replace('|', "")));
+            let request = fields(&format!("cdn-loop:{}", value.replace('|', "")));
+            let mut request = RequestHeaders::from(request);
             request.insert(MAX_FORWARDS, HeaderValue::from_str(&value).unwrap());
             request.insert(EXPECT, HeaderValue::from_str(&value).unwrap());
             passage("prod", "shop").is_repeated_in(&request);

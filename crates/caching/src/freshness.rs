@@ -109,8 +109,8 @@ pub fn said_age(response: &HeaderMap) -> Option<Duration> {
 /// in the past, and so is any without a `Date` (RFC 9111 §5.3). Of several the earliest counts
 /// (§4.2.1).
 fn expires(response: &HeaderMap) -> Option<Duration> {
-    let date = field::date(response, &DATE);
-    let after_date = |value| field::parse_date(value)?.duration_since(date?).ok();
+    let date = || field::date(response, &DATE);
+    let after_date = |value| field::parse_date(value)?.duration_since(date()?).ok();
     let lifetimes = response.get_all(EXPIRES).iter();
     lifetimes.map(|value| after_date(value).unwrap_or_default()).min()
 }

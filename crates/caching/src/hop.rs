@@ -9,6 +9,7 @@ use http::header::{
     CACHE_CONTROL, CONNECTION, CONTENT_LENGTH, HOST, HeaderName, HeaderValue, PROXY_AUTHENTICATE,
     PROXY_AUTHORIZATION, TE, TRANSFER_ENCODING, UPGRADE,
 };
+use model::RequestHeaders;
 use model::fields::NameSet;
 
 use crate::field;
@@ -63,27 +64,36 @@ pub fn set_length(headers: &mut HeaderMap, bytes: u64) {
     }
 }
 
-/// Removes the fields that `Connection` lists and those that end at this hop anyway. Returns the
-/// listed names.
-pub fn strip_hop_by_hop(headers: &mut HeaderMap) -> Vec<HeaderName> {
-    // Searched before removing: messages have few fields, and hardly ever one of these.
+/// Removes the fields that `Connection` lists and those that end at this hop anyway.
+pub fn strip_hop_by_hop(headers: &mut HeaderMap) {
+    for name in ending(headers) {
+        headers.remove(name);
+    }
+}
+
+/// The same for a request. Returns the names that `Connection` lists or that were removed.
+#[inline]
+pub fn strip_request_hop_by_hop(headers: &mut RequestHeaders) -> Vec<HeaderName> {
+    let names = if headers.may_have_any(&HOP_BY_HOP) { ending(headers) } else { Vec::new() };
+    names.iter().for_each(|name| drop(headers.remove(name)));
+    names
+}
+
+/// The names of the fields that end at this hop.
+fn ending(headers: &HeaderMap) -> Vec<HeaderName> {
     let mut ending = Vec::new();
     for name in headers.keys() {
         if is_hop_by_hop(name) {
             ending.push(name.clone());
         }
     }
-    if ending.is_empty() {
-        return ending;
+    if !ending.is_empty() {
+        // The usual option is among them already, if there is such a field.
+        let options = field::all_members(headers, &CONNECTION).filter(|it| *it != b"keep-alive");
+        let listed = options.filter_map(|option| HeaderName::from_bytes(option).ok());
+        ending.extend(listed.filter(|name| !is_end_to_end(name)));
     }
-    let listed: Vec<HeaderName> = field::all_members(headers, &CONNECTION)
-        .filter_map(|option| HeaderName::from_bytes(option).ok())
-        .filter(|name| !is_end_to_end(name))
-        .collect();
-    for name in listed.iter().chain(&ending) {
-        headers.remove(name);
-    }
-    listed
+    ending
 }
 
 #[cfg(test)]

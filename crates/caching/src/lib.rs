@@ -39,7 +39,9 @@ pub use encode::{
 };
 pub use forward::{CDN_LOOP, Expectation, Passage, Reach, count_forward, meet_expectation};
 pub use freshness::{Rules, ensure_date, initial_age, said_age, states_lifetime};
-pub use hop::{is_hop_by_hop, set_length, stated_length, strip_hop_by_hop};
+pub use hop::{
+    is_hop_by_hop, set_length, stated_length, strip_hop_by_hop, strip_request_hop_by_hop,
+};
 pub use invalidate::{invalidated, is_safe};
 pub use multipart::Multipart;
 pub use plan::{Plan, Stored, Validity, Why, is_failure, is_reload, may_serve_on_error, plan};
@@ -49,7 +51,7 @@ pub use range::{
 };
 pub use rest::Missing;
 pub use revalidate::{
-    Condition, Validators, confirms, evaluate, freshen, matches, matches_strongly,
+    Condition, Validators, confirms, evaluate, freshen, has_tag, matches, matches_strongly,
     not_modified_fields,
 };
 pub use slice::{
@@ -57,8 +59,10 @@ pub use slice::{
     slice_of, slice_range, version,
 };
 pub use status::{CacheStatus, Handling};
-pub use storable::{Terms, is_public, is_shareable_error, reusable, storable, storable_post};
-pub use tags::{TAG_FIELDS, tag_names, tags};
+pub use storable::{
+    Obstacles, Storability, Terms, is_public, is_shareable_error, reusable, storable, storable_post,
+};
+pub use tags::{TAG_FIELDS, is_tag_field, tag_names, tags};
 pub use unstorable::Unstorable;
 pub use variant::{
     IMPLICIT_VARY, Vary, implicit_vary, selectors, set_implicit_vary, variant_key, vary,

@@ -184,6 +184,14 @@ pub fn evaluate(
     if has_it { Condition::NotModified } else { Condition::Proceed }
 }
 
+/// Whether the `If-None-Match` of `request` covers the response that has only this `etag`. Without
+/// `If-Match` and `If-Unmodified-Since`, [`evaluate`] then says that it is not modified.
+pub fn has_tag(request: &HeaderMap, etag: &[u8]) -> bool {
+    let Some(ours) = EntityTag::parse(etag) else { return false };
+    request.get(IF_NONE_MATCH).is_some_and(|first| first == etag)
+        || etag::names_any(request, &IF_NONE_MATCH, |theirs| ours.equals_weakly(theirs))
+}
+
 /// The fields that a 304 made from this response carries (RFC 9110 §15.4.5). `Last-Modified` is
 /// only needed where there is no entity tag.
 pub fn not_modified_fields(response: &HeaderMap) -> HeaderMap {

@@ -55,7 +55,8 @@ impl CacheStatus<'_> {
             Handling::Refused => {}
         }
         if let Some(ttl) = self.ttl {
-            write!(f, "; ttl={}", ttl.clamp(-INTEGER_MAX, INTEGER_MAX))?;
+            f.write_str("; ttl=")?;
+            f.write_str(itoa::Buffer::new().format(ttl.clamp(-INTEGER_MAX, INTEGER_MAX)))?;
         }
         if let Some(detail) = self.detail {
             f.write_str("; detail=")?;
@@ -65,7 +66,8 @@ impl CacheStatus<'_> {
     }
 
     fn write_forwarding(&self, f: &mut impl Write, why: Why) -> fmt::Result {
-        write!(f, "; fwd={}", why.as_str())?;
+        f.write_str("; fwd=")?;
+        f.write_str(why.as_str())?;
         if let Some(status) = self.fwd_status {
             write!(f, "; fwd-status={}", status.as_u16())?;
         }

@@ -96,8 +96,79 @@ impl Terms {
     }
 }
 
-/// Whether the response to a request may be stored, and on what terms. Call [`crate::ensure_date`]
-/// first, in case it has no `Date`.
+/// What in a request can keep its response from being stored.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Obstacles {
+    /// `no-store` (RFC 9111 §5.2.1.5).
+    pub no_store: bool,
+    /// `Authorization` (RFC 9111 §3.5).
+    pub authorization: bool,
+    /// A cookie.
+    pub cookie: bool,
+}
+
+impl Obstacles {
+    /// Those in a request with these headers beyond its cache key.
+    pub fn of(request: &HeaderMap) -> Obstacles {
+        Obstacles {
+            no_store: RequestDirectives::of(request).no_store,
+            authorization: request.contains_key(AUTHORIZATION),
+            cookie: request.contains_key(COOKIE),
+        }
+    }
+}
+
+/// For which requests a response may be stored, and on what terms. It is read once for all of them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Storability {
+    /// The result for a request without obstacles.
+    pub anonymous: Result<Terms, Unstorable>,
+    /// Whether it states a lifetime; only known if it may be stored.
+    pub states_lifetime: bool,
+    /// Whether [`reusable`] may leave out some of its headers.
+    pub may_withhold: bool,
+    /// Those that count, and come before the reason in `anonymous`.
+    obstacles: Obstacles,
+}
+
+impl Storability {
+    /// That of a response which is stored for no request.
+    pub fn never(reason: Unstorable) -> Storability {
+        Storability {
+            anonymous: Err(reason),
+            states_lifetime: false,
+            may_withhold: true,
+            obstacles: Obstacles::default(),
+        }
+    }
+
+    /// That of the response to a `GET`. Call [`crate::ensure_date`] first, in case it has no `Date`.
+    pub fn of(status: StatusCode, response: &HeaderMap, rules: &Rules<'_>) -> Storability {
+        let mut found = Storability::never(Unstorable::Status);
+        found.anonymous = judge(status, response, rules, &mut found);
+        found
+    }
+
+    /// The result for a request. Its obstacles are only asked for if they matter.
+    #[inline]
+    pub fn terms(&self, request: impl FnOnce() -> Obstacles) -> Result<Terms, Unstorable> {
+        if self.obstacles == Obstacles::default() {
+            return self.anonymous;
+        }
+        let Obstacles { no_store, authorization, cookie } = request();
+        if no_store && self.obstacles.no_store {
+            Err(Unstorable::NoStore)
+        } else if authorization && self.obstacles.authorization {
+            Err(Unstorable::Authorization)
+        } else if cookie && self.obstacles.cookie {
+            Err(Unstorable::Cookie)
+        } else {
+            self.anonymous
+        }
+    }
+}
+
+/// Whether the response to a request may be stored, and on what terms.
 pub fn storable(
     method: &Method,
     request: &HeaderMap,
@@ -105,17 +176,36 @@ pub fn storable(
     response: &HeaderMap,
     rules: &Rules<'_>,
 ) -> Result<Terms, Unstorable> {
+    if *method != Method::GET {
+        return Err(Unstorable::Method);
+    }
+    Storability::of(status, response, rules).terms(|| Obstacles::of(request))
+}
+
+/// The result for a request without obstacles. The rest is noted in `found` on the way.
+fn judge(
+    status: StatusCode,
+    response: &HeaderMap,
+    rules: &Rules<'_>,
+    found: &mut Storability,
+) -> Result<Terms, Unstorable> {
     let Rules { policy, error_min_ttl, default_ttl } = *rules;
     let control = directives(response, policy);
-    check_message(method, status, &control)?;
+    found.may_withhold = !control.withheld.is_empty();
+    check_status(status, &control)?;
     if !policy.dangerously_cache_private {
         check_privacy(&control)?;
     }
-    check_sharing(request, response, &control)?;
+    found.obstacles.no_store = true;
+    // RFC 9111 §3.5.
+    found.obstacles.authorization =
+        !(control.public || control.must_revalidate || control.s_maxage.is_some());
+    check_sharing(response)?;
     if policy.max_ttl().is_zero() {
         return Err(Unstorable::Disabled);
     }
     let explicit = freshness::explicit_lifetime(&control, response);
+    found.states_lifetime = explicit.is_some();
     let is_public = control.public && !is_about_the_request(status);
     let is_wanted = is_public
         || error_min_ttl.max(default_ttl).is_some_and(|time| !time.is_zero())
@@ -132,9 +222,7 @@ pub fn storable(
     }
     let is_overridden = policy.min_ttl_overrides_no_cache && !reuse_asked;
     let is_for_all = explicit.is_some() && !is_overridden && outweighs_cookie(&control, policy);
-    if !is_for_all && request.contains_key(COOKIE) {
-        return Err(Unstorable::Cookie);
-    }
+    found.obstacles.cookie = !is_for_all;
     let heuristic = match explicit {
         Some(_) => Duration::ZERO,
         None => freshness::heuristic_lifetime(response),
@@ -185,7 +273,7 @@ pub fn reusable(response: &HeaderMap, policy: &CachePolicy) -> Option<HeaderMap>
 /// its status and its lifetime forbids storing it.
 pub fn is_shareable_error(response: &HeaderMap, policy: &CachePolicy) -> bool {
     let control = directives(response, policy);
-    check_privacy(&control).and(check_sharing(&HeaderMap::new(), response, &control)).is_ok()
+    check_privacy(&control).and(check_sharing(response)).is_ok()
         && (!response.contains_key(SET_COOKIE) || control.withheld.contains(&SET_COOKIE))
 }
 
@@ -219,15 +307,8 @@ fn directives(response: &HeaderMap, policy: &CachePolicy) -> CacheControl {
     control
 }
 
-/// Checks the method, the status and `must-understand` (RFC 9111 §3).
-fn check_message(
-    method: &Method,
-    status: StatusCode,
-    control: &CacheControl,
-) -> Result<(), Unstorable> {
-    if *method != Method::GET {
-        return Err(Unstorable::Method);
-    }
+/// Checks the status and `must-understand` (RFC 9111 §3).
+fn check_status(status: StatusCode, control: &CacheControl) -> Result<(), Unstorable> {
     if status == StatusCode::PARTIAL_CONTENT {
         return Err(Unstorable::Partial);
     }
@@ -249,19 +330,8 @@ fn check_privacy(control: &CacheControl) -> Result<(), Unstorable> {
     Ok(())
 }
 
-/// Checks the request's fields, the tags and `Vary` (RFC 9111 §3, §3.5 and §4.1).
-fn check_sharing(
-    request: &HeaderMap,
-    response: &HeaderMap,
-    control: &CacheControl,
-) -> Result<(), Unstorable> {
-    if RequestDirectives::of(request).no_store {
-        return Err(Unstorable::NoStore);
-    }
-    let is_for_all = control.public || control.must_revalidate || control.s_maxage.is_some();
-    if request.contains_key(AUTHORIZATION) && !is_for_all {
-        return Err(Unstorable::Authorization);
-    }
+/// Checks the tags and `Vary` (RFC 9111 §4.1).
+fn check_sharing(response: &HeaderMap) -> Result<(), Unstorable> {
     tags::check(response)?;
     match selectors(response) {
         Vary::Any => Err(Unstorable::VaryAny),

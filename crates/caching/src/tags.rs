@@ -22,6 +22,12 @@ static CACHE_TAG: HeaderName = HeaderName::from_static("cache-tag");
 /// The tag fields for this cache only. `Cache-Groups` is for every cache on the way.
 pub static TAG_FIELDS: [&HeaderName; 2] = [&SURROGATE_KEY, &CACHE_TAG];
 
+/// Whether `name` is one of the [`TAG_FIELDS`].
+#[inline]
+pub fn is_tag_field(name: &HeaderName) -> bool {
+    matches!(name.as_str(), "surrogate-key" | "cache-tag")
+}
+
 /// The tags of a response of `host`, as marks made with the mesh's `secret`. An error if there are
 /// too many or invalid ones.
 pub fn tags(secret: &Secret, host: &Host, response: &HeaderMap) -> Result<Tags, Unstorable> {
@@ -48,7 +54,7 @@ pub(crate) fn check(response: &HeaderMap) -> Result<(), Unstorable> {
 /// Its tags and its groups.
 fn names(response: &HeaderMap) -> Result<(Vec<Tag>, Vec<String>), Unstorable> {
     // Most responses have none of these fields, and one pass is quicker than three look-ups.
-    if !response.keys().any(|name| name == CACHE_GROUPS || TAG_FIELDS.contains(&name)) {
+    if !response.keys().any(|name| is_tag_field(name) || name.as_str() == "cache-groups") {
         return Ok(Default::default());
     }
     let groups = groups::listed(response, &CACHE_GROUPS);

@@ -174,7 +174,8 @@ fn fuzz_forwarding(data: &[u8]) {
     for name in ["max-forwards", "expect", "connection"] {
         request.extend(line(name, data));
     }
-    caching::strip_hop_by_hop(&mut request);
+    let mut request = request.into();
+    caching::strip_request_hop_by_hop(&mut request);
     assert!(ours.is_repeated_in(&request), "Connection cannot remove our member");
     caching::count_forward(&Method::OPTIONS, &mut request);
     caching::meet_expectation(&mut request);

@@ -212,6 +212,11 @@ impl State {
         exact.or_else(in_zone).or_else(|| self.distributions.covering(host))
     }
 
+    /// The same for a host that is spelled exactly as an alias.
+    pub fn with_alias(&self, host: &str) -> Option<(&Host, &Arc<Distribution>)> {
+        self.distributions.with_alias(host)
+    }
+
     /// The outcome of the command `id`, if it was applied not long ago.
     pub fn outcome(&self, id: &CommandId) -> Option<&Outcome> {
         self.outcomes.get(id)

@@ -30,7 +30,7 @@ pub(crate) fn begin(edge: &Edge, request: &ViewerRequest) -> Option<Box<Said>> {
     let has_all = stream
         .as_ref()
         .is_some_and(|log| log.fields.iter().any(|field| field.as_str().starts_with("cs-header")));
-    let headers = if has_all { request.headers.clone() } else { HeaderMap::new() };
+    let headers = if has_all { HeaderMap::clone(&request.headers) } else { HeaderMap::new() };
     let channel = request.channel;
     Some(Box::new(Said { fields, headers, bytes, channel, country, stream, ..Said::default() }))
 }

@@ -1,10 +1,10 @@
 //! Fills in the [`Clue`] of a request whose URL is in the sample for advice on settings.
 
 use std::mem;
+use std::net::IpAddr;
 use std::sync::Arc;
 
-use caching::{Terms, Unstorable, Validators, Vary};
-use futures_util::{StreamExt, stream};
+use caching::{Obstacles, Storability, Terms, Unstorable, Validators, Vary};
 use http::header::{AUTHORIZATION, COOKIE, LOCATION, SET_COOKIE};
 use model::evidence::{self, KeyPart, Obstacle, ShelfLife};
 use model::object::Head;
@@ -12,10 +12,11 @@ use model::policy::SetCookie;
 use model::{CacheKey, CachePolicy};
 use ports::account::Verdict;
 use ports::account::clue::{Clue, Content, Reading, hash};
-use ports::{Account, Chunk};
+use ports::{Account, Body};
 use serve::origin::Answered;
 use serve::viewer::{Obtained, is_comparable};
 use serve::{CacheRequest, World};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use crate::request::ViewerRequest;
 
@@ -33,13 +34,18 @@ fn labelled(request: &CacheRequest, head: &Head) -> Option<Content> {
 }
 
 /// Begins one if the URL is in the sample. `viewer` is the result of [`viewer`].
-pub(crate) fn begin(world: &World, request: &CacheRequest, viewer: u32) -> Option<Clue> {
+pub(crate) fn begin(
+    world: &World,
+    request: &CacheRequest,
+    viewer: u32,
+    account: &mut Account,
+) -> Option<Clue> {
     // What the function of a site has chosen, settings do not change.
     if request.resolved.detour().is_some() {
         return None;
     }
     let kept = &request.resolved.kept;
-    let stem = evidence::stem(&kept.host, &kept.path);
+    let stem = *account.stem.insert(evidence::stem(&kept.host, &kept.path));
     let weight = world.journal.wants_clue(stem, &request.key, request.arrived_at)?;
     Some(Clue { stem, viewer, others: weight.saturating_sub(1), ..Clue::default() })
 }
@@ -63,11 +69,18 @@ pub(crate) fn complete(
     ask(&mut clue, request);
     if let Some(obtained) = obtained {
         let kept = obtained.cached_terms();
-        // The cookie is only an obstacle once a comparison has sent requests to the pass path.
+        let storability = obtained.storability(request);
         let head = obtained.head();
-        let compared =
-            || request.anonymous_terms(head).ok().filter(|_| is_comparable(request, head));
-        add(&mut clue, request, head, obtained.body_bytes(), kept.or_else(compared));
+        let terms = match kept.map_or_else(|| request.terms_by(&storability), Ok) {
+            // The cookie is only an obstacle once a comparison has sent requests to the pass path.
+            Err(Unstorable::Cookie) if is_comparable(request, head) => storability.anonymous,
+            terms => terms,
+        };
+        add(&mut clue, request, head, obtained.body_bytes());
+        clue.shelf_life = match terms {
+            Ok(terms) if storability.anonymous.is_ok() => life(terms, storability.states_lifetime),
+            terms => shelf_life(request, head, terms),
+        };
         clue.age = obtained.head().age_at(world.host.now());
         // Those who only joined a fetch add nothing to what is known of the origin.
         if kept.is_none() && !account.collapsed {
@@ -89,17 +102,13 @@ pub(crate) fn passed(
         return None;
     }
     ask(&mut clue, request);
-    add(&mut clue, request, &answer.head, answer.body_bytes, None);
+    add(&mut clue, request, &answer.head, answer.body_bytes);
+    clue.shelf_life = shelf_life(request, &answer.head, request.terms(&answer.head));
     clue.content = labelled(request, &answer.head).unwrap_or_else(|| {
-        let (reading, body) = (Arc::new(Reading::default()), &mut answer.body);
+        let reading = Arc::new(Reading::default());
         let along = reading.clone();
-        *body = mem::replace(body, stream::empty().boxed())
-            .inspect(move |piece| {
-                if let Ok(Chunk::Data(data)) = piece {
-                    along.add(data);
-                }
-            })
-            .boxed();
+        let body = mem::replace(&mut answer.body, Body::Empty);
+        answer.body = body.inspect(move |data| along.add(data));
         Content::Read(told(request, &answer.head), reading)
     });
     Some(Box::new(clue))
@@ -117,14 +126,8 @@ fn ask(clue: &mut Clue, request: &CacheRequest) {
     clue.parts.extend(parts);
 }
 
-/// Adds what the response is, and on which terms it was `kept` before the request.
-fn add(
-    clue: &mut Clue,
-    request: &CacheRequest,
-    head: &Head,
-    bytes: Option<u64>,
-    kept: Option<Terms>,
-) {
+/// Adds what the response is.
+fn add(clue: &mut Clue, request: &CacheRequest, head: &Head, bytes: Option<u64>) {
     if let Vary::Fields(fields) = caching::vary(&head.headers) {
         let none = CacheKey::of(&[]);
         clue.parts.extend(fields.iter().map(|name| {
@@ -134,7 +137,6 @@ fn add(
         }));
     }
     clue.bytes = bytes.unwrap_or_default();
-    clue.shelf_life = shelf_life(request, head, kept);
 }
 
 /// Of a response without a body, such as a redirect, these fields are the content.
@@ -143,58 +145,73 @@ fn told(request: &CacheRequest, head: &Head) -> u64 {
     let is_obstacle =
         head.headers.contains_key(SET_COOKIE) && request.terms(head) == Err(Unstorable::SetCookie);
     let status = head.status.as_u16().to_le_bytes();
-    let fields = [SET_COOKIE, LOCATION].map(|name| {
-        let values =
-            head.headers.get_all(&name).iter().filter(|_| name != SET_COOKIE || !is_obstacle);
-        values.flat_map(|value| [value.as_bytes(), b"\n"].concat()).collect::<Vec<u8>>()
-    });
-    hash(&[&status, &fields[0], &fields[1]])
+    let lines = |name| {
+        let mut lines = Vec::new();
+        for value in head.headers.get_all(name) {
+            lines.extend_from_slice(value.as_bytes());
+            lines.push(b'\n');
+        }
+        lines
+    };
+    let cookies = if is_obstacle { Vec::new() } else { lines(SET_COOKIE) };
+    hash(&[&status, &cookies, &lines(LOCATION)])
 }
 
 /// What tells the viewer of `request` from others: 0 without credentials, and nothing if this node
 /// has made the request.
 pub(crate) fn viewer(request: &ViewerRequest) -> Option<u32> {
     let address = request.viewer?.address();
-    let mut told: Vec<&[u8]> = Vec::new();
-    for name in [COOKIE, AUTHORIZATION] {
+    let mut hash = None;
+    for name in [COOKIE, AUTHORIZATION].iter().filter(|name| request.headers.may_have(name)) {
         for value in request.headers.get_all(name) {
-            told.push(value.as_bytes());
+            let seed = hash.unwrap_or_else(|| match address {
+                IpAddr::V4(address) => address.to_bits().into(),
+                IpAddr::V6(address) => xxh3_64(&address.octets()),
+            });
+            hash = Some(xxh3_64_with_seed(value.as_bytes(), seed));
         }
     }
-    Some(if told.is_empty() { 0 } else { evidence::number(&(told, Some(address))).max(1) })
+    Some(hash.map_or(0, |hash| (hash as u32).max(1)))
 }
 
-/// How long the response may be served from a cache, where it was `kept` on these terms; if it was
-/// not, how long it could be if only the obstacle were gone.
-fn shelf_life(request: &CacheRequest, head: &Head, kept: Option<Terms>) -> ShelfLife {
-    let rules = request.rules(head.status, &head.headers);
-    let is_stated = caching::states_lifetime(&head.headers, rules.policy);
-    let life = |terms: Terms, obstacle| match terms.no_cache {
+/// How long a response may be served from a cache on these `terms`.
+fn life(terms: Terms, is_stated: bool) -> ShelfLife {
+    match terms.no_cache {
         true => ShelfLife { obstacle: Some(Obstacle::Other), ..ShelfLife::default() },
         false => ShelfLife {
             fresh_ms: evidence::milliseconds(terms.lifetime),
             stale_ms: evidence::milliseconds(terms.stale_while_revalidate.unwrap_or_default()),
             is_stated,
-            obstacle,
+            obstacle: None,
         },
-    };
-    let obstacle = match kept.map_or_else(|| request.terms(head), Ok) {
-        Ok(terms) => return life(terms, None),
+    }
+}
+
+/// The same for the response with `head`. If it may not be stored, this is how long it could be
+/// served if only the obstacle were gone.
+fn shelf_life(request: &CacheRequest, head: &Head, terms: Result<Terms, Unstorable>) -> ShelfLife {
+    let rules = request.rules(head.status, &head.headers);
+    let is_stated = caching::states_lifetime(&head.headers, rules.policy);
+    let obstacle = match terms {
+        Ok(terms) => return life(terms, is_stated),
         Err(Unstorable::NeverFresh) => return ShelfLife { is_stated, ..ShelfLife::default() },
         Err(Unstorable::Private | Unstorable::NoStore) => Some(Obstacle::Private),
         Err(Unstorable::Cookie) => Some(Obstacle::Cookie),
         Err(Unstorable::SetCookie) => Some(Obstacle::SetCookie),
         Err(_) => Some(Obstacle::Other),
     };
-    let mut asked = policy::beyond_the_key(request.behavior(), &request.headers).into_owned();
-    asked.remove(COOKIE);
+    let asked = || Obstacles {
+        cookie: false,
+        ..Obstacles::of(&policy::beyond_the_key(request.behavior(), &request.headers))
+    };
     let mut willing = CachePolicy { dangerously_cache_private: true, ..rules.policy.clone() };
     if obstacle == Some(Obstacle::SetCookie) {
         willing.set_cookie = SetCookie::Strip;
     }
     let rules = caching::Rules { policy: &willing, ..rules };
-    match caching::storable(&request.method(), &asked, head.status, &head.headers, &rules) {
-        Ok(terms) => life(terms, obstacle),
+    match Storability::of(head.status, &head.headers, &rules).terms(asked) {
+        Ok(terms) if terms.no_cache => life(terms, is_stated),
+        Ok(terms) => ShelfLife { obstacle, ..life(terms, is_stated) },
         Err(Unstorable::NeverFresh) => ShelfLife { is_stated, obstacle, ..ShelfLife::default() },
         Err(_) => ShelfLife { obstacle: Some(Obstacle::Other), ..ShelfLife::default() },
     }

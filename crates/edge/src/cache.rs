@@ -11,7 +11,6 @@ use crate::decision::{Lookup, PassReason};
 use crate::{Edge, advice, prefetch, rehearsal};
 
 /// What the cache has for a request.
-#[expect(clippy::large_enum_variant, reason = "one is made for each request, and never kept")]
 pub(crate) enum Outcome {
     Response(Response),
     /// Nothing: it has to take the pass path.

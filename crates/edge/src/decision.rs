@@ -1,13 +1,13 @@
 //! What the steps decide about a request.
 
 use std::mem;
-use std::sync::Arc;
 
 use http::header::{COOKIE, LOCATION};
-use http::{HeaderMap, HeaderName, HeaderValue};
-use model::{CacheKey, Moment};
+use http::{HeaderName, HeaderValue};
+use model::CacheKey;
 use policy::bypass;
 use policy::purge::Dialect;
+use ports::Account;
 use ports::account::Clue;
 use serve::{CacheRequest, Refusal, Response, World};
 
@@ -55,11 +55,13 @@ pub(crate) struct Lookup {
     pub(crate) variant: CacheKey,
     /// Set if the URL is in the sample for advice.
     pub(crate) clue: Option<Clue>,
-    /// The `Cookie` lines as they were sent, if some cookies are ignored.
-    cookies: Vec<HeaderValue>,
-    /// The `Cache-Control` and `Pragma` lines, if the policy ignores them.
-    directives: Vec<(HeaderName, HeaderValue)>,
+    /// The lines of `Cookie`, `Cache-Control` and `Pragma` as they were sent, if the cache ignores
+    /// anything in them.
+    sent: Vec<(HeaderName, HeaderValue)>,
 }
+
+/// What the cache has in place of the lines that were sent: at most one line for each name.
+pub(crate) struct Replaced(Vec<(HeaderName, Option<HeaderValue>)>);
 
 impl Decision {
     /// The decision in words. `detail` is that of the request's account.
@@ -121,33 +123,37 @@ impl Lookup {
     pub(crate) fn of(
         world: &World,
         request: &mut ViewerRequest,
-        arrived_at: Moment,
+        account: &mut Account,
     ) -> Box<Lookup> {
-        let cookies = headers::ignore_cookies(request);
-        let directives = headers::ignore_cache_control(request);
+        let mut sent = headers::ignore_cookies(request);
+        headers::ignore_cache_control(request, &mut sent);
         let viewer = advice::viewer(request);
         let headers = mem::take(&mut request.headers);
-        let request = request.cache_request(world, headers, arrived_at);
-        let clue = viewer.and_then(|viewer| advice::begin(world, &request, viewer));
-        Box::new(Lookup { variant: request.key, request, clue, cookies, directives })
+        let request = request.cache_request(world, headers, account.began);
+        let clue = viewer.and_then(|viewer| advice::begin(world, &request, viewer, account));
+        Box::new(Lookup { variant: request.key, request, clue, sent })
     }
 
-    /// The request with the cookies and directives that the cache ignores; `None` if it has none.
-    pub(crate) fn as_sent(&self) -> Option<Box<CacheRequest>> {
-        if self.cookies.is_empty() && self.directives.is_empty() {
-            return None;
+    /// Gives the request the cookies and directives back that the cache ignores.
+    pub(crate) fn restore_sent(&mut self) -> Replaced {
+        let CacheRequest { headers, resolved, .. } = &mut self.request;
+        let mut replaced = Vec::new();
+        for lines in self.sent.chunk_by(|one, other| one.0 == other.0) {
+            let (name, first) = &lines[0];
+            replaced.push((name.clone(), headers.insert(name, first.clone())));
+            lines[1..].iter().for_each(|(_, line)| headers.append(name, line.clone()));
+            if name == COOKIE {
+                policy::forwarded_within(&resolved.distribution, resolved.behavior(), headers);
+            }
         }
-        let mut request = Box::new(self.request.clone());
-        let headers = Arc::make_mut(&mut request.headers);
-        if !self.cookies.is_empty() {
-            headers.remove(COOKIE);
-            headers.extend(self.cookies.iter().map(|line| (COOKIE, line.clone())));
-            let resolved = &self.request.resolved;
-            policy::forwarded_within(&resolved.distribution, resolved.behavior(), headers);
+        Replaced(replaced)
+    }
+
+    /// Undoes [`Lookup::restore_sent`].
+    pub(crate) fn put_back(&mut self, replaced: Replaced) {
+        for (name, line) in replaced.0 {
+            self.request.headers.set(name, line);
         }
-        // The first value of each name replaces what is there.
-        headers.extend(self.directives.iter().cloned().collect::<HeaderMap>());
-        Some(request)
     }
 }
 

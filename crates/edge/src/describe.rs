@@ -10,7 +10,7 @@ use ports::Account;
 use ports::resolved::Resolved;
 use serve::{Consistency, Refusal, Request, Response, World};
 
-use crate::request::{HeadSize, Io, Kind, SentUrl, ViewerRequest};
+use crate::request::{Io, Kind, SentUrl, ViewerRequest};
 use crate::{Edge, acme};
 
 /// A request that has been read.
@@ -37,7 +37,13 @@ pub(crate) fn describe(
     if request.method == Method::CONNECT || request.method == Method::TRACE {
         return Err(Refusal::Method);
     }
-    let host = Host::parse(&request.host).map_err(|_| Refusal::Host)?;
+    let state = world.ledger.state();
+    // Most viewers spell an alias as it is stored, and then it need not be parsed.
+    let exact = state.with_alias(&request.host);
+    let host = match exact {
+        Some((alias, _)) => alias.clone(),
+        None => Host::parse(&request.host).map_err(|_| Refusal::Host)?,
+    };
     let is_about_us = request.method == Method::OPTIONS && request.target == "*";
     let target = if is_about_us { "/" } else { &request.target };
     let path = Path::parse(target).map_err(|_| Refusal::Target)?;
@@ -45,9 +51,8 @@ pub(crate) fn describe(
         return Ok(Described::Answer(Box::new(answer)));
     }
     let headers = &mut request.headers;
-    let bytes = headers.iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
-    let head_size = HeadSize { lines: headers.len(), bytes };
-    let listed = caching::strip_hop_by_hop(headers);
+    let head_size = headers.sent_size();
+    let removed = caching::strip_request_hop_by_hop(headers);
     headers.remove(HOST);
     if is_about_us {
         // RFC 9110 §9.3.7: `*` asks about the server itself, which for viewers is this node.
@@ -57,7 +62,7 @@ pub(crate) fn describe(
     if edge.rehearsals.has_any() && kind != Kind::Fragment {
         account.observation = edge.rehearsals.observe(world, &host, &request);
     }
-    let resolved = resolve(world, &host, path, page, account)?;
+    let resolved = resolve(exact.or_else(|| state.alias_for(&host)), &host, path, page, account)?;
     Ok(Described::Request(Box::new(ViewerRequest {
         kind,
         allowed_io: Io::ALL,
@@ -67,7 +72,7 @@ pub(crate) fn describe(
         secured_for: request.secured_for,
         channel: request.channel,
         viewer: Some(request.viewer),
-        hides_forwarding: listed.iter().any(policy::purge::is_forwarding_header),
+        hides_forwarding: removed.iter().any(policy::purge::is_forwarding_header),
         sent: SentUrl { host: request.host, target: request.target },
         head_size,
         expectation,
@@ -88,15 +93,15 @@ pub fn tls_terms(world: &World, host: &Host) -> Option<TlsTerms> {
     found.map(|distribution| policy::tls_terms(distribution))
 }
 
+/// `found` is the distribution for `host`, with the alias that covers it.
 fn resolve(
-    world: &World,
+    found: Option<(&Host, &Arc<Distribution>)>,
     host: &Host,
     path: Path,
     page: Option<&Arc<Distribution>>,
     account: &mut Account,
 ) -> Result<Resolved, Refusal> {
-    let state = world.ledger.state();
-    let Some((alias, distribution)) = state.alias_for(host) else {
+    let Some((alias, distribution)) = found else {
         account.host = Some(host.clone());
         account.path = Some(path);
         return Err(Refusal::UnknownHost);

@@ -20,7 +20,7 @@ use http::header::{
 };
 use http::{HeaderMap, HeaderName, Method, StatusCode};
 use model::limits::CHUNK_BYTES_MAX;
-use model::{Authority, Viewer};
+use model::{Authority, RequestHeaders, Viewer};
 use policy::esi::{Source, TEMPLATE};
 use ports::resolved::Resolved;
 use ports::{Account, Body, BodyError, BodyStream, Channel, Chunk, body};
@@ -51,7 +51,7 @@ pub(crate) struct Context {
     pub(crate) scheme: policy::Scheme,
     pub(crate) port: Option<u16>,
     pub(crate) viewer: Viewer,
-    pub(crate) headers: HeaderMap,
+    pub(crate) headers: RequestHeaders,
 }
 
 /// The next pieces of a page.
@@ -79,6 +79,8 @@ impl Context {
             return Ok(Response::new(status, headers, Body::Empty));
         }
         OF_THE_PAGE.iter().for_each(|name| drop(self.headers.remove(name)));
+        // The limits on headers are for those that a fragment's request has.
+        self.headers = self.headers.shared().into();
         let Resolved { asked, .. } = &self.resolved;
         let authority = Authority { host: asked.host.clone(), port: self.port };
         let source = Source { authority, path: asked.path.clone() };

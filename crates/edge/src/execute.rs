@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use policy::purge::Dialect;
 use ports::Account;
 use serve::{Refusal, Response};
 
@@ -10,48 +11,97 @@ use crate::decision::{Decision, Lookup, PassReason};
 use crate::request::ViewerRequest;
 use crate::{Edge, pass, purge};
 
-/// The response to `request`, before the steps of a response. What a hit does not need is boxed,
-/// since a future is moved with all that it may hold.
+/// How far a decision can be carried out without waiting.
+pub(crate) enum Execution {
+    Done(Result<Response, Refusal>),
+    Waiting(Rest),
+}
+
+/// The part of an execution that has to wait.
+pub(crate) struct Rest {
+    request: Box<ViewerRequest>,
+    work: Work,
+}
+
+enum Work {
+    Purge(Box<Dialect>),
+    Fetch(Box<Lookup>),
+    /// If there is a look-up, that has taken the request's headers.
+    Pass(PassReason, Option<Box<Lookup>>),
+}
+
+/// The response to `request`, before the steps of a response.
 pub(crate) async fn execute(
+    edge: &Arc<Edge>,
+    request: Box<ViewerRequest>,
+    decision: Decision,
+    account: &mut Account,
+) -> Result<Response, Refusal> {
+    match begin(edge, request, decision, account) {
+        Execution::Done(answered) => answered,
+        Execution::Waiting(rest) => rest.run(edge, account).await,
+    }
+}
+
+/// Does what [`execute`] can do at once.
+#[inline]
+pub(crate) fn begin(
     edge: &Arc<Edge>,
     mut request: Box<ViewerRequest>,
     decision: Decision,
     account: &mut Account,
-) -> Result<Response, Refusal> {
-    let (reason, mut lookup) = match decision {
-        Decision::Refuse(refusal) => return Err(refusal),
-        Decision::Answer(response) => return Ok(*response),
-        Decision::Purge(dialect) => {
-            return Box::pin(purge::execute(&edge.world, *request, *dialect, account)).await;
-        }
+) -> Execution {
+    let work = match decision {
+        Decision::Refuse(refusal) => return Execution::Done(Err(refusal)),
+        Decision::Answer(response) => return Execution::Done(Ok(*response)),
+        Decision::Purge(dialect) => Work::Purge(dialect),
         // Advice needs the key that the request would have.
         Decision::Pass(reason @ PassReason::CachingDisabled) => {
-            (reason, Some(Lookup::of(&edge.world, &mut request, account.began)))
+            Work::Pass(reason, Some(Lookup::of(&edge.world, &mut request, account)))
         }
-        Decision::Pass(reason) => (reason, None),
-        Decision::Lookup(mut lookup) => {
-            let known = match cache::probe(edge, &mut lookup, account) {
-                Some(Outcome::Response(response)) => return Ok(response),
-                Some(Outcome::Pass(reason)) => Some(reason),
-                None => None,
-            };
-            let reason = match known {
-                Some(reason) => reason,
-                None => match Box::pin(cache::fetch(edge, &mut lookup, account)).await? {
-                    Outcome::Response(response) => return Ok(response),
-                    Outcome::Pass(reason) => reason,
-                },
-            };
-            account.begin_step("cache");
-            account.explain(|| format!("passes it, since {}", reason.cause()));
-            (reason, Some(lookup))
-        }
+        Decision::Pass(reason) => Work::Pass(reason, None),
+        Decision::Lookup(mut lookup) => match cache::probe(edge, &mut lookup, account) {
+            Some(Outcome::Response(response)) => return Execution::Done(Ok(response)),
+            Some(Outcome::Pass(reason)) => Work::Pass(explained(reason, account), Some(lookup)),
+            None => Work::Fetch(lookup),
+        },
     };
-    let passed = pass::send(edge, request, reason, lookup.as_deref_mut(), account).await;
-    match &mut lookup {
-        Some(lookup) if reason == PassReason::NotShared => {
-            cache::or_stale(edge, lookup, passed, account)
+    Execution::Waiting(Rest { request, work })
+}
+
+impl Rest {
+    /// Waits for the response. Each branch is boxed, since a future is as large as its largest.
+    pub(crate) async fn run(
+        self,
+        edge: &Arc<Edge>,
+        account: &mut Account,
+    ) -> Result<Response, Refusal> {
+        let Rest { request, work } = self;
+        let (reason, mut lookup) = match work {
+            Work::Purge(dialect) => {
+                return Box::pin(purge::execute(&edge.world, *request, *dialect, account)).await;
+            }
+            Work::Fetch(mut lookup) => {
+                match Box::pin(cache::fetch(edge, &mut lookup, account)).await? {
+                    Outcome::Response(response) => return Ok(response),
+                    Outcome::Pass(reason) => (explained(reason, account), Some(lookup)),
+                }
+            }
+            Work::Pass(reason, lookup) => (reason, lookup),
+        };
+        let passed = pass::send(edge, request, reason, lookup.as_deref_mut(), account).await;
+        match &mut lookup {
+            Some(lookup) if reason == PassReason::NotShared => {
+                cache::or_stale(edge, lookup, passed, account)
+            }
+            _ => passed,
         }
-        _ => passed,
     }
+}
+
+/// Notes that the cache passes the request for this `reason`.
+fn explained(reason: PassReason, account: &mut Account) -> PassReason {
+    account.begin_step("cache");
+    account.explain(|| format!("passes it, since {}", reason.cause()));
+    reason
 }

@@ -14,12 +14,11 @@ use policy::Scheme;
 use ports::account::{Record, Source, Verdict};
 use ports::resolved::Resolved;
 use ports::{Account, Body, Channel, Functions};
-use serve::{Request, Response, World, viewer};
+use serve::{Request, World, viewer};
 use wire::explain::{ExplainRequest, Explanation, TracedSteps};
 
 use crate::decision::PassReason;
-use crate::describe::describe;
-use crate::exchange::{open_account, respond};
+use crate::exchange::{handle_as, open_account};
 use crate::prediction::{Action, Assumptions, Forward, Prediction, Route, predict, sandbox};
 use crate::request::{Io, Kind};
 use crate::{Edge, rules, warm};
@@ -55,17 +54,16 @@ pub fn trace<'a>(edge: &'a Arc<Edge>, url: &'a Url, id: u128) -> BoxFuture<'a, T
         let request = warm::request(Method::GET, (scheme(url), &host, &url.target), None);
         let mut account = open_account(&edge.world, &request);
         account.record = Some(Box::new(Record { trace_id: Some(id), ..Record::default() }));
-        let described = describe(edge, request, Kind::Own, None, &mut account);
-        let response = respond(edge, described, &mut account).await;
-        let not_cached = not_cached::after(&account);
+        let mut response = handle_as(edge, account, request, Kind::Own).await;
+        let account = response.delivery.account().expect("nothing has been sent yet");
+        let not_cached = not_cached::after(account);
         let mut record = account.record.take().unwrap_or_default();
-        if let Some(effect) = outcome(&account) {
+        if let Some(effect) = outcome(account) {
             record.current_step = "response";
             record.add(effect);
         }
         let status = response.status.as_u16();
-        let delivery = response.delivery.on(edge.clone(), account);
-        let (bytes, _) = warm::read(Response { delivery, ..response }).await;
+        let (bytes, _) = warm::read(response).await;
         TracedSteps { status, bytes, steps: record.steps, not_cached }
     })
 }
@@ -87,7 +85,7 @@ fn viewer_request(request: &ExplainRequest, url: &Url) -> Option<Request> {
         secured_for: None,
         host: url.authority.to_string(),
         target: url.target.clone(),
-        headers,
+        headers: headers.into(),
         body: Body::Empty,
         websocket: None,
         viewer: Viewer::at(request.address.unwrap_or(ANYBODY)),

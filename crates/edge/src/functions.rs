@@ -47,7 +47,7 @@ pub(crate) async fn on_request(
             let path = &request.resolved.asked.path;
             let changed = input.request.changed(&now, path, &request.headers).map_err(&flawed)?;
             let AskedNow { path, headers } = changed;
-            request.headers = headers;
+            request.headers = headers.into();
             if path != request.resolved.asked.path || origin.is_some() {
                 request.resolved = rewritten(&request.resolved, path, origin).map_err(flawed)?;
                 account.note(&request.resolved);
@@ -107,8 +107,7 @@ impl FunctionInput {
     ) -> Option<Box<FunctionInput>> {
         let name = request.resolved.behavior().functions.as_ref()?.viewer_response.clone()?;
         // A viewer may have made up what it says about itself.
-        let mut headers = request.headers.clone();
-        headers::describe(edge, request, &mut headers);
+        let headers = headers::described(edge, request);
         // A WebSocket has no response that could be changed.
         request
             .websocket

@@ -6,55 +6,73 @@
 
 use caching::RequestDirectives;
 use http::header::{CACHE_CONTROL, PRAGMA};
-use http::{HeaderMap, HeaderName, HeaderValue};
+use http::{HeaderName, HeaderValue};
 use model::policy::ViewerCacheControl;
 use model::url::{RAW_QUERY, has_raw_query};
+use model::{CacheBehavior, RequestHeaders, Viewer};
+use policy::Scheme;
 
 use crate::Edge;
 use crate::request::ViewerRequest;
 
 /// Adds the fields that describe the viewer.
 pub(crate) fn describe_viewer(edge: &Edge, request: &mut ViewerRequest) {
-    let mut headers = std::mem::take(&mut request.headers);
-    describe(edge, request, &mut headers);
-    request.headers = headers;
+    let ViewerRequest { resolved, viewer, scheme, port, sent, headers, .. } = request;
+    let arrival = (*viewer, *scheme, *port);
+    describe(edge, resolved.behavior(), arrival, &sent.target, headers);
 }
 
-/// The same with `headers` of the request.
-pub(crate) fn describe(edge: &Edge, request: &ViewerRequest, headers: &mut HeaderMap) {
-    policy::drop_url_overrides(request.resolved.behavior(), headers);
-    policy::tell_arrival(request.viewer, (request.scheme, request.port), headers);
-    if !request.sent.target.is_ascii() && has_raw_query(&request.sent.target) {
+/// The headers that `request` would have after that.
+pub(crate) fn described(edge: &Edge, request: &ViewerRequest) -> RequestHeaders {
+    let mut headers = request.headers.clone();
+    let arrival = (request.viewer, request.scheme, request.port);
+    describe(edge, request.behavior(), arrival, &request.sent.target, &mut headers);
+    headers
+}
+
+fn describe(
+    edge: &Edge,
+    behavior: &CacheBehavior,
+    (viewer, scheme, port): (Option<Viewer>, Scheme, Option<u16>),
+    target: &str,
+    headers: &mut RequestHeaders,
+) {
+    policy::drop_url_overrides(behavior, headers);
+    policy::tell_arrival(viewer, (scheme, port), headers);
+    if !target.is_ascii() && has_raw_query(target) {
         headers.insert(&RAW_QUERY, HeaderValue::from_static("1"));
     }
-    let country = || request.viewer.and_then(|viewer| edge.ports.countries.of(viewer.address()));
-    policy::derive(request.resolved.behavior(), country, headers);
+    let country = || viewer.and_then(|viewer| edge.ports.countries.of(viewer.address()));
+    policy::derive(behavior, country, headers);
 }
 
 /// Removes the cookies that the distribution ignores, from a request that a cache may answer. All
 /// others are sent complete: for example, a shop may report orders with the cookies of analytics.
 /// Returns the `Cookie` lines as they were sent, if it changes them.
-pub(crate) fn ignore_cookies(request: &mut ViewerRequest) -> Vec<HeaderValue> {
+pub(crate) fn ignore_cookies(request: &mut ViewerRequest) -> Vec<(HeaderName, HeaderValue)> {
     let ViewerRequest { resolved, headers, .. } = request;
     policy::ignore_cookies(&resolved.distribution, resolved.behavior(), headers)
 }
 
 /// Removes the viewer's cache directives if the policy ignores them, so that no tier and no cache
-/// before the origin obeys them, and returns their lines. `only-if-cached` stays: it costs no
+/// before the origin obeys them, and adds their lines to `sent`. `only-if-cached` stays: it costs no
 /// origin anything.
-pub(crate) fn ignore_cache_control(request: &mut ViewerRequest) -> Vec<(HeaderName, HeaderValue)> {
+pub(crate) fn ignore_cache_control(
+    request: &mut ViewerRequest,
+    sent: &mut Vec<(HeaderName, HeaderValue)>,
+) {
     if request.resolved.behavior().cache_policy.viewer_cache_control == ViewerCacheControl::Obey {
-        return Vec::new();
+        return;
     }
-    let only_if_cached = RequestDirectives::of(&request.headers).only_if_cached;
-    let mut lines = Vec::new();
+    let only_if_cached = RequestDirectives::of_indexed(&request.headers).only_if_cached;
     for name in [CACHE_CONTROL, PRAGMA] {
-        lines
-            .extend(request.headers.get_all(&name).iter().map(|line| (name.clone(), line.clone())));
-        request.headers.remove(name);
+        if request.headers.may_have(&name) {
+            let lines = request.headers.get_all(&name).iter();
+            sent.extend(lines.map(|line| (name.clone(), line.clone())));
+            request.headers.remove(name);
+        }
     }
     if only_if_cached {
         request.headers.insert(CACHE_CONTROL, HeaderValue::from_static("only-if-cached"));
     }
-    lines
 }

@@ -46,7 +46,7 @@ use serve::{Recorder, World};
 
 pub use acme::tls_challenge;
 pub use describe::tls_terms;
-pub use exchange::handle;
+pub use exchange::{ResponseFuture, handle};
 pub use explain::{explain, trace};
 pub use health::HEALTH_HOST;
 pub use pass::{Changes, WebSockets};
@@ -113,6 +113,6 @@ impl Recorder for Edge {
         if account.observation.is_some() {
             self.rehearsals.queue(&mut account);
         }
-        self.world.journal.record(*account);
+        self.world.journal.record(account);
     }
 }

@@ -10,17 +10,17 @@ use caching::{Terms, Unstorable};
 use http::header::{COOKIE, LOCATION};
 use http::{HeaderMap, HeaderValue, StatusCode};
 use model::explanation::ForwardedRequest;
-use model::{Distribution, Moment, Origin, Rule, Tier};
+use model::{Distribution, Moment, Origin, RequestHeaders, Rule, Tier};
 use ports::account::Record;
 use ports::resolved::Resolved;
 use ports::{Account, FunctionFault};
 use serve::origin::{self, Outgoing};
 use serve::{CacheRequest, Refusal, Request, Response, World, limits};
 
-use crate::decision::{Decision, Lookup, PassReason};
+use crate::decision::{Decision, PassReason};
 use crate::describe::{Described, describe};
 use crate::request::{Io, Kind, ViewerRequest};
-use crate::steps::Context;
+use crate::steps::{Context, Progress};
 use crate::{Edge, pass};
 
 pub(crate) use sandbox::sandbox;
@@ -30,7 +30,7 @@ pub(crate) struct Prediction {
     /// The distribution, if one answers for the host.
     pub(crate) site: Option<Arc<Distribution>>,
     /// Its URL and headers after the last step that it took.
-    pub(crate) request: Option<(Resolved, Arc<HeaderMap>)>,
+    pub(crate) request: Option<(Resolved, RequestHeaders)>,
     pub(crate) record: Record,
     /// The status that the viewer gets, unless that depends on the origin.
     pub(crate) status: Option<StatusCode>,
@@ -93,10 +93,10 @@ pub(crate) async fn predict(edge: &Arc<Edge>, request: Request, given: Assumptio
     let action = match describe(edge, request, Kind::Viewer, None, &mut account) {
         Ok(Described::Request(mut request)) => {
             request.allowed_io = given.allowed_io;
-            let mut context = Context::new(edge, &mut request, &mut account);
+            let mut progress = Progress::default();
+            let mut context = Context::new(edge, &mut request, &mut account, &mut progress);
             let decision = context.decide().await;
-            let Context { snapshot, .. } = context;
-            let page = match (&decision, &snapshot) {
+            let page = match (&decision, &progress.snapshot) {
                 (Decision::Refuse(refusal), Some(snapshot)) => snapshot.refusal_page(refusal),
                 (Decision::Answer(response), Some(snapshot)) => {
                     snapshot.error_page(response.status)
@@ -111,7 +111,7 @@ pub(crate) async fn predict(edge: &Arc<Edge>, request: Request, given: Assumptio
             }
             let headers = match &decision {
                 Decision::Lookup(lookup) => lookup.request.headers.clone(),
-                _ => Arc::new(request.headers.clone()),
+                _ => request.headers.clone(),
             };
             described = Some((request.resolved.clone(), headers));
             action(&edge.world, &mut request, decision, given.is_hit, &mut account)
@@ -144,9 +144,10 @@ pub(crate) fn judge(
     if let Some((.., changes)) = origin::preview(world, &request.resolved, outgoing) {
         changes.apply(world, status, &mut headers);
     }
+    let storability = request.storability(status, &headers);
     Judgement {
-        terms: request.terms_of(status, &headers),
-        anonymous_terms: request.terms_for(&HeaderMap::new(), status, &headers),
+        terms: request.terms_by(&storability),
+        anonymous_terms: storability.anonymous,
         headers,
     }
 }
@@ -172,10 +173,10 @@ fn action(
         Decision::Pass(reason) => {
             (preview(pass::outgoing(world, request, reason)), Route::Pass(reason))
         }
-        Decision::Lookup(lookup) => {
-            let as_sent = lookup.as_sent();
-            let Lookup { request, .. } = *lookup;
-            let passed = preview(serve::pass::outgoing(as_sent.as_deref().unwrap_or(&request)));
+        Decision::Lookup(mut lookup) => {
+            let request = lookup.request.clone();
+            lookup.restore_sent();
+            let passed = preview(serve::pass::outgoing(&lookup.request));
             let shared = preview(origin::first_request(world, &request));
             (passed, Route::Lookup(Box::new(request), shared))
         }
@@ -188,8 +189,9 @@ fn action(
 
 fn forwarded(world: &World, resolved: &Resolved, outgoing: Outgoing) -> Option<ForwardedRequest> {
     let (origin, request, _) = origin::preview(world, resolved, outgoing)?;
-    let headers: BTreeSet<_> = request.headers.keys().map(ToString::to_string).collect();
-    let lines = request.headers.get_all(COOKIE).iter();
+    let sent = request.headers.into_map();
+    let headers: BTreeSet<_> = sent.keys().map(ToString::to_string).collect();
+    let lines = sent.get_all(COOKIE).iter();
     let pairs = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
     let name = |pair: &[u8]| {
         let end = pair.iter().position(|byte| *byte == b'=').unwrap_or(0);

@@ -18,7 +18,7 @@ use serve::viewer::{self, Obtained};
 use crate::Edge;
 use crate::decision::Decision;
 use crate::request::{Kind, ViewerRequest};
-use crate::steps::Context;
+use crate::steps::{Context, Progress};
 
 /// Goes on if the hit for `request` is the first on a prefetched segment.
 pub(crate) fn after_hit(edge: &Arc<Edge>, request: &CacheRequest, hit: &Obtained) {
@@ -59,11 +59,12 @@ fn request_after(edge: &Arc<Edge>, request: &CacheRequest) -> Option<Box<CacheRe
     next.headers.remove(CACHE_CONTROL);
     next.headers.remove(PRAGMA);
     let mut account = Account::open(request.arrived_at, Tier::Edge, Method::GET);
-    let decision = Context::new(edge, &mut next, &mut account).decide().now_or_never()?;
+    let decision =
+        Context::new(edge, &mut next, &mut account, &mut Progress::default()).decide_now()?;
     let Decision::Lookup(lookup) = decision else { return None };
     let mut next = Box::new(lookup.request);
     next.party = request.party;
     next.miss_limits.clone_from(&request.miss_limits);
-    Arc::make_mut(&mut next.headers).insert(PREFETCH, HeaderValue::from_static("1"));
+    next.headers.insert(PREFETCH, HeaderValue::from_static("1"));
     Some(next)
 }

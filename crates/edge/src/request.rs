@@ -3,9 +3,13 @@
 use std::sync::Arc;
 
 use caching::Expectation;
+use http::header::RANGE;
 use http::{HeaderMap, HeaderName, Method};
+use model::fields::HeadSize;
 use model::limits::{SLICE_BYTES, SLICED_BYTES_MAX};
-use model::{CacheBehavior, Distribution, Host, LogPosition, Moment, Party, Tier, Viewer};
+use model::{
+    CacheBehavior, Distribution, Host, LogPosition, Moment, Party, RequestHeaders, Tier, Viewer,
+};
 use policy::Scheme;
 use ports::resolved::Resolved;
 use ports::{Body, BodyStream, Channel, Interim, ViewerConnection, authenticates_connection};
@@ -62,12 +66,13 @@ pub(crate) struct ViewerRequest {
     /// Whether its `Connection` has removed a header that proxies add.
     pub(crate) hides_forwarding: bool,
     pub(crate) sent: SentUrl,
+    /// That of the headers as the viewer sent them.
     pub(crate) head_size: HeadSize,
     pub(crate) expectation: Expectation,
     /// The URL in canonical form, after the rewrites so far.
     pub(crate) resolved: Resolved,
     /// End-to-end headers.
-    pub(crate) headers: HeaderMap,
+    pub(crate) headers: RequestHeaders,
     pub(crate) body: Body,
     /// What the viewer sends through the WebSocket that it asks for, if it does.
     pub(crate) websocket: Option<BodyStream>,
@@ -85,13 +90,6 @@ pub(crate) struct SentUrl {
     pub(crate) host: String,
     /// Path and query.
     pub(crate) target: String,
-}
-
-/// The headers as the viewer sent them.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct HeadSize {
-    pub(crate) lines: usize,
-    pub(crate) bytes: usize,
 }
 
 /// What the rules that a request has met leave to the later steps.
@@ -129,7 +127,7 @@ impl ViewerRequest {
             head_size: HeadSize::default(),
             expectation: Expectation::Met,
             resolved,
-            headers: HeaderMap::new(),
+            headers: RequestHeaders::default(),
             body: Body::Empty,
             websocket: None,
             interim: None,
@@ -176,11 +174,12 @@ impl ViewerRequest {
     pub(crate) fn cache_request(
         &self,
         world: &World,
-        mut headers: HeaderMap,
+        mut headers: RequestHeaders,
         arrived_at: Moment,
     ) -> CacheRequest {
         let behavior = self.behavior();
-        let slice = caching::first_byte(&self.method, &headers).map(caching::slice_of);
+        let first_byte = || caching::first_byte(&self.method, &headers);
+        let slice = headers.may_have(&RANGE).then(first_byte).flatten().map(caching::slice_of);
         // The viewer's own preferences decide; requests to the next tier only name the codings.
         let negotiate = || caching::negotiate(&headers, &behavior.cache_policy);
         let coding = behavior.compress.then(negotiate).flatten();
@@ -198,7 +197,7 @@ impl ViewerRequest {
             is_unasked: false,
             resolved: self.resolved.clone(),
             key: self.resolved.key(&headers),
-            headers: Arc::new(headers),
+            headers,
             applied: LogPosition::ZERO,
             since: viewer::since_now(world, self.consistency),
             settles_for: None,

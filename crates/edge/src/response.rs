@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use http::header::VARY;
 use http::{HeaderValue, StatusCode, Version};
+use model::Path;
 use model::fields::Common;
 use policy::{CacheDetail, Dressing, ErrorPage, Timing};
 use ports::Account;
@@ -21,36 +22,62 @@ use crate::{Edge, esi};
 
 const ALT_SVC: Common = Common::named("alt-svc");
 
-/// Runs the steps.
-pub(crate) async fn finish(
-    edge: &Arc<Edge>,
+/// The steps of a response that have to wait.
+pub(crate) struct Rest {
+    page: Option<(Path, StatusCode)>,
+    function: Option<Box<FunctionInput>>,
+}
+
+/// Runs the steps. If one has to wait, that and the later ones are returned with the response.
+#[inline]
+pub(crate) fn begin(
+    world: &World,
     request: &mut Snapshot,
     mut answered: Result<Response, Refusal>,
     account: &mut Account,
-) -> Response {
-    let world = &*edge.world;
+) -> (Response, Option<Rest>) {
     if answered.as_ref().is_ok_and(|it| looks_like_websocket(request, it.status, account)) {
         answered = Err(Refusal::NoWebSocket);
     }
     request.wants_page = request.wants_page.filter(|_| is_missing(&answered, account));
-    let function = request.function.take();
-    let page = page(request, &answered);
+    let page = page(request, &answered).map(|page| (page.path.clone(), page.status));
     let mut response = answered.unwrap_or_else(|it| respond::refuse(world, &it, account));
-    let function = function.filter(|_| FunctionInput::concerns(&response, account));
-    if let Some(page) = page
-        && let Some(shown) =
-            Box::pin(error_page::load(edge, request, page, &mut response, account)).await
-    {
-        response = shown;
-    } else if request.resolved.behavior().esi && esi::is_template(&response) {
-        response = Box::pin(assemble(edge, request, response, account)).await;
+    let function = request.function.take().filter(|_| FunctionInput::concerns(&response, account));
+    if page.is_some() || function.is_some() || is_template(request, &response) {
+        return (response, Some(Rest { page, function }));
     }
     add_headers(world, request, &mut response, account);
-    if let Some(function) = function {
-        account.begin_step("function");
-        response = Box::pin(function.on_response(edge, response, account)).await;
+    (response, None)
+}
+
+impl Rest {
+    pub(crate) async fn run(
+        self,
+        edge: &Arc<Edge>,
+        request: &mut Snapshot,
+        mut response: Response,
+        account: &mut Account,
+    ) -> Response {
+        let page = self.page.as_ref().map(|(path, status)| ErrorPage { path, status: *status });
+        if let Some(page) = page
+            && let Some(shown) =
+                Box::pin(error_page::load(edge, request, page, &mut response, account)).await
+        {
+            response = shown;
+        } else if is_template(request, &response) {
+            response = Box::pin(assemble(edge, request, response, account)).await;
+        }
+        add_headers(&edge.world, request, &mut response, account);
+        if let Some(function) = self.function {
+            account.begin_step("function");
+            response = Box::pin(function.on_response(edge, response, account)).await;
+        }
+        response
     }
-    response
+}
+
+fn is_template(request: &Snapshot, response: &Response) -> bool {
+    request.resolved.behavior().esi && esi::is_template(response)
 }
 
 /// Whether the viewer would take a response with `status` for a WebSocket: since HTTP/2, any

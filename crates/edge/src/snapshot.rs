@@ -1,7 +1,7 @@
 //! What the steps of a response need of its request, copied before later steps change or take it.
 
-use http::{HeaderMap, Method, StatusCode};
-use model::{CacheKey, Viewer};
+use http::{Method, StatusCode};
+use model::{CacheKey, RequestHeaders, Viewer};
 use policy::{Asked, ErrorPage, Scheme};
 use ports::Account;
 use ports::resolved::Resolved;
@@ -32,7 +32,7 @@ pub(crate) struct Snapshot {
 /// What a viewer has sent, with its credentials.
 pub(crate) struct Original {
     pub(crate) viewer: Viewer,
-    pub(crate) headers: HeaderMap,
+    pub(crate) headers: RequestHeaders,
     pub(crate) url: SentUrl,
 }
 

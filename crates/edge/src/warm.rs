@@ -15,7 +15,7 @@ use serve::{Refusal, Request, Response};
 use wire::exchange::Failure;
 
 use crate::Edge;
-use crate::exchange::handle_as;
+use crate::exchange::{handle_as, open_account};
 use crate::request::Kind;
 
 /// What browsers accept: the variants that most viewers get.
@@ -46,8 +46,11 @@ pub fn warm<'a>(
     target: &'a str,
 ) -> BoxFuture<'a, Warmed> {
     Box::pin(async move {
-        let request = |method, directive| request(method, (scheme, host, target), directive);
-        let mut response = handle_as(edge, request(Method::GET, None), Kind::Own).await;
+        let send = |method, directive| {
+            let request = request(method, (scheme, host, target), directive);
+            handle_as(edge, open_account(&edge.world, &request), request, Kind::Own)
+        };
+        let mut response = send(Method::GET, None).await;
         let (status, headers) = (response.status, response.headers.unpacked());
         let says = |name: &str, word: &str| {
             let said = headers.get(name).and_then(|value| value.to_str().ok());
@@ -58,7 +61,7 @@ pub fn warm<'a>(
         let is_early = says("cache-status", overloaded)
             || says("cache-status", Refusal::Failed(Failure::OverBudget).detail());
         let (bytes, is_whole) = read(response).await;
-        let again = handle_as(edge, request(Method::HEAD, Some("only-if-cached")), Kind::Own).await;
+        let again = send(Method::HEAD, Some("only-if-cached")).await;
         let is_cached = again.status == status;
         read(again).await;
         Warmed { status, bytes, was_cached, is_cached, is_whole, is_early }
@@ -84,7 +87,7 @@ pub(crate) fn request(
         secured_for: None,
         host: host.to_owned(),
         target: target.to_owned(),
-        headers,
+        headers: headers.into(),
         body: Body::Empty,
         websocket: None,
         viewer: Viewer::at(Ipv6Addr::LOCALHOST.into()),

@@ -76,7 +76,7 @@ pub fn http1_requests(
                 let head = request::parse(&input.split_to(range.end).freeze().slice(range))?;
                 (scan, body) = (Scan::request(), Some(chunked::Decoder::of(head.length)));
                 let request::Head { method, target: Target { host, path }, headers, .. } = head;
-                events.push(Event::Request { method, host, path, headers });
+                events.push(Event::Request { method, host, path, headers: headers.into_map() });
                 continue;
             };
             match decoder.next(&mut input)? {

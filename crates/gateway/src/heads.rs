@@ -6,11 +6,12 @@ use http::{HeaderMap, Method, StatusCode, Version};
 use http_core::fields::disconnect;
 use http_core::websocket::{self, WEBSOCKET};
 use ports::Body;
+use serve::Headers;
 
 use crate::names::Present;
 use crate::refusal::Refusal;
 use crate::response::{self, Delimiter};
-use crate::target;
+use crate::{recent_heads, target};
 
 /// The host of a request. If there are both `:authority` and `Host`, they must be equal (RFC 9113
 /// §8.3.1, RFC 9114 §4.3.1).
@@ -69,29 +70,45 @@ pub(crate) fn asks_for_websocket(
 
 /// Completes the head of a response to a request with `method`, and returns it with the body to
 /// send and the rest.
+#[inline]
 pub(crate) fn settle(method: &Method, answer: serve::Response) -> serve::Response {
     let serve::Response { status, headers, body, delivery } = answer;
-    let mut headers = headers.into_map();
     // RFC 8441 §5: this is how a WebSocket opens.
     let status = match status {
         StatusCode::SWITCHING_PROTOCOLS => StatusCode::OK,
         status => status,
     };
     let delimiter = response::delimiter(method, Version::HTTP_2, status, &body);
+    let headers = match headers {
+        Headers::Patched(head) if response::is_settled(&head, status, delimiter) => {
+            recent_heads::unpack(head)
+        }
+        headers => settled(headers.into_map(), method, status, &body, delimiter),
+    };
+    let body = match delimiter {
+        Delimiter::NoBody => Body::Empty,
+        Delimiter::Length(_) | Delimiter::Chunks | Delimiter::Close => body,
+    };
+    serve::Response { status, headers: headers.into(), body, delivery }
+}
+
+fn settled(
+    mut headers: HeaderMap,
+    method: &Method,
+    status: StatusCode,
+    body: &Body,
+    delimiter: Delimiter,
+) -> HeaderMap {
     let present = Present::of(&headers);
-    response::settle(&mut headers, present, method, status, &body, delimiter);
+    response::settle(&mut headers, present, method, status, body, delimiter);
     if !present.date
         && let Ok(date) = HeaderValue::try_from(response::date())
     {
         headers.insert(DATE, date);
     }
-    let body = match delimiter {
-        Delimiter::NoBody => Body::Empty,
-        Delimiter::Length(_) | Delimiter::Chunks | Delimiter::Close => body,
-    };
     // The other fields about the connection are already gone.
     if present.hop {
         disconnect(&mut headers);
     }
-    serve::Response { status, headers: headers.into(), body, delivery }
+    headers
 }

@@ -28,6 +28,7 @@ mod target;
 mod output;
 mod huffman;
 mod response;
+mod recent_heads;
 mod http1;
 mod http2;
 mod http3;
@@ -36,6 +37,7 @@ mod error;
 #[doc(hidden)]
 pub mod fuzzing;
 
+pub use edge::ResponseFuture;
 pub use error::GatewayError;
 pub use http3::viewer as http3_viewer;
 pub use interims::Interims;

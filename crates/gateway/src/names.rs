@@ -1,4 +1,4 @@
-//! Finds in one pass which of the fields that the gateway acts on are in a head.
+//! Finds in one pass which of the fields that the gateway acts on are in the head of a response.
 //!
 //! Most heads have hardly any of them, and a look-up for each would hash its name.
 
@@ -14,8 +14,6 @@ pub(crate) struct Present {
     pub(crate) hop: bool,
     pub(crate) content_length: bool,
     pub(crate) date: bool,
-    pub(crate) expect: bool,
-    pub(crate) host: bool,
 }
 
 impl Present {
@@ -26,7 +24,7 @@ impl Present {
     }
 
     #[inline]
-    pub(crate) fn note(&mut self, name: &HeaderName) {
+    fn note(&mut self, name: &HeaderName) {
         match *name {
             header::CONNECTION | header::TRANSFER_ENCODING | header::UPGRADE => {
                 self.connection = true;
@@ -34,8 +32,6 @@ impl Present {
             header::TE => self.hop = true,
             header::CONTENT_LENGTH => self.content_length = true,
             header::DATE => self.date = true,
-            header::EXPECT => self.expect = true,
-            header::HOST => self.host = true,
             _ => match name.as_str() {
                 "keep-alive" => self.connection = true,
                 "proxy-connection" => self.hop = true,
@@ -63,8 +59,6 @@ mod tests {
             ("te proxy-connection", Present { hop: true, ..none }),
             ("content-length", Present { content_length: true, ..none }),
             ("date", Present { date: true, ..none }),
-            ("expect", Present { expect: true, ..none }),
-            ("host", Present { host: true, ..none }),
         ] {
             for name in names.split(' ') {
                 let field = (HeaderName::from_static(name), HeaderValue::from_static("x"));

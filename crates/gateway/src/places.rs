@@ -382,9 +382,9 @@ mod tests {
     /// A connection of `viewer` whose request waits for `host`.
     fn stall(places: &Arc<Places>, viewer: u8, host: u32) -> (Place, Option<Busy>, ResponseFuture) {
         let place = take(places, subscriber(viewer)).unwrap();
-        let never = Box::pin(std::future::pending());
+        let never = std::future::pending().boxed().right_future();
         let (busy, mut response) =
-            (place.busy(), ResponseFuture::new(never, place.seat(), Some(host)));
+            (place.busy(), ResponseFuture::new(never, &place.seat(), Some(host)));
         assert!((&mut response).now_or_never().is_none());
         (place, busy, response)
     }

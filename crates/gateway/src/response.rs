@@ -7,6 +7,7 @@ use http::header::{
     CONNECTION, CONTENT_LENGTH, HeaderName, HeaderValue, TRANSFER_ENCODING, UPGRADE,
 };
 use http::{HeaderMap, Method, StatusCode, Version};
+use model::fields::Patched;
 use ports::Body;
 
 use crate::names::Present;
@@ -71,6 +72,16 @@ pub(crate) fn settle(
         }
     }
     if closes { After::Close } else { After::Keep }
+}
+
+/// Whether the head of a plain hit needs no [`settle`], since it states how the body is delimited.
+pub(crate) fn is_settled(head: &Patched, status: StatusCode, delimiter: Delimiter) -> bool {
+    match delimiter {
+        Delimiter::Length(bytes) => head.length() == Some(bytes),
+        Delimiter::NoBody if has_no_body(status) => head.hides_length(),
+        Delimiter::NoBody => head.length().is_some(),
+        Delimiter::Chunks | Delimiter::Close => false,
+    }
 }
 
 /// Whether a response with this status has no body and no length (RFC 9110 §8.6).

@@ -83,8 +83,16 @@ pub(crate) fn path(given: &str) -> Result<&str, Refusal> {
 
 /// Checks a host with an optional port (RFC 9110 §4.2); user information is an error (§4.2.4).
 pub(crate) fn authority(given: &str) -> Result<&str, Refusal> {
-    let is_of_a_name =
-        |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.' | b'_' | b'~');
+    static IS_OF_A_NAME: [bool; 256] = {
+        let (mut table, mut byte) = ([false; 256], 0_u8);
+        while byte.is_ascii() {
+            table[byte as usize] =
+                byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.' | b'_' | b'~');
+            byte += 1;
+        }
+        table
+    };
+    let is_of_a_name = |byte: &u8| IS_OF_A_NAME[usize::from(*byte)];
     let name_bytes = match given.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
         Some((address, _)) if address.parse::<Ipv6Addr>().is_ok() => address.len() + "[]".len(),
         Some(_) | None => given.bytes().take_while(is_of_a_name).count(),

@@ -6,7 +6,7 @@ use std::sync::{Arc, Once};
 use std::task::Poll;
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
+use futures_util::future::Either;
 use futures_util::{StreamExt, stream};
 use http::StatusCode;
 use model::{Host, Prefix, Subscriber, Viewer};
@@ -45,7 +45,7 @@ impl From<Limits> for Settings {
 /// Handles viewers' requests. There is always a response; an error is a status with a message.
 pub trait Visit: Send + Sync {
     /// Answers `request`. The future is dropped when the viewer leaves.
-    fn visit(&self, request: serve::Request) -> BoxFuture<'static, serve::Response>;
+    fn visit(&self, request: serve::Request) -> edge::ResponseFuture;
 
     /// The terms of TLS connections for `host`; none if it is not served over TLS.
     fn tls_terms(&self, _host: &Host) -> Option<TlsTerms> {
@@ -59,7 +59,7 @@ pub trait Visit: Send + Sync {
 }
 
 impl Visit for Arc<edge::Edge> {
-    fn visit(&self, request: serve::Request) -> BoxFuture<'static, serve::Response> {
+    fn visit(&self, request: serve::Request) -> edge::ResponseFuture {
         edge::handle(self, request)
     }
 
@@ -118,10 +118,10 @@ impl Terms {
     ) -> Result<ResponseFuture, Refusal> {
         self.name_viewer(&mut request)?;
         let is_for_websocket = request.websocket.is_some();
-        let (seat, host) = (Arc::clone(&caller.seat), waiting::host_of(&request));
+        let host = waiting::host_of(&request);
         let visit = self.visit.visit(request);
         if !is_for_websocket {
-            return Ok(ResponseFuture::new(visit, seat, host));
+            return Ok(ResponseFuture::new(visit, &caller.seat, host));
         }
         let stopping = self.shutdown.token();
         let visit = Box::pin(async move {
@@ -131,7 +131,7 @@ impl Terms {
                 _ => response,
             }
         });
-        Ok(ResponseFuture::new(visit, seat, host))
+        Ok(ResponseFuture::new(Either::Right(visit), &caller.seat, host))
     }
 
     fn is_proxy(&self, address: IpAddr) -> bool {

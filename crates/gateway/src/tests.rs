@@ -46,8 +46,8 @@ where
     F: Fn(Request) -> A + Send + Sync,
     A: Future<Output = Response> + Send + 'static,
 {
-    fn visit(&self, request: Request) -> BoxFuture<'static, Response> {
-        (self.0)(request).boxed()
+    fn visit(&self, request: Request) -> edge::ResponseFuture {
+        (self.0)(request).boxed().right_future()
     }
 
     fn tls_terms(&self, _: &model::Host) -> Option<policy::TlsTerms> {

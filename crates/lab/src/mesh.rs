@@ -370,7 +370,7 @@ fn member(line: &str) -> Member {
 /// The key of `target` with the default behavior.
 fn key_of(target: &str) -> CacheKey {
     let behavior = CacheBehavior::to_origin("main");
-    policy::key(&behavior, &attributes(target), &HeaderMap::new())
+    policy::key(&behavior, &attributes(target), &HeaderMap::new().into())
 }
 
 fn distribution(purging: Purging) -> Distribution {

@@ -12,8 +12,9 @@ use futures_util::future::{BoxFuture, poll_fn};
 use futures_util::{FutureExt, StreamExt, stream};
 use http::header::{CONTENT_LENGTH, ETAG, IF_NONE_MATCH};
 use http::{HeaderMap, Method, StatusCode};
+use model::limits::origins::WHOLE_BODY_BYTES_MAX;
 use model::{NodeName, Origin};
-use ports::{Body, BodyError, BodyStream, Chunk, OriginAnswer, OriginError, OriginRequest};
+use ports::{Body, BodyError, Chunk, OriginAnswer, OriginError, OriginRequest};
 
 use crate::viewer::fields;
 
@@ -125,6 +126,7 @@ impl ports::Origins for Reach {
             let hosts = [Some(host), request.forwarded_host].into_iter().flatten();
             let hosts = hosts.map(String::from).collect();
             let earlier = 0;
+            let headers = headers.into_map();
             let seen = Seen { from, to, method, hosts, target, headers, earlier, body, trailers };
             let reply = script.note(seen);
             for (hint, interim) in reply.hint.iter().zip(&interim) {
@@ -134,8 +136,8 @@ impl ports::Origins for Reach {
                 gate.passed().await;
             }
             let status = reply.verdict?;
-            let body = stream_of(script, reply.parts);
-            Ok(OriginAnswer { status, headers: reply.headers, body_bytes: reply.bytes, body })
+            let body = body_of(script, reply.parts, reply.bytes);
+            Ok(OriginAnswer { status, headers: reply.headers, body })
         }
         .boxed()
     }
@@ -153,7 +155,14 @@ async fn drain(body: Body) -> (Vec<u8>, Option<HeaderMap>) {
     (content, trailers)
 }
 
-fn stream_of(script: Arc<Script>, parts: Vec<Part>) -> BodyStream {
+/// As from a real origin, a small body in one piece is whole.
+fn body_of(script: Arc<Script>, parts: Vec<Part>, bytes: Option<u64>) -> Body {
+    if let ([Part::Data(data)], Some(bytes @ ..=WHOLE_BODY_BYTES_MAX)) = (&parts[..], bytes)
+        && data.len() as u64 == bytes
+    {
+        *script.sent_bytes.lock().unwrap() += bytes;
+        return Body::from_bytes(data.clone());
+    }
     let parts = stream::iter(parts).filter_map(move |part| {
         let script = script.clone();
         async move {
@@ -171,7 +180,7 @@ fn stream_of(script: Arc<Script>, parts: Vec<Part>) -> BodyStream {
             }
         }
     });
-    parts.boxed()
+    Body::Stream { stream: parts.boxed(), bytes }
 }
 
 /// One response of the origin.

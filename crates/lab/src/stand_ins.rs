@@ -306,9 +306,9 @@ pub(crate) struct Notes {
 }
 
 impl ports::Journal for Notes {
-    fn record(&self, account: Account) {
+    fn record(&self, account: Box<Account>) {
         if !self.is_off.load(Ordering::Relaxed) {
-            self.accounts.lock().unwrap().push(account);
+            self.accounts.lock().unwrap().push(*account);
         }
     }
 

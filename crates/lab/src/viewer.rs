@@ -103,7 +103,7 @@ impl Ask {
             secured_for: None,
             host,
             target,
-            headers,
+            headers: headers.into(),
             body,
             websocket,
             viewer,

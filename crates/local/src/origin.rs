@@ -17,7 +17,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use caching::{ByteRange, Ranged};
-use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
 use gateway::{Limits, Listener, Visit};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
@@ -173,8 +172,8 @@ fn attend(listener: Listener, scene: &Arc<Scene>) -> DropGuard {
 struct Actor(Arc<Scene>);
 
 impl Visit for Actor {
-    fn visit(&self, request: Request) -> BoxFuture<'static, Response> {
-        act(self.0.clone(), request).boxed()
+    fn visit(&self, request: Request) -> gateway::ResponseFuture {
+        act(self.0.clone(), request).boxed().right_future()
     }
 }
 

@@ -47,7 +47,7 @@ pub use definitions::{
 pub use distribution::Distribution;
 pub use error_page::CustomErrorResponse;
 pub use field::{FieldName, FieldValue};
-pub use fields::Fields;
+pub use fields::{Fields, RequestHeaders};
 pub use function::{EdgeFunctions, FunctionCode, FunctionStages, Store};
 pub use glob::Glob;
 pub use invalidation::{Effect, Invalidation, Level, Scope};

@@ -2,6 +2,7 @@
 //! (NTLM, Negotiate). From then on it is pinned to one viewer's connection, or closed.
 
 use http::HeaderMap;
+use model::RequestHeaders;
 use ports::ViewerConnection;
 
 /// Whose requests a connection is for.
@@ -24,7 +25,7 @@ pub(crate) struct Affinity {
 
 impl Affinity {
     /// That of a request with `headers` from `viewer`.
-    pub(crate) fn of(viewer: Option<ViewerConnection>, headers: &HeaderMap) -> Affinity {
+    pub(crate) fn of(viewer: Option<ViewerConnection>, headers: &RequestHeaders) -> Affinity {
         Affinity { viewer, authenticates: ports::authenticates_connection(headers) }
     }
 

@@ -169,7 +169,6 @@ pub(super) fn answer(
         return Err(OriginError::Unusable(why));
     }
     let decoder = head.decoder(&sender.method);
-    let body_bytes = decoder.left();
     let body = download::begin(lease, sender, decoder, wait);
-    Ok(OriginAnswer { status: head.status, headers: head.headers, body_bytes, body })
+    Ok(OriginAnswer { status: head.status, headers: head.headers, body })
 }

@@ -21,7 +21,7 @@ use http_body::Body as _;
 use http_body_util::BodyExt;
 use http_core::fields::{disconnect, fit_a_response};
 use model::origin::is_event_stream;
-use ports::{BodyError, BodyStream, Chunk, Interim, OriginAnswer, OriginError};
+use ports::{Body, BodyError, BodyStream, Chunk, Interim, OriginAnswer, OriginError};
 use tokio::time;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -68,8 +68,8 @@ pub(super) async fn fetch(
     let slot = slot.for_body(is_stream);
     let wait = timeouts.for_body(wait, is_stream);
     let held = Held { lane, wait, seat, upload, _sending: sending, _slot: slot };
-    let body = receive(incoming, held);
-    Ok(OriginAnswer { status: head.status, headers: head.headers, body_bytes, body })
+    let body = Body::Stream { stream: receive(incoming, held), bytes: body_bytes };
+    Ok(OriginAnswer { status: head.status, headers: head.headers, body })
 }
 
 /// Why there was no response on a stream.

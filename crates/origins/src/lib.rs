@@ -98,8 +98,8 @@ impl Outbound {
         let (body, replay) = Replay::of(&method, body);
         let mut request = Request { method, host, forwarded_host, target, headers, body };
         authorize(&mut request, origin, &lane)?;
-        let timeouts = Timeouts::of(origin, &request.headers);
-        let affinity = Affinity::of(connection, &request.headers);
+        let timeouts = Timeouts::of(origin, request.headers.base());
+        let affinity = Affinity::of(connection, request.headers.base());
         let fetch = Fetch { lane, timeouts, tls_name, party, affinity, replay, interim };
         Ok(match (websocket, fetch.lane.to.version) {
             (Some(sent), _) => Box::pin(tunnel::open(fetch, request, sent)),
@@ -150,15 +150,15 @@ fn authorize(request: &mut Request, origin: &Origin, lane: &Lane) -> Result<(), 
         origin.custom_headers.iter().any(|custom| custom.name.as_header() == name)
     };
     let target = request.escaped_target(&lane.address)?;
-    request.headers.insert(HOST, message::host_value(&request.host, &lane.address)?);
+    request.headers.edit().insert(HOST, message::host_value(&request.host, &lane.address)?);
     // Some services check the signature against this host instead of `Host`.
-    request.headers.remove(X_FORWARDED_HOST);
+    request.headers.remove(&X_FORWARDED_HOST);
     request.forwarded_host = None;
     let unsigned = S3Request {
         method: &request.method,
         target: target.as_str(),
         plus: origin.plus(),
-        headers: &mut request.headers,
+        headers: request.headers.edit(),
         has_body: request.body.bytes() != Some(0),
     };
     #[expect(clippy::disallowed_methods, reason = "the service compares the date with its clock")]

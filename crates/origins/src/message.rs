@@ -13,13 +13,13 @@ use std::task::{Context, Poll, ready};
 use bytes::Bytes;
 use http::header::{CONTENT_LENGTH, HOST, HeaderValue};
 use http::uri::{PathAndQuery, Uri};
-use http::{HeaderMap, HeaderName, Method};
+use http::{HeaderName, Method};
 use http_body::{Frame, SizeHint};
 use http_core::body::Measured;
 use http_core::framing::Length;
 use model::Authority;
 use model::url::escape;
-use ports::{Body, BodyError, Chunk, OriginError};
+use ports::{Body, BodyError, Chunk, OriginError, OriginHeaders};
 
 pub(crate) const X_FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 
@@ -29,7 +29,7 @@ pub(crate) struct Request {
     pub(crate) host: Authority,
     pub(crate) forwarded_host: Option<Authority>,
     pub(crate) target: String,
-    pub(crate) headers: HeaderMap,
+    pub(crate) headers: OriginHeaders,
     pub(crate) body: Body,
 }
 
@@ -67,7 +67,8 @@ impl Request {
     ) -> Result<Message, OriginError> {
         let target = self.escaped_target(address)?;
         let length = self.length();
-        let Request { method, host, forwarded_host, target: _, mut headers, body } = self;
+        let Request { method, host, forwarded_host, target: _, headers, body } = self;
+        let mut headers = headers.into_map();
         headers.insert(HOST, host_value(&host, address)?);
         if let Some(asked) = forwarded_host {
             headers.insert(X_FORWARDED_HOST, host_value(&asked, address)?);

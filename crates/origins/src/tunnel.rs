@@ -20,7 +20,7 @@ use http::StatusCode;
 use http::header::SEC_WEBSOCKET_ACCEPT;
 use http_core::websocket;
 use model::limits::websockets;
-use ports::{BodyError, BodyStream, Chunk, OriginAnswer, OriginError};
+use ports::{Body, BodyError, BodyStream, Chunk, OriginAnswer, OriginError};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{self, Instant};
 use tokio_util::sync::CancellationToken;
@@ -39,7 +39,7 @@ pub(super) async fn open(
     sent: BodyStream,
 ) -> Result<OriginAnswer, OriginError> {
     let Fetch { lane, timeouts, tls_name, party, .. } = fetch;
-    let accept = websocket::ask(&mut request.headers);
+    let accept = websocket::ask(request.headers.edit());
     let mut sender = Sender::new(request, &lane.address)?;
     let slot = lane.slot(party, timeouts.connection).await?;
     let mut link = connect(&lane, &tls_name, timeouts).await?;
@@ -59,7 +59,7 @@ pub(super) async fn open(
     let tunnel = Arc::new(Tunnel::new(stream, slot));
     let body = tunnel.receive(first, Arc::clone(&tunnel).begin_to_send(sent));
     let status = StatusCode::SWITCHING_PROTOCOLS;
-    Ok(OriginAnswer { status, headers, body_bytes: None, body })
+    Ok(OriginAnswer { status, headers, body: Body::Stream { stream: body, bytes: None } })
 }
 
 /// Both directions share the connection; the last one closes it.

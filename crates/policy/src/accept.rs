@@ -3,7 +3,7 @@
 
 use http::header::ACCEPT;
 use http::{HeaderMap, HeaderValue};
-use model::CachePolicy;
+use model::{CachePolicy, RequestHeaders};
 
 use crate::encoding::weight_of;
 
@@ -19,7 +19,7 @@ pub(crate) fn reduced(policy: &CachePolicy, headers: &HeaderMap) -> Option<&'sta
 }
 
 /// Reduces the header in a request towards the origin.
-pub(crate) fn normalize(policy: &CachePolicy, headers: &mut HeaderMap) {
+pub(crate) fn normalize(policy: &CachePolicy, headers: &mut RequestHeaders) {
     if let Some(value) = reduced(policy, headers) {
         headers.insert(ACCEPT, HeaderValue::from_static(value));
     }

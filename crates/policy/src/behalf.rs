@@ -116,11 +116,17 @@ pub struct SharedRequest<'a> {
     pub headers: &'a HeaderMap,
 }
 
+/// What a header is to a response that may be shared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Role {
+pub enum Role {
+    /// It is sent, and selects no copy.
     Shared,
+    /// It is only sent once the origin has named it in `Vary`.
     Withheld,
+    /// It is sent, and selects the copy.
     Selecting,
+    /// It is sent as part of the context, for which [`CONTEXT`] selects.
+    Context,
 }
 
 impl SharedRequest<'_> {
@@ -136,16 +142,13 @@ impl SharedRequest<'_> {
         *name == CONTEXT || self.role(name) == Role::Selecting
     }
 
-    /// The headers that the origin only gets if it names them in `Vary`.
-    pub fn withheld(&self) -> Vec<HeaderName> {
+    /// Finds the role of each header in the request for the origin.
+    pub fn roles(&self) -> impl Fn(&HeaderName) -> Role {
         let sends_context = self.sends_context();
-        let mut withheld = Vec::with_capacity(self.headers.keys_len());
-        for name in self.headers.keys() {
-            if !(sends_context && context::is_part(name)) && self.role(name) == Role::Withheld {
-                withheld.push(name.clone());
-            }
+        move |name| match self.role(name) {
+            Role::Withheld if sends_context && context::is_part(name) => Role::Context,
+            role => role,
         }
-        withheld
     }
 
     /// The headers with [`CONTEXT`], by which a copy is selected.
@@ -161,11 +164,11 @@ impl SharedRequest<'_> {
     /// The headers without those that select, except the ones in `kept`.
     pub fn selecting_only(&self, kept: &[HeaderName]) -> HeaderMap {
         let mut headers = self.headers.clone();
-        let drops_context = self.sends_context() && !kept.contains(&CONTEXT);
+        let role_of = self.roles();
         for name in self.headers.keys().filter(|name| !kept.contains(name)) {
-            let is_dropped = match self.role(name) {
-                Role::Shared => false,
-                Role::Withheld => drops_context && context::is_part(name),
+            let is_dropped = match role_of(name) {
+                Role::Shared | Role::Withheld => false,
+                Role::Context => !kept.contains(&CONTEXT),
                 Role::Selecting => true,
             };
             if is_dropped {
@@ -209,8 +212,8 @@ impl SharedRequest<'_> {
     fn sends_context(&self) -> bool {
         let is_withheld = |name| context::is_part(name) && self.role(name) == Role::Withheld;
         context::has_credentials(self.headers)
-            && self.headers.keys().any(is_withheld)
             && !self.is_for_subresource()
+            && self.headers.keys().any(is_withheld)
     }
 
     fn role(&self, name: &HeaderName) -> Role {
@@ -254,13 +257,6 @@ fn is_shared(behavior: &CacheBehavior, name: &HeaderName) -> bool {
 
 fn is_keyed(behavior: &CacheBehavior, name: &HeaderName) -> bool {
     behavior.cache_policy.headers.listed().iter().any(|keyed| keyed.as_header() == name)
-}
-
-/// Removes the `Via` that a viewer may have written, unless the policy names the headers to send.
-pub fn drop_viewer_via(behavior: &CacheBehavior, headers: &mut HeaderMap) {
-    if behavior.origin_request_policy.headers_select() {
-        headers.remove(header::VIA);
-    }
 }
 
 /// Whether a request has no fields specific to its viewer except those about its content. If it has

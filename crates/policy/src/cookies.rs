@@ -4,6 +4,7 @@
 
 use http::HeaderMap;
 use http::header::{COOKIE, HeaderValue};
+use model::RequestHeaders;
 use model::policy::Names;
 
 /// One cookie, as sent.
@@ -43,7 +44,7 @@ pub(crate) fn values<'a>(headers: &'a HeaderMap, name: &str) -> impl Iterator<It
 }
 
 /// Removes the cookies called `name`. Without any, the lines stay as they were sent.
-pub(crate) fn remove(headers: &mut HeaderMap, name: &str) {
+pub(crate) fn remove(headers: &mut RequestHeaders, name: &str) {
     if values(headers, name).next().is_some() {
         retain(headers, |cookie| cookie.name.trim_ascii() != name.as_bytes());
     }
@@ -60,14 +61,14 @@ pub(crate) fn is_selected(names: &Names, cookie: &Cookie<'_>) -> bool {
 }
 
 /// Keeps only the cookies that `key` or `origin` selects.
-pub(crate) fn keep(headers: &mut HeaderMap, key: &Names, origin: &Names) {
+pub(crate) fn keep(headers: &mut RequestHeaders, key: &Names, origin: &Names) {
     if *key == Names::All || *origin == Names::All {
         return;
     }
     retain(headers, |cookie| is_selected(key, cookie) || is_selected(origin, cookie));
 }
 
-pub(crate) fn retain(headers: &mut HeaderMap, is_kept: impl Fn(&Cookie<'_>) -> bool) {
+pub(crate) fn retain(headers: &mut RequestHeaders, is_kept: impl Fn(&Cookie<'_>) -> bool) {
     let (line, _) = filtered(headers, is_kept);
     replace(headers, &line);
 }
@@ -96,18 +97,15 @@ pub(crate) fn filtered(
 }
 
 /// Replaces all cookies by those in `line`.
-pub(crate) fn replace(headers: &mut HeaderMap, line: &[u8]) {
+pub(crate) fn replace(headers: &mut RequestHeaders, line: &[u8]) {
     let value = HeaderValue::from_bytes(line).ok();
-    match value.filter(|value| !value.is_empty()) {
-        Some(value) => drop(headers.insert(COOKIE, value)),
-        None => drop(headers.remove(COOKIE)),
-    }
+    headers.set(COOKIE, value.filter(|value| !value.is_empty()));
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{fields, listed};
+    use crate::testing::{listed, sent_fields};
 
     #[test]
     fn cookies_are_kept_by_name_from_either_policy() {
@@ -124,16 +122,16 @@ mod tests {
             ),
             (Names::All, Names::None, sent),
         ] {
-            let mut headers = fields(sent);
+            let mut headers = sent_fields(sent);
             keep(&mut headers, &key, &origin);
-            assert_eq!(headers, fields(expect), "{key:?} {origin:?}");
+            assert_eq!(headers, sent_fields(expect), "{key:?} {origin:?}");
         }
     }
 
     #[test]
     fn a_name_is_everything_before_the_equals_sign() {
-        let mut headers = fields("cookie:a =1; a=2");
+        let mut headers = sent_fields("cookie:a =1; a=2");
         keep(&mut headers, &Names::Whitelist(listed(&["a"])), &Names::None);
-        assert_eq!(headers, fields("cookie:a=2"));
+        assert_eq!(headers, sent_fields("cookie:a=2"));
     }
 }

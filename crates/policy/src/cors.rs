@@ -11,9 +11,9 @@ use http::header::{
     ACCESS_CONTROL_REQUEST_METHOD, ORIGIN, VARY,
 };
 use http::{HeaderMap, HeaderName, HeaderValue, Method};
-use model::FieldValue;
 use model::behavior::Methods;
 use model::policy::response_headers::Cors;
+use model::{FieldValue, RequestHeaders};
 
 /// All response fields of the protocol.
 static FIELDS: [HeaderName; 6] = [
@@ -34,7 +34,8 @@ pub struct Asked {
 
 impl Asked {
     /// Reads a request.
-    pub fn of(method: &Method, headers: &HeaderMap) -> Asked {
+    #[inline]
+    pub fn of(method: &Method, headers: &RequestHeaders) -> Asked {
         let origin = headers.get(ORIGIN).cloned();
         let is_preflight =
             *method == Method::OPTIONS && headers.contains_key(ACCESS_CONTROL_REQUEST_METHOD);
@@ -128,7 +129,7 @@ mod tests {
 
     fn answered(cors: &Cors, method: Method, request: &str, response: &str) -> HeaderMap {
         let mut headers = fields(response);
-        answer(cors, &Asked::of(&method, &fields(request)), &mut headers);
+        answer(cors, &Asked::of(&method, &fields(request).into()), &mut headers);
         headers
     }
 

@@ -5,10 +5,9 @@
 //! counts as a desktop.
 
 use http::header::USER_AGENT;
-use http::{HeaderMap, HeaderValue};
-use model::fields::remove_where;
+use http::{HeaderMap, HeaderName, HeaderValue};
 use model::policy::FORWARDED_PROTO;
-use model::{CacheBehavior, Country};
+use model::{CacheBehavior, Country, RequestHeaders};
 
 use crate::proxies::came_with_tls;
 
@@ -69,16 +68,16 @@ pub fn device(user_agent: &str) -> Device {
 pub fn derive(
     behavior: &CacheBehavior,
     country: impl Fn() -> Option<Country>,
-    headers: &mut HeaderMap,
+    headers: &mut RequestHeaders,
 ) {
-    remove_where(headers, |name| name.as_str().starts_with(PREFIX));
+    headers.remove_uncommon(|name| name.as_str().starts_with(PREFIX));
     let keyed = behavior.cache_policy.headers.listed().iter();
     let wanted = keyed.chain(behavior.origin_request_policy.headers.listed());
     let country = || HeaderValue::from_str(country().as_ref().map_or(UNKNOWN, Country::as_str));
     if behavior.functions.is_some()
         && let Ok(country) = country()
     {
-        headers.insert(COUNTRY, country);
+        headers.insert(HeaderName::from_static(COUNTRY), country);
     }
     let mut known = None;
     for name in wanted.filter(|name| name.as_str().starts_with(PREFIX)) {
@@ -114,7 +113,7 @@ mod tests {
     use model::policy::origin_request::ForwardedHeaders;
 
     use super::*;
-    use crate::testing::{fields, names};
+    use crate::testing::{names, sent_fields};
 
     #[test]
     fn a_user_agent_tells_the_kind_of_device() {
@@ -154,11 +153,11 @@ mod tests {
     #[test]
     fn a_viewers_own_derived_fields_are_replaced() {
         let mut behavior = CacheBehavior::to_origin("main");
-        let mut headers = fields(
+        let mut headers = sent_fields(
             "user-agent:iPhone|cloudfront-viewer-country:CH|cloudfront-is-mobile-viewer:false|a:b",
         );
         derive(&behavior, || None, &mut headers);
-        assert_eq!(headers, fields("user-agent:iPhone|a:b"));
+        assert_eq!(headers, sent_fields("user-agent:iPhone|a:b"));
         behavior.cache_policy.headers =
             KeyHeaders::Whitelist(names(&["CloudFront-Is-Mobile-Viewer"]));
         behavior.origin_request_policy.headers =

@@ -5,7 +5,7 @@
 
 use http::header::ACCEPT_ENCODING;
 use http::{HeaderMap, HeaderName, HeaderValue};
-use model::CachePolicy;
+use model::{CachePolicy, RequestHeaders};
 
 /// A viewer's `Accept-Encoding` after normalisation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,7 +41,7 @@ pub fn accepted(policy: &CachePolicy, headers: &HeaderMap) -> Accepted {
 }
 
 /// Normalises the field in a request towards the origin.
-pub fn normalise(policy: &CachePolicy, headers: &mut HeaderMap) {
+pub fn normalise(policy: &CachePolicy, headers: &mut RequestHeaders) {
     match accepted(policy, headers) {
         Accepted::AsSent | Accepted::Absent => {}
         Accepted::These(codings) => {
@@ -81,7 +81,7 @@ fn is_zero(parameter: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::fields;
+    use crate::testing::sent_fields;
 
     #[test]
     fn only_enabled_codings_are_left_in_our_order() {
@@ -107,7 +107,7 @@ mod tests {
             (policy(true, true, false), "accept-encoding:deflate", Accepted::These("identity")),
             (policy(true, true, false), "accept-encoding:", Accepted::These("identity")),
         ] {
-            let mut headers = fields(sent);
+            let mut headers = sent_fields(sent);
             assert_eq!(accepted(&policy, &headers), expect, "{sent}");
             normalise(&policy, &mut headers);
             assert_eq!(accepted(&policy, &headers), expect, "not idempotent: {sent}");

@@ -15,7 +15,7 @@ use http::{HeaderMap, HeaderName, HeaderValue};
 use model::origin::OriginProtocolPolicy;
 use model::policy::Names;
 use model::policy::origin_request::{ForwardedHeaders, ForwardedQueries};
-use model::{CacheBehavior, Distribution, FieldName, Path};
+use model::{CacheBehavior, Distribution, FieldName, Path, RequestHeaders};
 
 use crate::cloudfront::{REQUEST_ID, US};
 use crate::proxies::PROTO;
@@ -62,7 +62,7 @@ static HANDSHAKE: [HeaderName; 3] =
     [header::ORIGIN, header::SEC_WEBSOCKET_EXTENSIONS, header::SEC_WEBSOCKET_PROTOCOL];
 
 /// Keeps those of a viewer's fields that are sent towards the origin.
-pub fn forwarded_headers(behavior: &CacheBehavior, headers: &mut HeaderMap) {
+pub fn forwarded_headers(behavior: &CacheBehavior, headers: &mut RequestHeaders) {
     let (key, origin) = (&behavior.cache_policy, &behavior.origin_request_policy);
     encoding::normalise(key, headers);
     accept::normalize(key, headers);
@@ -95,7 +95,11 @@ pub fn forwarded_headers(behavior: &CacheBehavior, headers: &mut HeaderMap) {
 
 /// The same, and keeps the fields that the distribution needs whatever the policies say: the
 /// viewer's scheme for an origin that is reached with it, and the id of the request.
-pub fn forwarded_within(site: &Distribution, behavior: &CacheBehavior, headers: &mut HeaderMap) {
+pub fn forwarded_within(
+    site: &Distribution,
+    behavior: &CacheBehavior,
+    headers: &mut RequestHeaders,
+) {
     if behavior.origin_request_policy.headers == ForwardedHeaders::Safe {
         return forwarded_headers(behavior, headers);
     }
@@ -108,7 +112,11 @@ pub fn forwarded_within(site: &Distribution, behavior: &CacheBehavior, headers: 
 }
 
 /// Keeps those of a viewer's fields that are sent to the origin with a request for a WebSocket.
-pub fn forwarded_handshake(site: &Distribution, behavior: &CacheBehavior, headers: &mut HeaderMap) {
+pub fn forwarded_handshake(
+    site: &Distribution,
+    behavior: &CacheBehavior,
+    headers: &mut RequestHeaders,
+) {
     let own = headers.clone();
     forwarded_within(site, behavior, headers);
     for name in &HANDSHAKE {
@@ -163,7 +171,7 @@ pub fn beyond_the_key<'a>(behavior: &CacheBehavior, headers: &'a HeaderMap) -> C
 }
 
 /// Removes `Authorization` and the cookies from a request, as far as they are not in its key.
-pub fn drop_credentials(behavior: &CacheBehavior, headers: &mut HeaderMap) {
+pub fn drop_credentials(behavior: &CacheBehavior, headers: &mut RequestHeaders) {
     let policy = &behavior.cache_policy;
     let is_keyed = |name| policy.headers.listed().iter().any(|keyed| *keyed.as_header() == name);
     if !is_keyed(header::AUTHORIZATION) {
@@ -211,12 +219,12 @@ mod tests {
     use model::policy::KeyHeaders;
 
     use super::*;
-    use crate::testing::{fields, listed, names};
+    use crate::testing::{fields, listed, names, sent_fields};
 
     fn sends(behavior: &CacheBehavior, sent: &str, expect: &str) {
-        let mut headers = fields(sent);
+        let mut headers = sent_fields(sent);
         forwarded_headers(behavior, &mut headers);
-        assert_eq!(headers, fields(expect), "{sent}");
+        assert_eq!(headers, sent_fields(expect), "{sent}");
         let once = headers.clone();
         forwarded_headers(behavior, &mut headers);
         assert_eq!(headers, once, "not idempotent: {sent}");
@@ -274,9 +282,9 @@ mod tests {
             (CacheBehavior::to_origin("main"), sent),
             (strict(), "origin:https://a|sec-websocket-protocol:x|sec-websocket-protocol:y"),
         ] {
-            let mut headers = fields(sent);
+            let mut headers = sent_fields(sent);
             forwarded_handshake(&crate::testing::distribution(Vec::new()), &behavior, &mut headers);
-            assert_eq!(headers, fields(expect));
+            assert_eq!(headers, sent_fields(expect));
         }
         sends(&strict(), sent, "");
     }

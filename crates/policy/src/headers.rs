@@ -148,7 +148,7 @@ mod tests {
     use crate::testing::{fields, names};
 
     fn dressed(policy: &ResponseHeadersPolicy, response: &str) -> HeaderMap {
-        let asked = Asked::of(&Method::GET, &HeaderMap::new());
+        let asked = Asked::of(&Method::GET, &HeaderMap::new().into());
         let mut headers = fields(response);
         dress(policy, &Dressing { asked: &asked, timing: None }, &mut headers);
         headers

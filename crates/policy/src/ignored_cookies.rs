@@ -1,9 +1,8 @@
 //! The cookies that count as not sent: those that a site ignores, and our own.
 
-use http::HeaderMap;
-use http::header::{COOKIE, HeaderValue};
+use http::header::{COOKIE, HeaderName, HeaderValue};
 use model::policy::Names;
-use model::{CacheBehavior, Distribution};
+use model::{CacheBehavior, Distribution, RequestHeaders};
 
 use crate::access::is_signed_cookie;
 use crate::cookies::{Cookie, filtered, is_selected, replace};
@@ -17,9 +16,9 @@ use crate::rules::challenge;
 pub fn ignore(
     distribution: &Distribution,
     behavior: &CacheBehavior,
-    headers: &mut HeaderMap,
-) -> Vec<HeaderValue> {
-    if Behalf::of(behavior) == Behalf::OneViewer {
+    headers: &mut RequestHeaders,
+) -> Vec<(HeaderName, HeaderValue)> {
+    if Behalf::of(behavior) == Behalf::OneViewer || !headers.may_have(&COOKIE) {
         return Vec::new();
     }
     let policies = [&behavior.cache_policy.cookies, &behavior.origin_request_policy.cookies];
@@ -36,7 +35,7 @@ pub fn ignore(
     if !has_ignored {
         return Vec::new();
     }
-    let sent = headers.get_all(COOKIE).iter().cloned().collect();
+    let sent = headers.get_all(COOKIE).iter().map(|line| (COOKIE, line.clone())).collect();
     replace(headers, &kept);
     sent
 }
@@ -44,7 +43,7 @@ pub fn ignore(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{distribution, fields, listed};
+    use crate::testing::{distribution, listed, sent_fields};
 
     #[test]
     fn ignored_cookies_count_as_not_sent_unless_a_policy_lists_them() {
@@ -63,13 +62,13 @@ mod tests {
             (with(&|one| one.origin_request_policy.cookies = named()), "cookie:session=2; _fbp=4"),
             (with(&|one| one.cache_policy.max_ttl_seconds = 0), sent),
         ] {
-            let mut headers = fields(sent);
+            let mut headers = sent_fields(sent);
             ignore(&shop, &behavior, &mut headers);
-            assert_eq!(headers, fields(expect), "{behavior:?}");
+            assert_eq!(headers, sent_fields(expect), "{behavior:?}");
         }
         let all_count = Distribution { ignore_cookies: Vec::new(), ..shop };
-        let mut headers = fields("cookie:_ga=1");
+        let mut headers = sent_fields("cookie:_ga=1");
         ignore(&all_count, &CacheBehavior::to_origin("main"), &mut headers);
-        assert_eq!(headers, fields("cookie:_ga=1"));
+        assert_eq!(headers, sent_fields("cookie:_ga=1"));
     }
 }

@@ -13,7 +13,9 @@ use model::evidence::KeyPart;
 use model::key::{KeyHasher, Place};
 use model::policy::Names;
 use model::url::{RAW_QUERY, VIEWER_PORT};
-use model::{Attributes, CacheBehavior, CacheKey, CachePolicy, Distribution, FieldName, Path};
+use model::{
+    Attributes, CacheBehavior, CacheKey, CachePolicy, Distribution, FieldName, Path, RequestHeaders,
+};
 
 use crate::cookies::{self, Cookie};
 use crate::encoding::{self, Accepted};
@@ -22,7 +24,7 @@ use crate::verdict::Scheme;
 use crate::{accept, query};
 
 /// The key of the resource `kept` for a request with these `headers`.
-pub fn key(behavior: &CacheBehavior, kept: &Attributes, headers: &HeaderMap) -> CacheKey {
+pub fn key(behavior: &CacheBehavior, kept: &Attributes, headers: &RequestHeaders) -> CacheKey {
     let policy = &behavior.cache_policy;
     let mut hasher = KeyHasher::default();
     hasher.part(Place::Distribution, kept.distribution.as_str().as_bytes());

@@ -42,7 +42,7 @@ pub mod rules;
 mod testing;
 
 pub use access::{NoAccess, guards, is_blocked};
-pub use behalf::{SharedRequest, brings_only_content, drop_viewer_via};
+pub use behalf::{Role, SharedRequest, brings_only_content};
 pub use behavior::{matches, place};
 pub use context::CONTEXT;
 pub use cors::Asked;

@@ -12,10 +12,9 @@ use std::net::{IpAddr, SocketAddr};
 
 use http::header::InvalidHeaderValue;
 use http::{HeaderMap, HeaderName, HeaderValue};
-use model::fields::remove_where;
 use model::policy::origin_request::ForwardedHeaders;
 use model::url::VIEWER_PORT;
-use model::{CacheBehavior, FieldName, Prefix, Viewer};
+use model::{CacheBehavior, FieldName, Prefix, RequestHeaders, Viewer};
 
 use crate::verdict::Scheme;
 
@@ -88,41 +87,37 @@ pub(crate) fn begins_with(headers: &HeaderMap, viewer: Viewer) -> bool {
 pub fn tell_arrival(
     viewer: Option<Viewer>,
     (scheme, port): (Scheme, Option<u16>),
-    headers: &mut HeaderMap,
+    headers: &mut RequestHeaders,
 ) {
     let address = viewer.and_then(|viewer| spelled(viewer).ok());
-    let mut hearsay = Vec::new();
-    for name in headers.keys() {
-        if is_read_as(name, |it| is_about_arrival(it) || states_address(it)) || name == VIEWER_PORT
-        {
-            hearsay.push(name.clone());
-        }
+    let is_hearsay = |name: &HeaderName| {
+        is_read_as(name, |it| is_about_arrival(it) || states_address(it))
+            && name != FOR
+            && name != PROTO
+    };
+    for name in headers.uncommon(is_hearsay) {
+        headers.set(&name, address.clone().filter(|_| states_address(name.as_str())));
     }
-    for name in hearsay {
-        match address.as_ref().filter(|_| states_address(name.as_str())) {
-            Some(address) => headers.insert(name, address.clone()),
-            None => headers.remove(name),
-        };
-    }
-    if let Some(address) = address {
-        headers.insert(FOR, address);
-    }
-    headers.insert(PROTO, HeaderValue::from_static(scheme.as_str()));
-    if let Some(port) = port.filter(|port| *port != scheme.default_port()) {
-        headers.insert(&VIEWER_PORT, HeaderValue::from(port));
-    }
+    headers.set(FOR, address);
+    let scheme_value = match scheme {
+        Scheme::Http => const { HeaderValue::from_static("http") },
+        Scheme::Https => const { HeaderValue::from_static("https") },
+    };
+    headers.insert(PROTO, scheme_value);
+    let port = port.filter(|port| *port != scheme.default_port());
+    headers.set(&VIEWER_PORT, port.map(HeaderValue::from));
 }
 
 /// Removes the headers that make an origin answer for another URL than guards have seen, unless a
 /// policy of `behavior` names them.
-pub fn drop_url_overrides(behavior: &CacheBehavior, headers: &mut HeaderMap) {
+pub fn drop_url_overrides(behavior: &CacheBehavior, headers: &mut RequestHeaders) {
     let is_named = |name: &HeaderName| {
         let lists = |listed: &[FieldName]| listed.iter().any(|it| it.as_header() == name);
         let forwarded = &behavior.origin_request_policy.headers;
         lists(behavior.cache_policy.headers.listed())
             || !matches!(forwarded, ForwardedHeaders::AllExcept(_)) && lists(forwarded.listed())
     };
-    remove_where(headers, |name| is_read_as(name, overrides_url) && !is_named(name));
+    headers.remove_uncommon(|name| is_read_as(name, overrides_url) && !is_named(name));
 }
 
 /// Whether `matches` holds for `name` as a CGI program gets it, to which `_` and `.` are `-`.
@@ -195,12 +190,13 @@ fn spelled(viewer: Viewer) -> Result<HeaderValue, InvalidHeaderValue> {
     let IpAddr::V4(address) = viewer.address() else {
         return HeaderValue::try_from(viewer.to_string());
     };
-    let (mut text, mut end) = ([b'.'; 16], 0);
+    let (mut text, mut end) = ([0; 16], 0);
     for part in address.octets() {
-        for unit in [100, 10, 1].into_iter().filter(|unit| part.max(1) >= *unit) {
-            text[end] = b'0' + part / unit % 10;
-            end += 1;
+        for (digit, least) in [(part / 100, 100), (part / 10 % 10, 10), (part % 10, 0)] {
+            text[end] = b'0' + digit;
+            end += usize::from(part >= least);
         }
+        text[end] = b'.';
         end += 1;
     }
     HeaderValue::from_bytes(&text[..end - 1])
@@ -227,7 +223,7 @@ fn address(member: &str) -> Option<IpAddr> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::fields;
+    use crate::testing::{fields, sent_fields};
 
     fn check(peer: &str, sent: &str, expect: (&str, Scheme, Option<&str>)) {
         let trusted = ["10.0.0.0/8", "2001:db8:1::/48"].map(|it| Prefix::parse(it).unwrap());
@@ -307,12 +303,12 @@ mod tests {
 
     #[test]
     fn origins_get_only_our_own_fields_about_the_viewer() {
-        let mut headers = fields(
+        let mut headers = sent_fields(
             "x-forwarded-for:1.1.1.1|x-forwarded-host:evil|x-forwarded-port:1|a:b|forwarded:for=x",
         );
         headers.insert(&VIEWER_PORT, HeaderValue::from(666));
         let viewer = Viewer::at([192, 0, 2, 1].into());
         tell_arrival(Some(viewer), (Scheme::Https, Some(443)), &mut headers);
-        assert_eq!(headers, fields("a:b|x-forwarded-for:192.0.2.1|x-forwarded-proto:https"));
+        assert_eq!(headers, sent_fields("a:b|x-forwarded-for:192.0.2.1|x-forwarded-proto:https"));
     }
 }

@@ -15,6 +15,11 @@ pub(crate) fn fields(lines: &str) -> HeaderMap {
     headers
 }
 
+/// The same for a request.
+pub(crate) fn sent_fields(lines: &str) -> model::RequestHeaders {
+    fields(lines).into()
+}
+
 /// A distribution whose default behavior goes to `main`.
 pub(crate) fn distribution(cache_behaviors: Vec<CacheBehavior>) -> Distribution {
     Distribution {

@@ -193,6 +193,8 @@ pub struct Account {
     pub host: Option<Host>,
     /// The canonical path, once parsed.
     pub path: Option<Path>,
+    /// The hash of the URL under which its response is stored, if advice has needed it.
+    pub stem: Option<u64>,
     /// How this node obtained the response.
     pub verdict: Verdict,
     /// Where the response came from.
@@ -241,6 +243,7 @@ impl Account {
             target: None,
             host: None,
             path: None,
+            stem: None,
             verdict: Verdict::None,
             source: Source::Here,
             collapsed: false,

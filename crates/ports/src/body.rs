@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::task::{Poll, ready};
 use std::{iter, mem};
 
 use bytes::Bytes;
@@ -85,6 +86,42 @@ impl Body {
                 stream::iter((0..count).map(move |at| Ok(Chunk::Data(chunks[at].clone())))).boxed()
             }
             Body::Stream { stream, .. } => stream,
+        }
+    }
+
+    /// The same body, which keeps `held` until it has arrived or is dropped. `on_error` is called if
+    /// it breaks off.
+    pub fn holding<T: Send + 'static>(self, held: T, on_error: fn(&T)) -> Body {
+        let Body::Stream { mut stream, bytes } = self else { return self };
+        let mut held = Some(held);
+        let stream = stream::poll_fn(move |context| {
+            let piece = ready!(stream.poll_next_unpin(context));
+            match (&piece, &held) {
+                (Some(Err(_)), Some(held)) => on_error(held),
+                (Some(_), _) => {}
+                (None, _) => held = None,
+            }
+            Poll::Ready(piece)
+        });
+        Body::Stream { stream: stream.boxed(), bytes }
+    }
+
+    /// The same body. `see` is called with each piece of its content, once that has arrived.
+    pub fn inspect(self, see: impl Fn(&Bytes) + Send + 'static) -> Body {
+        match self {
+            Body::Empty => self,
+            Body::Whole { ref chunks, .. } => {
+                chunks.iter().for_each(see);
+                self
+            }
+            Body::Stream { stream, bytes } => {
+                let stream = stream.inspect(move |piece| {
+                    if let Ok(Chunk::Data(data)) = piece {
+                        see(data);
+                    }
+                });
+                Body::Stream { stream: stream.boxed(), bytes }
+            }
         }
     }
 

@@ -7,7 +7,7 @@ use std::num::NonZeroU64;
 
 use http::header::{AUTHORIZATION, WWW_AUTHENTICATE};
 use http::{HeaderMap, HeaderValue};
-use model::Viewer;
+use model::{RequestHeaders, Viewer};
 
 const SCHEMES: [&[u8]; 3] = [b"ntlm", b"negotiate", b"kerberos"];
 
@@ -34,7 +34,8 @@ pub struct ViewerConnection {
 }
 
 /// Whether a request has credentials that authenticate the connection that it is sent on.
-pub fn authenticates_connection(request: &HeaderMap) -> bool {
+#[inline]
+pub fn authenticates_connection(request: &RequestHeaders) -> bool {
     request.contains_key(AUTHORIZATION)
         && request.get_all(AUTHORIZATION).iter().any(|value| token(value.as_bytes()).is_some())
 }
@@ -69,7 +70,11 @@ mod tests {
             ("NTLMv9 a", false, false),
         ] {
             let fields = |name| HeaderMap::from_iter([(name, HeaderValue::from_static(value))]);
-            assert_eq!(authenticates_connection(&fields(AUTHORIZATION)), authenticates, "{value}");
+            assert_eq!(
+                authenticates_connection(&fields(AUTHORIZATION).into()),
+                authenticates,
+                "{value}"
+            );
             assert_eq!(continues_handshake(&fields(WWW_AUTHENTICATE)), continues, "{value}");
         }
     }

@@ -4,6 +4,7 @@
 
 pub mod body;
 mod connection;
+mod origin_headers;
 pub mod resolved;
 pub mod entry;
 pub mod account;
@@ -13,6 +14,7 @@ pub use account::{Account, Said, Trace};
 pub use body::{Body, BodyError, BodyStream, Chunk};
 pub use connection::{Channel, ViewerConnection, authenticates_connection, continues_handshake};
 pub use entry::{CachedResponse, Entry, HITS_MAX, Selectors};
+pub use origin_headers::OriginHeaders;
 pub use policy::{Scheme, TlsTerms};
 pub use traits::{
     Authenticator, Countries, Encoder, Encoders, FunctionCall, FunctionFault, Functions, Host,

@@ -6,7 +6,7 @@ pub mod version;
 use std::sync::Arc;
 
 use http::HeaderMap;
-use model::{Attributes, CacheBehavior, CacheKey, Distribution, Origin, Path};
+use model::{Attributes, CacheBehavior, CacheKey, Distribution, Origin, Path, RequestHeaders};
 use policy::access::unsigned;
 use policy::bypass;
 use policy::function::Flaw;
@@ -139,7 +139,7 @@ impl Resolved {
     }
 
     /// The key of the resource in the cache.
-    pub fn key(&self, headers: &HeaderMap) -> CacheKey {
+    pub fn key(&self, headers: &RequestHeaders) -> CacheKey {
         let behavior = self.behavior();
         let key = policy::key(behavior, &self.kept, headers);
         let key = policy::salted(&self.distribution, behavior, key);

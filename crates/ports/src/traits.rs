@@ -297,7 +297,7 @@ pub struct OriginReport<'a> {
 /// Records every request, once the last byte of its response was sent, or the response has failed.
 pub trait Journal: Send + Sync {
     /// Records the account of one request.
-    fn record(&self, account: Account);
+    fn record(&self, account: Box<Account>);
     /// Records how an origin answered one request.
     fn origin_answered(&self, _report: &OriginReport<'_>) {}
     /// Records that this node has stopped asking the origin at `address`, or asks it again.

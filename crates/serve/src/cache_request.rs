@@ -3,7 +3,9 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use caching::{Coding, Missing, Rules, Terms, Unstorable};
+use caching::{
+    Coding, Missing, Obstacles, RequestDirectives, Rules, Storability, Terms, Unstorable,
+};
 use control::{Standing, State, Tentative};
 use http::header::{
     AUTHORIZATION, COOKIE, IF_MATCH, IF_MODIFIED_SINCE, IF_NONE_MATCH, IF_RANGE,
@@ -13,7 +15,8 @@ use http::{HeaderMap, HeaderName, Method, StatusCode};
 use model::fields::{NameSet, remove_where};
 use model::object::Head;
 use model::{
-    Attributes, CacheBehavior, CacheKey, DistributionName, LogPosition, Moment, Party, Tags, Tier,
+    Attributes, CacheBehavior, CacheKey, DistributionName, LogPosition, Moment, Party,
+    RequestHeaders, Tags, Tier,
 };
 use policy::SharedRequest;
 use policy::rules::headers::UNKNOWN_VIEWER;
@@ -46,7 +49,7 @@ pub struct CacheRequest {
     /// The key of the resource, before any variant.
     pub key: CacheKey,
     /// End-to-end header fields of the request, conditions and ranges included.
-    pub headers: Arc<HeaderMap>,
+    pub headers: RequestHeaders,
     /// The log position that the asker has applied. The response may not come from an older state.
     pub applied: LogPosition,
     /// The log position applied at the viewer's edge when its request arrived. Content that the
@@ -151,11 +154,16 @@ pub(crate) enum Audience {
 impl CacheRequest {
     /// The requests that it may share a fetch with.
     pub(crate) fn audience(&self) -> Audience {
-        let no_store = caching::RequestDirectives::of(&self.headers).no_store;
-        match no_store || self.headers.contains_key(AUTHORIZATION) {
+        match self.directives().no_store || self.headers.contains_key(AUTHORIZATION) {
             true => Audience::Reserved,
             false => Audience::Public,
         }
+    }
+
+    /// What its `Cache-Control` asks for.
+    #[inline]
+    pub fn directives(&self) -> RequestDirectives {
+        RequestDirectives::of_indexed(&self.headers)
     }
 
     /// The request after it has started over. A node without fresh knowledge cannot say which
@@ -224,46 +232,38 @@ impl CacheRequest {
         self.resolved.other_urls().map(|url| of(url)).fold(Standing::Good, Standing::max)
     }
 
-    /// Whether a response may be stored, and on what terms. A part is judged like the whole.
-    pub fn terms(&self, head: &Head) -> Result<Terms, Unstorable> {
-        self.terms_of(head.status, &head.headers)
-    }
-
-    /// The same for a response with this status and these fields.
-    pub fn terms_of(&self, status: StatusCode, response: &HeaderMap) -> Result<Terms, Unstorable> {
-        self.terms_for(&policy::beyond_the_key(self.behavior(), &self.headers), status, response)
-    }
-
-    /// The same for a request without credentials or directives: only the response decides.
-    pub fn anonymous_terms(&self, head: &Head) -> Result<Terms, Unstorable> {
-        self.terms_for(&HeaderMap::new(), head.status, &head.headers)
-    }
-
-    /// The same for a copy that others get too, and so does not depend on this request's credentials.
-    pub(crate) fn shared_terms(&self, head: &Head) -> Result<Terms, Unstorable> {
-        match caching::RequestDirectives::of(&self.headers).no_store {
-            true => Err(Unstorable::NoStore),
-            false => self.anonymous_terms(head),
-        }
-    }
-
-    /// The same for a request with the fields `asked` beyond its key.
-    pub fn terms_for(
-        &self,
-        asked: &HeaderMap,
-        status: StatusCode,
-        response: &HeaderMap,
-    ) -> Result<Terms, Unstorable> {
+    /// For which requests a response may be stored. A part is judged like the whole.
+    pub fn storability(&self, status: StatusCode, response: &HeaderMap) -> Storability {
         let status = match status {
             StatusCode::PARTIAL_CONTENT => StatusCode::OK,
             status => status,
         };
         if self.is_failed_prefetch(status) {
-            return Err(Unstorable::Status);
+            return Storability::never(Unstorable::Status);
         }
-        let rules = self.rules(status, response);
-        let terms = caching::storable(&self.method(), asked, status, response, &rules)?;
-        Ok(self.capped(terms, status, response))
+        let mut found = Storability::of(status, response, &self.rules(status, response));
+        found.anonymous = found.anonymous.map(|terms| self.capped(terms, status, response));
+        found
+    }
+
+    /// Whether a response with this `storability` may be stored for it, and on what terms.
+    pub fn terms_by(&self, storability: &Storability) -> Result<Terms, Unstorable> {
+        storability.terms(|| Obstacles::of(&policy::beyond_the_key(self.behavior(), &self.headers)))
+    }
+
+    /// The same for the response with `head`.
+    pub fn terms(&self, head: &Head) -> Result<Terms, Unstorable> {
+        self.terms_by(&self.storability(head.status, &head.headers))
+    }
+
+    /// The same for a request without credentials or directives: only the response decides.
+    pub fn anonymous_terms(&self, head: &Head) -> Result<Terms, Unstorable> {
+        self.storability(head.status, &head.headers).anonymous
+    }
+
+    /// The same for a copy that others get too, and so does not depend on this request's credentials.
+    pub(crate) fn shared_terms(&self, storability: &Storability) -> Result<Terms, Unstorable> {
+        if self.directives().no_store { Err(Unstorable::NoStore) } else { storability.anonymous }
     }
 
     /// `terms` within the limit that the distribution has for such a response.
@@ -343,7 +343,7 @@ impl CacheRequest {
     /// stored. What is added to a copy must be fetched as the copy was.
     pub fn without_credentials_for(mut self, head: &Head) -> CacheRequest {
         if matches!(self.terms(head), Err(Unstorable::Cookie | Unstorable::Authorization)) {
-            policy::drop_credentials(self.resolved.behavior(), Arc::make_mut(&mut self.headers));
+            policy::drop_credentials(self.resolved.behavior(), &mut self.headers);
         }
         self
     }
@@ -353,7 +353,7 @@ impl CacheRequest {
     /// for the origin's budget, so that no download breaks off.
     pub(crate) fn for_copy(&self, response: &HeaderMap) -> CacheRequest {
         let mut request = self.selecting_only(&caching::selectors(response).into_fields());
-        Arc::make_mut(&mut request.headers).remove(UNKNOWN_VIEWER);
+        request.headers.remove(UNKNOWN_VIEWER);
         request
     }
 
@@ -361,7 +361,7 @@ impl CacheRequest {
     pub(crate) fn selecting_only(&self, kept: &[HeaderName]) -> CacheRequest {
         let mut headers = self.shared().selecting_only(kept);
         remove_where(&mut headers, |name| ABOUT_THE_ASKERS_COPY.contains(name));
-        CacheRequest { headers: Arc::new(headers), ..self.clone() }
+        CacheRequest { headers: headers.into(), ..self.clone() }
     }
 
     /// Adds `Range` and `If-Range` to the headers for the next tier, if slices are wanted.
@@ -377,15 +377,15 @@ impl CacheRequest {
     }
 
     /// The header fields for the next tier: all except those about the asker's own copy.
-    pub fn upward_headers(&self) -> HeaderMap {
-        let mut headers = HeaderMap::clone(&self.headers);
-        remove_where(&mut headers, |name| ABOUT_THE_ASKERS_COPY.contains(name));
+    pub fn upward_headers(&self) -> RequestHeaders {
+        let mut headers = self.headers.clone();
+        if headers.may_have_any(&ABOUT_THE_ASKERS_COPY) {
+            let names = ABOUT_THE_ASKERS_COPY.names().iter();
+            names.filter(|name| self.headers.contains_key(*name)).for_each(|name| {
+                headers.remove(name);
+            });
+        }
         headers
-    }
-
-    /// The same, without a copy if that is all of them.
-    pub(crate) fn shared_upward_headers(&self) -> Arc<HeaderMap> {
-        if self.speaks_of_a_copy() { Arc::new(self.upward_headers()) } else { self.headers.clone() }
     }
 
     /// The header fields of a response that others may get too; `None` if that is all of them.
@@ -395,7 +395,8 @@ impl CacheRequest {
 
     /// Whether the response may depend on a copy that the asker has.
     pub(crate) fn speaks_of_a_copy(&self) -> bool {
-        self.headers.keys().any(|name| ABOUT_THE_ASKERS_COPY.contains(name))
+        self.headers.may_have_any(&ABOUT_THE_ASKERS_COPY)
+            && ABOUT_THE_ASKERS_COPY.names().iter().any(|name| self.headers.contains_key(name))
     }
 
     /// The method for the next tier. A `HEAD` is answered from the response to a `GET`.

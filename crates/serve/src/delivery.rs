@@ -27,7 +27,7 @@ pub trait Recorder: Send + Sync {
 
     /// Records the complete account.
     fn record(&self, account: Box<Account>) {
-        self.world().journal.record(*account);
+        self.world().journal.record(account);
     }
 }
 
@@ -77,9 +77,9 @@ impl Delivery {
     }
 
     /// Adds the account of the request.
-    pub fn on(mut self, recorder: Arc<dyn Recorder>, account: Box<Account>) -> Delivery {
+    #[inline]
+    pub fn record_with(&mut self, recorder: Arc<dyn Recorder>, account: Box<Account>) {
         self.open = Some((recorder, account));
-        self
     }
 
     /// Ready once no more of the response may be sent; a purge wakes `context`. It must be polled
@@ -96,6 +96,11 @@ impl Delivery {
             self.broke_off(BrokenBy::Purge);
         }
         recalled
+    }
+
+    /// The account of the request, until the response has ended.
+    pub fn account(&mut self) -> Option<&mut Account> {
+        self.open.as_mut().map(|(_, account)| &mut **account)
     }
 
     /// Where a file has the first of `pieces`, for a sender that can send files.

@@ -31,7 +31,7 @@ use model::limits::{CROWD_MIN, CROWD_PAUSE, OBJECT_BYTES_MAX};
 use model::object::Head;
 use model::{CacheKey, Object, Tags};
 use ports::account::Source;
-use ports::{BodyError, BodyStream, CachedResponse, Chunk, Entry, entry};
+use ports::{Body, BodyError, BodyStream, CachedResponse, Chunk, Entry, entry};
 use wire::exchange::Failure;
 
 use crate::cache::keep;
@@ -64,7 +64,15 @@ pub(crate) async fn fetch(
     // What is stored whole is small, and is fetched whole again.
     request.slice = request.slice.filter(|_| !matches!(stale.as_deref(), Some(Entry::Object(_))));
     let request = &*request;
-    let mut fetch = Fetch { world: &world, request, places, fill, expected, comparable: None };
+    let mut fetch = Fetch {
+        world: &world,
+        request,
+        places,
+        fill,
+        expected,
+        comparable: None,
+        may_withhold: true,
+    };
     let mut route = fetch.route().hedged_as(places.hedge_id);
     let question = stale
         .as_deref()
@@ -112,16 +120,21 @@ impl Fetch<'_> {
     /// Streams a response into the fill, and stores it if it may be stored and is still completely
     /// in memory at the end.
     async fn take(&mut self, writer: Writer, route: Route, mut answer: Box<Answered>) {
-        if writer.readers() >= CROWD_MIN {
-            answer.body = crowd::gather(answer.body, self.world.host.sleep(CROWD_PAUSE)).await;
+        if writer.readers() >= CROWD_MIN
+            && let Body::Stream { stream, bytes } = answer.body
+        {
+            let stream = crowd::gather(stream, self.world.host.sleep(CROWD_PAUSE)).await;
+            answer.body = Body::Stream { stream, bytes };
         }
-        let terms = match answer.head.status {
+        let Head { status, headers, .. } = &answer.head;
+        let judge = || self.request.storability(*status, headers);
+        let storability = answer.storability.unwrap_or_else(judge);
+        self.may_withhold = storability.may_withhold;
+        let mut terms = self.terms(&answer.head, &storability, answer.privacy);
+        if *status == StatusCode::PARTIAL_CONTENT {
             // A part that is no slice marks its URL only if the whole is uncacheable too.
-            StatusCode::PARTIAL_CONTENT => {
-                self.terms(&answer.head, answer.privacy).and(Err(Unstorable::Partial))
-            }
-            _ => self.terms(&answer.head, answer.privacy),
-        };
+            terms = terms.and(Err(Unstorable::Partial));
+        }
         let sharing = self.sharing(&answer.head, &answer, terms);
         if answer.head.status.is_server_error() {
             let waiters = writer.readers().saturating_sub(1);
@@ -129,9 +142,36 @@ impl Fetch<'_> {
             self.fill.server_error.get_or_init(|| error);
         }
         let tags = self.tags(&answer.head);
-        let Answered { head, body_bytes, trail, source, bypass, mut body, .. } = *answer;
+        let Answered { head, body_bytes, trail, source, bypass, body, .. } = *answer;
+        let mut keeping = match (terms, sharing) {
+            (Ok(terms), Sharing::Variant(key)) => Some(Keeping { key, terms, tags: tags.clone() }),
+            (Ok(_) | Err(_), _) => None,
+        };
+        let mut opening = Opening {
+            is_stored: self.will_store(sharing, &head, body_bytes),
+            head,
+            tags,
+            bypass,
+            body_bytes,
+            trail,
+            source,
+            sharing,
+            revalidated: false,
+            storability: Some(storability),
+            brings: Brings::Whole,
+        };
+        // A body that is here already needs no budget, and no reader waits for its pieces.
+        if keeping.is_some()
+            && self.expected.is_none()
+            && let Some(blocks) = whole(&opening.head, &body)
+            && let Some(kept) = self.keep_whole(&mut keeping, &opening.head, Some(blocks))
+        {
+            return writer.open_complete(opening, kept);
+        }
+        let mut body = body.into_stream();
         if let Some(key) = self.comparable {
-            body = cookies::sample(self.world, self.request, key, (&head, body_bytes), body);
+            let head = (&opening.head, body_bytes);
+            body = cookies::sample(self.world, self.request, key, head, body);
         }
         let is_wanted = terms.is_ok() && body_bytes.unwrap_or(0) <= OBJECT_BYTES_MAX;
         let mut budget = match is_wanted {
@@ -140,23 +180,8 @@ impl Fetch<'_> {
             }
             false => MemoryBudget::none(&self.world.fills, self.request.site(), &writer),
         };
-        let is_stored = budget.is_wanted() && self.will_store(sharing, &head, body_bytes);
-        let opening = writer.open(Opening {
-            head,
-            tags: tags.clone(),
-            bypass,
-            body_bytes,
-            trail,
-            source,
-            sharing,
-            is_stored,
-            revalidated: false,
-            brings: Brings::Whole,
-        });
-        let mut keeping = match (terms, sharing) {
-            (Ok(terms), Sharing::Variant(key)) => Some(Keeping { key, terms, tags }),
-            (Ok(_) | Err(_), _) => None,
-        };
+        opening.is_stored &= budget.is_wanted();
+        let opening = writer.open(opening);
         let pumped = self.pump(&writer, &mut budget, &mut keeping, route, &opening, body);
         let pumped = pumped.await;
         if let (Sharing::Variant(key), None) = (sharing, body_bytes) {
@@ -273,6 +298,18 @@ impl Fetch<'_> {
         keep::or_lend(self.world, self.request, key, &entry);
         Some(Loan::of(&self.world.host, &entry))
     }
+}
+
+/// The pieces of `body` as they are stored, if it has arrived whole, and as long as `head` says.
+fn whole(head: &Head, body: &Body) -> Option<Vec<Bytes>> {
+    let Body::Whole { chunks, bytes } = body else { return None };
+    // A piece would keep the connection's buffer in memory. A small one is copied when it is stored.
+    let own = |piece: &Bytes| match Object::packs(*bytes) {
+        true => piece.clone(),
+        false => Bytes::copy_from_slice(piece),
+    };
+    (caching::stated_length(&head.headers) == Some(*bytes))
+        .then(|| chunks.iter().map(own).collect())
 }
 
 /// Why a body is incomplete.

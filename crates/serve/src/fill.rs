@@ -19,6 +19,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::task::Waker;
 
+use caching::Storability;
 use http::HeaderMap;
 use model::object::Head;
 use model::{CacheKey, LogPosition, Moment, Tags};
@@ -55,6 +56,8 @@ pub(crate) struct Opening {
     pub(crate) is_stored: bool,
     /// Whether it is an older copy that was revalidated, not a new response.
     pub(crate) revalidated: bool,
+    /// For which requests it may be stored, if that is known.
+    pub(crate) storability: Option<Storability>,
     /// Which part of the body the fill contains.
     pub(crate) brings: Brings,
 }

@@ -4,7 +4,7 @@ use std::mem;
 
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
 use model::fields::{Common, Patched};
-use model::{Host, Viewer};
+use model::{Host, RequestHeaders, Viewer};
 use policy::Scheme;
 use ports::{Body, BodyStream, Channel, Interim};
 
@@ -28,7 +28,7 @@ pub struct Request {
     /// Path and query, as sent.
     pub target: String,
     /// All header fields, hop-by-hop ones included.
-    pub headers: HeaderMap,
+    pub headers: RequestHeaders,
     /// The body.
     pub body: Body,
     /// What the viewer sends through the WebSocket that it asks for, if it does.

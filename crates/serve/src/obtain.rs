@@ -91,7 +91,7 @@ pub(crate) fn probe(
         found => found,
     };
     let Some(found) = found else { return Probe::Miss };
-    let directives = RequestDirectives::of(&request.headers);
+    let directives = request.directives();
     match caching::plan(&directives, found.facts(world.host.now())) {
         Plan::Serve => Probe::Hit(Representation::found(found, world, account, Verdict::Hit)),
         _ => Probe::Miss,
@@ -103,7 +103,7 @@ pub(crate) fn must_pass(world: &World, request: &CacheRequest, found: &Found) ->
     request.may_pass
         && uncacheable::is_known(world, request, found.key)
         && found.is_absent(world)
-        && !RequestDirectives::of(&request.headers).only_if_cached
+        && !request.directives().only_if_cached
 }
 
 /// The response from a disk or from the next tier.
@@ -237,7 +237,7 @@ async fn from_cache(
         found = lookup::find(world, request);
     }
     let now = world.host.now();
-    let (mut directives, stored) = (RequestDirectives::of(&request.headers), found.facts(now));
+    let (mut directives, stored) = (request.directives(), found.facts(now));
     let is_limited = caching::is_reload(&directives, stored)
         && !world.fills.allows_reload(found.key, Route::plan(world, request).rank(), now);
     if is_limited {

@@ -12,10 +12,9 @@ pub(crate) mod check;
 pub(crate) mod nearest;
 pub(crate) mod behalf;
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use caching::Validators;
+use caching::{Storability, Validators};
 use control::lease::wait_for;
 use http::header::{CACHE_CONTROL, RANGE};
 use http::{HeaderMap, HeaderValue, StatusCode};
@@ -25,7 +24,7 @@ use model::{Fields, LogPosition, Moment, Origin};
 use policy::Behalf;
 use ports::account::Source;
 use ports::resolved::Resolved;
-use ports::{BodyStream, OriginAnswer, OriginError, OriginRequest};
+use ports::{Body, OriginAnswer, OriginError, OriginRequest};
 use wire::exchange::{Failure, Privacy};
 
 use crate::cache_request::{Asker, CacheBypass, CacheRequest};
@@ -54,8 +53,10 @@ pub struct Answered {
     pub(crate) begins_at: u64,
     /// Who may get it, as far as its source says.
     pub(crate) privacy: Privacy,
+    /// For which requests it may be stored, if that was found for `head` as it is.
+    pub(crate) storability: Option<Storability>,
     /// The body.
-    pub body: BodyStream,
+    pub body: Body,
 }
 
 /// Asks the origin for the response to `request`.
@@ -73,7 +74,7 @@ pub(crate) async fn ask(
     let as_of = world.ledger.state().applied();
     let requested_at = world.host.now();
     let failure = |error| failure_for(request, error);
-    let answer = behalf::ask(world, request, outgoing).await.map_err(failure)?;
+    let (answer, selecting) = behalf::ask(world, request, outgoing).await.map_err(failure)?;
     let mut answered = answered(world, request, answer, (as_of, requested_at));
     let head = &mut answered.head;
     // During a long download, the fields would keep the connection's first read buffer in memory.
@@ -86,15 +87,18 @@ pub(crate) async fn ask(
         (head.status, head.headers) = (StatusCode::OK, whole);
         answered.begins_at = missing.from();
     }
+    let storability = request.storability(head.status, &head.headers);
     let is_private = match head.status {
         StatusCode::NOT_MODIFIED => false,
         StatusCode::PARTIAL_CONTENT if request.slice.is_none() => true,
-        _ => request.anonymous_terms(head).is_err(),
+        _ => storability.anonymous.is_err(),
     };
-    match is_private {
-        true => answered.privacy = Privacy::Private,
-        false => behalf::add_implicit_vary(world, request, &mut head.headers),
+    if is_private {
+        answered.privacy = Privacy::Private;
+    } else if behalf::add_implicit_vary(world, request, selecting, &mut head.headers) {
+        return Ok(answered);
     }
+    answered.storability = Some(storability);
     Ok(answered)
 }
 
@@ -116,18 +120,18 @@ pub fn preview<'a>(
 }
 
 fn outgoing(world: &World, request: &CacheRequest, validators: Option<&Validators>) -> Outgoing {
-    let mut headers = request.shared_upward_headers();
+    let mut headers = request.upward_headers();
     if let Some(validators) = validators {
-        validators.add_to(Arc::make_mut(&mut headers));
+        validators.add_to(&mut headers);
     }
     if let Some(number) = request.slice {
-        add_range(world, request, number, Arc::make_mut(&mut headers));
+        add_range(world, request, number, &mut headers);
     }
     if let Some(missing) = &request.missing {
-        missing.add_to(Arc::make_mut(&mut headers));
+        missing.add_to(&mut headers);
     }
     if request.bypass != CacheBypass::None {
-        Arc::make_mut(&mut headers).append(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
+        headers.append(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     }
     let mut outgoing = Outgoing::new(request.method(), headers, request.party);
     outgoing.interim = request.interim.clone();
@@ -171,15 +175,34 @@ pub(crate) fn answered(
         initial_age,
         proof_age: from_before.unwrap_or_default(),
     };
+    direct(request, head, answer.body)
+}
+
+/// The origin's `answer` for one viewer of this edge. It is never judged by its age or by purges.
+pub(crate) fn passed(request: &CacheRequest, answer: OriginAnswer) -> Box<Answered> {
+    let head = Head {
+        status: answer.status,
+        headers: answer.headers,
+        as_of: LogPosition::ZERO,
+        requested_at: request.arrived_at,
+        received_at: request.arrived_at,
+        initial_age: Duration::ZERO,
+        proof_age: Duration::ZERO,
+    };
+    direct(request, head, answer.body)
+}
+
+fn direct(request: &CacheRequest, head: Head, body: Body) -> Box<Answered> {
     Box::new(Answered {
         head,
-        body_bytes: answer.body_bytes,
+        body_bytes: body.bytes(),
         trail: String::new(),
         source: Source::Origin,
         bypass: request.bypass,
         begins_at: 0,
         privacy: Privacy::Unshared,
-        body: answer.body,
+        storability: None,
+        body,
     })
 }
 

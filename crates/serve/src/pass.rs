@@ -48,8 +48,11 @@ pub(crate) async fn for_peer(
     world: &World,
     request: &CacheRequest,
 ) -> Result<Box<Answered>, Refusal> {
-    let answered = directly(world, request, outgoing(request)).await;
-    answered.map_err(|error| Refusal::Failed(origin::failure_for(request, error)))
+    let sent = (world.ledger.state().applied(), world.host.now());
+    match origin::send(world, &request.resolved, outgoing(request)).await {
+        Ok(answer) => Ok(origin::answered(world, request, answer, sent)),
+        Err(error) => Err(Refusal::Failed(origin::failure_for(request, error))),
+    }
 }
 
 async fn ask(
@@ -63,8 +66,8 @@ async fn ask(
     if prefers_shield && let Some(answered) = through_shield(world, request, origin).await {
         return answered;
     }
-    let error = match directly(world, request, outgoing).await {
-        Ok(answer) => return Ok(answer),
+    let error = match origin::send(world, &request.resolved, outgoing).await {
+        Ok(answer) => return Ok(origin::passed(request, answer)),
         Err(error) => error,
     };
     // After these errors the origin has not got the request. A refused connection costs little to
@@ -83,16 +86,6 @@ async fn ask(
     answered.unwrap_or(Err(origin::failure_of(error)))
 }
 
-async fn directly(
-    world: &World,
-    request: &CacheRequest,
-    outgoing: Outgoing,
-) -> Result<Box<Answered>, OriginError> {
-    let sent = (world.ledger.state().applied(), world.host.now());
-    let answer = origin::send(world, &request.resolved, outgoing).await?;
-    Ok(origin::answered(world, request, answer, sent))
-}
-
 /// The answer of the first shield that has one; `None` if there is none to ask. It is boxed, since
 /// few requests need it, and a future is moved with all that it may hold.
 fn through_shield<'a>(
@@ -103,7 +96,7 @@ fn through_shield<'a>(
     let mode = if request.asked == Method::HEAD { Mode::PassHead } else { Mode::PassGet };
     Box::pin(async move {
         for name in shields::relays(world, origin, &request.key) {
-            let headers = request.headers.clone();
+            let headers = request.headers.shared();
             let question = route::question(world, request, headers, Tier::Shield, mode);
             if let Some(answered) = route::ask_peer(world, request, name, question).await {
                 return Some(answered);

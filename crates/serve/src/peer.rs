@@ -81,7 +81,9 @@ async fn find_answer(
         }
     };
     account.answered(world.host.now(), account.status);
-    (answer, Delivery::default().on(world.clone(), account).along(body))
+    let mut delivery = Delivery::default();
+    delivery.record_with(world.clone(), account);
+    (answer, delivery.along(body))
 }
 
 fn cache_request(
@@ -98,14 +100,15 @@ fn cache_request(
         None => Resolved::of(distribution, asked),
     };
     let resolved = resolved.with_earlier(question.rewritten_from);
+    let headers = question.headers.into();
     Some(Box::new(CacheRequest {
-        key: resolved.key(&question.headers),
+        key: resolved.key(&headers),
         tier: question.tier,
         asker: Asker::Peer,
         party: question.party,
         is_unasked: false,
         resolved,
-        headers: question.headers,
+        headers,
         applied: question.applied,
         since: question.since,
         settles_for: Some(question.since),

@@ -4,7 +4,7 @@
 use std::mem;
 use std::sync::{Arc, OnceLock};
 
-use caching::{ByteRange, Validators};
+use caching::{ByteRange, Storability, Validators};
 use control::Standing;
 use futures_util::StreamExt;
 use http::HeaderMap;
@@ -113,6 +113,7 @@ impl Representation {
         let less = |opening: &Opening| {
             let mut opening = opening.clone();
             opening.head.headers = headers;
+            opening.storability = None;
             Arc::new(opening)
         };
         match self {
@@ -188,6 +189,11 @@ impl Representation {
             }
             Representation::Filling(..) | Representation::Sliced(..) => None,
         }
+    }
+
+    /// For which requests it may be stored, if its fetch has found that.
+    pub(crate) fn storability(&self) -> Option<Storability> {
+        self.opening()?.storability
     }
 
     /// The `Cache-Status` members of the tiers above.

@@ -52,11 +52,14 @@ pub(crate) fn to_viewer(
     representation: Representation,
     account: &mut Account,
 ) -> Response {
-    let Some(head) = prepared::head(world, request, &representation, account) else {
+    let Some((status, head)) = prepared::head(world, request, &representation, account) else {
         return evaluated(world, method, request, representation, account);
     };
-    let whole = whole(world, method, request, representation);
-    sending(StatusCode::OK, Headers::Patched(head), whole)
+    let body = match status {
+        StatusCode::OK => whole(world, method, request, representation),
+        _ => (Body::Empty, Recall::default()),
+    };
+    sending(status, Headers::Patched(head), body)
 }
 
 /// The response to a viewer, with all that its conditions, ranges and codings may change.
@@ -310,8 +313,7 @@ fn encoded(
 
 /// Removes the tag fields, which are only for the CDN, unless the distribution exposes them.
 pub fn hide_tags(distribution: &Distribution, headers: &mut HeaderMap) {
-    let is_tag = |name| caching::TAG_FIELDS.contains(&name);
-    if !distribution.purging.expose_tags && headers.keys().any(is_tag) {
+    if !distribution.purging.expose_tags && headers.keys().any(caching::is_tag_field) {
         caching::TAG_FIELDS.iter().for_each(|name| drop(headers.remove(*name)));
     }
 }

@@ -10,13 +10,12 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::task::{Poll, Waker, ready};
+use std::task::{Poll, Waker};
 
 use futures_util::future::{Either, poll_fn, select};
-use futures_util::{StreamExt, stream};
 use model::limits::FETCH_TO_STREAM;
 use model::{Moment, Party};
-use ports::{BodyStream, Host};
+use ports::{Body, Host};
 
 /// What is in progress, by viewer address.
 #[derive(Debug)]
@@ -159,14 +158,9 @@ impl Shares {
 }
 
 impl Share {
-    /// Attaches the share to `body`, until that ends or is dropped.
-    pub fn during(self, mut body: BodyStream) -> BodyStream {
-        let mut share = Some(self);
-        Box::pin(stream::poll_fn(move |context| {
-            let piece = ready!(body.poll_next_unpin(context));
-            share.take_if(|_| piece.is_none());
-            Poll::Ready(piece)
-        }))
+    /// Attaches the share to `body`, until that has arrived or is dropped.
+    pub fn during(self, body: Body) -> Body {
+        body.holding(self, |_| {})
     }
 }
 

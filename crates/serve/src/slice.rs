@@ -323,7 +323,7 @@ fn turn(
         |fill| judge.lets_join(fill),
         || {
             let (started, began_at) = (world.ledger.state().applied(), world.host.now());
-            let (fill, writer) = Fill::start(started, began_at, bypass, request.headers.clone());
+            let (fill, writer) = Fill::start(started, began_at, bypass, request.headers.shared());
             begun = Some(writer);
             fill
         },

@@ -5,6 +5,7 @@
 //! viewer goes to the origin as it is.
 
 use http::{HeaderMap, HeaderName, HeaderValue};
+use model::RequestHeaders;
 use ports::Trace;
 
 use crate::world::World;
@@ -17,7 +18,7 @@ const NAME: &str = "shoal=";
 
 /// The place of a viewer's new request, if it is to be traced. A request of this node itself
 /// may have the number of its trace already.
-pub fn begin(world: &World, headers: &mut HeaderMap, number: Option<u128>) -> Option<Trace> {
+pub fn begin(world: &World, headers: &mut RequestHeaders, number: Option<u128>) -> Option<Trace> {
     let is_wanted = number.is_some() || world.journal.wants_trace();
     if !is_wanted && !headers.contains_key(&PARENT) {
         return None;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use caching::{Terms, Unstorable};
+use caching::{Storability, Terms, Unstorable};
 use futures_util::StreamExt;
 use model::limits::origins::PREFETCH_BYTES_MAX;
 use model::object::Head;
@@ -97,9 +97,8 @@ pub fn note_passed(
     key: CacheKey,
     head: &Head,
 ) -> Result<Terms, Unstorable> {
-    let terms = request.terms(head);
-    uncacheable::note_passed(world, request, key, head, terms);
-    terms
+    let storability = request.storability(head.status, &head.headers);
+    uncacheable::note_passed(world, request, key, head.status, &storability)
 }
 
 /// Whether the last response for the resource of `request` could not be stored.
@@ -136,6 +135,12 @@ impl Obtained {
     /// The terms of its copy, if that was in the cache before the request.
     pub fn cached_terms(&self) -> Option<Terms> {
         self.0.kept().and_then(Entry::copy).map(|copy| copy.terms)
+    }
+
+    /// For which requests it may be stored.
+    pub fn storability(&self, request: &CacheRequest) -> Storability {
+        let judge = || request.storability(self.head().status, &self.head().headers);
+        self.0.storability().unwrap_or_else(judge)
     }
 
     /// The body, if it is stored in one piece.

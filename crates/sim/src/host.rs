@@ -136,7 +136,7 @@ pub(crate) struct Journal {
 }
 
 impl ports::Journal for Journal {
-    fn record(&self, account: Account) {
+    fn record(&self, account: Box<Account>) {
         let port = account.said.map_or(0, |said| usize::from(said.channel.port));
         if self.is_forgetful && port % 8 == 1 {
             return;

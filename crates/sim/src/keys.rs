@@ -102,7 +102,7 @@ async fn show(stage: &Arc<Stage>, node: usize, key: usize, revoked_at: Option<Du
         secured_for: None,
         host: HOST.into(),
         target: format!("/film?{query}"),
-        headers: HeaderMap::new(),
+        headers: HeaderMap::new().into(),
         body: Body::Empty,
         websocket: None,
         viewer: Viewer::at([192, 0, 2, 1].into()),

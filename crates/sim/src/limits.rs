@@ -88,7 +88,7 @@ fn request(client: usize) -> Request {
         secured_for: None,
         host: HOST.to_owned(),
         target: "/".to_owned(),
-        headers: HeaderMap::new(),
+        headers: HeaderMap::new().into(),
         body: Body::Empty,
         websocket: None,
         viewer: viewer(client),

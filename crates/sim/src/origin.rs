@@ -21,7 +21,8 @@ use http::header::{
 };
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
 use model::Origin as Address;
-use ports::{BodyError, BodyStream, Chunk, OriginAnswer, OriginError, OriginRequest};
+use model::limits::origins::WHOLE_BODY_BYTES_MAX;
+use ports::{Body, BodyError, BodyStream, Chunk, OriginAnswer, OriginError, OriginRequest};
 
 use crate::content::{Edition, Framing, Front, Keeping, VARIANTS, Validator, Variance};
 use crate::dice::Dice;
@@ -232,7 +233,8 @@ impl ports::Origins for Road {
         };
         let site = &origin.setting.scenario.site;
         let attributes = &site.pages[page].attributes;
-        let variant = site.variant_served(page, variant_of(&request.headers));
+        let headers = request.headers.into_map();
+        let variant = site.variant_served(page, variant_of(&headers));
         let state = self.replica.state();
         let epoch = state.last_hard_purge(attributes, &site.pages[page].tags());
         let at = origin.setting.now();
@@ -247,7 +249,7 @@ impl ports::Origins for Road {
             let (error, wait) = match outage {
                 None | Some(Kind::Cuts) => {
                     let (cut, asked) = (outage.is_some(), (page, variant, node));
-                    let answer = answer(origin, fetch, asked, cut, request.headers).await?;
+                    let answer = answer(origin, fetch, asked, cut, headers).await?;
                     return Ok(match presence {
                         Some(presence) => presence.during(answer),
                         None => answer,
@@ -311,20 +313,26 @@ async fn answer(
         head.remove(CONTENT_LENGTH);
         head.remove(TRANSFER_ENCODING);
         origin.end(fetch, FetchEnd::NotModified(edition.version));
-        let body = stream::empty().boxed();
         let status = StatusCode::NOT_MODIFIED;
-        return Ok(OriginAnswer { status, headers: head, body_bytes: Some(0), body });
+        return Ok(OriginAnswer { status, headers: head, body: Body::Empty });
     }
     let bytes = origin.setting.scenario.site.body(edition);
     let body_bytes = head.contains_key(CONTENT_LENGTH).then_some(bytes.len() as u64);
     let cut = cut || always_cut;
-    let sending = Sending { origin, fetch, edition, bytes, sent: 0, cut };
-    Ok(OriginAnswer { status: StatusCode::OK, headers: head, body_bytes, body: sending.stream() })
+    // Every other small body arrives with its head.
+    let is_small = body_bytes.is_some_and(|bytes| bytes <= WHOLE_BODY_BYTES_MAX);
+    let body = if is_small && !cut && fetch.is_multiple_of(2) {
+        origin.end(fetch, FetchEnd::Whole(edition.version));
+        Body::from_bytes(bytes)
+    } else {
+        let sending = Sending { origin, fetch, edition, bytes, sent: 0, cut };
+        Body::Stream { stream: sending.stream(), bytes: body_bytes }
+    };
+    Ok(OriginAnswer { status: StatusCode::OK, headers: head, body })
 }
 
 fn not_found() -> OriginAnswer {
-    let (status, body) = (StatusCode::NOT_FOUND, stream::empty().boxed());
-    OriginAnswer { status, headers: HeaderMap::new(), body_bytes: Some(0), body }
+    OriginAnswer { status: StatusCode::NOT_FOUND, headers: HeaderMap::new(), body: Body::Empty }
 }
 
 fn head(scenario: &Scenario, edition: Edition) -> HeaderMap {

@@ -161,7 +161,7 @@ fn request(rng: &mut Dice) -> Request {
         secured_for: None,
         host: HOST.to_owned(),
         target: page(rng.below(PAGES)),
-        headers: HeaderMap::new(),
+        headers: HeaderMap::new().into(),
         body: Body::Empty,
         websocket: None,
         viewer: Viewer::at([198, 51, 100, rng.below(256) as u8].into()),

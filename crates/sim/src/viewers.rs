@@ -191,7 +191,7 @@ fn request(stage: &Stage, number: usize, wish: Wish) -> Request {
         secured_for: None,
         host: attributes.host.to_string(),
         target: attributes.path.to_string(),
-        headers,
+        headers: headers.into(),
         body: Body::Empty,
         websocket: None,
         viewer: Viewer::at([192, 0, 2, 1].into()),

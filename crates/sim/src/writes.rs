@@ -7,7 +7,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::{StreamExt, stream};
 use http::header::LOCATION;
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
 use model::Viewer;
@@ -51,7 +50,7 @@ async fn write(stage: Arc<Stage>, mut dice: Dice, node: usize, process: Process)
         secured_for: None,
         host: attributes.host.to_string(),
         target: format!("{}{}", if dice.chance(30) { FORM } else { "" }, attributes.path),
-        headers: HeaderMap::new(),
+        headers: HeaderMap::new().into(),
         body: Body::Empty,
         websocket: None,
         viewer: Viewer::at([192, 0, 2, 1].into()),
@@ -81,6 +80,5 @@ pub(crate) async fn answer(
     }
     let page = origin.page_of(&request).expect("viewers only change pages that exist");
     headers.insert(X_VERSION, HeaderValue::from(origin.write(page, way).await));
-    let (status, body) = (StatusCode::CREATED, stream::empty().boxed());
-    OriginAnswer { status, headers, body_bytes: Some(0), body }
+    OriginAnswer { status: StatusCode::CREATED, headers, body: Body::Empty }
 }

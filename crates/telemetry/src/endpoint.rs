@@ -60,16 +60,17 @@ impl Endpoint {
             host: self.host.clone().into(),
             forwarded_host: None,
             target: self.path.clone(),
-            headers,
+            headers: headers.into(),
             body: Body::from_bytes(body),
             websocket: None,
             interim: None,
             party: Party::NOBODY,
             connection: None,
         };
-        let mut answer = origins.fetch(&self.origin, request).await?;
+        let answer = origins.fetch(&self.origin, request).await?;
+        let mut chunks = answer.body.into_stream();
         let mut body = Vec::new();
-        while let Some(chunk) = answer.body.next().await {
+        while let Some(chunk) = chunks.next().await {
             if let Chunk::Data(data) = chunk? {
                 ensure!(body.len() + data.len() <= RESPONSE_BYTES_MAX, "its response is too long");
                 body.extend(data);
@@ -133,8 +134,8 @@ pub(crate) mod testing {
     impl Call {
         pub(crate) fn answer(self, status: u16, headers: HeaderMap, body: &'static str) {
             let (status, chunk) = (status.try_into().unwrap(), Ok(Chunk::Data(body.into())));
-            let body = Box::pin(stream::iter([chunk]));
-            drop(self.response.send(OriginAnswer { status, headers, body_bytes: None, body }));
+            let body = Body::Stream { stream: Box::pin(stream::iter([chunk])), bytes: None };
+            drop(self.response.send(OriginAnswer { status, headers, body }));
         }
     }
 

@@ -79,7 +79,7 @@ impl Keeper {
     }
 
     /// Counts a request, and has it written down if its distribution has a log. Never waits.
-    pub fn record(&self, account: Account) {
+    pub fn record(&self, account: Box<Account>) {
         let is_counted = account.viewer.is_some() || account.source != Source::Here;
         if is_counted || account.trace.is_some() {
             self.shared.rings.push(account);
@@ -123,11 +123,12 @@ impl Shared {
             let (moment, wall) = now();
             self.rings.drain(|account| {
                 let ended = account.began.plus(account.took);
-                accounts.push((account, wall.saturating_sub(moment.since(ended))));
+                accounts.push((*account, wall.saturating_sub(moment.since(ended))));
             });
             self.traffic.add(&accounts);
             self.samples.add(&accounts);
-            accounts.drain(..).for_each(|(account, ended)| writer.add(&account, ended));
+            accounts.iter().for_each(|(account, ended)| writer.add(account, *ended));
+            accounts.clear();
             rounds += 1;
             if rounds >= ROUNDS_TO_FLUSH || writer.is_full() || is_over {
                 rounds = 0;

@@ -223,7 +223,7 @@ mod tests {
         for status in [503, 200, 200] {
             let call = calls.recv().await.unwrap();
             assert_eq!(call.request.target, "/otlp/v1/traces");
-            assert_eq!(call.request.headers[header::AUTHORIZATION], "Bearer a");
+            assert_eq!(call.request.headers.base()[header::AUTHORIZATION], "Bearer a");
             call.answer(status, one(header::RETRY_AFTER, "0"), "{}");
         }
         assert!(calls.recv().await.is_none());

@@ -10,7 +10,7 @@ use std::thread;
 use ports::Account;
 use rtrb::{Consumer, Producer, RingBuffer};
 
-/// Accounts in one ring, which need about a megabyte. They are read every few milliseconds.
+/// Accounts in one ring, which need about a megabyte if it is full. They are read every few milliseconds.
 const RING: usize = 2_048;
 /// Those in the rings of all threads; machines with many processors have smaller rings.
 const ALL: usize = 32 * 1024;
@@ -20,13 +20,13 @@ static NEXT: AtomicU64 = AtomicU64::new(0);
 
 thread_local! {
     /// This thread's end of its ring.
-    static OWN: RefCell<Option<(u64, Producer<Account>)>> = const { RefCell::new(None) };
+    static OWN: RefCell<Option<(u64, Producer<Box<Account>>)>> = const { RefCell::new(None) };
 }
 
 /// The rings of all threads.
 pub(crate) struct Rings {
     id: u64,
-    ends: Mutex<Vec<Consumer<Account>>>,
+    ends: Mutex<Vec<Consumer<Box<Account>>>>,
     lost: AtomicU64,
 }
 
@@ -37,7 +37,7 @@ impl Rings {
     }
 
     /// Adds an account to this thread's ring, or counts it as lost if the ring is full.
-    pub(crate) fn push(&self, account: Account) {
+    pub(crate) fn push(&self, account: Box<Account>) {
         let is_full = OWN.with_borrow_mut(|own| {
             if own.as_ref().is_none_or(|(id, _)| *id != self.id) {
                 *own = Some((self.id, self.join()));
@@ -50,7 +50,7 @@ impl Rings {
     }
 
     /// Takes all accounts that are there.
-    pub(crate) fn drain(&self, mut take: impl FnMut(Account)) {
+    pub(crate) fn drain(&self, mut take: impl FnMut(Box<Account>)) {
         let mut ends = self.lock();
         for end in ends.iter_mut() {
             // A thread that goes on pushing must not keep the others waiting.
@@ -67,14 +67,14 @@ impl Rings {
         self.lost.load(Relaxed)
     }
 
-    fn join(&self) -> Producer<Account> {
+    fn join(&self) -> Producer<Box<Account>> {
         let threads = thread::available_parallelism().map_or(1, NonZero::get);
         let (producer, consumer) = RingBuffer::new(RING.min(ALL / threads));
         self.lock().push(consumer);
         producer
     }
 
-    fn lock(&self) -> MutexGuard<'_, Vec<Consumer<Account>>> {
+    fn lock(&self) -> MutexGuard<'_, Vec<Consumer<Box<Account>>>> {
         self.ends.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -88,8 +88,8 @@ mod tests {
 
     use super::*;
 
-    fn account() -> Account {
-        Account::open(Moment::START, Tier::Edge, Method::GET)
+    fn account() -> Box<Account> {
+        Box::new(Account::open(Moment::START, Tier::Edge, Method::GET))
     }
 
     #[test]

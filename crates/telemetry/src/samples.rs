@@ -19,6 +19,7 @@ use model::evidence::{self, Area, Counts, Evidence, KeyPart, Outcome, Room, Samp
 use model::{CacheKey, Distribution, DistributionName, Moment, Path};
 use ports::Account;
 use ports::account::{Clue, Target};
+use xxhash_rust::xxh3::xxh3_64;
 
 use popular::Popular;
 use repeats::Repeats;
@@ -37,6 +38,7 @@ const PER_SECOND_MAX: u32 = 2_000;
 const NAMES_MAX: usize = 1_024;
 /// Parts of one key.
 const PARTS_MAX: usize = 16;
+const GUESSES: usize = 256;
 
 /// Some of the last requests of a node's viewers.
 #[derive(Default)]
@@ -55,6 +57,7 @@ struct Inside {
     /// The last second, and what was remembered in it.
     lately: (u64, u32),
     areas: Names<Area, Counts>,
+    guesses: Guesses,
     parts: Names<KeyPart>,
     /// The settings under which the requests were answered.
     sites: BTreeMap<DistributionName, Arc<Distribution>>,
@@ -64,6 +67,15 @@ struct Inside {
     gone: u64,
     /// Where the request for each key of this second is, counted from the first one ever.
     latest: BTreeMap<u32, u64>,
+}
+
+/// By the hash of a directory, the number of the last area with it, which takes long to work out.
+struct Guesses([u32; GUESSES]);
+
+impl Default for Guesses {
+    fn default() -> Guesses {
+        Guesses([0; GUESSES])
+    }
 }
 
 /// Names with their numbers, when each was last used, and what else is known of it.
@@ -151,7 +163,8 @@ impl Samples {
             let (Some(host), Some(path)) = (&account.host, &account.path) else { continue };
             let Some(target) = &account.target else { continue };
             if account.is_hit() {
-                self.popular.count(evidence::stem(host, path), *ended);
+                let stem = account.stem.unwrap_or_else(|| evidence::stem(host, path));
+                self.popular.count(stem, *ended);
             }
             let at_ms = ended.saturating_sub(account.took).as_millis() as u64;
             let (area, before) = inside.count(target, path, at_ms, account.is_hit());
@@ -195,7 +208,16 @@ impl Inside {
         self.requests = self.requests.wrapping_add(1);
         let (distribution, pattern) = (&target.distribution.name, &target.behavior().path_pattern);
         let directory = evidence::directory(path);
-        let number = Area::number(distribution, pattern.as_ref(), directory);
+        let guess = &mut self.guesses.0[xxh3_64(directory.as_bytes()) as usize % GUESSES];
+        let is_right = self.areas.0.get(&*guess).is_some_and(|(area, ..)| {
+            area.directory == directory
+                && area.distribution == *distribution
+                && area.pattern == *pattern
+        });
+        if !is_right {
+            *guess = Area::number(distribution, pattern.as_ref(), directory);
+        }
+        let number = *guess;
         let counts = self.areas.of(number, now, || Area {
             distribution: distribution.clone(),
             pattern: pattern.clone(),

@@ -116,7 +116,7 @@ fn written(logging: &Value) -> String {
 fn written_of(account: Account) -> String {
     let home = tempfile::tempdir().unwrap();
     let keeper = keeper(home.path());
-    keeper.record(account);
+    keeper.record(Box::new(account));
     keeper.close();
     let [file] = &files(home.path())[..] else { panic!("{:?}", files(home.path())) };
     fs::read_to_string(file).unwrap()
@@ -195,13 +195,13 @@ fn what_a_disk_refuses_is_counted_and_what_an_earlier_process_wrote_is_compresse
     let file = home.path().join("file");
     fs::write(&file, "").unwrap();
     let blocked = keeper(&file);
-    blocked.record(account(&json!({})));
+    blocked.record(account(&json!({})).into());
     blocked.close();
     assert_eq!(blocked.lost(), [0, 1]);
 
     let logs = home.path().join("logs");
     let earlier = keeper(&logs);
-    earlier.record(account(&json!({ "format": "combined", "prefix": "a/b-" })));
+    earlier.record(account(&json!({ "format": "combined", "prefix": "a/b-" })).into());
     earlier.close();
     let later = keeper(&logs);
     let packed = || files(&logs).into_iter().find(|path| path.extension().unwrap() == "gz");
@@ -240,7 +240,7 @@ fn a_record_has_the_wanted_fields_in_cloudfronts_order() {
         now,
     })
     .unwrap();
-    keeper.record(account);
+    keeper.record(Box::new(account));
     keeper.close();
     let record = String::from_utf8(records.recv().unwrap()).unwrap();
     let fields: Vec<_> = record.trim_end().split('\t').collect();

@@ -3,6 +3,7 @@
 //! All of it is bounded: a million different URLs take no more memory than some hundred, since only
 //! the frequent ones are counted exactly.
 
+mod urls;
 mod span;
 mod timeline;
 mod links;
@@ -58,7 +59,8 @@ struct Inside {
 impl Traffic {
     /// The figures of the last minutes. `outages` are for the caller to add.
     pub fn figures(&self, minutes: u32, by: Rank) -> Figures {
-        let inside = self.lock();
+        let mut inside = self.lock();
+        inside.flush();
         let distributions = span::distributions(inside.recent(minutes));
         let urls = span::heaviest(inside.recent(minutes), by, None);
         let periods = inside.spans.iter().map(Span::period).collect();
@@ -67,7 +69,9 @@ impl Traffic {
 
     /// The heaviest URLs of one distribution in the last minutes.
     pub fn urls(&self, name: &DistributionName, minutes: u32, by: Rank) -> Vec<(String, u64)> {
-        span::heaviest(self.lock().recent(minutes), by, Some(name))
+        let mut inside = self.lock();
+        inside.flush();
+        span::heaviest(inside.recent(minutes), by, Some(name))
     }
 
     /// The steps of this length, of some distributions or of all.
@@ -131,8 +135,20 @@ impl Traffic {
     pub(crate) fn add(&self, accounts: &[(Account, Duration)]) {
         let mut inside = self.lock();
         let every = (accounts.len() / URLS_AT_ONCE).clamp(1, SAMPLED_MAX);
-        for (at, (account, ended)) in accounts.iter().enumerate() {
-            inside.add(account, *ended, if at % every == 0 { every as u64 } else { 0 });
+        let mut weights = (0..every).map(|at| if at == 0 { every as u64 } else { 0 }).cycle();
+        // The counts of a distribution and minute are summed up first, since they are long lists.
+        let is_alike = |(one, ended): &(Account, Duration),
+                        (other, later): &(Account, Duration)| {
+            one.distribution == other.distribution && ended.as_secs() / 60 == later.as_secs() / 60
+        };
+        for alike in accounts.chunk_by(is_alike) {
+            let mut counts = Counts::default();
+            for ((account, ended), weight) in alike.iter().zip(&mut weights) {
+                inside.add(account, *ended, weight, &mut counts);
+            }
+            let (first, ended) = &alike[0];
+            inside.total.add(&counts);
+            inside.span(*ended).add_counts(first.distribution.as_ref(), &counts);
         }
     }
 
@@ -161,36 +177,41 @@ impl Inside {
         self.spans.iter().filter(move |span| span.last_minute() >= first)
     }
 
-    /// Counts a request, and its URL with this weight.
-    fn add(&mut self, account: &Account, ended: Duration, weight: u64) {
-        let fetches = u64::from(account.source == Source::Origin && !account.collapsed);
-        let mut counts = Counts { fetches, ..Counts::default() };
+    /// Counts a request, also in `counts`, and its URL with this weight.
+    fn add(&mut self, account: &Account, ended: Duration, weight: u64, counts: &mut Counts) {
+        let is_fetch = account.source == Source::Origin && !account.collapsed;
+        counts.fetches += u64::from(is_fetch);
         if let Some(trace) = account.trace {
             self.hops.truncate(HOPS_MAX - 1);
             self.hops.push_front((trace.id, hop(account, trace)));
         }
         if account.viewer.is_some() {
-            counts.requests = 1;
-            counts.hits = account.is_hit().into();
-            counts.errors = account.status.is_server_error().into();
-            counts.bytes = account.sent_bytes;
+            counts.requests += 1;
+            counts.hits += u64::from(account.is_hit());
+            counts.errors += u64::from(account.status.is_server_error());
+            counts.bytes += account.sent_bytes;
             counts.times.add(account.time_to_head);
-            if counts.hits == 0 {
+            if !account.is_hit() {
                 counts.miss_times.add(account.time_to_head);
             }
             self.watches.show(account, ended);
             self.rules.add(account);
+            self.span(ended).add(account, weight);
         }
-        self.total.add(&counts);
-        self.timeline.add(account, fetches > 0, ended.as_secs());
+        self.timeline.add(account, is_fetch, ended.as_secs());
         self.links.add(account, ended.as_secs());
-        self.span(ended).add(account, &counts, weight);
+    }
+
+    /// Makes the last minute's URLs complete.
+    fn flush(&mut self) {
+        self.spans.last_mut().into_iter().for_each(|span| span.urls.flush());
     }
 
     /// The minute of `time`, or the last one if that has begun already.
     fn span(&mut self, time: Duration) -> &mut Span {
         let minute = time.as_secs() / 60;
         if self.spans.last().is_none_or(|last| last.minute < minute) {
+            self.flush();
             self.fold(minute);
             self.timeline.expire(time.as_secs());
             self.spans.push(Span::new(minute));

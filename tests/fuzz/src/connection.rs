@@ -7,10 +7,9 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
-use gateway::Visit;
 use gateway::fuzzing::{self, Event};
+use gateway::{ResponseFuture, Visit};
 use http::{HeaderMap, StatusCode};
 use ports::{Body, BodyError, Chunk};
 use serve::{Request, Response};
@@ -117,9 +116,9 @@ fn check_responses(output: &str) {
 }
 
 impl Visit for Server {
-    fn visit(&self, request: Request) -> BoxFuture<'static, Response> {
+    fn visit(&self, request: Request) -> ResponseFuture {
         self.requests.fetch_add(1, Relaxed);
-        answer(self.handler, request).boxed()
+        answer(self.handler, request).boxed().right_future()
     }
 }
 

@@ -28,6 +28,7 @@ pub fn check(input: &[u8]) {
     // Nothing of a signature reaches the cache key or the origin.
     let bare = unsigned(&path);
     assert_eq!(unsigned(&bare), bare);
+    let mut headers = headers.into();
     hide_cookies(&mut headers);
     let left = Shown::read(Scheme::Https, HOST, bare.as_str(), &headers);
     assert_eq!(left.err(), Some(NoAccess::MissingKey));

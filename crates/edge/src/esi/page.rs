@@ -202,7 +202,9 @@ impl Page {
             Described::Request(request) => request,
             Described::Answer(response) => return Ok(*response),
         };
-        let decision = steps::Context::new(&self.edge, &mut request, account).decide().await;
+        let mut progress = steps::Progress::default();
+        let mut context = steps::Context::new(&self.edge, &mut request, account, &mut progress);
+        let decision = context.decide().await;
         execute(&self.edge, request, decision, account).await
     }
 
@@ -230,6 +232,6 @@ impl Page {
         account.detail = Some(error.detail());
         account.answered(self.edge.world.host.now(), status);
         account.took = account.time_to_head;
-        self.edge.world.journal.record(account);
+        self.edge.world.journal.record(Box::new(account));
     }
 }

@@ -24,19 +24,18 @@ pub(super) async fn send(
     account.stored = false;
     account.collapsed = false;
     let clue = lookup.as_mut().and_then(|lookup| lookup.clue.take());
-    let own;
-    let (for_cache, restored) = match &lookup {
-        Some(lookup) => (&lookup.request, lookup.as_sent()),
-        None => {
-            own = Box::new(as_sent(world, &mut request));
-            (&*own, None)
-        }
-    };
-    let sent = restored.as_deref().unwrap_or(for_cache);
+    let replaced = lookup.as_mut().map(|lookup| lookup.restore_sent());
+    let own = lookup.is_none().then(|| Box::new(as_sent(world, &mut request)));
+    let sent = either(&lookup, &own);
     let mut outgoing = serve::pass::outgoing(sent);
     outgoing.connection = request.connection(false);
     outgoing.original_head = account.observation.as_ref().map(|it| it.original_head.clone());
-    let mut answer = match serve::pass::for_viewer(world, sent, outgoing).await {
+    let answered = serve::pass::for_viewer(world, sent, outgoing).await;
+    if let Some((lookup, replaced)) = lookup.as_mut().zip(replaced) {
+        lookup.put_back(replaced);
+    }
+    let for_cache = either(&lookup, &own);
+    let mut answer = match answered {
         Ok(answer) => answer,
         Err(refusal) => {
             account.clue =
@@ -57,6 +56,15 @@ pub(super) async fn send(
     };
     account.clue = clue.and_then(|clue| advice::passed(clue, world, for_cache, &mut answer));
     Ok(passed::to_viewer(world, for_cache, *answer, account))
+}
+
+/// The request of the look-up, or else the one that was made for passing.
+fn either<'a>(
+    lookup: &'a Option<&mut Lookup>,
+    own: &'a Option<Box<CacheRequest>>,
+) -> &'a CacheRequest {
+    let of_lookup = lookup.as_ref().map(|lookup| &lookup.request);
+    of_lookup.or(own.as_deref()).expect("one is made if there is no look-up")
 }
 
 /// `request` with all its cookies and directives. This takes its headers.

@@ -79,14 +79,14 @@ pub(super) async fn open(
     account.verdict = Verdict::Forwarded(caching::Why::Method);
     let answer = origin::send(world, &resolved, outgoing).await;
     let answer = answer.map_err(|error| Refusal::Failed(origin::failure_of(error)))?;
-    let OriginAnswer { status, mut headers, body_bytes, body } = answer;
+    let OriginAnswer { status, mut headers, body } = answer;
     if status == StatusCode::SWITCHING_PROTOCOLS {
         let shares = edge.websockets.take(party).ok_or(Refusal::WebSockets)?;
         traffic.shares.get_or_init(|| shares);
     }
     respond::hide_tags(distribution, &mut headers);
     cache_status::add(world, &mut headers, account, status);
-    let body = Body::Stream { stream: traffic.of_origin(body), bytes: body_bytes };
+    let body = Body::Stream { bytes: body.bytes(), stream: traffic.of_origin(body.into_stream()) };
     let delivery = match status {
         StatusCode::SWITCHING_PROTOCOLS => Delivery::through(traffic),
         _ => Delivery::default(),
@@ -98,7 +98,7 @@ pub(super) async fn open(
 pub(super) fn outgoing(request: &mut ViewerRequest) -> Outgoing {
     let mut headers = mem::take(&mut request.headers);
     policy::forwarded_handshake(request.site(), request.behavior(), &mut headers);
-    let mut outgoing = Outgoing::new(request.method.clone(), headers.into(), request.party());
+    let mut outgoing = Outgoing::new(request.method.clone(), headers, request.party());
     outgoing.interim = request.interim.take();
     outgoing
 }

@@ -41,7 +41,7 @@ pub(super) async fn send(
         body_limit::at_most(mem::replace(&mut request.body, Body::Empty), bytes_max);
     outgoing.body = match resolved.behavior().field_level_encryption {
         Some(_) => {
-            let headers = Arc::make_mut(&mut outgoing.headers);
+            let headers = outgoing.headers.edit();
             Box::pin(encrypt::fields(edge, &resolved, headers, body, account)).await?
         }
         None => body,
@@ -50,7 +50,7 @@ pub(super) async fn send(
     account.source = Source::Origin;
     account.verdict = Verdict::Forwarded(why);
     let share =
-        serve::pass::take_share(world, &site.name, outgoing.party, &outgoing.headers).await?;
+        serve::pass::take_share(world, &site.name, outgoing.party, outgoing.headers.base()).await?;
     let may_invalidate = site.purging.unsafe_methods == UnsafeMethods::Invalidate
         && !caching::is_safe(&request.method);
     let changed = if may_invalidate {
@@ -71,19 +71,20 @@ pub(super) async fn send(
     account.stored = stored.is_some();
     respond::hide_tags(site, &mut headers);
     cache_status::add(world, &mut headers, account, answer.status);
-    let stream = match stored {
-        Some(stored) => stored.fill_from(answer.body, answer.body_bytes),
-        None => answer.body,
+    let body = match (stored, answer.body.bytes()) {
+        (Some(stored), bytes) => {
+            Body::Stream { stream: stored.fill_from(answer.body.into_stream(), bytes), bytes }
+        }
+        (None, _) => answer.body,
     };
-    let body = Body::Stream { stream: share.during(stream), bytes: answer.body_bytes };
-    Ok(Response::new(answer.status, headers, body))
+    Ok(Response::new(answer.status, headers, share.during(body)))
 }
 
 /// The request for the origin, without its body. This takes the headers of `request`.
 pub(super) fn outgoing(request: &mut ViewerRequest) -> Outgoing {
     let mut headers = mem::take(&mut request.headers);
     policy::forwarded_within(request.site(), request.behavior(), &mut headers);
-    let mut outgoing = Outgoing::new(request.method.clone(), headers.into(), request.party());
+    let mut outgoing = Outgoing::new(request.method.clone(), headers, request.party());
     outgoing.interim = request.interim.take();
     outgoing
 }

@@ -110,7 +110,7 @@ impl Origins for Nowhere {
 }
 
 impl Journal for Nowhere {
-    fn record(&self, _: Account) {}
+    fn record(&self, _: Box<Account>) {}
 
     fn wants_sample(&self) -> bool {
         false

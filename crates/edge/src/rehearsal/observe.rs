@@ -5,11 +5,11 @@ use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::StreamExt;
+use http::HeaderMap;
 use model::Host;
 use model::limits::rollouts::HASHED_BYTES_MAX;
 use ports::account::{Observation, ObservedBody, ObservedResponse, Outcome, Reading};
-use ports::{Account, Body, Chunk};
+use ports::{Account, Body};
 use serve::viewer::Obtained;
 use serve::{Request, Response, World};
 
@@ -30,7 +30,7 @@ impl Rehearsals {
             scheme: request.scheme,
             host: request.host.clone(),
             target: request.target.clone(),
-            headers: request.headers.clone(),
+            headers: HeaderMap::clone(&request.headers),
             viewer: request.viewer,
             body_bytes: request.body.bytes(),
             is_websocket: request.websocket.is_some(),
@@ -63,15 +63,14 @@ pub(crate) fn passed(response: &mut Response, account: &mut Account) {
         _ if is_large(body_bytes) => ObservedBody::Unknown,
         Body::Empty => ObservedBody::Whole([].into()),
         Body::Whole { chunks, .. } => ObservedBody::Whole(chunks.clone()),
-        Body::Stream { stream, .. } => {
+        body @ Body::Stream { .. } => {
             let reading = Arc::new(Reading::default());
             let along = reading.clone();
-            let pieces = mem::replace(stream, futures_util::stream::empty().boxed());
-            let hashed = pieces.inspect(move |piece| match piece {
-                Ok(Chunk::Data(data)) if along.bytes() <= HASHED_BYTES_MAX => along.add(data),
-                _ => {}
+            *body = mem::replace(body, Body::Empty).inspect(move |data| {
+                if along.bytes() <= HASHED_BYTES_MAX {
+                    along.add(data);
+                }
             });
-            *stream = hashed.boxed();
             ObservedBody::Read(reading)
         }
     };

@@ -98,7 +98,7 @@ fn request(observation: &Observation) -> Request {
         secured_for: None,
         host: observation.host.clone(),
         target: observation.target.clone(),
-        headers: observation.headers.clone(),
+        headers: observation.headers.clone().into(),
         body,
         websocket: observation.is_websocket.then(|| stream::empty().boxed()),
         viewer: observation.viewer,

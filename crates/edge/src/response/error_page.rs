@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use http::{HeaderMap, HeaderValue, Method, StatusCode};
-use model::{Attributes, Tier};
+use http::{HeaderValue, Method, StatusCode};
+use model::{Attributes, RequestHeaders, Tier};
 use policy::ErrorPage;
 use ports::Account;
 use ports::resolved::Resolved;
@@ -14,7 +14,7 @@ use crate::decision::Decision;
 use crate::execute::execute;
 use crate::request::{Kind, ViewerRequest};
 use crate::snapshot::Snapshot;
-use crate::steps::Context;
+use crate::steps::{Context, Progress};
 use crate::{Edge, esi};
 
 /// The page as a response, with what the caches say about the `error` itself.
@@ -62,7 +62,8 @@ async fn request(
         request.method = Method::HEAD;
     }
     let mut own = Account::open(account.began, Tier::Edge, request.method.clone());
-    let mut context = Context::new(edge, &mut request, &mut own);
+    let mut progress = Progress::default();
+    let mut context = Context::new(edge, &mut request, &mut own, &mut progress);
     context.parent = Some(parent);
     let decision = context.decide().await;
     let is_fixed = matches!(decision, Decision::Answer(_));
@@ -76,6 +77,7 @@ async fn request(
     }
     let Snapshot { scheme, port, .. } = *parent;
     let viewer = account.viewer?;
-    let context = esi::Context { resolved, scheme, port, viewer, headers: HeaderMap::new() };
+    let context =
+        esi::Context { resolved, scheme, port, viewer, headers: RequestHeaders::default() };
     context.assemble(edge, response, account).await.ok()
 }

@@ -23,7 +23,7 @@ pub(super) async fn get(
         host: url.authority.clone(),
         forwarded_host,
         target: url.target.to_string(),
-        headers,
+        headers: headers.into(),
         body: Body::Empty,
         websocket: None,
         interim: None,
@@ -35,7 +35,7 @@ pub(super) async fn get(
         caching::strip_hop_by_hop(&mut answer.headers);
         let mut room = AUTH_BODY_BYTES_MAX;
         let reserve = |bytes| room.checked_sub(bytes).map(|left| room = left).is_some();
-        let body = Body::Stream { stream: answer.body, bytes: None }.collect(reserve).await;
+        let body = answer.body.collect(reserve).await;
         Some((answer.status, answer.headers, body.ok()??))
     };
     match within(&*world.host, AUTH_TIMEOUT, exchange.boxed()).await {

@@ -1,5 +1,7 @@
 //! What each step does. The features that they call have the details.
 
+use std::mem;
+
 use caching::{Reach, RequestDirectives};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -58,14 +60,16 @@ pub(super) fn purge(cx: &mut Context<'_>) -> Flow {
     }
 }
 
+pub(super) fn meets_rules(cx: &mut Context<'_>) -> bool {
+    let found = cx.request.site().has_rules().then(|| rules::find(cx.edge, cx.request)).flatten();
+    found.map(|matches| cx.progress.matches = matches).is_some()
+}
+
 /// Needs [`Io::Password`] or [`Io::AuthServer`] for a rule that authenticates.
-pub(super) fn rules<'a>(cx: &'a mut Context<'_>) -> Option<BoxFuture<'a, Flow>> {
-    if !cx.request.site().has_rules() {
-        return None;
-    }
-    let matches = rules::find(cx.edge, cx.request)?;
+pub(super) fn rules<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
     let apply = async move {
-        let rules = cx.rules.insert(Box::new(Rules::of(cx.request)));
+        let matches = mem::take(&mut cx.progress.matches);
+        let rules = cx.progress.rules.insert(Box::new(Rules::of(cx.request)));
         let verdict = rules.apply(cx.edge, cx.request, matches, cx.account).await;
         // The response of a rule gets the site's error page and headers too.
         if verdict.is_err() && cx.request.kind != Kind::Fragment {
@@ -73,11 +77,11 @@ pub(super) fn rules<'a>(cx: &'a mut Context<'_>) -> Option<BoxFuture<'a, Flow>> 
         }
         check(verdict)
     };
-    Some(apply.boxed())
+    apply.boxed()
 }
 
 pub(super) fn snapshot(cx: &mut Context<'_>) -> Flow {
-    cx.snapshot = Some(Snapshot::of(cx.edge, cx.request, cx.account));
+    cx.progress.snapshot = Some(Snapshot::of(cx.edge, cx.request, cx.account));
     NEXT
 }
 
@@ -105,10 +109,12 @@ pub(super) fn headers(cx: &mut Context<'_>) -> Flow {
     NEXT
 }
 
-/// Needs [`Io::Function`].
-pub(super) fn function<'a>(cx: &'a mut Context<'_>) -> Option<BoxFuture<'a, Flow>> {
-    cx.request.behavior().functions.as_ref()?.viewer_request.as_ref()?;
-    require(cx, Io::Function)?;
+pub(super) fn has_function(cx: &mut Context<'_>) -> bool {
+    let functions = cx.request.behavior().functions.as_ref();
+    functions.is_some_and(|it| it.viewer_request.is_some()) && allows(cx, Io::Function)
+}
+
+pub(super) fn function<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
     let call = async move {
         match functions::on_request(cx.edge, cx.request, cx.account).await {
             Ok(None) => NEXT,
@@ -116,7 +122,7 @@ pub(super) fn function<'a>(cx: &'a mut Context<'_>) -> Option<BoxFuture<'a, Flow
             Err(refusal) => refuse(refusal),
         }
     };
-    Some(call.boxed())
+    call.boxed()
 }
 
 /// Prepares the headers for the tiers, and checks the final path and origin.
@@ -179,12 +185,12 @@ pub(super) fn cache_policy(cx: &mut Context<'_>) -> Flow {
     }
 }
 
-/// Needs [`Io::Voters`], if the distribution has every request confirmed (rule R22).
-pub(super) fn confirm<'a>(cx: &'a mut Context<'_>) -> Option<BoxFuture<'a, Flow>> {
-    if cx.request.site().purging.freshness == Freshness::Leased {
-        return None;
-    }
-    require(cx, Io::Voters)?;
+/// Whether the distribution has every request confirmed (rule R22).
+pub(super) fn must_confirm(cx: &mut Context<'_>) -> bool {
+    cx.request.site().purging.freshness != Freshness::Leased && allows(cx, Io::Voters)
+}
+
+pub(super) fn confirm<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
     let confirm = async move {
         let is_confirmed = cx.edge.world.ledger.confirm(CONFIRM).await;
         let (consistency, effect) = match is_confirmed {
@@ -195,24 +201,24 @@ pub(super) fn confirm<'a>(cx: &'a mut Context<'_>) -> Option<BoxFuture<'a, Flow>
         cx.account.explain(|| effect.into());
         NEXT
     };
-    Some(confirm.boxed())
+    confirm.boxed()
 }
 
 pub(super) fn key(cx: &mut Context<'_>) -> Flow {
-    let lookup = Lookup::of(&cx.edge.world, cx.request, cx.account.began);
+    let lookup = Lookup::of(&cx.edge.world, cx.request, cx.account);
     match viewer::refuses(&cx.edge.world, &lookup.request) {
         true => refuse(Refusal::Fenced),
         false => Flow::Break(Decision::Lookup(lookup)),
     }
 }
 
-/// Nothing if the caller does not allow `io`.
-fn require(cx: &mut Context<'_>, io: Io) -> Option<()> {
+/// Whether the caller allows `io`.
+fn allows(cx: &mut Context<'_>, io: Io) -> bool {
     let is_allowed = cx.request.allowed_io.contains(&io);
     if !is_allowed {
         cx.account.explain(|| "is skipped here, and done for viewers".into());
     }
-    is_allowed.then_some(())
+    is_allowed
 }
 
 fn check(result: Result<(), Refusal>) -> Flow {

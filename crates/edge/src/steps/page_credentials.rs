@@ -17,9 +17,9 @@ use crate::snapshot::Original;
 use crate::{Edge, rules};
 
 /// Needs the I/O of the page's rules for authentication.
-pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> Option<BoxFuture<'a, Flow>> {
-    let parent = cx.parent?;
+pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
     let check = async move {
+        let Some(parent) = cx.parent else { return Flow::Continue(()) };
         if let Some(original) = &parent.original
             && !opens(cx.edge, original, cx.request).await
         {
@@ -30,7 +30,7 @@ pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> Option<BoxFuture<'a, Flow>> 
         cx.request.resolved = page.rewritten_from(&parent.resolved.unsigned());
         Flow::Continue(())
     };
-    Some(check.boxed())
+    check.boxed()
 }
 
 /// Whether what the viewer has sent opens `page`.

@@ -246,7 +246,7 @@ fn handed_over(lab: &Lab, target: &str) -> Response {
         secured_for: None,
         host: "shop.example".into(),
         target: target.into(),
-        headers: HeaderMap::new(),
+        headers: HeaderMap::new().into(),
         body: Body::Empty,
         websocket: None,
         viewer: Who::at([192, 0, 2, 1].into()),

@@ -45,3 +45,25 @@ fn a_plain_hit_has_the_fields_of_one_whose_condition_is_evaluated() {
         }
     }
 }
+
+#[test]
+fn a_304_for_the_stored_tag_has_the_fields_of_an_evaluated_one() {
+    const MORE: &str = "last-modified:Mon, 21 Oct 2013 20:13:21 GMT|content-location:/a\
+        |expires:Mon, 21 Oct 2013 20:13:21 GMT|cdn-cache-control:max-age=60|cache-groups:\"a\"";
+    let lab = Lab::three_tiers();
+    for (number, head) in HEADS[1..].iter().chain(&[MORE]).enumerate() {
+        let path = format!("/{number}");
+        let head = format!("cache-control:max-age=60|etag:\"1\"|{head}");
+        lab.origin.on(&path, Reply::new(&head, &"text ".repeat(300)));
+        lab.ask("e1", Ask::get(&path)).body();
+        lab.wait(2);
+        for method in [Ask::get, Ask::head] {
+            let ask = || method(&path).with("if-none-match:\"1\"");
+            let prepared = lab.ask("e1", ask());
+            let evaluated = lab.ask("e1", ask().with("if-match:*"));
+            assert_eq!((prepared.is_patched(), evaluated.is_patched()), (true, false));
+            assert_eq!((prepared.status(), prepared.body()), (304, String::new()));
+            assert_eq!(prepared.head(), evaluated.head(), "{head}");
+        }
+    }
+}

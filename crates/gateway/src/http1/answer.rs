@@ -5,6 +5,7 @@ use http::header::DATE;
 use http::{HeaderMap, StatusCode, Version};
 use model::fields::Patched;
 
+use crate::recent_heads;
 use crate::response::{After, Delimiter, date};
 
 /// Writes the final head.
@@ -26,32 +27,19 @@ pub(crate) fn write(
     end(out, version, after);
 }
 
-/// Writes the head of a plain hit, if that needs no [`settle`](crate::response::settle): it states
-/// how the body is delimited. Returns whether it does.
+/// Writes the head of a plain hit, which [is settled](crate::response::is_settled).
 pub(crate) fn write_patched(
     out: &mut BytesMut,
     version: Version,
     status: StatusCode,
     head: &Patched,
-    delimiter: Delimiter,
     after: After,
-) -> bool {
-    let Delimiter::Length(bytes) = delimiter else { return false };
-    let before = out.len();
-    let mut stated = None;
+) {
     status_line(out, status);
-    head.lines().for_each(|(name, value)| {
-        if name == b"content-length" {
-            stated.get_or_insert(value);
-        }
-        field(out, name, value);
+    recent_heads::write(out, head, |out, head| {
+        head.lines().for_each(|(name, value)| field(out, name, value));
     });
-    let is_settled = stated.and_then(|it| str::from_utf8(it).ok()?.parse().ok()) == Some(bytes);
-    match is_settled {
-        true => end(out, version, after),
-        false => out.truncate(before),
-    }
-    is_settled
+    end(out, version, after);
 }
 
 fn end(out: &mut BytesMut, version: Version, after: After) {
@@ -86,6 +74,9 @@ fn start(out: &mut BytesMut, status: StatusCode, headers: &HeaderMap) {
 }
 
 fn status_line(out: &mut BytesMut, status: StatusCode) {
+    if status == StatusCode::OK {
+        return out.extend_from_slice(b"HTTP/1.1 200 OK\r\n");
+    }
     out.extend_from_slice(b"HTTP/1.1 ");
     out.extend_from_slice(status.as_str().as_bytes());
     out.extend_from_slice(b" ");
@@ -112,15 +103,7 @@ mod tests {
 
     use super::*;
     use crate::names::Present;
-    use crate::response::{delimiter, settle};
-
-    fn is_settled(head: &Patched, delimiter: Delimiter) -> bool {
-        let mut out = BytesMut::from("before");
-        let is_written =
-            write_patched(&mut out, Version::HTTP_11, StatusCode::OK, head, delimiter, After::Keep);
-        assert_eq!(out != "before", is_written);
-        is_written
-    }
+    use crate::response::{delimiter, is_settled, settle};
 
     fn streamed() -> Body {
         Body::Stream { stream: stream::empty().boxed(), bytes: None }
@@ -163,14 +146,21 @@ mod tests {
     fn a_patched_head_is_only_written_as_it_is_if_it_states_the_length_of_its_body() {
         let stored = HeaderMap::from_iter([(DATE, HeaderValue::from_static("x"))]);
         let mut head = Patched::of(model::Fields::pack(&stored));
-        assert!(!is_settled(&head, Delimiter::Length(3)));
-        head.replace(Common::named("content-length"), "3");
-        let others = [Delimiter::Length(4), Delimiter::NoBody, Delimiter::Chunks, Delimiter::Close];
-        assert!(is_settled(&head, Delimiter::Length(3)));
-        assert!(!others.into_iter().any(|delimiter| is_settled(&head, delimiter)));
+        let (ok, not_modified) = (StatusCode::OK, StatusCode::NOT_MODIFIED);
+        assert!(!is_settled(&head, ok, Delimiter::Length(3)));
+        assert!(!is_settled(&head, not_modified, Delimiter::NoBody));
+        let mut bare = head.clone();
+        bare.keep_only(&[Common::named("date")]);
+        assert!(is_settled(&bare, not_modified, Delimiter::NoBody));
+        assert!(!is_settled(&bare, ok, Delimiter::NoBody));
+        head.set_length(3);
+        assert!(is_settled(&head, ok, Delimiter::Length(3)));
+        assert!(is_settled(&head, ok, Delimiter::NoBody), "a response to HEAD");
+        assert!(!is_settled(&head, not_modified, Delimiter::NoBody));
+        let others = [Delimiter::Length(4), Delimiter::Chunks, Delimiter::Close];
+        assert!(!others.into_iter().any(|delimiter| is_settled(&head, ok, delimiter)));
         let mut out = BytesMut::new();
-        let length = Delimiter::Length(3);
-        write_patched(&mut out, Version::HTTP_10, StatusCode::OK, &head, length, After::Keep);
+        write_patched(&mut out, Version::HTTP_10, ok, &head, After::Keep);
         let expect = "HTTP/1.1 200 OK\r\ndate: x\r\ncontent-length: 3\r\n\
             connection: keep-alive\r\n\r\n";
         assert_eq!(out, expect.as_bytes());

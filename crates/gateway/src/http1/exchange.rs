@@ -229,14 +229,13 @@ impl<'a, S: Socket> Exchange<'a, S> {
         if delimiter == Delimiter::Close || self.link.is_closing() || !self.can_skip() {
             self.after = After::Close;
         }
-        let is_written = match &headers {
-            Headers::Patched(head) => self.link.output.text(|out| {
-                answer::write_patched(out, self.version, status, head, delimiter, self.after)
-            }),
-            Headers::Map(_) => false,
-        };
-        if !is_written {
-            self.write_head(status, headers.into_map(), &body, delimiter);
+        match headers {
+            Headers::Patched(head) if response::is_settled(&head, status, delimiter) => {
+                let Exchange { version, after, .. } = *self;
+                let write = |out: &mut _| answer::write_patched(out, version, status, &head, after);
+                self.link.output.text(write);
+            }
+            headers => self.write_head(status, headers.into_map(), &body, delimiter),
         }
         self.answer = match delimiter {
             Delimiter::NoBody => Answer::Sent,

@@ -1,16 +1,16 @@
 //! Parses the head of a request (RFC 9112 §3), and refuses ambiguous ones.
 
 use bytes::{Bytes, BytesMut};
-use http::header::{CONNECTION, EXPECT, TE};
+use http::header::{CONNECTION, CONTENT_LENGTH, EXPECT, TE, TRANSFER_ENCODING, UPGRADE};
 use http::{HeaderMap, HeaderValue, Method, Version};
 use http_core::fields::{self, lists};
 use http_core::flaw::Flaw;
 use http_core::framing::{self, Length};
 use http_core::start_line::words;
 use http_core::{scan, websocket};
+use model::RequestHeaders;
 use model::limits::URL_BYTES_MAX;
 
-use crate::names::Present;
 use crate::refusal::Refusal;
 use crate::response::After;
 use crate::target::{self, Target};
@@ -25,7 +25,7 @@ pub(crate) struct Head {
     /// The host and path that it asks for.
     pub(crate) target: Target,
     /// All fields except `Expect`, which is handled here.
-    pub(crate) headers: HeaderMap,
+    pub(crate) headers: RequestHeaders,
     /// The length of its body.
     pub(crate) length: Length,
     /// Whether the viewer wants to keep the connection open.
@@ -71,22 +71,22 @@ pub(crate) fn take_sole(input: &mut BytesMut) -> Option<Head> {
 pub(crate) fn parse(head: &Bytes) -> Result<Head, Refusal> {
     let end = head.iter().position(|byte| *byte == b'\n').ok_or(Flaw::LineEnd)? + 1;
     let (method, target, version) = start_line(&head[..end])?;
-    let mut headers = fields::parse(&head.slice(end..head.len() - b"\r\n".len()))?;
-    let present = Present::of(&headers);
-    let length = match present.content_length || present.connection {
+    let lines = head.slice(end..head.len() - b"\r\n".len());
+    let mut headers = RequestHeaders::from(fields::parse(&lines)?);
+    let length = match headers.may_have(&CONTENT_LENGTH) || headers.may_have(&TRANSFER_ENCODING) {
         true => framing::length(&headers, version)?,
         false => Length::Unsaid,
     };
     let target = target::parse(target, &method, version, &headers)?;
     let mut body = Upfront::Sent;
-    if present.expect {
+    if headers.contains_key(EXPECT) {
         body = expectation(&headers, version, length)?;
         headers.remove(EXPECT);
     }
-    let after = persistence(&headers, present, version);
-    let takes_trailers = present.hop && lists(&headers, &TE, "trailers");
+    let after = persistence(&headers, version);
+    let takes_trailers = headers.may_have(&TE) && lists(&headers, &TE, "trailers");
     let trailers = if takes_trailers { Trailers::Taken } else { Trailers::Dropped };
-    let websocket = match present.connection {
+    let websocket = match headers.may_have(&UPGRADE) {
         true => websocket::asked(&method, version, &headers, length),
         false => None,
     };
@@ -131,8 +131,8 @@ fn expectation(headers: &HeaderMap, version: Version, length: Length) -> Result<
 }
 
 /// Whether the connection stays open (RFC 9112 §9.3).
-fn persistence(headers: &HeaderMap, present: Present, version: Version) -> After {
-    let asks = |option| present.connection && lists(headers, &CONNECTION, option);
+fn persistence(headers: &RequestHeaders, version: Version) -> After {
+    let asks = |option| headers.may_have(&CONNECTION) && lists(headers, &CONNECTION, option);
     match version {
         _ if asks("close") => After::Close,
         Version::HTTP_10 if !asks("keep-alive") => After::Close,

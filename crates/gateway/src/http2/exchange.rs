@@ -31,7 +31,6 @@ pub(crate) struct Exchange {
     stage: Stage,
 }
 
-#[expect(clippy::large_enum_variant, reason = "a box would cost every hit an allocation")]
 enum Stage {
     Refused(Refusal),
     /// Waits for the head of the response.

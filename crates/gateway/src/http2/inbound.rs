@@ -3,17 +3,19 @@
 //! h2 has already refused what RFC 9113 §8 calls malformed. This module also refuses requests that
 //! name two hosts, that a cache cannot serve, or that exceed our limits.
 
+use std::mem;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{FutureExt, StreamExt, stream};
 use h2::RecvStream;
 use h2::ext::Protocol;
-use http::header::{CONTENT_LENGTH, COOKIE, EXPECT};
+use http::header::{CONTENT_LENGTH, EXPECT, HOST};
 use http::request::Parts;
 use http::{HeaderMap, Method, StatusCode, Version};
 use http_core::fields;
 use http_core::flaw::Flaw;
+use model::fields::{HeadSize, RequestHeaders};
 use model::limits::{HEADER_BYTES_MAX, HEADER_FIELDS_MAX, URL_BYTES_MAX};
 use ports::{Body, BodyError, BodyStream, Chunk, Interim};
 use serve::Delivery;
@@ -24,7 +26,6 @@ use crate::clock::Pace;
 use crate::http2::aliases::Aliases;
 use crate::http2::intake::Reading;
 use crate::http2::pulse::Pulse;
-use crate::names::Present;
 use crate::refusal::Refusal;
 use crate::{heads, target};
 
@@ -38,18 +39,17 @@ pub(crate) fn request(
     let (mut head, body) = request.into_parts();
     let protocol = head.extensions.get().map(Protocol::as_str);
     let is_for_websocket = heads::asks_for_websocket(&head.method, protocol, &head.headers)?;
-    let present = inspect(&mut head.headers)?;
+    let mut headers = indexed(mem::take(&mut head.headers))?;
     let host = match head.uri.authority().map(http::uri::Authority::as_str) {
-        Some(authority) if !present.host => target::authority(authority)?.to_owned(),
-        authority => heads::host(authority, &head.headers)?,
+        Some(authority) if !headers.contains_key(HOST) => target::authority(authority)?.to_owned(),
+        authority => heads::host(authority, &headers)?,
     };
     let target = asked(&head, &pulse.aliases)?;
     let (method, body, websocket) = match is_for_websocket {
         true => (Method::GET, Body::Empty, Some(tunnelled(body))),
-        false => (head.method, incoming_body(&head.headers, body, pulse), None),
+        false => (head.method, incoming_body(&headers, body, pulse), None),
     };
-    let Parts { mut headers, .. } = head;
-    if present.expect {
+    if headers.contains_key(EXPECT) {
         // The viewer sends the body after a while if nobody asks for it.
         heads::expects_continue(&headers)?;
         headers.remove(EXPECT);
@@ -93,22 +93,15 @@ fn head(status: StatusCode, headers: HeaderMap) -> http::Response<()> {
     response
 }
 
-/// Joins the cookies, checks the size of the result, and finds the fields that need more.
-fn inspect(headers: &mut HeaderMap) -> Result<Present, Refusal> {
-    let mut present = Present::default();
-    let mut cookies: usize = 0;
-    let mut bytes = 0;
-    for (name, value) in &*headers {
-        present.note(name);
-        cookies += usize::from(*name == COOKIE);
-        bytes += name.as_str().len() + value.len();
+/// Joins the cookies, and checks the size of the result.
+fn indexed(mut headers: HeaderMap) -> Result<RequestHeaders, Refusal> {
+    if headers.len() > headers.keys_len() {
+        heads::join_cookies(&mut headers);
     }
-    if cookies > 1 {
-        heads::join_cookies(headers);
-        bytes -= (cookies - 1) * ("cookie".len() - "; ".len());
-    }
-    let fits = headers.len() <= HEADER_FIELDS_MAX && bytes <= HEADER_BYTES_MAX;
-    if fits { Ok(present) } else { Err(Refusal::Malformed(Flaw::LargeHead)) }
+    let headers = RequestHeaders::from(headers);
+    let HeadSize { lines, bytes } = headers.sent_size();
+    let fits = lines <= HEADER_FIELDS_MAX && bytes <= HEADER_BYTES_MAX;
+    if fits { Ok(headers) } else { Err(Refusal::Malformed(Flaw::LargeHead)) }
 }
 
 /// The path and query of a request. h2 has already removed a fragment (RFC 9113 §8.3.1 has none).

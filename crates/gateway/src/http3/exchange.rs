@@ -236,7 +236,7 @@ fn message(head: Head, body: Body, caller: &Caller, interim: Interim) -> serve::
         secured_for: caller.secured_for.clone(),
         host,
         target: path,
-        headers,
+        headers: headers.into(),
         body,
         websocket: None,
         viewer: caller.viewer(),

@@ -8,7 +8,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering::Relaxed};
 use std::task::{Context, Poll};
 
-use futures_util::future::BoxFuture;
+use futures_util::FutureExt;
+use futures_util::future::Either;
 use model::limits::UNREAD_BODY_BYTES_MAX;
 use model::limits::origins::VIEWER_WAIT_MIN;
 use serve::{Request, Response};
@@ -65,8 +66,9 @@ pub(crate) fn host_of(request: &Request) -> Option<u32> {
 
 /// The response to a request. Its connection counts as waiting while this is pending.
 pub(crate) struct ResponseFuture {
-    visit: BoxFuture<'static, Response>,
-    seat: Arc<Seat>,
+    visit: edge::ResponseFuture,
+    /// None if the response is ready.
+    seat: Option<Arc<Seat>>,
     /// The hash of its host, until it has had to wait.
     host: Option<u32>,
     is_counted: bool,
@@ -74,11 +76,13 @@ pub(crate) struct ResponseFuture {
 
 impl ResponseFuture {
     /// The response of `visit`, for `host` as [`host_of`] gives it.
+    #[inline]
     pub(crate) fn new(
-        visit: BoxFuture<'static, Response>,
-        seat: Arc<Seat>,
+        visit: edge::ResponseFuture,
+        seat: &Arc<Seat>,
         host: Option<u32>,
     ) -> ResponseFuture {
+        let seat = matches!(visit, Either::Right(_)).then(|| Arc::clone(seat));
         ResponseFuture { visit, seat, host, is_counted: false }
     }
 }
@@ -86,18 +90,19 @@ impl ResponseFuture {
 impl Future for ResponseFuture {
     type Output = Response;
 
+    #[inline]
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Response> {
-        let response = self.visit.as_mut().poll(cx);
+        let ResponseFuture { visit, seat, host, is_counted } = &mut *self;
+        let response = visit.poll_unpin(cx);
         if response.is_pending()
-            && let Some(host) = self.host.take()
+            && let Some((host, seat)) = host.take().zip(seat.as_ref())
         {
-            self.is_counted = true;
-            let waiting = &self.seat.waiting;
-            waiting.host.store(host, Relaxed);
-            if waiting.requests.load(Relaxed) == 0 {
-                waiting.since.store(self.seat.now(), Relaxed);
+            *is_counted = true;
+            seat.waiting.host.store(host, Relaxed);
+            if seat.waiting.requests.load(Relaxed) == 0 {
+                seat.waiting.since.store(seat.now(), Relaxed);
             }
-            waiting.requests.fetch_add(1, Relaxed);
+            seat.waiting.requests.fetch_add(1, Relaxed);
         }
         response
     }
@@ -105,9 +110,9 @@ impl Future for ResponseFuture {
 
 impl Drop for ResponseFuture {
     fn drop(&mut self) {
-        if self.is_counted {
-            self.seat.waiting.since.store(self.seat.now(), Relaxed);
-            self.seat.waiting.requests.fetch_sub(1, Relaxed);
+        if let Some(seat) = self.seat.as_ref().filter(|_| self.is_counted) {
+            seat.waiting.since.store(seat.now(), Relaxed);
+            seat.waiting.requests.fetch_sub(1, Relaxed);
         }
     }
 }

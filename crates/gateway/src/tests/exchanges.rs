@@ -153,10 +153,7 @@ async fn a_large_body_passes_from_origin_to_viewer() {
     let door = open(Limits::default(), move |request: Request| {
         let asked =
             outbound.fetch(&origin, to_origin(request.method, &request.target, request.body));
-        async move {
-            let came = asked.await.unwrap();
-            ok(Body::Stream { stream: came.body, bytes: came.body_bytes })
-        }
+        async move { ok(asked.await.unwrap().body) }
     });
     let request = "GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n";
     let answer = say(door.address, request).await;

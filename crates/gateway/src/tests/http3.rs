@@ -231,7 +231,7 @@ async fn head_keeps_the_length_over_http3() {
 #[tokio::test]
 async fn a_held_body_is_asked_for_when_it_is_read() {
     let front = open_front(Limits::default(), |request: Request| async move {
-        assert!(!request.headers.contains_key("expect"));
+        assert!(!request.headers.contains_key(http::header::EXPECT));
         match request.target.as_str() {
             "/read" => text(read_all(request.body).await.0),
             _ => text("unread"),

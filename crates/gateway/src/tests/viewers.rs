@@ -7,7 +7,7 @@ use super::*;
 async fn echo(request: Request) -> Response {
     let Request { method, host, target, headers, body, viewer, .. } = request;
     assert!(viewer.address().is_loopback());
-    let names = headers.get("x-name").map(|value| value.to_str().unwrap().to_owned());
+    let names = headers.into_map().remove("x-name").map(|value| value.to_str().unwrap().to_owned());
     let (content, trailers, error) = read_all(body).await;
     let trailer = trailers.and_then(|fields| fields.get("x-end").cloned());
     text(format!("{method} {host} {target} {names:?} {content:?} {trailer:?} {error:?}"))

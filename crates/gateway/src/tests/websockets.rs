@@ -29,10 +29,7 @@ fn pass_on(stage: &Stage) -> impl Fn(Request) -> BoxFuture<'static, Response> + 
         let answer = outbound.fetch(&origin, to_origin);
         Box::pin(async move {
             match answer.await {
-                Ok(answer) => {
-                    let body = Body::Stream { stream: answer.body, bytes: answer.body_bytes };
-                    Response::new(answer.status, answer.headers, body)
-                }
+                Ok(answer) => Response::new(answer.status, answer.headers, answer.body),
                 Err(error) => Response::new(
                     StatusCode::BAD_GATEWAY,
                     HeaderMap::new(),

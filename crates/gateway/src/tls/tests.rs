@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
 use http_core::tls::provider;
 use model::ticket_key::{TicketKey, TicketKeys};
 use model::{Host, HttpVersion, SecurityPolicy};
@@ -69,11 +68,11 @@ fn certificate(names: &[&str]) -> Certificate {
 struct Site;
 
 impl Visit for Site {
-    fn visit(&self, request: serve::Request) -> BoxFuture<'static, serve::Response> {
+    fn visit(&self, request: serve::Request) -> edge::ResponseFuture {
         let answer = format!("{} for {:?}", request.scheme.as_str(), request.secured_for);
         let body = ports::Body::from_bytes(answer.into());
         let answer = serve::Response::new(http::StatusCode::OK, http::HeaderMap::new(), body);
-        async move { answer }.boxed()
+        std::future::ready(answer).left_future()
     }
 
     fn tls_terms(&self, host: &Host) -> Option<TlsTerms> {

@@ -73,3 +73,6 @@ pub const RELOAD_WINDOW: Duration = Duration::from_secs(1);
 pub const PREFETCH_BYTES_MAX: u64 = 32 * 1024 * 1024;
 /// How long an edge remembers that it has prefetched a segment: longer than any segment plays.
 pub const PREFETCH_MEMORY: Duration = Duration::from_secs(120);
+/// Bytes of a body that is handled in one piece if it has arrived with its head. It no longer counts
+/// as a fetch in progress while it waits for its viewer.
+pub const WHOLE_BODY_BYTES_MAX: u64 = 16 * 1024;

@@ -7,6 +7,7 @@
 
 mod name_set;
 mod patched;
+mod request;
 
 use std::sync::LazyLock;
 
@@ -15,6 +16,7 @@ use http::header::{HeaderMap, HeaderName, HeaderValue};
 
 pub use name_set::NameSet;
 pub use patched::{Common, Patched};
+pub use request::{HeadSize, RequestHeaders};
 
 /// Spare capacity of an unpacked map, for the fields that are added before a response is sent.
 const ROOM: usize = 6;
@@ -176,10 +178,12 @@ impl Fields {
     }
 
     /// The body that was packed with them.
+    #[inline]
     pub fn body(&self) -> Bytes {
         self.0.slice(self.end()..)
     }
 
+    #[inline]
     fn end(&self) -> usize {
         match self.0.get(1..START) {
             Some(bytes) => {
@@ -208,6 +212,19 @@ impl Fields {
         self.parts().find(|(given, _)| is_named(given)).map(|(_, value)| value)
     }
 
+    /// The value of the only field called `name`; none if it is absent or repeated.
+    #[inline]
+    pub fn only(&self, name: Common) -> Option<&[u8]> {
+        let mut named = self.parts().filter(|(given, _)| name.is(given));
+        named.next().filter(|_| named.next().is_none()).map(|(_, value)| value)
+    }
+
+    /// Whether there is a field with one of these `names`.
+    #[inline]
+    pub fn has_any(&self, names: &[Common]) -> bool {
+        self.parts().any(|(given, _)| names.iter().any(|name| name.is(&given)))
+    }
+
     /// Bytes of the packed form, with the body that is in it.
     pub fn bytes(&self) -> usize {
         self.0.len()
@@ -217,6 +234,13 @@ impl Fields {
         self.0.first().copied().unwrap_or_default().into()
     }
 
+    /// The packed form without the body.
+    #[inline]
+    fn head(&self) -> &[u8] {
+        &self.0[..self.end()]
+    }
+
+    #[inline]
     fn parts(&self) -> impl Iterator<Item = (Name<'_>, &[u8])> {
         parts(self.0.get(START..self.end()).unwrap_or_default())
     }
@@ -284,11 +308,11 @@ const LENGTH_BYTES_MAX: usize = 5;
 fn put(packed: &mut Vec<u8>, text: &[u8]) {
     let mut length = text.len();
     while length >= 0x80 {
-        packed.put_u8(0x80 | (length & 0x7f) as u8);
+        packed.push(0x80 | (length & 0x7f) as u8);
         length >>= 7;
     }
-    packed.put_u8(length as u8);
-    packed.put_slice(text);
+    packed.push(length as u8);
+    packed.extend_from_slice(text);
 }
 
 #[inline]

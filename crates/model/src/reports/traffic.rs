@@ -35,9 +35,10 @@ pub struct Times([u64; TIMES_MS.len()]);
 
 impl Times {
     /// Counts a response that took so long.
+    #[inline]
     pub fn add(&mut self, took: Duration) {
-        let took = took.as_micros();
-        let class = TIMES_MS.iter().position(|bound| took <= u128::from(*bound) * 1_000);
+        let took = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
+        let class = TIMES_MS.iter().position(|bound| took <= bound * 1_000);
         self.0[class.unwrap_or(TIMES_MS.len() - 1)] += 1;
     }
 

@@ -126,7 +126,7 @@ impl ports::Journal for Journal {
         }
     }
 
-    fn record(&self, account: Account) {
+    fn record(&self, account: Box<Account>) {
         if let Some(target) = &account.target {
             self.origins.asked(target, account.tier);
         }

@@ -9,10 +9,11 @@ use std::fmt::Display;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
-use futures_util::{Stream, StreamExt, stream};
+use futures_util::Stream;
 use http_core::chunked::{Decoder, Found};
 use http_core::flaw::Flaw;
-use ports::{BodyError, BodyStream, Chunk};
+use model::limits::origins::WHOLE_BODY_BYTES_MAX;
+use ports::{Body, BodyError, Chunk};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::sender::Sender;
@@ -24,10 +25,15 @@ use crate::wait::Wait;
 const AHEAD_MAX: usize = 8;
 
 /// The body that `decoder` finds on the connection of `lease`, while `sender` finishes its request.
-pub(super) fn begin(mut lease: Lease, sender: Sender, decoder: Decoder, wait: Wait) -> BodyStream {
-    if decoder.is_over() {
+pub(super) fn begin(mut lease: Lease, sender: Sender, decoder: Decoder, wait: Wait) -> Body {
+    let bytes = decoder.left();
+    let input = &mut lease.link.connection.input;
+    if let Some(bytes @ ..=WHOLE_BODY_BYTES_MAX) = bytes
+        && input.len() as u64 >= bytes
+    {
+        let content = input.split_to(bytes as usize).freeze();
         lease.give_back();
-        return stream::empty().boxed();
+        return Body::from_bytes(content);
     }
     lease.link.deadline.restart();
     let source = Some(Source { lease, decoder, wait, upload: None });
@@ -36,7 +42,7 @@ pub(super) fn begin(mut lease: Lease, sender: Sender, decoder: Decoder, wait: Wa
     if let Some(source) = &mut download.source {
         source.upload = sender.spawn(&source.lease.link.connection.socket);
     }
-    Box::<Download>::into_pin(download)
+    Body::Stream { stream: Box::<Download>::into_pin(download), bytes }
 }
 
 struct Download {

@@ -58,10 +58,12 @@ impl Sender {
         let length = request.length();
         let buffer = encode_head(&request, length).map_err(|part| unfit(part, address))?;
         let Request { method, headers, body, .. } = request;
+        let headers = headers.base();
         let announced = || headers.get_all(TRAILER).iter().map(|line| (TRAILER, line.clone()));
         Ok(Sender {
             method,
-            is_persistent: !fields::lists(&headers, &CONNECTION, "close"),
+            is_persistent: !(headers.may_have(&CONNECTION)
+                && fields::lists(headers, &CONNECTION, "close")),
             head_bytes: buffer.len(),
             buffer,
             written: 0,
@@ -153,7 +155,7 @@ impl Sender {
         }
         let mut end: &[u8] = &[];
         if self.chunked.is_some() {
-            push_formatted(&mut self.buffer, format_args!("{:X}\r\n", data.len()));
+            write!(self.buffer, "{:X}\r\n", data.len()).expect("a vector takes all");
             end = CRLF;
         }
         if data.len() > GATHERED_BYTES_MAX {
@@ -208,7 +210,8 @@ fn encode_head(request: &Request, length: Length) -> Result<Vec<u8>, &'static st
     }
     let body_bytes = body.bytes().and_then(|bytes| usize::try_from(bytes).ok());
     let body_bytes = body_bytes.filter(|bytes| *bytes <= GATHERED_BYTES_MAX).unwrap_or(0);
-    let mut head = Vec::with_capacity(target.len() + (headers.len() + 4) * LINE_BYTES + body_bytes);
+    let mut head =
+        Vec::with_capacity(target.len() + (headers.base().len() + 6) * LINE_BYTES + body_bytes);
     head.extend_from_slice(method.as_str().as_bytes());
     head.push(b' ');
     if target.starts_with('?') {
@@ -221,7 +224,7 @@ fn encode_head(request: &Request, length: Length) -> Result<Vec<u8>, &'static st
         head.extend_from_slice(b"x-forwarded-host: ");
         push_host(&mut head, asked)?;
     }
-    for (name, value) in headers {
+    for (name, value) in headers.lines() {
         let is_replaced = matches!(*name, HOST | CONTENT_LENGTH | TRANSFER_ENCODING)
             || (forwarded_host.is_some() && name == X_FORWARDED_HOST);
         if !is_replaced {
@@ -231,7 +234,9 @@ fn encode_head(request: &Request, length: Length) -> Result<Vec<u8>, &'static st
     match length {
         Length::Unsaid => {}
         Length::Bytes(bytes) => {
-            push_formatted(&mut head, format_args!("content-length: {bytes}\r\n"));
+            head.extend_from_slice(b"content-length: ");
+            head.extend_from_slice(itoa::Buffer::new().format(bytes).as_bytes());
+            head.extend_from_slice(CRLF);
         }
         Length::Chunked => head.extend_from_slice(b"transfer-encoding: chunked\r\n"),
     }
@@ -253,7 +258,8 @@ fn push_host(buffer: &mut Vec<u8>, host: &Authority) -> Result<(), &'static str>
     }
     buffer.extend_from_slice(name.as_bytes());
     if let Some(port) = host.port {
-        push_formatted(buffer, format_args!(":{port}"));
+        buffer.push(b':');
+        buffer.extend_from_slice(itoa::Buffer::new().format(port).as_bytes());
     }
     buffer.extend_from_slice(CRLF);
     Ok(())
@@ -264,8 +270,4 @@ fn push_field(buffer: &mut Vec<u8>, name: &HeaderName, value: &HeaderValue) {
     buffer.extend_from_slice(b": ");
     buffer.extend_from_slice(value.as_bytes());
     buffer.extend_from_slice(CRLF);
-}
-
-fn push_formatted(buffer: &mut Vec<u8>, text: std::fmt::Arguments<'_>) {
-    buffer.write_fmt(text).expect("writing to a vector cannot fail");
 }

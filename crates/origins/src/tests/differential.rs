@@ -193,11 +193,12 @@ async fn read_ours(outbound: &Outbound, stage: &Stage, method: Method) -> Readin
     request.interim = Some(Arc::new(move |status, headers| lock(&seen).push((status, headers))));
     let answer = outbound.fetch(&stage.origin, request).await;
     let mut reading = Reading { interims: lock(&interims).clone(), ..Reading::default() };
-    let Ok(mut answer) = answer else { return reading };
-    reading.head = Some((answer.status, answer.headers, answer.body_bytes));
+    let Ok(answer) = answer else { return reading };
+    reading.head = Some((answer.status, answer.headers, answer.body.bytes()));
+    let mut body = answer.body.into_stream();
     let mut content = Vec::new();
     let mut trailers = HeaderMap::new();
-    while let Some(chunk) = answer.body.next().await {
+    while let Some(chunk) = body.next().await {
         match chunk {
             Ok(Chunk::Data(data)) => content.extend_from_slice(&data),
             Ok(Chunk::Trailers(fields)) => trailers = fields,

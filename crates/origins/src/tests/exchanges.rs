@@ -22,7 +22,7 @@ async fn post(outbound: &Outbound, stage: &Stage, body: Body) -> OriginAnswer {
 }
 
 async fn content(answer: OriginAnswer) -> (String, Option<BodyError>) {
-    let (content, _, error) = read_all(Body::Stream { stream: answer.body, bytes: None }).await;
+    let (content, _, error) = read_all(answer.body).await;
     (content, error)
 }
 
@@ -40,14 +40,14 @@ async fn upload_and_response_take_turns_and_the_connection_is_kept() {
     .await;
     let outbound = Outbound::new();
     let (upload, body) = piped();
-    let mut answer = post(&outbound, &stage, body).await;
+    let mut answer = post(&outbound, &stage, body).await.body.into_stream();
     for word in ["ping", "pong"] {
         upload.send(Ok(Chunk::Data(Bytes::new()))).await.unwrap();
         upload.send(Ok(Chunk::Data(word.into()))).await.unwrap();
-        assert!(matches!(answer.body.next().await, Some(Ok(Chunk::Data(data))) if data == word));
+        assert!(matches!(answer.next().await, Some(Ok(Chunk::Data(data))) if data == word));
     }
     drop(upload);
-    assert_eq!(content(answer).await, (String::new(), None));
+    assert!(answer.next().await.is_none());
     assert_eq!(content(post(&outbound, &stage, Body::Empty).await).await.0, "abc");
     assert_eq!(stage.connections.load(SeqCst), 1);
 }

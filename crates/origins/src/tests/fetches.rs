@@ -33,7 +33,7 @@ fn streamed(parts: &[&'static str], bytes: Option<u64>) -> Body {
 async fn get(outbound: &Outbound, stage: &Stage) -> Result<String, OriginError> {
     let request = to_origin(Method::GET, "/", Body::Empty);
     let came = timeout(LONG, outbound.fetch(&stage.origin, request)).await.unwrap()?;
-    let (content, _, error) = read_all(Body::Stream { stream: came.body, bytes: None }).await;
+    let (content, _, error) = read_all(came.body).await;
     assert_eq!(error, None);
     Ok(content)
 }
@@ -95,8 +95,8 @@ async fn a_request_is_written_in_origin_form() {
     ] {
         let (stage, mut told) = listening(end).await;
         let mut request = to_origin(method, target, body);
-        request.headers.insert("host", "viewer.example".parse().unwrap());
-        request.headers.insert("content-length", "77".parse().unwrap());
+        request.headers.edit().insert("host", "viewer.example".parse().unwrap());
+        request.headers.edit().insert("content-length", "77".parse().unwrap());
         Outbound::new().fetch(&stage.origin, request).await.unwrap();
         assert_eq!(told.recv().await.unwrap(), expect);
     }
@@ -128,7 +128,7 @@ async fn hosts_at_one_address_share_its_connections() {
         let request =
             OriginRequest { host, forwarded_host, ..to_origin(Method::GET, "/", Body::Empty) };
         let came = outbound.fetch(&stage.origin, request).await.unwrap();
-        let (content, ..) = read_all(Body::Stream { stream: came.body, bytes: None }).await;
+        let (content, ..) = read_all(came.body).await;
         assert_eq!(content, expect);
     }
     assert_eq!(stage.connections.load(SeqCst), 1);
@@ -142,7 +142,7 @@ async fn trailers_of_a_request_go_along_where_announced() {
     parts.push(Ok(Chunk::Trailers(fields.into_iter().collect())));
     let body = Body::Stream { stream: stream::iter(parts).boxed(), bytes: None };
     let mut request = to_origin(Method::POST, "/", body);
-    request.headers.insert("trailer", "x-end".parse().unwrap());
+    request.headers.edit().insert("trailer", "x-end".parse().unwrap());
     Outbound::new().fetch(&stage.origin, request).await.unwrap();
     assert!(told.recv().await.unwrap().ends_with("1\r\na\r\n0\r\nx-end: 9\r\n\r\n"));
 }
@@ -200,7 +200,7 @@ async fn one_connection_serves_one_request_after_another() {
     }
     let upload = to_origin(Method::POST, "/", streamed(&["ab", "cd"], Some(4)));
     let came = outbound.fetch(&stage.origin, upload).await.unwrap();
-    read_all(Body::Stream { stream: came.body, bytes: None }).await;
+    read_all(came.body).await;
     assert_eq!(get(&outbound.clone(), &stage).await.unwrap(), "abc");
     assert_eq!(stage.connections.load(SeqCst), 1);
 }
@@ -249,8 +249,8 @@ async fn a_body_dropped_early_closes_its_connection() {
     .await;
     let outbound = Outbound::new();
     let request = to_origin(Method::GET, "/", Body::Empty);
-    let mut came = outbound.fetch(&stage.origin, request).await.unwrap();
-    assert!(came.body.next().await.unwrap().is_ok());
+    let mut came = outbound.fetch(&stage.origin, request).await.unwrap().body.into_stream();
+    assert!(came.next().await.unwrap().is_ok());
     drop(came);
     let end = timeout(LONG, told.recv()).await.unwrap().unwrap();
     assert!(matches!(end, Ok(0) | Err(_)), "{end:?}");
@@ -369,7 +369,7 @@ async fn idempotent_request_on_a_dead_connection_is_repeated_with_its_body() {
         let came = outbound.fetch(&stage.origin, request).await;
         assert_eq!(came.is_ok(), is_repeated, "{method} {bytes}");
         if let Ok(came) = came {
-            let (content, ..) = read_all(Body::Stream { stream: came.body, bytes: None }).await;
+            let (content, ..) = read_all(came.body).await;
             assert_eq!(content, format!("{start}$"));
         }
     }
@@ -434,7 +434,7 @@ async fn signed_request_has_no_x_forwarded_host() {
         let reach = crate::Reach { credentials, ..crate::Reach::default() };
         let request = to_origin(Method::GET, "/?a=\"", Body::Empty);
         let mut request = OriginRequest { forwarded_host, ..request };
-        request.headers.insert("x-forwarded-host", "viewer.example".parse().unwrap());
+        request.headers.edit().insert("x-forwarded-host", "viewer.example".parse().unwrap());
         Outbound::within(reach, 9).fetch(&stage.origin, request).await.unwrap();
         let head = told.recv().await.unwrap();
         assert!(head.starts_with("GET /?a=%22 ") && head.contains("AWS4-HMAC-SHA256"), "{head}");

@@ -16,7 +16,7 @@ async fn get(
 }
 
 async fn content(answer: ports::OriginAnswer) -> (String, Option<HeaderMap>, Option<BodyError>) {
-    read_all(Body::Stream { stream: answer.body, bytes: answer.body_bytes }).await
+    read_all(answer.body).await
 }
 
 fn sentence(outcome: Result<ports::OriginAnswer, OriginError>) -> String {
@@ -44,7 +44,7 @@ async fn answers_arrive_as_the_origin_framed_them() {
         })
         .await;
         let came = get(&Outbound::new(), &stage, "/").await.unwrap();
-        assert_eq!(came.body_bytes, bytes, "{answer}");
+        assert_eq!(came.body.bytes(), bytes, "{answer}");
         let chunked = came.headers.contains_key("transfer-encoding");
         assert!(!(chunked && came.headers.contains_key("content-length")), "{answer}");
         let (body, trailers, error) = content(came).await;
@@ -97,7 +97,7 @@ async fn a_body_until_the_end_of_the_connection_is_broken_by_a_reset() {
         })
         .await;
         let came = get(&Outbound::new(), &stage, "/").await.unwrap();
-        assert_eq!(came.body_bytes, None);
+        assert_eq!(came.body.bytes(), None);
         let (body, _, error) = content(came).await;
         assert_eq!((body.as_str(), error.is_some()), ("abc", true), "{version}");
     }
@@ -259,8 +259,8 @@ async fn a_slow_consumer_slows_the_origin_down() {
         }
     })
     .await;
-    let mut came = get(&Outbound::new(), &stage, "/").await.unwrap();
-    let first = came.body.next().await.unwrap().unwrap();
+    let mut came = get(&Outbound::new(), &stage, "/").await.unwrap().body.into_stream();
+    let first = came.next().await.unwrap().unwrap();
     assert!(matches!(first, Chunk::Data(data) if data.len() <= 64 * 1024));
     tokio::time::sleep(Duration::from_millis(700)).await;
     assert!(sent.load(SeqCst) < 16 << 20, "{}", sent.load(SeqCst));

@@ -43,7 +43,7 @@ async fn ask(outbound: &Outbound, stage: &Stage, body: Body) -> Result<OriginAns
 }
 
 async fn content(answer: OriginAnswer) -> (String, Option<HeaderMap>, Option<BodyError>) {
-    read_all(Body::Stream { stream: answer.body, bytes: answer.body_bytes }).await
+    read_all(answer.body).await
 }
 
 fn say((_, mut respond): Asked, text: &'static str) {
@@ -176,14 +176,14 @@ async fn both_sides_may_speak_in_turn() {
         Some((Ok(Chunk::Data(Bytes::from_static(text.as_bytes()))), said))
     });
     let body = Body::Stream { stream: sent.boxed(), bytes: None };
-    let mut came = ask(&Outbound::new(), &stage, body).await.unwrap();
+    let mut came = ask(&Outbound::new(), &stage, body).await.unwrap().body.into_stream();
     for text in ["one", "two", "three"] {
         say.send(text).unwrap();
-        let heard = timeout(LONG, came.body.next()).await.unwrap().unwrap().unwrap();
+        let heard = timeout(LONG, came.next()).await.unwrap().unwrap().unwrap();
         assert!(matches!(heard, Chunk::Data(data) if data == text));
     }
     drop(say);
-    assert!(timeout(LONG, came.body.next()).await.unwrap().is_none());
+    assert!(timeout(LONG, came.next()).await.unwrap().is_none());
 }
 
 #[tokio::test]
@@ -231,7 +231,7 @@ async fn slow_readers_do_not_block_others_on_the_connection() {
         unread.push(ask(&outbound, &stage, Body::Empty).await.unwrap());
     }
     let mut small = to_origin(Method::GET, "/", Body::Empty);
-    small.headers.insert("x-small", "1".parse().unwrap());
+    small.headers.edit().insert("x-small", "1".parse().unwrap());
     let came = timeout(LONG, outbound.fetch(&stage.origin, small)).await.unwrap().unwrap();
     assert_eq!(content(came).await.0, "abc");
     assert_eq!(stage.connections.load(SeqCst), 1);

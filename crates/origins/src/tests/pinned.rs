@@ -66,10 +66,10 @@ async fn ask(outbound: &Outbound, stage: &Stage, id: Option<u64>, token: Option<
     let connection = id.map(|id| ViewerConnection { id, viewer });
     let mut request = OriginRequest { connection, ..to_origin(Method::GET, "/", Body::Empty) };
     if let Some(token) = token {
-        request.headers.insert("authorization", format!("NTLM {token}").parse().unwrap());
+        request.headers.edit().insert("authorization", format!("NTLM {token}").parse().unwrap());
     }
     let came = outbound.fetch(&stage.origin, request).await.unwrap();
-    read_all(Body::Stream { stream: came.body, bytes: None }).await.0
+    read_all(came.body).await.0
 }
 
 #[tokio::test]

@@ -114,7 +114,7 @@ fn request(host: &str) -> OriginRequest {
 
 async fn ask(outbound: &Outbound, origin: &Origin, host: &str) -> Result<(), OriginError> {
     let came = timeout(LONG, outbound.fetch(origin, request(host))).await.unwrap()?;
-    read_all(Body::Stream { stream: came.body, bytes: None }).await;
+    read_all(came.body).await;
     Ok(())
 }
 
@@ -318,7 +318,7 @@ async fn a_websocket_goes_through_tls() {
     let request = OriginRequest { websocket: Some(sent), ..request("shop.example") };
     let came = Outbound::new().fetch(&stage.origin, request).await.unwrap();
     assert_eq!(came.status, StatusCode::SWITCHING_PROTOCOLS);
-    let (content, _, error) = read_all(Body::Stream { stream: came.body, bytes: None }).await;
+    let (content, _, error) = read_all(came.body).await;
     assert_eq!((content.as_str(), error), ("hi abc", None));
 }
 

@@ -27,9 +27,9 @@ async fn survives(parts: [&'static str; 2], accept: &str, seconds: [Option<u32>;
     .await;
     [stage.origin.stream_idle_timeout_seconds, stage.origin.long_poll_timeout_seconds] = seconds;
     let mut request = request("/");
-    request.headers.insert("accept", accept.parse().unwrap());
+    request.headers.edit().insert("accept", accept.parse().unwrap());
     let Ok(came) = Outbound::new().fetch(&stage.origin, request).await else { return false };
-    read_all(Body::Stream { stream: came.body, bytes: None }).await.2.is_none()
+    read_all(came.body).await.2.is_none()
 }
 
 #[tokio::test]

@@ -114,7 +114,7 @@ pub(super) fn to_origin(method: Method, target: &str, body: Body) -> ports::Orig
         host: model::Authority::parse("shop.example").unwrap(),
         forwarded_host: None,
         target: target.into(),
-        headers: HeaderMap::new(),
+        headers: HeaderMap::new().into(),
         body,
         websocket: None,
         interim: None,

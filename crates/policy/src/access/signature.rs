@@ -13,6 +13,7 @@ use base64::engine::general_purpose::STANDARD;
 use http::HeaderMap;
 use http::header::COOKIE;
 use model::Path;
+use model::RequestHeaders;
 
 use super::NoAccess;
 use super::resource::Url;
@@ -183,7 +184,7 @@ pub fn unsigned(path: &Path) -> Path {
 }
 
 /// Removes the cookies with a signature.
-pub fn hide_cookies(headers: &mut HeaderMap) {
+pub fn hide_cookies(headers: &mut RequestHeaders) {
     if headers.contains_key(COOKIE) {
         cookies::retain(headers, |cookie| !is_signed_cookie(cookie.name));
     }
@@ -214,7 +215,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::testing::fields;
+    use crate::testing::{fields, sent_fields};
 
     const HOST: &str = "x.example";
     const VIEWER: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
@@ -250,9 +251,9 @@ mod tests {
         let cookies = format!("cookie:a=1; CloudFront-{cookies}");
         let (_, found) = claim("/a?b", &cookies).unwrap();
         assert_eq!(found.policy, policy);
-        let mut headers = fields(&cookies);
+        let mut headers = sent_fields(&cookies);
         hide_cookies(&mut headers);
-        assert_eq!(headers, fields("cookie:a=1"));
+        assert_eq!(headers, sent_fields("cookie:a=1"));
         assert_eq!(claim("/a?Expires=20", &cookies), Err(NoAccess::MissingKey));
     }
 

@@ -26,7 +26,7 @@ fn under(policy: &CachePolicy, path: &str, headers: &str) -> CacheKey {
     let kept = attributes(policy, "shop.example", path);
     let behavior =
         CacheBehavior { cache_policy: policy.clone(), ..CacheBehavior::to_origin("main") };
-    key(&behavior, &kept, &fields(headers))
+    key(&behavior, &kept, &fields(headers).into())
 }
 
 /// Whether two requests, each a path and its fields, are one object.
@@ -46,7 +46,7 @@ fn equivalent_urls_share_a_key_and_others_do_not() {
             distribution: distribution.parse().unwrap(),
             ..attributes(&policy, host, path)
         };
-        key(&behavior, &kept, &HeaderMap::new())
+        key(&behavior, &kept, &RequestHeaders::default())
     };
     let one = of("shop", "shop.example", "/a?b=c");
     assert_eq!(of("shop", "SHOP.example:443", "/x/../%61?b=c"), one);
@@ -238,7 +238,7 @@ proptest! {
             ..CacheBehavior::to_origin("main")
         };
         let kept = attributes(&policy, "shop.example", &sent.path);
-        let mut headers = fields(&sent.headers());
+        let mut headers = fields(&sent.headers()).into();
         let at_the_edge = key(&behavior, &kept, &headers);
         forwarded_headers(&behavior, &mut headers);
         prop_assert_eq!(key(&behavior, &kept, &headers), at_the_edge);
@@ -257,7 +257,7 @@ proptest! {
             enable_accept_encoding_gzip: true,
             ..CachePolicy::default()
         };
-        let mut headers = HeaderMap::new();
+        let mut headers = RequestHeaders::default();
         if let Ok(value) = http::HeaderValue::from_bytes(&value) {
             for name in [COOKIE, ACCEPT_ENCODING, USER_AGENT, ORIGIN, PRAGMA] {
                 headers.insert(name, value.clone());
@@ -273,7 +273,8 @@ proptest! {
             let (distribution, path) = (&distribution(Vec::new()), &kept.path);
             let shared =
                 SharedRequest { distribution, behavior: &behavior, path, headers: &headers };
-            drop((shared.selecting(), shared.withheld(), shared.with_context()));
+            let roles: Vec<_> = headers.keys().map(shared.roles()).collect();
+            drop((shared.selecting(), roles, shared.with_context()));
             derive(&behavior, || None, &mut headers);
             Asked::of(&Method::OPTIONS, &headers);
             forwarded_headers(&behavior, &mut headers);

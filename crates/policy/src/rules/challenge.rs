@@ -2,6 +2,7 @@
 //! distribution, the viewer's address and a time, so they are valid at every edge.
 
 use http::{HeaderMap, HeaderValue};
+use model::RequestHeaders;
 use model::limits::rules::{CHALLENGE_LIFETIME, CHALLENGE_WAIT};
 use model::rule::ChallengeSettings;
 use model::{Distribution, Path, Secret, Viewer, percent};
@@ -131,6 +132,6 @@ impl Challenge<'_> {
 }
 
 /// Removes the cookie with the pass.
-pub fn remove_pass(headers: &mut HeaderMap) {
+pub fn remove_pass(headers: &mut RequestHeaders) {
     cookies::remove(headers, COOKIE);
 }

@@ -4,7 +4,7 @@
 use http::header::{self, HeaderName};
 use http::{HeaderMap, HeaderValue};
 use model::rule::Target;
-use model::{Authority, percent};
+use model::{Authority, RequestHeaders, percent};
 
 use super::Request;
 use crate::proxies::tell_arrival;
@@ -18,10 +18,12 @@ pub fn headers(request: &Request<'_>) -> HeaderMap {
             || [header::RANGE, header::TRAILER, header::ACCEPT_ENCODING].contains(name)
     };
     let kept = request.headers.iter().filter(|(name, _)| !is_left_out(name));
-    let mut headers: HeaderMap = kept.map(|(name, value)| (name.clone(), value.clone())).collect();
+    let mut headers: RequestHeaders =
+        kept.map(|(name, value)| (name.clone(), value.clone())).collect();
     super::headers::remove_identity(request.distribution, &mut headers);
     super::challenge::remove_pass(&mut headers);
     tell_arrival(Some(request.viewer), (request.scheme, None), &mut headers);
+    let mut headers = headers.into_map();
     for (name, value) in [
         ("x-forwarded-method", request.method.to_string()),
         ("x-forwarded-uri", request.path.to_string()),

@@ -8,7 +8,7 @@ use base64::prelude::BASE64_STANDARD_NO_PAD as BASE64;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use model::key::{KeyHasher, Place};
 use model::rule::{HeaderChanges, Mode};
-use model::{CacheKey, Distribution};
+use model::{CacheKey, Distribution, RequestHeaders};
 
 /// Words: `NAME=BASE64` for each header, after `credentials` if the request counts as having some.
 pub const PACKED: HeaderName = HeaderName::from_static("x-forwarded-shoal-rules");
@@ -56,6 +56,12 @@ pub fn pack<'a>(
             HeaderValue::try_from(words.join(" ")).expect("tokens and Base64 are printable");
         headers.insert(PACKED, packed);
     }
+}
+
+/// Whether [`unpack`] has anything to do.
+#[inline]
+pub fn is_packed(headers: &RequestHeaders) -> bool {
+    headers.contains_key(UNKNOWN_VIEWER) || headers.contains_key(PACKED)
 }
 
 /// Removes the headers of this module from a request to an origin, and adds those that were packed.

@@ -4,6 +4,7 @@ use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use http::header::AUTHORIZATION;
 use http::{HeaderMap, HeaderValue};
+use model::RequestHeaders;
 use model::limits::rules::JWT_LEEWAY;
 use model::rule::{Jwt, JwtAlgorithm};
 use serde::Deserialize;
@@ -80,7 +81,7 @@ pub fn read(settings: &Jwt, headers: &HeaderMap, now: u64) -> Result<Token, JwtE
 }
 
 /// Removes the token from a request.
-pub fn remove(settings: &Jwt, headers: &mut HeaderMap) {
+pub fn remove(settings: &Jwt, headers: &mut RequestHeaders) {
     if basic::token(headers, "bearer").is_some() {
         headers.remove(AUTHORIZATION);
     }

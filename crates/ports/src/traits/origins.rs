@@ -9,6 +9,7 @@ use model::{Authority, Origin, Party};
 
 use crate::body::{Body, BodyStream};
 use crate::connection::ViewerConnection;
+use crate::origin_headers::OriginHeaders;
 
 /// Called with every interim response for the viewer (RFC 9110 §15.2).
 pub type Interim = Arc<dyn Fn(StatusCode, HeaderMap) + Send + Sync>;
@@ -26,7 +27,7 @@ pub struct OriginRequest {
     /// Path and query.
     pub target: String,
     /// End-to-end header fields.
-    pub headers: HeaderMap,
+    pub headers: OriginHeaders,
     /// The body.
     pub body: Body,
     /// What the origin gets through the WebSocket that it is asked for, if it is. Then it answers
@@ -41,16 +42,14 @@ pub struct OriginRequest {
     pub connection: Option<ViewerConnection>,
 }
 
-/// An origin's response: the final head, then the body as a stream.
+/// An origin's response: the final head, and the body.
 pub struct OriginAnswer {
     /// Final status.
     pub status: StatusCode,
     /// Header fields as received, hop-by-hop ones included.
     pub headers: HeaderMap,
-    /// The size of the body in bytes, if the head states it.
-    pub body_bytes: Option<u64>,
-    /// The body.
-    pub body: BodyStream,
+    /// The body. It is whole if it is small, and has arrived with the head.
+    pub body: Body,
 }
 
 /// Why an origin did not respond.

@@ -305,11 +305,18 @@ impl<'a> Judge<'a> {
                 self.confirmed_at.map(Proof::at)
             }
         };
-        let proofs = [Some(own), by_lease, by_voters].into_iter().flatten();
-        let proof = proofs.min_by_key(|proof| proof.age_at(self.now)).unwrap_or(own);
+        let mut best = (own.age_at(self.now), own);
+        for proof in [by_lease, by_voters].into_iter().flatten() {
+            let age = proof.age_at(self.now);
+            if age < best.0 {
+                best = (age, proof);
+            }
+        }
+        let (age, proof) = best;
         let vouched_until = self.known.valid_until.unwrap_or(Moment::START);
         // A slow origin's response may take a whole recheck to arrive; it gets another to be sent.
-        let runs_from = if self.is_spent(proof) { Proof::at(self.now) } else { proof };
+        let is_spent = age > self.known.state.times().recheck();
+        let runs_from = if is_spent { Proof::at(self.now) } else { proof };
         ServePermit { judged_at, proof, runs_from, vouched_until, is_private: false }
     }
 

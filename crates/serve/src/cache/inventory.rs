@@ -168,7 +168,7 @@ pub fn judge(world: &World, sample: &Sample) -> Finding {
     let behavior = resolved.behavior();
     let mut headers = HeaderMap::new();
     Authority::set_port(&mut headers, sample.host.port);
-    let key = resolved.key(&headers);
+    let key = resolved.key(&headers.into());
     // The sample does not name the other parts of the key, so this copy may be another variant.
     let entry = world.store.find(&key).filter(|_| policy::is_by_url_alone(behavior));
     let Some(copy) = entry.as_deref().and_then(|entry| entry.copy()) else {

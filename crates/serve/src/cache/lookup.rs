@@ -9,8 +9,9 @@ use std::sync::Arc;
 
 use caching::{Stored, Validators, Validity, Why};
 use futures_util::future::BoxFuture;
-use http::header::{ETAG, LAST_MODIFIED, RANGE};
+use http::header::RANGE;
 use http::{HeaderName, StatusCode};
+use model::fields::Common;
 use model::policy::SetCookie;
 use model::{CacheKey, Moment};
 use ports::account::Verdict;
@@ -22,6 +23,8 @@ use crate::cache_request::{Asker, CacheBypass, CacheRequest};
 use crate::manifest::Manifest;
 use crate::world::World;
 use crate::world::load::Load;
+
+const VALIDATORS: [Common; 2] = [Common::named("etag"), Common::named("last-modified")];
 
 /// The result of a look-up, with the key of the variant that the request selects.
 pub(crate) struct Found {
@@ -90,10 +93,7 @@ impl Found {
         let head = &copy.object.head;
         let asks_strongly = || !Validators::strong(&head.headers.unpack()).is_none();
         let (validity, has_validator) = match self.gate {
-            Gate::Serve(_) => {
-                let any = [ETAG, LAST_MODIFIED].iter().any(|name| head.headers.get(name).is_some());
-                (Validity::Sound, any)
-            }
+            Gate::Serve(_) => (Validity::Sound, head.headers.has_any(&VALIDATORS)),
             Gate::Softened(_, since) => (Validity::Softened(since), asks_strongly()),
             Gate::Unproven => (Validity::Unproven, asks_strongly()),
             Gate::Old => return None,
@@ -219,9 +219,12 @@ fn select(
         entry.copy().is_some_and(|copy| is_for(copy, request, fields))
             && !slices::is_barely_begun(world, request, key, entry)
     });
-    let judge = Judge::new(world, request);
-    let gate = copy.as_deref().and_then(Entry::copy).map(|copy| judge.copy(copy));
-    let is_lenient = judge.is_lenient();
+    let judged = copy.as_deref().and_then(Entry::copy).map(|copy| {
+        let judge = Judge::new(world, request);
+        (judge.copy(copy), judge.is_lenient())
+    });
+    let is_lenient = matches!(judged, Some((_, true)));
+    let gate = judged.map(|(gate, _)| gate);
     let was_purged = matches!(gate, Some(Gate::Old));
     let copy = copy.filter(|_| !was_purged);
     let gate = gate.unwrap_or(Gate::Old);

@@ -24,7 +24,7 @@ pub(crate) enum Watched {
     #[default]
     Nothing,
     /// It is small, and only registered when it has to wait.
-    Later(Departure),
+    Later(Box<Departure>),
     /// It is registered.
     Now(Watch),
     /// It is assembled from others.

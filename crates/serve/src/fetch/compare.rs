@@ -75,7 +75,7 @@ pub(crate) fn bare(
 ) -> CacheRequest {
     let kept = fields.iter().filter(|name| !names.contains(name)).cloned();
     let mut bare = request.selecting_only(&kept.chain([ORIGIN]).collect::<Vec<_>>());
-    let headers = Arc::make_mut(&mut bare.headers);
+    let headers = &mut bare.headers;
     headers.remove(CACHE_CONTROL);
     policy::drop_credentials(request.behavior(), headers);
     CacheRequest {

@@ -47,7 +47,8 @@ impl Fetch<'_> {
         // The stored fields may depend on all headers that have selected the copy so far.
         let implicit = [&stored, &answer.head].map(|head| caching::implicit_vary(&head.headers));
         caching::set_implicit_vary(&mut head.headers, &implicit.concat());
-        let terms = self.terms(&head, answer.privacy);
+        let storability = self.request.storability(head.status, &head.headers);
+        let terms = self.terms(&head, &storability, answer.privacy);
         if let Entry::Manifest(_) = entry.as_ref() {
             terms.ok().filter(|_| caching::is_same_version(&head.headers, &stored.headers))?;
         }
@@ -83,6 +84,7 @@ impl Fetch<'_> {
             sharing,
             is_stored: true,
             revalidated: true,
+            storability: None,
             brings: Brings::Whole,
         };
         if let (Ok(terms), Sharing::Variant(key)) = (terms, sharing) {

@@ -74,7 +74,9 @@ impl Fetch<'_> {
         let is_small = part.is_whole() && part.length < SLICED_BYTES_MIN;
         let slices = (!is_small).then(|| self.slices(&whole, privacy, part)).flatten();
         if slices.is_some() || part.is_whole() && privacy != Privacy::Private {
-            (answer.head, answer.body_bytes) = (whole, Some(part.length));
+            answer.head = whole;
+            answer.body_bytes = Some(part.length);
+            answer.storability = None;
         } else if answer.source == Source::Origin && !self.has_version(&whole, part.length) {
             self.world.fills.mark_unsliceable(request.key, self.world.host.now());
         }
@@ -88,7 +90,9 @@ impl Fetch<'_> {
         let terms = match privacy {
             // The other slices are only to be had by the manifest, whatever the request says.
             Privacy::Shared => self.request.anonymous_terms(whole),
-            Privacy::Private | Privacy::Unshared | Privacy::Unknown => self.terms(whole, privacy),
+            Privacy::Private | Privacy::Unshared | Privacy::Unknown => {
+                self.terms(whole, &self.request.storability(whole.status, &whole.headers), privacy)
+            }
         };
         let is_useful = !part.slices().is_empty() && self.has_version(whole, part.length);
         terms.ok().filter(|_| is_useful).map(|terms| Slices { part, terms })
@@ -128,7 +132,7 @@ impl Fetch<'_> {
             request,
             (manifest.clone(), rank),
             part,
-            body,
+            body.into_stream(),
             share,
         );
         keep::or_lend(world, request, key, &entry);
@@ -142,6 +146,7 @@ impl Fetch<'_> {
             sharing,
             is_stored: true,
             revalidated: false,
+            storability: None,
             brings: Brings::Slices(manifest, Some(download)),
         });
         writer.complete();

@@ -78,7 +78,7 @@ pub(crate) async fn rest(
         return None;
     }
     if answered.begins_at > 0 {
-        return Some(Rest::of(&answered.head, answered.body));
+        return Some(Rest::of(&answered.head, answered.body.into_stream()));
     }
     match writer.collected() {
         Some(written) => after(answered, written).await,
@@ -109,7 +109,7 @@ fn has_strong_etag(head: &Head) -> bool {
 
 /// Skips the bytes `written` in the new body; `None` if they differ.
 async fn after(answered: Box<Answered>, written: Vec<Bytes>) -> Option<Rest> {
-    let mut body = answered.body;
+    let mut body = answered.body.into_stream();
     let mut left = Bytes::new();
     for expected in written {
         let mut expected = expected.as_ref();
@@ -130,7 +130,7 @@ async fn after(answered: Box<Answered>, written: Vec<Bytes>) -> Option<Rest> {
 }
 
 async fn after_bytes(answered: Box<Answered>, mut skip: u64) -> Option<Rest> {
-    let mut body = answered.body;
+    let mut body = answered.body.into_stream();
     loop {
         let mut chunk = next_data(&mut body).await?;
         let skipped = skip.min(chunk.len() as u64);

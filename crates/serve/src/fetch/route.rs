@@ -17,7 +17,7 @@ use model::object::Head;
 use model::{Moment, NodeName, Tier};
 use ports::account::Source;
 use ports::resolved::{Detour, version};
-use ports::{PeerAnswer, PeerError};
+use ports::{Body, PeerAnswer, PeerError};
 use wire::exchange::{Answer, AnswerHead, Failure, Mode, Privacy, Question};
 
 use crate::cache_request::{CacheBypass, CacheRequest, Occasion};
@@ -79,11 +79,12 @@ fn next_question(
     validators: Option<&Validators>,
     tier: Tier,
 ) -> Question {
-    let mut headers = request.shared_upward_headers();
-    validators.inspect(|validators| validators.add_to(Arc::make_mut(&mut headers)));
+    let mut headers = request.upward_headers();
+    validators.inspect(|validators| validators.add_to(&mut headers));
     if request.has_range() {
-        request.add_range(Arc::make_mut(&mut headers));
+        request.add_range(&mut headers);
     }
+    let headers = headers.shared();
     Question { hedge_id: route.hedge_id, ..question(world, request, headers, tier, route.mode) }
 }
 
@@ -241,14 +242,15 @@ fn verdict(
                 proof_age,
             };
             let (source, bypass) = (Source::Peer(name, tier), CacheBypass::None);
-            let (begins_at, body) = (0, answer.body);
+            let body = Body::Stream { stream: answer.body, bytes: body_bytes };
             Some(Ok(Box::new(Answered {
                 head,
                 body_bytes,
                 trail,
                 source,
                 bypass,
-                begins_at,
+                begins_at: 0,
+                storability: None,
                 privacy,
                 body,
             })))

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use caching::{Terms, Unstorable};
+use caching::{Storability, Terms, Unstorable};
 use model::object::Head;
 use model::{CacheKey, Tags};
 use ports::account::Source;
@@ -29,6 +29,8 @@ pub(super) struct Fetch<'a> {
     pub(super) expected: Option<Arc<Expected>>,
     /// The key of the origin's response, if it may be the same without the request's cookie.
     pub(super) comparable: Option<CacheKey>,
+    /// False once it is known that all headers of the response may be reused.
+    pub(super) may_withhold: bool,
 }
 
 impl Drop for Fetch<'_> {
@@ -59,14 +61,19 @@ impl Fetch<'_> {
 
     /// Whether a response may be stored, and on what terms. A copy that a higher tier shares does
     /// not depend on the credentials of this request.
-    pub(super) fn terms(&self, head: &Head, privacy: Privacy) -> Result<Terms, Unstorable> {
+    pub(super) fn terms(
+        &self,
+        head: &Head,
+        storability: &Storability,
+        privacy: Privacy,
+    ) -> Result<Terms, Unstorable> {
         if self.expected.as_ref().is_some_and(|it| !cookies::has_head(it, self.request, head)) {
             return Err(Unstorable::Cookie);
         }
         match privacy {
-            Privacy::Private => self.request.terms(head).and(Err(Unstorable::Partial)),
-            Privacy::Shared => self.request.shared_terms(head),
-            Privacy::Unshared | Privacy::Unknown => self.request.terms(head),
+            Privacy::Private => self.request.terms_by(storability).and(Err(Unstorable::Partial)),
+            Privacy::Shared => self.request.shared_terms(storability),
+            Privacy::Unshared | Privacy::Unknown => self.request.terms_by(storability),
         }
     }
 
@@ -128,7 +135,7 @@ impl Fetch<'_> {
 
     /// The head as it is stored: without the fields that must not be reused.
     pub(super) fn reusable<'a>(&self, head: &'a Head) -> Cow<'a, Head> {
-        let mut stored = match self.request.reusable(head) {
+        let mut stored = match self.may_withhold.then(|| self.request.reusable(head)).flatten() {
             Some(headers) => Cow::Owned(head.with(headers)),
             None => Cow::Borrowed(head),
         };

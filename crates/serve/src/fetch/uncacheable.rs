@@ -3,12 +3,11 @@
 //!
 //! A mark is only looked at when the cache cannot answer, so it never hides a copy.
 
-use caching::{RequestDirectives, Terms, Unstorable};
+use caching::{Storability, Terms, Unstorable};
 use http::StatusCode;
 use http::header::{AUTHORIZATION, COOKIE};
 use model::CacheKey;
 use model::limits::HIT_FOR_MISS;
-use model::object::Head;
 
 use crate::cache_request::CacheRequest;
 use crate::fetch::cookies;
@@ -76,7 +75,7 @@ pub(super) fn note(
     let says_nothing = status.is_server_error()
         || matches!(status.as_u16(), 304 | 412 | 416)
         || request.is_failed_prefetch(status)
-        || RequestDirectives::of(&request.headers).no_store;
+        || request.directives().no_store;
     match terms {
         Ok(_) | Err(Unstorable::Partial) => world.fills.shard(&key).uncacheable.clear(&mark),
         Err(Unstorable::Disabled) => {}
@@ -98,11 +97,13 @@ pub(crate) fn note_passed(
     world: &World,
     request: &CacheRequest,
     key: CacheKey,
-    head: &Head,
-    terms: Result<Terms, Unstorable>,
-) {
+    status: StatusCode,
+    storability: &Storability,
+) -> Result<Terms, Unstorable> {
+    let terms = request.terms_by(storability);
     let is_disabled = request.behavior().cache_policy.is_disabled();
-    if !is_disabled && (terms.is_ok() || request.anonymous_terms(head).is_err()) {
-        note(world, request, key, head.status, terms);
+    if !is_disabled && (terms.is_ok() || storability.anonymous.is_err()) {
+        note(world, request, key, status, terms);
     }
+    terms
 }

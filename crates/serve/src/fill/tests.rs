@@ -31,6 +31,7 @@ fn opening(sharing: Sharing) -> Opening {
         sharing,
         is_stored: true,
         revalidated: false,
+        storability: None,
         brings: Brings::Whole,
     }
 }

@@ -70,6 +70,14 @@ impl Writer {
         opening
     }
 
+    /// Publishes the head together with the stored body.
+    pub(crate) fn open_complete(self, opening: Opening, loan: Loan) {
+        let mut inner = self.fill.lock();
+        inner.content = Content::Lent(loan);
+        inner.stage = Stage::Complete(Arc::new(opening));
+        inner.wake_readers();
+    }
+
     /// Stops collecting the body; from now on only a bounded window is held.
     pub(crate) fn stop_retaining(&self) {
         let mut inner = self.fill.lock();

@@ -3,7 +3,6 @@
 
 use std::sync::Arc;
 
-use caching::RequestDirectives;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
 use http::Method;
@@ -29,7 +28,7 @@ pub(crate) fn begin(
     let Some(Entry::Varies(Selectors { fields, .. })) = found.signpost.as_deref() else {
         return None;
     };
-    if found.copy.is_some() || RequestDirectives::of(&request.headers).no_cache {
+    if found.copy.is_some() || request.directives().no_cache {
         return None;
     }
     let (now, mut shard) = (world.host.now(), world.fills.shard(&request.key));

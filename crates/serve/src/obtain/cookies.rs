@@ -4,7 +4,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use caching::RequestDirectives;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
 use http::header::COOKIE;
@@ -36,7 +35,7 @@ pub(super) fn begin(
     let fields = lookup::selectors(world, &request.key);
     let mut shard = world.fills.shard(&found.key);
     let known = shard.cookies.get(&found.key, now)?.clone();
-    if RequestDirectives::of(&request.headers).no_cache
+    if request.directives().no_cache
         || !policy::beyond_the_key(request.behavior(), &request.headers).contains_key(COOKIE)
     {
         return None;

@@ -5,10 +5,10 @@
 //! the request is repeated with it. The cache remembers these names, so that happens once per URL.
 
 use caching::Vary;
-use http::header::VARY;
+use http::header::{VARY, VIA};
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use model::limits::VARY_FIELDS_MAX;
-use policy::Behalf;
+use policy::{Behalf, Role};
 use ports::{OriginAnswer, OriginError};
 
 use crate::cache::{keep, lookup};
@@ -20,33 +20,38 @@ use crate::world::World;
 /// each time, its response counts as `Vary: *`.
 const ASKS_MAX: usize = 3;
 
-/// Sends `outgoing`, a `GET` without content, for `request`.
+/// Sends `outgoing`, a `GET` without content, for `request`. Also returns the names of the headers
+/// that select the response, as `SharedRequest::selecting` does.
 pub(crate) async fn ask(
     world: &World,
     request: &CacheRequest,
     outgoing: Outgoing,
-) -> Result<OriginAnswer, OriginError> {
+) -> Result<(OriginAnswer, Vec<HeaderName>), OriginError> {
     if outgoing.behalf == Behalf::OneViewer {
-        return origin::send(world, &request.resolved, outgoing).await;
-    }
-    let (own, mut shown) = withheld(world, request);
-    for asks_left in (0..ASKS_MAX).rev() {
-        let outgoing = without(request, &outgoing, &own, &shown);
         let answer = origin::send(world, &request.resolved, outgoing).await?;
+        return Ok((answer, request.shared().selecting()));
+    }
+    let mut shown = looked_at(request, &lookup::selectors(world, &request.key));
+    for asks_left in (0..ASKS_MAX).rev() {
+        let mut sent = outgoing.again().expect("a GET without content may be repeated");
+        let selecting = withhold(request, &mut sent, &shown);
+        let answer = origin::send(world, &request.resolved, sent).await?;
         let named = match caching::vary(&answer.headers) {
             // A 304 need not repeat the `Vary` of its 200.
-            Vary::None if answer.status == StatusCode::NOT_MODIFIED => return Ok(answer),
-            Vary::Any => return Ok(answer),
-            Vary::None => Vec::new(),
-            Vary::Fields(fields) => fields,
+            Vary::None if answer.status == StatusCode::NOT_MODIFIED => None,
+            Vary::Any => None,
+            Vary::None => Some(Vec::new()),
+            Vary::Fields(fields) => Some(fields),
         };
-        let looked_at = looked_at(&own, &named);
+        let Some(named) = named else { return Ok((answer, selecting)) };
+        let looked_at = looked_at(request, &named);
         // An answer that cannot be stored is good as it is: only its own viewer gets it.
-        if looked_at == shown || request.terms_of(answer.status, &answer.headers).is_err() {
-            return Ok(answer);
+        let terms = || request.terms_by(&request.storability(answer.status, &answer.headers));
+        if looked_at == shown || terms().is_err() {
+            return Ok((answer, selecting));
         }
         if asks_left == 0 {
-            return Ok(varying_by_anything(answer));
+            return Ok((varying_by_anything(answer), selecting));
         }
         remember(world, request, named);
         shown = looked_at;
@@ -55,51 +60,69 @@ pub(crate) async fn ask(
 }
 
 /// What [`ask`] sends first.
-pub(super) fn first(world: &World, request: &CacheRequest, outgoing: Outgoing) -> Outgoing {
-    if outgoing.behalf == Behalf::OneViewer {
-        return outgoing;
+pub(super) fn first(world: &World, request: &CacheRequest, mut outgoing: Outgoing) -> Outgoing {
+    if outgoing.behalf == Behalf::Everybody {
+        let shown = looked_at(request, &lookup::selectors(world, &request.key));
+        withhold(request, &mut outgoing, &shown);
     }
-    let (own, shown) = withheld(world, request);
-    without(request, &outgoing, &own, &shown)
+    outgoing
 }
 
-/// The names of the viewer's own headers, and of those that the origin is known to use.
-fn withheld(world: &World, request: &CacheRequest) -> (Vec<HeaderName>, Vec<HeaderName>) {
-    let own = request.shared().withheld();
-    let shown = looked_at(&own, &lookup::selectors(world, &request.key));
-    (own, shown)
-}
-
-/// Those of the viewer's own fields that are named in `fields`, and may be sent.
-fn looked_at(own: &[HeaderName], fields: &[HeaderName]) -> Vec<HeaderName> {
-    fields.iter().filter(|name| own.contains(name) && **name != policy::CONTEXT).cloned().collect()
-}
-
-/// `outgoing` without the viewer's own fields, except those in `shown`.
-fn without(
-    request: &CacheRequest,
-    outgoing: &Outgoing,
-    own: &[HeaderName],
-    shown: &[HeaderName],
-) -> Outgoing {
-    let mut headers = HeaderMap::with_capacity(outgoing.headers.len());
-    for (name, value) in outgoing.headers.iter() {
-        if !own.contains(name) || shown.contains(name) {
-            headers.append(name, value.clone());
-        }
-    }
-    policy::drop_viewer_via(request.behavior(), &mut headers);
-    let again = outgoing.again().expect("a GET without content may be repeated");
-    Outgoing { headers: headers.into(), ..again }
-}
-
-/// Makes the `response` say which headers select it besides those in its `Vary`: those that the
-/// origin got, and those that select other copies of the resource, so that these are still found.
-pub(super) fn add_implicit_vary(world: &World, request: &CacheRequest, response: &mut HeaderMap) {
+/// Those of `fields` that `request` has, and that are withheld unless the origin names them.
+fn looked_at(request: &CacheRequest, fields: &[HeaderName]) -> Vec<HeaderName> {
     let shared = request.shared();
-    let (mut names, mut known) = (shared.selecting(), lookup::selectors(world, &request.key));
+    let is_withheld = |name: &&HeaderName| {
+        request.headers.contains_key(*name)
+            && **name != policy::CONTEXT
+            && shared.roles()(name) == Role::Withheld
+    };
+    fields.iter().filter(is_withheld).cloned().collect()
+}
+
+/// Removes the withheld headers from `outgoing`, except those in `shown`. Returns the names of those
+/// that select, so that no role is looked up twice.
+fn withhold(
+    request: &CacheRequest,
+    outgoing: &mut Outgoing,
+    shown: &[HeaderName],
+) -> Vec<HeaderName> {
+    let shared = request.shared();
+    let role_of = shared.roles();
+    let mut selecting = Vec::new();
+    let mut has_context = false;
+    outgoing.headers.remove_where(|name| match role_of(name) {
+        Role::Shared => false,
+        Role::Withheld => !shown.contains(name),
+        Role::Selecting => {
+            selecting.extend((selecting.last() != Some(name)).then(|| name.clone()));
+            false
+        }
+        Role::Context => {
+            has_context = true;
+            false
+        }
+    });
+    selecting.extend(has_context.then_some(policy::CONTEXT));
+    // A viewer may have written it.
+    if request.behavior().origin_request_policy.headers_select() {
+        outgoing.headers.remove(&VIA);
+    }
+    selecting
+}
+
+/// Makes the `response` say which headers select it besides those in its `Vary`: the `names` that
+/// the origin got, and those that select other copies of the resource, so that these are still
+/// found. Returns whether there are any.
+pub(super) fn add_implicit_vary(
+    world: &World,
+    request: &CacheRequest,
+    mut names: Vec<HeaderName>,
+    response: &mut HeaderMap,
+) -> bool {
+    let shared = request.shared();
+    let mut known = lookup::selectors(world, &request.key);
     if names.is_empty() && known.is_empty() {
-        return;
+        return false;
     }
     let explicit = caching::vary(response).into_fields();
     known.retain(|name| shared.may_select(name) && !names.contains(name));
@@ -108,6 +131,7 @@ pub(super) fn add_implicit_vary(world: &World, request: &CacheRequest, response:
     }
     names.retain(|name| !explicit.contains(name));
     caching::set_implicit_vary(response, &names);
+    true
 }
 
 /// Stores the `Vary` fields at once, for the requests that come before the response.

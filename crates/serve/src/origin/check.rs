@@ -15,9 +15,11 @@ use control::State;
 use futures_util::future::{BoxFuture, pending, select};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
-use http::{HeaderMap, Method};
+use http::Method;
 use model::limits::origins::CHECKS_MAX;
-use model::{Attributes, CacheKey, Distribution, Host, Moment, Origin, Party, Path};
+use model::{
+    Attributes, CacheKey, Distribution, Host, Moment, Origin, Party, Path, RequestHeaders,
+};
 use placement::Shields;
 use policy::Scheme;
 use ports::resolved::Resolved;
@@ -136,10 +138,11 @@ pub(super) async fn ask(
     let resolved = Resolved::of(distribution.clone(), Arc::new(attributes));
     // A check is no long poll.
     let origin = &Origin { long_poll_timeout_seconds: None, ..origin.clone() };
-    let outgoing = own_request(method, HeaderMap::new());
-    let mut answer = exchange::with(world, &resolved, origin, outgoing, purpose).await.ok()?;
+    let outgoing = own_request(method, RequestHeaders::default());
+    let answer = exchange::with(world, &resolved, origin, outgoing, purpose).await.ok()?;
     let took = world.host.now().since(began);
-    while let Some(Ok(_)) = answer.body.next().await {}
+    let mut body = answer.body.into_stream();
+    while let Some(Ok(_)) = body.next().await {}
     Some(took)
 }
 
@@ -149,14 +152,14 @@ pub async fn works(world: &World, resolved: &Resolved, arrival: (Scheme, Option<
     if resolved.behavior().fixed_response.is_some() {
         return true;
     }
-    let mut headers = HeaderMap::new();
+    let mut headers = RequestHeaders::default();
     policy::tell_arrival(None, arrival, &mut headers);
     let answer = super::send(world, resolved, own_request(Method::GET, headers)).await;
     answer.is_ok_and(|answer| !answer.status.is_server_error())
 }
 
-fn own_request(method: Method, headers: HeaderMap) -> Outgoing {
-    Outgoing::new(method, headers.into(), Party::NOBODY)
+fn own_request(method: Method, headers: RequestHeaders) -> Outgoing {
+    Outgoing::new(method, headers, Party::NOBODY)
 }
 
 /// Notes changes of the roster, and lets requests continue whose turn has come by them.

@@ -44,8 +44,8 @@ async fn choose_and_send(world: &World, resolved: &Resolved, outgoing: Outgoing)
         return Err(OriginError::Unreachable("the distribution has no such origin".into()));
     };
     if let Some(budget) = distribution.origin_budget {
-        let is_unknown =
-            outgoing.occasion == Occasion::Wish && outgoing.headers.contains_key(UNKNOWN_VIEWER);
+        let is_unknown = outgoing.occasion == Occasion::Wish
+            && outgoing.headers.base().contains_key(UNKNOWN_VIEWER);
         let claim = if is_unknown { Claim::Unknown } else { Claim::Known };
         Box::pin(budget::take(world, &distribution.name, budget.requests_per_second, claim))
             .await?;
@@ -143,8 +143,8 @@ impl Line<'_> {
                 return self.hedged(second, outgoing).await;
             }
             // That it takes long says nothing about the origin.
-            Choice::First if may_be_quiet(first, &outgoing.headers) => {
-                first.head_timeout(&outgoing.headers)
+            Choice::First if may_be_quiet(first, outgoing.headers.base()) => {
+                first.head_timeout(outgoing.headers.base())
             }
             Choice::First => standing.substitute_after(host.now()),
             Choice::FirstThenBoth(patience) => patience,
@@ -176,7 +176,7 @@ impl Line<'_> {
     ) -> impl Future<Output = Answered> + 'a {
         // A request that only waits for its turn gains nothing from a second one.
         let may_hedge = origin.hedge
-            && !may_be_quiet(origin, &outgoing.headers)
+            && !may_be_quiet(origin, outgoing.headers.base())
             && !self.world.standings.limits.is_reached(origin);
         match may_hedge {
             true => Either::Left(Box::pin(self.twice_if_late(origin, outgoing))),

@@ -1,14 +1,12 @@
 //! One request to one origin, and what it says about that origin.
 
 use std::sync::Arc;
-use std::task::{Poll, ready};
 
 use flow::{Change, Fault};
-use futures_util::{StreamExt, stream};
 use http::StatusCode;
 use model::{Authority, Origin};
 use ports::resolved::Resolved;
-use ports::{BodyStream, Host, Journal, OriginAnswer, OriginError, OriginReport};
+use ports::{Body, Host, Journal, OriginAnswer, OriginError, OriginReport};
 
 use crate::origin::outgoing::Outgoing;
 use crate::origin::response::Changes;
@@ -46,7 +44,7 @@ pub(crate) async fn with(
     let requested = origin
         .access
         .is_some()
-        .then(|| Authority::requested(&resolved.asked.host, &outgoing.headers));
+        .then(|| Authority::requested(&resolved.asked.host, outgoing.headers.base()));
     let mut request = outgoing.address(world, origin, resolved);
     let confined = requested.map_or(Ok(()), |requested| {
         signing::confine(world, resolved, origin, &requested, &mut request)
@@ -78,9 +76,12 @@ pub(crate) async fn with(
             slot.get_or_init(|| (answer.status, answer.headers.clone()));
         }
         changes.apply(world, answer.status, &mut answer.headers);
-        let (host, journal) = (world.host.clone(), world.journal.clone());
-        let watch = Watch { host, journal, under_way, _place: place };
-        OriginAnswer { body: watch.over(answer.body), ..answer }
+        if let Body::Stream { .. } = answer.body {
+            let host = world.host.clone();
+            let watch = Watch { host, journal: world.journal.clone(), under_way, _place: place };
+            answer.body = answer.body.holding(watch, Watch::broke_off);
+        }
+        answer
     })
 }
 
@@ -107,19 +108,6 @@ struct Watch {
 }
 
 impl Watch {
-    fn over(self, mut body: BodyStream) -> BodyStream {
-        let mut watch = Some(self);
-        Box::pin(stream::poll_fn(move |context| {
-            let piece = ready!(body.poll_next_unpin(context));
-            match (&piece, &watch) {
-                (Some(Err(_)), Some(watch)) => watch.broke_off(),
-                (Some(_), _) => {}
-                (None, _) => watch = None,
-            }
-            Poll::Ready(piece)
-        }))
-    }
-
     fn broke_off(&self) {
         let (now, dice) = (self.host.now(), self.host.dice() as u64);
         let standing = self.under_way.standing();

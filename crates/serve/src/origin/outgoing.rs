@@ -2,25 +2,30 @@
 
 use std::sync::Arc;
 
+use arrayvec::ArrayString;
 use caching::{CDN_LOOP, Passage};
 use http::header::VIA;
-use http::{HeaderMap, HeaderValue, Method};
-use model::url::{RAW_QUERY, with_raw_query};
-use model::{Authority, Distribution, Origin, Party};
+use http::{HeaderValue, Method};
+use model::limits::NAME_BYTES_MAX;
+use model::origin::OriginProtocolPolicy;
+use model::url::{RAW_QUERY, VIEWER_PORT, with_raw_query};
+use model::{Authority, Distribution, Origin, Party, RequestHeaders};
 use policy::Behalf;
 use ports::account::OriginalHead;
 use ports::resolved::Resolved;
-use ports::{Body, BodyStream, Interim, OriginRequest, ViewerConnection};
+use ports::{Body, BodyStream, Interim, OriginHeaders, OriginRequest, ViewerConnection};
 
 use crate::cache_request::Occasion;
 use crate::world::World;
+
+const VIA_BYTES_MAX: usize = "1.1 ".len() + NAME_BYTES_MAX + ".shoal".len();
 
 /// A request that is being sent to an origin.
 pub struct Outgoing {
     /// The method.
     pub method: Method,
     /// End-to-end header fields of the viewer, which repetitions share.
-    pub headers: Arc<HeaderMap>,
+    pub headers: OriginHeaders,
     /// The body.
     pub body: Body,
     /// What the origin gets through the WebSocket that it is asked for, if it is.
@@ -41,10 +46,10 @@ pub struct Outgoing {
 
 impl Outgoing {
     /// A request without a body, for one viewer.
-    pub fn new(method: Method, headers: Arc<HeaderMap>, party: Party) -> Outgoing {
+    pub fn new(method: Method, headers: RequestHeaders, party: Party) -> Outgoing {
         Outgoing {
             method,
-            headers,
+            headers: headers.into(),
             body: Body::Empty,
             websocket: None,
             interim: None,
@@ -81,7 +86,8 @@ impl Outgoing {
 
     /// Whether it reaches `origin` with TLS.
     pub(super) fn uses_tls(&self, origin: &Origin) -> bool {
-        origin.uses_tls(policy::came_with_tls(&self.headers))
+        let follows = origin.protocol_policy == OriginProtocolPolicy::MatchViewer;
+        origin.uses_tls(follows && policy::came_with_tls(self.headers.base()))
     }
 
     /// Addresses the request with the URL that `origin` uses, adds the origin's own header fields,
@@ -93,31 +99,39 @@ impl Outgoing {
         resolved: &Resolved,
     ) -> OriginRequest {
         let tls = self.uses_tls(origin);
-        let Outgoing { method, headers, body, websocket, interim, party, behalf, .. } = self;
-        let mut headers = Arc::unwrap_or_clone(headers);
-        headers.append(VIA, via(world));
+        let Outgoing { method, mut headers, body, websocket, interim, party, behalf, .. } = self;
         let Resolved { distribution, asked, .. } = resolved;
-        let requested = Authority::requested(&asked.host, &headers);
-        Authority::set_port(&mut headers, None);
-        let is_raw = headers.remove(&RAW_QUERY).is_some();
-        headers.append(&CDN_LOOP, passage(world, distribution).field_value());
-        if resolved.behavior().esi {
-            policy::esi::announce(&mut headers);
-        }
+        let requested = match headers.base().may_have(&VIEWER_PORT) {
+            true => Authority::requested(&asked.host, headers.base()),
+            false => Authority { host: asked.host.clone(), port: None },
+        };
+        let is_raw = headers.base().contains_key(&RAW_QUERY);
+        let is_packed = policy::rules::headers::is_packed(headers.base());
+        headers.remove(&VIEWER_PORT);
+        headers.remove(&RAW_QUERY);
         if resolved.behavior().prefetch_segments {
-            headers.remove(policy::prefetch::PREFETCH);
+            headers.remove(&policy::prefetch::PREFETCH);
+        }
+        headers.append(VIA, via(world));
+        headers.append(CDN_LOOP.clone(), passage(world, distribution).field_value());
+        if resolved.behavior().esi {
+            policy::esi::announce(headers.edit());
         }
         if distribution.cloudfront_headers {
-            policy::cloudfront::mark_request(&world.name, &mut headers);
+            policy::cloudfront::mark_request(&world.name, headers.edit());
         }
-        policy::rules::headers::unpack(distribution, &mut headers);
+        if is_packed {
+            policy::rules::headers::unpack(distribution, headers.edit());
+        }
         for custom in &origin.custom_headers {
-            headers.insert(custom.name.as_header(), custom.value.reveal().as_header().clone());
+            let value = custom.value.reveal().as_header().clone();
+            headers.edit().insert(custom.name.as_header(), value);
         }
         let resource = policy::resource(distribution, &asked.path);
         let target = policy::forwarded_target(resolved.behavior(), behalf, &resource);
         let below = origin.origin_path.as_ref().map_or("", |path| path.as_str());
-        let target = [below, target.as_str()].concat();
+        let target =
+            String::with_capacity(below.len() + target.as_str().len()) + below + target.as_str();
         let target = if is_raw { with_raw_query(target) } else { target };
         let host = resolved.behavior().host_for(origin, &requested);
         let is_shared = distribution.shared_host(resolved.behavior()).is_some();
@@ -148,12 +162,17 @@ pub fn passage(world: &World, distribution: &Distribution) -> Passage {
 /// The `Via` of this node (RFC 9110 §7.6.3). The mesh counts as one gateway, named after the node
 /// that responds.
 pub(crate) fn via(world: &World) -> HeaderValue {
-    HeaderValue::try_from(via_text(world)).expect("a node name is a DNS label")
+    HeaderValue::from_str(&via_text(world)).expect("a node name is a DNS label")
 }
 
 /// The same as text.
-pub(crate) fn via_text(world: &World) -> String {
-    ["1.1 ", world.name.as_str(), ".shoal"].concat()
+#[inline]
+pub(crate) fn via_text(world: &World) -> ArrayString<VIA_BYTES_MAX> {
+    let mut text = ArrayString::new();
+    text.push_str("1.1 ");
+    text.push_str(world.name.as_str());
+    text.push_str(".shoal");
+    text
 }
 
 /// Removes hop-by-hop fields from an origin's interim responses.

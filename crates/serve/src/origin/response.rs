@@ -27,7 +27,7 @@ pub struct Changes<'a> {
 
 impl<'a> Changes<'a> {
     pub(super) fn of(outgoing: &Outgoing, origin: &'a Origin, resolved: &'a Resolved) -> Self {
-        let requested = || Authority::requested(&resolved.asked.host, &outgoing.headers);
+        let requested = || Authority::requested(&resolved.asked.host, outgoing.headers.base());
         Changes {
             origin,
             resolved,

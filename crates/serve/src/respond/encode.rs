@@ -74,7 +74,8 @@ pub(crate) fn begin(
 ) -> (Body, ServePermit) {
     let key = key(request, &representation, coding);
     let (head, tags) = (representation.head().clone(), representation.tags().clone());
-    let terms = request.shared_terms(&head).ok().filter(|_| representation.is_shared());
+    let storability = request.storability(head.status, &head.headers);
+    let terms = request.shared_terms(&storability).ok().filter(|_| representation.is_shared());
     let (plain, permit) = assemble::body(world, request, representation, Cut::Whole);
     let stream = stream(world, plain.into_stream(), coding);
     let Some(terms) = terms else {
@@ -90,6 +91,7 @@ pub(crate) fn begin(
         sharing: Sharing::Variant(key),
         is_stored: true,
         revalidated: false,
+        storability: None,
         brings: Brings::Whole,
     };
     let mut begun = None;

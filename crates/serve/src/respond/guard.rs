@@ -48,7 +48,7 @@ pub(crate) fn guard(
     if permit.is_private() {
         return (body, Recall::default());
     }
-    let departure = Departure {
+    let departure = Box::new(Departure {
         world: world.clone(),
         attributes: request.resolved.kept.clone(),
         others: match request.resolved.has_other_urls() {
@@ -57,7 +57,7 @@ pub(crate) fn guard(
         },
         tags: tags.clone(),
         permit,
-    };
+    });
     match &body {
         Body::Empty => return (body, Recall::default()),
         Body::Whole { bytes, .. } if *bytes <= CHUNK_BYTES_MAX as u64 => {

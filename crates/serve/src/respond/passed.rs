@@ -35,8 +35,10 @@ pub fn to_viewer(
     cache_status::add_to(world, &mut head.headers, account, head.status, &trail);
     let body = match coding {
         _ if request.asked == Method::HEAD => Body::Empty,
-        Some(coding) => Body::Stream { stream: encode::stream(world, body, coding), bytes: None },
-        None => Body::Stream { stream: body, bytes: body_bytes },
+        Some(coding) => {
+            Body::Stream { stream: encode::stream(world, body.into_stream(), coding), bytes: None }
+        }
+        None => body,
     };
     Response::new(head.status, head.headers, body)
 }
@@ -57,5 +59,5 @@ pub(crate) fn to_peer(world: &World, answer: Answered, account: &mut Account) ->
         privacy: Privacy::Private,
         headers: head.headers,
     };
-    (Answer::Response(said), Body::Stream { stream: body, bytes: body_bytes })
+    (Answer::Response(said), body)
 }

@@ -1,14 +1,15 @@
 //! Prepared: the head of a plain hit, which is the stored one with a few fields patched.
 //!
 //! What a stored head needs is decided once, at its first hit, since most objects never get one.
-//! Conditions, ranges, compression, policies, functions, HTTP/2 and HTTP/3 work on a map of the
-//! fields instead. Both ways give the same fields.
+//! So is the 304 for a viewer who has its entity tag. Other conditions, ranges, compression,
+//! policies and functions work on a map of the fields instead. Both ways give the same fields.
 
 use caching::Encoding;
-use http::header::DATE;
-use http::{HeaderMap, StatusCode, Version};
+use http::header::{DATE, IF_MATCH, IF_UNMODIFIED_SINCE};
+use http::{HeaderMap, StatusCode};
 use model::fields::{Common, Patched};
 use model::object::Head;
+use model::{Fields, RequestHeaders};
 use ports::Account;
 use ports::entry::Preparation;
 
@@ -22,22 +23,39 @@ use crate::world::World;
 const ACCEPT_RANGES: Common = Common::named("accept-ranges");
 const AGE: Common = Common::named("age");
 const CACHE_STATUS: Common = Common::named("cache-status");
-const CONTENT_LENGTH: Common = Common::named("content-length");
+const ETAG: Common = Common::named("etag");
+/// The stored fields of a 304 with an entity tag, as in [`caching::not_modified_fields`].
+const OF_A_304: [Common; 8] = [
+    Common::named("cache-control"),
+    Common::named("cache-groups"),
+    Common::named("cdn-cache-control"),
+    Common::named("content-location"),
+    Common::named("date"),
+    ETAG,
+    Common::named("expires"),
+    VARY,
+];
 const TAGS: [Common; caching::TAG_FIELDS.len()] =
     [Common::named("surrogate-key"), Common::named("cache-tag")];
 const VARY: Common = Common::named("vary");
 const VIA: Common = Common::named("via");
 const X_CACHE: Common = Common::named("x-cache");
 
-/// The fields of a 200 with the whole stored body as it is, if that is the answer to `request`.
+/// The head of a 200 with the whole stored body as it is, or of a 304 in its place, if that is the
+/// answer to `request`.
 pub(super) fn head(
     world: &World,
     request: &CacheRequest,
     representation: &Representation,
     account: &Account,
-) -> Option<Patched> {
-    let copy = representation.stored().filter(|_| is_plain(request, account))?;
+) -> Option<(StatusCode, Patched)> {
+    let copy = representation.stored().filter(|_| is_plain(request))?;
     let (stored, bytes) = (&copy.object.head, copy.object.body_bytes);
+    let status = match request.speaks_of_a_copy() {
+        false => StatusCode::OK,
+        true if has_same_tag(&request.headers, &stored.headers) => StatusCode::NOT_MODIFIED,
+        true => return None,
+    };
     let adds_vary = match copy.preparation(|| prepare(representation.head(), bytes)) {
         Preparation::Unfit => return None,
         Preparation::Plain => false,
@@ -54,22 +72,31 @@ pub(super) fn head(
     if adds_vary {
         head.append(VARY, "Accept-Encoding");
     }
-    head.replace(CONTENT_LENGTH, &bytes.to_string());
-    head.replace(ACCEPT_RANGES, "bytes");
-    head.replace(AGE, &stored.age_at(now).as_secs().to_string());
+    if status == StatusCode::OK {
+        head.set_length(bytes);
+        head.replace(ACCEPT_RANGES, "bytes");
+    } else {
+        head.keep_only(&OF_A_304);
+    }
+    head.set_number(AGE, stored.age_at(now).as_secs());
     head.append(VIA, &origin::via_text(world));
     head.replace(X_CACHE, cache_status::x_cache(account, stored.status));
     head.append(CACHE_STATUS, &cache_status::trail(world, request, representation, account, now));
-    Some(head)
+    Some((status, head))
+}
+
+/// Whether the `request` has the entity tag of the `stored` response, and no condition before that.
+fn has_same_tag(request: &RequestHeaders, stored: &Fields) -> bool {
+    !request.contains_key(IF_MATCH)
+        && !request.contains_key(IF_UNMODIFIED_SINCE)
+        && stored.only(ETAG).is_some_and(|etag| caching::has_tag(request, etag))
 }
 
 /// Whether no later step needs a map of the fields, which is made sooner without a patch.
-fn is_plain(request: &CacheRequest, account: &Account) -> bool {
+fn is_plain(request: &CacheRequest) -> bool {
     let behavior = request.behavior();
-    matches!(account.protocol, Some(Version::HTTP_10 | Version::HTTP_11))
-        && behavior.response_headers_policy.changes_nothing()
+    behavior.response_headers_policy.changes_nothing()
         && behavior.functions.is_none()
-        && !request.speaks_of_a_copy()
         && !request.resolved.origin_rules().has_browser_ttl()
 }
 

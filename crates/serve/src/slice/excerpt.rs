@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use caching::{ByteRange, Plan, RequestDirectives, slice_of};
+use caching::{ByteRange, Plan, slice_of};
 use futures_util::future::BoxFuture;
 use model::CacheKey;
 use model::limits::SLICE_ATTEMPTS_MAX;
@@ -57,6 +57,6 @@ pub(super) async fn open(world: &World, manifest: &Manifest, number: u64) -> Opt
 
 fn servable(world: &World, request: &CacheRequest, manifest: &Manifest) -> Option<Found> {
     let found = lookup::with(world, request, manifest)?;
-    let directives = RequestDirectives::of(&request.headers);
+    let directives = request.directives();
     (caching::plan(&directives, found.facts(world.host.now())) == Plan::Serve).then_some(found)
 }

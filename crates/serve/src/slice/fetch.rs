@@ -71,7 +71,7 @@ pub(super) async fn fetch(
     }
     writer.open(Opening { trail, source, ..opening(&manifest, number, head.clone(), bypass) });
     drop(memory);
-    let mut body = Cutter::new(body, range);
+    let mut body = Cutter::new(body.into_stream(), range);
     fill_slice(&world, &request, writer, (&manifest, number), &head, &mut body).await;
 }
 
@@ -92,6 +92,7 @@ pub(super) fn opening(
         sharing: Sharing::Variant(manifest.slice_key(number)),
         is_stored: true,
         revalidated: false,
+        storability: None,
         brings: Brings::Whole,
     }
 }

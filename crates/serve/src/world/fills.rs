@@ -1,6 +1,6 @@
 //! The fetches in progress on one node, so that requests for the same response can share one.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
@@ -33,7 +33,7 @@ pub(crate) type Place = (CacheKey, Tier, Audience);
 #[derive(Default)]
 pub(crate) struct Shard {
     /// The fetch in progress at each place.
-    pub(crate) running: HashMap<Place, Arc<Fill>>,
+    pub(crate) running: BTreeMap<Place, Arc<Fill>>,
     /// The keys whose responses cannot be shared.
     pub(crate) uncacheable: Marks<(CacheKey, Credentials), Uncacheable>,
     /// The variants whose responses may be the same with a cookie and without.

@@ -7,6 +7,7 @@
 
 pub(crate) mod limit;
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -20,12 +21,12 @@ use crate::cache_request::Occasion;
 use crate::world::standing::limit::Limits;
 
 /// A distribution, and the server that its request goes to: name, port, and whether it uses TLS.
-type Address = (DistributionName, String, u16, bool);
+type Address<'a> = (DistributionName, Cow<'a, str>, u16, bool);
 
 /// What this node has found out about origins, and how much it may ask of them.
 #[derive(Default)]
 pub struct Standings {
-    asked: Mutex<BTreeMap<Address, Arc<Standing>>>,
+    asked: Mutex<BTreeMap<Address<'static>, Arc<Standing>>>,
     /// The origins that fail at other nodes.
     hints: Mutex<BTreeMap<Mark, Fault>>,
     pub(crate) limits: Limits,
@@ -80,8 +81,8 @@ impl Standings {
     pub(crate) fn of(&self, site: &DistributionName, origin: &Origin, tls: bool) -> Arc<Standing> {
         let address = address_of(site, origin, tls);
         let mut all = lock(&self.asked);
-        if let Some(known) = all.get(&address) {
-            return known.clone();
+        if let Some(known) = find(&all, &address) {
+            return known;
         }
         if all.len() >= STANDINGS_MAX {
             make_room(&mut all);
@@ -91,7 +92,8 @@ impl Standings {
         if let Some(fault) = lock(&self.hints).get(&mark_of(&address)) {
             lock(&standing.record).breaker.warn(Moment::START, *fault);
         }
-        all.insert(address, standing.clone());
+        let (site, name, port, tls) = address;
+        all.insert((site, name.into_owned().into(), port, tls), standing.clone());
         standing
     }
 
@@ -99,8 +101,7 @@ impl Standings {
     pub fn sight(&self, site: &DistributionName, origin: &Origin, now: Moment) -> Sight {
         let mut sight = Sight::default();
         for tls in [origin.uses_tls(false), origin.uses_tls(true)] {
-            let Some(standing) = lock(&self.asked).get(&address_of(site, origin, tls)).cloned()
-            else {
+            let Some(standing) = find(&lock(&self.asked), &address_of(site, origin, tls)) else {
                 continue;
             };
             let record = &mut *lock(&standing.record);
@@ -154,19 +155,23 @@ impl Standings {
 
 /// Forgets the origins of the distributions that have at least the average number: a function can
 /// name any number of them. Those that a request uses stay, and are few.
-fn make_room(all: &mut BTreeMap<Address, Arc<Standing>>) {
+fn make_room(all: &mut BTreeMap<Address<'static>, Arc<Standing>>) {
     let mut counts = BTreeMap::<_, usize>::new();
     all.keys().for_each(|(site, ..)| *counts.entry(site.clone()).or_default() += 1);
     let average = all.len().div_ceil(counts.len().max(1));
     all.retain(|(site, ..), standing| counts[site] < average || Arc::strong_count(standing) > 1);
 }
 
-fn address_of(site: &DistributionName, origin: &Origin, tls: bool) -> Address {
-    let port = if tls { origin.https_port } else { origin.http_port };
-    (site.clone(), origin.domain_name.clone(), port, tls)
+fn find<'a>(all: &BTreeMap<Address<'a>, Arc<Standing>>, at: &Address<'a>) -> Option<Arc<Standing>> {
+    all.get(at).cloned()
 }
 
-fn mark_of((site, name, port, tls): &Address) -> Mark {
+fn address_of<'a>(site: &DistributionName, origin: &'a Origin, tls: bool) -> Address<'a> {
+    let port = if tls { origin.https_port } else { origin.http_port };
+    (site.clone(), Cow::Borrowed(&origin.domain_name), port, tls)
+}
+
+fn mark_of((site, name, port, tls): &Address<'_>) -> Mark {
     let site = site.as_str().as_bytes();
     let key = CacheKey::of(&[site, name.as_bytes(), &port.to_le_bytes(), &[u8::from(*tls)]]);
     (key.ring_point() >> 32) as Mark

@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use futures_util::{StreamExt, stream};
-use ports::{BodyStream, OriginAnswer};
+use ports::OriginAnswer;
 
 use crate::setting::Setting;
 
@@ -19,11 +18,7 @@ impl Presence {
 
     /// The same response, until whose last byte the request is in progress.
     pub(super) fn during(self, answer: OriginAnswer) -> OriginAnswer {
-        let step = |(mut body, presence): (BodyStream, Presence)| async move {
-            let piece = body.next().await?;
-            Some((piece, (body, presence)))
-        };
-        OriginAnswer { body: stream::unfold((answer.body, self), step).boxed(), ..answer }
+        OriginAnswer { body: answer.body.holding(self, |_| {}), ..answer }
     }
 }
 

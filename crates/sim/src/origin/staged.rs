@@ -3,12 +3,11 @@
 
 use std::sync::Arc;
 
-use futures_util::{StreamExt, stream};
 use http::header::CACHE_CONTROL;
 use http::{HeaderMap, HeaderValue, StatusCode};
 use model::policy::response_headers::CustomHeader;
 use model::{Distribution, FieldName, FieldValue, Host};
-use ports::{OriginAnswer, OriginError};
+use ports::{Body, OriginAnswer, OriginError};
 use serde_json::json;
 
 use super::{Origin, X_VERSION};
@@ -60,6 +59,5 @@ pub(super) async fn answer(
     headers.insert(X_VERSION, HeaderValue::from(content));
     headers.insert(X_ORIGIN, HeaderValue::try_from(name).expect("a host"));
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("max-age=600"));
-    let (status, body) = (StatusCode::OK, stream::empty().boxed());
-    Ok(OriginAnswer { status, headers, body_bytes: Some(0), body })
+    Ok(OriginAnswer { status: StatusCode::OK, headers, body: Body::Empty })
 }

@@ -20,6 +20,8 @@ pub(super) struct LinkWindows {
     number: u64,
     previous: Window,
     current: Window,
+    /// The viewers' links of the current window by tier, which every request has.
+    viewers: [LinkCounts; Tier::ALL.len()],
 }
 
 impl LinkWindows {
@@ -27,7 +29,7 @@ impl LinkWindows {
     pub(super) fn add(&mut self, account: &Account, now: u64) {
         self.advance(now);
         if account.viewer.is_some() {
-            self.count(account, End::Viewers);
+            count(&mut self.viewers[account.tier as usize], account);
         }
         match (&account.source, &account.distribution) {
             _ if account.collapsed => {}
@@ -39,11 +41,10 @@ impl LinkWindows {
 
     pub(super) fn links(&mut self, now: u64) -> Links {
         self.advance(now);
+        self.enter_viewers();
         let mut all = self.previous.clone();
         for (link, more) in &self.current {
-            let sum = all.entry(link.clone()).or_default();
-            sum.requests += more.requests;
-            sum.errors += more.errors;
+            add(all.entry(link.clone()).or_default(), more);
         }
         Links { seconds: WINDOW_SECONDS + now % WINDOW_SECONDS, links: all.into_iter().collect() }
     }
@@ -51,6 +52,7 @@ impl LinkWindows {
     fn advance(&mut self, now: u64) {
         let number = now / WINDOW_SECONDS;
         if number > self.number {
+            self.enter_viewers();
             let ended = std::mem::take(&mut self.current);
             self.previous = if number == self.number + 1 { ended } else { Window::new() };
             self.number = number;
@@ -60,11 +62,26 @@ impl LinkWindows {
     fn count(&mut self, account: &Account, end: End) {
         let link = (account.tier, end);
         if self.current.len() < LINKS_MAX || self.current.contains_key(&link) {
-            let counts = self.current.entry(link).or_default();
-            counts.requests += 1;
-            counts.errors += u64::from(account.status.is_server_error());
+            count(self.current.entry(link).or_default(), account);
         }
     }
+
+    fn enter_viewers(&mut self) {
+        let viewers = Tier::ALL.into_iter().zip(std::mem::take(&mut self.viewers));
+        for (tier, more) in viewers.filter(|(_, more)| more.requests > 0) {
+            add(self.current.entry((tier, End::Viewers)).or_default(), &more);
+        }
+    }
+}
+
+fn count(counts: &mut LinkCounts, account: &Account) {
+    counts.requests += 1;
+    counts.errors += u64::from(account.status.is_server_error());
+}
+
+fn add(sum: &mut LinkCounts, more: &LinkCounts) {
+    sum.requests += more.requests;
+    sum.errors += more.errors;
 }
 
 #[cfg(test)]

@@ -10,10 +10,10 @@ const BODY_BYTES: usize = 1024 * 1024;
 struct Large(Bytes);
 
 impl Visit for Large {
-    fn visit(&self, _: serve::Request) -> BoxFuture<'static, serve::Response> {
+    fn visit(&self, _: serve::Request) -> edge::ResponseFuture {
         let body = ports::Body::from_bytes(self.0.clone());
         let answer = serve::Response::new(http::StatusCode::OK, http::HeaderMap::new(), body);
-        async move { answer }.boxed()
+        std::future::ready(answer).left_future()
     }
 
     fn tls_terms(&self, host: &Host) -> Option<TlsTerms> {

@@ -4,6 +4,8 @@ use std::sync::OnceLock;
 
 use http::HeaderName;
 
+use super::request;
+
 /// Slots of the hash table. Each holds the place of a name in the list plus one, or zero.
 const SLOTS: usize = 256;
 
@@ -13,13 +15,14 @@ const SLOTS: usize = 256;
 pub struct NameSet<const N: usize> {
     names: [HeaderName; N],
     table: OnceLock<[u8; SLOTS]>,
+    bits: OnceLock<u32>,
 }
 
 impl<const N: usize> NameSet<N> {
     /// The set of `names`.
     pub const fn new(names: [HeaderName; N]) -> NameSet<N> {
         const { assert!(N <= SLOTS / 2, "a search ends at an empty slot") };
-        NameSet { names, table: OnceLock::new() }
+        NameSet { names, table: OnceLock::new(), bits: OnceLock::new() }
     }
 
     /// The names in their order.
@@ -31,6 +34,12 @@ impl<const N: usize> NameSet<N> {
     #[inline]
     pub fn contains(&self, name: &HeaderName) -> bool {
         self.position(name).is_some()
+    }
+
+    /// Their bits in the index of a request.
+    #[inline]
+    pub(super) fn bits(&self) -> u32 {
+        *self.bits.get_or_init(|| self.names.iter().fold(0, |all, name| all | request::bit(name)))
     }
 
     /// The place of `name` in the list.

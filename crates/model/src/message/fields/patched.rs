@@ -3,13 +3,16 @@
 //! The stored bytes are shared and stay as they are: a patch notes which names it hides, and packs
 //! what it adds. So a head can be written without building a map of it.
 
-use bytes::{BufMut, Bytes};
+use bytes::Bytes;
 use http::header::{HeaderMap, HeaderName};
 
 use super::{Fields, KNOWN, NAMES, Name, ROOM, parts, put, unpack_into};
 
 /// What a cache adds to a hit has fewer bytes.
 const ADDED_BYTES: usize = 192;
+/// Stands for all names that are not common.
+const SPELLED_NUMBER: u8 = 127;
+const CONTENT_LENGTH: Common = Common::named("content-length");
 
 /// A name that is one byte in packed form. Only fields with such names can be patched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,7 +21,7 @@ pub struct Common(u8);
 impl Common {
     /// The one that is spelled so. For constants: another name does not compile.
     pub const fn named(name: &str) -> Common {
-        const { assert!(NAMES.len() <= u128::BITS as usize, "a patch has a bit for each name") };
+        const { assert!(NAMES.len() <= SPELLED_NUMBER as usize, "a patch has a bit for each name") };
         let mut number = 0;
         while !NAMES[number].eq_ignore_ascii_case(name) {
             number += 1;
@@ -30,37 +33,84 @@ impl Common {
     pub fn as_header(self) -> &'static HeaderName {
         &KNOWN.names()[usize::from(self.0)]
     }
+
+    #[inline]
+    pub(super) fn is(self, name: &Name<'_>) -> bool {
+        matches!(name, Name::Known(number) if *number == self.0)
+    }
+}
+
+/// A set of names. A `u128` would make every response larger, by its alignment.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct Names([u64; 2]);
+
+impl Names {
+    #[inline]
+    fn insert(&mut self, Common(number): Common) {
+        self.0[usize::from(number >= 64)] |= 1 << (number % 64);
+    }
+
+    #[inline]
+    fn contains(self, Common(number): Common) -> bool {
+        self.0[usize::from(number >= 64)] & 1 << (number % 64) != 0
+    }
 }
 
 /// Stored fields as one response sends them: first those that are not hidden, then the added ones.
 #[derive(Clone, Debug)]
 pub struct Patched {
     stored: Fields,
-    /// A bit for each common name whose stored fields are left out.
-    hidden: u128,
+    /// The names whose stored fields are left out.
+    hidden: Names,
     added: Vec<u8>,
+    length: Option<u64>,
 }
 
 impl Patched {
     /// The `stored` fields, without a change yet.
     #[inline]
     pub fn of(stored: Fields) -> Patched {
-        Patched { stored, hidden: 0, added: Vec::with_capacity(ADDED_BYTES) }
+        let added = Vec::with_capacity(ADDED_BYTES);
+        Patched { stored, hidden: Names::default(), added, length: None }
     }
 
     /// Leaves out the stored fields called `name`.
     #[inline]
     pub fn hide(&mut self, name: Common) {
-        self.hidden |= 1 << name.0;
+        self.hidden.insert(name);
+    }
+
+    /// Leaves out all stored fields but those called `names`.
+    #[inline]
+    pub fn keep_only(&mut self, names: &[Common]) {
+        let mut kept = Names::default();
+        names.iter().for_each(|name| kept.insert(*name));
+        self.hidden.0.iter_mut().zip(kept.0).for_each(|(hidden, kept)| *hidden |= !kept);
+    }
+
+    /// Sets `Content-Length`.
+    #[inline]
+    pub fn set_length(&mut self, bytes: u64) {
+        self.set_number(CONTENT_LENGTH, bytes);
+        self.length = Some(bytes);
+    }
+
+    /// The `Content-Length` that was set.
+    pub fn length(&self) -> Option<u64> {
+        self.length
+    }
+
+    /// Whether the stored `Content-Length` is left out, and none was set.
+    pub fn hides_length(&self) -> bool {
+        self.length.is_none() && self.hidden.contains(CONTENT_LENGTH)
     }
 
     /// Adds a field after all others. The `value` is our own text, and must be printable ASCII.
     #[inline]
     pub fn append(&mut self, name: Common, value: &str) {
-        let is_printable = value.bytes().fold(true, |all, byte| all & matches!(byte, b' '..=b'~'));
-        assert!(is_printable, "{value:?} is not a valid header value");
-        self.added.put_u8(name.0);
-        put(&mut self.added, value.as_bytes());
+        // No reader of the fields checks them again.
+        assert!(is_printable(value.as_bytes()), "{value:?} is not a valid header value");
+        self.push(name, value);
     }
 
     /// Adds a field in place of the stored ones called `name`.
@@ -70,11 +120,17 @@ impl Patched {
         self.append(name, value);
     }
 
+    /// The same for a number.
+    #[inline]
+    pub fn set_number(&mut self, name: Common, value: u64) {
+        self.hide(name);
+        self.push(name, itoa::Buffer::new().format(value));
+    }
+
     /// The value of the first field called `name`.
     #[inline]
     pub fn get(&self, name: Common) -> Option<&[u8]> {
-        let is_named = |given: &Name<'_>| matches!(given, Name::Known(number) if *number == name.0);
-        self.parts().find(|(given, _)| is_named(given)).map(|(_, value)| value)
+        self.parts().find(|(given, _)| name.is(given)).map(|(_, value)| value)
     }
 
     /// The name and the value of each field.
@@ -94,15 +150,55 @@ impl Patched {
         headers
     }
 
+    /// Where the stored fields are in memory, which is the same in each hit of an object.
+    pub fn address(&self) -> usize {
+        self.stored.packed().as_ptr().addr()
+    }
+
+    /// A copy that does not keep the stored object in memory.
+    pub fn detached(&self) -> Patched {
+        Patched { stored: Fields(Bytes::copy_from_slice(self.stored.head())), ..self.clone() }
+    }
+
+    /// Bytes of all fields in packed form, hidden ones included.
+    pub fn packed_bytes(&self) -> usize {
+        self.stored.end() + self.added.len()
+    }
+
+    #[inline]
+    fn push(&mut self, name: Common, value: &str) {
+        self.added.push(name.0);
+        put(&mut self.added, value.as_bytes());
+    }
+
     fn parts(&self) -> impl Iterator<Item = (Name<'_>, &[u8])> {
         self.shown().chain(parts(&self.added))
     }
 
     fn shown(&self) -> impl Iterator<Item = (Name<'_>, &[u8])> {
         self.stored.parts().filter(|(name, _)| match name {
-            Name::Known(number) => self.hidden & (1 << number) == 0,
-            Name::Spelled(_) => true,
+            Name::Known(number) => !self.hidden.contains(Common(*number)),
+            Name::Spelled(_) => !self.hidden.contains(Common(SPELLED_NUMBER)),
         })
+    }
+}
+
+/// Whether all of `text` is printable ASCII. Blocks of a fixed length are checked at once.
+#[inline]
+fn is_printable(text: &[u8]) -> bool {
+    let all = |bytes: &[u8]| bytes.iter().fold(true, |all, byte| all & matches!(byte, b' '..=b'~'));
+    match text.last_chunk::<8>() {
+        Some(last) => all(last) && text.as_chunks::<8>().0.iter().all(|block| all(block)),
+        None => all(text),
+    }
+}
+
+/// Equal stored fields with equal changes, whatever the bodies that lie with them.
+impl PartialEq for Patched {
+    #[inline]
+    fn eq(&self, other: &Patched) -> bool {
+        let Patched { stored, hidden, added, length: _ } = self;
+        *hidden == other.hidden && *added == other.added && stored.head() == other.stored.head()
     }
 }
 
@@ -134,5 +230,22 @@ mod tests {
         assert_eq!(first, [Some(&b"7"[..]), Some(b"a"), None]);
         assert_eq!(patched.unpack(), HeaderMap::from_iter(expect.map(line)));
         assert_eq!(stored.unpack(), headers);
+        assert_eq!([AGE, VIA].map(|name| stored.only(name)), [None, Some(&b"a"[..])]);
+        let mut few = Patched::of(stored);
+        few.keep_only(&[VIA]);
+        assert_eq!(few.detached(), few);
+        assert_eq!(few.unpack(), HeaderMap::from_iter([line(("via", "a"))]));
+    }
+
+    #[test]
+    fn a_control_character_is_found_at_every_place() {
+        for length in 1..30 {
+            assert!(is_printable(&vec![b'a'; length]));
+            for (at, byte) in (0..length).flat_map(|at| [(at, b'\n'), (at, 0x7f)]) {
+                let mut text = vec![b'a'; length];
+                text[at] = byte;
+                assert!(!is_printable(&text), "{text:?}");
+            }
+        }
     }
 }

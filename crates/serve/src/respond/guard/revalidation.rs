@@ -42,7 +42,7 @@ pub(super) fn begin(
     let mut headers = request.upward_headers();
     headers.remove(CACHE_CONTROL);
     let request = CacheRequest {
-        headers: Arc::new(headers),
+        headers,
         since: gate::since_now(world, consistency),
         settles_for: None,
         arrived_at: world.host.now(),
