@@ -10,6 +10,7 @@ use super::workspace::{Crate, crates, fake};
 /// The libraries that crates of the pure layers may use.
 const PURE: &[&str] = &[
     "arc-swap",
+    "arrayvec",
     "base64",
     "bincode",
     "blake3",
@@ -24,6 +25,7 @@ const PURE: &[&str] = &[
     "idna",
     "imbl",
     "ipnet",
+    "itoa",
     "memchr",
     "psl",
     "quick-xml",
@@ -78,7 +80,7 @@ const CONFINED: &[(&str, &[&str])] = &[
     ("sfv", &["caching", "gateway"]),
     ("siphasher", &["model"]),
     ("sled", &["consensus"]),
-    ("time", &["model"]),
+    ("time", &["caching", "model"]),
     ("tokio-tun", &["netlink", "testbed"]),
     ("utoipa", &["admin", "manage", "model", "node", "wire"]),
     ("utoipa-axum", &["admin"]),

@@ -53,7 +53,13 @@ fn is_end_to_end(name: &HeaderName) -> bool {
 /// Whether a field called `name` always ends at this hop.
 #[inline]
 pub fn is_hop_by_hop(name: &HeaderName) -> bool {
-    HOP_BY_HOP.contains(name)
+    // Every header of a response is tested, and this is quicker than the set.
+    let is_candidate = match *name {
+        CONNECTION | TE | TRANSFER_ENCODING | UPGRADE => true,
+        _ => matches!(name.as_str().as_bytes(), [b'k', ..] | [b'p', b'r', b'o', ..]),
+    };
+    debug_assert!(is_candidate || !HOP_BY_HOP.contains(name), "{name} is no candidate");
+    is_candidate && HOP_BY_HOP.contains(name)
 }
 
 /// Sets `Content-Length`. Most responses have it already.

@@ -12,7 +12,7 @@ use ports::account::Clue;
 use serve::{CacheRequest, Refusal, Response, World};
 
 use crate::request::ViewerRequest;
-use crate::{advice, headers};
+use crate::{advice, headers, repeated};
 
 /// What becomes of a request.
 pub(crate) enum Decision {
@@ -125,9 +125,8 @@ impl Lookup {
         request: &mut ViewerRequest,
         account: &mut Account,
     ) -> Box<Lookup> {
-        let mut sent = headers::ignore_cookies(request);
+        let (mut sent, viewer) = repeated::ignore_cookies(request);
         headers::ignore_cache_control(request, &mut sent);
-        let viewer = advice::viewer(request);
         let headers = mem::take(&mut request.headers);
         let request = request.cache_request(world, headers, account.began);
         let clue = viewer.and_then(|viewer| advice::begin(world, &request, viewer, account));

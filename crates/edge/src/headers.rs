@@ -11,21 +11,26 @@ use model::policy::ViewerCacheControl;
 use model::url::{RAW_QUERY, has_raw_query};
 use model::{CacheBehavior, RequestHeaders, Viewer};
 use policy::Scheme;
+use policy::proxies::spelled;
 
 use crate::Edge;
 use crate::request::ViewerRequest;
 
-/// Adds the fields that describe the viewer.
-pub(crate) fn describe_viewer(edge: &Edge, request: &mut ViewerRequest) {
+/// Adds the fields that describe the viewer, whose `address` is the result of [`spelled`].
+pub(crate) fn describe_viewer(
+    edge: &Edge,
+    request: &mut ViewerRequest,
+    address: Option<HeaderValue>,
+) {
     let ViewerRequest { resolved, viewer, scheme, port, sent, headers, .. } = request;
-    let arrival = (*viewer, *scheme, *port);
+    let arrival = (*viewer, address, *scheme, *port);
     describe(edge, resolved.behavior(), arrival, &sent.target, headers);
 }
 
 /// The headers that `request` would have after that.
 pub(crate) fn described(edge: &Edge, request: &ViewerRequest) -> RequestHeaders {
     let mut headers = request.headers.clone();
-    let arrival = (request.viewer, request.scheme, request.port);
+    let arrival = (request.viewer, request.viewer.and_then(spelled), request.scheme, request.port);
     describe(edge, request.behavior(), arrival, &request.sent.target, &mut headers);
     headers
 }
@@ -33,12 +38,12 @@ pub(crate) fn described(edge: &Edge, request: &ViewerRequest) -> RequestHeaders 
 fn describe(
     edge: &Edge,
     behavior: &CacheBehavior,
-    (viewer, scheme, port): (Option<Viewer>, Scheme, Option<u16>),
+    (viewer, address, scheme, port): (Option<Viewer>, Option<HeaderValue>, Scheme, Option<u16>),
     target: &str,
     headers: &mut RequestHeaders,
 ) {
     policy::drop_url_overrides(behavior, headers);
-    policy::tell_arrival(viewer, (scheme, port), headers);
+    policy::tell_arrival(address, (scheme, port), headers);
     if !target.is_ascii() && has_raw_query(target) {
         headers.insert(&RAW_QUERY, HeaderValue::from_static("1"));
     }

@@ -18,6 +18,7 @@ mod rollout;
 mod rules;
 mod functions;
 mod advice;
+mod repeated;
 mod purge;
 
 // The decision.

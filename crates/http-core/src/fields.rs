@@ -34,8 +34,8 @@ static NEVER_TRAILERS: [HeaderName; 13] = [
     header::CONTENT_RANGE,
 ];
 
-/// Room in the map of a response for the fields that a node adds, so that it need not grow.
-const ADDED_FIELDS: usize = 8;
+/// Most responses have fewer fields, with those that a node adds.
+const RESPONSE_FIELDS_USUAL: usize = 24;
 
 /// The fields of `lines`, each of which ends in CRLF.
 pub fn parse(lines: &Bytes) -> Result<HeaderMap, Flaw> {
@@ -61,13 +61,10 @@ fn parse_large(
     lines: &Bytes,
     parse_name: impl Fn(&[u8]) -> Result<HeaderName, Flaw>,
 ) -> Result<HeaderMap, Flaw> {
-    let count = memchr::memchr_iter(b'\n', lines).count();
-    if count > RESPONSE_FIELDS_MAX {
-        return Err(Flaw::LargeHead);
-    }
-    let mut fields = HeaderMap::with_capacity(count + ADDED_FIELDS);
+    let mut fields = HeaderMap::with_capacity(RESPONSE_FIELDS_USUAL);
     let bytes = append_all(&mut fields, lines, parse_name)?;
-    if bytes <= RESPONSE_HEADER_BYTES_MAX { Ok(fields) } else { Err(Flaw::LargeHead) }
+    let fits = fields.len() <= RESPONSE_FIELDS_MAX && bytes <= RESPONSE_HEADER_BYTES_MAX;
+    if fits { Ok(fields) } else { Err(Flaw::LargeHead) }
 }
 
 /// Adds `lines` to `fields`, and returns the bytes of their names and values.

@@ -10,7 +10,7 @@ use edge::Edge;
 use futures_util::future::{AbortHandle, BoxFuture, abortable};
 use futures_util::{FutureExt, StreamExt};
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Version};
-use ports::{Body, BodyError, BodyStream, Chunk, Scheme};
+use ports::{Body, BodyError, BodyStream, Channel, Chunk, Scheme};
 use serve::{Headers, Request, Response};
 
 use crate::origin::Gate;
@@ -27,6 +27,7 @@ pub struct Ask {
     scheme: Scheme,
     reads: Option<Gate>,
     viewer: [u8; 4],
+    channel: Channel,
 }
 
 impl Ask {
@@ -46,7 +47,20 @@ impl Ask {
         let (headers, body, viewer) = (HeaderMap::new(), Body::Empty, [192, 0, 2, 1]);
         let (websocket, version, reads) = (None, Version::HTTP_11, None);
         let scheme = Scheme::Http;
-        Ask { method, host, target, headers, body, websocket, version, scheme, reads, viewer }
+        let channel = Channel::default();
+        Ask {
+            method,
+            host,
+            target,
+            headers,
+            body,
+            websocket,
+            version,
+            scheme,
+            reads,
+            viewer,
+            channel,
+        }
     }
 
     /// A request for a WebSocket, through which the viewer then sends `sent`.
@@ -70,6 +84,11 @@ impl Ask {
         Ask { viewer, ..self }
     }
 
+    /// Sends the request on the connection with this number.
+    pub fn on_connection(self, id: u64) -> Ask {
+        Ask { channel: Channel { id: id.try_into().ok(), ..self.channel }, ..self }
+    }
+
     /// Sends the request over HTTPS.
     pub fn over_tls(self) -> Ask {
         Ask { scheme: Scheme::Https, ..self }
@@ -88,7 +107,7 @@ impl Ask {
     /// The viewer, and the task that sends its request and reads the response.
     pub fn sent_to(self, edge: Arc<Edge>) -> (Viewer, BoxFuture<'static, ()>) {
         let Ask { method, host, target, headers, body, .. } = self;
-        let Ask { websocket, version, scheme, reads, viewer, .. } = self;
+        let Ask { websocket, version, scheme, reads, viewer, channel, .. } = self;
         let viewer = model::Viewer::at(viewer.into());
         let received = Arc::new(Mutex::new(Received::default()));
         let heard = received.clone();
@@ -99,7 +118,7 @@ impl Ask {
             version,
             method,
             scheme,
-            channel: Default::default(),
+            channel,
             secured_for: None,
             host,
             target,

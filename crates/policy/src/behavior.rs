@@ -10,6 +10,9 @@ use model::{CacheBehavior, Distribution, Path, Wildcard};
 /// The index of the behavior that covers `path`; none for the default one (see
 /// [`Distribution::behavior_at`]).
 pub fn place(distribution: &Distribution, path: &Path) -> Option<usize> {
+    if distribution.cache_behaviors.is_empty() {
+        return None;
+    }
     let path = path.without_query();
     let covers = |one: &CacheBehavior| {
         one.path_pattern.as_ref().is_some_and(|pattern| {

@@ -57,7 +57,7 @@ pub fn key(behavior: &CacheBehavior, kept: &Attributes, headers: &RequestHeaders
     if let Some(port) = headers.get(&VIEWER_PORT) {
         hasher.part(Place::Port, port.as_bytes());
     }
-    if kept.path.as_str().contains('%') && headers.contains_key(&RAW_QUERY) {
+    if headers.contains_key(&RAW_QUERY) && kept.path.as_str().contains('%') {
         hasher.part(Place::RawQuery, b"");
     }
     hasher.finish()
@@ -95,6 +95,9 @@ pub fn salted(distribution: &Distribution, behavior: &CacheBehavior, key: CacheK
 
 /// The header fields in the key.
 fn listed(policy: &CachePolicy) -> Vec<&FieldName> {
+    if policy.headers.listed().is_empty() {
+        return Vec::new();
+    }
     let mut listed: Vec<_> = policy.headers.listed().iter().collect();
     listed.sort_by_key(|name| name.as_str());
     listed.dedup();

@@ -10,7 +10,6 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use http::header::InvalidHeaderValue;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use model::policy::origin_request::ForwardedHeaders;
 use model::url::VIEWER_PORT;
@@ -82,14 +81,13 @@ pub(crate) fn begins_with(headers: &HeaderMap, viewer: Viewer) -> bool {
 }
 
 /// Sets the fields that tell the next hop the viewer's scheme, the `port` that it named unless that
-/// is the scheme's default, and its address if it asks itself. Other headers with an address get
+/// is the scheme's default, and its `address` if it asks itself. Other headers with an address get
 /// that one.
 pub fn tell_arrival(
-    viewer: Option<Viewer>,
+    address: Option<HeaderValue>,
     (scheme, port): (Scheme, Option<u16>),
     headers: &mut RequestHeaders,
 ) {
-    let address = viewer.and_then(|viewer| spelled(viewer).ok());
     let is_hearsay = |name: &HeaderName| {
         is_read_as(name, |it| is_about_arrival(it) || states_address(it))
             && name != FOR
@@ -184,11 +182,11 @@ fn overrides_url(name: &str) -> bool {
     )
 }
 
-/// The viewer's address. Every request needs it, and the standard library's way takes as long as a
-/// look-up in the cache.
-fn spelled(viewer: Viewer) -> Result<HeaderValue, InvalidHeaderValue> {
+/// The viewer's address for [`tell_arrival`]. The standard library's way takes as long as a look-up
+/// in the cache.
+pub fn spelled(viewer: Viewer) -> Option<HeaderValue> {
     let IpAddr::V4(address) = viewer.address() else {
-        return HeaderValue::try_from(viewer.to_string());
+        return HeaderValue::try_from(viewer.to_string()).ok();
     };
     let (mut text, mut end) = ([0; 16], 0);
     for part in address.octets() {
@@ -199,7 +197,7 @@ fn spelled(viewer: Viewer) -> Result<HeaderValue, InvalidHeaderValue> {
         text[end] = b'.';
         end += 1;
     }
-    HeaderValue::from_bytes(&text[..end - 1])
+    HeaderValue::from_bytes(&text[..end - 1]).ok()
 }
 
 /// The members of a list over all its lines, the last one first.
@@ -308,7 +306,7 @@ mod tests {
         );
         headers.insert(&VIEWER_PORT, HeaderValue::from(666));
         let viewer = Viewer::at([192, 0, 2, 1].into());
-        tell_arrival(Some(viewer), (Scheme::Https, Some(443)), &mut headers);
+        tell_arrival(spelled(viewer), (Scheme::Https, Some(443)), &mut headers);
         assert_eq!(headers, sent_fields("a:b|x-forwarded-for:192.0.2.1|x-forwarded-proto:https"));
     }
 }

@@ -16,7 +16,9 @@ use crate::decision::{Decision, Lookup, PassReason};
 use crate::request::{Io, Kind};
 use crate::rules::Rules;
 use crate::snapshot::Snapshot;
-use crate::{access, access_log, cloudfront, functions, headers, pass, purge, rollout, rules};
+use crate::{
+    access, access_log, cloudfront, functions, headers, pass, purge, repeated, rollout, rules,
+};
 
 const NEXT: Flow = Flow::Continue(());
 
@@ -104,7 +106,8 @@ pub(super) fn fixed_response(cx: &mut Context<'_>) -> Flow {
 }
 
 pub(super) fn headers(cx: &mut Context<'_>) -> Flow {
-    headers::describe_viewer(cx.edge, cx.request);
+    let address = cx.request.viewer.and_then(|it| repeated::address(cx.request.channel, it));
+    headers::describe_viewer(cx.edge, cx.request, address);
     rules::change_headers(cx.request);
     NEXT
 }

@@ -23,6 +23,7 @@ mod confirmed;
 mod in_flight;
 mod histories;
 mod peers;
+mod repeated;
 mod resume;
 mod uncacheable;
 mod vary;

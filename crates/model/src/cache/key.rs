@@ -68,6 +68,7 @@ pub struct KeyHasher(Vec<u8>);
 const KEY_BYTES: usize = 256;
 
 impl Default for KeyHasher {
+    #[inline]
     fn default() -> Self {
         KeyHasher(Vec::with_capacity(KEY_BYTES))
     }
@@ -83,6 +84,7 @@ impl KeyHasher {
     }
 
     /// The key of all parts.
+    #[inline]
     pub fn finish(self) -> CacheKey {
         CacheKey(blake3::hash(&self.0).into())
     }

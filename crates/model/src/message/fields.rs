@@ -212,11 +212,10 @@ impl Fields {
         self.parts().find(|(given, _)| is_named(given)).map(|(_, value)| value)
     }
 
-    /// The value of the only field called `name`; none if it is absent or repeated.
+    /// The same for a common name.
     #[inline]
-    pub fn only(&self, name: Common) -> Option<&[u8]> {
-        let mut named = self.parts().filter(|(given, _)| name.is(given));
-        named.next().filter(|_| named.next().is_none()).map(|(_, value)| value)
+    pub fn first(&self, name: Common) -> Option<&[u8]> {
+        self.parts().find(|(given, _)| name.is(given)).map(|(_, value)| value)
     }
 
     /// Whether there is a field with one of these `names`.

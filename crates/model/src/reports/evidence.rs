@@ -185,6 +185,7 @@ pub enum Obstacle {
 }
 
 /// The hash of a URL without its query.
+#[inline]
 pub fn stem(host: &Host, path: &Path) -> u64 {
     let mut hasher = SipHasher13::new();
     hasher.write(host.as_str().as_bytes());
@@ -198,11 +199,14 @@ pub fn is_sampled(stem: u64, halvings: u32) -> bool {
 }
 
 /// The first directory of a path: `/img/` of `/img/a/b.png`, and `/` of `/a.html`.
+#[inline]
 pub fn directory(path: &Path) -> &str {
-    let path = path.without_query();
-    let end = path.get(1..).and_then(|rest| rest.find('/'));
-    let directory = end.map_or("/", |end| &path[..end + 2]);
-    if directory.len() > NAME_BYTES_MAX { "/" } else { directory }
+    let path = path.as_str();
+    let mut start = path.bytes().take(NAME_BYTES_MAX).enumerate().skip(1);
+    match start.find(|(_, byte)| matches!(byte, b'/' | b'?')) {
+        Some((end, b'/')) => &path[..=end],
+        Some(_) | None => "/",
+    }
 }
 
 /// Whole milliseconds, as samples have them: up to 50 days.

@@ -204,7 +204,7 @@ impl Sender {
 fn encode_head(request: &Request, length: Length) -> Result<Vec<u8>, &'static str> {
     let Request { method, host, forwarded_host, target, headers, body } = request;
     // RFC 9112 §3.2: a target has no fragment.
-    let target = target.split_once('#').map_or(target.as_str(), |(target, _)| target);
+    let target = &target[..target.bytes().position(|byte| byte == b'#').unwrap_or(target.len())];
     if !(target.starts_with(['/', '?']) || target == "*") || !is_word(target) {
         return Err("the target");
     }
@@ -265,6 +265,7 @@ fn push_host(buffer: &mut Vec<u8>, host: &Authority) -> Result<(), &'static str>
     Ok(())
 }
 
+#[inline(always)]
 fn push_field(buffer: &mut Vec<u8>, name: &HeaderName, value: &HeaderValue) {
     buffer.extend_from_slice(name.as_str().as_bytes());
     buffer.extend_from_slice(b": ");

@@ -7,7 +7,7 @@ use model::rule::Target;
 use model::{Authority, RequestHeaders, percent};
 
 use super::Request;
-use crate::proxies::tell_arrival;
+use crate::proxies::{spelled, tell_arrival};
 
 /// The headers for the server. It gets no body, and must not answer for the viewer's copy.
 pub fn headers(request: &Request<'_>) -> HeaderMap {
@@ -22,7 +22,7 @@ pub fn headers(request: &Request<'_>) -> HeaderMap {
         kept.map(|(name, value)| (name.clone(), value.clone())).collect();
     super::headers::remove_identity(request.distribution, &mut headers);
     super::challenge::remove_pass(&mut headers);
-    tell_arrival(Some(request.viewer), (request.scheme, None), &mut headers);
+    tell_arrival(spelled(request.viewer), (request.scheme, None), &mut headers);
     let mut headers = headers.into_map();
     for (name, value) in [
         ("x-forwarded-method", request.method.to_string()),

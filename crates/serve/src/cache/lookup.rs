@@ -89,16 +89,28 @@ impl Found {
 
     /// What the caching rules need to know about the copy.
     pub(crate) fn facts(&self, now: Moment) -> Option<Stored<'_>> {
+        let headers = &self.copy()?.object.head.headers;
+        let facts = self.facts_for_serving(now)?;
+        let has_validator = match facts.validity {
+            Validity::Sound => headers.has_any(&VALIDATORS),
+            Validity::Softened(_) | Validity::Unproven => {
+                !Validators::strong(&headers.unpack()).is_none()
+            }
+        };
+        Some(Stored { has_validator, ..facts })
+    }
+
+    /// The same without validators, which only matter if it cannot be served as it is.
+    pub(crate) fn facts_for_serving(&self, now: Moment) -> Option<Stored<'_>> {
         let copy = self.copy()?;
-        let head = &copy.object.head;
-        let asks_strongly = || !Validators::strong(&head.headers.unpack()).is_none();
-        let (validity, has_validator) = match self.gate {
-            Gate::Serve(_) => (Validity::Sound, head.headers.has_any(&VALIDATORS)),
-            Gate::Softened(_, since) => (Validity::Softened(since), asks_strongly()),
-            Gate::Unproven => (Validity::Unproven, asks_strongly()),
+        let validity = match self.gate {
+            Gate::Serve(_) => Validity::Sound,
+            Gate::Softened(_, since) => Validity::Softened(since),
+            Gate::Unproven => Validity::Unproven,
             Gate::Old => return None,
         };
-        Some(Stored { terms: &copy.terms, age: head.age_at(now), has_validator, validity })
+        let age = copy.object.head.age_at(now);
+        Some(Stored { terms: &copy.terms, age, has_validator: false, validity })
     }
 
     /// Which caches a fetch must bypass to replace what was found.

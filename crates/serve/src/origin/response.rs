@@ -5,6 +5,7 @@
 //! needs I/O, so a prediction runs the first two steps and leaves out the third.
 
 use http::{HeaderMap, Method, StatusCode};
+use model::fields::remove_where;
 use model::{Authority, Origin};
 use policy::location::Hop;
 use policy::{Behalf, origin_response};
@@ -57,8 +58,7 @@ impl<'a> Changes<'a> {
             policy::esi::mark(behavior, status, headers);
         }
         caching::strip_hop_by_hop(headers);
-        headers.remove(&caching::IMPLICIT_VARY);
-        headers.remove(&REWRITTEN_FROM);
+        remove_where(headers, |name| name == caching::IMPLICIT_VARY || name == REWRITTEN_FROM);
         policy::withhold_cookies(behavior, headers);
         if self.is_read && !self.is_websocket {
             caching::ensure_date(headers, world.host.wall());

@@ -5,7 +5,7 @@
 //! policies and functions work on a map of the fields instead. Both ways give the same fields.
 
 use caching::Encoding;
-use http::header::{DATE, IF_MATCH, IF_UNMODIFIED_SINCE};
+use http::header::{DATE, IF_MATCH, IF_NONE_MATCH, IF_UNMODIFIED_SINCE};
 use http::{HeaderMap, StatusCode};
 use model::fields::{Common, Patched};
 use model::object::Head;
@@ -51,10 +51,10 @@ pub(super) fn head(
 ) -> Option<(StatusCode, Patched)> {
     let copy = representation.stored().filter(|_| is_plain(request))?;
     let (stored, bytes) = (&copy.object.head, copy.object.body_bytes);
-    let status = match request.speaks_of_a_copy() {
+    let status = match has_same_tag(&request.headers, &stored.headers) {
+        true => StatusCode::NOT_MODIFIED,
+        false if request.speaks_of_a_copy() => return None,
         false => StatusCode::OK,
-        true if has_same_tag(&request.headers, &stored.headers) => StatusCode::NOT_MODIFIED,
-        true => return None,
     };
     let adds_vary = match copy.preparation(|| prepare(representation.head(), bytes)) {
         Preparation::Unfit => return None,
@@ -87,9 +87,10 @@ pub(super) fn head(
 
 /// Whether the `request` has the entity tag of the `stored` response, and no condition before that.
 fn has_same_tag(request: &RequestHeaders, stored: &Fields) -> bool {
-    !request.contains_key(IF_MATCH)
+    request.may_have(&IF_NONE_MATCH)
+        && !request.contains_key(IF_MATCH)
         && !request.contains_key(IF_UNMODIFIED_SINCE)
-        && stored.only(ETAG).is_some_and(|etag| caching::has_tag(request, etag))
+        && stored.first(ETAG).is_some_and(|etag| caching::has_tag(request, etag))
 }
 
 /// Whether no later step needs a map of the fields, which is made sooner without a patch.
@@ -106,7 +107,8 @@ fn prepare(head: &Head, body_bytes: u64) -> Preparation {
     let has_mark = headers.contains_key(&caching::IMPLICIT_VARY)
         || headers.contains_key(&REWRITTEN_FROM)
         || headers.contains_key(policy::esi::TEMPLATE);
-    if *status != StatusCode::OK || !is_complete || has_mark {
+    let has_several_tags = headers.get_all(ETAG.as_header()).iter().nth(1).is_some();
+    if *status != StatusCode::OK || !is_complete || has_mark || has_several_tags {
         return Preparation::Unfit;
     }
     match caching::encoding(&HeaderMap::new(), None, head, Some(body_bytes)) {

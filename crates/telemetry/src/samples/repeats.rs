@@ -9,9 +9,9 @@ use model::{CacheKey, Moment};
 /// Keys that are counted at once. One that loses its slot to another starts over.
 const SLOTS: usize = 4_096;
 /// A sample stands for one more request each time that its key has had this many in one second.
-const STEP: u64 = 4;
+const STEP: u64 = 2;
 /// Requests for which one sample stands at most.
-const WEIGHT_MAX: u64 = 64;
+const WEIGHT_MAX: u64 = 128;
 /// The bits of a slot that count. The others identify the key and the second.
 const COUNT: u64 = 0xffff;
 
@@ -56,10 +56,10 @@ mod tests {
         let repeats = Repeats::default();
         let key = CacheKey::of(&[b"/"]);
         let weights: Vec<u32> = (0..1_000).map(|millis| repeats.weight(&key, at(millis))).collect();
-        assert_eq!(weights[..9], [1, 1, 1, 1, 1, 1, 1, 1, 2]);
-        assert_eq!(weights[999], 64);
+        assert_eq!(weights[..5], [1, 1, 1, 1, 2]);
+        assert_eq!(weights[999], 128);
         let samples: f64 = weights.iter().map(|weight| 1.0 / f64::from(*weight)).sum();
-        assert!(samples < 40.0, "{samples}");
+        assert!(samples < 20.0, "{samples}");
         assert_eq!(repeats.weight(&CacheKey::of(&[b"/other"]), at(999)), 1);
         assert_eq!(repeats.weight(&key, at(1_000)), 1);
     }

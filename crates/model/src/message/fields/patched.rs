@@ -183,13 +183,19 @@ impl Patched {
     }
 }
 
-/// Whether all of `text` is printable ASCII. Blocks of a fixed length are checked at once.
+/// Whether all of `text` is printable ASCII.
 #[inline]
 fn is_printable(text: &[u8]) -> bool {
-    let all = |bytes: &[u8]| bytes.iter().fold(true, |all, byte| all & matches!(byte, b' '..=b'~'));
-    match text.last_chunk::<8>() {
-        Some(last) => all(last) && text.as_chunks::<8>().0.iter().all(|block| all(block)),
-        None => all(text),
+    const ONES: u64 = u64::from_le_bytes([1; 8]);
+    // Eight bytes at once: one below a space borrows, and one above `~` is or becomes 128 or more.
+    let is_odd = |word: &[u8; 8]| {
+        let word = u64::from_le_bytes(*word);
+        (word.wrapping_sub(ONES * u64::from(b' ')) | word.wrapping_add(ONES) | word) & ONES << 7
+            != 0
+    };
+    match text.last_chunk() {
+        Some(last) => !is_odd(last) && !text.as_chunks().0.iter().any(is_odd),
+        None => text.iter().all(|byte| matches!(byte, b' '..=b'~')),
     }
 }
 
@@ -230,7 +236,7 @@ mod tests {
         assert_eq!(first, [Some(&b"7"[..]), Some(b"a"), None]);
         assert_eq!(patched.unpack(), HeaderMap::from_iter(expect.map(line)));
         assert_eq!(stored.unpack(), headers);
-        assert_eq!([AGE, VIA].map(|name| stored.only(name)), [None, Some(&b"a"[..])]);
+        assert_eq!([AGE, CONTENT_LENGTH].map(|name| stored.first(name)), [Some(&b"1"[..]), None]);
         let mut few = Patched::of(stored);
         few.keep_only(&[VIA]);
         assert_eq!(few.detached(), few);
@@ -240,8 +246,10 @@ mod tests {
     #[test]
     fn a_control_character_is_found_at_every_place() {
         for length in 1..30 {
-            assert!(is_printable(&vec![b'a'; length]));
-            for (at, byte) in (0..length).flat_map(|at| [(at, b'\n'), (at, 0x7f)]) {
+            assert!(b" a~".iter().all(|byte| is_printable(&vec![*byte; length])));
+            for (at, byte) in
+                (0..length).flat_map(|at| [0, b'\n', 0x1f, 0x7f, 0xff].map(|byte| (at, byte)))
+            {
                 let mut text = vec![b'a'; length];
                 text[at] = byte;
                 assert!(!is_printable(&text), "{text:?}");

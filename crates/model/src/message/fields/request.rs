@@ -20,7 +20,7 @@ const SEC: u32 = 1 << 30;
 /// The headers of a request. Clones share them until one is changed.
 ///
 /// It can stand for a `HeaderMap`. Changing it as one drops the index, which only costs time.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct RequestHeaders {
     map: Arc<HeaderMap>,
     /// The [`bit`] of each name that may be there.
@@ -141,7 +141,17 @@ impl RequestHeaders {
     }
 }
 
+impl Default for RequestHeaders {
+    /// It takes the place of a request's headers when they move on, so it allocates nothing.
+    #[inline]
+    fn default() -> RequestHeaders {
+        thread_local!(static EMPTY: Arc<HeaderMap> = Arc::default());
+        RequestHeaders { map: EMPTY.with(Arc::clone), names: 0, sent: HeadSize::default() }
+    }
+}
+
 impl From<Arc<HeaderMap>> for RequestHeaders {
+    #[inline]
     fn from(map: Arc<HeaderMap>) -> RequestHeaders {
         let mut names = 0;
         let mut bytes = 0;

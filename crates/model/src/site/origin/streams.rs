@@ -19,6 +19,7 @@ impl Origin {
 
     /// Time allowed to the head of the response to `request`. Many servers send that of an event
     /// stream only with the first event.
+    #[inline]
     pub fn head_timeout(&self, request: &HeaderMap) -> Duration {
         match names_event_stream(request, &ACCEPT) {
             true => self.stream_idle_timeout().max(self.response_timeout()),
@@ -28,10 +29,12 @@ impl Origin {
 }
 
 /// Whether a response with these headers is an event stream.
+#[inline]
 pub fn is_event_stream(response: &HeaderMap) -> bool {
     names_event_stream(response, &CONTENT_TYPE)
 }
 
+#[inline]
 fn names_event_stream(headers: &HeaderMap, name: &HeaderName) -> bool {
     let is_type = |part: &[u8]| part.trim_ascii().eq_ignore_ascii_case(b"text/event-stream");
     // Few media types have a hyphen, and finding one is much quicker than splitting a line.
