@@ -20,7 +20,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     # The program then runs with Debian 12's glibc 2.36, which is older than the runner's.
     container: rust:1.95-bookworm
-    timeout-minutes: 120
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@v5
         with:
@@ -33,7 +33,16 @@ jobs:
             exit 1
           fi
       - run: apt-get update && apt-get install -y --no-install-recommends debhelper
-      - run: cluster/packaging/release
+      - name: Build with profile-guided optimization, and package
+        if: runner.arch == 'X64'
+        run: |
+          apt-get install -y --no-install-recommends nginx nghttp2-client ngtcp2-client wrk
+          rustup component add llvm-tools
+          cluster/packaging/optimize
+          cluster/packaging/release --program target/optimize/shoal
+      - name: Build and package
+        if: runner.arch != 'X64'
+        run: cluster/packaging/release
       - uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.runner }}
