@@ -71,13 +71,27 @@ fn two_bodies_share_the_node_s_room_and_the_first_has_it() {
     let lab = Lab::with_room(&NODE, 10);
     let gate = Gate::default();
     lab.origin.on("/a", Reply::new(FRESH, "123456").then_wait(&gate).then("7890"));
-    lab.origin.on("/b", Reply::new(FRESH, "123456"));
+    lab.origin.on("/b", Reply::new(FRESH, "123").then("456"));
     let first = lab.get("n1", "/a");
     assert_eq!(lab.get("n1", "/b").body(), "123456");
     gate.open();
     lab.run();
     assert_eq!(first.body(), "1234567890");
     assert!(lab.is_stored_anywhere("/a") && !lab.is_stored_anywhere("/b"));
+}
+
+#[test]
+fn a_body_that_arrives_whole_needs_no_room_and_is_fetched_once() {
+    let lab = Lab::with_room(&NODE, 4);
+    let gate = Gate::default();
+    lab.origin.on("/a", Reply::new(FRESH, "123456").held_at(&gate));
+    let viewers = [(); 3].map(|()| lab.get("n1", "/a"));
+    gate.open();
+    lab.run();
+    assert!(viewers.iter().all(|viewer| viewer.body() == "123456"));
+    assert!(viewers[0].header("cache-status").contains("stored"));
+    assert_eq!(lab.get("n1", "/a").header("x-cache"), "Hit from shoal");
+    assert_eq!(lab.origin.count(), 1);
 }
 
 #[test]

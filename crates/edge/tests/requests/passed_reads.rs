@@ -125,7 +125,7 @@ fn open_streams_have_their_own_limit_and_block_no_page() {
 #[test]
 fn what_is_too_large_is_not_called_stored() {
     let lab = Lab::with_room(&["n1 eu edge,regional,shield"], 4);
-    let reply = Reply::new("cache-control:max-age=60", "12345");
+    let reply = Reply::new("cache-control:max-age=60", "123").then("45");
     lab.origin.on("/sized", reply.clone());
     lab.origin.on("/chunked", reply.unannounced());
     lab.get("n1", "/chunked").body();
