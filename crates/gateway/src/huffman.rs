@@ -110,7 +110,9 @@ pub(crate) fn may_have_rare(coded: &[u8]) -> bool {
     coded.chunks(6).any(|piece| {
         bits = piece.iter().fold(bits, |bits, byte| bits << 8 | u64::from(*byte));
         let seven_ones = (0..7).fold(u64::MAX, |ones, shift| ones & bits << shift);
-        let (eighth, ninth, tenth) = (bits << 7, bits << 8, bits << 9);
+        let eighth = bits << 7;
+        let ninth = bits << 8;
+        let tenth = bits << 9;
         seven_ones & ((eighth & ninth) | (!eighth & !ninth & tenth)) != 0
     })
 }

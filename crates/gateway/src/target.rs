@@ -84,7 +84,8 @@ pub(crate) fn path(given: &str) -> Result<&str, Refusal> {
 /// Checks a host with an optional port (RFC 9110 §4.2); user information is an error (§4.2.4).
 pub(crate) fn authority(given: &str) -> Result<&str, Refusal> {
     static IS_OF_A_NAME: [bool; 256] = {
-        let (mut table, mut byte) = ([false; 256], 0_u8);
+        let mut table = [false; 256];
+        let mut byte = 0_u8;
         while byte.is_ascii() {
             table[byte as usize] =
                 byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'.' | b'_' | b'~');

@@ -188,7 +188,8 @@ pub fn spelled(viewer: Viewer) -> Option<HeaderValue> {
     let IpAddr::V4(address) = viewer.address() else {
         return HeaderValue::try_from(viewer.to_string()).ok();
     };
-    let (mut text, mut end) = ([0; 16], 0);
+    let mut text = [0; 16];
+    let mut end = 0;
     for part in address.octets() {
         for (digit, least) in [(part / 100, 100), (part / 10 % 10, 10), (part % 10, 0)] {
             text[end] = b'0' + digit;

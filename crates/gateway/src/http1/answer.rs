@@ -146,7 +146,8 @@ mod tests {
     fn a_patched_head_is_only_written_as_it_is_if_it_states_the_length_of_its_body() {
         let stored = HeaderMap::from_iter([(DATE, HeaderValue::from_static("x"))]);
         let mut head = Patched::of(model::Fields::pack(&stored));
-        let (ok, not_modified) = (StatusCode::OK, StatusCode::NOT_MODIFIED);
+        let ok = StatusCode::OK;
+        let not_modified = StatusCode::NOT_MODIFIED;
         assert!(!is_settled(&head, ok, Delimiter::Length(3)));
         assert!(!is_settled(&head, not_modified, Delimiter::NoBody));
         let mut bare = head.clone();

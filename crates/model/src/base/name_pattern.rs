@@ -67,7 +67,8 @@ impl NamePattern {
         }
         let text = text.as_bytes();
         let Some(star) = *star else { return is_same(text, name) };
-        let (start, end) = (&text[..star], &text[star + 1..]);
+        let start = &text[..star];
+        let end = &text[star + 1..];
         name.len() >= start.len() + end.len()
             && is_same(start, &name[..start.len()])
             && is_same(end, &name[name.len() - end.len()..])

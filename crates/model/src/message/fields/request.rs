@@ -252,7 +252,8 @@ mod tests {
             let name = |at: usize| HeaderName::from_static(NAMES[at]);
             let mut map: HeaderMap = first.iter().map(|at| (name(*at), (*at).into())).collect();
             let mut indexed = RequestHeaders::from(map.clone());
-            let (before, untouched) = (map.clone(), indexed.clone());
+            let before = map.clone();
+            let untouched = indexed.clone();
             for (number, (change, at)) in changes.into_iter().enumerate() {
                 let value = HeaderValue::from(number);
                 match change {
