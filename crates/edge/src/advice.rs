@@ -47,7 +47,9 @@ pub(crate) fn begin(
     let kept = &request.resolved.kept;
     let stem = *account.stem.insert(evidence::stem(&kept.host, &kept.path));
     let weight = world.journal.wants_clue(stem, &request.key, request.arrived_at)?;
-    Some(Clue { stem, viewer, others: weight.saturating_sub(1), ..Clue::default() })
+    // A rehearsed change may give each of these requests a key of its own.
+    let others = if account.observation.is_some() { 0 } else { weight.saturating_sub(1) };
+    Some(Clue { stem, viewer, others, ..Clue::default() })
 }
 
 /// Adds what was asked, and what was `obtained` for it. Returns nothing if another hit stands

@@ -157,6 +157,11 @@ impl Lab {
         self.nodes.values().for_each(|node| node.notes.is_off.store(true, Ordering::Relaxed));
     }
 
+    /// Lets each sample stand for so many `others`, as those of a popular key do.
+    pub fn sample_for(&self, others: u32) {
+        self.nodes.values().for_each(|node| node.notes.others.store(others, Ordering::Relaxed));
+    }
+
     /// The purges that viewers requested from the node `name`.
     pub fn purged(&self, name: &str) -> Vec<Invalidation> {
         self.nodes[name].facts.purged.lock().unwrap().clone()

@@ -4,7 +4,7 @@
 
 use std::io;
 use std::net::IpAddr;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
@@ -303,6 +303,8 @@ pub(crate) struct Notes {
     pub(crate) accounts: Mutex<Vec<Account>>,
     /// Set for benches, which would measure the recording too.
     pub(crate) is_off: AtomicBool,
+    /// For how many other requests each sample stands.
+    pub(crate) others: AtomicU32,
 }
 
 impl ports::Journal for Notes {
@@ -313,7 +315,7 @@ impl ports::Journal for Notes {
     }
 
     fn wants_clue(&self, _: u64, _: &CacheKey, _: Moment) -> Option<u32> {
-        (!self.is_off.load(Ordering::Relaxed)).then_some(1)
+        (!self.is_off.load(Ordering::Relaxed)).then(|| 1 + self.others.load(Ordering::Relaxed))
     }
 
     fn wants_sample(&self) -> bool {

@@ -44,6 +44,20 @@ fn hits_with_different_content_under_one_key_are_found_without_the_origin() {
 }
 
 #[test]
+fn hits_of_a_popular_key_are_each_in_the_forecast() {
+    let lab = Lab::three_tiers();
+    lab.configure(|shop| shop.default_cache_behavior.cache_policy.query_strings = Names::None);
+    lab.origin.on("/a", Reply::new("cache-control:max-age=600", "a"));
+    lab.get("e1", "/a");
+    lab.sample_for(7);
+    rehearse(&lab, |shop| shop.default_cache_behavior.cache_policy.query_strings = Names::All);
+    (0..3).for_each(|number| drop(lab.get("e1", &format!("/a?click={number}"))));
+    let accounts = lab.accounts("e1");
+    let others = accounts[1..].iter().map(|account| account.clue.as_ref().unwrap().others);
+    assert_eq!(others.collect::<Vec<_>>(), [0, 0, 0]);
+}
+
+#[test]
 fn rehearsal_ends_when_nobody_asks_for_it() {
     let lab = Lab::three_tiers();
     rehearse(&lab, |shop| shop.enabled = false);
