@@ -88,8 +88,7 @@ const INTEGER_MAX: i64 = 999_999_999_999_999;
 /// Whether `text` can be written without quotes (RFC 9651 §3.3.4).
 fn is_token(text: &str) -> bool {
     let ordinary = |byte: u8| byte.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~:/".contains(&byte);
-    text.starts_with(|first: char| first.is_ascii_alphabetic() || first == '*')
-        && text.bytes().all(ordinary)
+    matches!(text.as_bytes(), [b'a'..=b'z' | b'A'..=b'Z' | b'*', ..]) && text.bytes().all(ordinary)
 }
 
 /// Writes a string (RFC 9651 §3.3.3); characters that it cannot hold become question marks.

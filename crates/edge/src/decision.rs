@@ -128,7 +128,7 @@ impl Lookup {
         let (mut sent, viewer) = repeated::ignore_cookies(request);
         headers::ignore_cache_control(request, &mut sent);
         let headers = mem::take(&mut request.headers);
-        let request = request.cache_request(world, headers, account.began);
+        let request = request.cache_request(headers, account.began);
         let clue = viewer.and_then(|viewer| advice::begin(world, &request, viewer, account));
         Box::new(Lookup { variant: request.key, request, clue, sent })
     }

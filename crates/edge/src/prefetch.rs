@@ -35,13 +35,13 @@ pub(crate) fn after_shared(edge: &Arc<Edge>, request: &CacheRequest, segment: &O
 /// Prefetches the segment after that of `request`, unless that was done a short while ago.
 pub(crate) fn next(edge: &Arc<Edge>, request: &CacheRequest) {
     let world = &edge.world;
-    let Some(next) = request_after(edge, request) else { return };
+    let Some(mut next) = request_after(edge, request) else { return };
     if viewer::is_uncacheable(world, request) || viewer::is_uncacheable(world, &next) {
         return;
     }
     if world.fills.begin_prefetch(next.key, world.host.now()) {
         let own = world.clone();
-        world.host.spawn(async move { viewer::prefetch(&own, &next).await }.boxed());
+        world.host.spawn(async move { viewer::prefetch(&own, &mut next).await }.boxed());
     }
 }
 

@@ -13,7 +13,7 @@ use model::{
 use policy::Scheme;
 use ports::resolved::Resolved;
 use ports::{Body, BodyStream, Channel, Interim, ViewerConnection, authenticates_connection};
-use serve::{Asker, CacheBypass, CacheRequest, Consistency, MissLimits, Occasion, World, viewer};
+use serve::{Asker, CacheBypass, CacheRequest, Consistency, MissLimits, Occasion};
 use wire::exchange::Mode;
 
 /// Where a request comes from. Each step names the kinds for which it runs.
@@ -173,7 +173,6 @@ impl ViewerRequest {
     /// The request for the cache with its `headers`.
     pub(crate) fn cache_request(
         &self,
-        world: &World,
         mut headers: RequestHeaders,
         arrived_at: Moment,
     ) -> CacheRequest {
@@ -199,7 +198,7 @@ impl ViewerRequest {
             key: self.resolved.key(&headers),
             headers,
             applied: LogPosition::ZERO,
-            since: viewer::since_now(world, self.consistency),
+            since: LogPosition::NEVER,
             settles_for: None,
             arrived_at,
             consistency: self.consistency,

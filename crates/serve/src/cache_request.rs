@@ -52,8 +52,9 @@ pub struct CacheRequest {
     pub headers: RequestHeaders,
     /// The log position that the asker has applied. The response may not come from an older state.
     pub applied: LogPosition,
-    /// The log position applied at the viewer's edge when its request arrived. Content that the
-    /// origin was asked for since then violates no purge that was acknowledged before the request.
+    /// The log position applied at the viewer's edge when its request missed; `NEVER` before that.
+    /// Content that the origin was asked for since then violates no purge that was acknowledged
+    /// before the request.
     pub since: LogPosition,
     /// If set, a response that reflects this position is accepted even if a purge has covered it
     /// since. It is set for viewers after starting over, and for peers at once, since only the

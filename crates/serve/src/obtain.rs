@@ -92,7 +92,7 @@ pub(crate) fn probe(
     };
     let Some(found) = found else { return Probe::Miss };
     let directives = request.directives();
-    match caching::plan(&directives, found.facts_for_serving(world.host.now())) {
+    match caching::plan(&directives, found.facts_for_serving(found.judged_at)) {
         Plan::Serve => Probe::Hit(Representation::found(found, world, account, Verdict::Hit)),
         _ => Probe::Miss,
     }

@@ -24,7 +24,7 @@ use crate::slice::assemble;
 use crate::world::World;
 use crate::world::fills::Credentials;
 
-pub use crate::cache::gate::{is_fresh, refuses, since_now};
+pub use crate::cache::gate::{is_fresh, refuses};
 pub use crate::fetch::cookies::is_comparable;
 pub use crate::obtain::Probe;
 pub use crate::obtain::pending::catch_up;
@@ -73,7 +73,8 @@ pub fn stale(world: &World, request: &CacheRequest, account: &mut Account) -> Op
 }
 
 /// Reads the response to its end, as a viewer would, so that every tier stores it.
-pub async fn prefetch(world: &Arc<World>, request: &CacheRequest) {
+pub async fn prefetch(world: &Arc<World>, request: &mut CacheRequest) {
+    catch_up(world, request).await;
     let mut account = Account::open(world.host.now(), Tier::Edge, request.method());
     let Ok(representation) = obtain::obtain(world, request, &mut account).await else { return };
     let is_small = representation.body_bytes().unwrap_or_default() <= PREFETCH_BYTES_MAX;

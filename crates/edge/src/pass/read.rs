@@ -70,5 +70,5 @@ fn either<'a>(
 /// `request` with all its cookies and directives. This takes its headers.
 pub(super) fn as_sent(world: &World, request: &mut ViewerRequest) -> CacheRequest {
     let headers = mem::take(&mut request.headers);
-    request.cache_request(world, headers, world.host.now())
+    request.cache_request(headers, world.host.now())
 }

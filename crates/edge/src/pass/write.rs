@@ -93,6 +93,6 @@ pub(super) fn outgoing(request: &mut ViewerRequest) -> Outgoing {
 fn posted(world: &World, request: &ViewerRequest, began: Moment) -> Option<Box<Posted>> {
     let may_be_stored = request.method == Method::POST
         && policy::brings_only_content(request.behavior(), &request.headers);
-    let for_cache = || request.cache_request(world, request.headers.clone(), began);
+    let for_cache = || request.cache_request(request.headers.clone(), began);
     may_be_stored.then(|| Box::new(Posted::leaving(world, for_cache())))
 }

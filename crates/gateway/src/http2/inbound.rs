@@ -113,8 +113,10 @@ fn asked(head: &Parts, aliases: &Aliases) -> Result<String, Refusal> {
         return Err(Refusal::LongTarget);
     }
     let aliased = aliases.resolve(target)?;
-    let target = aliased.as_deref().map_or(target.into(), target::text);
-    let target = target::path(&target)?;
+    let aliased = aliased.as_deref().map(target::text);
+    // h2 has refused the same characters in the paths that it has read.
+    debug_assert!(target::path(target).is_ok(), "{target:?}");
+    let target = aliased.as_deref().map_or(Ok(target), target::path)?;
     match target.as_bytes().first() {
         Some(b'/') if is_http => Ok(target.to_owned()),
         Some(b'*') if head.method == Method::OPTIONS && target == "*" => Ok(target.to_owned()),

@@ -65,7 +65,7 @@ pub fn refuses(world: &World, request: &CacheRequest) -> bool {
 /// The oldest log position that a response may reflect to be used for a request that arrives now.
 /// It includes all purges acknowledged by now. A node without fresh knowledge may have missed some,
 /// so it can name no position.
-pub fn since_now(world: &World, consistency: Consistency) -> LogPosition {
+pub(crate) fn since_now(world: &World, consistency: Consistency) -> LogPosition {
     let known = world.ledger.knowledge();
     let now = world.host.now();
     if is_fresh(&known, now, consistency) { known.state.applied() } else { LogPosition::NEVER }
@@ -114,6 +114,11 @@ impl<'a> Judge<'a> {
         };
         let is_confirmed = world.ledger.confirm(CONFIRM).await;
         Judge { confirmed_at: is_confirmed.then_some(asked_at), ..Judge::new(world, request) }
+    }
+
+    /// The time of its judgement.
+    pub(crate) fn now(&self) -> Moment {
+        self.now
     }
 
     /// The log position that this node has applied.

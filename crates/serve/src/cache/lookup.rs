@@ -32,6 +32,8 @@ pub(crate) struct Found {
     pub(crate) copy: Option<Arc<Entry>>,
     /// What may be done with the copy; [`Gate::Old`] if there is none.
     gate: Gate,
+    /// When the gate has said so, if there is a copy.
+    pub(crate) judged_at: Moment,
     /// Whether a copy was found that has been purged.
     was_purged: bool,
     /// Whether there is no entry in memory under the key.
@@ -154,10 +156,12 @@ impl Found {
     }
 
     /// Asks the gate again, after a fetch has taken some time.
+    #[inline]
     pub(crate) fn judge_again(&mut self, world: &World, request: &CacheRequest) {
         let judge = Judge::new(world, request);
         self.gate = self.copy().map_or(Gate::Old, |copy| judge.copy(copy));
         self.is_lenient = judge.is_lenient();
+        self.judged_at = judge.now();
     }
 
     /// The reason for a fetch, with its own value if only the variant is missing.
@@ -231,16 +235,22 @@ fn select(
         entry.copy().is_some_and(|copy| is_for(copy, request, fields))
             && !slices::is_barely_begun(world, request, key, entry)
     });
-    let judged = copy.as_deref().and_then(Entry::copy).map(|copy| {
-        let judge = Judge::new(world, request);
-        (judge.copy(copy), judge.is_lenient())
-    });
-    let is_lenient = matches!(judged, Some((_, true)));
-    let gate = judged.map(|(gate, _)| gate);
-    let was_purged = matches!(gate, Some(Gate::Old));
-    let copy = copy.filter(|_| !was_purged);
-    let gate = gate.unwrap_or(Gate::Old);
-    Found { copy, gate, was_purged, is_missing, is_lenient, key, varies, signpost }
+    let mut found = Found {
+        copy,
+        gate: Gate::Old,
+        judged_at: Moment::START,
+        was_purged: false,
+        is_missing,
+        is_lenient: false,
+        key,
+        varies,
+        signpost,
+    };
+    if found.copy.is_some() {
+        found.judge_again(world, request);
+        found.was_purged = found.copy.take_if(|_| matches!(found.gate, Gate::Old)).is_some();
+    }
+    found
 }
 
 /// Whether the copy under `key` may be served if the origin fails. An error response then does not

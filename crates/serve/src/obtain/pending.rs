@@ -42,7 +42,7 @@ pub async fn catch_up(world: &World, request: &mut CacheRequest) {
         }
     }
     // A request settles for content that reflects `since`, so that must include the changes.
-    request.since = request.since.max(gate::since_now(world, request.consistency));
+    request.since = gate::since_now(world, request.consistency);
 }
 
 /// The waits for the pending changes that cover any URL of the request.

@@ -1,10 +1,12 @@
 //! Says in `Cache-Status` what each tier did with a request (RFC 9211), and sets `Via` and
 //! CloudFront's `X-Cache`.
 
+use arrayvec::ArrayString;
 use caching::{CacheStatus, Handling};
 use http::header::VIA;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use model::Moment;
+use model::limits::NAME_BYTES_MAX;
 use ports::Account;
 use ports::account::Verdict;
 
@@ -77,22 +79,42 @@ pub(crate) fn trail(
     members(world, representation.trail(), account, (fwd_status, representation.ttl(now)))
 }
 
-/// Nearly all `Cache-Status` members fit into this many bytes.
-const OWN_MEMBER_BYTES: usize = 96;
+/// The same for a hit, which no tier above has handled.
+pub(crate) fn of_hit(world: &World, account: &Account, ttl: Option<i64>) -> Option<OwnMember> {
+    let mut member = OwnMember::new();
+    own(world, account, (None, ttl)).write(&mut member).ok().map(|()| member)
+}
+
+/// Any node's name fits into this, with the parameters of a hit.
+type OwnMember = ArrayString<OWN_MEMBER_BYTES>;
+const OWN_MEMBER_BYTES: usize = NAME_BYTES_MAX + 64;
 
 /// The members of `Cache-Status`, the cache nearest the origin first (RFC 9211 §2).
 fn members(
     world: &World,
     above: &str,
     account: &Account,
-    (fwd_status, ttl): (Option<StatusCode>, Option<i64>),
+    parameters: (Option<StatusCode>, Option<i64>),
 ) -> String {
+    let mut members = String::with_capacity(above.len() + OWN_MEMBER_BYTES);
+    members.push_str(above);
+    members.push_str(if above.is_empty() { "" } else { ", " });
+    own(world, account, parameters).write(&mut members).expect("a string takes what is written");
+    members
+}
+
+#[inline]
+fn own<'a>(
+    world: &'a World,
+    account: &Account,
+    (fwd_status, ttl): (Option<StatusCode>, Option<i64>),
+) -> CacheStatus<'a> {
     let handling = match account.verdict {
         Verdict::None => Handling::Refused,
         Verdict::Hit | Verdict::Stale => Handling::Hit,
         Verdict::Revalidated(why) | Verdict::Forwarded(why) => Handling::Forwarded(why),
     };
-    let own = CacheStatus {
+    CacheStatus {
         cache: world.name.as_str(),
         handling,
         fwd_status,
@@ -100,12 +122,7 @@ fn members(
         stored: account.stored,
         collapsed: account.collapsed,
         detail: account.detail.or(reason(account.verdict)).or(Some(account.tier.as_str())),
-    };
-    let mut members = String::with_capacity(above.len() + OWN_MEMBER_BYTES);
-    members.push_str(above);
-    members.push_str(if above.is_empty() { "" } else { ", " });
-    own.write(&mut members).expect("a string takes what is written");
-    members
+    }
 }
 
 /// Why a copy was not served, where `fwd` does not say it precisely.

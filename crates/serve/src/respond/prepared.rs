@@ -64,7 +64,7 @@ pub(super) fn head(
         Preparation::Encodable => true,
         Preparation::EncodableWithVary => false,
     };
-    let now = world.host.now();
+    let age = stored.age_at(world.host.now());
     let mut head = Patched::of(stored.headers.clone());
     if !request.resolved.distribution.purging.expose_tags {
         TAGS.into_iter().for_each(|name| head.hide(name));
@@ -78,10 +78,10 @@ pub(super) fn head(
     } else {
         head.keep_only(&OF_A_304);
     }
-    head.set_number(AGE, stored.age_at(now).as_secs());
+    head.set_number(AGE, age.as_secs());
     head.append(VIA, &origin::via_text(world));
     head.replace(X_CACHE, cache_status::x_cache(account, stored.status));
-    head.append(CACHE_STATUS, &cache_status::trail(world, request, representation, account, now));
+    head.append(CACHE_STATUS, &cache_status::of_hit(world, account, Some(copy.terms.ttl_at(age)))?);
     Some((status, head))
 }
 
