@@ -3,6 +3,9 @@
 //! It is read from QUIC's receive window when its reader asks, which is what makes the viewer send
 //! more. The reader may be in another task than the exchange, which is told what the viewer has to
 //! know: that it may go on, or that its body is malformed.
+//!
+//! The rest of a body that nobody wants is read and discarded. RFC 9114 §4.1 allows stopping the
+//! stream instead, but then Chromium never reports the response.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -11,8 +14,9 @@ use std::task::Context;
 use std::time::Duration;
 
 use futures_util::task::AtomicWaker;
-use futures_util::{StreamExt, stream};
+use futures_util::{FutureExt, StreamExt, stream};
 use http_core::fields;
+use model::limits::streams::{DISCARD_IDLE, DISCARD_TIMEOUT, DISCARDED_BYTES_MAX};
 use ports::{Body, BodyError, BodyStream, Chunk};
 use tokio::time;
 
@@ -58,7 +62,7 @@ pub(crate) fn body(
 ) -> Body {
     let reader = Reader {
         link: Arc::clone(link),
-        inbound,
+        inbound: Some(inbound),
         begun,
         tally: Tally { announced: length, seen: 0 },
         news: Arc::clone(news),
@@ -91,7 +95,8 @@ pub(crate) fn tunnelled(link: &Arc<Link>, inbound: Inbound) -> BodyStream {
 
 struct Reader {
     link: Arc<Link>,
-    inbound: Inbound,
+    /// None after the end of the body, and after an error.
+    inbound: Option<Inbound>,
     /// What was read before there was a reader.
     begun: Option<Part>,
     tally: Tally,
@@ -122,12 +127,13 @@ impl Reader {
         }
         let due = self.pace.due(stall);
         let chunk = time::timeout_at(due, self.chunk()).await;
+        let ended = self.inbound.take_if(|_| !matches!(chunk, Ok(Ok(Some(Chunk::Data(_))))));
         chunk.map_err(|_| "the viewer sent too little for too long")?.map_err(|stop| {
-            match stop {
-                Stop::Left => return "the viewer left",
-                Stop::Connection(code) => self.link.fail(code),
-                Stop::Stream(code) => self.inbound.stop(code),
-                Stop::Refused(_) => self.inbound.stop(Code::MessageError),
+            match (stop, ended) {
+                (Stop::Left, _) | (_, None) => return "the viewer left",
+                (Stop::Connection(code), _) => self.link.fail(code),
+                (Stop::Stream(code), Some(mut inbound)) => inbound.stop(code),
+                (Stop::Refused(_), Some(mut inbound)) => inbound.stop(Code::MessageError),
             }
             self.news.tell(&self.news.is_malformed);
             "the viewer sent a malformed body"
@@ -135,9 +141,10 @@ impl Reader {
     }
 
     async fn chunk(&mut self) -> Result<Option<Chunk>, Stop> {
+        let inbound = self.inbound.as_mut().ok_or(Stop::Left)?;
         let part = match self.begun.take() {
             Some(part) => Some(part),
-            None => self.inbound.next().await?,
+            None => inbound.next().await?,
         };
         match part {
             Some(Part::Data(data)) => {
@@ -150,11 +157,32 @@ impl Reader {
                 let mut trailers = head::trailers(section)?;
                 fields::clean_trailers(&mut trailers);
                 // Nothing may follow, which is an error that is found here.
-                self.inbound.next().await?;
+                inbound.next().await?;
                 Ok(Some(Chunk::Trailers(trailers)))
             }
             None => self.tally.end().map(|()| None),
         }
+    }
+}
+
+impl Drop for Reader {
+    fn drop(&mut self) {
+        let is_complete = self.tally.announced == Some(self.tally.seen);
+        let Some(inbound) = self.inbound.take().filter(|_| !is_complete) else { return };
+        let terms = &self.link.terms;
+        let discarded = time::timeout(DISCARD_TIMEOUT, discard(inbound));
+        terms.tasks.execute(terms.shutdown.token().run_until_cancelled_owned(discarded).map(drop));
+    }
+}
+
+/// Reads until the body ends, pauses, or exceeds the limit.
+async fn discard(mut inbound: Inbound) {
+    let mut bytes = 0;
+    while bytes <= DISCARDED_BYTES_MAX
+        && let Ok(Ok(Some(part))) = time::timeout(DISCARD_IDLE, inbound.next()).await
+    {
+        let (Part::Data(piece) | Part::Section(piece)) = part;
+        bytes += piece.len() as u64;
     }
 }
 

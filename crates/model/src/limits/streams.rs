@@ -52,6 +52,12 @@ pub const VIEWER_SEND_WINDOW_MAX: u64 = 8 * 1024 * 1024;
 /// Bytes of an HTTP/3 response that nobody watches until the viewer has it, so that a purge cannot
 /// hold it back: 512 KiB on all streams of a connection together.
 pub const UNWATCHED_BYTES_MAX: u64 = 4 * 1024;
+/// Bytes of an HTTP/3 upload that are read and discarded after an early response.
+pub const DISCARDED_BYTES_MAX: u64 = 1024 * 1024 * 1024;
+/// How long that may take: nginx's `lingering_time`.
+pub const DISCARD_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long such an upload may pause: nginx's `lingering_timeout`.
+pub const DISCARD_IDLE: Duration = Duration::from_secs(5);
 /// HTTP/3 requests of one connection that were work for nothing, because they were malformed or
 /// cancelled before their response. Whoever leaves a page cancels a hundred at once.
 pub const VIEWER_WASTED_MAX: u32 = 512;

@@ -130,3 +130,17 @@ async fn unknown_frames_and_streams_are_ignored() {
     let request = [&unknown[..], &get("/"), &unknown].concat();
     assert_eq!(caller.ask(&request).await.unwrap().text(), "served");
 }
+
+#[tokio::test]
+async fn upload_that_is_answered_early_is_read_to_its_end() {
+    let front = open_front(Limits::default(), |_: Request| async { text("early") });
+    let caller = Caller::connect(&front).await;
+    let piece = data(&[0; 64 * 1024]);
+    let (mut stream, answer) = caller.begin(&[head("PUT", "/", &[]), piece.clone()].concat()).await;
+    assert_eq!(read(answer).await.unwrap().status(), "200");
+    for _ in 0..64 {
+        timeout(LONG, stream.write_all(&piece)).await.unwrap().unwrap();
+    }
+    stream.finish().unwrap();
+    assert_eq!(timeout(LONG, stream.stopped()).await.unwrap().unwrap(), None);
+}
