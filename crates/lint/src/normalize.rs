@@ -2,6 +2,7 @@
 
 use model::distribution::Misfit;
 use model::origin::OriginProtocolPolicy;
+use model::origin::{EARLIER_RESPONSE_TIMEOUT_SECONDS, RESPONSE_TIMEOUT_SECONDS};
 use model::policy::response_headers::Cors;
 use model::{Authority, CacheBehavior, Distribution, FieldValue, Host, Origin};
 
@@ -14,6 +15,7 @@ pub(crate) fn distribution(site: &mut Distribution, stored: &mut Warnings) -> Re
     let behaviors = [&mut site.default_cache_behavior].into_iter().chain(&mut site.cache_behaviors);
     keys.iter().zip(behaviors).for_each(|(at, given)| behavior(at, given, stored));
     for (at, origin) in site.origins.iter_mut().enumerate() {
+        response_timeout(origin);
         let (key, given) = (format!("origins[{at}].domain_name"), origin.domain_name.clone());
         domain_name(origin).map_err(|problem| Misfit { key: key.clone(), problem })?;
         if origin.domain_name != given {
@@ -26,6 +28,16 @@ pub(crate) fn distribution(site: &mut Distribution, stored: &mut Warnings) -> Re
 pub(crate) fn behavior(at: &str, behavior: &mut CacheBehavior, stored: &mut Warnings) {
     if let Some(given) = &mut behavior.response_headers_policy.cors {
         cors(&format!("{at}.response_headers_policy.cors"), given, stored);
+    }
+}
+
+/// A shorter timeout for the whole response shortens the default one for its first byte.
+fn response_timeout(origin: &mut Origin) {
+    if let Some(whole @ EARLIER_RESPONSE_TIMEOUT_SECONDS..RESPONSE_TIMEOUT_SECONDS) =
+        origin.response_completion_timeout_seconds
+        && origin.response_timeout_seconds == RESPONSE_TIMEOUT_SECONDS
+    {
+        origin.response_timeout_seconds = whole;
     }
 }
 

@@ -71,7 +71,7 @@ impl Pool {
             // `serve` has already counted those of each viewer.
             Purpose::WebSockets => usize::MAX,
         };
-        let slots = slots(origin);
+        let slots = slots(origin, purpose);
         let to = Destination::of(origin, tls, purpose);
         Lane {
             address: format!("{}:{}", to.name, to.port),
@@ -100,8 +100,12 @@ impl Pool {
     }
 }
 
-fn slots(origin: &Origin) -> usize {
-    let slots = usize::try_from(origin.connections_max).unwrap_or(Semaphore::MAX_PERMITS);
+fn slots(origin: &Origin, purpose: Purpose) -> usize {
+    let max = match purpose {
+        Purpose::Fetches => origin.connections_max,
+        Purpose::WebSockets => origin.websockets_max().unwrap_or(u32::MAX),
+    };
+    let slots = usize::try_from(max).unwrap_or(Semaphore::MAX_PERMITS);
     slots.min(Semaphore::MAX_PERMITS)
 }
 
@@ -129,7 +133,7 @@ impl Lane {
             && self.to.tls == tls
             && self.to.port == Destination::port(origin, tls)
             && self.to.version == Destination::version(origin, purpose)
-            && self.connections_max == slots(origin)
+            && self.connections_max == slots(origin, purpose)
             && (!tls || self.to.roots == origin.roots)
     }
 

@@ -25,8 +25,7 @@ pub const REPLAY_BYTES_MAX: usize = 64 * 1024;
 pub const ORIGIN_REQUESTS_MAX: u32 = 1_000_000;
 /// Requests in one node's queue for one origin: each takes a few kilobytes.
 pub const ORIGIN_QUEUE_MAX: usize = 1_000;
-/// Timeout in that queue. Together with the default response timeout, it is shorter than
-/// [`super::PEER_FIRST_BYTE`].
+/// Timeout in that queue. It is shorter than [`PEER_MARGIN`].
 pub const ORIGIN_QUEUE: Duration = Duration::from_secs(4);
 /// Default idle timeout of an event stream.
 pub const STREAM_IDLE: Duration = Duration::from_secs(60 * 60);

@@ -34,7 +34,12 @@ pub(crate) use reading::list_or_url;
 /// The id of an origin without one. Behaviors use it unless they name another.
 pub const ORIGIN_ID: &str = "origin";
 
-/// One origin server of a distribution, with CloudFront's names and defaults.
+/// The default of `response_timeout_seconds`, as in nginx.
+pub const RESPONSE_TIMEOUT_SECONDS: u32 = 60;
+/// What it is in CloudFront, and in the sites that releases before 0.4 wrote.
+pub const EARLIER_RESPONSE_TIMEOUT_SECONDS: u32 = 30;
+
+/// One origin server of a distribution, with CloudFront's names and most of its defaults.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]
@@ -124,7 +129,7 @@ pub struct Origin {
     #[serde(default = "keepalive_timeout")]
     #[cfg_attr(feature = "schema", schema(default = keepalive_timeout, minimum = 1, maximum = 120))]
     pub keepalive_timeout_seconds: u32,
-    /// Open connections from each node.
+    /// Open connections from each node. Any other value than the default also limits WebSockets.
     #[serde(default = "connections_max")]
     #[cfg_attr(feature = "schema", schema(default = connections_max))]
     #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 100_000))]
@@ -233,6 +238,12 @@ impl Origin {
         }
     }
 
+    /// The limit for WebSockets from each node, if the node's own is not the only one. Stored
+    /// origins have the default written out, so it cannot be told from an equal choice.
+    pub fn websockets_max(&self) -> Option<u32> {
+        Some(self.connections_max).filter(|max| *max != connections_max())
+    }
+
     /// Time allowed to establish a connection.
     pub fn connection_timeout(&self) -> Duration {
         Duration::from_secs(self.connection_timeout_seconds.into())
@@ -286,7 +297,7 @@ fn connection_timeout() -> u32 {
     10
 }
 fn response_timeout() -> u32 {
-    30
+    RESPONSE_TIMEOUT_SECONDS
 }
 fn keepalive_timeout() -> u32 {
     5

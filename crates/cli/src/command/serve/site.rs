@@ -13,6 +13,7 @@ use anyhow::{Context, ensure};
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use http_client::problem;
+use model::origin::EARLIER_RESPONSE_TIMEOUT_SECONDS;
 use model::{Distribution, HttpVersion, Origin};
 use terminal::output::{self, BOLD, DIM, paint};
 use terminal::table::{Fit, Table};
@@ -206,6 +207,9 @@ fn is_untouched(known: &Distribution, wanted: &Distribution) -> bool {
     let mut ours = wanted.clone();
     ours.purging.allow_from.clone_from(&known.purging.allow_from);
     if let (Some(ours), Some(known)) = (ours.origins.first_mut(), known.origins.first()) {
+        if known.response_timeout_seconds == EARLIER_RESPONSE_TIMEOUT_SECONDS {
+            ours.response_timeout_seconds = EARLIER_RESPONSE_TIMEOUT_SECONDS;
+        }
         // What `--origin` says.
         *ours = Origin {
             domain_name: known.domain_name.clone(),
