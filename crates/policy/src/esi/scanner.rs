@@ -29,8 +29,8 @@ pub struct Include {
 }
 
 /// The entities that XML predefines.
-const ENTITIES: [(&str, &str); 5] =
-    [("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&apos;", "'"), ("&amp;", "&")];
+const ENTITIES: [(&str, char); 5] =
+    [("lt", '<'), ("gt", '>'), ("quot", '"'), ("apos", '\''), ("amp", '&')];
 
 #[derive(Clone, Copy)]
 enum Token {
@@ -151,21 +151,48 @@ fn include(mut attributes: &[u8]) -> Option<Include> {
     Some(Include { src: src?, alt, is_optional })
 }
 
-/// The name and value of the first attribute with a quoted value, and what follows it.
+/// The name and value of the first attribute that has a value, and what follows it.
 fn attribute(text: &[u8]) -> Option<(&[u8], &[u8], &[u8])> {
-    let open = memchr::memchr2(b'"', b'\'', text)?;
-    let close = open + 1 + memchr::memchr(text[open], &text[open + 1..])?;
-    let before = text[..open].trim_ascii_end().strip_suffix(b"=")?.trim_ascii_end();
-    let name = before.rsplit(u8::is_ascii_whitespace).next()?;
-    Some((name, &text[open + 1..close], &text[close + 1..]))
+    let equals = memchr::memchr(b'=', text)?;
+    let name = text[..equals].trim_ascii_end().rsplit(u8::is_ascii_whitespace).next()?;
+    match text[equals + 1..].trim_ascii_start() {
+        [quote @ (b'"' | b'\''), rest @ ..] => {
+            let close = memchr::memchr(*quote, rest)?;
+            Some((name, &rest[..close], &rest[close + 1..]))
+        }
+        rest => Some(match rest.iter().position(u8::is_ascii_whitespace) {
+            Some(end) => (name, &rest[..end], &rest[end..]),
+            // The slash closes the tag.
+            None => (name, rest.strip_suffix(b"/").unwrap_or(rest), &[]),
+        }),
+    }
 }
 
+/// `value` with the characters for its entities and character references.
 fn decoded(value: &[u8]) -> String {
-    let text = String::from_utf8_lossy(value).into_owned();
-    match text.contains(';') {
-        true => ENTITIES.iter().fold(text, |text, (entity, plain)| text.replace(entity, plain)),
-        false => text,
+    let text = String::from_utf8_lossy(value);
+    let mut parts = text.split('&');
+    let mut plain = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let reference =
+            part.split_once(';').and_then(|(name, rest)| Some((character(name)?, rest)));
+        let (character, rest) = reference.unwrap_or(('&', part));
+        plain.push(character);
+        plain.push_str(rest);
     }
+    plain
+}
+
+/// What stands for `&name;` (XML 1.0 §4.1 and §4.6).
+fn character(name: &str) -> Option<char> {
+    let number = match name.strip_prefix('#') {
+        None => return ENTITIES.iter().find(|(known, _)| *known == name).map(|(_, it)| *it),
+        Some(digits) => match digits.strip_prefix(['x', 'X']) {
+            Some(digits) => u32::from_str_radix(digits, 16),
+            None => digits.parse(),
+        },
+    };
+    char::from_u32(number.ok()?)
 }
 
 #[cfg(test)]
