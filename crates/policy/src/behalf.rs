@@ -181,10 +181,14 @@ impl SharedRequest<'_> {
     /// Whether it may identify its viewer: by a cookie, `Authorization`, or a header such as an API
     /// key.
     pub fn has_credentials(&self) -> bool {
+        context::has_credentials(self.headers) || self.has_own_header()
+    }
+
+    /// Whether it has a header that only its application knows.
+    pub fn has_own_header(&self) -> bool {
         // ffmpeg and the players that are built on it send `Icy-MetaData: 1` with every request.
         let is_anonymous = |name: &HeaderName| name == ORIGIN || name == "icy-metadata";
-        let is_own = |name: &HeaderName| !is_anonymous(name) && self.role(name) == Role::Selecting;
-        context::has_credentials(self.headers) || self.headers.keys().any(is_own)
+        self.headers.keys().any(|name| !is_anonymous(name) && self.role(name) == Role::Selecting)
     }
 
     /// A hash that is the same for requests that are equal to an origin whose response varies by
@@ -249,6 +253,11 @@ impl SharedRequest<'_> {
         let is_negotiated = NEGOTIATED.contains(name) && !is_keyed(self.behavior, name);
         (is_listed && (is_negotiated || !is_shared(self.behavior, name))).then_some(Role::Selecting)
     }
+}
+
+/// Whether HTTP itself gives the header `name` its meaning in any request.
+pub(crate) fn is_general(name: &HeaderName) -> bool {
+    FOR_EVERYBODY.contains(name) || ABOUT_CONTENT.contains(name)
 }
 
 fn is_shared(behavior: &CacheBehavior, name: &HeaderName) -> bool {

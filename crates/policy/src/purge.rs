@@ -150,6 +150,15 @@ fn fastly(method: &Method, path: &Path) -> Option<Dialect> {
     Some(Dialect::Fastly(id.to_owned(), route))
 }
 
+/// Whether HTTP clients and proxies send this header whatever a request is for.
+fn is_ordinary(name: &HeaderName) -> bool {
+    crate::behalf::is_general(name)
+        || is_forwarding_header(name)
+        || *name == FASTLY_KEY
+        || ["host", "connection", "date", "origin"].contains(&name.as_str())
+        || name.as_str().starts_with("x-forwarded-")
+}
+
 /// A request in one of the dialects.
 #[derive(Clone, Copy)]
 pub struct Request<'a> {
@@ -170,7 +179,10 @@ pub struct Request<'a> {
 impl Request<'_> {
     /// The purge that it asks for.
     pub fn read(self, dialect: &Dialect) -> Result<Invalidation, PurgeError> {
-        if let Some(name) = self.headers.keys().find(|name| self.is_unknown_selector(name)) {
+        // Clients send the root when a header says what to purge.
+        let is_for_root = *dialect == Dialect::Purge && self.target == "/" && !self.has_selector();
+        let is_unknown = |name: &&HeaderName| self.is_unknown_selector(name, is_for_root);
+        if let Some(name) = self.headers.keys().find(is_unknown) {
             return Err(PurgeError::Header(name.clone()));
         }
         let mut scopes = tags::scopes(&self.distribution.purging, self.headers)?;
@@ -300,13 +312,20 @@ impl Request<'_> {
         }
     }
 
+    /// Whether a known header says what to purge.
+    fn has_selector(self) -> bool {
+        let is_tags = |name| tags::is_tag_header(&self.distribution.purging, name);
+        self.headers.keys().any(|name| is_tags(name) || name == "x-url" || name == "clear-cache")
+    }
+
     /// Secrets for an earlier cache, such as `X-Purge-Token`, select nothing.
-    fn is_unknown_selector(self, name: &HeaderName) -> bool {
+    fn is_unknown_selector(self, name: &HeaderName, is_for_root: bool) -> bool {
         let text = name.as_str();
         let is_secret =
             ["-token", "-secret", "-auth", "purge-key"].iter().any(|it| text.ends_with(it));
         let selects = text.split(['-', '_']).any(|word| SELECTING.contains(&word))
-            || text.contains("surrogate-key");
+            || text.contains("surrogate-key")
+            || is_for_root && !is_ordinary(name);
         selects
             && !is_secret
             && !KNOWN.contains(&text)

@@ -176,3 +176,16 @@ fn address_counts_only_if_no_untrusted_proxy_is_on_the_way() {
         assert!(!Sender { hides_forwarding: true, ..sender }.is_trusted(&purging));
     }
 }
+
+#[test]
+fn purge_of_the_root_with_an_unknown_header_is_refused() {
+    let site = site("{}");
+    for header in ["X-Pool: default", "key: content-5", "X-Location-Id: 5"] {
+        let refused = outcome(&site, &format!("PURGE / ; {header}"));
+        assert!(refused.contains("is not understood"), "{header}: {refused}");
+        assert_eq!(outcome(&site, &format!("PURGE /a ; {header}")), outcome(&site, "PURGE /a"));
+    }
+    let ordinary =
+        "PURGE / ; User-Agent: a ; Content-Length: 0 ; X-Request-Id: 1 ; X-Purge-Token: t";
+    assert_eq!(outcome(&site, ordinary), outcome(&site, "PURGE /"));
+}
