@@ -13,7 +13,8 @@ use futures_util::future::{BoxFuture, Either, select};
 use model::limits::SUBMIT;
 use model::token::VIEWER;
 use model::{
-    Attributes, DistributionName, Invalidation, Level, LogPosition, Moment, Region, Tags, Viewer,
+    Attributes, DistributionName, Guessed, Invalidation, Level, LogPosition, Moment, Region, Tags,
+    Viewer,
 };
 use ports::{Knowledge, Noted, Purged, Purger};
 
@@ -79,8 +80,13 @@ impl ports::Ledger for Ledger {
         .boxed()
     }
 
-    fn change(&self, purge: Invalidation, patience: Duration) -> BoxFuture<'static, Option<Noted>> {
-        let Queued { ticket, widenings } = follow::change(&self.0, &purge);
+    fn change(
+        &self,
+        purge: Invalidation,
+        guessed: &[Guessed],
+        patience: Duration,
+    ) -> BoxFuture<'static, Option<Noted>> {
+        let Queued { ticket, widenings } = follow::change(&self.0, &purge, guessed);
         widenings.iter().for_each(|(distribution, widening)| log_widening(distribution, widening));
         let follow = self.0.clone();
         async move {

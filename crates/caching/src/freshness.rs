@@ -19,6 +19,12 @@ use crate::field;
 /// the RFC needs a `Last-Modified`, which errors lack.
 const ERROR_LIFETIME: Duration = Duration::from_secs(10);
 
+/// The same for a 404: what is missing is often about to be uploaded, by another URL.
+const NOT_FOUND_LIFETIME: Duration = Duration::from_secs(1);
+
+/// How long a file counts as being written after its last modification (RFC 9110 §8.8.2.2).
+const UNFINISHED: Duration = Duration::from_secs(60);
+
 /// Heuristic lifetime as a share of the time since the response was last modified: a tenth, as RFC
 /// 9111 §4.2.2 suggests.
 const HEURISTIC_SHARE: u32 = 10;
@@ -46,6 +52,15 @@ pub(crate) fn heuristic_lifetime(response: &HeaderMap) -> Duration {
     since.unwrap_or_default() / HEURISTIC_SHARE
 }
 
+/// Whether a response that nobody has asked for yet may be a file that is still being written: it
+/// was modified lately, or has neither a date nor a lifetime.
+pub fn may_be_unfinished(response: &HeaderMap, states_lifetime: bool) -> bool {
+    match field::date(response, &DATE).zip(field::date(response, &LAST_MODIFIED)) {
+        Some((date, modified)) => date.duration_since(modified).unwrap_or_default() < UNFINISHED,
+        None => !states_lifetime,
+    }
+}
+
 /// The lifetime under `rules`. Without an explicit one, the default for this response or that of
 /// the policy applies; if the latter is zero, the heuristic one does.
 pub(crate) fn lifetime(
@@ -67,6 +82,7 @@ pub(crate) fn lifetime(
         }
         (Some(default), None) if is_error && explicit.is_none() => default,
         (Some(explicit), None) => explicit.max(policy.min_ttl()),
+        (None, None) if status == StatusCode::NOT_FOUND => default.min(NOT_FOUND_LIFETIME),
         (None, None) if is_error => default.min(ERROR_LIFETIME),
         (None, None) => default.max(policy.min_ttl()),
     };

@@ -8,7 +8,7 @@
 use http::header::{CONTENT_LOCATION, HeaderName, LOCATION};
 use http::{HeaderMap, Method, StatusCode};
 use model::limits::SCOPES_MAX;
-use model::{Attributes, Host, Path, Scope};
+use model::{Attributes, Guessed, Host, Path, Scope};
 
 use crate::field;
 use crate::groups::{self, CACHE_GROUP_INVALIDATION};
@@ -40,6 +40,51 @@ pub fn invalidated(
     scopes.dedup();
     // One log entry holds at most this many: beyond it the whole host is invalidated.
     if scopes.len() > SCOPES_MAX { vec![Scope::Host(target.host.clone())] } else { scopes }
+}
+
+/// What a write says about other URLs than its own.
+#[derive(Clone, Debug)]
+pub struct Write {
+    /// Its method.
+    pub method: Method,
+    /// The path of its `Destination` (RFC 4918 §10.3), if that is on its own host.
+    pub destination: Option<Path>,
+    /// Whether it has a query and credentials for the origin, as S3's multipart uploads have.
+    pub is_signed_with_query: bool,
+}
+
+impl Write {
+    /// The path that a `MOVE` or `COPY` of `target` with the headers `request` writes to.
+    pub fn destination(method: &Method, request: &HeaderMap, target: &Attributes) -> Option<Path> {
+        let has_one = matches!(method.as_str(), "MOVE" | "COPY");
+        has_one.then(|| named(request, &HeaderName::from_static("destination"), target))?
+    }
+
+    /// The copies with a guessed TTL that its response with `status` invalidates, if it was for
+    /// `target`.
+    ///
+    /// Many pages answer 200 to any method, so only a 201 or 204 counts for more than one URL. Some
+    /// answer 204, so no directory counts outside the first one of `target`.
+    pub fn guessed(&self, status: StatusCode, target: &Attributes) -> Vec<Guessed> {
+        let Attributes { host, path, .. } = target;
+        let mut all = Vec::new();
+        if self.is_signed_with_query && (status.is_success() || status.is_redirection()) {
+            all.push(Guessed::at(host, path));
+        }
+        if !matches!(status, StatusCode::CREATED | StatusCode::NO_CONTENT) {
+            return all;
+        }
+        if matches!(self.method.as_str(), "MOVE" | "DELETE") {
+            all.extend(Guessed::below(host, path));
+        }
+        if let Some(destination) = &self.destination {
+            let first = |path: &Path| path.without_query().split('/').nth(1).map(str::to_owned);
+            let is_near = first(destination) == first(path);
+            all.push(Guessed::at(host, destination));
+            all.extend(Guessed::below(host, destination).filter(|_| is_near));
+        }
+        all
+    }
 }
 
 /// Whether a method is known to be safe (RFC 9110 §9.2.1).

@@ -38,11 +38,13 @@ pub use encode::{
     negotiate, varies_by_coding,
 };
 pub use forward::{CDN_LOOP, Expectation, Passage, Reach, count_forward, meet_expectation};
-pub use freshness::{Rules, ensure_date, initial_age, said_age, states_lifetime};
+pub use freshness::{
+    Rules, ensure_date, initial_age, may_be_unfinished, said_age, states_lifetime,
+};
 pub use hop::{
     is_hop_by_hop, set_length, stated_length, strip_hop_by_hop, strip_request_hop_by_hop,
 };
-pub use invalidate::{invalidated, is_safe};
+pub use invalidate::{Write, invalidated, is_safe};
 pub use multipart::Multipart;
 pub use plan::{Plan, Stored, Validity, Why, is_failure, is_reload, may_serve_on_error, plan};
 pub use range::{
@@ -56,7 +58,7 @@ pub use revalidate::{
 };
 pub use slice::{
     Part, ask_for_slice, fields_of_whole, is_better_sliced, is_same_version, part, slice_key,
-    slice_of, slice_range, version,
+    slice_of, slice_range, stated_part, version,
 };
 pub use status::{CacheStatus, Handling};
 pub use storable::{

@@ -9,8 +9,8 @@
 use std::ops::Range;
 
 use http::header::{
-    ACCEPT_RANGES, CONTENT_LENGTH, CONTENT_RANGE, CONTENT_TYPE, ETAG, HeaderName, LAST_MODIFIED,
-    RANGE,
+    ACCEPT_RANGES, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_RANGE, CONTENT_TYPE, ETAG, HeaderName,
+    LAST_MODIFIED, RANGE,
 };
 use http::{HeaderMap, HeaderValue, StatusCode};
 use model::CacheKey;
@@ -103,13 +103,22 @@ impl Part {
     }
 }
 
-/// The content of a 206; none if it has several parts, or the length of the whole is unknown.
+/// The content of a 206; none if it has several parts, the length of the whole is unknown, or its
+/// body may not be that range: some origins compress after they have chosen it.
 pub fn part(response: &HeaderMap, body_bytes: Option<u64>) -> Option<Part> {
+    let is_right = |part: &Part| match body_bytes {
+        Some(bytes) => bytes == part.range.bytes(),
+        None => !response.contains_key(CONTENT_ENCODING),
+    };
+    stated_part(response).filter(is_right)
+}
+
+/// What the headers of a 206 say that it has, if that is one range.
+pub fn stated_part(response: &HeaderMap) -> Option<Part> {
     let (range, length) = parse_content_range(field::only(response, &CONTENT_RANGE)?)?;
-    let is_announced = body_bytes.is_none_or(|bytes| bytes == range.bytes());
     let content_type = response.get(CONTENT_TYPE).map_or(&b""[..], |value| value.as_bytes());
     let prefix = content_type.get(..b"multipart/".len()).unwrap_or_default();
-    let is_one = is_announced && !prefix.eq_ignore_ascii_case(b"multipart/");
+    let is_one = !prefix.eq_ignore_ascii_case(b"multipart/");
     is_one.then_some(Part { range, length })
 }
 
@@ -124,7 +133,7 @@ pub fn fields_of_whole(part: &HeaderMap, length: u64) -> HeaderMap {
 /// Whether two responses are of the same version: they have the same strong validator, type and
 /// encoding.
 pub fn is_same_version(one: &HeaderMap, other: &HeaderMap) -> bool {
-    const OF_THE_CONTENT: [HeaderName; 3] = [http::header::CONTENT_ENCODING, CONTENT_TYPE, ETAG];
+    const OF_THE_CONTENT: [HeaderName; 3] = [CONTENT_ENCODING, CONTENT_TYPE, ETAG];
     let agree = |name: &HeaderName| one.get_all(name).iter().eq(other.get_all(name));
     let has_same_date = || strong_date(one).is_some() && agree(&LAST_MODIFIED);
     (!Validators::strong(one).is_none() || has_same_date()) && OF_THE_CONTENT.iter().all(agree)

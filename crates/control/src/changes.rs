@@ -108,7 +108,7 @@ impl Changes {
 
     /// Whether the younger generation has the URL with this mark.
     pub(crate) fn holds(&self, url: u64) -> bool {
-        self.young.holds_url(url)
+        self.young.holds(url)
     }
 
     /// The memory for further changes, if a generation holds `capacity` marks.

@@ -165,9 +165,9 @@ impl<P: Copy + Ord + Default> Purged<P> {
         self.depths |= u64::from(!hosts.is_empty());
     }
 
-    /// Whether a purge of exactly that URL is recorded.
-    pub(crate) fn holds_url(&self, url: u64) -> bool {
-        self.urls.get(url).is_some()
+    /// Whether a purge of exactly the URL or tag with this mark is recorded.
+    pub(crate) fn holds(&self, mark: u64) -> bool {
+        self.urls.get(mark).is_some() || self.tags.get(mark).is_some()
     }
 
     /// When the last purge was.

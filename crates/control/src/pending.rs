@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use model::limits::{CHANGES_QUEUED_MAX, SCOPES_MAX};
-use model::{Attributes, DistributionName, Effect, Invalidation, Secret, Tags};
+use model::{Attributes, DistributionName, Effect, Guessed, Invalidation, Secret, Tags};
 
 use crate::changes::{Changed, Prefix, url_mark};
 use crate::command::Command;
@@ -25,6 +25,8 @@ struct Marks {
     urls: BTreeSet<u64>,
     tags: BTreeSet<u64>,
     hosts: BTreeSet<u64>,
+    /// They are logged as tags, but it is known from its URL which of them a response may have.
+    guessed: BTreeSet<u64>,
     /// If there are any, they are logged in place of the URLs, which they all cover.
     prefixes: BTreeSet<Prefix>,
     extent: Extent,
@@ -54,6 +56,14 @@ impl Pending {
         });
     }
 
+    /// Adds the `mark` of [`Guessed`] copies. With `prefix`, that is logged in its place.
+    pub fn add_guessed(&mut self, name: DistributionName, mark: u64, prefix: Option<Prefix>) {
+        self.change(name, Extent::Marks, |marks| {
+            marks.guessed.insert(mark);
+            marks.prefixes.extend(prefix);
+        });
+    }
+
     /// Adds all of `other`.
     pub fn merge(&mut self, other: Pending) {
         for (distribution, added) in other.distributions {
@@ -61,6 +71,7 @@ impl Pending {
                 marks.urls.extend(added.urls);
                 marks.tags.extend(added.tags);
                 marks.hosts.extend(added.hosts);
+                marks.guessed.extend(added.guessed);
                 marks.prefixes.extend(added.prefixes);
                 marks.changes += added.changes;
             });
@@ -90,10 +101,13 @@ impl Pending {
         self.distributions.is_empty()
     }
 
-    /// Whether the URL with this mark needs no further record.
-    pub fn holds(&self, distribution: &DistributionName, url: u64) -> bool {
-        let marks = self.distributions.get(distribution);
-        marks.is_some_and(|marks| marks.extent == Extent::Everything || marks.urls.contains(&url))
+    /// Whether the URL or the guessed copies with this `mark` need no further record.
+    pub fn holds(&self, distribution: &DistributionName, mark: u64) -> bool {
+        self.distributions.get(distribution).is_some_and(|marks| {
+            marks.extent == Extent::Everything
+                || marks.urls.contains(&mark)
+                || marks.guessed.contains(&mark)
+        })
     }
 
     /// Whether they cover a response for `url` with `tags`. If these are unknown, it may have any.
@@ -106,7 +120,13 @@ impl Pending {
             Extent::Marks => {
                 let has_tag = |tags: &Tags| tags.marks().iter().any(|tag| marks.tags.contains(tag));
                 let roots = [Some(host), None].into_iter().filter(|_| !marks.hosts.is_empty());
+                let is_guessed = |mark: &u64| marks.guessed.contains(mark);
+                let may_be_guessed = || match tags {
+                    Some(tags) => tags.marks().iter().any(is_guessed),
+                    None => Guessed::marks_of(secret, url).iter().any(is_guessed),
+                };
                 marks.urls.contains(&url_mark(secret, host, path))
+                    || !marks.guessed.is_empty() && may_be_guessed()
                     || !marks.tags.is_empty() && tags.is_none_or(has_tag)
                     || roots.map(|host| names::root(secret, host)).any(|r| marks.hosts.contains(&r))
             }
@@ -126,8 +146,9 @@ impl Pending {
         for (name, marks) in &self.distributions {
             let distribution = name.clone();
             if marks.prefixes.is_empty() {
-                let [urls, tags, mut hosts] = [&marks.urls, &marks.tags, &marks.hosts]
+                let [urls, mut tags, mut hosts] = [&marks.urls, &marks.tags, &marks.hosts]
                     .map(|marks| marks.iter().copied().collect::<Vec<_>>());
+                tags.extend(&marks.guessed);
                 if marks.extent == Extent::Everything {
                     hosts.push(names::root(secret, None));
                 }
@@ -155,14 +176,14 @@ impl Pending {
 
 impl Marks {
     fn len(&self) -> usize {
-        self.urls.len() + self.tags.len() + self.hosts.len()
+        self.urls.len() + self.tags.len() + self.hosts.len() + self.guessed.len()
     }
 
     /// Covers at least `extent` from now on, and drops what that includes.
     fn extend_to(&mut self, extent: Extent) {
         self.extent = self.extent.max(extent);
         if self.extent >= Extent::Prefixes {
-            (self.urls, self.tags, self.hosts) = Default::default();
+            (self.urls, self.tags, self.hosts, self.guessed) = Default::default();
         }
         if self.extent == Extent::Everything {
             self.prefixes.clear();

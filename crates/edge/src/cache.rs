@@ -31,9 +31,9 @@ pub(crate) fn probe(
             }
             Some(Outcome::Response(respond(edge, lookup, obtained, account)))
         }
-        Probe::Uncacheable(key) => {
+        Probe::Pass(key) => {
             lookup.variant = key;
-            Some(Outcome::Pass(PassReason::Uncacheable))
+            Some(Outcome::Pass(PassReason::Uncacheable.unless_as_sent(&lookup.request)))
         }
         Probe::Miss => None,
     }
@@ -60,7 +60,7 @@ pub(crate) async fn fetch(
         }
         Ok(Fetched::Pass(key)) => {
             lookup.variant = key;
-            Ok(Outcome::Pass(PassReason::NotShared))
+            Ok(Outcome::Pass(PassReason::NotShared.unless_as_sent(&lookup.request)))
         }
         Err(refusal) => {
             let complete = |clue| advice::complete(clue, world, &lookup.request, account, None);

@@ -46,6 +46,8 @@ pub(crate) enum PassReason {
     Uncacheable,
     /// There may be a stale copy, but no shared fetch can answer it.
     NotShared,
+    /// There is no fresh copy, and the origin must get its method, range and conditions.
+    AsSent,
 }
 
 /// A request for the cache.
@@ -79,6 +81,11 @@ impl Decision {
 }
 
 impl PassReason {
+    /// This reason of the cache, unless `request` would be passed for any URL.
+    pub(crate) fn unless_as_sent(self, request: &CacheRequest) -> PassReason {
+        if request.must_go_as_sent() { PassReason::AsSent } else { self }
+    }
+
     /// One word.
     pub(crate) fn as_str(self) -> &'static str {
         match self {
@@ -90,6 +97,7 @@ impl PassReason {
             PassReason::CachingDisabled => caching::Unstorable::Disabled.as_str(),
             PassReason::Uncacheable => "uncacheable",
             PassReason::NotShared => "not-shared",
+            PassReason::AsSent => "as-sent",
         }
     }
 
@@ -110,10 +118,14 @@ impl PassReason {
             PassReason::Bypass(bypass::Match::Query) => {
                 "the behavior's bypass lists a parameter of it"
             }
-            PassReason::Bypass(bypass::Match::Rule) => "a rule has bypass_cache",
+            PassReason::Bypass(bypass::Match::Rule) => "a rule has bypass_cache or purge_tags",
             PassReason::CachingDisabled => "the cache policy has a maximum TTL of 0",
             PassReason::Uncacheable => "the last response could not be stored",
             PassReason::NotShared => "no fetch that others share could answer it",
+            PassReason::AsSent => {
+                "it is a signed request with HEAD, a range or a condition, or a HEAD with a \
+                 header of the application"
+            }
         }
     }
 }

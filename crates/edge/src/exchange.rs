@@ -108,7 +108,7 @@ impl Exchange {
         let Exchange { edge, mut account, progress } = self;
         let world = &edge.world;
         if let Some(rules) = progress.rules {
-            response = rules.finish(world, response);
+            response = rules.finish(world, response, &mut account);
         }
         if account.request_id.is_some() {
             cloudfront::finish(world, &mut response, &account);

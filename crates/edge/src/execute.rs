@@ -91,7 +91,7 @@ impl Rest {
         };
         let passed = pass::send(edge, request, reason, lookup.as_deref_mut(), account).await;
         match &mut lookup {
-            Some(lookup) if reason == PassReason::NotShared => {
+            Some(lookup) if matches!(reason, PassReason::NotShared | PassReason::AsSent) => {
                 cache::or_stale(edge, lookup, passed, account)
             }
             _ => passed,

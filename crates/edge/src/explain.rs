@@ -141,8 +141,9 @@ fn with_cache(
         return (Decision::Lookup, shared, not_cached);
     }
     record.current_step = "cache";
-    record.add(format!("passes it, since {}", PassReason::Uncacheable.cause()));
-    (Decision::Pass, forward.passed, not_cached)
+    let reason = PassReason::Uncacheable.unless_as_sent(&request);
+    record.add(format!("passes it, since {}", reason.cause()));
+    (Decision::Pass, forward.passed, not_cached.or_else(|| Some(not_cached::passed(reason))))
 }
 
 fn key(resolved: &Resolved, headers: &HeaderMap) -> Vec<String> {

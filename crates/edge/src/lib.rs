@@ -50,7 +50,7 @@ pub use describe::tls_terms;
 pub use exchange::{ResponseFuture, handle};
 pub use explain::{explain, trace};
 pub use health::HEALTH_HOST;
-pub use pass::{Changes, WebSockets};
+pub use pass::{Changes, TagPurges, WebSockets};
 pub use rehearsal::{Rehearsals, end_rehearsal, rehearsal_findings, start_rehearsal};
 pub use rollout::RolloutCounts;
 pub use warm::{Warmed, warm};
@@ -81,6 +81,8 @@ pub struct Edge {
     pub websockets: WebSockets,
     /// Requests in progress that change something at an origin.
     pub changes: Changes,
+    /// The purges of rules, which are rate-limited.
+    pub tag_purges: TagPurges,
     /// What this edge has counted for running rollouts.
     pub rollouts: RolloutCounts,
     /// The rehearsals on this edge.
@@ -97,6 +99,7 @@ impl Edge {
             ports,
             websockets: WebSockets::at_most(websockets_max),
             changes: Changes::default(),
+            tag_purges: TagPurges::default(),
             rollouts: RolloutCounts::default(),
             rehearsals: Rehearsals::default(),
             signatures: Signatures::default(),

@@ -6,7 +6,9 @@
 mod body_limit;
 mod change;
 mod encrypt;
+mod grpc;
 mod invalidate;
+mod purge_tags;
 mod read;
 mod websocket;
 mod write;
@@ -28,6 +30,7 @@ use crate::decision::{Lookup, PassReason};
 use crate::request::ViewerRequest;
 
 pub use change::Changes;
+pub use purge_tags::TagPurges;
 pub use websocket::WebSockets;
 
 /// The origin's response to `request`. If there is a `lookup`, that has taken its headers.
@@ -44,7 +47,7 @@ pub(crate) fn send<'a>(
     match Transport::of(reason) {
         Transport::WebSocket => websocket::open(edge, request, account).boxed(),
         Transport::Write => write::send(edge, request, account).boxed(),
-        Transport::Read => read::send(&edge.world, request, reason, lookup, account).boxed(),
+        Transport::Read => read::send(edge, request, reason, lookup, account).boxed(),
     }
 }
 
@@ -83,7 +86,8 @@ impl Transport {
             PassReason::Bypass(_)
             | PassReason::CachingDisabled
             | PassReason::Uncacheable
-            | PassReason::NotShared => Transport::Read,
+            | PassReason::NotShared
+            | PassReason::AsSent => Transport::Read,
         }
     }
 }

@@ -106,6 +106,8 @@ pub(crate) struct RuleEffects {
     /// Whether it is refused beyond the origin's budget.
     pub(crate) is_unknown: bool,
     pub(crate) bypasses_cache: bool,
+    /// The indexes of the rules that purge if its response meets their conditions.
+    pub(crate) purges: Vec<usize>,
     pub(crate) miss_limits: Option<Arc<MissLimits>>,
 }
 

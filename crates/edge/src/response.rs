@@ -7,13 +7,17 @@ mod error_page;
 
 use std::sync::Arc;
 
-use http::header::VARY;
+use caching::Why;
+use http::header::{LOCATION, VARY};
 use http::{HeaderValue, StatusCode, Version};
 use model::Path;
 use model::fields::Common;
+use model::rule::REDIRECT_STATUSES;
+use policy::campaign::with_ignored_parameters;
 use policy::{CacheDetail, Dressing, ErrorPage, Timing};
 use ports::Account;
 use ports::account::{Source, Verdict};
+use ports::resolved::Resolved;
 use serve::{Refusal, Response, World, respond};
 
 use crate::functions::FunctionInput;
@@ -42,6 +46,9 @@ pub(crate) fn begin(
     request.wants_page = request.wants_page.filter(|_| is_missing(&answered, account));
     let page = page(request, &answered).map(|page| (page.path.clone(), page.status));
     let mut response = answered.unwrap_or_else(|it| respond::refuse(world, &it, account));
+    if REDIRECT_STATUSES.contains(&response.status.as_u16()) {
+        keep_ignored_parameters(request, &mut response, account);
+    }
     let function = request.function.take().filter(|_| FunctionInput::concerns(&response, account));
     if page.is_some() || function.is_some() || is_template(request, &response) {
         return (response, Some(Rest { page, function }));
@@ -73,6 +80,20 @@ impl Rest {
             response = Box::pin(function.on_response(edge, response, account)).await;
         }
         response
+    }
+}
+
+/// On the pass path, the origin has got them and has decided.
+fn keep_ignored_parameters(request: &Snapshot, response: &mut Response, account: &Account) {
+    let is_for_cache =
+        !matches!(account.verdict, Verdict::None | Verdict::Forwarded(Why::Bypass | Why::Method));
+    let Resolved { distribution, asked, .. } = &request.resolved;
+    if is_for_cache
+        && let Some(location) = response.headers.unpacked().get_mut(LOCATION)
+        && let Some(longer) =
+            with_ignored_parameters(distribution, request.resolved.behavior(), asked, location)
+    {
+        *location = longer;
     }
 }
 

@@ -17,7 +17,7 @@ use http::header::SET_COOKIE;
 use http::{HeaderMap, HeaderValue};
 use model::rule::{Action, Mode, RateLimit};
 use model::{Attributes, Distribution, Path, Rule, Viewer};
-use policy::rules::{Destination, Match, Request};
+use policy::rules::{Destination, Match, Request, holds_for_response};
 use ports::Account;
 use ports::account::RuleMatches;
 use ports::resolved::Resolved;
@@ -66,6 +66,8 @@ pub(crate) struct Rules {
     /// The viewer, if it could solve a challenge: it wants a page.
     browser: Option<Viewer>,
     response_headers: Vec<usize>,
+    /// The rules whose other conditions are about the response.
+    undecided: Vec<usize>,
     /// From a server for forward authentication, which may renew its session.
     set_cookies: Vec<HeaderValue>,
     by_status: Vec<Counting>,
@@ -86,6 +88,7 @@ impl Rules {
             is_unknown: false,
             browser: request.viewer.filter(|_| wants_page(request)),
             response_headers: Vec::new(),
+            undecided: Vec::new(),
             set_cookies: Vec::new(),
             by_status: Vec::new(),
             misses: Vec::new(),
@@ -111,9 +114,11 @@ impl Rules {
         challenge::answer_solution(&edge.world, request, viewer)?;
         let (mut effects, mut rewritten) = (Box::<RuleEffects>::default(), None);
         for Match { index, destination } in matches {
-            let none = || Box::new(RuleMatches::none_of(distribution.clone()));
-            account.rules.get_or_insert_with(none).add(index);
             let rule = &distribution.rules[index];
+            match rule.when.needs_response() {
+                true => self.undecided.push(index),
+                false => self.note_match(index, account),
+            }
             let verdict = match destination {
                 Some(_) if rule.mode == Mode::Count => continue,
                 Some(Destination::Redirect(status, location)) => {
@@ -160,8 +165,18 @@ impl Rules {
     }
 
     /// Counts the response by its status, and changes its headers.
-    pub(crate) fn finish(self, world: &Arc<World>, mut response: Response) -> Response {
+    pub(crate) fn finish(
+        self,
+        world: &Arc<World>,
+        mut response: Response,
+        account: &mut Account,
+    ) -> Response {
         let rules = &self.distribution.rules;
+        for index in &self.undecided {
+            if holds_for_response(&rules[*index], response.status, response.headers.unpacked()) {
+                self.note_match(*index, account);
+            }
+        }
         let missed = self.miss_limits.iter().filter(|it| it.are_checked.load(Ordering::Relaxed));
         let is_refused = self.own_headers.is_some() && response.status.as_u16() == 429;
         for Counting { index, key, limit, .. } in
@@ -184,6 +199,11 @@ impl Rules {
             response.headers.unpacked().append(SET_COOKIE, cookie);
         }
         response
+    }
+
+    fn note_match(&self, index: usize, account: &mut Account) {
+        let none = || Box::new(RuleMatches::none_of(self.distribution.clone()));
+        account.rules.get_or_insert_with(none).add(index);
     }
 
     /// The action of a rule that has no destination. In the mode `count`, it changes nothing.
@@ -235,6 +255,10 @@ impl Rules {
             Some(Action::RequestHeaders(_)) => effects.applied.push(index),
             Some(Action::ResponseHeaders(_)) => self.response_headers.push(index),
             Some(Action::BypassCache) => effects.bypasses_cache = true,
+            Some(Action::PurgeTags(_)) => {
+                effects.bypasses_cache = true;
+                effects.purges.push(index);
+            }
             Some(Action::Redirect(_) | Action::RedirectList(_) | Action::Rewrite(_)) | None => {}
         }
         Ok(())

@@ -7,8 +7,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use control::rollouts::Step;
-use control::{Actor, Command, CommandId, DowngradeError, Envelope, Fingerprint, State};
+use control::{
+    Actor, Batch, Change, Command, CommandId, DowngradeError, Envelope, Fingerprint, State,
+};
 use model::Moment;
+use model::resource::Document;
 
 use crate::Follow;
 use crate::encoding::encode_envelope;
@@ -101,6 +104,11 @@ fn encode_for(
     {
         return Err(unsupported(OWNERS_PROTOCOL, "a backup with owners", member));
     }
+    if let Some(key) = key_of_protocol_5(command)
+        && let Some(member) = members().iter().find(|it| it.protocol.is_some_and(|it| it < 5))
+    {
+        return Err(unsupported(5, &format!("the key {key}"), member.name.as_str()));
+    }
     if state.has_batches() || (actor.is_none() && !matches!(command, Command::Apply(_))) {
         return Ok(current());
     }
@@ -110,6 +118,17 @@ fn encode_for(
         DowngradeError::Refused(refusal) => SubmitError::Refused(refusal),
         DowngradeError::Unsupported(what) => unsupported(BATCH_PROTOCOL, &what, member),
     })
+}
+
+/// A key in `command` at which nodes before protocol 5 would stop.
+fn key_of_protocol_5(command: &Command) -> Option<&'static str> {
+    let (Command::Apply(Batch { changes, .. }) | Command::Rollout(Step::Start { changes, .. })) =
+        command
+    else {
+        return None;
+    };
+    let documents = changes.iter().filter_map(Change::document);
+    documents.filter_map(Document::as_distribution).find_map(|site| site.key_of_protocol_5())
 }
 
 /// A member that is not known to speak `protocol`.

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use control::changes::Widening;
 use futures_util::future::{Either, select};
-use model::{Attributes, DistributionName, Invalidation, LogPosition, Tags};
+use model::{Attributes, DistributionName, Guessed, Invalidation, LogPosition, Tags};
 
 use crate::Follow;
 use crate::signal::Signal;
@@ -76,13 +76,13 @@ impl Gathered {
 }
 
 /// Queues the purge of what a viewer changed. It is pending when this returns.
-pub fn change(node: &Follow, purge: &Invalidation) -> Queued {
+pub fn change(node: &Follow, purge: &Invalidation, guessed: &[Guessed]) -> Queued {
     let (state, now) = (node.replica.state(), node.host.now());
     let mut purge = purge.clone();
     if state.distribution(&purge.distribution).is_some_and(|known| known.merge_slashes) {
         purge.scopes.iter_mut().for_each(|scope| *scope = scope.with_slashes_merged());
     }
-    let queued = node.gathered.update(|backlog| backlog.add(&state, purge, now));
+    let queued = node.gathered.update(|backlog| backlog.add(&state, purge, guessed, now));
     node.gathered.queued.notify();
     for (_, widening) in &queued.widenings {
         let [path, directory, site] = &node.gathered.widenings;

@@ -15,8 +15,8 @@ use control::{Changed, Pending, State, Tentative};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use model::{
-    Attributes, CacheKey, Country, FieldLevelEncryption, Invalidation, Level, LogPosition, Moment,
-    NodeName, SiteKey, Tags,
+    Attributes, CacheKey, Country, FieldLevelEncryption, Guessed, Invalidation, Level, LogPosition,
+    Moment, NodeName, SiteKey, Tags,
 };
 use policy::access::Claim;
 use ports::{Account, Knowledge, Mesh, Noted, Purged};
@@ -229,9 +229,18 @@ impl ports::Ledger for Facts {
         ready(Purged::Reached { id: "7".into(), level }).boxed()
     }
 
-    fn change(&self, purge: Invalidation, _: Duration) -> BoxFuture<'static, Option<Noted>> {
+    fn change(
+        &self,
+        purge: Invalidation,
+        guessed: &[Guessed],
+        _: Duration,
+    ) -> BoxFuture<'static, Option<Noted>> {
         let state = self.state.load();
-        self.pending.lock().unwrap().add(Changed::of(state.secret(), &purge), None);
+        let mut pending = self.pending.lock().unwrap();
+        pending.add(Changed::of(state.secret(), &purge), None);
+        for one in guessed {
+            pending.add_guessed(purge.distribution.clone(), one.mark(state.secret()), None);
+        }
         self.purged.lock().unwrap().push(purge);
         let position = LogPosition::new(state.applied().epoch(), state.applied().index() + 1);
         let noted = Noted { position, is_alone: true };

@@ -10,9 +10,11 @@ pub(crate) fn check(at: &str, site: &Distribution, given: &CacheBehavior, warnin
     if let Some(fixed) = &given.fixed_response {
         return fixed_response(at, given, fixed, warnings);
     }
-    if !given.esi && !given.esi_content_types.is_empty() {
-        warnings.add(format!("{at}.esi_content_types"), "has no effect without esi = true");
-    }
+    let keys = [
+        ("esi_content_types", !given.esi && !given.esi_content_types.is_empty()),
+        ("esi_continue_on_error", !given.esi && given.esi_continue_on_error),
+    ];
+    warnings.add_each(at, &keys, "has no effect without esi = true");
     let keys = [("prefetch_segments", given.prefetch_segments && given.cache_policy.is_disabled())];
     warnings.add_each(at, &keys, "has no effect, since this behavior caches nothing: remove it");
     if given.field_level_encryption.is_some() && site.methods_of(given) != Methods::All {

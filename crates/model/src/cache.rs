@@ -5,3 +5,4 @@ pub mod tag;
 pub mod glob;
 pub mod invalidation;
 pub mod object;
+pub mod guessed;

@@ -18,7 +18,7 @@ pub use base::{
     date, definition_name, duration, misfit, moment, name, name_pattern, percent, redact,
     rollout_id, wildcard,
 };
-pub use cache::{glob, invalidation, key, object, tag};
+pub use cache::{glob, guessed, invalidation, key, object, tag};
 pub use config::{
     address_set, cloudfront, definitions, real_time_log, redirect_list, resource, rollout, token,
 };
@@ -50,6 +50,7 @@ pub use field::{FieldName, FieldValue};
 pub use fields::{Fields, RequestHeaders};
 pub use function::{EdgeFunctions, FunctionCode, FunctionStages, Store};
 pub use glob::Glob;
+pub use guessed::Guessed;
 pub use invalidation::{Effect, Invalidation, Level, Scope};
 pub use key::CacheKey;
 pub use logging::{LogFormat, Logging};

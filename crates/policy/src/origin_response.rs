@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use http::header::SET_COOKIE;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
-use model::{OriginResponseRule, Path, Purging};
+use model::{OriginResponseRule, Path, Purging, Tag};
 
 use crate::behavior::matches;
 
@@ -37,6 +37,21 @@ impl<'a> Rules<'a> {
             } else {
                 rule.changed_headers().for_each(|name| drop(headers.remove(name.as_header())));
             }
+        }
+    }
+
+    /// Adds the rules' tags to those in `Surrogate-Key`. In a 304, that header replaces the stored
+    /// one, whose status and type it does not show.
+    pub fn add_tags(self, status: StatusCode, headers: &mut HeaderMap) {
+        let applies = |rule: &&OriginResponseRule| match status {
+            StatusCode::NOT_MODIFIED => headers.contains_key(SURROGATE_KEY),
+            _ => holds(rule, status, headers),
+        };
+        let rules = self.for_path().filter(|rule| !rule.tags.is_empty()).filter(applies);
+        let tags: Vec<_> = rules.flat_map(|rule| &rule.tags).map(Tag::as_str).collect();
+        if !tags.is_empty() {
+            let value = HeaderValue::try_from(tags.join(" ")).expect("tags are printable");
+            headers.append(SURROGATE_KEY, value);
         }
     }
 

@@ -26,10 +26,15 @@ pub fn next(path: &Path) -> Option<Path> {
     Some(Path::parse(&next).ok()?.with_query(path.query()))
 }
 
+/// Whether a request is a prefetch.
+pub fn is_prefetch(behavior: &CacheBehavior, request: &HeaderMap) -> bool {
+    behavior.prefetch_segments && request.contains_key(PREFETCH)
+}
+
 /// Whether `status` is an error for a prefetch. Nothing may remember it: a live stream has the
 /// segment a moment later.
 pub fn has_failed(behavior: &CacheBehavior, request: &HeaderMap, status: StatusCode) -> bool {
-    behavior.prefetch_segments && status.as_u16() >= 400 && request.contains_key(PREFETCH)
+    status.as_u16() >= 400 && is_prefetch(behavior, request)
 }
 
 #[cfg(test)]

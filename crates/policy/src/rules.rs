@@ -23,6 +23,8 @@ use crate::readings::Readings;
 use crate::verdict::Scheme;
 use conditions::{Paths, Rewritten};
 
+pub use conditions::holds_for_response;
+
 /// A viewer's request, as rules see it.
 #[derive(Clone, Copy)]
 pub struct Request<'a> {

@@ -21,8 +21,8 @@ use flow::Change;
 use futures_util::future::BoxFuture;
 use http::StatusCode;
 use model::{
-    Attributes, CacheKey, Country, DistributionName, FieldLevelEncryption, Invalidation, Level,
-    LogPosition, Moment, NodeName, Region, SiteKey, Tags,
+    Attributes, CacheKey, Country, DistributionName, FieldLevelEncryption, Guessed, Invalidation,
+    Level, LogPosition, Moment, NodeName, Region, SiteKey, Tags,
 };
 use placement::{Seat, View};
 use policy::access::Claim;
@@ -259,10 +259,15 @@ pub trait Ledger: Send + Sync {
         level: Level,
         patience: Duration,
     ) -> BoxFuture<'static, Purged>;
-    /// Queues the purge that a viewer's request caused. It is pending from this call until it is
-    /// applied on this node, whether or not the result is awaited (R26). That is its place in the
-    /// log, or `None` if this is not known within `patience`.
-    fn change(&self, purge: Invalidation, patience: Duration) -> BoxFuture<'static, Option<Noted>>;
+    /// Queues the purge that a viewer's request caused, with the `guessed` copies. It is pending
+    /// from this call until it is applied on this node, whether or not the result is awaited (R26).
+    /// That is its place in the log, or `None` if this is not known within `patience`.
+    fn change(
+        &self,
+        purge: Invalidation,
+        guessed: &[Guessed],
+        patience: Duration,
+    ) -> BoxFuture<'static, Option<Noted>>;
     /// Whether any such purge is pending. Every hit asks.
     fn has_pending_changes(&self) -> bool;
     /// If pending purges cover a response for `url` with `tags`, or with any tags if they are not

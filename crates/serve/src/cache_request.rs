@@ -20,6 +20,7 @@ use model::{
 };
 use policy::SharedRequest;
 use policy::rules::headers::UNKNOWN_VIEWER;
+use policy::signed::is_signed_for_origin;
 use ports::Interim;
 use ports::resolved::Resolved;
 use wire::exchange::Mode;
@@ -243,6 +244,12 @@ impl CacheRequest {
             return Storability::never(Unstorable::Status);
         }
         let mut found = Storability::of(status, response, &self.rules(status, response));
+        if found.anonymous.is_ok()
+            && policy::prefetch::is_prefetch(self.behavior(), &self.headers)
+            && caching::may_be_unfinished(response, found.states_lifetime)
+        {
+            return Storability::never(Unstorable::Partial);
+        }
         found.anonymous = found.anonymous.map(|terms| self.capped(terms, status, response));
         found
     }
@@ -398,6 +405,16 @@ impl CacheRequest {
     pub(crate) fn speaks_of_a_copy(&self) -> bool {
         self.headers.may_have_any(&ABOUT_THE_ASKERS_COPY)
             && ABOUT_THE_ASKERS_COPY.names().iter().any(|name| self.headers.contains_key(name))
+    }
+
+    /// Whether a fetch for the cache would change what the origin may insist on: the method, range
+    /// and conditions of a signed request, or the method of a `HEAD` with the application's headers.
+    pub fn must_go_as_sent(&self) -> bool {
+        let is_head = self.asked == Method::HEAD;
+        self.may_pass
+            && (is_head || self.speaks_of_a_copy())
+            && (is_signed_for_origin(&self.resolved.kept.path, &self.headers)
+                || is_head && self.shared().has_own_header())
     }
 
     /// The method for the next tier. A `HEAD` is answered from the response to a `GET`.

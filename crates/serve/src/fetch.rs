@@ -141,7 +141,7 @@ impl Fetch<'_> {
             let error = ServerError::new(self.request, &answer.head, waiters);
             self.fill.server_error.get_or_init(|| error);
         }
-        let tags = self.tags(&answer.head);
+        let tags = self.tags(&answer.head, storability.states_lifetime || terms.is_err());
         let Answered { head, body_bytes, trail, source, bypass, body, .. } = *answer;
         let mut keeping = match (terms, sharing) {
             (Ok(terms), Sharing::Variant(key)) => Some(Keeping { key, terms, tags: tags.clone() }),

@@ -68,8 +68,8 @@ pub(crate) async fn obtain(
 pub enum Probe<T> {
     /// A copy may be served as it is.
     Hit(T),
-    /// There is no copy, and the last response under this key could not be stored.
-    Uncacheable(CacheKey),
+    /// There is no copy under this key, and no fetch for the cache would answer the request.
+    Pass(CacheKey),
     /// A disk or the next tier has to be asked.
     Miss,
 }
@@ -84,7 +84,7 @@ pub(crate) fn probe(
     let has_pending = world.ledger.has_pending_changes();
     let found = lookup::peek(world, request);
     if found.copy.is_none() && must_pass(world, request, &found) {
-        return Probe::Uncacheable(found.key);
+        return Probe::Pass(found.key);
     }
     let found = match found.unsliced() {
         Some(found) if has_pending => pending::unless_covered(world, request, found),
@@ -101,7 +101,7 @@ pub(crate) fn probe(
 /// Whether no further look-up and no fetch can find a copy for `request`.
 pub(crate) fn must_pass(world: &World, request: &CacheRequest, found: &Found) -> bool {
     request.may_pass
-        && uncacheable::is_known(world, request, found.key)
+        && (uncacheable::is_known(world, request, found.key) || request.must_go_as_sent())
         && found.is_absent(world)
         && !request.directives().only_if_cached
 }
@@ -118,6 +118,10 @@ pub(crate) async fn bring(
         let representation = find_or_fetch(world, request, account).await?;
         if !representation.is_sliced() {
             return Ok(representation);
+        }
+        // A missing slice would be fetched with another range.
+        if request.has_range() && request.must_go_as_sent() {
+            return Err(Miss::Pass);
         }
         match Box::pin(slice::enter(world, request, representation, account)).await {
             Entered::Here(representation) => return Ok(representation),
@@ -245,7 +249,7 @@ async fn from_cache(
     }
     let verdict = match (caching::plan(&directives, stored), request.asker) {
         (Plan::Serve, _) => Verdict::Hit,
-        (Plan::ServeStale(_), Asker::Viewer) => {
+        (Plan::ServeStale(_), Asker::Viewer) if !request.must_go_as_sent() => {
             refresh::later(world, request, &found);
             Verdict::Stale
         }
@@ -276,6 +280,9 @@ async fn fetch(
         return Err(Refusal::OnlyIfCached.into());
     }
     limits::check_miss(world, request.miss_limits.as_ref(), account)?;
+    if request.must_go_as_sent() {
+        return Err(Miss::Pass);
+    }
     if uncacheable::is_known(world, request, found.key) {
         if request.may_pass {
             return Err(Miss::Pass);

@@ -45,7 +45,7 @@ pub enum Fetched {
 pub fn probe(world: &World, request: &CacheRequest, account: &mut Account) -> Probe<Obtained> {
     match obtain::probe(world, request, account) {
         Probe::Hit(representation) => Probe::Hit(Obtained(representation)),
-        Probe::Uncacheable(key) => Probe::Uncacheable(key),
+        Probe::Pass(key) => Probe::Pass(key),
         Probe::Miss => Probe::Miss,
     }
 }
@@ -107,7 +107,7 @@ pub fn is_uncacheable(world: &World, request: &CacheRequest) -> bool {
     uncacheable::is_known(world, request, request.key)
 }
 
-/// Whether [`probe`] would answer [`Probe::Uncacheable`].
+/// Whether [`probe`] would answer [`Probe::Pass`].
 pub fn would_pass(world: &World, request: &CacheRequest) -> bool {
     obtain::must_pass(world, request, &lookup::find(world, request))
 }

@@ -131,7 +131,9 @@ impl Page {
         if let (Err(_), Some(alt)) = (&outcome, &include.alt) {
             outcome = self.fragment(alt, sources).await;
         }
-        outcome.or_else(|error| if include.is_optional { Ok(Vec::new()) } else { Err(error) })
+        let is_optional =
+            include.is_optional || self.context.resolved.behavior().esi_continue_on_error;
+        outcome.or_else(|error| if is_optional { Ok(Vec::new()) } else { Err(error) })
     }
 
     /// The fragment at `reference`. Only one that fails is in logs and metrics.

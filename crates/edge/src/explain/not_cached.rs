@@ -20,6 +20,7 @@ pub(super) fn passed(reason: PassReason) -> NotCached {
         PassReason::Bypass(Match::Rule) => Some("narrow the `when` of that rule"),
         PassReason::Bypass(_) => Some("remove it from the behavior's `bypass`"),
         PassReason::CachingDisabled => return unstorable(Unstorable::Disabled),
+        PassReason::AsSent => Some("a GET of the whole object, without conditions, is cached"),
         PassReason::Uncacheable => {
             Some("send the request again: this response could have been stored")
         }
@@ -60,6 +61,7 @@ pub(super) fn after(account: &Account) -> Option<NotCached> {
         return Some(passed(PassReason::Bypass(matched)));
     }
     match account.verdict {
+        _ if is_detail(PassReason::AsSent.as_str()) => Some(passed(PassReason::AsSent)),
         Verdict::Forwarded(Why::Bypass) => Some(passed(PassReason::Uncacheable)),
         Verdict::Forwarded(_) => Some(NotCached {
             reason: "not-stored".into(),

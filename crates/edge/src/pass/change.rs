@@ -11,7 +11,7 @@ use std::sync::Arc;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use model::limits::{CHANGES_MAX, SCOPES_MAX};
-use model::{Attributes, DistributionName, Scope};
+use model::{Attributes, DistributionName, Scope, UnsafeMethods};
 use ports::resolved::Resolved;
 use ports::{Host, Noted, OriginAnswer, OriginError};
 use serve::origin::{self, Outgoing};
@@ -19,6 +19,7 @@ use serve::{Quota, QuotaPermit, World};
 
 use crate::Edge;
 use crate::pass::invalidate;
+use crate::pass::purge_tags::RulePurges;
 
 /// The changes in progress on one node.
 #[derive(Clone)]
@@ -56,9 +57,11 @@ pub(crate) async fn make(
     edge: &Edge,
     resolved: &Resolved,
     outgoing: Outgoing,
+    purges: Option<RulePurges>,
 ) -> Result<Changed, OriginError> {
     let permit = edge.changes.begin(&resolved.distribution.name).ok_or(OriginError::Overloaded)?;
-    let exchange = exchange_and_purge(edge.world.clone(), resolved.clone(), outgoing, permit);
+    let exchange =
+        exchange_and_purge(edge.world.clone(), resolved.clone(), outgoing, purges, permit);
     let mut unfinished = Unfinished { host: &*edge.world.host, exchange: Some(exchange.boxed()) };
     poll_fn(|context| {
         // If it panics, no task polls it again.
@@ -88,12 +91,19 @@ async fn exchange_and_purge(
     world: Arc<World>,
     resolved: Resolved,
     outgoing: Outgoing,
+    purges: Option<RulePurges>,
     _permit: QuotaPermit,
 ) -> Result<Changed, OriginError> {
-    let method = outgoing.method.clone();
+    let write = invalidate::write_of(&resolved, &outgoing);
     let answer = origin::send(&world, &resolved, outgoing).await?;
+    if let Some(purges) = purges {
+        purges.after(answer.status, &answer.headers);
+    }
+    if resolved.distribution.purging.unsafe_methods == UnsafeMethods::Ignore {
+        return Ok(Changed { answer, purge: None });
+    }
     let invalidated =
-        |url: &Attributes| caching::invalidated(&method, answer.status, &answer.headers, url);
+        |url: &Attributes| caching::invalidated(&write.method, answer.status, &answer.headers, url);
     let mut scopes = invalidated(&resolved.kept);
     // A `GET` of the viewer's URL may be rewritten to another path, and `Location` is relative to it.
     if resolved.viewer_path().is_some() {
@@ -104,7 +114,8 @@ async fn exchange_and_purge(
             scopes = vec![Scope::Host(resolved.kept.host.clone())];
         }
     }
-    let purge = invalidate::everywhere(&world, &resolved, scopes);
+    let guessed = write.guessed(answer.status, &resolved.kept);
+    let purge = invalidate::everywhere(&world, &resolved, scopes, guessed);
     Ok(Changed { answer, purge })
 }
 

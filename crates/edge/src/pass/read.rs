@@ -9,17 +9,19 @@ use ports::account::Verdict;
 use serve::respond::passed;
 use serve::{CacheRequest, Refusal, Response, World, viewer};
 
-use crate::advice;
+use super::purge_tags::RulePurges;
 use crate::decision::{Lookup, PassReason};
 use crate::request::ViewerRequest;
+use crate::{Edge, advice};
 
 pub(super) async fn send(
-    world: &Arc<World>,
+    edge: &Arc<Edge>,
     mut request: Box<ViewerRequest>,
     reason: PassReason,
     mut lookup: Option<&mut Lookup>,
     account: &mut Account,
 ) -> Result<Response, Refusal> {
+    let world = &edge.world;
     account.verdict = Verdict::Forwarded(Why::Bypass);
     account.stored = false;
     account.collapsed = false;
@@ -43,14 +45,17 @@ pub(super) async fn send(
             return Err(refusal);
         }
     };
+    if let Some(purges) = RulePurges::of(edge, &request) {
+        purges.after(answer.head.status, &answer.head.headers);
+    }
     if let Some(observation) = &account.observation {
         // A shield has changed it already.
         observation.original_head.get_or_init(|| (answer.head.status, answer.head.headers.clone()));
     }
     account.detail = match (&lookup, reason) {
-        (Some(lookup), PassReason::Uncacheable | PassReason::NotShared) => {
+        (Some(lookup), PassReason::Uncacheable | PassReason::NotShared | PassReason::AsSent) => {
             let terms = viewer::note_passed(world, for_cache, lookup.variant, &answer.head);
-            terms.err().map(Unstorable::as_str)
+            Some(terms.map_or_else(Unstorable::as_str, |_| reason.as_str()))
         }
         _ => Some(reason.as_str()),
     };

@@ -19,7 +19,8 @@ use serve::{Refusal, Response, World};
 use wire::exchange::Failure;
 
 use super::change::{self, Changed};
-use super::{body_limit, encrypt};
+use super::purge_tags::RulePurges;
+use super::{body_limit, encrypt, grpc};
 use crate::Edge;
 use crate::request::ViewerRequest;
 
@@ -32,6 +33,7 @@ pub(super) async fn send(
     let resolved = request.resolved.clone();
     let site = &resolved.distribution;
     site.origin_of(resolved.behavior()).ok_or(Refusal::Failed(Failure::Misdirected))?;
+    let needs_http2 = grpc::needs_http2(&request);
     let posted = posted(world, &request, account.began);
     let connection = request.connection(posted.is_some());
     let mut outgoing = outgoing(&mut request);
@@ -53,12 +55,16 @@ pub(super) async fn send(
         serve::pass::take_share(world, &site.name, outgoing.party, outgoing.headers.base()).await?;
     let may_invalidate = site.purging.unsafe_methods == UnsafeMethods::Invalidate
         && !caching::is_safe(&request.method);
-    let changed = if may_invalidate {
-        change::make(edge, &resolved, outgoing).await
+    let purges = RulePurges::of(edge, &request);
+    let changed = if may_invalidate || purges.is_some() {
+        change::make(edge, &resolved, outgoing, purges).await
     } else {
         let answer = origin::send(world, &resolved, outgoing).await;
         answer.map(|answer| Changed { answer, purge: None })
     };
+    if needs_http2 {
+        grpc::check(changed.as_ref().map(|changed| &changed.answer))?;
+    }
     let Changed { answer, purge } = changed.map_err(|error| match overrun.has_happened() {
         true => Refusal::Body,
         false => Refusal::Failed(origin::failure_of(error)),

@@ -8,7 +8,9 @@ use control::State;
 use control::functions::Function;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
-use model::{Attributes, Invalidation, Level, LogPosition, Moment, NodeName, Origin, Tags, Tiers};
+use model::{
+    Attributes, Guessed, Invalidation, Level, LogPosition, Moment, NodeName, Origin, Tags, Tiers,
+};
 use policy::function::Flaw;
 use ports::{
     Account, FunctionCall, FunctionFault, Functions, Interim, Journal, Knowledge, Ledger, Noted,
@@ -146,7 +148,12 @@ impl Ledger for Fixed {
         ready(Purged::Refused(WHY.into())).boxed()
     }
 
-    fn change(&self, _: Invalidation, _: Duration) -> BoxFuture<'static, Option<Noted>> {
+    fn change(
+        &self,
+        _: Invalidation,
+        _: &[Guessed],
+        _: Duration,
+    ) -> BoxFuture<'static, Option<Noted>> {
         ready(None).boxed()
     }
 

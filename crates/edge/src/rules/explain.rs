@@ -1,5 +1,6 @@
 //! Says which rules a request meets, and what they do with it.
 
+use model::Tag;
 use model::explanation::MatchedRule;
 use model::rule::{Action, Auth, Client, HeaderChanges, Mode, RateLimit};
 use policy::rules::{Destination, Match, Request};
@@ -46,6 +47,10 @@ fn describe(action: Action<'_>, request: &Request<'_>) -> String {
         Action::Authenticate(Auth::Jwt(_)) => "requires a JWT".into(),
         Action::Authenticate(Auth::Forward(server)) => format!("asks {}", server.url),
         Action::Challenge => "requires a pass, or else challenges".into(),
+        Action::PurgeTags(tags) => {
+            let tags: Vec<_> = tags.iter().map(Tag::as_str).collect();
+            format!("bypasses the cache, and may purge the tags {}", tags.join(", "))
+        }
         Action::Redirect(_) | Action::RedirectList(_) | Action::Rewrite(_) => String::new(),
     }
 }

@@ -253,3 +253,40 @@ fn fragments_get_the_version_of_their_page() {
         assert_eq!(lab.ask("e1", Ask::get("/page").with(&secret)).body(), "new A2");
     }
 }
+
+#[test]
+fn range_gets_the_assembled_page_on_every_path() {
+    let uncached = json!({ "esi": true, "cache_policy": "CachingDisabled" });
+    for (behavior, lifetime) in [
+        (json!({ "esi": true }), "max-age=60"),
+        (json!({ "esi": true }), "private"),
+        (uncached, "max-age=60"),
+    ] {
+        let lab = Lab::with_keys(json!({}), behavior);
+        let headers = format!("cache-control:{lifetime}|surrogate-control:content=\"ESI/1.0\"");
+        lab.origin.on("/a", Reply::new(FRESH, "A"));
+        lab.origin.by("/page", move |seen| match seen.headers.contains_key("range") {
+            true => Reply::status(206, &format!("{headers}|content-range:bytes 0-1/24"), "<e"),
+            false => Reply::new(&headers, &include("/a")),
+        });
+        for _ in 0..3 {
+            let viewer = lab.ask("e1", Ask::get("/page").with("range:bytes=0-1"));
+            assert_eq!(viewer.answer(), (200, "A".into()), "{lifetime}");
+        }
+    }
+}
+
+#[test]
+fn source_may_have_character_references_and_no_quotes() {
+    let markup = "<esi:include src=/a/><esi:include src = /b onerror=continue />\
+        <esi:include src='&#x2F;&#97;'/>";
+    assert_eq!(page(&with_page(markup)).as_deref(), Some("ABA"));
+}
+
+#[test]
+fn with_esi_continue_on_error_a_failing_fragment_costs_only_itself() {
+    let lab = Lab::with_keys(json!({}), json!({ "esi": true, "esi_continue_on_error": true }));
+    lab.origin.on("/page", Reply::new(TEMPLATE, &format!("<{}>", include("/menu"))));
+    lab.origin.on("/menu", Reply::status(500, "", "error"));
+    assert_eq!(page(&lab).as_deref(), Some("<>"));
+}

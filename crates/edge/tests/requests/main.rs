@@ -65,3 +65,6 @@ mod rewrites;
 mod sessions;
 mod guards;
 mod predictions;
+mod first_requests;
+mod own_writes;
+mod purge_tags;

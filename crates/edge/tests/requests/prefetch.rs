@@ -94,3 +94,22 @@ fn nothing_is_prefetched_for_private_segments_seeks_or_heads() {
         assert_eq!(fetched(&lab), ["/0.ts"]);
     }
 }
+
+#[test]
+fn viewer_never_gets_a_prefetched_segment_that_may_be_incomplete() {
+    let just_now = "cache-control:max-age=60|last-modified:Sun, 06 Nov 1994 08:49:30 GMT";
+    let long_ago = "last-modified:Sun, 06 Nov 1994 08:00:00 GMT";
+    for (headers, expect) in [(just_now, "finished"), (long_ago, "1")] {
+        let lab = title(headers);
+        let gate = Gate::default();
+        lab.origin.on("/2.ts", Reply::new(headers, "1").held_at(&gate));
+        lab.get("e1", "/0.ts");
+        lab.origin.on("/1.ts", Reply::new(headers, "finished"));
+        assert_eq!(lab.get("e1", "/1.ts").body(), expect, "{headers}");
+        let joined = lab.get("e1", "/2.ts");
+        lab.origin.on("/2.ts", Reply::new(headers, "finished"));
+        gate.open();
+        lab.run();
+        assert_eq!(joined.body(), expect, "{headers}");
+    }
+}

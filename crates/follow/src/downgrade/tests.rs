@@ -70,6 +70,16 @@ fn is_batch(command: &Bytes) -> bool {
 }
 
 #[test]
+fn key_of_protocol_5_is_refused_while_a_member_is_known_to_be_older() {
+    let mut site = Distribution::of_origin("shop".parse().unwrap(), "http://app").unwrap();
+    site.default_cache_behavior.esi_continue_on_error = true;
+    let encode = |protocols| encode_with(&formed(), protocols, (2, 0), Change::put(site.clone()));
+    let error = encode(&[Some(5), Some(4)]).unwrap_err().to_string();
+    assert!(error.contains("the key esi_continue_on_error: start node-1"), "{error}");
+    assert!(encode(&[Some(5), Some(5)]).is_ok());
+}
+
+#[test]
 fn a_batch_is_written_only_when_every_member_is_known_to_read_it() {
     let replica = formed();
     for (protocols, expect) in [

@@ -7,8 +7,8 @@ use control::changes::{Prefix, Room, Widener, Widening, url_mark};
 use control::{Changed, Command, Pending, State};
 use model::limits::DISTRIBUTIONS_MAX;
 use model::{
-    Attributes, DistributionName, Host, Invalidation, LogPosition, Moment, Path, Scope, Secret,
-    Tags, Tier,
+    Attributes, DistributionName, Guessed, Host, Invalidation, LogPosition, Moment, Path, Scope,
+    Secret, Tags, Tier,
 };
 
 use super::{Noted, Queued, Ticket};
@@ -58,7 +58,13 @@ pub(super) struct Batch {
 
 impl Backlog {
     /// Queues `purge`, each URL by itself or under its widened prefix.
-    pub(super) fn add(&mut self, state: &State, mut purge: Invalidation, now: Moment) -> Queued {
+    pub(super) fn add(
+        &mut self,
+        state: &State,
+        mut purge: Invalidation,
+        guessed: &[Guessed],
+        now: Moment,
+    ) -> Queued {
         let name = purge.distribution.clone();
         let room = state.room_for_changes(&name, self.edges(state));
         if self.wideners.len() > DISTRIBUTIONS_MAX {
@@ -69,11 +75,12 @@ impl Backlog {
         let mut kind = Kind::Exact;
         purge.scopes.retain(|scope| {
             let Scope::Url { host: Some(host), path } = scope else { return true };
-            let url = (&name, host, path);
+            let mark = url_mark(state.secret(), host, path);
+            let url = (&name, host, path, mark);
             let Some(prefix) = self.prefix_of(state, url, (&room, now), &mut widenings) else {
                 return true;
             };
-            let urls = vec![url_mark(state.secret(), host, path)];
+            let urls = vec![mark];
             let (distribution, tags, hosts) = (name.clone(), Vec::new(), Vec::new());
             kind = Kind::Widened;
             self.queue_mut(kind).add(
@@ -83,6 +90,15 @@ impl Backlog {
             );
             false
         });
+        for one in guessed {
+            let mark = one.mark(state.secret());
+            let url = (&name, &one.host, &one.path, mark);
+            // Only a directory can cover a path without a query, and then all below it too.
+            let prefix = self.prefix_of(state, url, (&room, now), &mut widenings);
+            let queue = self.queue_mut(if prefix.is_some() { Kind::Widened } else { Kind::Exact });
+            queue.next.add_guessed(name.clone(), mark, prefix);
+            queue.next_since.get_or_insert(now);
+        }
         if !purge.scopes.is_empty() {
             self.queue_mut(Kind::Exact).add(Changed::of(state.secret(), &purge), None, now);
         }
@@ -99,11 +115,10 @@ impl Backlog {
     fn prefix_of(
         &mut self,
         state: &State,
-        (name, host, path): (&DistributionName, &Host, &Path),
+        (name, host, path, mark): (&DistributionName, &Host, &Path, u64),
         (room, now): (&Room, Moment),
         widenings: &mut Vec<Widening>,
     ) -> Option<Prefix> {
-        let mark = url_mark(state.secret(), host, path);
         let Queue { next, taken, .. } = self.queue(Kind::Exact);
         if state.holds_change(name, mark) || next.holds(name, mark) || taken.holds(name, mark) {
             return None;

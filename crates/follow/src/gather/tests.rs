@@ -121,7 +121,7 @@ impl Edge {
     fn change(&self, site: &str, path: &str) -> Queued {
         let Attributes { distribution, host, path } = url(site, path);
         let scopes = vec![Scope::Url { host: Some(host), path }];
-        change(&self.node, &Invalidation { distribution, scopes, effect: Effect::Hard })
+        change(&self.node, &Invalidation { distribution, scopes, effect: Effect::Hard }, &[])
     }
 
     /// Runs the node for `time`.

@@ -81,3 +81,5 @@ pub const AUTH_BODY_BYTES_MAX: usize = 256 * 1024;
 pub const CHALLENGE_LIFETIME: Duration = Duration::from_secs(10 * 60);
 /// How long a browser without scripts waits for its pass.
 pub const CHALLENGE_WAIT: Duration = Duration::from_secs(3);
+/// The shortest time between two purges of one tag by an edge's rules.
+pub const TAG_PURGE_INTERVAL: Duration = Duration::from_secs(10);

@@ -97,6 +97,9 @@ pub struct CacheBehavior {
     /// With `esi`, responses of these types are processed without that header too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub esi_content_types: Vec<MediaType>,
+    /// With `esi`, whether every include counts as having `onerror="continue"`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub esi_continue_on_error: bool,
     /// Whether the edge fetches the next numbered media segment after a miss, and after a hit on a
     /// prefetched one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -128,6 +131,7 @@ impl CacheBehavior {
             fallback_page: None,
             esi: false,
             esi_content_types: Vec::new(),
+            esi_continue_on_error: false,
             prefetch_segments: false,
             salt: RolloutId::default(),
         }

@@ -5,6 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use check::policies as check_policies;
+pub use cookies::USUAL as USUAL_IGNORED_COOKIES;
 
 use crate::behavior::CacheBehavior;
 use crate::cache_share::CacheShare;
@@ -29,6 +30,7 @@ mod cookies;
 mod headers;
 mod hosts;
 mod methods;
+mod protocol;
 mod secrets;
 
 /// One site: its host names, its origins, and how its content is cached.

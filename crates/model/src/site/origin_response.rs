@@ -6,6 +6,7 @@ use crate::behavior::PathPattern;
 use crate::field::{FieldName, FieldValue};
 use crate::media_type::MediaType;
 use crate::name_pattern::NamePattern;
+use crate::tag::Tag;
 
 /// Changes the origin's responses to `GET` and `HEAD` before the cache decides what to store. It
 /// applies if all its conditions hold. Of rules that set the same thing, the first wins.
@@ -42,6 +43,10 @@ pub struct OriginResponseRule {
     /// errors and temporary redirects do not get it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub browser_ttl_seconds: Option<u32>,
+    /// Tags for purges, besides those that the origin sends.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "schema", schema(value_type = Vec<String>))]
+    pub tags: Vec<Tag>,
 }
 
 impl OriginResponseRule {

@@ -7,6 +7,7 @@ mod list;
 mod password;
 mod path;
 mod rate_limit;
+mod status;
 mod target;
 mod values;
 
@@ -18,6 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::definition_name::DefinitionName;
 use crate::field::{FieldName, FieldValue};
+use crate::tag::Tag;
 use crate::url::Authority;
 
 pub use auth::{Auth, BasicAuth, ForwardAuth, Jwt, JwtAlgorithm, ServiceUrl};
@@ -27,6 +29,7 @@ pub use list::RuleList;
 pub use password::{HashScheme, PasswordHash};
 pub use path::{PathRegex, PathWildcard};
 pub use rate_limit::{Client, Period, RateLimit};
+pub use status::StatusPattern;
 pub use target::Target;
 
 /// Conditions, and one action for the requests that meet all of them. Rules apply in their order,
@@ -84,6 +87,10 @@ pub struct Rule {
     /// Action: challenge viewers who have no pass and are no verified crawler.
     #[serde(skip_serializing_if = "Not::not")]
     pub challenge: bool,
+    /// Action: bypass the cache, and purge these tags if the origin's response meets the conditions.
+    #[serde(deserialize_with = "values::read", skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "schema", schema(value_type = Option<values::OneOrMore>))]
+    pub purge_tags: Vec<Tag>,
 }
 
 /// Whether a rule takes effect.
@@ -113,6 +120,7 @@ pub enum Action<'a> {
     RateLimit(&'a RateLimit),
     Authenticate(Auth<'a>),
     Challenge,
+    PurgeTags(&'a [Tag]),
 }
 
 /// A redirect to another host or URL. It does not apply to a request for its own target.
@@ -193,6 +201,7 @@ impl Rule {
             self.jwt.as_deref().map(|it| Action::Authenticate(Auth::Jwt(it))),
             self.forward_auth.as_deref().map(|it| Action::Authenticate(Auth::Forward(it))),
             self.challenge.then_some(Action::Challenge),
+            (!self.purge_tags.is_empty()).then_some(Action::PurgeTags(&self.purge_tags)),
         ];
         all.into_iter().flatten()
     }
@@ -221,6 +230,7 @@ impl Action<'_> {
             Action::Authenticate(Auth::Jwt(_)) => "jwt",
             Action::Authenticate(Auth::Forward(_)) => "forward_auth",
             Action::Challenge => "challenge",
+            Action::PurgeTags(_) => "purge_tags",
         }
     }
 }

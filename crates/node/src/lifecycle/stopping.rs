@@ -70,6 +70,7 @@ impl Running {
             }
         };
         servers.stop(stop, &control).await;
+        services.edge.tag_purges.flush(&services.edge.world);
         // Once this is in the log, purges no longer wait for this process (R25).
         if !follow::leave(&services.follow, GOODBYE).await {
             tracing::warn!(

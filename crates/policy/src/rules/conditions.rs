@@ -1,11 +1,12 @@
 //! Whether a request meets the conditions of a rule.
 //!
 //! A request can be ambiguous: its path has other readings, it is rewritten, or a parameter comes
-//! twice. A rule that protects something applies if any reading meets its conditions, and `allow`
-//! only if all do.
+//! twice. A rule that protects something applies if any reading meets its conditions, and one that
+//! grants something only if all do.
 
+use http::{HeaderMap, StatusCode};
 use model::rule::{Conditions, PathRegex, PathWildcard, Patterns};
-use model::{Rule, Wildcard, percent};
+use model::{FieldName, Rule, Wildcard, percent};
 
 use super::{Lookups, Request};
 use crate::cookies;
@@ -37,7 +38,7 @@ enum Reading {
 
 impl Reading {
     fn of(rule: &Rule) -> Reading {
-        if rule.allow {
+        if rule.allow || !rule.purge_tags.is_empty() {
             Reading::All
         } else if rule.redirect.is_some() || rule.redirect_list.is_some() || rule.rewrite.is_some()
         {
@@ -78,6 +79,20 @@ pub(super) fn hold(
     let negated = Check { reading: reading.inverse(), ..check };
     !check.finds(&rule.when, false)
         && rule.when.not.as_ref().is_none_or(|not| !negated.finds(not, true))
+}
+
+/// Whether a response meets those conditions of `rule` that are about it.
+pub fn holds_for_response(rule: &Rule, status: StatusCode, headers: &HeaderMap) -> bool {
+    let finds = |when: &Conditions, wanted: bool| {
+        let has_value = |(name, Patterns(patterns)): (&FieldName, &Patterns)| {
+            let is_match =
+                |value| patterns.iter().any(|it| Wildcard::StarIgnoringCase.matches(it, value));
+            headers.get_all(name.as_header()).iter().any(is_match)
+        };
+        !when.status.is_empty() && when.status.iter().any(|it| it.matches(status)) == wanted
+            || when.response_header.iter().any(|header| has_value(header) == wanted)
+    };
+    !finds(&rule.when, false) && rule.when.not.as_ref().is_none_or(|not| !finds(not, true))
 }
 
 /// A pattern for paths.

@@ -53,7 +53,7 @@ impl Fetch<'_> {
             terms.ok().filter(|_| caching::is_same_version(&head.headers, &stored.headers))?;
         }
         // Rule R3: the union of both, since the content is old and the tags are new.
-        let tags = self.tags(&head).union(&object.tags);
+        let tags = self.tags(&head, storability.states_lifetime).union(&object.tags);
         Some(Freshened { entry: entry.clone(), head, tags, terms, born_at })
     }
 

@@ -62,8 +62,11 @@ impl Fetch<'_> {
         let request = self.request;
         let is_unasked = request.slice.is_none()
             && (answer.source == Source::Origin || answer.privacy == Privacy::Private);
-        let part =
-            caching::part(&answer.head.headers, answer.body_bytes).filter(|_| !is_unasked)?;
+        caching::stated_part(&answer.head.headers).filter(|_| !is_unasked)?;
+        let Some(part) = caching::part(&answer.head.headers, answer.body_bytes) else {
+            self.world.fills.mark_unsliceable(request.key, self.world.host.now());
+            return None;
+        };
         let headers = caching::fields_of_whole(&answer.head.headers, part.length);
         let whole = Head { status: StatusCode::OK, ..answer.head.with(headers) };
         // An older node only sends a slice of what it shares.
@@ -115,7 +118,8 @@ impl Fetch<'_> {
         share: Option<Share>,
     ) {
         let (world, request) = (self.world, self.request);
-        let tags = self.tags(&answer.head);
+        let policy = &request.behavior().cache_policy;
+        let tags = self.tags(&answer.head, caching::states_lifetime(&answer.head.headers, policy));
         let sharing = self.sharing(&answer.head, &answer, Ok(terms));
         let Answered { head, trail, source, bypass, body, .. } = answer;
         let Sharing::Variant(key) = sharing else { return writer.fail(Failure::Unreachable) };

@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use caching::{Storability, Terms, Unstorable};
 use model::object::Head;
-use model::{CacheKey, Tags};
+use model::{CacheKey, Guessed, Tags};
 use ports::account::Source;
+use ports::resolved::Resolved;
 use wire::exchange::Privacy;
 
 use crate::cache::{keep, rewritten};
@@ -53,10 +54,15 @@ impl Fetch<'_> {
         }
     }
 
-    /// The tags that the origin gave a response.
-    pub(super) fn tags(&self, head: &Head) -> Tags {
-        let (state, host) = (self.world.ledger.state(), &self.request.resolved.asked.host);
-        caching::tags(state.secret(), host, &head.headers).unwrap_or_default()
+    /// The tags that the origin gave a response, and its marks unless it `states_lifetime`.
+    pub(super) fn tags(&self, head: &Head, states_lifetime: bool) -> Tags {
+        let state = self.world.ledger.state();
+        let Resolved { asked, kept, .. } = &self.request.resolved;
+        let tags = caching::tags(state.secret(), &asked.host, &head.headers).unwrap_or_default();
+        match states_lifetime {
+            true => tags,
+            false => tags.union(&Tags::from_marks(Guessed::marks_of(state.secret(), kept))),
+        }
     }
 
     /// Whether a response may be stored, and on what terms. A copy that a higher tier shares does

@@ -4,8 +4,8 @@
 //! A mark is only looked at when the cache cannot answer, so it never hides a copy.
 
 use caching::{Storability, Terms, Unstorable};
-use http::StatusCode;
 use http::header::{AUTHORIZATION, COOKIE};
+use http::{Method, StatusCode};
 use model::CacheKey;
 use model::limits::HIT_FOR_MISS;
 
@@ -102,7 +102,8 @@ pub(crate) fn note_passed(
 ) -> Result<Terms, Unstorable> {
     let terms = request.terms_by(storability);
     let is_disabled = request.behavior().cache_policy.is_disabled();
-    if !is_disabled && (terms.is_ok() || storability.anonymous.is_err()) {
+    let lacks_head = request.asked == Method::HEAD && matches!(status.as_u16(), 405 | 501);
+    if !is_disabled && !lacks_head && (terms.is_ok() || storability.anonymous.is_err()) {
         note(world, request, key, status, terms);
     }
     terms

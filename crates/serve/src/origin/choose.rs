@@ -11,6 +11,7 @@ use flow::{Admission, Choice, backoff, choose};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either};
 use http::HeaderMap;
+use http::header::{CONTENT_RANGE, IF_RANGE, RANGE};
 use model::limits::PEER_FIRST_BYTE;
 use model::limits::origins::PEER_MARGIN;
 use model::{Origin, OriginGroup};
@@ -35,7 +36,27 @@ pub fn send<'a>(
     resolved: &'a Resolved,
     outgoing: Outgoing,
 ) -> BoxFuture<'a, Answered> {
-    choose_and_send(world, resolved, outgoing).boxed()
+    match resolved.behavior().esi && outgoing.headers.base().contains_key(RANGE) {
+        true => whole_if_template(world, resolved, outgoing).boxed(),
+        false => choose_and_send(world, resolved, outgoing).boxed(),
+    }
+}
+
+/// Asks again without the range if that is of an ESI template: no page can be made of a part.
+async fn whole_if_template(world: &World, resolved: &Resolved, outgoing: Outgoing) -> Answered {
+    let again = outgoing.again();
+    let answer = Box::pin(choose_and_send(world, resolved, outgoing)).await?;
+    let is_part = matches!(answer.status.as_u16(), 206 | 416);
+    // The type of several parts says nothing about the whole.
+    let has_several = answer.status == 206 && !answer.headers.contains_key(CONTENT_RANGE);
+    let is_template = policy::esi::is_template(resolved.behavior(), &answer.headers);
+    let Some(mut again) = again.filter(|_| is_part && is_template || has_several) else {
+        return Ok(answer);
+    };
+    drop(answer);
+    again.headers.remove(&RANGE);
+    again.headers.remove(&IF_RANGE);
+    Box::pin(choose_and_send(world, resolved, again)).await
 }
 
 async fn choose_and_send(world: &World, resolved: &Resolved, outgoing: Outgoing) -> Answered {

@@ -54,6 +54,9 @@ impl<'a> Changes<'a> {
             _ => resolved.origin_rules().apply(status, headers),
         }
         origin_response::collect_tags(&resolved.distribution.purging, headers);
+        if self.is_read && !resolved.distribution.origin_responses.is_empty() {
+            resolved.origin_rules().add_tags(status, headers);
+        }
         if behavior.esi {
             policy::esi::mark(behavior, status, headers);
         }

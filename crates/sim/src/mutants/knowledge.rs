@@ -12,7 +12,7 @@ use follow::{Cache, Follow, Group, Pages, ProposeError, Purpose, Replica, Role};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use model::limits::COMMAND_BYTES_MAX;
-use model::{Attributes, Invalidation, Level, LogPosition, Moment, Tags};
+use model::{Attributes, Guessed, Invalidation, Level, LogPosition, Moment, Tags};
 use ports::{Knowledge, Noted, Purged};
 use wire::codec;
 use wire::exchange::{Finding, Sample};
@@ -117,8 +117,13 @@ impl ports::Ledger for Believer {
         self.honest.purge(purge, sender, level, patience)
     }
 
-    fn change(&self, purge: Invalidation, patience: Duration) -> BoxFuture<'static, Option<Noted>> {
-        self.honest.change(purge, patience)
+    fn change(
+        &self,
+        purge: Invalidation,
+        guessed: &[Guessed],
+        patience: Duration,
+    ) -> BoxFuture<'static, Option<Noted>> {
+        self.honest.change(purge, guessed, patience)
     }
 
     fn has_pending_changes(&self) -> bool {

@@ -99,6 +99,7 @@ classify! {
     fallback_page:           Shared,                   Staged, Blind(Responses),       Allowed;
     esi:                     Keyed,                    Staged, Blind(Responses),       Allowed;
     esi_content_types:       Keyed,                    Staged, Blind(Responses),       Allowed;
+    esi_continue_on_error:   Shared,                   Staged, Blind(Responses),       Allowed;
     prefetch_segments:       Shared,                   Staged, Blind(Origins),         Allowed;
 }
 

@@ -5,7 +5,7 @@
 use crate::name_pattern::NamePattern;
 
 /// What is ignored unless a distribution says otherwise.
-const USUAL: [&str; 39] = [
+pub const USUAL: [&str; 39] = [
     // Google Analytics, Ads and Tag Manager.
     "_ga",
     "_ga_*",

@@ -6,6 +6,7 @@ use http::Method;
 use serde::{Deserialize, Serialize};
 
 use super::path::{PathRegex, PathWildcard};
+use super::status::{self, StatusPattern};
 use super::values::{self, Value};
 use crate::country::Country;
 use crate::definition_name::DefinitionName;
@@ -62,6 +63,14 @@ pub struct Conditions {
     /// Whether the viewer is one of the distribution's `crawlers`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub verified_crawler: Option<bool>,
+    /// The status of the response, such as 404, or its class, such as `"2xx"`.
+    #[serde(deserialize_with = "status::read", skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "schema", schema(value_type = Option<values::OneOrMore>))]
+    pub status: Vec<StatusPattern>,
+    /// Headers of the response and their values, like `header`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    #[cfg_attr(feature = "schema", schema(value_type = BTreeMap<String, values::OneOrMore>))]
+    pub response_header: BTreeMap<FieldName, Patterns>,
     /// Conditions of the same form, none of which may hold.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schema(value_type = Option<Object>))]
@@ -82,6 +91,11 @@ impl Conditions {
     /// These conditions, and those of `not`.
     pub fn and_negated(&self) -> impl Iterator<Item = &Conditions> {
         [self].into_iter().chain(self.not.as_deref())
+    }
+
+    /// Whether any of them is about the response.
+    pub fn needs_response(&self) -> bool {
+        self.and_negated().any(|it| !it.status.is_empty() || !it.response_header.is_empty())
     }
 
     /// How many captures every matching path has.

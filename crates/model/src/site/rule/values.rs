@@ -9,6 +9,7 @@ use crate::definition_name::DefinitionName;
 use crate::limits::rules::{RULE_TEXT_BYTES_MAX, RULE_VALUES_MAX};
 use crate::name::Invalid;
 use crate::prefix::{NoPrefix, Prefix};
+use crate::tag::Tag;
 use crate::url::Host;
 
 /// One value, or a list of which any may match.
@@ -78,6 +79,13 @@ impl Value for DefinitionName {
     type Error = Invalid;
     fn read(given: &str) -> Result<DefinitionName, Invalid> {
         given.parse()
+    }
+}
+
+impl Value for Tag {
+    type Error = Invalid;
+    fn read(given: &str) -> Result<Tag, Invalid> {
+        Tag::parse(given)
     }
 }
 

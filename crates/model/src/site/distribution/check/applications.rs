@@ -57,6 +57,7 @@ fn rule(at: &str, given: &OriginResponseRule) -> Result<(), Misfit> {
         ("content_types", given.content_types.len()),
         ("set_headers", given.set_headers.len()),
         ("remove_headers", given.remove_headers.len()),
+        ("tags", given.tags.len()),
     ] {
         count(&format!("{at}.{key}"), length, POLICY_NAMES_MAX)?;
     }
@@ -77,7 +78,7 @@ fn rule(at: &str, given: &OriginResponseRule) -> Result<(), Misfit> {
             "cannot select a TTL, since copies have no cookies: set Cache-Control instead";
         return misfit(format!("{at}.sets_cookie"), problem);
     }
-    if !has_ttl && given.changed_headers().next().is_none() {
+    if !has_ttl && given.tags.is_empty() && given.changed_headers().next().is_none() {
         let problem = "does nothing: expected set_headers, remove_headers, max_ttl_seconds or \
             browser_ttl_seconds";
         return misfit(at, problem);

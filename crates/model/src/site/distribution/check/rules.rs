@@ -32,7 +32,8 @@ const NOT_FOR_ORIGINS: [&str; 13] = [
     "x-forwarded-proto",
 ];
 const ACTIONS: &str = "allow, block, redirect, redirect_list, rewrite, request_headers, \
-    response_headers, bypass_cache, rate_limit, basic_auth, jwt, forward_auth or challenge";
+    response_headers, bypass_cache, rate_limit, basic_auth, jwt, forward_auth, challenge or \
+    purge_tags";
 
 pub(super) fn all(site: &Distribution) -> Result<(), Misfit> {
     count("rules", site.rules.len(), RULES_MAX)?;
@@ -65,7 +66,8 @@ pub(super) fn all(site: &Distribution) -> Result<(), Misfit> {
 }
 
 fn conditions(at: &str, site: &Distribution, when: &Conditions) -> Result<(), Misfit> {
-    count(at, when.query.len() + when.header.len() + when.cookie.len(), RULE_VALUES_MAX)?;
+    let headers = when.header.len() + when.response_header.len();
+    count(at, when.query.len() + headers + when.cookie.len(), RULE_VALUES_MAX)?;
     if let Some(country) = when.country.iter().find(|country| !country.is_assigned()) {
         let problem = format!("\"{country}\" is no country's code (ISO 3166-1)");
         return misfit(format!("{at}.country"), problem);
@@ -101,8 +103,20 @@ fn action(at: &str, rule: &Rule) -> Result<(), Misfit> {
             return misfit(format!("{at}.{}", other.key()), problem);
         }
     };
+    if rule.when.needs_response() && !matches!(action, Action::PurgeTags(_)) {
+        let problem = format!(
+            "{} comes before the response: `status` and `response_header` work with purge_tags",
+            action.key()
+        );
+        return misfit(format!("{at}.when"), problem);
+    }
     let at = &format!("{at}.{}", action.key());
     match action {
+        Action::PurgeTags(_) if !rule.when.needs_response() => {
+            let problem = "needs `status` or `response_header` in `when`, or anybody's request \
+                would purge: name what the origin answers once it has saved something";
+            misfit(at, problem)
+        }
         Action::Redirect(given) => redirect(at, given, &rule.when),
         Action::Rewrite(to) if !to.is_path() || to.as_str().contains('#') => {
             misfit(at, "expected a path such as /new/$1: only a redirect leads to another host")
@@ -119,7 +133,8 @@ fn action(at: &str, rule: &Rule) -> Result<(), Misfit> {
         | Action::Block
         | Action::RedirectList(_)
         | Action::BypassCache
-        | Action::Challenge => Ok(()),
+        | Action::Challenge
+        | Action::PurgeTags(_) => Ok(()),
     }
 }
 

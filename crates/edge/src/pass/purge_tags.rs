@@ -1,0 +1,100 @@
+//! Purges the tags of `purge_tags` rules, once the origin's response has shown that it has carried
+//! a write out.
+//!
+//! An edge purges a tag at once, and then at most once in [`TAG_PURGE_INTERVAL`] for as long as
+//! further writes have come.
+
+use std::collections::BTreeMap;
+use std::mem;
+use std::sync::{Arc, Mutex};
+
+use futures_util::FutureExt;
+use http::header::LOCATION;
+use http::{HeaderMap, StatusCode};
+use model::limits::INVALIDATION_WAIT;
+use model::limits::rules::TAG_PURGE_INTERVAL;
+use model::{Distribution, DistributionName, Effect, Invalidation, Scope, Tag};
+use serve::{World, lock};
+
+use crate::Edge;
+use crate::request::ViewerRequest;
+
+/// The tags that an edge has purged within the interval, and whether each is due again.
+#[derive(Default)]
+pub struct TagPurges(Mutex<BTreeMap<SiteTag, bool>>);
+
+type SiteTag = (DistributionName, Tag);
+
+/// The rules with `purge_tags` that a request has met so far.
+pub(super) struct RulePurges {
+    edge: Arc<Edge>,
+    site: Arc<Distribution>,
+    indexes: Vec<usize>,
+    /// The request's path and query, as sent.
+    target: String,
+}
+
+impl TagPurges {
+    /// Purges the tags that are due without waiting, since the node stops.
+    pub fn flush(&self, world: &World) {
+        for (tag, is_due) in lock(&self.0).iter_mut() {
+            if mem::take(is_due) {
+                purge(world, tag);
+            }
+        }
+    }
+}
+
+impl RulePurges {
+    pub(super) fn of(edge: &Arc<Edge>, request: &ViewerRequest) -> Option<RulePurges> {
+        let indexes = &request.rule_effects.as_ref()?.purges;
+        (!indexes.is_empty()).then(|| RulePurges {
+            edge: edge.clone(),
+            site: request.resolved.distribution.clone(),
+            indexes: indexes.clone(),
+            target: request.sent.target.clone(),
+        })
+    }
+
+    /// Carries out those whose conditions the origin's response meets.
+    pub(super) fn after(self, status: StatusCode, headers: &HeaderMap) {
+        // Anybody can choose the `Location` of a redirect to HTTPS or to another host.
+        let location = headers.get(LOCATION).filter(|_| status.is_redirection());
+        if location.is_some_and(|it| it.as_bytes().ends_with(self.target.as_bytes())) {
+            return;
+        }
+        let rules = self.indexes.iter().map(|index| &self.site.rules[*index]);
+        let met = rules.filter(|rule| policy::rules::holds_for_response(rule, status, headers));
+        for tag in met.flat_map(|rule| &rule.purge_tags) {
+            let tag = (self.site.name.clone(), tag.clone());
+            let mut recent = lock(&self.edge.tag_purges.0);
+            if let Some(is_due) = recent.get_mut(&tag) {
+                *is_due = true;
+                continue;
+            }
+            recent.insert(tag.clone(), false);
+            drop(recent);
+            purge(&self.edge.world, &tag);
+            self.edge.world.host.spawn(repeat(self.edge.clone(), tag).boxed());
+        }
+    }
+}
+
+/// Purges `tag` after each interval in which it has become due, and forgets it after another one.
+async fn repeat(edge: Arc<Edge>, tag: SiteTag) {
+    loop {
+        edge.world.host.sleep(TAG_PURGE_INTERVAL).await;
+        let mut recent = lock(&edge.tag_purges.0);
+        if !recent.get_mut(&tag).is_some_and(mem::take) {
+            recent.remove(&tag);
+            return;
+        }
+        purge(&edge.world, &tag);
+    }
+}
+
+fn purge(world: &World, (site, tag): &SiteTag) {
+    let scopes = vec![Scope::Tag(tag.clone())];
+    let purge = Invalidation { distribution: site.clone(), scopes, effect: Effect::Hard };
+    drop(world.ledger.change(purge, &[], INVALIDATION_WAIT));
+}
