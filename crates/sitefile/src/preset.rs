@@ -9,7 +9,9 @@ mod tests;
 
 use clap::ValueEnum;
 use model::Distribution;
+use model::distribution::USUAL_IGNORED_COOKIES;
 use serde::{Deserialize, Serialize};
+use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use crate::written::{self, Error, Mistake};
@@ -59,6 +61,11 @@ impl Preset {
         let parse = |text| DeTable::parse(text).expect("a test reads all presets").into_inner();
         let mut table = parse(own);
         merge::fill(&mut table, &parse(COMMON), "", &mut merge::Outcome::default());
+        if let Some(DeValue::Array(own)) = table.get_mut("ignore_cookies").map(Spanned::get_mut) {
+            let usual = USUAL_IGNORED_COOKIES.map(|name| DeValue::String(name.into()));
+            let usual = usual.into_iter().map(|name| Spanned::new(0..0, name));
+            *own = usual.chain(own.iter().cloned()).collect();
+        }
         table
     }
 }

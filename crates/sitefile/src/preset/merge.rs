@@ -12,7 +12,7 @@ const BEHAVIORS: &str = "cache_behaviors";
 /// The tables that are merged key by key. Any other value of a site replaces the preset's.
 const MERGED: [&str; 4] = ["purging", DEFAULT, "cache_policy", "bypass"];
 /// The lists in which a site's items come before the preset's.
-const JOINED: [&str; 2] = ["origin_responses", "tag_headers"];
+const JOINED: [&str; 3] = ["origin_responses", "rules", "tag_headers"];
 /// What a preset's behavior with its own default TTL does not inherit.
 const TTLS: [&str; 2] = ["default_ttl_seconds", "min_ttl_seconds"];
 
@@ -71,6 +71,12 @@ pub(super) fn expand<'a>(
                 behavior.get_mut("cache_policy").map(Spanned::get_mut)
         {
             TTLS.iter().for_each(|key| drop(policy.remove(*key)));
+        }
+        // Static files are the same whatever the site's own login cookie is.
+        if table(special, "bypass").contains_key("cookies")
+            && let Some(DeValue::Table(bypass)) = behavior.get_mut("bypass").map(Spanned::get_mut)
+        {
+            bypass.remove("cookies");
         }
         fill(&mut inherited, &common, "", &mut Outcome::default());
         fill(&mut behavior, &inherited, "", &mut Outcome::default());

@@ -93,3 +93,40 @@ fn unknown_preset_is_an_error_that_lists_the_known_ones() {
     let start = "site.toml:4:10: distribution[0].preset: expected one of: wordpress, drupal";
     assert!(error.starts_with(start), "{error}");
 }
+
+#[test]
+fn no_cookie_bypasses_the_cache_for_static_files() {
+    for (preset, path) in [
+        ("wordpress", "/wp-content/themes/a/a.css"),
+        ("wordpress", "/blog/wp-includes/js/a.js"),
+        ("drupal", "/sites/default/files/css/a.css"),
+        ("magento", "/static/version1/frontend/js/view/checkout/a.js"),
+        ("mediawiki", "/w/load.php"),
+        ("symfony", "/build/a.js"),
+        ("nextjs", "/_next/static/css/a.css"),
+    ] {
+        let (site, _) = read(preset, "default_cache_behavior.bypass.cookies = ['mine']");
+        let covers = |pattern: &model::behavior::PathPattern| {
+            model::Wildcard::Star.matches(pattern.as_str(), path)
+        };
+        let mut behaviors = site.cache_behaviors.iter();
+        let behavior = behaviors.find(|it| it.path_pattern.as_ref().is_some_and(covers)).unwrap();
+        assert_eq!(
+            (behavior.bypass.cookies.len(), behavior.esi),
+            (0, preset == "symfony"),
+            "{path}"
+        );
+    }
+}
+
+#[test]
+fn cookies_of_consent_banners_are_ignored_besides_the_usual_ones() {
+    let (site, _) = read("wordpress", "");
+    let is_ignored = |name: &str| site.ignore_cookies.iter().any(|it| it.matches(name.as_bytes()));
+    assert!(
+        ["_ga", "cmplz_marketing", "sbjs_first", "wordpress_test_cookie"]
+            .into_iter()
+            .all(is_ignored)
+    );
+    assert!(!is_ignored("wordpress_logged_in_1"));
+}
