@@ -58,6 +58,27 @@ fn ffmpeg_seeks_in_a_private_video_without_downloading_it() {
     works("private_video", &["ffmpeg", "/usr/sbin/nginx"]);
 }
 
+#[test]
+fn boto3_reads_and_writes_objects_of_minio() {
+    let minio = script::root().join("target/storage-tools/bin/minio");
+    works("s3_minio", &[&minio.display().to_string()]);
+}
+
+#[test]
+fn live_segments_of_nginx_rtmp_arrive_whole() {
+    works("hls_live", &["ffmpeg", "/usr/sbin/nginx", "/usr/lib/nginx/modules/ngx_rtmp_module.so"]);
+}
+
+#[test]
+fn tus_upload_resumes() {
+    works("tus_upload", &[]);
+}
+
+#[test]
+fn rclone_reads_its_own_writes_on_a_webdav_server() {
+    works("webdav", &["rclone"]);
+}
+
 /// Uses the application `apps/NAME.py` over each route, if `programs` are installed.
 fn works(name: &str, programs: &[&str]) {
     let python = script::python();

@@ -1,5 +1,6 @@
 """ffmpeg plays a cold HLS title of a slow origin: all segments but the first were prefetched."""
 
+import os
 import re
 import subprocess
 import time
@@ -27,6 +28,9 @@ def serve(port):
     hls = ["-hls_time", "1", "-hls_playlist_type", "vod", "-start_number", str(NUMBERS.start)]
     files = ["-hls_segment_filename", "title/segment%d.ts", f".{PLAYLIST}"]
     subprocess.run([*FFMPEG, "-loglevel", "error", *source, *encoding, *hls, *files], check=True)
+    # A file that was modified a moment ago may still be growing.
+    for segment in Path("title").iterdir():
+        os.utime(segment, (time.time() - 3600,) * 2)
     app = Flask(__name__)
 
     @app.route("/<path:path>")

@@ -67,12 +67,13 @@ def php(port, root):
     """)
 
 
-def nginx(port, server):
-    """Runs nginx with these directives in its only `server` block."""
+def nginx(port, server, main=""):
+    """Runs nginx with these directives in its only `server` block, and at the top."""
     here = Path.cwd()
     kinds = ["client_body", "fastcgi", "proxy", "scgi", "uwsgi"]
     temporary = "".join(f"{kind}_temp_path {here}/nginx-{kind};" for kind in kinds)
     Path("nginx.conf").write_text(f"""
+        {main}
         daemon off;
         master_process off;
         pid {here}/nginx.pid;

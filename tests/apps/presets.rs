@@ -14,7 +14,20 @@ use crate::cluster::stage;
 fn wordpress_edit_is_at_every_edge_at_once() {
     let theme = "/usr/share/wordpress/wp-content/themes/twentytwentythree/style.css";
     let programs = ["/usr/sbin/nginx", "/usr/sbin/mariadbd", "php-cgi", "setpriv", theme];
-    works("wordpress_purge", "preset = 'wordpress'", &programs);
+    works("wordpress_purge", "preset = 'wordpress'\nrules = false", &programs);
+}
+
+#[test]
+fn wordpress_needs_no_plugin_to_purge_its_pages() {
+    let theme = "/usr/share/wordpress/wp-content/themes/twentytwentythree/style.css";
+    let programs = ["/usr/sbin/nginx", "/usr/sbin/mariadbd", "php-cgi", "setpriv", theme];
+    works("wordpress_plain", "preset = 'wordpress'", &programs);
+}
+
+#[test]
+fn live_segments_of_nginx_rtmp_arrive_whole() {
+    let module = "/usr/lib/nginx/modules/ngx_rtmp_module.so";
+    works("hls_live", "preset = 'video'", &["ffmpeg", "/usr/sbin/nginx", module]);
 }
 
 #[test]

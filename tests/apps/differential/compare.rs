@@ -51,13 +51,23 @@ pub(super) fn differences(case: &Case, direct: &Exchange, proxied: &Exchange) ->
     let may_fill = ["GET", "HEAD"].contains(&&*request.method) && request.body.is_empty();
     let (sent, seen) = (&direct.at_origin, &proxied.at_origin);
     let (expected, got) = (&direct.at_viewer, &proxied.at_viewer);
-    let (at_origin, at_viewer) = if *situation == Situation::FirstRequest && may_fill {
-        (of_requests(&as_fill(sent, seen), seen), of_first_responses(case, expected, got))
-    } else {
-        (of_requests(sent, seen), of_responses(expected, got))
-    };
+    let (at_origin, at_viewer) =
+        if *situation == Situation::FirstRequest && may_fill && !goes_as_sent(request) {
+            (of_requests(&as_fill(sent, seen), seen), of_first_responses(case, expected, got))
+        } else {
+            (of_requests(sent, seen), of_responses(expected, got))
+        };
     let at_origin = at_origin.iter().map(|what| format!("at the origin, {what}"));
     at_origin.chain(at_viewer.iter().map(|what| format!("at the viewer, {what}"))).collect()
+}
+
+/// Whether a first request must be the viewer's own, since the origin may insist on it.
+fn goes_as_sent(request: &Request) -> bool {
+    let has = |name: &&str| request.headers.has(name);
+    let is_head = request.method == "HEAD";
+    let own = ["x-wp-nonce", "x-api-key", "last-event-id", "mcp-session-id", "hx-request"];
+    has(&"authorization") && (is_head || EVALUATED.iter().any(has))
+        || is_head && own.iter().any(has)
 }
 
 fn of_requests(expected: &Request, got: &Request) -> Vec<String> {
