@@ -121,6 +121,8 @@ fn settings(situation: Situation, origin: &Origin) -> Result<toml::Table> {
 struct Exchange {
     at_origin: Request,
     at_viewer: Response,
+    /// Whether the origin got a request for a slice before it.
+    is_second: bool,
 }
 
 async fn check(shape: &Shape, origin: &Origin, case: &Case) -> Result<()> {
@@ -139,7 +141,8 @@ async fn check(shape: &Shape, origin: &Origin, case: &Case) -> Result<()> {
     Ok(())
 }
 
-/// Awaits `sent` while the origin has `resource`. Exactly one request must reach the origin.
+/// Awaits `sent` while the origin has `resource`. Exactly one request must reach the origin, unless
+/// a slice comes in a form whose bytes may not be its range.
 async fn observe(
     origin: &Origin,
     request: &Request,
@@ -151,8 +154,15 @@ async fn observe(
     let mut seen = origin.take_requests(&request.host);
     let at_viewer = response.context("no complete response in time")??;
     let all: String = seen.iter().map(|request| format!("\nsaw {request}")).collect();
-    ensure!(seen.len() == 1, "the origin saw {} requests{all}\ngot {at_viewer}", seen.len());
-    Ok(Exchange { at_origin: seen.remove(0), at_viewer })
+    let is_uncountable = resource.is_chunked && resource.response.headers.has("content-encoding");
+    let is_second =
+        seen.len() == 2 && is_uncountable && seen[0].headers.all("range") == ["bytes=0-1048575"];
+    ensure!(
+        seen.len() == 1 || is_second,
+        "the origin saw {} requests{all}\ngot {at_viewer}",
+        seen.len()
+    );
+    Ok(Exchange { at_origin: seen.remove(is_second.into()), at_viewer, is_second })
 }
 
 #[expect(clippy::disallowed_methods, reason = "the origin dates its responses")]

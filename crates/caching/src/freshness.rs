@@ -305,11 +305,13 @@ mod tests {
 
     #[test]
     fn an_error_without_a_lifetime_is_kept_for_seconds_only() {
-        for (default_ttl_seconds, expect) in [(0, 10), (5, 5), (86_400, 10)] {
+        let cases = [(410, 0, 10), (410, 5, 5), (410, 86_400, 10), (404, 0, 1), (404, 86_400, 1)];
+        for (status, default_ttl_seconds, expect) in cases {
+            let status = StatusCode::from_u16(status).unwrap();
             let policy =
                 CachePolicy { min_ttl_seconds: 60, default_ttl_seconds, ..CachePolicy::default() };
             let lifetime =
-                |explicit| lifetime(explicit, secs(99), StatusCode::NOT_FOUND, &Rules::of(&policy));
+                |explicit| lifetime(explicit, secs(99), status, &Rules::of(&policy));
             assert_eq!(lifetime(None), secs(expect));
             assert_eq!(lifetime(Some(secs(99))), secs(99));
         }

@@ -438,8 +438,8 @@ mod tests {
         for status in [200, 203, 204, 300, 301, 308] {
             check("", status, "", Ok(86_400));
         }
-        for status in [404, 410, 501] {
-            check("", status, "", Ok(10));
+        for (status, seconds) in [(404, 1), (410, 10), (501, 10)] {
+            check("", status, "", Ok(seconds));
         }
         for status in [201, 302, 307, 400, 403, 405, 413, 414, 431, 500, 503, 299] {
             check("", status, "", Err(Unstorable::Status));
@@ -482,7 +482,7 @@ mod tests {
         assert_eq!(kept(200, ""), Err(Unstorable::NeverFresh));
         assert_eq!(kept(200, "etag:\"a\""), Ok(0), "it is revalidated each time");
         assert_eq!(kept(200, &format!("date:{NOON}|last-modified:{EARLIER}")), Ok(1));
-        assert_eq!(kept(404, ""), Ok(10), "an error is cached for ten seconds");
+        assert_eq!(kept(410, ""), Ok(10), "an error is cached for ten seconds");
     }
 
     #[test]
@@ -583,7 +583,7 @@ mod tests {
             (503, "", None, Err(Unstorable::Status)),
             (503, "", Some(5), Ok(secs(5))),
             (503, "", Some(0), Err(Unstorable::Status)),
-            (404, "", None, Ok(secs(10))),
+            (404, "", None, Ok(secs(1))),
             (404, "", Some(30), Ok(secs(30))),
             (404, "", Some(300), Ok(secs(300))),
             (404, "cache-control:max-age=60", Some(30), Ok(secs(60))),
@@ -680,8 +680,8 @@ mod tests {
             let response = fields(&format!("{response}|{lines}"));
             storable(&Method::GET, &fields(""), status, &response, &Rules::of(&policy))
         };
-        // An error is good for ten seconds, whenever it was made.
-        let expect = |status: u16| if status < 400 { secs(1) } else { secs(10) };
+        // An error is good for ten seconds and a 404 for one, whenever it was made.
+        let expect = |status: u16| if status <= 404 && status != 403 { secs(1) } else { secs(10) };
         for status in [200, 203, 204, 300, 301, 308, 404, 410, 501] {
             let found = guessed(status, "").map(|terms| terms.lifetime);
             assert_eq!(found, Ok(expect(status)), "{status}");

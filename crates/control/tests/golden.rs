@@ -20,6 +20,7 @@ use control::{
     Times, functions,
 };
 use model::limits::SNAPSHOT_BYTES_MAX;
+use model::origin::{EARLIER_RESPONSE_TIMEOUT_SECONDS, RESPONSE_TIMEOUT_SECONDS};
 use model::{
     Certificate, CertificateAuthority, CertificateName, CertificateOrigin, Definition,
     DefinitionName, Distribution, Effect, Host, Instance, Invalidation, LogPosition, Member,
@@ -174,7 +175,18 @@ fn plain() -> Value {
 }
 
 fn distribution(written: Value) -> Distribution {
-    serde_json::from_value(written).expect("a distribution written in this file")
+    let mut site = serde_json::from_value(written).expect("a distribution written in this file");
+    restore_defaults(&mut site);
+    site
+}
+
+/// Defaults are written out, so the files have those of the version that wrote them.
+fn restore_defaults(site: &mut Distribution) {
+    for origin in &mut site.origins {
+        if origin.response_timeout_seconds == RESPONSE_TIMEOUT_SECONDS {
+            origin.response_timeout_seconds = EARLIER_RESPONSE_TIMEOUT_SECONDS;
+        }
+    }
 }
 
 fn member(name: &str, instance: u64) -> Member {

@@ -191,7 +191,7 @@ CHECKS = {
     "harmless.function": harmless_function,
     "harmless.response-header": harmless(default={"response_headers_policy": HSTS}),
     "harmless.compression": harmless(default={"compress": True}),
-    "harmless.origin-timeout": harmless(origin={"response_timeout_seconds": 60}),
+    "harmless.origin-timeout": harmless(origin={"response_timeout_seconds": 90}),
     "harmless.origin-header": harmless(origin={"custom_headers": [{"name": "X-A", "value": "1"}]}),
     "harmless.shorter-ttl": harmless(default={"cache_policy": {"max_ttl_seconds": 300}}),
     "harmless.no-query-in-key": harmless(default=NO_QUERY_IN_KEY),

@@ -51,12 +51,15 @@ pub(super) fn differences(case: &Case, direct: &Exchange, proxied: &Exchange) ->
     let may_fill = ["GET", "HEAD"].contains(&&*request.method) && request.body.is_empty();
     let (sent, seen) = (&direct.at_origin, &proxied.at_origin);
     let (expected, got) = (&direct.at_viewer, &proxied.at_viewer);
-    let (at_origin, at_viewer) =
-        if *situation == Situation::FirstRequest && may_fill && !goes_as_sent(request) {
-            (of_requests(&as_fill(sent, seen), seen), of_first_responses(case, expected, got))
-        } else {
-            (of_requests(sent, seen), of_responses(expected, got))
-        };
+    let (at_origin, at_viewer) = if *situation == Situation::FirstRequest
+        && may_fill
+        && !goes_as_sent(request)
+        && !proxied.is_second
+    {
+        (of_requests(&as_fill(sent, seen), seen), of_first_responses(case, expected, got))
+    } else {
+        (of_requests(sent, seen), of_responses(expected, got))
+    };
     let at_origin = at_origin.iter().map(|what| format!("at the origin, {what}"));
     at_origin.chain(at_viewer.iter().map(|what| format!("at the viewer, {what}"))).collect()
 }
