@@ -69,7 +69,7 @@ pub(crate) fn request(target: &str) -> Request {
         method: Method::GET,
         scheme: Scheme::Http,
         channel: Default::default(),
-        secured_for: None,
+        handshake: None,
         host: lab::ALIAS.to_owned(),
         target: target.to_owned(),
         headers: headers.into(),

@@ -37,7 +37,8 @@ pub(crate) fn blocked(
 /// Refuses requests over TLS connections whose terms are not those of their distribution.
 pub(crate) fn connection(world: &World, request: &ViewerRequest) -> Result<(), Refusal> {
     let host = &request.resolved.asked.host;
-    let Some(name) = request.secured_for.as_ref().filter(|name| *name != host) else {
+    let Some(name) = request.handshake.as_ref().map(|it| &it.host).filter(|name| *name != host)
+    else {
         return Ok(());
     };
     let state = world.ledger.state();
@@ -103,6 +104,14 @@ pub(crate) fn scheme_and_method(request: &ViewerRequest) -> Result<(), Refusal> 
         admitted => admitted,
     }
     .map_err(Refusal::Denied)
+}
+
+/// Redirects to HTTPS if the behavior wants that.
+pub(crate) fn redirect_to_https(request: &ViewerRequest) -> Result<(), Refusal> {
+    match policy::admit(request.behavior(), request.scheme, &request.method) {
+        Err(redirect @ Denied::Redirect(_)) => Err(Refusal::Denied(redirect)),
+        Ok(()) | Err(_) => Ok(()),
+    }
 }
 
 /// Checks the request once its origin and path are final: a signed origin allows fewer methods, and

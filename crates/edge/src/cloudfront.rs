@@ -1,5 +1,6 @@
 //! The steps for distributions with `cloudfront_headers` or `cloudfront_statuses`.
 
+use http::HeaderValue;
 use http::header::RANGE;
 use policy::cloudfront::{REQUEST_ID, mark_response, request_id};
 use ports::Account;
@@ -14,7 +15,7 @@ pub(crate) fn begin(world: &World, account: &mut Account) {
 
 /// Adds the id for the origin, and drops ranges that CloudFront would ignore.
 pub(crate) fn rewrite(request: &mut ViewerRequest, account: &Account) {
-    if let Some(id) = account.request_id.as_deref() {
+    if let Some(id) = request_id_of(account) {
         request.headers.insert(REQUEST_ID, id.clone());
     }
     let is_strict = request.resolved.distribution.cloudfront_statuses;
@@ -25,7 +26,15 @@ pub(crate) fn rewrite(request: &mut ViewerRequest, account: &Account) {
 
 /// Names CloudFront in the response to a request that has an id.
 pub(crate) fn finish(world: &World, response: &mut Response, account: &Account) {
-    let Some(id) = account.request_id.as_deref() else { return };
+    let Some(id) = request_id_of(account) else { return };
     let line = (account.protocol.unwrap_or_default(), response.status);
     mark_response((&world.name, id.clone()), line, response.headers.unpacked());
+}
+
+/// The requests of other distributions have an id if a rule inserts it.
+fn request_id_of(account: &Account) -> Option<&HeaderValue> {
+    account
+        .request_id
+        .as_deref()
+        .filter(|_| account.target.as_ref().is_some_and(|it| it.distribution.cloudfront_headers))
 }

@@ -69,7 +69,7 @@ pub(crate) fn describe(
         method: request.method,
         scheme: request.scheme,
         port: Authority::port_in(&request.host),
-        secured_for: request.secured_for,
+        handshake: request.handshake,
         channel: request.channel,
         viewer: Some(request.viewer),
         hides_forwarding: removed.iter().any(policy::purge::is_forwarding_header),

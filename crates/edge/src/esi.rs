@@ -23,7 +23,7 @@ use model::limits::CHUNK_BYTES_MAX;
 use model::{Authority, RequestHeaders, Viewer};
 use policy::esi::{Source, TEMPLATE};
 use ports::resolved::Resolved;
-use ports::{Account, Body, BodyError, BodyStream, Channel, Chunk, body};
+use ports::{Account, Body, BodyError, BodyStream, Channel, Chunk, Handshake, body};
 use serve::respond::encode;
 use serve::{Delivery, Headers, Parts, Refusal, Request, Response, World};
 
@@ -52,6 +52,7 @@ pub(crate) struct Context {
     pub(crate) port: Option<u16>,
     pub(crate) viewer: Viewer,
     pub(crate) headers: RequestHeaders,
+    pub(crate) handshake: Option<Arc<Handshake>>,
 }
 
 /// The next pieces of a page.
@@ -119,7 +120,7 @@ impl Context {
             method: Method::GET,
             scheme: self.scheme,
             channel: Channel::default(),
-            secured_for: None,
+            handshake: self.handshake.clone(),
             host: source.authority.to_string(),
             target: source.path.to_string(),
             headers: self.headers.clone(),

@@ -86,7 +86,10 @@ impl Exchange {
     fn finish(mut self, mut answered: Result<Response, Refusal>) -> ResponseFuture {
         let world = &self.edge.world;
         if let Some(rules) = &mut self.progress.rules {
-            answered = answered.map_err(|refusal| rules.refusal(world, refusal));
+            answered = rules.judge(world, answered, &mut self.account);
+            if let Some(snapshot) = &mut self.progress.snapshot {
+                snapshot.rule_page = rules.take_page().map(Box::new);
+            }
         }
         let Some(snapshot) = &mut self.progress.snapshot else {
             let refuse = |refusal| respond::refuse(world, &refusal, &mut self.account);
@@ -108,7 +111,7 @@ impl Exchange {
         let Exchange { edge, mut account, progress } = self;
         let world = &edge.world;
         if let Some(rules) = progress.rules {
-            response = rules.finish(world, response, &mut account);
+            response = rules.finish(world, response);
         }
         if account.request_id.is_some() {
             cloudfront::finish(world, &mut response, &account);

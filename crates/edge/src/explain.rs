@@ -82,7 +82,7 @@ fn viewer_request(request: &ExplainRequest, url: &Url) -> Option<Request> {
         method: request.method.parse().ok()?,
         scheme: scheme(url),
         channel: Channel::default(),
-        secured_for: None,
+        handshake: None,
         host: url.authority.to_string(),
         target: url.target.clone(),
         headers: headers.into(),

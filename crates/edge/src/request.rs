@@ -4,15 +4,19 @@ use std::sync::Arc;
 
 use caching::Expectation;
 use http::header::RANGE;
-use http::{HeaderMap, HeaderName, Method};
+use http::{HeaderMap, Method};
 use model::fields::HeadSize;
 use model::limits::{SLICE_BYTES, SLICED_BYTES_MAX};
+use model::rule::Variables;
 use model::{
-    CacheBehavior, Distribution, Host, LogPosition, Moment, Party, RequestHeaders, Tier, Viewer,
+    CacheBehavior, Distribution, LogPosition, Moment, Party, RequestHeaders, Tier, Viewer,
 };
 use policy::Scheme;
+use policy::rules::headers::SetHeaders;
 use ports::resolved::Resolved;
-use ports::{Body, BodyStream, Channel, Interim, ViewerConnection, authenticates_connection};
+use ports::{
+    Body, BodyStream, Channel, Handshake, Interim, ViewerConnection, authenticates_connection,
+};
 use serve::{Asker, CacheBypass, CacheRequest, Consistency, MissLimits, Occasion};
 use wire::exchange::Mode;
 
@@ -39,6 +43,8 @@ pub(crate) enum Io {
     /// Asking a server for forward authentication, or for the keys of a JWT. Without it, the
     /// credentials count as valid.
     AuthServer,
+    /// Verifying a client certificate. Without it, a request over HTTPS counts as having a valid one.
+    Certificate,
     /// Calling the site's function.
     Function,
     /// Having the voters confirm that this node has missed no purge.
@@ -46,7 +52,8 @@ pub(crate) enum Io {
 }
 
 impl Io {
-    pub(crate) const ALL: &[Io] = &[Io::Password, Io::AuthServer, Io::Function, Io::Voters];
+    pub(crate) const ALL: &[Io] =
+        &[Io::Password, Io::AuthServer, Io::Certificate, Io::Function, Io::Voters];
 }
 
 /// A request with its distribution and behavior.
@@ -57,8 +64,8 @@ pub(crate) struct ViewerRequest {
     pub(crate) scheme: Scheme,
     /// The port in its `Host`, if there is one.
     pub(crate) port: Option<u16>,
-    /// The host of its TLS connection, if this node accepted that.
-    pub(crate) secured_for: Option<Host>,
+    /// That of its TLS connection, if this node accepted that.
+    pub(crate) handshake: Option<Arc<Handshake>>,
     /// The connection that it came over.
     pub(crate) channel: Channel,
     /// `None` for error pages and prefetches.
@@ -100,7 +107,10 @@ pub(crate) struct RuleEffects {
     /// Who the viewer is, for the origin.
     pub(crate) identity: HeaderMap,
     /// The headers that rules have set.
-    pub(crate) set: Vec<HeaderName>,
+    pub(crate) set: SetHeaders,
+    pub(crate) variables: Option<Arc<Variables>>,
+    /// The index of the rule that has chosen its origin.
+    pub(crate) origin: Option<usize>,
     /// Whether it was authenticated for content that is not shared.
     pub(crate) has_credentials: bool,
     /// Whether it is refused beyond the origin's budget.
@@ -121,7 +131,7 @@ impl ViewerRequest {
             method: Method::GET,
             scheme,
             port: None,
-            secured_for: None,
+            handshake: None,
             channel: Channel::default(),
             viewer: None,
             hides_forwarding: false,
@@ -160,6 +170,12 @@ impl ViewerRequest {
             return None;
         }
         Some(ViewerConnection { id: self.channel.id?.get(), viewer: self.viewer? })
+    }
+
+    /// The id of the origin that a rule has chosen for it.
+    #[inline]
+    pub(crate) fn chosen_origin(&self) -> Option<&str> {
+        self.site().rules[self.rule_effects.as_ref()?.origin?].origin.as_deref()
     }
 
     /// Its rate limits that apply if the cache has no answer.

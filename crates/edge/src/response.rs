@@ -118,6 +118,9 @@ fn is_missing(answered: &Result<Response, Refusal>, account: &Account) -> bool {
 
 /// The fallback page or error page in place of the response.
 fn page<'a>(request: &'a Snapshot, answered: &Result<Response, Refusal>) -> Option<ErrorPage<'a>> {
+    if let Some((path, status)) = request.rule_page.as_deref() {
+        return Some(ErrorPage { path, status: *status });
+    }
     if request.wants_page == Some(true) && !request.is_websocket {
         let path = request.resolved.behavior().fallback_page.as_ref()?;
         return Some(ErrorPage { path, status: StatusCode::OK });
@@ -143,6 +146,7 @@ async fn assemble(
         port: request.port,
         viewer: original.viewer,
         headers: original.headers,
+        handshake: original.handshake,
     };
     let page = context.assemble(edge, template, account).await;
     page.unwrap_or_else(|refusal| respond::refuse(&edge.world, &refusal, account))

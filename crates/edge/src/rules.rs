@@ -7,46 +7,89 @@ mod explain;
 mod key_sets;
 mod lookups;
 mod request;
+mod response;
 mod service;
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use flow::rate_limit::Limit;
-use http::header::SET_COOKIE;
-use http::{HeaderMap, HeaderValue};
-use model::rule::{Action, Mode, RateLimit};
+use http::{HeaderMap, HeaderValue, StatusCode};
+use model::rule::{Action, Mode, RateLimit, Variable, Variables};
 use model::{Attributes, Distribution, Path, Rule, Viewer};
-use policy::rules::{Destination, Match, Request, holds_for_response};
+use policy::cors::is_allowed_preflight;
+use policy::rules::{Destination, Match, Request};
 use ports::Account;
 use ports::account::RuleMatches;
 use ports::resolved::Resolved;
-use serve::{Counting, MissLimits, Refusal, Response, RuleAnswer, World, limits};
-use wire::exchange::Failure;
+use serve::{Counting, MissLimits, Refusal, RuleAnswer, World, limits};
 
-use crate::request::{Io, Kind, RuleEffects, ViewerRequest};
+use crate::request::{Kind, RuleEffects, ViewerRequest};
 use crate::{Edge, access};
 
 pub(crate) use key_sets::KeySets;
 use lookups::Lookups;
-pub(crate) use request::{change_headers, pack_headers};
+pub(crate) use request::{change_headers, choose_origin, pack_headers};
 
-/// The rules that `request` meets; `None` if nothing is to be done about rules at all.
-pub(crate) fn find(edge: &Edge, request: &ViewerRequest) -> Option<Vec<Match>> {
-    let (distribution, state) = (&request.resolved.distribution, edge.world.ledger.state());
-    let matches = request_of(request, request.viewer?).matches(&Lookups::of(edge, &state));
+/// The rules that a request meets.
+#[derive(Default)]
+pub(crate) struct Found {
+    matches: Vec<Match>,
+    variables: Option<Arc<Variables>>,
+}
+
+/// `None` if nothing is to be done about rules at all.
+pub(crate) fn find(edge: &Edge, request: &ViewerRequest, account: &mut Account) -> Option<Found> {
+    let site = request.site();
+    let viewer = request.viewer?;
+    let variables =
+        (!site.rules.variables().is_empty()).then(|| variables(edge, request, viewer, account));
+    let view = Request { variables: variables.as_deref(), ..request_of(request, viewer) };
+    let matches = view.matches(&Lookups::of(edge, &edge.world.ledger.state()));
     // These remove headers and cookies from every request.
     let is_for_all = |rule: &Rule| rule.challenge || rule.auth().is_some();
-    let has_work =
-        distribution.origin_budget.is_some() || distribution.rules.iter().any(is_for_all);
-    (has_work || !matches.is_empty()).then_some(matches)
+    let has_work = !matches.is_empty()
+        || site.origin_budget.is_some()
+        || !site.rules.unkeyed_headers().is_empty()
+        || site.rules.iter().any(is_for_all);
+    has_work.then_some(Found { matches, variables })
+}
+
+/// Also gives the request an id, if a rule needs one.
+fn variables(
+    edge: &Edge,
+    request: &ViewerRequest,
+    viewer: Viewer,
+    account: &mut Account,
+) -> Arc<Variables> {
+    let uses = |variable| request.site().rules.variables().contains(&variable);
+    if uses(Variable::RequestId) && account.request_id.is_none() {
+        let id = HeaderValue::try_from(format!("{:032x}", edge.world.host.dice()));
+        account.request_id = id.ok().map(Box::new);
+    }
+    let id = account.request_id.as_ref().and_then(|id| id.to_str().ok());
+    Arc::new(Variables {
+        address: viewer.address(),
+        host: request.resolved.asked.host.clone(),
+        scheme: request.scheme,
+        country: uses(Variable::Country)
+            .then(|| edge.ports.countries.of(viewer.address()))
+            .flatten(),
+        request_id: id.unwrap_or_default().to_owned(),
+    })
 }
 
 /// Whether `request` passes the authentication that rules demand for it.
-pub(crate) async fn is_authenticated(edge: &Arc<Edge>, request: Request<'_>) -> bool {
-    let demanded = request.authentications(&Lookups::of(edge, &edge.world.ledger.state()));
+pub(crate) async fn is_authenticated(
+    edge: &Arc<Edge>,
+    request: &mut ViewerRequest,
+    viewer: Viewer,
+) -> bool {
+    let view = request_of(request, viewer);
+    let handshake = request.handshake.as_deref();
+    let allowed_io = request.allowed_io;
+    let demanded = view.authentications(&Lookups::of(edge, &edge.world.ledger.state()));
     for method in demanded {
-        if auth::check(edge, request, method, Mode::Enforce, Io::ALL).await.is_err() {
+        if auth::check(edge, (view, handshake), method, Mode::Enforce, allowed_io).await.is_err() {
             return false;
         }
     }
@@ -65,9 +108,15 @@ pub(crate) struct Rules {
     is_unknown: bool,
     /// The viewer, if it could solve a challenge: it wants a page.
     browser: Option<Viewer>,
-    response_headers: Vec<usize>,
-    /// The rules whose other conditions are about the response.
-    undecided: Vec<usize>,
+    /// Whether the edge will answer it as a CORS preflight, which never has credentials.
+    is_preflight: bool,
+    variables: Option<Arc<Variables>>,
+    /// The rules that act on the response, or have conditions on it.
+    pending: Vec<Match>,
+    /// The status before an error page has taken the response's place.
+    status: Option<StatusCode>,
+    /// The page of a rule with `respond`.
+    page: Option<(Path, StatusCode)>,
     /// From a server for forward authentication, which may renew its session.
     set_cookies: Vec<HeaderValue>,
     by_status: Vec<Counting>,
@@ -87,8 +136,11 @@ impl Rules {
             is_known: is_fragment,
             is_unknown: false,
             browser: request.viewer.filter(|_| wants_page(request)),
-            response_headers: Vec::new(),
-            undecided: Vec::new(),
+            is_preflight: false,
+            variables: None,
+            pending: Vec::new(),
+            status: None,
+            page: None,
             set_cookies: Vec::new(),
             by_status: Vec::new(),
             misses: Vec::new(),
@@ -97,12 +149,12 @@ impl Rules {
         }
     }
 
-    /// Carries out `matches`. If the request goes on, `request` has what the later steps need.
+    /// Carries out what was found. If the request goes on, `request` has what the later steps need.
     pub(crate) async fn apply(
         &mut self,
         edge: &Arc<Edge>,
         request: &mut ViewerRequest,
-        matches: Vec<Match>,
+        Found { matches, variables }: Found,
         account: &mut Account,
     ) -> Result<(), Refusal> {
         let (distribution, Some(viewer)) = (self.distribution.clone(), request.viewer) else {
@@ -112,25 +164,57 @@ impl Rules {
             explain::record(&request_of(request, viewer), &matches, record);
         }
         challenge::answer_solution(&edge.world, request, viewer)?;
-        let (mut effects, mut rewritten) = (Box::<RuleEffects>::default(), None);
-        for Match { index, destination } in matches {
-            let rule = &distribution.rules[index];
-            match rule.when.needs_response() {
-                true => self.undecided.push(index),
-                false => self.note_match(index, account),
+        let mut effects = Box::<RuleEffects>::default();
+        effects.variables.clone_from(&variables);
+        self.variables = variables;
+        let rewritten = matches.iter().find_map(|it| match &it.destination {
+            Some(Destination::Rewrite(Some(path)))
+                if distribution.rules[it.index].mode == Mode::Enforce =>
+            {
+                Some(rewrite(&request.resolved, path.clone()))
             }
-            let verdict = match destination {
-                Some(_) if rule.mode == Mode::Count => continue,
-                Some(Destination::Redirect(status, location)) => {
-                    return Err(RuleAnswer::redirect(status, "rule-redirect", &location).into());
+            _ => None,
+        });
+        let behavior = rewritten.as_ref().unwrap_or(&request.resolved).behavior();
+        self.is_preflight = is_allowed_preflight(behavior, &request.method, &request.headers);
+        for found in matches {
+            let index = found.index;
+            let rule = &distribution.rules[index];
+            let is_enforced = rule.mode == Mode::Enforce;
+            if self.is_preflight
+                && (rule.auth().is_some() || rule.rate_limit.is_some() || rule.challenge)
+            {
+                continue;
+            }
+            if !found.needs_response {
+                self.note_match(index, account);
+            }
+            if is_enforced && rule.origin.is_some() {
+                effects.origin = Some(index);
+            }
+            if !found.needs_response
+                && is_enforced
+                && let Some(answer) = self.answer(rule, &found)
+            {
+                // HSTS preloading needs HTTPS on the same host first.
+                if rule.when.scheme.is_none() {
+                    access::redirect_to_https(request)?;
                 }
-                Some(Destination::Rewrite(path)) => {
-                    path.map(|it| rewritten = Some(it)).ok_or(Refusal::Target)
-                }
+                return Err(answer.into());
+            }
+            let verdict = match found.destination {
+                Some(Destination::Rewrite(None)) if is_enforced => Err(Refusal::Target),
+                Some(_) => Ok(()),
                 None => {
                     self.act(edge, (request, viewer), (index, rule), &mut effects, account).await
                 }
             };
+            if found.needs_response
+                || rule.response_headers.is_some()
+                || rule.bandwidth_limit.is_some()
+            {
+                self.pending.push(found);
+            }
             if let Err(refusal) = verdict {
                 account.note_refusal(index);
                 (rule.mode == Mode::Count).then_some(()).ok_or(refusal)?;
@@ -144,61 +228,36 @@ impl Rules {
             self.miss_limits = Some(Arc::new(MissLimits { limits, are_checked: false.into() }));
         }
         (effects.is_unknown, effects.miss_limits) = (self.is_unknown, self.miss_limits.clone());
-        request.rule_effects = Some(effects);
-        if let Some(path) = rewritten {
-            request.resolved = rewrite(&request.resolved, path);
+        if let Some(resolved) = rewritten {
+            if effects.origin.is_some() {
+                // The new path is another application's, so the viewer's behavior counts too.
+                if !self.is_preflight {
+                    access::scheme_and_method(request)?;
+                }
+                effects.bypasses_cache |= request.behavior().cache_policy.is_disabled()
+                    || request.resolved.bypass(&request.headers).is_some();
+            }
+            request.resolved = resolved;
             account.target = Some(request.resolved.target());
         }
+        request.rule_effects = Some(effects);
         Ok(())
     }
 
-    /// What the viewer gets for `refusal`: beyond the origin's budget, perhaps a challenge.
-    pub(crate) fn refusal(&mut self, world: &World, refusal: Refusal) -> Refusal {
-        let refusal = match refusal {
-            Refusal::Failed(Failure::OverBudget) if self.is_unknown => {
-                challenge::beyond_budget(world, &self.distribution, self.browser, &self.path).into()
+    /// The response of `rule`, if it makes one.
+    fn answer(&mut self, rule: &Rule, found: &Match) -> Option<RuleAnswer> {
+        match &found.destination {
+            Some(Destination::Redirect(status, location)) => {
+                Some(RuleAnswer::redirect(*status, "rule-redirect", location))
             }
-            other => other,
-        };
-        self.own_headers = refusal.rule_headers();
-        refusal
-    }
-
-    /// Counts the response by its status, and changes its headers.
-    pub(crate) fn finish(
-        self,
-        world: &Arc<World>,
-        mut response: Response,
-        account: &mut Account,
-    ) -> Response {
-        let rules = &self.distribution.rules;
-        for index in &self.undecided {
-            if holds_for_response(&rules[*index], response.status, response.headers.unpacked()) {
-                self.note_match(*index, account);
+            Some(Destination::Error(status)) => Some(RuleAnswer::listed(*status)),
+            Some(Destination::Rewrite(_)) | None => {
+                let respond = rule.respond.as_deref()?;
+                let answer = RuleAnswer::written(respond);
+                self.page = respond.page.clone().map(|path| (path, answer.status));
+                Some(answer)
             }
         }
-        let missed = self.miss_limits.iter().filter(|it| it.are_checked.load(Ordering::Relaxed));
-        let is_refused = self.own_headers.is_some() && response.status.as_u16() == 429;
-        for Counting { index, key, limit, .. } in
-            self.by_status.iter().chain(missed.flat_map(|it| &it.limits))
-        {
-            let statuses = rules[*index].rate_limit.iter().flat_map(|limit| &limit.statuses);
-            if !is_refused && statuses.copied().any(|status| response.status == status) {
-                limits::count(world, *key, *limit);
-            }
-        }
-        for changes in
-            self.response_headers.iter().filter_map(|at| rules[*at].response_headers.as_ref())
-        {
-            policy::rules::headers::change(changes, response.headers.unpacked());
-        }
-        if let Some(own) = self.own_headers {
-            response.headers.unpacked().extend(own);
-        }
-        for cookie in self.set_cookies {
-            response.headers.unpacked().append(SET_COOKIE, cookie);
-        }
-        response
     }
 
     fn note_match(&self, index: usize, account: &mut Account) {
@@ -229,8 +288,9 @@ impl Rules {
             Some(Action::Authenticate(method)) => {
                 // No password may be asked for before the redirect to HTTPS.
                 access::scheme_and_method(request)?;
+                let shown = (view, request.handshake.as_deref());
                 let identity =
-                    Box::pin(auth::check(edge, view, method, rule.mode, request.allowed_io))
+                    Box::pin(auth::check(edge, shown, method, rule.mode, request.allowed_io))
                         .await?;
                 if let Some(record) = &mut account.record
                     && identity.is_assumed
@@ -253,13 +313,21 @@ impl Rules {
             _ if !is_enforced => {}
             Some(Action::Allow) => self.is_known = true,
             Some(Action::RequestHeaders(_)) => effects.applied.push(index),
-            Some(Action::ResponseHeaders(_)) => self.response_headers.push(index),
             Some(Action::BypassCache) => effects.bypasses_cache = true,
             Some(Action::PurgeTags(_)) => {
                 effects.bypasses_cache = true;
                 effects.purges.push(index);
             }
-            Some(Action::Redirect(_) | Action::RedirectList(_) | Action::Rewrite(_)) | None => {}
+            Some(
+                Action::Redirect(_)
+                | Action::RedirectList(_)
+                | Action::Respond(_)
+                | Action::Rewrite(_)
+                | Action::Origin(_)
+                | Action::ResponseHeaders(_)
+                | Action::BandwidthLimit(_),
+            )
+            | None => {}
         }
         Ok(())
     }
@@ -299,7 +367,18 @@ pub(crate) fn rewrite(resolved: &Resolved, path: Path) -> Resolved {
 pub(crate) fn request_of(request: &ViewerRequest, viewer: Viewer) -> Request<'_> {
     let ViewerRequest { method, scheme, port, headers, resolved, .. } = request;
     let (distribution, Attributes { host, path, .. }) = (&*resolved.distribution, &*resolved.asked);
-    Request { distribution, method, scheme: *scheme, host, port: *port, path, headers, viewer }
+    Request {
+        distribution,
+        method,
+        scheme: *scheme,
+        host,
+        port: *port,
+        path,
+        headers,
+        viewer,
+        is_fragment: request.kind == Kind::Fragment,
+        variables: None,
+    }
 }
 
 fn wants_page(request: &ViewerRequest) -> bool {

@@ -1,10 +1,12 @@
 //! What the steps of a response need of its request, copied before later steps change or take it.
 
+use std::sync::Arc;
+
 use http::{Method, StatusCode};
-use model::{CacheKey, RequestHeaders, Viewer};
+use model::{CacheKey, Path, RequestHeaders, Viewer};
 use policy::{Asked, ErrorPage, Scheme};
-use ports::Account;
 use ports::resolved::Resolved;
+use ports::{Account, Handshake};
 use serve::Refusal;
 
 use crate::Edge;
@@ -23,6 +25,8 @@ pub(crate) struct Snapshot {
     pub(crate) offers_http3: bool,
     /// If the behavior has a fallback page: whether the viewer wants a page.
     pub(crate) wants_page: Option<bool>,
+    /// The page that a rule sends, and its status.
+    pub(crate) rule_page: Option<Box<(Path, StatusCode)>>,
     /// Set if fragments or a guarded error page may need it.
     pub(crate) original: Option<Box<Original>>,
     /// Set if the behavior has a function for responses.
@@ -34,18 +38,23 @@ pub(crate) struct Original {
     pub(crate) viewer: Viewer,
     pub(crate) headers: RequestHeaders,
     pub(crate) url: SentUrl,
+    pub(crate) handshake: Option<Arc<Handshake>>,
 }
 
 impl Snapshot {
     pub(crate) fn of(edge: &Edge, request: &ViewerRequest, account: &Account) -> Snapshot {
         let behavior = request.behavior();
         let timing = behavior.response_headers_policy.server_timing.as_ref();
-        let has_fallback = behavior.fallback_page.is_some() && request.is_cacheable_method();
+        // The page is one of the behavior's own origin.
+        let has_fallback = behavior.fallback_page.is_some()
+            && request.is_cacheable_method()
+            && request.chosen_origin().is_none_or(|id| id == behavior.target_origin_id);
         let copy = |viewer| {
             Box::new(Original {
                 viewer,
                 headers: request.headers.clone(),
                 url: request.sent.clone(),
+                handshake: request.handshake.clone(),
             })
         };
         Snapshot {
@@ -57,9 +66,10 @@ impl Snapshot {
             is_websocket: request.websocket.is_some(),
             tells_timing: timing.is_some()
                 && policy::is_told(timing, &request.headers, timing_draw(request, account)),
-            offers_http3: request.secured_for.is_some()
-                && policy::tls_terms(request.site()).http.has_http3(),
+            offers_http3: request.handshake.is_some()
+                && request.site().http_version.is_some_and(|it| it.has_http3()),
             wants_page: has_fallback.then(|| policy::accept::wants_page(&request.headers)),
+            rule_page: None,
             original: request.viewer.filter(|_| behavior.esi || may_guard_page(request)).map(copy),
             function: FunctionInput::of(edge, request, account),
         }
@@ -86,7 +96,8 @@ impl Snapshot {
 fn may_guard_page(request: &ViewerRequest) -> bool {
     let site = request.site();
     let has_pages = request.behavior().fallback_page.is_some()
-        || site.custom_error_responses.iter().any(|it| it.response_page_path.is_some());
+        || site.custom_error_responses.iter().any(|it| it.response_page_path.is_some())
+        || site.rules.iter().any(|it| it.respond.is_some());
     has_pages && (site.has_restricted_behavior() || site.rules.iter().any(|it| it.auth().is_some()))
 }
 

@@ -7,19 +7,18 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use policy::rules::Match;
 use ports::Account;
 
 use crate::Edge;
 use crate::decision::Decision;
 use crate::request::Kind::{self, ErrorPage, Fragment, Own, Prefetch, Viewer};
 use crate::request::ViewerRequest;
-use crate::rules::Rules;
+use crate::rules::{Found, Rules};
 use crate::snapshot::Snapshot;
 
 /// The steps in their order, each with the kinds of requests for which it runs. The first one that
 /// decides is the last.
-static STEPS: [Step; 23] = [
+static STEPS: [Step; 24] = [
     pure("rollout", &[Viewer, Own], actions::rollout),
     pure("logs", &[Viewer, Own, Fragment], actions::logs),
     pure("enabled", &[Viewer, Own, Fragment], actions::enabled),
@@ -31,6 +30,7 @@ static STEPS: [Step; 23] = [
     pure("snapshot", &[Viewer, Own], actions::snapshot),
     io("page-credentials", &[ErrorPage], |_| true, page_credentials::check),
     pure("country", &[Viewer, Own, Fragment], actions::country),
+    pure("preflight", &[Viewer], actions::preflight),
     pure("method", &[Viewer, Own, Fragment], actions::method),
     pure("signature", &[Viewer, Own, Fragment], actions::signature),
     pure("fixed-response", &[Viewer, Own, Fragment, ErrorPage], actions::fixed_response),
@@ -63,7 +63,7 @@ pub(crate) struct Progress {
     /// Whether that step was found to have something to wait for.
     is_waiting: bool,
     /// The rules that the request meets, until they are carried out.
-    matches: Vec<Match>,
+    found: Found,
     /// The rules that the request has met, which also change its response.
     pub(crate) rules: Option<Box<Rules>>,
     /// Without one, the response takes no further steps.

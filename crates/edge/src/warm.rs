@@ -84,7 +84,7 @@ pub(crate) fn request(
         method,
         scheme,
         channel: Channel::default(),
-        secured_for: None,
+        handshake: None,
         host: host.to_owned(),
         target: target.to_owned(),
         headers: headers.into(),

@@ -122,13 +122,17 @@ fn encode_for(
 
 /// A key in `command` at which nodes before protocol 5 would stop.
 fn key_of_protocol_5(command: &Command) -> Option<&'static str> {
-    let (Command::Apply(Batch { changes, .. }) | Command::Rollout(Step::Start { changes, .. })) =
-        command
+    let (Command::Apply(Batch { changes, .. })
+    | Command::Stage { part: Batch { changes, .. }, .. }
+    | Command::Rollout(Step::Start { changes, .. })) = command
     else {
         return None;
     };
-    let documents = changes.iter().filter_map(Change::document);
-    documents.filter_map(Document::as_distribution).find_map(|site| site.key_of_protocol_5())
+    changes.iter().filter_map(Change::document).find_map(|document| match document {
+        Document::Distribution(site) => site.key_of_protocol_5(),
+        Document::RedirectList(list) => list.key_of_protocol_5(),
+        _ => None,
+    })
 }
 
 /// A member that is not known to speak `protocol`.

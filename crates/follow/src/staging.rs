@@ -47,8 +47,11 @@ fn pieces(change: &Change) -> Vec<Change> {
             if list.redirects.len() > CHUNK_ITEMS =>
         {
             let piece = |redirects: &[_]| Change::Put {
-                document: RedirectList { name: list.name.clone(), redirects: redirects.to_vec() }
-                    .into(),
+                document: RedirectList {
+                    name: list.name.clone(),
+                    redirects: redirects.to_vec().into(),
+                }
+                .into(),
                 tags: tags.clone(),
                 secret: secret.clone(),
                 record: record.clone(),

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
-use model::{Host, Viewer};
-use ports::{Channel, Scheme};
+use model::Viewer;
+use ports::{Channel, Handshake, Scheme};
 
 use crate::places::Seat;
 
@@ -18,8 +18,8 @@ pub(crate) struct Caller {
     /// Tells it from a later connection with the same address and port.
     id: Option<NonZeroU64>,
     pub(crate) address: SocketAddr,
-    /// The host for which TLS was negotiated; none without TLS.
-    pub(crate) secured_for: Option<Host>,
+    /// None without TLS.
+    pub(crate) handshake: Option<Arc<Handshake>>,
     /// The version of TLS and its cipher.
     pub(crate) tls: Option<(&'static str, &'static str)>,
     pub(crate) seat: Arc<Seat>,
@@ -28,13 +28,13 @@ pub(crate) struct Caller {
 impl Caller {
     pub(crate) fn new(
         address: SocketAddr,
-        secured_for: Option<Host>,
+        handshake: Option<Handshake>,
         tls: Option<(&'static str, &'static str)>,
         seat: Arc<Seat>,
     ) -> Caller {
         static NEXT_ID: AtomicU64 = AtomicU64::new(1);
         let id = NonZeroU64::new(NEXT_ID.fetch_add(1, Relaxed));
-        Caller { id, address, secured_for, tls, seat }
+        Caller { id, address, handshake: handshake.map(Arc::new), tls, seat }
     }
 
     pub(crate) fn viewer(&self) -> Viewer {
@@ -46,7 +46,7 @@ impl Caller {
     }
 
     pub(crate) fn scheme(&self) -> Scheme {
-        match self.secured_for {
+        match self.handshake {
             Some(_) => Scheme::Https,
             None => Scheme::Http,
         }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use bytes::{Buf, BytesMut};
 use http_core::tls::HTTP_2;
+use ports::Handshake;
 use tokio::io::AsyncReadExt;
 use tokio::time::{self, Instant};
 
@@ -18,7 +19,7 @@ use crate::places::Place;
 use crate::socket::Socket;
 use crate::terms::Terms;
 use crate::tls::handshake::{self, Security};
-use crate::tls::settings;
+use crate::tls::{client_certificate, settings};
 use crate::{http1, http2, proxy_header};
 
 /// Bytes to read at first to detect the protocol; they may already contain the first request.
@@ -90,7 +91,8 @@ pub(crate) async fn serve_secured<S: Socket>(
     };
     let has_http2 = stream.get_ref().1.alpn_protocol() == Some(HTTP_2);
     let tls = settings::names(stream.get_ref().1);
-    let caller = Caller::new(viewer, Some(host), tls, place.seat());
+    let handshake = Handshake { host, certificate: client_certificate::chain(stream.get_ref().1) };
+    let caller = Caller::new(viewer, Some(handshake), tls, place.seat());
     let input = BytesMut::new();
     match has_http2 {
         true => Box::pin(http2::serve(&terms, stream, caller, &place, input, accepted)).await,

@@ -143,7 +143,7 @@ impl Terms {
         let sender = request.viewer.address();
         if self.is_proxy(sender) {
             // The proxy connects to us under one name for all of its viewers' hosts.
-            request.secured_for = None;
+            request.handshake = None;
             request.channel.is_from_proxy = true;
         }
         let arrival = policy::arrival(&self.proxies, (sender, request.scheme), &request.headers);

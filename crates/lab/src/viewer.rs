@@ -119,7 +119,7 @@ impl Ask {
             method,
             scheme,
             channel,
-            secured_for: None,
+            handshake: None,
             host,
             target,
             headers: headers.into(),

@@ -14,6 +14,7 @@ mod response_headers;
 mod origins;
 mod site;
 mod site_rules;
+mod placeholders;
 mod pages;
 #[cfg(test)]
 mod tests;
@@ -115,6 +116,7 @@ fn rules(site: &Distribution, warnings: &mut Warnings) {
     site::check(site, warnings);
     origins::check(site, warnings);
     site_rules::check(site, warnings);
+    placeholders::check(site, warnings);
     pages::check(site, warnings);
     for (at, behavior) in site.behaviors() {
         behavior::check(&at, site, behavior, warnings);

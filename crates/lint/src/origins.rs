@@ -22,6 +22,7 @@ fn unused(site: &Distribution, warnings: &mut Warnings) {
         return;
     }
     let mut used: Vec<&String> = site.behaviors().map(|(_, one)| &one.target_origin_id).collect();
+    used.extend(site.rules.iter().flat_map(|rule| &rule.origin));
     used.extend(site.origin_groups.iter().flat_map(|group| &group.members));
     let origins = site.origins.iter().map(|origin| &origin.id).enumerate();
     let groups = site.origin_groups.iter().map(|group| &group.id).enumerate();

@@ -123,3 +123,34 @@ fn named_policy_is_normalized_and_gets_warnings_with_its_own_keys() {
     assert_eq!(policy, read("https://a.example"));
     assert_eq!(warnings.iter().map(|it| &it.key).collect::<Vec<_>>(), ["cors.allow_origins[0]"]);
 }
+
+#[test]
+fn placeholders_of_other_products_are_named() {
+    let header = |value: &str| format!("rules = [{{ request_headers.set.A = '{value}' }}]");
+    let to = |target: &str| format!("rules = [{{ when.path = '/a/*', redirect.to = '{target}' }}]");
+    check(&header("$remote_addr"), "$remote_addr is sent as text: write ${address}");
+    check(&header("id={http.request.uuid}"), "{http.request.uuid}…${request_id}");
+    check(&header("${city}"), "${city}…the variables are");
+    check(&header(r#"${scheme}://${host} {"a":1} $2y$10$abc"#), "");
+    check(&to("/b/:splat"), ":splat…$1");
+    check(&to("/b/*"), "* is sent as text");
+    check(&to("/b{uri}"), "{uri}");
+    check(&to("/b?$args"), "error…${host}");
+    check(&to("${scheme}://www.${host}/File:$1"), "");
+    check("rules = [{ when.path = '/a/:id', block = true }]", ":id matches only");
+}
+
+#[test]
+fn rewrite_that_leaves_its_origin_is_named() {
+    let site = |more: &str| {
+        format!(
+            "origins = [{{ id = 'a', domain_name = 'a' }}, {{ id = 'b', domain_name = 'b' }}]
+            default_cache_behavior.target_origin_id = 'a'
+            cache_behaviors = [{{ path_pattern = '/b/*', target_origin_id = 'b' }}]
+            rules = [{{ when.path = '/b/*', rewrite = '/$1'{more} }}]"
+        )
+    };
+    check(&site(""), "rules[0].rewrite…origin = \"b\"");
+    check(&site(", origin = 'b'"), "");
+    check(&site(", origin = 'c'"), "error…expected one of: a, b");
+}

@@ -44,7 +44,12 @@ fn redirects(old: &RedirectList, new: &RedirectList) -> Vec<String> {
     }
     both.retain(|_, [old, new]| old != new);
     let shown = |it: Option<&ListedRedirect>| {
-        it.map_or("none".into(), |it| format!("{} {}", it.status, it.to))
+        let Some(ListedRedirect { to, status, keep_query, force, .. }) = it else {
+            return "none".to_owned();
+        };
+        let to = to.as_ref().map(|to| format!(" {to}")).unwrap_or_default();
+        let query = if *keep_query { "" } else { " without the query" };
+        format!("{status}{}{to}{query}", if *force { "!" } else { "" })
     };
     let line =
         |(from, [old, new]): (_, &[_; 2])| format!("{from}: {} -> {}", shown(*old), shown(*new));

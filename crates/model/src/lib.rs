@@ -80,6 +80,8 @@ pub use tag::{Tag, Tags};
 pub use token::{Right, Token, TokenSecret};
 pub use url::{Authority, Host, Path, Url};
 pub use viewer::{Subscriber, Viewer};
-pub use viewer_certificate::{CertificateChoice, HttpVersion, SecurityPolicy, ViewerCertificate};
+pub use viewer_certificate::{
+    CertificateChoice, ClientRoots, HttpVersion, SecurityPolicy, ViewerCertificate,
+};
 pub use wildcard::Wildcard;
 pub use zone::Zone;

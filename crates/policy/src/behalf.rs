@@ -198,7 +198,10 @@ impl SharedRequest<'_> {
             return None;
         }
         let counts = |name: &HeaderName| {
-            vary.contains(name) || !INCIDENTAL.contains(name) && self.role(name) != Role::Withheld
+            vary.contains(name)
+                || !INCIDENTAL.contains(name)
+                    && self.role(name) != Role::Withheld
+                    && !rules::headers::is_unkeyed(self.distribution, name)
         };
         let mut lines: Vec<_> = self.headers.iter().filter(|(name, _)| counts(name)).collect();
         lines.sort_by_key(|(name, _)| name.as_str());
@@ -229,6 +232,7 @@ impl SharedRequest<'_> {
         }
         if is_shared(self.behavior, name)
             || self.distribution.cloudfront_headers && name == cloudfront::REQUEST_ID
+            || rules::headers::is_unkeyed(self.distribution, name)
         {
             return Role::Shared;
         }

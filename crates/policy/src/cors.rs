@@ -8,12 +8,12 @@
 use http::header::{
     ACCESS_CONTROL_ALLOW_CREDENTIALS, ACCESS_CONTROL_ALLOW_HEADERS, ACCESS_CONTROL_ALLOW_METHODS,
     ACCESS_CONTROL_ALLOW_ORIGIN, ACCESS_CONTROL_EXPOSE_HEADERS, ACCESS_CONTROL_MAX_AGE,
-    ACCESS_CONTROL_REQUEST_METHOD, ORIGIN, VARY,
+    ACCESS_CONTROL_REQUEST_HEADERS, ACCESS_CONTROL_REQUEST_METHOD, ORIGIN, VARY,
 };
 use http::{HeaderMap, HeaderName, HeaderValue, Method};
 use model::behavior::Methods;
 use model::policy::response_headers::Cors;
-use model::{FieldValue, RequestHeaders};
+use model::{CacheBehavior, FieldValue, RequestHeaders, Wildcard};
 
 /// All response fields of the protocol.
 static FIELDS: [HeaderName; 6] = [
@@ -41,6 +41,32 @@ impl Asked {
             *method == Method::OPTIONS && headers.contains_key(ACCESS_CONTROL_REQUEST_METHOD);
         Asked { origin, is_preflight }
     }
+}
+
+/// Whether a request is a preflight whose origin, method and headers the policy of `behavior` allows.
+#[inline]
+pub fn is_allowed_preflight(
+    behavior: &CacheBehavior,
+    method: &Method,
+    headers: &HeaderMap,
+) -> bool {
+    let cors = || behavior.response_headers_policy.cors.as_ref();
+    method == Method::OPTIONS && cors().is_some_and(|cors| allows_preflight(cors, headers))
+}
+
+fn allows_preflight(cors: &Cors, headers: &HeaderMap) -> bool {
+    let lists = |list: &[FieldValue], wanted: &[u8]| {
+        list.iter().any(|it| Wildcard::StarIgnoringCase.matches(it.as_str(), wanted))
+    };
+    let is_for_all = cors.allow_origins.iter().any(|allowed| allowed.as_str() == "*");
+    let methods = methods(&cors.allow_methods);
+    let has_method = |wanted: &HeaderValue| methods.split(", ").any(|it| it == wanted || it == "*");
+    let lines = headers.get_all(ACCESS_CONTROL_REQUEST_HEADERS).iter();
+    let mut names =
+        lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b',')).map(<[u8]>::trim_ascii);
+    headers.get(ORIGIN).is_some_and(|origin| is_for_all || allows(cors, origin))
+        && headers.get(ACCESS_CONTROL_REQUEST_METHOD).is_some_and(has_method)
+        && names.all(|name| name.is_empty() || lists(&cors.allow_headers, name))
 }
 
 /// Sets the CORS fields on the response to such a request.

@@ -94,7 +94,8 @@ pub fn forwarded_headers(behavior: &CacheBehavior, headers: &mut RequestHeaders)
 }
 
 /// The same, and keeps the fields that the distribution needs whatever the policies say: the
-/// viewer's scheme for an origin that is reached with it, and the id of the request.
+/// viewer's scheme for an origin that is reached with it, the id of the request, and the unkeyed
+/// headers of rules.
 pub fn forwarded_within(
     site: &Distribution,
     behavior: &CacheBehavior,
@@ -106,9 +107,11 @@ pub fn forwarded_within(
     let mut origins = site.origins_of(behavior);
     let follows = origins.any(|origin| origin.protocol_policy == OriginProtocolPolicy::MatchViewer);
     let needed = [follows.then_some(PROTO), site.cloudfront_headers.then_some(REQUEST_ID)];
-    let kept = needed.map(|name| name.and_then(|name| Some((headers.get(&name)?.clone(), name))));
+    let of_rules = site.rules.unkeyed_headers().iter().map(|name| name.as_header().clone());
+    let names = needed.into_iter().flatten().chain(of_rules);
+    let kept = Vec::from_iter(names.filter_map(|name| Some((headers.get(&name)?.clone(), name))));
     forwarded_headers(behavior, headers);
-    kept.into_iter().flatten().for_each(|(value, name)| drop(headers.insert(name, value)));
+    kept.into_iter().for_each(|(value, name)| drop(headers.insert(name, value)));
 }
 
 /// Keeps those of a viewer's fields that are sent to the origin with a request for a WebSocket.

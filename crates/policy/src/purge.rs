@@ -180,7 +180,7 @@ impl Request<'_> {
     /// The purge that it asks for.
     pub fn read(self, dialect: &Dialect) -> Result<Invalidation, PurgeError> {
         // Clients send the root when a header says what to purge.
-        let is_for_root = *dialect == Dialect::Purge && self.target == "/" && !self.has_selector();
+        let is_for_root = matches!(dialect, Dialect::Purge | Dialect::Ban) && self.is_for_root();
         let is_unknown = |name: &&HeaderName| self.is_unknown_selector(name, is_for_root);
         if let Some(name) = self.headers.keys().find(is_unknown) {
             return Err(PurgeError::Header(name.clone()));
@@ -235,6 +235,8 @@ impl Request<'_> {
             (Some(regex), _) => pattern::of_url_regex(regex)?,
             (None, Some(patterns)) => patterns,
             (None, None) if *dialect == Dialect::Purge => vec![self.target.to_owned()],
+            // As a regular expression, which is how Shopware means it, `/` finds every URL.
+            (None, None) if self.is_for_root() => vec!["/*".to_owned()],
             (None, None) => Vec::new(),
         };
         self.on_hosts(&hosts.unwrap_or_else(|| self.own_host()), &paths)
@@ -312,10 +314,11 @@ impl Request<'_> {
         }
     }
 
-    /// Whether a known header says what to purge.
-    fn has_selector(self) -> bool {
+    /// Whether it is for `/`, and no known header says what to purge.
+    fn is_for_root(self) -> bool {
         let is_tags = |name| tags::is_tag_header(&self.distribution.purging, name);
-        self.headers.keys().any(|name| is_tags(name) || name == "x-url" || name == "clear-cache")
+        let selects = |name| is_tags(name) || name == "x-url" || name == "clear-cache";
+        self.target == "/" && !self.headers.keys().any(selects)
     }
 
     /// Secrets for an earlier cache, such as `X-Purge-Token`, select nothing.

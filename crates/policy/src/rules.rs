@@ -15,7 +15,7 @@ use std::net::IpAddr;
 
 use http::header::USER_AGENT;
 use http::{HeaderMap, Method, StatusCode};
-use model::rule::{Action, Auth, Client, Mode};
+use model::rule::{Action, Auth, Client, Mode, Variables};
 use model::{Country, DefinitionName, Distribution, Host, Path, RedirectList, Rule, Viewer};
 
 use crate::cookies;
@@ -44,6 +44,10 @@ pub struct Request<'a> {
     pub headers: &'a HeaderMap,
     /// Who sent it.
     pub viewer: Viewer,
+    /// Whether it is for an ESI fragment.
+    pub is_fragment: bool,
+    /// The values of variables, if the rules have any.
+    pub variables: Option<&'a Variables>,
 }
 
 /// What rules look up.
@@ -63,6 +67,8 @@ pub struct Match {
     pub index: usize,
     /// Where it sends the request, if it is a redirect or a rewrite.
     pub destination: Option<Destination>,
+    /// Whether the rule only applies if the response meets its conditions too.
+    pub needs_response: bool,
 }
 
 /// Where a rule sends one request.
@@ -70,6 +76,8 @@ pub struct Match {
 pub enum Destination {
     /// To this location.
     Redirect(StatusCode, String),
+    /// Nowhere: a redirect list has this error for it.
+    Error(StatusCode),
     /// To this path; `None` if the captures would lead out of the target's directory.
     Rewrite(Option<Path>),
 }
@@ -82,7 +90,7 @@ impl<'a> Request<'a> {
         let rules = &self.distribution.rules;
         let candidates = rules.candidates(self.host, asked.only(), self.viewer.address());
         let matches = self.find(candidates, &Paths { asked: &asked, rewritten: None }, lookups);
-        let Some(Match { index, destination: Some(Destination::Rewrite(Some(path))) }) =
+        let Some(Match { index, destination: Some(Destination::Rewrite(Some(path))), .. }) =
             matches.last().filter(|last| rules[last.index].mode == Mode::Enforce)
         else {
             return matches;
@@ -113,12 +121,15 @@ impl<'a> Request<'a> {
         let mut matches = Vec::new();
         let mut is_allowed = false;
         let mut is_rewritten = false;
+        let mut has_origin = false;
         for index in indexes {
             let rule = &self.distribution.rules[index];
             if !conditions::hold((index, rule), self, paths, lookups) {
                 continue;
             }
+            let mut needs_response = rule.when.needs_response();
             let destination = match rule.action() {
+                _ if has_origin && rule.origin.is_some() => continue,
                 Some(Action::Block | Action::RateLimit(_) | Action::Challenge) if is_allowed => {
                     continue;
                 }
@@ -128,18 +139,22 @@ impl<'a> Request<'a> {
                     Some(Destination::Rewrite(target::rewrite(self.path, &rule.when, to)))
                 }
                 Some(Action::Redirect(_) | Action::RedirectList(_)) => {
-                    let Some(redirect) = self.redirect(rule, lookups) else { continue };
+                    let Some((redirect, is_forced)) = self.redirect(rule, lookups) else {
+                        continue;
+                    };
+                    needs_response &= !is_forced;
                     Some(redirect)
                 }
                 Some(_) | None => None,
             };
-            matches.push(Match { index, destination: destination.clone() });
+            matches.push(Match { index, destination: destination.clone(), needs_response });
+            has_origin |= rule.origin.is_some() && rule.mode == Mode::Enforce;
             match destination {
-                _ if rule.mode == Mode::Count => {}
+                _ if rule.mode == Mode::Count || needs_response => {}
                 Some(Destination::Rewrite(Some(_))) if paths.rewritten.is_some() => {
                     is_rewritten = true;
                 }
-                None if !rule.block => is_allowed |= rule.allow,
+                None if !rule.block && rule.respond.is_none() => is_allowed |= rule.allow,
                 Some(_) | None => break,
             }
         }
@@ -174,12 +189,23 @@ impl<'a> Request<'a> {
         target::origin(self.scheme, self.host, self.port)
     }
 
-    fn redirect(&self, rule: &Rule, lookups: &dyn Lookups) -> Option<Destination> {
-        let (status, location) = match &rule.redirect {
-            Some(to) => (to.status, target::redirect(self, &rule.when, to)?),
-            None => target::listed(self, lookups.redirect_list(rule.redirect_list.as_ref()?)?)?,
+    /// Also whether it is forced.
+    fn redirect(&self, rule: &Rule, lookups: &dyn Lookups) -> Option<(Destination, bool)> {
+        let (status, location, is_forced) = match &rule.redirect {
+            Some(to) => (to.status, Some(target::redirect(self, &rule.when, to)?), false),
+            None => {
+                let list = lookups.redirect_list(rule.redirect_list.as_ref()?)?;
+                let found = list.redirects.find(self.host, self.path)?;
+                (found.row.status, found.location, found.row.force)
+            }
         };
-        Some(Destination::Redirect(StatusCode::from_u16(status).ok()?, location))
+        let status = StatusCode::from_u16(status).ok()?;
+        let destination = match location {
+            Some(location) if target::is_own_url(self, &location) => return None,
+            Some(location) => Destination::Redirect(status, location),
+            None => Destination::Error(status),
+        };
+        Some((destination, is_forced))
     }
 }
 

@@ -7,15 +7,17 @@
 //! if the distribution of its host has the same terms; otherwise the host's security policy could
 //! be avoided by connecting for another name.
 
-use model::{Distribution, Host, HttpVersion, SecurityPolicy};
+use model::{ClientRoots, Distribution, Host, HttpVersion, SecurityPolicy};
 
 /// What a distribution demands of TLS connections.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct TlsTerms {
     /// The protocol versions and ciphers.
     pub security: SecurityPolicy,
     /// The versions of HTTP.
     pub http: HttpVersion,
+    /// The CAs whose certificates viewers are asked for.
+    pub client_roots: Option<ClientRoots>,
 }
 
 /// The terms that `distribution` sets.
@@ -24,6 +26,7 @@ pub fn tls_terms(distribution: &Distribution) -> TlsTerms {
     TlsTerms {
         security: certificate.minimum_protocol_version,
         http: distribution.http_version.unwrap_or_default(),
+        client_roots: distribution.client_roots.clone(),
     }
 }
 

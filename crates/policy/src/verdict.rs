@@ -5,34 +5,8 @@
 
 use http::{Method, StatusCode};
 use model::behavior::{Methods, ViewerProtocolPolicy};
+pub use model::url::Scheme;
 use model::{CacheBehavior, Distribution, Host, Path};
-
-/// The scheme of a viewer's request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Scheme {
-    /// Without TLS.
-    Http,
-    /// With TLS.
-    Https,
-}
-
-impl Scheme {
-    /// The scheme as in a URL.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Scheme::Http => "http",
-            Scheme::Https => "https",
-        }
-    }
-
-    /// The port of a URL that names none.
-    pub const fn default_port(self) -> u16 {
-        match self {
-            Scheme::Http => 80,
-            Scheme::Https => 443,
-        }
-    }
-}
 
 /// Why a request is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,11 +3,12 @@
 //! After the handshake, the origin takes every request on that connection for the same user. So the
 //! connection to the origin is pinned to the viewer's connection.
 
+use std::fmt;
 use std::num::NonZeroU64;
 
 use http::header::{AUTHORIZATION, WWW_AUTHENTICATE};
 use http::{HeaderMap, HeaderValue};
-use model::{RequestHeaders, Viewer};
+use model::{ClientRoots, Host, RequestHeaders, Viewer};
 
 const SCHEMES: [&[u8]; 3] = [b"ntlm", b"negotiate", b"kerberos"];
 
@@ -22,6 +23,41 @@ pub struct Channel {
     pub port: u16,
     /// The version of TLS and its cipher, by the names that OpenSSL has for them.
     pub tls: Option<(&'static str, &'static str)>,
+}
+
+/// What a viewer's TLS handshake has established.
+#[derive(Debug)]
+pub struct Handshake {
+    /// The host for which it was made.
+    pub host: Host,
+    /// The viewer's certificate. The viewer has its key, but anybody may have issued it.
+    pub certificate: Option<Box<dyn ViewerChain>>,
+}
+
+/// The certificates that a viewer has sent.
+pub trait ViewerChain: fmt::Debug + Send + Sync {
+    /// The subject (RFC 4514), if one of `roots` vouches for it at `now`, in seconds since 1970.
+    fn verify(&self, roots: &ClientRoots, now: u64) -> Result<HeaderValue, CertificateError>;
+}
+
+/// Why a viewer's certificate is refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[expect(missing_docs, reason = "each has its message")]
+pub enum CertificateError {
+    #[error("this needs a client certificate, over HTTPS")]
+    Missing,
+    #[error("the client certificate has expired, or is not valid yet")]
+    Expired,
+    #[error("the client certificate is revoked")]
+    Revoked,
+    #[error("the client certificate is not from a CA of this site")]
+    UnknownIssuer,
+    #[error(
+        "the client certificate is invalid: it needs version 3, and may not be a CA's or only a server's"
+    )]
+    Invalid,
+    #[error("the site's client_roots cannot be read")]
+    Roots,
 }
 
 /// One connection of one viewer.

@@ -12,7 +12,10 @@ mod traits;
 
 pub use account::{Account, Said, Trace};
 pub use body::{Body, BodyError, BodyStream, Chunk};
-pub use connection::{Channel, ViewerConnection, authenticates_connection, continues_handshake};
+pub use connection::{
+    CertificateError, Channel, Handshake, ViewerChain, ViewerConnection, authenticates_connection,
+    continues_handshake,
+};
 pub use entry::{CachedResponse, Entry, HITS_MAX, Selectors};
 pub use origin_headers::OriginHeaders;
 pub use policy::{Scheme, TlsTerms};

@@ -2,6 +2,7 @@
 
 mod detour;
 pub mod version;
+mod with_origin;
 
 use std::sync::Arc;
 
@@ -9,7 +10,7 @@ use http::HeaderMap;
 use model::{Attributes, CacheBehavior, CacheKey, Distribution, Origin, Path, RequestHeaders};
 use policy::access::unsigned;
 use policy::bypass;
-use policy::function::Flaw;
+use policy::function::{ChosenOrigin, Flaw};
 use policy::origin_response::Rules;
 
 pub use detour::Detour;
@@ -52,11 +53,23 @@ impl Resolved {
             return Ok(plain);
         }
         let distribution = match &detour.origin {
-            Some(origin) => Arc::new(origin.within(&distribution, place)?),
+            Some(origin) => with_origin::get(&distribution, place, origin)?,
             None => distribution,
         };
         let resolved = Resolved::in_place(distribution, asked, place);
         Ok(Resolved { detour: Some(Arc::new(detour)), ..resolved })
+    }
+
+    /// The same from the origin or group `id`, unless a function has chosen an origin.
+    pub fn at_origin(&self, id: &str) -> Result<Resolved, Flaw> {
+        if self.behavior().target_origin_id == id
+            || self.detour().is_some_and(|it| it.origin.is_some())
+        {
+            return Ok(self.clone());
+        }
+        let detour = Detour::along(self.behavior(), Some(ChosenOrigin::called(id)));
+        let resolved = Resolved::by(self.distribution.clone(), self.asked.clone(), detour)?;
+        Ok(Resolved { earlier: self.earlier.clone(), ..resolved })
     }
 
     fn in_place(

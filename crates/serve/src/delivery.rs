@@ -5,6 +5,7 @@
 //! that.
 
 pub(crate) mod recall;
+mod throttle;
 pub(crate) mod traffic;
 
 use std::sync::Arc;

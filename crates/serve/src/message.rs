@@ -2,11 +2,13 @@
 
 use std::mem;
 
+use std::sync::Arc;
+
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
 use model::fields::{Common, Patched};
-use model::{Host, RequestHeaders, Viewer};
+use model::{RequestHeaders, Viewer};
 use policy::Scheme;
-use ports::{Body, BodyStream, Channel, Interim};
+use ports::{Body, BodyStream, Channel, Handshake, Interim};
 
 use crate::delivery::Delivery;
 
@@ -20,9 +22,8 @@ pub struct Request {
     pub scheme: Scheme,
     /// The connection that it came over.
     pub channel: Channel,
-    /// The host for which the viewer's TLS connection was made; none without TLS, and none if a
-    /// trusted proxy made it.
-    pub secured_for: Option<Host>,
+    /// That of the viewer's TLS connection; none without TLS, and none if a trusted proxy made it.
+    pub handshake: Option<Arc<Handshake>>,
     /// The `Host` field or authority, as sent.
     pub host: String,
     /// Path and query, as sent.

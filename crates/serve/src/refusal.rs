@@ -218,8 +218,8 @@ impl Refusal {
     /// Notes in `account` that there is no response but this.
     pub fn record(&self, account: &mut Account) {
         account.detail = Some(self.detail());
-        let is_redirect = matches!(self, Refusal::Rule(answer) if answer.status.is_redirection());
-        account.fault = (!is_redirect).then(|| self.fault());
+        let is_intended = matches!(self, Refusal::Rule(answer) if answer.is_intended());
+        account.fault = (!is_intended).then(|| self.fault());
     }
 
     /// Whose fault it is.

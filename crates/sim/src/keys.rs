@@ -99,7 +99,7 @@ async fn show(stage: &Arc<Stage>, node: usize, key: usize, revoked_at: Option<Du
         method: Method::GET,
         scheme: Scheme::Http,
         channel: Default::default(),
-        secured_for: None,
+        handshake: None,
         host: HOST.into(),
         target: format!("/film?{query}"),
         headers: HeaderMap::new().into(),

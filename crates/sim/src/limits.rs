@@ -85,7 +85,7 @@ fn request(client: usize) -> Request {
         method: Method::GET,
         scheme: Scheme::Http,
         channel: Default::default(),
-        secured_for: None,
+        handshake: None,
         host: HOST.to_owned(),
         target: "/".to_owned(),
         headers: HeaderMap::new().into(),

@@ -158,7 +158,7 @@ fn request(rng: &mut Dice) -> Request {
         method: Method::GET,
         scheme: Scheme::Http,
         channel: Default::default(),
-        secured_for: None,
+        handshake: None,
         host: HOST.to_owned(),
         target: page(rng.below(PAGES)),
         headers: HeaderMap::new().into(),

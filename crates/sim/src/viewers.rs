@@ -188,7 +188,7 @@ fn request(stage: &Stage, number: usize, wish: Wish) -> Request {
         method: Method::GET,
         scheme: Scheme::Http,
         channel: Channel { port: u16::try_from(number + 1).unwrap_or(0), ..Channel::default() },
-        secured_for: None,
+        handshake: None,
         host: attributes.host.to_string(),
         target: attributes.path.to_string(),
         headers: headers.into(),

@@ -47,7 +47,7 @@ async fn write(stage: Arc<Stage>, mut dice: Dice, node: usize, process: Process)
         method: Method::POST,
         scheme: Scheme::Http,
         channel: Default::default(),
-        secured_for: None,
+        handshake: None,
         host: attributes.host.to_string(),
         target: format!("{}{}", if dice.chance(30) { FORM } else { "" }, attributes.path),
         headers: HeaderMap::new().into(),

@@ -1,5 +1,6 @@
 //! Keys that name files: the mesh gets their content, since no node has the files themselves.
-//! `ca_file` of an origin becomes its `roots`, and `pem_file` of a public key its `pem`.
+//! `ca_file` of an origin becomes its `roots`, `client_ca_file` a distribution's `client_roots`, and
+//! `pem_file` of a public key its `pem`.
 
 use std::borrow::Cow;
 
@@ -18,6 +19,8 @@ pub(super) struct Unusable {
 /// Puts the content of these files into `root`, the table of a site's file.
 pub(super) fn read(root: &mut DeTable<'_>, sources: Sources<'_>) -> Result<(), Unusable> {
     for (at, distribution) in tables(root, "distribution") {
+        insert(distribution, ("client_ca_file", "client_roots"), sources, check_roots)
+            .map_err(|bad| bad.within(&format!("distribution[{at}]")))?;
         for (origin_at, origin) in tables(distribution, "origins") {
             insert(origin, ("ca_file", "roots"), sources, check_roots)
                 .map_err(|bad| bad.within(&format!("distribution[{at}].origins[{origin_at}]")))?;

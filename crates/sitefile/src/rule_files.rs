@@ -1,15 +1,17 @@
 //! The files that rules name. The mesh gets their content: `htpasswd_file` becomes `users`,
-//! `key_file` becomes `key`, `secret_file` and `secret_env` become `secret`, and the `csv_file` of
-//! a redirect list becomes its `redirects`.
+//! `key_file` becomes `key`, `secret_file` and `secret_env` become `secret`, and the `file` or
+//! `csv_file` of a redirect list becomes its `redirects`.
 
 mod htpasswd;
 mod redirects;
 
 use std::borrow::Cow;
 use std::ops::Range;
+use std::sync::LazyLock;
 
 use model::FieldValue;
 use model::limits::rules::REDIRECT_LIST_BYTES_MAX;
+use model::redirect_list::ListedRedirect;
 use toml::Spanned;
 use toml::de::{DeArray, DeTable, DeValue};
 
@@ -21,8 +23,12 @@ const HTPASSWD_BYTES_MAX: usize = 4 << 20;
 /// Where a value stands in the site's file.
 type Span = Range<usize>;
 
-/// Puts the content of these files into `root`, the table of a site's file.
-pub(super) fn read(root: &mut DeTable<'_>, sources: Sources<'_>) -> Result<(), Unusable> {
+/// Puts the content of these files into `root`, the table of a site's file. Returns the keys and
+/// messages of warnings.
+pub(super) fn read(
+    root: &mut DeTable<'_>,
+    sources: Sources<'_>,
+) -> Result<Vec<(String, String)>, Unusable> {
     let file = |name: &str, bytes_max| sources.file(name, bytes_max);
     for (at, distribution) in tables(root, "distribution") {
         for (rule_at, rule) in tables(distribution, "rules") {
@@ -47,22 +53,51 @@ pub(super) fn read(root: &mut DeTable<'_>, sources: Sources<'_>) -> Result<(), U
             }
         }
     }
+    let hosts = hosts(root);
+    let mut warnings = Vec::new();
     for (at, list) in tables(root, "redirect_list") {
-        replace(list, &format!("redirect_list[{at}]"), ("csv_file", "redirects"), |name, span| {
-            let rows = redirects::parse(&file(name, 2 * REDIRECT_LIST_BYTES_MAX)?);
-            let mut list = DeArray::new();
-            for row in rows.map_err(|problem| format!("{name}: {problem}"))? {
-                let status =
-                    DeValue::parse(status_text(row.status)).map_err(|it| it.to_string())?;
-                let values =
-                    [string(row.from.to_string()), string(row.to.into()), status.into_inner()];
-                let row = ["from", "to", "status"].map(String::from).into_iter().zip(values);
-                list.push(Spanned::new(span.clone(), table(row, span)));
-            }
-            Ok(DeValue::Array(list))
-        })?;
+        let at = format!("redirect_list[{at}]");
+        for key in ["file", "csv_file"] {
+            replace(list, &at, (key, "redirects"), |name, span| {
+                let read = redirects::parse(&file(name, 2 * REDIRECT_LIST_BYTES_MAX)?, &hosts);
+                let (rows, notes) = read.map_err(|problem| format!("{name}: {problem}"))?;
+                warnings.extend(
+                    notes.iter().map(|it| (format!("{at}.{key}"), format!("{name}: {it}"))),
+                );
+                let mut list = DeArray::new();
+                for redirect in rows.iter() {
+                    list.push(Spanned::new(span.clone(), row(redirect, span)?));
+                }
+                Ok(DeValue::Array(list))
+            })?;
+        }
     }
-    Ok(())
+    Ok(warnings)
+}
+
+/// The aliases of the file's distributions. Without any, a list may be for every host.
+fn hosts(root: &mut DeTable<'_>) -> Vec<String> {
+    let aliases = |site: &DeTable<'_>| match site.get("aliases").map(Spanned::get_ref) {
+        Some(DeValue::Array(all)) => {
+            all.iter().filter_map(|it| Some(it.get_ref().as_str()?.to_owned())).collect()
+        }
+        Some(_) | None => vec!["*".to_owned()],
+    };
+    let all = Vec::from_iter(tables(root, "distribution").flat_map(|(_, site)| aliases(site)));
+    if all.is_empty() { vec!["*".to_owned()] } else { all }
+}
+
+fn row<'a>(redirect: &ListedRedirect, span: &Span) -> Result<DeValue<'a>, String> {
+    let ListedRedirect { from, to, status, keep_query, force } = redirect;
+    let status = DeValue::parse(status_text(*status)).map_err(|it| it.to_string())?;
+    let values = [
+        ("from", Some(string(from.to_string()))),
+        ("to", to.as_ref().map(|to| string(to.to_string()))),
+        ("status", Some(status.into_inner())),
+        ("keep_query", (!keep_query).then_some(DeValue::Boolean(false))),
+        ("force", force.then_some(DeValue::Boolean(true))),
+    ];
+    Ok(table(values.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?))), span))
 }
 
 /// Replaces the key `from` of `table`, which stands `at` that path, by `to` with what `load` reads.
@@ -92,7 +127,8 @@ fn secret(text: &str) -> Result<DeValue<'static>, String> {
 
 /// The parser makes integers only from text that outlives them.
 fn status_text(status: u16) -> &'static str {
-    ["302", "303", "307", "308"].into_iter().find(|it| it.parse() == Ok(status)).unwrap_or("301")
+    static ALL: LazyLock<String> = LazyLock::new(|| (100..600).map(|it| it.to_string()).collect());
+    &ALL[usize::from(status - 100) * 3..][..3]
 }
 
 fn string(text: String) -> DeValue<'static> {

@@ -78,7 +78,7 @@ impl Site {
             screening::check(root, authorize).map_err(mistake)?;
             warnings = aliases::reduce(root).map_err(mistake)?;
             secrets::read(root, sources).map_err(mistake)?;
-            rule_files::read(root, sources).map_err(mistake)?;
+            warnings.extend(rule_files::read(root, sources).map_err(mistake)?);
             contents::read(root, sources).map_err(mistake)
         })?;
         if site.distribution.is_empty() && site.acme.is_none() && site.definitions.is_empty() {

@@ -5,9 +5,10 @@ use model::{Country, DefinitionName, Distribution, Host, Path, RedirectList};
 use policy::rules::{Destination, Lookups, Match, Request, basic, jwt};
 use serde_json::json;
 
-struct Nothing;
+/// It knows no address.
+struct OneList(RedirectList);
 
-impl Lookups for Nothing {
+impl Lookups for OneList {
     fn has_address(&self, _: &DefinitionName, _: std::net::IpAddr) -> bool {
         false
     }
@@ -17,7 +18,7 @@ impl Lookups for Nothing {
     }
 
     fn redirect_list(&self, _: &DefinitionName) -> Option<&RedirectList> {
-        None
+        Some(&self.0)
     }
 }
 
@@ -26,6 +27,7 @@ pub fn check(input: &[u8]) {
     let rules = json!([
         { "when": { "path": "/f*" }, "rewrite": "/files/$1" },
         { "when": { "path_regex": "^/r(.*)$" }, "redirect": { "to": "/$1" } },
+        { "redirect_list": "moved" },
         { "when": { "not": { "path": "/public/*" } }, "block": true },
     ]);
     let site = Distribution::of_origin("shop".parse().expect("a name"), "http://origin.example");
@@ -49,15 +51,22 @@ pub fn check(input: &[u8]) {
         path: &path,
         headers: &headers,
         viewer: model::Viewer::at([192, 0, 2, 1].into()),
+        is_fragment: false,
+        variables: None,
     };
-    for Match { destination, .. } in request.matches(&Nothing) {
+    let list = json!({ "name": "moved", "redirects": [
+        { "from": "/l/*", "to": "/:splat" },
+        { "from": "/l/:a/b*c?d=:e", "to": "/:a/:e?f=:splat" },
+    ] });
+    let list = OneList(serde_json::from_value(list).expect("a list"));
+    for Match { destination, .. } in request.matches(&list) {
         match destination {
             Some(Destination::Rewrite(Some(to))) => assert!(to.as_str().starts_with("/files/")),
             Some(Destination::Redirect(_, to)) => {
                 assert!(!to.starts_with("//") && !to.starts_with("/\\"), "{to}");
                 assert!(HeaderValue::try_from(&to).is_ok(), "{to}");
             }
-            Some(Destination::Rewrite(None)) | None => {}
+            Some(Destination::Rewrite(None) | Destination::Error(_)) | None => {}
         }
     }
 }

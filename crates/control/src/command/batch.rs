@@ -90,7 +90,7 @@ impl Batch {
                     Some(Change::Put { document: Document::RedirectList(list), .. }),
                     Some(Document::RedirectList(more)),
                 ) if list.name == more.name => {
-                    Arc::make_mut(list).redirects.extend_from_slice(&more.redirects);
+                    Arc::make_mut(list).redirects.extend(more.redirects.iter().cloned());
                 }
                 _ => self.changes.push(change),
             }

@@ -23,7 +23,10 @@ fn signed(id: u128, command: Command) -> Envelope {
 }
 
 fn document(kind: Kind, written: serde_json::Value) -> Document {
-    Document::deserialize_as(kind, written).expect("it is written in this file")
+    match kind {
+        Kind::Distribution => Document::Distribution(super::distribution(written).into()),
+        _ => Document::deserialize_as(kind, written).expect("it is written in this file"),
+    }
 }
 
 #[test]
@@ -144,6 +147,31 @@ fn rules_lists_and_addresses_are_read_and_written_as_they_were() {
     assert_eq!(state.find_address("office", other.address(), 1_800_000_000), Some(other));
     assert_eq!(state.find_address("office", other.address(), 1_900_000_000), None);
     check("rules-1-snapshot", &state);
+}
+
+#[test]
+fn rules_of_protocol_5_are_read_and_written_as_they_were() {
+    let mut site = plain();
+    let after = json!({ "status": [404, "5xx"], "response_header": { "x-a": "*" } });
+    site["client_roots"] = json!("-----BEGIN CERTIFICATE-----");
+    site["default_cache_behavior"]["esi_continue_on_error"] = json!(true);
+    site["origin_responses"] = json!([{ "tags": ["page"] }]);
+    site["rules"] = json!([
+        { "when": { "scheme": "http", "esi_fragment": false }, "origin": "web" },
+        { "respond": { "status": 410, "body": "gone", "content_type": "text/plain" } },
+        { "when": after, "respond": { "status": 404, "page": "/404.html" } },
+        { "bandwidth_limit": { "bytes_per_second": 4_096, "after_bytes": 1 } },
+        { "request_headers": { "set": { "x-real-ip": "${address}" } } },
+        { "client_certificate": { "subject_header": "x-subject", "shared": true } },
+        { "when": { "method": "POST" }, "purge_tags": ["page"] },
+    ]);
+    let redirects = json!([
+        { "from": "/a/*", "to": "/b/:splat", "keep_query": false, "force": true },
+        { "from": "/c", "status": 410 },
+    ]);
+    let list = document(Kind::RedirectList, json!({ "name": "moved", "redirects": redirects }));
+    let changes = [list, document(Kind::Distribution, site)];
+    check("rules-2", &envelope(932, changes.map(Change::put).into()));
 }
 
 #[test]

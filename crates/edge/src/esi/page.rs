@@ -207,7 +207,11 @@ impl Page {
         let mut progress = steps::Progress::default();
         let mut context = steps::Context::new(&self.edge, &mut request, account, &mut progress);
         let decision = context.decide().await;
-        execute(&self.edge, request, decision, account).await
+        let answered = execute(&self.edge, request, decision, account).await;
+        match &mut progress.rules {
+            Some(rules) => rules.judge(&self.edge.world, answered, account),
+            None => answered,
+        }
     }
 
     fn is_ours(&self, source: &Source) -> bool {

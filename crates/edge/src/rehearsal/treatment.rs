@@ -95,7 +95,7 @@ fn request(observation: &Observation) -> Request {
         method: observation.method.clone(),
         scheme: observation.scheme,
         channel: Channel::default(),
-        secured_for: None,
+        handshake: None,
         host: observation.host.clone(),
         target: observation.target.clone(),
         headers: observation.headers.clone().into(),

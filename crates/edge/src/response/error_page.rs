@@ -77,7 +77,13 @@ async fn request(
     }
     let Snapshot { scheme, port, .. } = *parent;
     let viewer = account.viewer?;
-    let context =
-        esi::Context { resolved, scheme, port, viewer, headers: RequestHeaders::default() };
+    let context = esi::Context {
+        resolved,
+        scheme,
+        port,
+        viewer,
+        headers: RequestHeaders::default(),
+        handshake: None,
+    };
     context.assemble(edge, response, account).await.ok()
 }

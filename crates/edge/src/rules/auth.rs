@@ -7,11 +7,11 @@ use flow::rate_limit::Limit;
 use http::header::{CACHE_CONTROL, CONTENT_LENGTH, RETRY_AFTER, SET_COOKIE, WWW_AUTHENTICATE};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use model::limits::rules::LOGIN_FAILURES_MAX;
-use model::rule::{Auth, BasicAuth, Client, ForwardAuth, Jwt, Mode};
+use model::rule::{Auth, BasicAuth, Client, ClientCertificate, ForwardAuth, Jwt, Mode};
 use model::{CacheKey, Party};
 use policy::rules::jwt::{self, JwtError, Token};
 use policy::rules::{Request, basic, forward_auth};
-use ports::JwtKey;
+use ports::{CertificateError, Handshake, JwtKey, Scheme};
 use serve::{RuleAnswer, World, limits};
 
 use super::{key_sets, service};
@@ -34,7 +34,7 @@ pub(super) struct Identity {
 
 pub(super) async fn check(
     edge: &Arc<Edge>,
-    request: Request<'_>,
+    (request, handshake): (Request<'_>, Option<&Handshake>),
     auth: Auth<'_>,
     mode: Mode,
     allowed_io: &[Io],
@@ -43,12 +43,14 @@ pub(super) async fn check(
         Auth::Basic(_) => Some(Io::Password),
         Auth::Jwt(settings) => settings.jwks_url.as_ref().map(|_| Io::AuthServer),
         Auth::Forward(_) => Some(Io::AuthServer),
+        Auth::Certificate(_) => (request.scheme == Scheme::Https).then_some(Io::Certificate),
     };
     let is_assumed = needed.is_some_and(|io| !allowed_io.contains(&io));
     let headers = match auth {
         Auth::Basic(settings) => by_password(edge, request, settings, mode, is_assumed).await?,
         Auth::Jwt(settings) => by_token(edge, request, settings, is_assumed).await?,
-        Auth::Forward(_) if is_assumed => HeaderMap::new(),
+        Auth::Forward(_) | Auth::Certificate(_) if is_assumed => HeaderMap::new(),
+        Auth::Certificate(settings) => by_certificate(&edge.world, request, handshake, settings)?,
         Auth::Forward(settings) => return by_server(&edge.world, request, settings).await,
     };
     Ok(Identity { headers, set_cookies: Vec::new(), is_assumed })
@@ -149,6 +151,25 @@ fn is_signed(edge: &Edge, settings: &Jwt, token: &Token, key: JwtKey<'_>) -> boo
             .is_some_and(|it| it.is_signed(token, settings.algorithm, key))
     };
     edge.signatures.has(&mark) || verifies().then(|| edge.signatures.remember(&mark)).is_some()
+}
+
+#[expect(clippy::result_large_err, reason = "the other methods return the same")]
+fn by_certificate(
+    world: &World,
+    request: Request<'_>,
+    handshake: Option<&Handshake>,
+    settings: &ClientCertificate,
+) -> Result<HeaderMap, RuleAnswer> {
+    let chain = handshake.and_then(|it| it.certificate.as_ref());
+    let subject = match chain.zip(request.distribution.client_roots.as_ref()) {
+        Some((chain, roots)) => chain.verify(roots, world.date()),
+        None => Err(CertificateError::Missing),
+    };
+    let refuse = |error: CertificateError| {
+        RuleAnswer::new(StatusCode::FORBIDDEN, "client-certificate", &error.to_string())
+    };
+    let subject = subject.map_err(refuse)?;
+    Ok(settings.subject_header.iter().map(|it| (it.as_header().clone(), subject.clone())).collect())
 }
 
 async fn by_server(

@@ -35,6 +35,7 @@ pub(super) fn answer_solution(
             answer
         }
         Step::Return(location) => redirect("challenge-return", &location),
+        Step::Moved => moved(),
         Step::NoCookie => {
             let reason = "this site needs a cookie: allow cookies for it, and open the page again";
             RuleAnswer::new(StatusCode::FORBIDDEN, "challenge", reason)
@@ -51,6 +52,9 @@ pub(super) fn require_pass(
 ) -> Result<(), Refusal> {
     if has_pass(world, request) {
         return Ok(());
+    }
+    if with(world, request.distribution, request.viewer, |it| it.has_moved(request.headers)) {
+        return Err(moved().into());
     }
     let reason = "this needs a pass: open a page of this site in a browser first";
     let answer = RuleAnswer::new(StatusCode::FORBIDDEN, "challenge", reason);
@@ -73,6 +77,12 @@ pub(super) fn beyond_budget(
     let challenges = distribution.origin_budget.is_some_and(|it| it.beyond == Beyond::Challenge);
     let answer = RuleAnswer::too_many("origin-budget", RETRY_AFTER);
     as_page(answer, world, distribution, browser.filter(|_| challenges), path)
+}
+
+fn moved() -> RuleAnswer {
+    let reason = "your address changed during this check: stay on one network, without a VPN or \
+        proxy that rotates addresses, and open the page again";
+    RuleAnswer::new(StatusCode::FORBIDDEN, "challenge", reason)
 }
 
 fn has_pass(world: &World, request: &Request<'_>) -> bool {

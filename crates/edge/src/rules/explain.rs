@@ -8,11 +8,12 @@ use ports::account::Record;
 
 /// Adds the `matches` of `request` to `record`, before they are carried out.
 pub(super) fn record(request: &Request<'_>, matches: &[Match], record: &mut Record) {
-    for Match { index, destination } in matches {
+    for Match { index, destination, needs_response } in matches {
         let rule = &request.distribution.rules[*index];
         let Some(action) = rule.action() else { continue };
         let is_enforced = rule.mode == Mode::Enforce;
-        let effect = match destination {
+        let mut effect = match destination {
+            Some(Destination::Error(status)) => format!("answers with {}", status.as_u16()),
             Some(Destination::Redirect(status, to)) => {
                 format!("redirects with {} to {to}", status.as_u16())
             }
@@ -25,6 +26,12 @@ pub(super) fn record(request: &Request<'_>, matches: &[Match], record: &mut Reco
             }
             None => describe(action, request),
         };
+        if let Some(origin) = rule.origin.as_ref().filter(|_| rule.rewrite.is_some()) {
+            effect += &format!(" from the origin {origin}");
+        }
+        if *needs_response && rule.purge_tags.is_empty() {
+            effect += ", if the response meets its conditions";
+        }
         if is_enforced && rule.auth().is_some() && record.guards.is_empty() {
             record.guards.push("credentials");
         }
@@ -46,6 +53,15 @@ fn describe(action: Action<'_>, request: &Request<'_>) -> String {
         Action::Authenticate(Auth::Basic(_)) => "requires a password".into(),
         Action::Authenticate(Auth::Jwt(_)) => "requires a JWT".into(),
         Action::Authenticate(Auth::Forward(server)) => format!("asks {}", server.url),
+        Action::Authenticate(Auth::Certificate(_)) => "requires a client certificate".into(),
+        Action::Origin(id) => format!("chooses the origin {id}"),
+        Action::Respond(respond) => match &respond.page {
+            Some(page) => format!("answers with {} and {page}", respond.status),
+            None => format!("answers with {}", respond.status),
+        },
+        Action::BandwidthLimit(limit) => {
+            format!("limits the body to {} bytes per second", limit.bytes_per_second)
+        }
         Action::Challenge => "requires a pass, or else challenges".into(),
         Action::PurgeTags(tags) => {
             let tags: Vec<_> = tags.iter().map(Tag::as_str).collect();

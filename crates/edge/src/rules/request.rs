@@ -1,10 +1,13 @@
-//! What rules do with the headers of a request that goes on.
+//! What rules do with the headers and the origin of a request that goes on.
 
 use http::header::{AUTHORIZATION, COOKIE};
 use http::{HeaderValue, Method};
 use model::rule::Auth;
 use policy::rules::headers::{self, UNKNOWN_VIEWER};
 use policy::rules::{challenge, jwt};
+use ports::Account;
+use serve::Refusal;
+use wire::exchange::Failure;
 
 use crate::request::ViewerRequest;
 
@@ -15,7 +18,7 @@ pub(crate) fn change_headers(request: &mut ViewerRequest) {
         return;
     };
     let is_read = [Method::GET, Method::HEAD].contains(method);
-    headers::remove_identity(&resolved.distribution, headers);
+    headers::remove_forged(&resolved.distribution, headers);
     challenge::remove_pass(headers);
     for rule in effects.applied.iter().map(|index| &resolved.distribution.rules[*index]) {
         match rule.auth() {
@@ -26,21 +29,32 @@ pub(crate) fn change_headers(request: &mut ViewerRequest) {
             Some(Auth::Forward(settings)) if settings.shared && is_read => {
                 [AUTHORIZATION, COOKIE].iter().for_each(|name| drop(headers.remove(name)));
             }
-            Some(Auth::Jwt(_) | Auth::Forward(_)) | None => {}
+            Some(Auth::Jwt(_) | Auth::Forward(_) | Auth::Certificate(_)) | None => {}
         }
         if let Some(changes) = &rule.request_headers {
-            headers::change(changes, headers);
-            effects.set.extend(changes.set.keys().map(|name| name.as_header().clone()));
+            effects.set.change(changes, effects.variables.as_deref(), headers);
         }
     }
-    effects.set.extend(effects.identity.keys().cloned());
-    headers.extend(std::mem::take(&mut effects.identity));
+    effects.set.identify(std::mem::take(&mut effects.identity), headers);
 }
 
-/// Packs these headers for the way through the tiers.
+/// Gives `request` the origin that a rule has chosen. Until now it had the distribution as it is
+/// stored, from which error pages, fragments and functions begin.
+pub(crate) fn choose_origin(
+    request: &mut ViewerRequest,
+    account: &mut Account,
+) -> Result<(), Refusal> {
+    let Some(id) = request.chosen_origin() else { return Ok(()) };
+    let resolved = request.resolved.at_origin(id);
+    request.resolved = resolved.map_err(|_| Refusal::Failed(Failure::Misdirected))?;
+    account.target = Some(request.resolved.target());
+    Ok(())
+}
+
+/// Packs the headers of rules for the way through the tiers.
 pub(crate) fn pack_headers(request: &mut ViewerRequest) {
     let ViewerRequest { rule_effects: Some(effects), headers, .. } = request else { return };
-    headers::pack(effects.set.iter(), effects.has_credentials, headers);
+    effects.set.pack(effects.has_credentials, headers);
     if effects.is_unknown {
         headers.insert(UNKNOWN_VIEWER, HeaderValue::from_static("1"));
     }

@@ -5,11 +5,14 @@ use std::mem;
 use caching::{Reach, RequestDirectives};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
+use http::{HeaderMap, Method, StatusCode};
 use model::Freshness;
 use model::limits::CONFIRM;
 use policy::Unencryptable;
-use ports::authenticates_connection;
-use serve::{Consistency, Refusal, respond, trace, viewer};
+use policy::cors::is_allowed_preflight;
+use ports::{Body, authenticates_connection};
+use serve::respond::cache_status;
+use serve::{Consistency, Refusal, Response, respond, trace, viewer};
 
 use super::{Context, Flow};
 use crate::decision::{Decision, Lookup, PassReason};
@@ -63,16 +66,16 @@ pub(super) fn purge(cx: &mut Context<'_>) -> Flow {
 }
 
 pub(super) fn meets_rules(cx: &mut Context<'_>) -> bool {
-    let found = cx.request.site().has_rules().then(|| rules::find(cx.edge, cx.request)).flatten();
-    found.map(|matches| cx.progress.matches = matches).is_some()
+    let found = cx.request.site().has_rules().then(|| rules::find(cx.edge, cx.request, cx.account));
+    found.flatten().map(|found| cx.progress.found = found).is_some()
 }
 
 /// Needs [`Io::Password`] or [`Io::AuthServer`] for a rule that authenticates.
 pub(super) fn rules<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
     let apply = async move {
-        let matches = mem::take(&mut cx.progress.matches);
+        let found = mem::take(&mut cx.progress.found);
         let rules = cx.progress.rules.insert(Box::new(Rules::of(cx.request)));
-        let verdict = rules.apply(cx.edge, cx.request, matches, cx.account).await;
+        let verdict = rules.apply(cx.edge, cx.request, found, cx.account).await;
         // The response of a rule gets the site's error page and headers too.
         if verdict.is_err() && cx.request.kind != Kind::Fragment {
             snapshot(cx)?;
@@ -89,6 +92,22 @@ pub(super) fn snapshot(cx: &mut Context<'_>) -> Flow {
 
 pub(super) fn country(cx: &mut Context<'_>) -> Flow {
     check(access::country(cx.edge, cx.request, cx.account))
+}
+
+/// Answers a CORS preflight that the policy allows, which then adds its headers.
+pub(super) fn preflight(cx: &mut Context<'_>) -> Flow {
+    let request = &*cx.request;
+    if !is_allowed_preflight(request.behavior(), &request.method, &request.headers) {
+        return NEXT;
+    }
+    if let Err(denied) = policy::admit(request.behavior(), request.scheme, &Method::GET) {
+        return refuse(Refusal::Denied(denied));
+    }
+    let mut headers = HeaderMap::new();
+    cx.account.detail = Some("preflight");
+    cache_status::add(&cx.edge.world, &mut headers, cx.account, StatusCode::NO_CONTENT);
+    let response = Response::new(StatusCode::NO_CONTENT, headers, Body::Empty);
+    Flow::Break(Decision::Answer(Box::new(response)))
 }
 
 pub(super) fn method(cx: &mut Context<'_>) -> Flow {
@@ -131,6 +150,7 @@ pub(super) fn function<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
 /// Prepares the headers for the tiers, and checks the final path and origin.
 pub(super) fn origin(cx: &mut Context<'_>) -> Flow {
     rules::pack_headers(cx.request);
+    check(rules::choose_origin(cx.request, cx.account))?;
     if cx.account.request_id.is_some() || cx.request.site().cloudfront_statuses {
         cloudfront::rewrite(cx.request, cx.account);
     }

@@ -41,8 +41,8 @@ async fn opens(edge: &Arc<Edge>, original: &Original, page: &mut ViewerRequest) 
     page.sent = SentUrl { host: original.url.host.clone(), target };
     let own = mem::replace(&mut page.headers, original.headers.clone());
     let is_signed = signed::is_admitted(edge, page, original.viewer);
-    let request = rules::request_of(page, original.viewer);
-    let is_open = is_signed && rules::is_authenticated(edge, request).await;
+    page.handshake.clone_from(&original.handshake);
+    let is_open = is_signed && rules::is_authenticated(edge, page, original.viewer).await;
     page.headers = own;
     page.sent = SentUrl::default();
     is_open

@@ -69,7 +69,9 @@ fn guard() -> impl Strategy<Value = Vec<Value>> {
     select(vec![
         vec![json!({ "when": { "path": "/admin/*" }, "block": true })],
         vec![json!({ "when": { "path_regex": "^/admin/" }, "block": true })],
+        vec![json!({ "when": { "path": "/admin/*" }, "respond": { "status": 404 } })],
         vec![json!({ "when": { "path": "/admin/*" }, "forward_auth": auth })],
+        vec![json!({ "when": { "path": "/admin/*" }, "client_certificate": {} })],
         vec![json!({ "when": { "not": { "path": open } }, "forward_auth": auth })],
         vec![json!({ "when": { "path": open }, "allow": true }), json!({ "block": true })],
         vec![
@@ -79,11 +81,16 @@ fn guard() -> impl Strategy<Value = Vec<Value>> {
     ])
 }
 
+/// Rules that lead a request elsewhere.
 fn rewrite() -> impl Strategy<Value = Option<Value>> {
     proptest::option::of(select(vec![
         json!({ "when": { "path": "/static/*/*" }, "rewrite": "/$2" }),
         json!({ "when": { "path_regex": "^/go/(.*)$" }, "rewrite": "/$1" }),
         json!({ "when": { "path": "/go/*" }, "rewrite": "/pub/$1" }),
+        json!({ "when": { "path": "/go/*" }, "rewrite": "/$1", "origin": "second" }),
+        json!({ "origin": "second" }),
+        json!({ "when": { "status": [401, 403] }, "respond": { "status": 200, "page": "/film/sorry" } }),
+        json!({ "when": { "status": 404 }, "respond": { "status": 200, "page": "/film/sorry" } }),
     ]))
 }
 
@@ -122,6 +129,8 @@ fn lab(rules: Vec<Value>, error_page: Option<&str>, server: Server) -> Lab {
         shop.index_file = serde_json::from_value(json!("index.html")).unwrap();
         shop.cache_behaviors[0].path_pattern = serde_json::from_value(json!("/film/*")).unwrap();
         shop.origins[0].origin_path = serde_json::from_value(json!(ORIGIN_PATH)).unwrap();
+        shop.origins.push(model::Origin { id: "second".into(), ..shop.origins[0].clone() });
+        shop.client_roots = serde_json::from_value(json!("-----BEGIN CERTIFICATE-----")).unwrap();
         let pages = error_page.map_or(json!([]), |_| json!([page(403), page(404)]));
         shop.custom_error_responses = serde_json::from_value(pages).unwrap();
     });
@@ -158,7 +167,7 @@ proptest! {
         targets in proptest::collection::vec(target(), 60),
     ) {
         // A block also lets its own viewers see the error page; only credentials are demanded.
-        let has_login = rules.iter().any(|rule| rule.get("forward_auth").is_some());
+        let has_login = rules.iter().any(|rule| rule.get("forward_auth").or(rule.get("client_certificate")).is_some());
         let error_page = error_page.filter(|page| has_login || !page.starts_with("/admin"));
         rules.splice(place.min(rules.len())..place.min(rules.len()), rewrite);
         let lab = lab(rules, error_page, server);

@@ -243,7 +243,7 @@ fn handed_over(lab: &Lab, target: &str) -> Response {
         method: Method::GET,
         scheme: Scheme::Http,
         channel: Default::default(),
-        secured_for: None,
+        handshake: None,
         host: "shop.example".into(),
         target: target.into(),
         headers: HeaderMap::new().into(),

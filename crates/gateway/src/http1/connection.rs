@@ -134,7 +134,7 @@ impl<S: Socket> Link<S> {
             method: head.method.clone(),
             scheme: caller.scheme(),
             channel: caller.channel(),
-            secured_for: caller.secured_for.clone(),
+            handshake: caller.handshake.clone(),
             host: std::mem::take(&mut head.target.host),
             target: std::mem::take(&mut head.target.path),
             headers: std::mem::take(&mut head.headers),

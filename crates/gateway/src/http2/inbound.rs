@@ -59,7 +59,7 @@ pub(crate) fn request(
         method,
         scheme: caller.scheme(),
         channel: caller.channel(),
-        secured_for: caller.secured_for.clone(),
+        handshake: caller.handshake.clone(),
         host,
         target,
         headers,

@@ -233,7 +233,7 @@ fn message(head: Head, body: Body, caller: &Caller, interim: Interim) -> serve::
         method,
         scheme: caller.scheme(),
         channel: caller.channel(),
-        secured_for: caller.secured_for.clone(),
+        handshake: caller.handshake.clone(),
         host,
         target: path,
         headers: headers.into(),

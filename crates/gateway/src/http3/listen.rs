@@ -16,6 +16,7 @@ use model::limits::streams::{
     VIEWER_QUIC_CONNECTION_WINDOW, VIEWER_QUIC_WINDOW, VIEWER_SEND_WINDOW_MIN, VIEWER_SILENCE,
     VIEWER_STREAMS_MAX, VIEWER_UDP_BUFFER_BYTES,
 };
+use ports::Handshake;
 use quinn::congestion::ControllerFactory;
 use quinn::crypto::rustls::{HandshakeData, QuicServerConfig};
 use quinn::{
@@ -137,8 +138,8 @@ async fn shake_hands(terms: Arc<Terms>, incoming: Incoming, place: &Place) -> Op
     let handshake = async { incoming.accept()?.await };
     match time::timeout(terms.limits.head, handshake).await {
         Ok(Ok(quic)) => {
-            let secured_for = name(&quic);
-            let caller = Caller::new(viewer, secured_for, Some(("TLSv1.3", "")), place.seat());
+            let handshake = name(&quic).map(|host| Handshake { host, certificate: None });
+            let caller = Caller::new(viewer, handshake, Some(("TLSv1.3", "")), place.seat());
             Some(Arc::new(Link::new(terms, caller, quic)))
         }
         Ok(Err(error)) => {

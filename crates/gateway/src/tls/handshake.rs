@@ -120,7 +120,7 @@ impl Security {
         if !self.certificates.cover(host.as_str()) {
             return Err(Failure::NoCertificate(host));
         }
-        match visit.tls_terms(&host).and_then(|terms| self.settings.of(terms)) {
+        match visit.tls_terms(&host).and_then(|terms| self.settings.of(&terms)) {
             Some(config) => Ok((host, config)),
             None => Err(Failure::NoDistribution(host)),
         }

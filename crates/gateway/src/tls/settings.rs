@@ -1,16 +1,16 @@
 //! The settings of rustls for each combination of terms that a distribution can have. They are made
-//! once; only the certificates change.
+//! once, except those that ask for a site's client certificates.
 //!
 //! There is no early data (0-RTT), which anybody could send again (RFC 8446 §8).
 
 use std::sync::Arc;
 
 use http_core::tls::{HTTP_1, HTTP_2, provider};
-use model::SecurityPolicy;
+use model::{ClientRoots, SecurityPolicy};
 use policy::TlsTerms;
 use rustls::crypto::CryptoProvider;
 use rustls::crypto::aws_lc_rs::cipher_suite as suites;
-use rustls::server::NoServerSessionStorage;
+use rustls::server::{NoClientAuth, NoServerSessionStorage};
 use rustls::version::{TLS12, TLS13};
 use rustls::{
     CipherSuite, ProtocolVersion, ServerConfig, ServerConnection, SupportedCipherSuite,
@@ -18,6 +18,7 @@ use rustls::{
 };
 
 use crate::tls::certificates::Certificates;
+use crate::tls::client_certificate::Optional;
 use crate::tls::tickets::{SessionKeys, Tickets};
 
 const TLS_13_AES: [SupportedCipherSuite; 2] =
@@ -39,7 +40,11 @@ static SINCE_13: &[&SupportedProtocolVersion] = &[&TLS13];
 
 /// The settings for all terms.
 #[derive(Debug)]
-pub(crate) struct Settings(Vec<(Kind, Arc<ServerConfig>)>);
+pub(crate) struct Settings {
+    common: Vec<(Kind, Arc<ServerConfig>)>,
+    certificates: Arc<Certificates>,
+    keys: Arc<SessionKeys>,
+}
 
 /// What the settings depend on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,13 +58,21 @@ impl Settings {
         let kinds = SecurityPolicy::ALL
             .into_iter()
             .flat_map(|security| [false, true].map(|has_http2| Kind { security, has_http2 }));
-        Settings(kinds.map(|kind| (kind, Arc::new(config(kind, certificates, keys)))).collect())
+        let common = kinds.map(|kind| (kind, Arc::new(config(kind, None, certificates, keys))));
+        Settings {
+            common: common.collect(),
+            certificates: certificates.clone(),
+            keys: keys.clone(),
+        }
     }
 
     /// The settings for `terms`.
-    pub(crate) fn of(&self, terms: TlsTerms) -> Option<Arc<ServerConfig>> {
+    pub(crate) fn of(&self, terms: &TlsTerms) -> Option<Arc<ServerConfig>> {
         let wanted = Kind { security: terms.security, has_http2: terms.http.has_http2() };
-        self.0.iter().find(|(kind, _)| *kind == wanted).map(|(_, config)| Arc::clone(config))
+        if let Some(roots) = &terms.client_roots {
+            return Some(Arc::new(config(wanted, Some(roots), &self.certificates, &self.keys)));
+        }
+        self.common.iter().find(|(kind, _)| *kind == wanted).map(|(_, config)| Arc::clone(config))
     }
 }
 
@@ -86,14 +99,22 @@ pub(crate) fn names(connection: &ServerConnection) -> Option<(&'static str, &'st
     Some((version, cipher))
 }
 
-fn config(kind: Kind, certificates: &Arc<Certificates>, keys: &Arc<SessionKeys>) -> ServerConfig {
+fn config(
+    kind: Kind,
+    client_roots: Option<&ClientRoots>,
+    certificates: &Arc<Certificates>,
+    keys: &Arc<SessionKeys>,
+) -> ServerConfig {
     let (versions, cipher_suites) = allowed(kind.security);
     let provider = CryptoProvider { cipher_suites, ..provider() };
     let certificates = Arc::clone(certificates);
     let mut config = ServerConfig::builder_with_provider(Arc::new(provider))
         .with_protocol_versions(versions)
         .expect("every policy has ciphers for each of its versions")
-        .with_no_client_auth()
+        .with_client_cert_verifier(match client_roots {
+            Some(roots) => Arc::new(Optional::new(roots)),
+            None => Arc::new(NoClientAuth),
+        })
         .with_cert_resolver(certificates);
     config.ignore_client_order = true;
     config.alpn_protocols = match kind.has_http2 {
@@ -103,7 +124,9 @@ fn config(kind: Kind, certificates: &Arc<Certificates>, keys: &Arc<SessionKeys>)
     config.session_storage = Arc::new(NoServerSessionStorage {});
     // Browsers use a ticket once, and HTTP/1.1 needs several connections.
     config.send_tls13_tickets = if kind.has_http2 { 1 } else { 2 };
-    let terms = format!("tcp {}", kind.security.as_str());
+    // A resumed session is not asked for a certificate again.
+    let terms =
+        format!("tcp {}{}", kind.security.as_str(), client_roots.map_or("", ClientRoots::as_str));
     config.ticketer = Arc::new(Tickets { keys: Arc::clone(keys), terms });
     config
 }

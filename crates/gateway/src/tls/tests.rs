@@ -69,7 +69,11 @@ struct Site;
 
 impl Visit for Site {
     fn visit(&self, request: serve::Request) -> edge::ResponseFuture {
-        let answer = format!("{} for {:?}", request.scheme.as_str(), request.secured_for);
+        let answer = format!(
+            "{} for {:?}",
+            request.scheme.as_str(),
+            request.handshake.as_ref().map(|it| &it.host)
+        );
         let body = ports::Body::from_bytes(answer.into());
         let answer = serve::Response::new(http::StatusCode::OK, http::HeaderMap::new(), body);
         std::future::ready(answer).left_future()
@@ -82,7 +86,7 @@ impl Visit for Site {
             "nobody.example" => return None,
             _ => (SecurityPolicy::default(), HttpVersion::Http2),
         };
-        Some(TlsTerms { security, http })
+        Some(TlsTerms { security, http, client_roots: None })
     }
 
     fn tls_challenge(&self, host: &Host) -> Option<[u8; 32]> {

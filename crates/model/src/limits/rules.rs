@@ -12,11 +12,17 @@ pub const RULE_TEXT_BYTES_MAX: usize = 2_048;
 pub const REGEXES_MAX: usize = 100;
 /// Bytes of a compiled regular expression, and of its cache in each thread.
 pub const REGEX_BYTES_MAX: usize = 128 * 1024;
+/// The lowest `bandwidth_limit`, in bytes per second.
+pub const BANDWIDTH_LIMIT_MIN: u32 = 1_024;
 
 /// Redirect lists of a mesh.
 pub const REDIRECT_LISTS_MAX: usize = 1_000;
 /// Redirects in one list.
 pub const REDIRECTS_MAX: usize = 200_000;
+/// Segments of a source with wildcards or placeholders.
+pub const REDIRECT_SEGMENTS_MAX: usize = 32;
+/// Sources of one list with a `*` in the same directory: a request is compared with each.
+pub const REDIRECT_WILDCARDS_PER_DIRECTORY_MAX: usize = 1_000;
 /// Bytes of the sources and targets in one redirect list.
 pub const REDIRECT_LIST_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// The same for all lists together.
@@ -76,10 +82,16 @@ pub const JWKS_RETRY: Duration = Duration::from_secs(10);
 pub const AUTH_TIMEOUT: Duration = Duration::from_secs(5);
 /// Bytes of the body of their responses.
 pub const AUTH_BODY_BYTES_MAX: usize = 256 * 1024;
+/// Bytes of a distribution's `client_roots`: they are parsed for each handshake.
+pub const CLIENT_ROOTS_BYTES_MAX: usize = 64 * 1024;
+/// How long a connection's client certificate counts as valid before it is verified again.
+pub const CLIENT_CERTIFICATE_RECHECK: Duration = Duration::from_secs(60);
 
 /// How long a challenge can be solved.
 pub const CHALLENGE_LIFETIME: Duration = Duration::from_secs(10 * 60);
 /// How long a browser without scripts waits for its pass.
 pub const CHALLENGE_WAIT: Duration = Duration::from_secs(3);
+/// How long after a pass for another network a viewer gets a message instead of a challenge.
+pub const CHALLENGE_REPEAT: Duration = Duration::from_secs(5);
 /// The shortest time between two purges of one tag by an edge's rules.
 pub const TAG_PURGE_INTERVAL: Duration = Duration::from_secs(10);

@@ -10,6 +10,7 @@
 mod authority;
 mod input;
 mod raw;
+mod scheme;
 pub(crate) mod spelling;
 
 use std::borrow::Borrow;
@@ -24,6 +25,7 @@ use crate::percent;
 pub use authority::{Authority, VIEWER_PORT};
 pub use input::{Url, split};
 pub use raw::{RAW_QUERY, escape, has_raw_query, with_raw_query};
+pub use scheme::Scheme;
 
 /// The host a viewer asked for: lower case, without a port or trailing dot.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -177,7 +177,9 @@ pub(crate) fn fetches_alike(
 ) -> bool {
     let old_failover = old_site.group_of(old).map(|group| &group.failover_status_codes);
     let new_failover = new_site.group_of(new).map(|group| &group.failover_status_codes);
-    // A function may choose any origin or group by its id.
+    // A function or a rule may choose any origin or group by its id.
+    let chooses =
+        new.request_function().is_some() || new_site.rules.iter().any(|it| it.origin.is_some());
     let has_same_choices = || {
         old_site.origin_groups == new_site.origin_groups
             && old_site.origins.iter().map(|it| &it.id).eq(new_site.origins.iter().map(|it| &it.id))
@@ -187,7 +189,7 @@ pub(crate) fn fetches_alike(
         && shares_copies((old, new), has_protocol_5)
         && origins_share_copies(old_site.origins_of(old), new_site.origins_of(new))
         && old_failover == new_failover
-        && (new.request_function().is_none() || has_same_choices())
+        && (!chooses || has_same_choices())
 }
 
 fn origins_share_copies<'a>(

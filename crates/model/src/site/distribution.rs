@@ -21,9 +21,11 @@ use crate::origin_response::OriginResponseRule;
 use crate::price_class::PriceClass;
 use crate::purging::Purging;
 use crate::rollout_id::RolloutId;
-use crate::rule::{Beyond, ChallengeSettings, Conditions, Crawler, Mode, OriginBudget, RuleList};
+use crate::rule::{
+    Beyond, ChallengeSettings, Conditions, Crawler, Mode, OriginBudget, RuleList, Variable,
+};
 use crate::url::{Host, Path};
-use crate::viewer_certificate::{CertificateChoice, HttpVersion, ViewerCertificate};
+use crate::viewer_certificate::{CertificateChoice, ClientRoots, HttpVersion, ViewerCertificate};
 
 mod check;
 mod cookies;
@@ -117,6 +119,11 @@ pub struct Distribution {
     /// Certificates and TLS versions for viewers.
     #[serde(default)]
     pub viewer_certificate: Option<ViewerCertificate>,
+    /// The CA certificates in PEM that issue viewers' certificates, and perhaps their CRLs, for
+    /// rules with `client_certificate`. In a site file, `client_ca_file` names a file with them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schema(value_type = Option<String>))]
+    pub client_roots: Option<ClientRoots>,
     /// The HTTP versions for viewers with TLS, besides HTTP/1.1. The default is `http2`.
     #[serde(default)]
     pub http_version: Option<HttpVersion>,
@@ -227,6 +234,7 @@ impl Distribution {
             limits: RequestLimits::default(),
             purging: Purging::default(),
             viewer_certificate: None,
+            client_roots: None,
             http_version: None,
             geo_restriction: None,
             logging: None,
@@ -272,7 +280,9 @@ impl Distribution {
 
     /// Whether edges must know the countries of its viewers.
     pub fn needs_countries(&self) -> bool {
-        self.geo_restriction.is_some() || self.conditions().any(|it| !it.country.is_empty())
+        self.geo_restriction.is_some()
+            || self.conditions().any(|it| !it.country.is_empty())
+            || self.rules.variables().contains(&Variable::Country)
     }
 
     /// The conditions of all rules, also the negated ones.
@@ -319,6 +329,12 @@ impl Distribution {
     /// The origin with the id `id`.
     pub fn origin_called(&self, id: &str) -> Option<&Origin> {
         self.origins.iter().find(|origin| origin.id == id)
+    }
+
+    /// The ids of its origins and origin groups.
+    pub fn origin_ids(&self) -> impl Iterator<Item = &str> {
+        let groups = self.origin_groups.iter().map(|group| group.id.as_str());
+        self.origins.iter().map(|origin| origin.id.as_str()).chain(groups)
     }
 
     /// The custom response for the error `status`, if one is configured.

@@ -10,6 +10,7 @@ mod rate_limit;
 mod status;
 mod target;
 mod values;
+mod variables;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -20,9 +21,9 @@ use serde::{Deserialize, Serialize};
 use crate::definition_name::DefinitionName;
 use crate::field::{FieldName, FieldValue};
 use crate::tag::Tag;
-use crate::url::Authority;
+use crate::url::{Authority, Path};
 
-pub use auth::{Auth, BasicAuth, ForwardAuth, Jwt, JwtAlgorithm, ServiceUrl};
+pub use auth::{Auth, BasicAuth, ClientCertificate, ForwardAuth, Jwt, JwtAlgorithm, ServiceUrl};
 pub use challenge::{Beyond, ChallengeSettings, Crawler, OriginBudget};
 pub use conditions::{Conditions, MethodName, Patterns};
 pub use list::RuleList;
@@ -30,7 +31,8 @@ pub use password::{HashScheme, PasswordHash};
 pub use path::{PathRegex, PathWildcard};
 pub use rate_limit::{Client, Period, RateLimit};
 pub use status::StatusPattern;
-pub use target::Target;
+pub use target::{Target, with_query};
+pub use variables::{Variable, Variables};
 
 /// Conditions, and one action for the requests that meet all of them. Rules apply in their order,
 /// until one answers the request.
@@ -63,7 +65,17 @@ pub struct Rule {
     /// Action: serve this path instead. `$1` to `$9` stand for the captures of the condition.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rewrite: Option<Target>,
-    /// Action: change the request's headers. Those that it sets are in the cache key.
+    /// Action, alone or with `rewrite`: send the request to the origin or group with this id.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub origin: Option<String>,
+    /// Action: answer with this response.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub respond: Option<Box<Respond>>,
+    /// Action: limit the speed of the response's body.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub bandwidth_limit: Option<BandwidthLimit>,
+    /// Action: change the request's headers. Those that it sets are in the cache key, except for
+    /// `${address}` and `${request_id}`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub request_headers: Option<HeaderChanges>,
     /// Action: change the headers that the viewer gets.
@@ -84,6 +96,9 @@ pub struct Rule {
     /// Action: let another server decide, such as oauth2-proxy or Authelia.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub forward_auth: Option<Box<ForwardAuth>>,
+    /// Action: require a certificate that one of the distribution's `client_roots` has issued.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub client_certificate: Option<Box<ClientCertificate>>,
     /// Action: challenge viewers who have no pass and are no verified crawler.
     #[serde(skip_serializing_if = "Not::not")]
     pub challenge: bool,
@@ -114,6 +129,9 @@ pub enum Action<'a> {
     Redirect(&'a Redirect),
     RedirectList(&'a DefinitionName),
     Rewrite(&'a Target),
+    Origin(&'a str),
+    Respond(&'a Respond),
+    BandwidthLimit(BandwidthLimit),
     RequestHeaders(&'a HeaderChanges),
     ResponseHeaders(&'a HeaderChanges),
     BypassCache,
@@ -133,7 +151,7 @@ pub struct Redirect {
     #[cfg_attr(feature = "schema", schema(value_type = Option<String>))]
     pub host: Option<Authority>,
     /// Redirects to this URL or path. `$1` to `$9` stand for the captures of the condition, and
-    /// `$0` for the whole path.
+    /// `$0` for the whole path. It may have variables such as `${host}`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<Target>,
     /// 301, 302, 303, 307 or 308.
@@ -146,12 +164,45 @@ pub struct Redirect {
     pub keep_query: bool,
 }
 
+/// A response of the edge itself.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct Respond {
+    /// Its status.
+    #[cfg_attr(feature = "schema", schema(minimum = 200, maximum = 599))]
+    pub status: u16,
+    /// Its body.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    #[cfg_attr(feature = "schema", schema(max_length = 8_192))]
+    pub body: String,
+    /// The type of `body`; plain text by default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub content_type: Option<FieldValue>,
+    /// A path of the site whose content is sent instead of `body`, like an error page.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub page: Option<Path>,
+}
+
+/// The speed of one response.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct BandwidthLimit {
+    /// Bytes of the body in each second.
+    #[cfg_attr(feature = "schema", schema(minimum = 1_024))]
+    pub bytes_per_second: u32,
+    /// Bytes at its start that are sent without a limit.
+    #[serde(default)]
+    pub after_bytes: u64,
+}
+
 /// Headers to set and to remove.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct HeaderChanges {
-    /// Names and values.
+    /// Names and values, which may have variables such as `${address}`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     #[cfg_attr(feature = "schema", schema(value_type = BTreeMap<String, String>))]
     pub set: BTreeMap<FieldName, FieldValue>,
@@ -178,12 +229,21 @@ impl Rule {
     /// How it authenticates viewers, if it does.
     #[inline]
     pub fn auth(&self) -> Option<Auth<'_>> {
-        match (&self.basic_auth, &self.jwt, &self.forward_auth) {
+        match (&self.basic_auth, &self.jwt, &self.forward_auth, &self.client_certificate) {
             (Some(basic), ..) => Some(Auth::Basic(basic)),
-            (_, Some(jwt), _) => Some(Auth::Jwt(jwt)),
-            (.., Some(forward)) => Some(Auth::Forward(forward)),
-            (None, None, None) => None,
+            (_, Some(jwt), ..) => Some(Auth::Jwt(jwt)),
+            (.., Some(forward), _) => Some(Auth::Forward(forward)),
+            (.., Some(certificate)) => Some(Auth::Certificate(certificate)),
+            (None, None, None, None) => None,
         }
+    }
+
+    /// The variables that it inserts.
+    pub fn variables(&self) -> impl Iterator<Item = Variable> {
+        let headers = self.request_headers.iter().chain(&self.response_headers);
+        let values = headers.flat_map(|changes| changes.set.values().map(FieldValue::as_str));
+        let target = self.redirect.as_ref().and_then(|it| it.to.as_ref()).map(Target::as_str);
+        values.chain(target).flat_map(Variable::all_in)
     }
 
     pub(crate) fn actions(&self) -> impl Iterator<Item = Action<'_>> {
@@ -193,6 +253,9 @@ impl Rule {
             self.redirect.as_ref().map(Action::Redirect),
             self.redirect_list.as_ref().map(Action::RedirectList),
             self.rewrite.as_ref().map(Action::Rewrite),
+            self.origin.as_deref().filter(|_| self.rewrite.is_none()).map(Action::Origin),
+            self.respond.as_deref().map(Action::Respond),
+            self.bandwidth_limit.map(Action::BandwidthLimit),
             self.request_headers.as_ref().map(Action::RequestHeaders),
             self.response_headers.as_ref().map(Action::ResponseHeaders),
             self.bypass_cache.then_some(Action::BypassCache),
@@ -200,6 +263,7 @@ impl Rule {
             self.basic_auth.as_deref().map(|it| Action::Authenticate(Auth::Basic(it))),
             self.jwt.as_deref().map(|it| Action::Authenticate(Auth::Jwt(it))),
             self.forward_auth.as_deref().map(|it| Action::Authenticate(Auth::Forward(it))),
+            self.client_certificate.as_deref().map(Auth::Certificate).map(Action::Authenticate),
             self.challenge.then_some(Action::Challenge),
             (!self.purge_tags.is_empty()).then_some(Action::PurgeTags(&self.purge_tags)),
         ];
@@ -222,6 +286,9 @@ impl Action<'_> {
             Action::Redirect(_) => "redirect",
             Action::RedirectList(_) => "redirect_list",
             Action::Rewrite(_) => "rewrite",
+            Action::Origin(_) => "origin",
+            Action::Respond(_) => "respond",
+            Action::BandwidthLimit(_) => "bandwidth_limit",
             Action::RequestHeaders(_) => "request_headers",
             Action::ResponseHeaders(_) => "response_headers",
             Action::BypassCache => "bypass_cache",
@@ -229,6 +296,7 @@ impl Action<'_> {
             Action::Authenticate(Auth::Basic(_)) => "basic_auth",
             Action::Authenticate(Auth::Jwt(_)) => "jwt",
             Action::Authenticate(Auth::Forward(_)) => "forward_auth",
+            Action::Authenticate(Auth::Certificate(_)) => "client_certificate",
             Action::Challenge => "challenge",
             Action::PurgeTags(_) => "purge_tags",
         }
@@ -239,6 +307,6 @@ pub(crate) const fn permanent() -> u16 {
     301
 }
 
-const fn yes() -> bool {
+pub(crate) const fn yes() -> bool {
     true
 }

@@ -1,7 +1,11 @@
 //! The TLS connections of a distribution's viewers: which protocol versions and ciphers they may
 //! use, and which versions of HTTP. Names are CloudFront's.
 
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
+
+use crate::limits::rules::CLIENT_ROOTS_BYTES_MAX;
 
 use crate::name::Invalid;
 
@@ -18,6 +22,39 @@ pub struct ViewerCertificate {
     #[serde(default)]
     #[cfg_attr(feature = "schema", schema(default = "TLSv1.2_2021"))]
     pub minimum_protocol_version: SecurityPolicy,
+}
+
+/// The CAs of client certificates, in PEM.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct ClientRoots(Arc<str>);
+
+impl ClientRoots {
+    /// The certificates and CRLs.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+impl TryFrom<String> for ClientRoots {
+    type Error = &'static str;
+    fn try_from(pem: String) -> Result<ClientRoots, &'static str> {
+        if pem.contains("PRIVATE KEY-----") {
+            Err("it has a private key, expected only certificates")
+        } else if !pem.contains("-----BEGIN CERTIFICATE-----") {
+            Err("expected certificates in PEM")
+        } else if pem.len() > CLIENT_ROOTS_BYTES_MAX {
+            Err("expected at most 64 KiB")
+        } else {
+            Ok(ClientRoots(pem.into()))
+        }
+    }
+}
+
+impl From<ClientRoots> for String {
+    fn from(roots: ClientRoots) -> String {
+        roots.as_str().to_owned()
+    }
 }
 
 /// Where the certificates for a distribution's aliases come from.

@@ -1,7 +1,7 @@
 //! Viewers: the address of one, and what counts as one viewer for limits.
 
 use std::fmt;
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 /// Bits of an IPv6 address that identify a subscriber: whoever has a line, or rents a server, can
 /// use all addresses below them (RFC 6177).
@@ -23,15 +23,28 @@ impl Viewer {
     }
 
     /// What limits per viewer count it as: its IPv4 address, or the /64 of its IPv6 address.
-    /// Viewers behind one NAT count as one.
+    /// Viewers behind one NAT count as one, but not the IPv4 viewers that NAT64 brings.
     pub fn subscriber(self) -> Subscriber {
-        Subscriber(match self.0 {
-            IpAddr::V4(_) => self.0,
-            IpAddr::V6(address) => {
-                let rest = u128::MAX >> SUBSCRIBER_BITS;
-                Ipv6Addr::from_bits(address.to_bits() & !rest).into()
-            }
-        })
+        Subscriber(self.prefix(32, SUBSCRIBER_BITS))
+    }
+
+    /// The first address of its /24 or /48, within which a phone's address often changes.
+    pub fn network(self) -> IpAddr {
+        self.prefix(24, 48)
+    }
+
+    fn prefix(self, v4_bits: u32, v6_bits: u32) -> IpAddr {
+        let of_v4 = |bits: u32| Ipv4Addr::from_bits(bits & (u32::MAX << (32 - v4_bits))).into();
+        match self.0 {
+            IpAddr::V4(address) => of_v4(address.to_bits()),
+            IpAddr::V6(address) => match address.segments() {
+                // RFC 6052 §2.1, and a /96 of the prefix for local use (RFC 8215).
+                [0x64, 0xff9b, 0, 0, 0, 0, ..] | [0x64, 0xff9b, 1, _, 0, 0, ..] => {
+                    of_v4(address.to_bits() as u32)
+                }
+                _ => Ipv6Addr::from_bits(address.to_bits() & (u128::MAX << (128 - v6_bits))).into(),
+            },
+        }
     }
 }
 
@@ -79,5 +92,15 @@ mod tests {
         ] {
             assert_eq!(subscriber(one) == subscriber(other), are_one, "{one} {other}");
         }
+    }
+
+    #[test]
+    fn viewers_behind_nat64_count_by_their_ipv4_address() {
+        let of = |address: &str| Viewer::at(address.parse().unwrap());
+        for translated in ["64:ff9b::192.0.2.7", "64:ff9b:1:2::192.0.2.7"] {
+            assert_eq!(of(translated).subscriber(), of("192.0.2.7").subscriber());
+            assert_eq!(of(translated).network().to_string(), "192.0.2.0");
+        }
+        assert_eq!(of("2001:db8:1:2::3").network().to_string(), "2001:db8:1::");
     }
 }

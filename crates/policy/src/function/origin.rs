@@ -96,6 +96,16 @@ struct Shield {
 }
 
 impl ChosenOrigin {
+    /// The origin or group with this id.
+    pub fn called(id: &str) -> ChosenOrigin {
+        ChosenOrigin { id: Some(id.to_owned()), ..ChosenOrigin::default() }
+    }
+
+    /// The id, if it is one of the distribution's own.
+    pub fn id(&self) -> Option<&str> {
+        self.id.as_deref()
+    }
+
     /// The choice as text, for the next tier.
     pub fn to_text(&self) -> String {
         serde_json::to_string(self).expect("texts and numbers are JSON")

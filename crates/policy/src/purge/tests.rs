@@ -63,6 +63,7 @@ fn requests_of_clients_are_understood() {
         ("PURGE /purgeall", "/*"),
         ("BAN / ; Cache-Tags: node:1|config:a.b c,d", "tag node:1, tag config:a.b, tag c, tag d"),
         ("BAN / ; Purge-Cache-Tags: node:1", "tag node:1"),
+        ("BAN /", "@/*"),
         ("BAN /.*part.*", "@/*part*"),
         ("BAN / ; X-Own: a;b", "tag a, tag b"),
         ("PURGE / ; X-Magento-Tags-Pattern: ((^|,)p_1(,|$))|((^|,)c_2(,|$))", "tag p_1, tag c_2"),
@@ -99,7 +100,6 @@ fn requests_of_clients_are_understood() {
 fn what_is_not_fully_understood_is_an_error() {
     let site = site(ALL_DIALECTS);
     for (request, reason) in [
-        ("BAN /", "names no URL"),
         ("BAN /site", "names no URL"),
         ("PURGEKEYS /", "names no URL"),
         ("BAN / ; Cache-Tags: |", "names no URL"),

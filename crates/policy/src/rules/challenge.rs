@@ -1,9 +1,11 @@
 //! The challenge: a proof of work that earns a pass. No node keeps anything: both are MACs over the
-//! distribution, the viewer's address and a time, so they are valid at every edge.
+//! distribution, the viewer's network and a time, so they are valid at every edge.
+
+use std::time::Duration;
 
 use http::{HeaderMap, HeaderValue};
 use model::RequestHeaders;
-use model::limits::rules::{CHALLENGE_LIFETIME, CHALLENGE_WAIT};
+use model::limits::rules::{CHALLENGE_LIFETIME, CHALLENGE_REPEAT, CHALLENGE_WAIT};
 use model::rule::ChallengeSettings;
 use model::{Distribution, Path, Secret, Viewer, percent};
 use sha2::{Digest, Sha256};
@@ -44,6 +46,8 @@ pub enum Step {
     Return(String),
     /// The browser has not kept the cookie. Another challenge would be an endless loop.
     NoCookie,
+    /// The challenge or the pass is for another network. That could be an endless loop too.
+    Moved,
 }
 
 impl Challenge<'_> {
@@ -52,6 +56,12 @@ impl Challenge<'_> {
         let lifetime = self.settings().pass_seconds.into();
         let mut passes = cookies::values(headers, COOKIE).take(4);
         passes.any(|pass| self.age("shoal pass", pass).is_some_and(|age| age < lifetime))
+    }
+
+    /// Whether a request has a pass that was earned a moment ago, but in another network.
+    pub fn has_moved(&self, headers: &HeaderMap) -> bool {
+        let mut passes = cookies::values(headers, COOKIE).take(4);
+        passes.any(|pass| self.is_foreign("shoal pass", pass, CHALLENGE_REPEAT))
     }
 
     /// The page for a viewer who wants `path`, and its `Content-Security-Policy`.
@@ -89,8 +99,13 @@ impl Challenge<'_> {
                 let cookie = HeaderValue::try_from(cookie).expect("it is printable");
                 Step::Solved(cookie, format!("{PATH}?return={}", percent::component(back)))
             }
-            None if !self.has_pass(headers) => Step::NoCookie,
-            Some(_) | None => Step::Return(back),
+            Some(token) if self.is_foreign("shoal challenge", &token, CHALLENGE_LIFETIME) => {
+                Step::Moved
+            }
+            None if self.has_pass(headers) => Step::Return(back),
+            None if cookies::values(headers, COOKIE).next().is_some() => Step::Moved,
+            None => Step::NoCookie,
+            Some(_) => Step::Return(back),
         }
     }
 
@@ -110,20 +125,26 @@ impl Challenge<'_> {
 
     /// `TIME-MAC`: 43 characters, so that it fits into one block of SHA-256 with a nonce.
     fn token(&self, purpose: &str, time: u64) -> String {
-        let (address, bits) =
-            (self.viewer.subscriber().to_string(), self.settings().difficulty_bits);
+        let network = self.viewer.network().to_string();
+        let bits = self.settings().difficulty_bits;
         let site = self.distribution.name.as_str().as_bytes();
         let parts: [&[u8]; 4] =
-            [site, address.as_bytes(), &time.to_le_bytes(), &bits.to_le_bytes()];
+            [site, network.as_bytes(), &time.to_le_bytes(), &bits.to_le_bytes()];
         format!("{time}-{}", hex::encode(self.secret.mac(purpose, &parts)))
     }
 
     /// The seconds since `token` was issued, if it was, and to this viewer.
     fn age(&self, purpose: &str, token: &[u8]) -> Option<u64> {
-        let time = str::from_utf8(token).ok()?.split_once('-')?.0.parse().ok()?;
+        let time = time_of(token)?;
         // Comparing digests takes a time that says nothing about the MAC.
         let is_ours = Sha256::digest(self.token(purpose, time)) == Sha256::digest(token);
         is_ours.then(|| self.now.saturating_sub(time))
+    }
+
+    /// Whether `token` says that it was issued `within` this time, but is not this viewer's.
+    fn is_foreign(&self, purpose: &str, token: &[u8], within: Duration) -> bool {
+        time_of(token).is_some_and(|time| self.now.abs_diff(time) < within.as_secs())
+            && self.age(purpose, token).is_none()
     }
 
     fn settings(&self) -> ChallengeSettings {
@@ -134,4 +155,8 @@ impl Challenge<'_> {
 /// Removes the cookie with the pass.
 pub fn remove_pass(headers: &mut RequestHeaders) {
     cookies::remove(headers, COOKIE);
+}
+
+fn time_of(token: &[u8]) -> Option<u64> {
+    str::from_utf8(token).ok()?.split_once('-')?.0.parse().ok()
 }

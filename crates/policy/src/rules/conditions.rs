@@ -40,7 +40,10 @@ impl Reading {
     fn of(rule: &Rule) -> Reading {
         if rule.allow || !rule.purge_tags.is_empty() {
             Reading::All
-        } else if rule.redirect.is_some() || rule.redirect_list.is_some() || rule.rewrite.is_some()
+        } else if rule.redirect.is_some()
+            || rule.redirect_list.is_some()
+            || rule.rewrite.is_some()
+            || rule.origin.is_some()
         {
             Reading::Canonical
         } else {
@@ -74,7 +77,10 @@ pub(super) fn hold(
         let changes_headers = rule.request_headers.is_some() || rule.response_headers.is_some();
         check.served = Some(&rewritten.served).filter(|_| !(is_before && changes_headers));
         // A block above a rewrite to a blocked place makes that place internal, as in nginx.
-        check.named = rewritten.named.as_ref().filter(|_| is_before && rule.block);
+        check.named = rewritten
+            .named
+            .as_ref()
+            .filter(|_| is_before && (rule.block || rule.respond.is_some()));
     }
     let negated = Check { reading: reading.inverse(), ..check };
     !check.finds(&rule.when, false)
@@ -149,12 +155,14 @@ struct Check<'a> {
 impl Check<'_> {
     /// Whether any condition of `when` has the result `wanted`. The cheap ones come first.
     fn finds(&self, when: &Conditions, wanted: bool) -> bool {
-        let Request { method, host, .. } = *self.request;
+        let Request { method, host, scheme, is_fragment, .. } = *self.request;
         let is_host = |own: &model::Host| Wildcard::Star.matches(own.as_str(), host.as_str());
         !when.method.is_empty() && when.method.iter().any(|it| it.matches(method)) == wanted
             || !when.path.is_empty() && self.has_path(&when.path) == wanted
             || !when.host.is_empty() && when.host.iter().any(is_host) == wanted
             || !when.path_regex.is_empty() && self.has_path(&when.path_regex) == wanted
+            || when.scheme.is_some_and(|it| (it == scheme) == wanted)
+            || when.esi_fragment.is_some_and(|it| (it == is_fragment) == wanted)
             || self.finds_value(when, wanted)
             || self.finds_viewer(when, wanted)
     }

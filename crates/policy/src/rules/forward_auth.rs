@@ -20,7 +20,7 @@ pub fn headers(request: &Request<'_>) -> HeaderMap {
     let kept = request.headers.iter().filter(|(name, _)| !is_left_out(name));
     let mut headers: RequestHeaders =
         kept.map(|(name, value)| (name.clone(), value.clone())).collect();
-    super::headers::remove_identity(request.distribution, &mut headers);
+    super::headers::remove_forged(request.distribution, &mut headers);
     super::challenge::remove_pass(&mut headers);
     tell_arrival(spelled(request.viewer), (request.scheme, None), &mut headers);
     let mut headers = headers.into_map();

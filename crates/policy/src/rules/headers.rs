@@ -1,60 +1,137 @@
 //! How the results of rules travel from the edge to the node that asks the origin.
 //!
 //! The headers that rules set are packed into one, which every policy forwards and which is in the
-//! cache key. Every edge removes what a viewer sends with its prefix.
+//! cache key. Every edge removes what a viewer sends with its prefix. A header with a variable that is
+//! not in the key travels by itself, so that `Vary` can name it.
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD_NO_PAD as BASE64;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use model::key::{KeyHasher, Place};
-use model::rule::{HeaderChanges, Mode};
-use model::{CacheKey, Distribution, RequestHeaders};
+use model::rule::{HeaderChanges, Mode, Variable, Variables};
+use model::{CacheKey, Distribution, FieldName, FieldValue, RequestHeaders};
 
 /// Words: `NAME=BASE64` for each header, after `credentials` if the request counts as having some.
+/// `NAME:BASE64` only puts the rest of an unkeyed header's value into the key.
 pub const PACKED: HeaderName = HeaderName::from_static("x-forwarded-shoal-rules");
 /// Marks the request of a viewer who is refused beyond the origin's budget.
 pub const UNKNOWN_VIEWER: HeaderName = HeaderName::from_static("x-forwarded-shoal-unknown");
 
 const CREDENTIALS: &str = "credentials";
 
-/// Sets and removes headers.
-pub fn change(changes: &HeaderChanges, headers: &mut HeaderMap) {
-    changes.remove.iter().for_each(|name| drop(headers.remove(name.as_header())));
-    for (name, value) in &changes.set {
-        headers.insert(name.as_header(), value.as_header().clone());
+/// The headers that say whether browsers and other caches may store a response.
+const ABOUT_CACHING: [&str; 4] =
+    ["cache-control", "cdn-cache-control", "expires", "surrogate-control"];
+
+/// The request headers that rules have set, each with the part of its value that is in the key if
+/// that is not all.
+#[derive(Default)]
+pub struct SetHeaders(Vec<(HeaderName, Option<String>)>);
+
+impl SetHeaders {
+    /// Sets and removes headers of a request.
+    pub fn change(
+        &mut self,
+        changes: &HeaderChanges,
+        variables: Option<&Variables>,
+        headers: &mut HeaderMap,
+    ) {
+        change(changes, variables, |_, _| true, headers);
+        for (name, value) in &changes.set {
+            let is_keyed = Variable::all_in(value.as_str()).all(Variable::is_keyed);
+            let part = variables
+                .filter(|_| !is_keyed)
+                .map(|it| it.expand(value.as_str(), Variable::is_keyed));
+            self.add(name.as_header(), part);
+        }
+    }
+
+    /// Sets the headers that say who the viewer is.
+    pub fn identify(&mut self, identity: HeaderMap, headers: &mut HeaderMap) {
+        identity.keys().for_each(|name| self.add(name, None));
+        headers.extend(identity);
+    }
+
+    /// Moves them into [`PACKED`].
+    pub fn pack(&self, has_credentials: bool, headers: &mut HeaderMap) {
+        let mut words = Vec::from_iter(has_credentials.then(|| CREDENTIALS.to_owned()));
+        for (name, part) in &self.0 {
+            let values = headers.get_all(name).iter();
+            words.extend(values.map(|value| match part {
+                Some(part) => format!("{name}:{}", BASE64.encode(part)),
+                None => format!("{name}={}", BASE64.encode(value)),
+            }));
+            if part.is_none() {
+                headers.remove(name);
+            }
+        }
+        if !words.is_empty() {
+            let packed = HeaderValue::try_from(words.join(" "));
+            headers.insert(PACKED, packed.expect("tokens and Base64 are printable"));
+        }
+    }
+
+    fn add(&mut self, name: &HeaderName, part: Option<String>) {
+        match self.0.iter_mut().find(|(own, _)| own == name) {
+            Some((_, own)) => *own = part,
+            None => self.0.push((name.clone(), part)),
+        }
     }
 }
 
-/// Removes what a viewer has sent under the name of an identity header of any enforced rule. To a
-/// CGI program, `X_User` is `X-User` too.
-pub fn remove_identity(distribution: &Distribution, headers: &mut HeaderMap) {
+/// Sets and removes headers of a response. If it `must_stay_uncached`, the headers about caching
+/// are only set to values that forbid it.
+pub fn change_response(
+    changes: &HeaderChanges,
+    variables: Option<&Variables>,
+    must_stay_uncached: bool,
+    headers: &mut HeaderMap,
+) {
+    let forbids = |value: &FieldValue| {
+        let value = value.as_str().to_ascii_lowercase();
+        let has = |wanted| value.split(',').any(|directive| directive.trim() == wanted);
+        let is_expired =
+            has("max-age=0") && !value.contains("s-maxage") && !value.contains("stale-");
+        has("no-store") || has("no-cache") || is_expired
+    };
+    let is_allowed = |name: &FieldName, value: Option<&FieldValue>| {
+        !must_stay_uncached || !ABOUT_CACHING.contains(&name.as_str()) || value.is_some_and(forbids)
+    };
+    change(changes, variables, is_allowed, headers);
+}
+
+fn change(
+    changes: &HeaderChanges,
+    variables: Option<&Variables>,
+    is_allowed: impl Fn(&FieldName, Option<&FieldValue>) -> bool,
+    headers: &mut HeaderMap,
+) {
+    for name in changes.remove.iter().filter(|name| is_allowed(name, None)) {
+        headers.remove(name.as_header());
+    }
+    for (name, value) in changes.set.iter().filter(|(name, value)| is_allowed(name, Some(value))) {
+        let expanded = variables.and_then(|it| it.expand(value.as_str(), |_| true).try_into().ok());
+        headers.insert(name.as_header(), expanded.unwrap_or_else(|| value.as_header().clone()));
+    }
+}
+
+/// Whether rules set the request header `name` to a value that is not in the cache key.
+pub(crate) fn is_unkeyed(distribution: &Distribution, name: &HeaderName) -> bool {
+    distribution.rules.unkeyed_headers().iter().any(|own| own.as_header() == name)
+}
+
+/// Removes what a viewer has sent under the name of an identity header or an unkeyed header of any
+/// enforced rule. To a CGI program, `X_User` is `X-User` too.
+pub fn remove_forged(distribution: &Distribution, headers: &mut HeaderMap) {
     let unified = |byte: u8| if byte.is_ascii_alphanumeric() { byte } else { b'-' };
     let enforced = distribution.rules.iter().filter(|rule| rule.mode == Mode::Enforce);
-    for own in enforced.filter_map(|rule| rule.auth()).flat_map(|auth| auth.identity_headers()) {
+    let identity = enforced.filter_map(|rule| rule.auth()).flat_map(|auth| auth.identity_headers());
+    for own in identity.chain(distribution.rules.unkeyed_headers()) {
         let is_alike = |name: &&HeaderName| {
             name.as_str().bytes().map(unified).eq(own.as_str().bytes().map(unified))
         };
         let alike: Vec<_> = headers.keys().filter(is_alike).cloned().collect();
         alike.iter().for_each(|name| drop(headers.remove(name)));
-    }
-}
-
-/// Moves the headers called `names` into [`PACKED`].
-pub fn pack<'a>(
-    names: impl Iterator<Item = &'a HeaderName>,
-    has_credentials: bool,
-    headers: &mut HeaderMap,
-) {
-    let mut words = Vec::from_iter(has_credentials.then(|| CREDENTIALS.to_owned()));
-    for name in names {
-        words
-            .extend(headers.get_all(name).iter().map(|it| format!("{name}={}", BASE64.encode(it))));
-        headers.remove(name);
-    }
-    if !words.is_empty() {
-        let packed =
-            HeaderValue::try_from(words.join(" ")).expect("tokens and Base64 are printable");
-        headers.insert(PACKED, packed);
     }
 }
 

@@ -59,6 +59,8 @@ fn met(rules: Value, line: &str) -> Vec<Match> {
         path: &Path::parse(words[1]).unwrap(),
         headers: &fields(words.get(3).unwrap_or(&"")),
         viewer: viewer(words.get(2).unwrap_or(&"203.0.113.7")),
+        is_fragment: false,
+        variables: None,
     };
     request.matches(&Tables(list))
 }
@@ -71,6 +73,7 @@ fn destination(rule: &Value, target: &str) -> String {
     match met(json!([rule]), &format!("GET {target}")).pop().and_then(|it| it.destination) {
         Some(Destination::Redirect(status, to)) => format!("{} {to}", status.as_u16()),
         Some(Destination::Rewrite(path)) => path.map_or("refused".into(), |it| it.to_string()),
+        Some(Destination::Error(status)) => status.as_u16().to_string(),
         None => "none".into(),
     }
 }
@@ -258,7 +261,7 @@ fn claims_of_a_token_are_checked() {
 }
 
 #[test]
-fn pass_is_earned_and_holds_for_one_site_address_and_day() {
+fn pass_is_earned_and_holds_for_one_site_network_and_day() {
     let (site, secret) = (site(json!([])), Secret::new(1));
     let first = Challenge { secret: &secret, distribution: &site, viewer: viewer("::1"), now: NOW };
     let (page, _) = first.page(&Path::parse("/a?b=\"><script>").unwrap());
@@ -274,7 +277,7 @@ fn pass_is_earned_and_holds_for_one_site_address_and_day() {
     let Step::Solved(cookie, check) = step(3, "") else { panic!("it has waited") };
     assert_eq!(first.step(&Path::parse(&check).unwrap(), &HeaderMap::new()), Step::NoCookie);
     let sent = fields(&format!("cookie:{}", cookie.to_str().unwrap().split(';').next().unwrap()));
-    assert!(Challenge { viewer: viewer("::2"), now: NOW + 86_400, ..first }.has_pass(&sent));
+    assert!(Challenge { viewer: viewer("0:0:0:7::2"), now: NOW + 86_400, ..first }.has_pass(&sent));
     let other = Distribution { name: "other".parse().unwrap(), ..site.clone() };
     for stranger in [
         Challenge { now: NOW + 86_403, ..first },
@@ -285,4 +288,9 @@ fn pass_is_earned_and_holds_for_one_site_address_and_day() {
         assert!(!stranger.has_pass(&sent));
     }
     assert!(!first.has_pass(&fields(&format!("cookie:shoal-pass={token}"))));
+    let moved = Challenge { viewer: viewer("2001:db8::1"), now: NOW + 3, ..first };
+    for path in [format!("{PATH}?token={token}"), check] {
+        assert_eq!(moved.step(&Path::parse(&path).unwrap(), &sent), Step::Moved);
+    }
+    assert!(moved.has_moved(&sent) && !Challenge { now: NOW + 8, ..moved }.has_moved(&sent));
 }

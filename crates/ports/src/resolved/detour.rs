@@ -1,5 +1,5 @@
-//! Detours: a function may rewrite a URL, which keeps its behavior, or choose another origin. Then
-//! the URL alone does not tell the next tier how to handle it.
+//! Detours: a function may rewrite a URL, which keeps its behavior, and it or a rule may choose another
+//! origin. Then the URL alone does not tell the next tier how to handle it.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ const ORIGIN: HeaderName = HeaderName::from_static("shoal-origin");
 pub struct Detour {
     /// The path pattern of the behavior; empty for the default behavior.
     pattern: String,
-    /// The origin, if a function has chosen one.
+    /// The origin, if one was chosen.
     pub(super) origin: Option<ChosenOrigin>,
 }
 

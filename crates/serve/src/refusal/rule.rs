@@ -5,8 +5,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, LOCATION, RETRY_AFTER};
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use model::rule::Respond;
 
 use super::Refusal;
+
+const RULE_RESPONSE: &str = "rule-response";
 
 /// A response that a rule or the origin's budget makes.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,6 +36,26 @@ impl RuleAnswer {
     /// A redirect to the URL `to`.
     pub fn redirect(status: StatusCode, detail: &'static str, to: &str) -> RuleAnswer {
         RuleAnswer::new(status, detail, "see the Location header").with(LOCATION, to)
+    }
+
+    /// The error of a row in a redirect list.
+    pub fn listed(status: StatusCode) -> RuleAnswer {
+        RuleAnswer::new(status, RULE_RESPONSE, status.canonical_reason().unwrap_or_default())
+    }
+
+    /// The response that a rule describes.
+    pub fn written(given: &Respond) -> RuleAnswer {
+        let status = StatusCode::from_u16(given.status).expect("distributions are checked");
+        let answer = RuleAnswer { body: given.body.clone().into(), ..RuleAnswer::listed(status) };
+        match &given.content_type {
+            Some(content_type) => answer.with(CONTENT_TYPE, content_type.as_str()),
+            None => answer,
+        }
+    }
+
+    /// Whether it is what the site wants for this URL, and so nobody's fault.
+    pub(super) fn is_intended(&self) -> bool {
+        self.status.is_redirection() || self.detail == RULE_RESPONSE
     }
 
     /// A 429 that holds for the time `wait`.

@@ -58,6 +58,7 @@ classify! {
     price_class:            Shared,               AtOnce, Blind(Connections), Allowed;
     cache_share:            Shared,               AtOnce, Blind(Operations),  Denied;
     origin_budget:          Shared,               AtOnce, Blind(Operations),  Allowed;
+    client_roots:           Shared,               AtOnce, Blind(Connections), Allowed;
     origins:                Selects,              Staged, Blind(Origins),     Allowed;
     origin_groups:          Selects,              Staged, Blind(Origins),     Allowed;
     default_cache_behavior: Selects,              Staged, Shown,              Allowed;
@@ -169,7 +170,8 @@ fn error_ttls(old: &Distribution, new: &Distribution) -> bool {
 /// that rules set are in the cache key.
 fn passes(old: &Distribution, new: &Distribution) -> bool {
     fn bypassing(site: &Distribution) -> impl Iterator<Item = impl PartialEq> {
-        site.rules.iter().filter(|rule| rule.bypass_cache).map(|rule| (&rule.when, rule.mode))
+        let bypasses = |rule: &&Rule| rule.bypass_cache || !rule.purge_tags.is_empty();
+        site.rules.iter().filter(bypasses).map(|rule| (&rule.when, rule.mode))
     }
     bypassing(old).ne(bypassing(new))
 }
@@ -185,7 +187,8 @@ fn rules(old: &Distribution, new: &Distribution) -> Vec<BlindSpot> {
     let is_new_limit = |rule: &Rule| rule.rate_limit.is_some() && !old.rules.contains(rule);
     let auth = new.rules.iter().any(asks_server).then_some(ExternalAuth);
     let limits = new.rules.iter().any(is_new_limit).then_some(RateLimits);
-    auth.into_iter().chain(limits).collect()
+    let certificates = new.rules.iter().any(|it| it.client_certificate.is_some());
+    auth.into_iter().chain(limits).chain(certificates.then_some(Connections)).collect()
 }
 
 /// The name of a policy has no effect.

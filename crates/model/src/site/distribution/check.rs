@@ -149,14 +149,14 @@ fn aliases(aliases: &[Host]) -> Result<(), Misfit> {
     Ok(())
 }
 
+fn unknown_origin(key: String, site: &Distribution, id: &str) -> Result<(), Misfit> {
+    let known = site.origin_ids().collect::<Vec<_>>().join(", ");
+    misfit(key, format!("\"{id}\" is no origin's id, expected one of: {known}"))
+}
+
 fn behavior(at: &str, whole: &Distribution, given: &CacheBehavior) -> Result<(), Misfit> {
     if whole.origin_of(given).is_none() {
-        let wanted = &given.target_origin_id;
-        let origins = whole.origins.iter().map(|origin| origin.id.as_str());
-        let groups = whole.origin_groups.iter().map(|group| group.id.as_str());
-        let known = origins.chain(groups).collect::<Vec<_>>().join(", ");
-        let problem = format!("\"{wanted}\" is no origin's id, expected one of: {known}");
-        return misfit(format!("{at}.target_origin_id"), problem);
+        return unknown_origin(format!("{at}.target_origin_id"), whole, &given.target_origin_id);
     }
     if given.cached_methods != Methods::Reading {
         let problem =

@@ -2,12 +2,22 @@
 //! one although its file has not changed.
 
 use crate::distribution::Distribution;
+use crate::rule::Rule;
 
 impl Distribution {
     /// The first such key that it has.
     pub fn key_of_protocol_5(&self) -> Option<&'static str> {
+        let has = |key: fn(&Rule) -> bool| self.rules.iter().any(key);
         let keys = [
-            ("purge_tags", self.rules.iter().any(|rule| !rule.purge_tags.is_empty())),
+            ("purge_tags", has(|it| !it.purge_tags.is_empty())),
+            ("origin", has(|it| it.origin.is_some())),
+            ("respond", has(|it| it.respond.is_some())),
+            ("bandwidth_limit", has(|it| it.bandwidth_limit.is_some())),
+            ("status", has(|it| it.when.needs_response())),
+            ("scheme", self.conditions().any(|it| it.scheme.is_some())),
+            ("esi_fragment", self.conditions().any(|it| it.esi_fragment.is_some())),
+            ("${…}", !self.rules.variables().is_empty()),
+            ("client_roots", self.client_roots.is_some()),
             ("tags", self.origin_responses.iter().any(|rule| !rule.tags.is_empty())),
             ("esi_continue_on_error", self.behaviors().any(|(_, it)| it.esi_continue_on_error)),
         ];

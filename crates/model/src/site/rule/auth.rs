@@ -21,6 +21,8 @@ pub enum Auth<'a> {
     Jwt(&'a Jwt),
     /// By another server.
     Forward(&'a ForwardAuth),
+    /// By the certificate of the viewer's TLS connection.
+    Certificate(&'a ClientCertificate),
 }
 
 /// Basic authentication (RFC 7617). The origin does not get the password.
@@ -124,6 +126,20 @@ pub struct ForwardAuth {
     pub shared: bool,
 }
 
+/// A client certificate (mutual TLS).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct ClientCertificate {
+    /// A header in which the origin gets its subject, such as `CN=alice,O=Shop` (RFC 4514).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub subject_header: Option<FieldName>,
+    /// Whether the content is the same for all who may have it, so that it is cached as usual.
+    /// Otherwise a response is only stored if it says `public`, `s-maxage` or `must-revalidate`.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub shared: bool,
+}
+
 /// The URL of a server that edges ask.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
@@ -144,6 +160,7 @@ impl<'a> Auth<'a> {
             Auth::Basic(basic) => basic.shared,
             Auth::Jwt(jwt) => jwt.shared,
             Auth::Forward(forward) => forward.shared,
+            Auth::Certificate(certificate) => certificate.shared,
         }
     }
 
@@ -153,6 +170,7 @@ impl<'a> Auth<'a> {
             Auth::Basic(basic) => basic.user_header.iter().collect(),
             Auth::Jwt(jwt) => jwt.claim_headers.keys().collect(),
             Auth::Forward(forward) => forward.copy_headers.iter().collect(),
+            Auth::Certificate(certificate) => certificate.subject_header.iter().collect(),
         }
     }
 }

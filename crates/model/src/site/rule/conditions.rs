@@ -13,13 +13,16 @@ use crate::definition_name::DefinitionName;
 use crate::field::FieldName;
 use crate::name::{Invalid, checked_text};
 use crate::prefix::Prefix;
-use crate::url::Host;
+use crate::url::{Host, Scheme};
 
 /// What a request must have. All conditions must hold, and a list means any of its values.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct Conditions {
+    /// The viewer's scheme.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub scheme: Option<Scheme>,
     /// The host; `*` stands for any characters.
     #[serde(deserialize_with = "values::read", skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "schema", schema(value_type = Option<values::OneOrMore>))]
@@ -63,6 +66,9 @@ pub struct Conditions {
     /// Whether the viewer is one of the distribution's `crawlers`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub verified_crawler: Option<bool>,
+    /// Whether the request is an edge's own, for a fragment of an ESI page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub esi_fragment: Option<bool>,
     /// The status of the response, such as 404, or its class, such as `"2xx"`.
     #[serde(deserialize_with = "status::read", skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "schema", schema(value_type = Option<values::OneOrMore>))]
@@ -96,6 +102,11 @@ impl Conditions {
     /// Whether any of them is about the response.
     pub fn needs_response(&self) -> bool {
         self.and_negated().any(|it| !it.status.is_empty() || !it.response_header.is_empty())
+    }
+
+    /// Whether any of them is about the response's status.
+    pub fn names_status(&self) -> bool {
+        self.and_negated().any(|it| !it.status.is_empty())
     }
 
     /// How many captures every matching path has.

@@ -9,7 +9,8 @@ use std::ops::Deref;
 
 use serde::{Deserialize, Serialize, Serializer};
 
-use super::{Conditions, Rule};
+use super::{Conditions, Mode, Rule, Variable};
+use crate::field::FieldName;
 use crate::prefix::Prefix;
 use crate::url::Host;
 
@@ -19,6 +20,8 @@ use crate::url::Host;
 pub struct RuleList {
     rules: Vec<Rule>,
     filters: Vec<Bits>,
+    variables: Vec<Variable>,
+    unkeyed_headers: Vec<FieldName>,
 }
 
 /// A number of which only the bits in `mask` are known.
@@ -48,10 +51,29 @@ impl RuleList {
         self.rules.is_empty()
     }
 
+    /// The variables that any rule inserts.
+    #[inline]
+    pub fn variables(&self) -> &[Variable] {
+        &self.variables
+    }
+
+    /// The request headers that a rule sets to a value which is not in the cache key.
+    #[inline]
+    pub fn unkeyed_headers(&self) -> &[FieldName] {
+        &self.unkeyed_headers
+    }
+
     /// Changes the rules.
     pub fn edit<T>(&mut self, edit: impl FnOnce(&mut Vec<Rule>) -> T) -> T {
         let result = edit(&mut self.rules);
         self.filters = self.rules.iter().map(|rule| Bits::of_rule(&rule.when)).collect();
+        let is_used =
+            |it: &Variable| self.rules.iter().flat_map(Rule::variables).any(|own| own == *it);
+        self.variables = Variable::ALL.into_iter().filter(is_used).collect();
+        let enforced = self.rules.iter().filter(|rule| rule.mode == Mode::Enforce);
+        let set = enforced.flat_map(|rule| &rule.request_headers).flat_map(|changes| &changes.set);
+        let unkeyed = set.filter(|(_, it)| !Variable::all_in(it.as_str()).all(Variable::is_keyed));
+        self.unkeyed_headers = unkeyed.map(|(name, _)| name.clone()).collect();
         result
     }
 }

@@ -22,7 +22,7 @@ use crate::wildcard::Wildcard;
 pub struct PathWildcard {
     text: Arc<str>,
     canonical: Arc<str>,
-    /// Decoded, and without a final slash.
+    /// Decoded, and without a final slash unless that follows a star, and so means directories.
     loose: Arc<[u8]>,
 }
 
@@ -95,7 +95,8 @@ impl Value for PathWildcard {
         let slash = if given.starts_with('/') { "" } else { "/" };
         let path = Path::parse(&[slash, &given.replace(' ', "%20")].concat())?;
         let loose = percent::decode(path.with_slashes_merged().as_str().as_bytes());
-        let loose = loose.strip_suffix(b"/").unwrap_or(&loose).into();
+        let bare = loose.strip_suffix(b"/").filter(|bare| !bare.ends_with(b"*"));
+        let loose = bare.unwrap_or(&loose).into();
         Ok(PathWildcard { text: given.into(), canonical: path.as_str().into(), loose })
     }
 }

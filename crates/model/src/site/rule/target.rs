@@ -2,8 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::variables::{Variable, Variables};
 use crate::limits::rules::RULE_TEXT_BYTES_MAX;
 use crate::name::{Invalid, checked_text};
+use crate::percent;
 use crate::url::{self, Authority};
 
 /// A path, or a URL with `http` or `https`.
@@ -16,7 +18,12 @@ impl Target {
     /// Parses it, and percent-encodes what a URL cannot have. No capture can become part of a host.
     pub fn parse(given: &str) -> Result<Target, Invalid> {
         let refuse = |expected| Invalid::new("target", given, expected);
-        let (scheme, authority, _) = url::split(given);
+        let sample = |text: String, it: Variable| match it {
+            Variable::Scheme => text.replace(it.as_str(), "https"),
+            _ => text.replace(it.as_str(), "x"),
+        };
+        let sample = Variable::all_in(given).fold(given.to_owned(), sample);
+        let (scheme, authority, _) = url::split(&sample);
         let is_http = |it: &str| ["http", "https"].iter().any(|own| it.eq_ignore_ascii_case(own));
         let authority = authority.split("$0").next().unwrap_or_default();
         let is_url = scheme.is_some_and(is_http)
@@ -40,10 +47,51 @@ impl Target {
         self.0.starts_with('/')
     }
 
-    /// What follows each `$`.
-    pub(crate) fn variables(&self) -> impl Iterator<Item = char> {
-        self.0.split('$').skip(1).filter_map(|after| after.chars().next())
+    /// Whether its scheme or host has a variable.
+    pub fn has_variable_host(&self) -> bool {
+        let (_, _, rest) = url::split(&self.0);
+        Variable::all_in(&self.0[..self.0.len() - rest.len()]).next().is_some()
     }
+
+    /// It with `captures` for `$0` to `$9`, and with the values of `variables`. Each stays one
+    /// value in a query, and a variable one segment in a path.
+    pub fn expand(&self, captures: &[&str], variables: Option<&Variables>) -> String {
+        let mut text = String::with_capacity(self.0.len());
+        let mut rest = self.as_str();
+        while let Some(at) = rest.find('$') {
+            text += &rest[..at];
+            rest = &rest[at..];
+            let number = rest[1..].chars().next().and_then(|first| first.to_digit(10));
+            if let Some(capture) = number.and_then(|number| captures.get(number as usize)) {
+                let special: &[u8] = if text.contains('?') { b"&+;=" } else { b"" };
+                text += &percent::encode(capture.as_bytes(), |byte| !special.contains(&byte));
+                rest = &rest[2..];
+            } else if let Some((variable, all)) = Variable::leading(rest).zip(variables) {
+                let value = all.get(variable);
+                let is_host = variable == Variable::Host && url::split(&text).2.is_empty();
+                text += &if is_host { value.into_owned() } else { percent::component(&*value) };
+                rest = &rest[variable.as_str().len()..];
+            } else {
+                text.push('$');
+                rest = &rest[1..];
+            }
+        }
+        text += rest;
+        // A browser takes `//a` and `/\a` for the host `a`.
+        if self.is_path() { ["/", text.trim_start_matches(['/', '\\'])].concat() } else { text }
+    }
+
+    /// What begins with each `$`.
+    pub(crate) fn references(&self) -> impl Iterator<Item = &str> {
+        self.0.match_indices('$').map(|(at, _)| &self.0[at..])
+    }
+}
+
+/// `location` with `query` after its own.
+pub fn with_query(location: String, query: Option<&str>) -> String {
+    let Some(query) = query.filter(|query| !query.is_empty()) else { return location };
+    let (url, fragment) = location.split_at(location.find('#').unwrap_or(location.len()));
+    [url, if url.contains('?') { "&" } else { "?" }, query, fragment].concat()
 }
 
 checked_text!(Target);

@@ -64,6 +64,13 @@ pub(super) fn all(given: &Distribution) -> Result<(), Misfit> {
 }
 
 fn origin(at: &str, origin: &Origin) -> Result<(), Misfit> {
+    if origin.response_timeout_seconds > 120 {
+        let problem = format!(
+            "{} given, expected 1 to 120: for longer waits, set long_poll_timeout_seconds",
+            origin.response_timeout_seconds
+        );
+        return misfit(format!("{at}.response_timeout_seconds"), problem);
+    }
     let ranges = [
         ("connection_attempts", origin.connection_attempts, 1, 3),
         ("connection_timeout_seconds", origin.connection_timeout_seconds, 1, 10),

@@ -2,16 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use super::{OURS, count, misfit, within};
+use super::{OURS, count, misfit, unknown_origin, within};
 use crate::distribution::Distribution;
 use crate::field::FieldName;
+use crate::limits::FIXED_BODY_BYTES_MAX;
 use crate::limits::rules::{
-    ORIGIN_BUDGET_MAX, RATE_LIMIT_REQUESTS_MAX, REGEXES_MAX, RULE_VALUES_MAX, RULES_MAX, USERS_MAX,
+    BANDWIDTH_LIMIT_MIN, ORIGIN_BUDGET_MAX, RATE_LIMIT_REQUESTS_MAX, REGEXES_MAX, RULE_VALUES_MAX,
+    RULES_MAX, USERS_MAX,
 };
 use crate::misfit::Misfit;
 use crate::rule::{
     Action, Auth, BasicAuth, Conditions, HeaderChanges, Jwt, JwtAlgorithm, REDIRECT_STATUSES,
-    RateLimit, Redirect, Rule, Target,
+    RateLimit, Redirect, Respond, Rule, Target, Variable,
 };
 use crate::site_key::KeyKind;
 
@@ -31,9 +33,9 @@ const NOT_FOR_ORIGINS: [&str; 13] = [
     "x-forwarded-host",
     "x-forwarded-proto",
 ];
-const ACTIONS: &str = "allow, block, redirect, redirect_list, rewrite, request_headers, \
-    response_headers, bypass_cache, rate_limit, basic_auth, jwt, forward_auth, challenge or \
-    purge_tags";
+const ACTIONS: &str = "allow, block, redirect, redirect_list, rewrite, origin, respond, \
+    bandwidth_limit, request_headers, response_headers, bypass_cache, rate_limit, basic_auth, jwt, \
+    forward_auth, client_certificate, challenge or purge_tags";
 
 pub(super) fn all(site: &Distribution) -> Result<(), Misfit> {
     count("rules", site.rules.len(), RULES_MAX)?;
@@ -45,6 +47,17 @@ pub(super) fn all(site: &Distribution) -> Result<(), Misfit> {
         }
         conditions(&format!("{at}.when"), site, &one.when)?;
         action(&at, one)?;
+        if let Some(id) = one.origin.as_ref().filter(|id| !site.origin_ids().any(|it| it == *id)) {
+            return unknown_origin(format!("{at}.origin"), site, id);
+        }
+        if one.client_certificate.is_some() && site.client_roots.is_none() {
+            let problem = "no CA is known: add client_ca_file to the distribution";
+            return misfit(format!("{at}.client_certificate"), problem);
+        }
+    }
+    if site.client_roots.is_some() && site.http_version.is_some_and(|it| it.has_http3()) {
+        let problem = "HTTP/3 cannot ask for the client certificates of one site: write \"http2\"";
+        return misfit("http_version", problem);
     }
     let regexes: usize = site.conditions().map(|it| it.path_regex.len()).sum();
     if regexes > REGEXES_MAX {
@@ -103,9 +116,19 @@ fn action(at: &str, rule: &Rule) -> Result<(), Misfit> {
             return misfit(format!("{at}.{}", other.key()), problem);
         }
     };
-    if rule.when.needs_response() && !matches!(action, Action::PurgeTags(_)) {
+    let can_wait = matches!(
+        action,
+        Action::ResponseHeaders(_)
+            | Action::Redirect(_)
+            | Action::RedirectList(_)
+            | Action::Respond(_)
+            | Action::BandwidthLimit(_)
+            | Action::PurgeTags(_)
+    );
+    if rule.when.needs_response() && !can_wait {
         let problem = format!(
-            "{} comes before the response: `status` and `response_header` work with purge_tags",
+            "{} comes before the response: `status` and `response_header` work with \
+             response_headers, redirect, redirect_list, respond, bandwidth_limit and purge_tags",
             action.key()
         );
         return misfit(format!("{at}.when"), problem);
@@ -121,7 +144,15 @@ fn action(at: &str, rule: &Rule) -> Result<(), Misfit> {
         Action::Rewrite(to) if !to.is_path() || to.as_str().contains('#') => {
             misfit(at, "expected a path such as /new/$1: only a redirect leads to another host")
         }
+        Action::Rewrite(to) if Variable::all_in(to.as_str()).next().is_some() => {
+            misfit(at, "only $0 to $9 are replaced in a rewrite: write %24 for a $ itself")
+        }
         Action::Rewrite(to) => captures(at, to, &rule.when),
+        Action::Respond(given) => respond(at, given),
+        Action::BandwidthLimit(limit) => {
+            let key = format!("{at}.bytes_per_second");
+            within(&key, limit.bytes_per_second, BANDWIDTH_LIMIT_MIN, u32::MAX)
+        }
         Action::RequestHeaders(changes) => {
             headers(at, changes)?;
             for_origin(at, changes.set.keys().chain(&changes.remove))
@@ -132,6 +163,7 @@ fn action(at: &str, rule: &Rule) -> Result<(), Misfit> {
         Action::Allow
         | Action::Block
         | Action::RedirectList(_)
+        | Action::Origin(_)
         | Action::BypassCache
         | Action::Challenge
         | Action::PurgeTags(_) => Ok(()),
@@ -140,7 +172,10 @@ fn action(at: &str, rule: &Rule) -> Result<(), Misfit> {
 
 fn redirect(at: &str, given: &Redirect, when: &Conditions) -> Result<(), Misfit> {
     if !REDIRECT_STATUSES.contains(&given.status) {
-        let problem = format!("{} given, expected 301, 302, 303, 307 or 308", given.status);
+        let problem = format!(
+            "{} given, expected 301, 302, 303, 307 or 308; for others, use `respond`",
+            given.status
+        );
         return misfit(format!("{at}.status"), problem);
     }
     match (&given.host, &given.to) {
@@ -155,15 +190,36 @@ fn redirect(at: &str, given: &Redirect, when: &Conditions) -> Result<(), Misfit>
 
 fn captures(at: &str, target: &Target, when: &Conditions) -> Result<(), Misfit> {
     let captures = when.captures();
-    target.variables().try_for_each(|variable| match variable.to_digit(10) {
-        Some(number) if number as usize > captures => {
-            misfit(at, format!("${number} given, but the path of `when` has {captures} captures"))
+    target.references().try_for_each(|reference| match reference.as_bytes() {
+        [_, digit @ b'0'..=b'9', ..] if usize::from(digit - b'0') > captures => {
+            let given = &reference[..2];
+            misfit(at, format!("{given} given, but the path of `when` has {captures} captures"))
         }
-        None if variable.is_ascii_alphabetic() || variable == '{' => {
-            misfit(at, "only $0 to $9 are replaced: write %24 for a $ itself")
+        [_, b'a'..=b'z' | b'A'..=b'Z' | b'{', ..] if Variable::leading(reference).is_none() => {
+            let names = Variable::ALL.map(Variable::as_str).join(", ");
+            let problem = format!(
+                "only $0 to $9 are replaced, and in a redirect {names}: $0 is the path, and %24 a \
+                 $ itself"
+            );
+            misfit(at, problem)
         }
-        Some(_) | None => Ok(()),
+        _ => Ok(()),
     })
+}
+
+fn respond(at: &str, Respond { status, body, content_type, page }: &Respond) -> Result<(), Misfit> {
+    within(&format!("{at}.status"), (*status).into(), 200, 599)?;
+    if REDIRECT_STATUSES.contains(status) {
+        misfit(format!("{at}.status"), "a redirect needs a location: use the action `redirect`")
+    } else if body.len() > FIXED_BODY_BYTES_MAX {
+        misfit(format!("{at}.body"), format!("{} bytes, expected at most 8 KiB", body.len()))
+    } else if matches!(status, 204 | 205 | 304) && (!body.is_empty() || page.is_some()) {
+        misfit(at, format!("a {status} has no body"))
+    } else if content_type.is_some() && body.is_empty() {
+        misfit(format!("{at}.content_type"), "has no effect without `body`")
+    } else {
+        Ok(())
+    }
 }
 
 fn headers(at: &str, changes: &HeaderChanges) -> Result<(), Misfit> {
@@ -203,7 +259,12 @@ fn authentication(at: &str, auth: Auth<'_>) -> Result<(), Misfit> {
     match auth {
         Auth::Basic(given) => basic(at, given),
         Auth::Jwt(given) => jwt(at, given),
-        Auth::Forward(_) => Ok(()),
+        Auth::Forward(given)
+            if given.sign_in_url.as_ref().is_some_and(Target::has_variable_host) =>
+        {
+            misfit(format!("{at}.sign_in_url"), "expected no variable: a path keeps the host")
+        }
+        Auth::Forward(_) | Auth::Certificate(_) => Ok(()),
     }
 }
 

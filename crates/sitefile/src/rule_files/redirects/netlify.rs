@@ -1,0 +1,72 @@
+//! The `_redirects` of Netlify and Cloudflare Pages: `FROM [NAME=VALUE…] TO [STATUS[!]] [CONDITION…]`.
+
+use model::redirect_list::ListedRedirect;
+
+use super::{Rows, redirect};
+
+/// Whether the first row has a source and a target with only spaces or tabs between them.
+pub(super) fn is_format_of(text: &str) -> bool {
+    let words = lines(text).next().map(|(_, words)| words).unwrap_or_default();
+    let [from, rest @ ..] = &words[..] else { return false };
+    let Some(to) = rest.iter().find(|word| !is_parameter(word)) else { return false };
+    let has_cell = [",/", ";/", ",http", ";http", ",\"", ";\""].iter().any(|it| from.contains(it));
+    // A sheet with tabs has them in every row, and may have spaces in its URLs.
+    let is_sheet =
+        text.lines().filter(|it| is_row(it)).all(|it| it.contains('\t') && !it.contains('!'));
+    is_url(from) && is_url(to) && !from.ends_with([',', ';']) && !has_cell && !is_sheet
+}
+
+pub(super) fn read(text: &str, rows: &mut Rows) -> Result<(), (u64, String)> {
+    rows.is_ordered = true;
+    for (line, words) in lines(text) {
+        match row(&words).map_err(|problem| (line, problem))? {
+            Ok(row) => rows.add(line, row).map_err(|problem| (line, problem))?,
+            Err(reason) => rows.skip(line, reason),
+        }
+    }
+    Ok(())
+}
+
+/// The inner error is about a valid row that a list cannot express.
+fn row(words: &[&str]) -> Result<Result<ListedRedirect, &'static str>, String> {
+    let parameters = words[1..].iter().take_while(|word| is_parameter(word)).count();
+    let (source, rest) = words.split_at(1 + parameters);
+    let (to, status, conditions) = match rest {
+        [] => return Err("expected a source, a target and perhaps a status".into()),
+        [to, status, conditions @ ..] if !is_parameter(status) => (*to, *status, conditions),
+        [to, conditions @ ..] => (*to, "301", conditions),
+    };
+    let from = match source {
+        [path, query @ ..] if !query.is_empty() => format!("{path}?{}", query.join("&")),
+        _ => source.concat(),
+    };
+    Ok(match status.trim_end_matches('!') {
+        _ if !conditions.is_empty() => Err("a list has no conditions: write a rule with `when`"),
+        "200" if to.starts_with('/') => {
+            Err("it is a rewrite: use fallback_page, or a rule with `rewrite`")
+        }
+        "200" => Err("it is a proxy: write a rule with `origin`"),
+        "404" => Err("it names a page for errors: write a rule with `respond` and `page`"),
+        code => Ok(ListedRedirect { force: status.ends_with('!'), ..redirect(&from, to, code)? }),
+    })
+}
+
+/// The number and the words of each row.
+fn lines(text: &str) -> impl Iterator<Item = (u64, Vec<&str>)> {
+    let rows = (1..).zip(text.lines()).filter(|(_, line)| is_row(line));
+    rows.map(|(number, line)| {
+        (number, line.split_whitespace().take_while(|word| !word.starts_with('#')).collect())
+    })
+}
+
+fn is_row(line: &str) -> bool {
+    !line.trim().is_empty() && !line.trim_start().starts_with('#')
+}
+
+fn is_url(word: &str) -> bool {
+    ["/", "http://", "https://"].iter().any(|start| word.starts_with(start))
+}
+
+fn is_parameter(word: &str) -> bool {
+    word.contains('=') && !is_url(word)
+}
