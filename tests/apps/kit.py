@@ -7,6 +7,7 @@ Both run in one temporary directory. The test ends everything that they have sta
 import os
 import re
 import shutil
+import socket
 import subprocess
 import sys
 import time
@@ -67,8 +68,18 @@ def php(port, root):
     """)
 
 
-def nginx(port, server, main=""):
-    """Runs nginx with these directives in its only `server` block, and at the top."""
+def free_port():
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        return listener.getsockname()[1]
+
+
+def is_listening(port):
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
+def nginx(port, server, main="", http=""):
+    """Runs nginx with these directives in its first `server` block, at the top, and in `http`."""
     here = Path.cwd()
     kinds = ["client_body", "fastcgi", "proxy", "scgi", "uwsgi"]
     temporary = "".join(f"{kind}_temp_path {here}/nginx-{kind};" for kind in kinds)
@@ -87,6 +98,7 @@ def nginx(port, server, main=""):
                 listen 127.0.0.1:{port};
                 {server}
             }}
+            {http}
         }}
     """)
     subprocess.run([program("nginx"), "-e", "stderr", "-c", here / "nginx.conf"], check=True)

@@ -21,6 +21,16 @@ fn viewers_authenticate_with_htpasswd_pyjwt_and_oauth2_proxy() {
 }
 
 #[test]
+fn six_real_configurations_answer_as_in_nginx() {
+    works("configurations", &["nginx"], stage::turn());
+}
+
+#[test]
+fn client_certificates_work_as_in_nginx_and_nothing_gets_around_them() {
+    works("client_certificates", &["nginx", "openssl"], stage::turn());
+}
+
+#[test]
 fn crawl_gets_the_budget_while_hits_and_chromium_pass() {
     // The crawl takes all CPU time that it gets.
     works("origin_budget", &["chromium", "chromedriver"], stage::turn_alone());

@@ -90,6 +90,7 @@ fn add_file_keys(objects: &mut Value) -> Result<()> {
         ("Acme", "eab_key_env", "Environment variable with the key of `eab_key_id`."),
         ("Acme", "eab_key_file", "File with the key of `eab_key_id`, in base64url."),
         ("BasicAuth", "htpasswd_file", "File that `htpasswd` has written, instead of `users`."),
+        ("Distribution", "client_ca_file", "File with CA certificates, instead of `client_roots`."),
         ("Distribution", "origin", "The URL of the only origin: short for `origins`."),
         ("Jwt", "key_file", "File with the public key in PEM, instead of `key`."),
         ("Jwt", "secret_env", "Environment variable with the secret, instead of `secret`."),
@@ -99,7 +100,8 @@ fn add_file_keys(objects: &mut Value) -> Result<()> {
         ("Origin", "host_header", "Another name for `host`."),
         ("OriginHeader", "value_env", "Environment variable with the value, instead of `value`."),
         ("OriginHeader", "value_file", "File with the value, instead of `value`."),
-        ("RedirectList", "csv_file", "CSV file with the redirects, instead of `redirects`."),
+        ("RedirectList", "csv_file", "Another name for `file`."),
+        ("RedirectList", "file", "CSV or `_redirects` file, instead of `redirects`."),
     ] {
         let property = json!({ "type": "string", "description": description });
         objects[object]["properties"][key] = property;
@@ -112,7 +114,7 @@ fn add_file_keys(objects: &mut Value) -> Result<()> {
         ("Distribution", &["origin", "origins"]),
         ("NamedKey", &["pem", "pem_file"]),
         ("OriginHeader", &["value", "value_env", "value_file"]),
-        ("RedirectList", &["csv_file", "redirects"]),
+        ("RedirectList", &["csv_file", "file", "redirects"]),
     ] {
         let required = items(&objects[object]["required"]).filter(|key| !keys.contains(&text(key)));
         objects[object]["required"] = required.cloned().collect();
