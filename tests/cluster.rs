@@ -32,6 +32,8 @@ mod recovery;
 mod lost_logs;
 mod copied_logs;
 mod log_space;
+mod small_meshes;
+mod lone_node;
 mod addresses;
 mod procedures;
 mod restarts;

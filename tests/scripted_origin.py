@@ -33,6 +33,8 @@ class Reply:
     status: int = 200
     headers: dict[str, str] = field(default_factory=dict)
     body: bytes = b""
+    # The connection is closed after so many bytes of the body.
+    cut_at: int | None = None
 
 
 class ScriptedOrigin(ThreadingHTTPServer):
@@ -80,7 +82,8 @@ class Handler(BaseHTTPRequestHandler):
             self.send_header(name, value)
         self.end_headers()
         if has_body and self.command != "HEAD":
-            self.wfile.write(reply.body)
+            self.wfile.write(reply.body[: reply.cut_at])
+        self.close_connection |= reply.cut_at is not None
 
     do_HEAD = do_POST = do_DELETE = do_GET
 

@@ -38,15 +38,17 @@ async fn a_websocket_reaches_the_origin_and_ends_with_its_edge() -> Result<()> {
     viewer.write_all(request.as_bytes()).await?;
     let head = heard(&mut viewer, "\r\n\r\n").await?;
     ensure!(head.starts_with("HTTP/1.1 101 ") && head.contains(CONFIRMATION), "{head}");
-    for said in ["one", "GET / HTTP/1.1\r\n\r\n"] {
+    // The first two fragments of a message, as the origin echoes them.
+    for said in ["\x01\x03one", "\x00\x12GET / HTTP/1.1\r\n\r\n"] {
         viewer.write_all(said.as_bytes()).await?;
         ensure!(heard(&mut viewer, said).await? == said);
     }
     ensure!(stage.origin.requests("/chat") == 1 && stage.origin.requests("/") == 0);
 
     stage.mesh.node(&name("edge")).signal(Signal::TERM)?;
-    let end = timeout(LIMIT, viewer.read(&mut [0])).await.context("it stays open")?;
-    ensure!(end.unwrap_or(0) == 0, "more was said");
+    let mut last = Vec::new();
+    timeout(LIMIT, viewer.read_to_end(&mut last)).await.context("it stays open")??;
+    ensure!(last == [0x88, 2, 0x03, 0xE9], "no close frame with 1001: {last:?}");
     let ended = stage.mesh.node_mut(&name("edge")).ended();
     ensure!(timeout(LIMIT, ended).await.context("the edge does not end")??);
     stage.end().await

@@ -111,6 +111,10 @@ impl ports::Ledger for Ledger {
         Some(async move { follow.await_change(ticket, timeout).await }.boxed())
     }
 
+    fn may_serve_unproven(&self, state: &State) -> bool {
+        self.0.may_serve_unproven(state)
+    }
+
     fn place_shields(&self, server: String, region: Region) -> BoxFuture<'static, ()> {
         let follow = self.0.clone();
         async move {

@@ -59,6 +59,7 @@ pub(crate) fn router(manager: Manager, access: watch::Receiver<Access>) -> Route
         .layer(from_fn_with_state((manager.clone(), access), auth::guard))
         .layer(from_fn_with_state(turns, admission::attend))
         .layer(from_fn_with_state(manager, aws::as_xml))
+        .layer(from_fn(offload))
         .layer(from_fn(log))
 }
 
@@ -89,6 +90,14 @@ async fn nothing_here(uri: Uri) -> Problem {
 async fn not_so(method: Method, uri: Uri) -> Problem {
     let detail = format!("{method} is not allowed for {}: see the Allow header", uri.path());
     Problem::new(Fault::MethodNotAllowed, detail)
+}
+
+/// Any call may read or write all resources, which must not hold up viewers. Probes are quick.
+async fn offload(request: Request, next: Next) -> Response {
+    match auth::is_open(request.uri().path()) {
+        true => next.run(request).await,
+        false => offload::run(Box::pin(next.run(request))).await,
+    }
 }
 
 async fn log(request: Request, next: Next) -> Response {

@@ -77,6 +77,7 @@ pub(crate) const RULES: &[(&str, &str, Rule)] = &[
     ("GET", "/v1/resources/{kind}/{name}/difference", Site(Read)),
     ("GET", "/v1/resources/{kind}/{name}/history", Site(Read)),
     ("POST", "/v1/resources/{kind}/{name}/rollback", Site(Write)),
+    ("POST", "/v1/rollback", Site(Write)),
     ("GET", "/v1/resources/{kind}/{name}/toml", Site(Read)),
     ("POST", "/v1/restart", Mesh(Admin)),
     ("POST", "/v1/restore", Mesh(Admin)),

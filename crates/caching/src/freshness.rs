@@ -310,8 +310,7 @@ mod tests {
             let status = StatusCode::from_u16(status).unwrap();
             let policy =
                 CachePolicy { min_ttl_seconds: 60, default_ttl_seconds, ..CachePolicy::default() };
-            let lifetime =
-                |explicit| lifetime(explicit, secs(99), status, &Rules::of(&policy));
+            let lifetime = |explicit| lifetime(explicit, secs(99), status, &Rules::of(&policy));
             assert_eq!(lifetime(None), secs(expect));
             assert_eq!(lifetime(Some(secs(99))), secs(99));
         }

@@ -9,6 +9,7 @@
 //! dirty pages, so a later success proves nothing. A database that does not open is never deleted
 //! or repaired.
 
+pub(crate) mod full;
 pub(crate) mod identity;
 mod rewrite;
 
@@ -210,14 +211,7 @@ impl Files {
 fn open(directory: PathBuf) -> Result<Arc<Disk>, ConsensusError> {
     let unusable = |source| ConsensusError::Directory { directory: directory.clone(), source };
     fs::create_dir_all(&directory).map_err(unusable)?;
-    let mut writable = File::options();
-    writable.create(true).truncate(false).write(true);
-    let lock = writable.open(directory.join("lock")).map_err(unusable)?;
-    match lock.try_lock() {
-        Ok(()) => {}
-        Err(TryLockError::WouldBlock) => return Err(ConsensusError::InUse { directory }),
-        Err(TryLockError::Error(source)) => return Err(unusable(source)),
-    }
+    let lock = lock(&directory)?;
     let (home, met) = (directory.join(HOME), |source| ConsensusError::met(&directory, source));
     rewrite::recover(&directory).map_err(unusable)?;
     let mut db = config(&home).open().map_err(|error| refused(&directory, error))?;
@@ -231,6 +225,19 @@ fn open(directory: PathBuf) -> Result<Arc<Disk>, ConsensusError> {
     let trees = [(*db).clone(), tree("log")?, tree("journal")?].map(Tree::Sled);
     let open = Open { db, log, is_new, _lock: lock };
     Ok(Disk::serve(directory.as_path().into(), trees, Some(open), mark))
+}
+
+/// Locks `directory` for this process, until the file is closed.
+fn lock(directory: &Path) -> Result<File, ConsensusError> {
+    let unusable = |source| ConsensusError::Directory { directory: directory.to_owned(), source };
+    let mut writable = File::options();
+    writable.create(true).truncate(false).write(true);
+    let lock = writable.open(directory.join("lock")).map_err(unusable)?;
+    match lock.try_lock() {
+        Ok(()) => Ok(lock),
+        Err(TryLockError::WouldBlock) => Err(ConsensusError::InUse { directory: directory.into() }),
+        Err(TryLockError::Error(source)) => Err(unusable(source)),
+    }
 }
 
 fn config(home: &Path) -> sled::Config {

@@ -5,6 +5,12 @@ use std::io;
 use tokio::sync::watch;
 use wire::gossip::LogFault;
 
+/// Whether `error` is for lack of space.
+pub fn is_full(error: &io::Error) -> bool {
+    use io::ErrorKind::{FileTooLarge, QuotaExceeded, StorageFull};
+    matches!(error.kind(), StorageFull | QuotaExceeded | FileTooLarge)
+}
+
 /// The fault of one opened log. Clones share it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Fault(watch::Sender<Option<LogFault>>);
@@ -23,8 +29,7 @@ impl Fault {
 
     /// Records a fault if `error` is for lack of space.
     pub(crate) fn note_if_full(&self, error: &io::Error) {
-        use io::ErrorKind::{FileTooLarge, QuotaExceeded, StorageFull};
-        if matches!(error.kind(), StorageFull | QuotaExceeded | FileTooLarge) {
+        if is_full(error) {
             self.set(LogFault::Full);
         }
     }

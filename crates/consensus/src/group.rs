@@ -7,6 +7,7 @@
 //!
 //! After a disk failure a group stops, and reports that in its [`Role`] and as its fault.
 
+mod hand_over;
 mod inbound;
 mod session;
 mod supervise;
@@ -68,6 +69,7 @@ struct Inner {
     journal: Journal,
     retired: AtomicBool,
     stands_aside: AtomicBool,
+    hands_over: AtomicBool,
     is_lost: watch::Sender<bool>,
     roles: watch::Sender<Role>,
     assembly: Mutex<Assembly>,
@@ -80,13 +82,21 @@ struct Ports {
 }
 
 impl Group {
-    /// Opens the directory, applies what is committed there to `machine`, and joins the group.
+    /// Opens the directory, applies what is committed there to `machine`, and joins the group. On
+    /// a full disk the group starts with that fault, and joins once there is space.
     pub async fn open(
         options: Options,
         machine: Arc<dyn Machine>,
         network: Arc<dyn Network>,
     ) -> Result<Group, ConsensusError> {
-        let disk = Disk::open(&options.directory).await?;
+        let directory = options.directory.clone();
+        let copied = tokio::task::spawn_blocking(move || disk::full::copy_if_full(&directory));
+        let Some(copy) = copied.await.map_err(|_| ConsensusError::Stopped)?? else {
+            let disk = Disk::open(&options.directory).await?;
+            return Group::on(disk, options, machine, network).await;
+        };
+        let disk = Disk::in_memory(&options.directory, &copy);
+        disk.medium().fault().set(wire::gossip::LogFault::Full);
         Group::on(disk, options, machine, network).await
     }
 
@@ -118,6 +128,7 @@ impl Group {
                 journal,
                 retired: AtomicBool::new(false),
                 stands_aside: AtomicBool::new(false),
+                hands_over: AtomicBool::new(false),
                 is_lost: watch::Sender::new(false),
                 roles,
                 assembly: Mutex::default(),

@@ -16,6 +16,9 @@ use crate::error::ConsensusError;
 use crate::records;
 use crate::snapshot_file::SnapshotFile;
 
+/// The file with its snapshot.
+pub(crate) const SNAPSHOT_FILE: &str = "journal.snapshot";
+
 /// The journal of one data directory. Clones share it.
 #[derive(Clone)]
 pub struct Journal {
@@ -54,7 +57,7 @@ struct Saved {
 impl Journal {
     /// Opens the journal in `disk`, and removes what a crash left incomplete.
     pub(crate) async fn open(disk: Arc<Disk>) -> Result<Journal, ConsensusError> {
-        let file = disk.medium().file("journal.snapshot");
+        let file = disk.medium().file(SNAPSHOT_FILE);
         let inner = Arc::new(Inner { disk, file, ends: Mutex::default() });
         let journal = Journal { inner: Arc::new(Mutex::new(Some(inner))) };
         journal.blocking(Inner::recover).await?;

@@ -43,6 +43,7 @@ mod mesh;
 pub use disk::identity::Claim;
 pub use error::{ChangeError, ConsensusError, Distrust, ProposeError};
 pub use export::Export;
+pub use fault::is_full;
 pub use group::{Group, Options};
 pub use journal::{Journal, Kept};
 pub use machine::Machine;

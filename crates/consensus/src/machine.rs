@@ -147,7 +147,9 @@ impl RaftStateMachine<TypeConfig> for Replica {
             commands.push((entry.log_id.index, command));
         }
         let expected = commands.len();
-        let outcomes = self.machine.apply(commands);
+        let machine = self.machine.clone();
+        let applied = self.shelf.medium.blocking(move || Ok(machine.apply(commands))).await;
+        let outcomes = applied.map_err(|_| broken("it panicked"))?;
         match outcomes.len() == expected {
             true => Ok(outcomes),
             false => Err(broken("it did not return one outcome for each entry")),

@@ -24,6 +24,12 @@ pub(crate) struct Content {
     pub(crate) files: BTreeMap<&'static str, Bytes>,
 }
 
+impl From<Content> for MemoryDisk {
+    fn from(content: Content) -> MemoryDisk {
+        MemoryDisk { content: Arc::new(Mutex::new(content)) }
+    }
+}
+
 impl MemoryDisk {
     /// Takes the disk away from the process that uses it: later access by that process fails.
     pub fn detach(&self) {
@@ -32,8 +38,7 @@ impl MemoryDisk {
 
     /// An independent disk with the same content.
     pub fn copy(&self) -> MemoryDisk {
-        let content = self.lock().clone();
-        MemoryDisk { content: Arc::new(Mutex::new(content)) }
+        self.lock().clone().into()
     }
 
     /// Flips a bit in the stored entry or snapshot that `choice` selects, or loses everything if

@@ -216,6 +216,9 @@ pub enum Command {
     /// From here on, the owners of resources are recorded. It needs protocol 5. A restore sends it
     /// first, with the owners of what it will create.
     Owners(Vec<Assignment>),
+    /// Every member has applied this position. The leader logs it for distributions with
+    /// `when_fenced = "stale-if-error"`, which need protocol 5.
+    AppliedByAll(LogPosition),
 }
 
 impl Command {

@@ -15,6 +15,7 @@ mod pending;
 pub mod receipt;
 pub mod lease;
 pub mod processes;
+pub mod stale_if_error;
 pub mod invites;
 mod refusal;
 pub mod times;

@@ -57,6 +57,7 @@ use crate::owners::Writer;
 use crate::processes::Processes;
 use crate::quota::Flush;
 use crate::rollouts::Rollouts;
+use crate::stale_if_error::StaleIfError;
 use crate::times::Times;
 use crate::vault::Vault;
 
@@ -88,6 +89,7 @@ pub struct State {
     /// For each name, the date of the last certificate that the mesh issued, in seconds since 1970.
     issued: OrdMap<NodeName, u64>,
     processes: Processes,
+    stale_if_error: StaleIfError,
     /// What operators configure. The fields for single kinds are its indexes.
     table: Table,
     /// Whether the log has had a batch or an actor, which came with protocol 4.
@@ -163,6 +165,11 @@ impl State {
     /// The running processes.
     pub fn processes(&self) -> &Processes {
         &self.processes
+    }
+
+    /// What distributions with `when_fenced = "stale-if-error"` require of all members.
+    pub fn stale_if_error(&self) -> &StaleIfError {
+        &self.stale_if_error
     }
 
     /// The members of the mesh, by name.
@@ -371,6 +378,10 @@ impl State {
             Command::Functions(change) => self.change_functions(position, change),
             Command::Owners(assignments) => {
                 self.assign_owners(assignments);
+                Ok(())
+            }
+            Command::AppliedByAll(applied) => {
+                self.stale_if_error.note_applied_by_all(position.min(*applied));
                 Ok(())
             }
         }

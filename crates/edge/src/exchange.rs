@@ -77,7 +77,9 @@ impl Exchange {
         match execute::begin(&self.edge, request, decision, &mut self.account) {
             Execution::Done(answered) => self.finish(answered),
             Execution::Waiting(rest) => Either::Right(Box::pin(async move {
+                let waiting = rollout::Waiting::begin(&self.edge, &self.account);
                 let answered = rest.run(&self.edge, &mut self.account).await;
+                waiting.into_iter().for_each(|mut waiting| waiting.answer());
                 self.finish(answered).await
             })),
         }

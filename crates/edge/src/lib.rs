@@ -113,7 +113,10 @@ impl Recorder for Edge {
         &self.world
     }
 
-    fn record(&self, mut account: Box<Account>) {
+    fn record(self: Arc<Self>, mut account: Box<Account>) {
+        if account.staging.is_some() {
+            rollout::count_end(&self, &mut account);
+        }
         if account.observation.is_some() {
             self.rehearsals.queue(&mut account);
         }

@@ -45,7 +45,7 @@ pub(crate) async fn execute(
     }
     let purge = read(world, request, &dialect).await?;
     let wanted = match distribution.purging.when_fenced {
-        WhenFenced::Revalidate | WhenFenced::Refuse => Level::Fenced,
+        WhenFenced::Revalidate | WhenFenced::Refuse | WhenFenced::StaleIfError => Level::Fenced,
         WhenFenced::StaleOk => Level::Applied,
     };
     let sender = Purger { viewer, date: world.host.wall() };

@@ -3,6 +3,7 @@
 //! Later steps and the tiers above follow the distribution that is chosen here.
 
 mod counts;
+mod endings;
 
 use std::sync::Arc;
 
@@ -10,10 +11,10 @@ use futures_util::FutureExt;
 use http::{HeaderValue, Method};
 use model::limits::rollouts::PROBE_INTERVAL;
 use model::rollout::HEADER;
-use model::{Attributes, CacheKey};
+use model::{Attributes, CacheKey, Host, Path};
 use ports::account::{Outcome, Side, Staging};
 use ports::resolved::Resolved;
-use ports::{Account, FunctionFault};
+use ports::{Account, FunctionFault, Scheme};
 use serve::{Refusal, Response, World, origin};
 
 use crate::Edge;
@@ -22,6 +23,7 @@ use crate::request::ViewerRequest;
 use counts::Tally;
 
 pub use counts::RolloutCounts;
+pub(crate) use endings::{Waiting, count_end};
 
 /// Gives `request` the candidate, if its distribution is in a rollout that covers it.
 pub(crate) fn choose(world: &World, request: &mut ViewerRequest, account: &mut Account) {
@@ -58,7 +60,8 @@ pub(crate) fn choose(world: &World, request: &mut ViewerRequest, account: &mut A
     }
 }
 
-/// Counts the request that has got `response`, if it is part of a rollout.
+/// Counts the head of `response`, if its request is part of a rollout. Some responses last longer
+/// than a stage.
 pub(crate) fn count(edge: &Arc<Edge>, response: &mut Response, account: &mut Account) {
     let Some(staging) = account.staging.take() else { return };
     if staging.side != Side::Current {
@@ -68,17 +71,37 @@ pub(crate) fn count(edge: &Arc<Edge>, response: &mut Response, account: &mut Acc
     if staging.side == Side::Chosen {
         response.headers.unpacked().insert(HEADER, HeaderValue::from_static("candidate"));
     } else if account.detail != Some(Refusal::Fenced.detail()) {
-        let now = edge.world.host.now();
-        let is_probe_due = edge.rollouts.update(&staging.current.name, staging.stage, |tally| {
-            let is_failed_read = add(tally, &staging, account);
-            let is_due = is_failed_read && staging.side == Side::Candidate;
-            let is_due = is_due && !tally.is_probing && now >= tally.next_probe;
-            tally.is_probing |= is_due;
-            is_due
-        });
-        if is_probe_due == Some(true) {
-            probe(edge, *staging, account);
-        }
+        update(edge, &staging, || Url::of(account), |tally| add(tally, &staging, account));
+        account.staging = Some(staging);
+    }
+}
+
+/// Changes the counts of a request's stage. `change` returns whether a read has failed, whose `url`
+/// may then be probed.
+fn update(
+    edge: &Arc<Edge>,
+    staging: &Staging,
+    url: impl FnOnce() -> Option<Url>,
+    change: impl FnOnce(&mut Tally) -> bool,
+) {
+    let now = edge.world.host.now();
+    let is_probe_due = edge.rollouts.update(&staging.current.name, staging.stage, |tally| {
+        let is_due = change(tally) && staging.side == Side::Candidate;
+        let is_due = is_due && !tally.is_probing && now >= tally.next_probe;
+        tally.is_probing |= is_due;
+        is_due
+    });
+    if is_probe_due == Some(true) {
+        probe(edge, staging.clone(), url());
+    }
+}
+
+/// What a viewer has asked for.
+struct Url(Scheme, Host, Path);
+
+impl Url {
+    fn of(account: &Account) -> Option<Url> {
+        Some(Url(account.scheme?, account.host.clone()?, account.path.clone()?))
     }
 }
 
@@ -97,10 +120,7 @@ fn add(tally: &mut Tally, staging: &Staging, account: &Account) -> bool {
         && !account.collapsed
         && (outcome == Outcome::Pass || tally.is_warm((staging.side, staging.key)));
     let is_failed_read = is_error && matches!(account.method, Method::GET | Method::HEAD);
-    let counts = match staging.side {
-        Side::Current => &mut tally.comparison.current,
-        Side::Candidate | Side::Chosen => &mut tally.comparison.candidate,
-    };
+    let counts = tally.of(staging.side);
     counts.requests += 1;
     counts.function_failures += u64::from(has_function_failed);
     counts.errors += u64::from(is_error);
@@ -116,12 +136,11 @@ fn add(tally: &mut Tally, staging: &Staging, account: &Account) -> bool {
 
 /// Asks the current version's origin for the URL that has failed under the candidate. That tells a
 /// fault of the candidate from an outage, which the current version's warm cache would hide.
-fn probe(edge: &Arc<Edge>, Staging { stage, current, port, .. }: Staging, account: &Account) {
+fn probe(edge: &Arc<Edge>, Staging { stage, current, port, .. }: Staging, url: Option<Url>) {
     let (own, name) = (edge.clone(), current.name.clone());
-    let (url, scheme) = (account.host.clone().zip(account.path.clone()), account.scheme);
     let task = async move {
         let mut works = false;
-        if let (Some((host, path)), Some(scheme)) = (url, scheme) {
+        if let Some(Url(scheme, host, path)) = url {
             let asked = Arc::new(Attributes { distribution: name.clone(), host, path });
             works = origin::works(&own.world, &Resolved::of(current, asked), (scheme, port)).await;
         }

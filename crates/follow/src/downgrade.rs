@@ -122,6 +122,11 @@ fn encode_for(
 
 /// A key in `command` at which nodes before protocol 5 would stop.
 fn key_of_protocol_5(command: &Command) -> Option<&'static str> {
+    if let Command::Rollout(Step::Start { plan, .. }) = command
+        && plan.tolerated.iter().any(|signal| signal.needs_protocol_5())
+    {
+        return Some("tolerate");
+    }
     let (Command::Apply(Batch { changes, .. })
     | Command::Stage { part: Batch { changes, .. }, .. }
     | Command::Rollout(Step::Start { changes, .. })) = command

@@ -177,6 +177,7 @@ fn hand_on(node: &Follow, speaker: &Speaker, command: &Command) -> Result<(), St
         _ if tiers.may_vote() => return Ok(()),
         Command::Invite(_) | Command::Enrol { .. } => return refuse(&"a new node"),
         Command::Renew { node: other, .. } => return refuse(other),
+        Command::AppliedByAll(_) => return refuse(&"other nodes"),
         Command::Join { member, .. } => lives(node, &member.name).then_some(&member.name),
         Command::Leave { name: other, .. } | Command::Revoke { name: other, .. } => Some(other),
         Command::Start { node: other, .. } | Command::Stop { node: other, .. } => Some(other),

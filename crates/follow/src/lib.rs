@@ -36,6 +36,7 @@ pub mod format1;
 mod acknowledge;
 mod confirm;
 mod receipt;
+mod stale_if_error;
 mod query;
 mod search;
 pub mod nodes;
@@ -110,6 +111,8 @@ pub struct Follow {
     is_listed: AtomicBool,
     /// The position at which it was listed first.
     listed_since: OnceLock<LogPosition>,
+    /// What earlier processes have recorded with [`Shelf::raise_floor`].
+    floor_at_start: Option<LogPosition>,
     fence: Fence,
     batch: batch::Batch,
     purge_quota: OnceLock<PurgeQuota>,
@@ -140,13 +143,17 @@ pub struct Ports {
 
 /// Runs all background tasks of a node: it follows the log, leads when elected, and forwards what
 /// it hears. Never returns.
-pub fn run(node: &Follow) -> BoxFuture<'_, ()> {
+pub fn run(node: &Arc<Follow>) -> BoxFuture<'_, ()> {
+    // These two decode and apply whole entries, which may take a second.
+    let [clerk, child] = [node.clone(), node.clone()];
+    let clerk = node.host.offload(Box::pin(async move { batch::clerk(&clerk).await }));
+    let child = node.host.offload(Box::pin(async move { child::follow(&child).await }));
     Box::pin(async move {
-        let leading = join(mint::preside(node), batch::clerk(node)).boxed();
-        let telling = join(child::follow(node), early_purge::tell_across(node)).boxed();
+        let leading = join(mint::preside(node), clerk).boxed();
+        let telling = join(child, early_purge::tell_across(node)).boxed();
         let telling = join(telling, gather::gather(node)).boxed();
         let asking = join(enlist::enter(node), confirm::look_out(node)).boxed();
-        join(asking, join(leading, telling)).await;
+        join(join(asking, join(leading, telling)), stale_if_error::report(node)).await;
     })
 }
 
@@ -165,6 +172,7 @@ impl Follow {
             incarnation: host.dice() as u64,
             is_listed: AtomicBool::new(false),
             listed_since: OnceLock::new(),
+            floor_at_start: shelf.floor(),
             host,
             group,
             peers,
@@ -207,6 +215,10 @@ impl Follow {
     fn settle(&self, state: &State) {
         self.cut.fetch_add(self.cache.stop_old(), Ordering::Relaxed);
         self.fence.enter(state.applied().epoch());
+        let floor = state.stale_if_error().changed_at();
+        if floor > self.shelf.floor().unwrap_or_default() {
+            self.shelf.raise_floor(floor);
+        }
         let is_listed = state.processes().of(&self.name) == Some(self.incarnation);
         self.is_listed.store(is_listed, Ordering::Release);
         if self.listed_since.get().is_none() {

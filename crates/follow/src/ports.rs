@@ -27,6 +27,10 @@ pub trait Host: Send + Sync {
     fn is_busy(&self) -> bool {
         false
     }
+    /// `task`, such that it holds up no other task however long it computes.
+    fn offload(&self, task: BoxFuture<'static, ()>) -> BoxFuture<'static, ()> {
+        task
+    }
 }
 
 /// The role of this node in the Raft group.
@@ -163,4 +167,10 @@ pub trait Shelf: Send + Sync {
     fn append(&self, first: LogPosition, entries: &[Bytes]);
     /// Stores a snapshot in place of everything before it.
     fn replace(&self, position: LogPosition, snapshot: Bytes);
+    /// The last position given to [`Shelf::raise_floor`] by any process, if that is known.
+    fn floor(&self) -> Option<LogPosition> {
+        None
+    }
+    /// Records that this node has applied `position`, durably on return (R23).
+    fn raise_floor(&self, _position: LogPosition) {}
 }

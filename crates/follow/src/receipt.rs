@@ -2,7 +2,7 @@
 //!
 //! A command is `applied` when all listed nodes that seem alive have applied it. It is `fenced`
 //! when no node that has not applied it can still serve what it covers. Gossip's opinion of who is
-//! alive never counts for `fenced` (R11).
+//! alive never counts for `fenced` (R11). With `stale-if-error`, that needs every member (R23).
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -71,7 +71,7 @@ fn has_come(node: &Follow, position: LogPosition, level: Level) -> bool {
     match level {
         Level::Committed => true,
         Level::Applied => behind(node, position).0.is_empty(),
-        Level::Fenced => node.fence.fenced() >= position,
+        Level::Fenced => node.fence.fenced() >= position && node.holdouts(position).is_empty(),
     }
 }
 
@@ -89,7 +89,11 @@ fn behind(node: &Follow, position: LogPosition) -> (Vec<NodeName>, Vec<NodeName>
 
 fn write(node: &Follow, position: LogPosition, began: Began) -> Progressed {
     let (mut pending, mut silent) = behind(node, position);
-    let fenced = node.fence.fenced() >= position;
+    let holdouts = node.holdouts(position);
+    let fenced = node.fence.fenced() >= position && holdouts.is_empty();
+    silent.extend(holdouts.into_iter().filter(|name| !pending.contains(name)));
+    silent.sort();
+    silent.dedup();
     let level = match (fenced, pending.is_empty()) {
         (true, _) => Level::Fenced,
         (false, true) => Level::Applied,

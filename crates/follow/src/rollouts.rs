@@ -12,7 +12,8 @@ use model::limits::SUBMIT;
 use model::limits::rollouts::REVIEW_INTERVAL;
 use model::rollout::{Comparison, Counts, Stage};
 use model::{DistributionName, Level, Region};
-use wire::rollouts::{GetRolloutCounts, StageCounts};
+use wire::query::QueryError;
+use wire::rollouts::{GetRolloutCounts, GetWholeCounts, StageCounts};
 
 use crate::Follow;
 use crate::nodes::{Nodes, Responses};
@@ -29,7 +30,7 @@ pub async fn supervise(node: &Follow, nodes: &dyn Nodes, date: impl Fn() -> u64)
             seen_since.clear();
             continue;
         }
-        let (responses, now) = (nodes.ask_all(&GetRolloutCounts).await, node.host.now());
+        let (responses, now) = (collect(nodes).await, node.host.now());
         let earlier = std::mem::take(&mut seen_since);
         for rollout in state.running_rollouts() {
             let (id, stage) = (rollout.id, rollout.stage);
@@ -44,6 +45,17 @@ pub async fn supervise(node: &Follow, nodes: &dyn Nodes, date: impl Fn() -> u64)
             _ = submit(node, command_id, command, Level::Committed, SUBMIT).await;
         }
     }
+}
+
+/// What each live node has counted.
+pub async fn collect(nodes: &dyn Nodes) -> Responses<Vec<StageCounts>> {
+    let ask = |node| async move {
+        match nodes.ask(&node, &GetWholeCounts).await {
+            Err(QueryError::Unsupported) => nodes.ask(&node, &GetRolloutCounts).await,
+            whole => whole.map(|all| all.into_iter().map(StageCounts::from).collect()),
+        }
+    };
+    nodes.for_each(ask).await
 }
 
 /// The counts of all edges in the present stage of `rollout`. Latencies are those of regions that

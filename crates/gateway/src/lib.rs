@@ -15,6 +15,7 @@ mod shutdown;
 mod handover;
 mod caller;
 mod terms;
+mod going_away;
 mod socket;
 mod proxy_header;
 mod tls;

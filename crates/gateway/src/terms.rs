@@ -3,16 +3,12 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Once};
-use std::task::Poll;
 use std::time::Duration;
 
 use futures_util::future::Either;
-use futures_util::{StreamExt, stream};
 use http::StatusCode;
 use model::{Host, Prefix, Subscriber, Viewer};
 use policy::TlsTerms;
-use ports::{Body, BodyError};
-use serve::Response;
 use tokio::task::AbortHandle;
 use tokio::time;
 use tokio_util::sync::CancellationToken;
@@ -23,7 +19,7 @@ use crate::limits::Limits;
 use crate::places::waiting::{self, ResponseFuture};
 use crate::refusal::Refusal;
 use crate::shutdown::Shutdown;
-use crate::target;
+use crate::{going_away, target};
 
 /// How viewers' connections are treated.
 #[derive(Clone, Debug, Default)]
@@ -127,7 +123,7 @@ impl Terms {
         let visit = Box::pin(async move {
             let response = visit.await;
             match response.status {
-                StatusCode::SWITCHING_PROTOCOLS => until(stopping, response),
+                StatusCode::SWITCHING_PROTOCOLS => going_away::close_when(stopping, response),
                 _ => response,
             }
         });
@@ -153,19 +149,6 @@ impl Terms {
         (request.viewer, request.scheme) = (arrival.viewer, arrival.scheme);
         Ok(())
     }
-}
-
-/// Breaks `response` off when the node is `stopping`, whether it waits for its body or its viewer.
-fn until(stopping: CancellationToken, response: Response) -> Response {
-    let Response { status, headers, body, delivery } = response;
-    let delivery = delivery.until(Box::pin(stopping.clone().cancelled_owned()));
-    let (mut stopped, mut rest) = (Box::pin(stopping.cancelled_owned()), body.into_stream());
-    let stream = stream::poll_fn(move |cx| match stopped.as_mut().poll(cx) {
-        Poll::Ready(()) => Poll::Ready(Some(Err(BodyError::Closed))),
-        Poll::Pending => rest.poll_next_unpin(cx),
-    });
-    let body = Body::Stream { stream: stream.boxed(), bytes: None };
-    Response { status, headers, body, delivery }
 }
 
 /// The tasks of one listener: awaited together, aborted together.

@@ -7,7 +7,7 @@ use model::redirect_list::{ListedRedirect, RedirectList};
 use model::resource::Document;
 use serde_json::Value;
 
-/// Characters of the longest value that is shown whole.
+/// Characters that are shown of a text with several lines, such as a certificate or code.
 const SHOWN_CHARS_MAX: usize = 100;
 
 const REDIRECTS_SHOWN_MAX: usize = 20;
@@ -85,8 +85,18 @@ fn compare(key: &str, old: Option<&Value>, new: Option<&Value>, lines: &mut Vec<
         (Some(Value::Object(_)), Some(name @ Value::String(_))) => {
             lines.push(format!("{key}: its own table -> {}", printed(name)));
         }
-        (None, Some(Value::Object(_))) => lines.push(format!("{key}: added")),
-        (Some(Value::Object(_)), None) => lines.push(format!("{key}: removed")),
+        (None, Some(Value::Array(new))) if new.iter().any(Value::is_object) => {
+            lists(key, &[], new, lines);
+        }
+        (Some(Value::Array(old)), None) if old.iter().any(Value::is_object) => {
+            lists(key, old, &[], lines);
+        }
+        (None, Some(Value::Object(_))) if !key.starts_with("rules[") => {
+            lines.push(format!("{key}: added"))
+        }
+        (Some(Value::Object(_)), None) if !key.starts_with("rules[") => {
+            lines.push(format!("{key}: removed"))
+        }
         (old, new) => {
             let [old, new] = [old, new].map(|value| value.map_or("not set".into(), printed));
             lines.push(format!("{key}: {old} -> {new}"));
@@ -102,6 +112,12 @@ fn lists(key: &str, old: &[Value], new: &[Value], lines: &mut Vec<String>) {
         };
         let parts = [("removed", beyond(old, new)), ("added", beyond(new, old))];
         let parts = parts.iter().filter(|(_, members)| !members.is_empty());
+        if old.iter().chain(new).any(Value::is_object) && parts.clone().count() > 0 {
+            for (word, tables) in parts {
+                lines.extend(tables.iter().map(|table| format!("{key}: {word} {table}")));
+            }
+            return;
+        }
         let parts = parts.map(|(word, members)| format!("{word} {}", members.join(", ")));
         let what = parts.collect::<Vec<_>>().join("; ");
         let what = if what.is_empty() { "in another order" } else { &what };
@@ -131,12 +147,29 @@ fn names(list: &[Value]) -> Option<Vec<String>> {
     list.iter().map(name).collect()
 }
 
+/// `value` as TOML, on one line.
 fn printed(value: &Value) -> String {
-    let whole = value.to_string();
-    match whole.char_indices().nth(SHOWN_CHARS_MAX) {
-        Some((end, _)) => format!("{}…", &whole[..end]),
-        None => whole,
+    match value {
+        Value::Array(members) => {
+            format!("[{}]", members.iter().map(printed).collect::<Vec<_>>().join(", "))
+        }
+        Value::Object(table) => {
+            let set = table.iter().filter(|(_, value)| !value.is_null());
+            let pairs = set.map(|(key, value)| format!("{} = {}", toml_key(key), printed(value)));
+            let pairs = pairs.collect::<Vec<_>>().join(", ");
+            if pairs.is_empty() { "{}".to_owned() } else { format!("{{ {pairs} }}") }
+        }
+        Value::String(text) if text.contains('\n') && text.chars().count() > SHOWN_CHARS_MAX => {
+            format!("{}…", Value::from(text.chars().take(SHOWN_CHARS_MAX).collect::<String>()))
+        }
+        // TOML reads JSON's strings, numbers and booleans.
+        _ => value.to_string(),
     }
+}
+
+fn toml_key(key: &str) -> String {
+    let is_bare = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-');
+    if !key.is_empty() && key.bytes().all(is_bare) { key.to_owned() } else { printed(&key.into()) }
 }
 
 #[cfg(test)]
@@ -199,5 +232,19 @@ mod tests {
         check(&both, &behaviors(&["/b", "/a"]), &[order]);
         let compressed = one.replace(" }", ", compress = true }");
         check(&one, &compressed, &["cache_behaviors[\"/b\"].compress: false -> true"]);
+    }
+
+    #[test]
+    fn rules_are_shown_whole_as_they_are_written() {
+        let long = format!("{{ when = {{ path = [\"/{}\"] }}, block = true }}", "a".repeat(200));
+        let bypass = "{ bypass_cache = true }";
+        let with = |rules: &str| format!("origin = \"http://a\"\nrules = [{rules}]");
+        let added = [&long, bypass].map(|rule| format!("rules: added {rule}"));
+        check(&with(""), &with(&format!("{long}, {bypass}")), &[&added[0], &added[1]]);
+        check(
+            &with(&format!("{long}, {bypass}")),
+            &with(bypass),
+            &[&format!("rules: removed {long}")],
+        );
     }
 }

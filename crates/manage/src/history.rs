@@ -1,11 +1,13 @@
 //! Lists and compares the versions of a resource, and writes an earlier one again.
 
+mod undo;
+
 use std::sync::Arc;
 
 use control::history::Revision;
 use control::{Change, Condition, Refusal, State};
 use model::Level;
-use model::resource::{Document, Key, Kind, Record};
+use model::resource::{Document, Key, Kind, Record, Version};
 
 use crate::difference;
 use crate::error::Error;
@@ -73,29 +75,8 @@ impl Session {
         let versions = self.versions(&state, key.clone())?;
         let current = versions.current();
         let target = to.map_or_else(|| versions.before(current), |number| versions.get(number))?;
-        if state.is_of_former_owner(&key, target.number) {
-            return Err(Error::Invalid(format!(
-                "to: version {} of the {key} belonged to another owner: choose a later one, or \
-                 delete the present {key} first",
-                target.number
-            )));
-        }
-        let document = parse(target)?.ok_or_else(|| {
-            let number = target.number;
-            Error::Invalid(format!("to: version {number} is a deletion: use `shoal delete`"))
-        })?;
-        let version = if_version.or_else(|| Some(state.resource(&key)?.version));
-        let condition = version.map_or(Condition::Absent, Condition::Version);
-        let change = Change::put(document).with_tags(Some(target.tags.clone())).only_if(condition);
-        // Clients of CloudFront's API expect a new ETag from every write.
-        let revision = state.record_of(&key).map_or(0, |record| record.revision + 1);
-        let record = target.record.as_deref().map(|it| Record { revision, ..it.clone() });
-        let is_same = state.record_of(&key) == target.record.as_deref();
-        let change = change.with_record(record.filter(|_| !is_same).map(Arc::new));
-        let options = match purge.is_empty() {
-            true => WriteOptions::of(query.wait())?,
-            false => WriteOptions::of_purge(query.wait(), Level::Fenced)?,
-        };
+        let change = write_again(&state, &key, target, if_version)?;
+        let options = write_options(&query, &purge)?;
         let (from, to, differences) = (current.number, target.number, compare(current, target)?);
         let result =
             self.apply(vec![(String::new(), change)], &purge, query.dry_run, &options).await?;
@@ -134,6 +115,41 @@ impl Versions {
             let (key, number) = (&self.key, later.number);
             Error::NoSuchVersion(format!("the history of the {key} has no version before {number}"))
         })
+    }
+}
+
+/// The change that makes `target` the current version, unless the resource changes meanwhile.
+fn write_again(
+    state: &State,
+    key: &Key,
+    target: &Revision,
+    if_version: Option<Version>,
+) -> Result<Change, Error> {
+    if state.is_of_former_owner(key, target.number) {
+        return Err(Error::Invalid(format!(
+            "to: version {} of the {key} belonged to another owner: choose a later one, or \
+                 delete the present {key} first",
+            target.number
+        )));
+    }
+    let document = parse(target)?.ok_or_else(|| {
+        let number = target.number;
+        Error::Invalid(format!("to: version {number} is a deletion: use `shoal delete`"))
+    })?;
+    let version = if_version.or_else(|| Some(state.resource(key)?.version));
+    let condition = version.map_or(Condition::Absent, Condition::Version);
+    let change = Change::put(document).with_tags(Some(target.tags.clone())).only_if(condition);
+    // Clients of CloudFront's API expect a new ETag from every write.
+    let revision = state.record_of(key).map_or(0, |record| record.revision + 1);
+    let record = target.record.as_deref().map(|it| Record { revision, ..it.clone() });
+    let is_same = state.record_of(key) == target.record.as_deref();
+    Ok(change.with_record(record.filter(|_| !is_same).map(Arc::new)))
+}
+
+fn write_options(query: &ChangeQuery, purge: &[String]) -> Result<WriteOptions, Error> {
+    match purge.is_empty() {
+        true => WriteOptions::of(query.wait()),
+        false => WriteOptions::of_purge(query.wait(), Level::Fenced),
     }
 }
 

@@ -209,6 +209,8 @@ pub(crate) fn of_changes(
 pub(crate) fn furthest(distribution: Option<&Distribution>) -> Level {
     match distribution.map(|known| known.purging.when_fenced) {
         Some(WhenFenced::StaleOk) => Level::Applied,
-        Some(WhenFenced::Revalidate | WhenFenced::Refuse) | None => Level::Fenced,
+        Some(WhenFenced::Revalidate | WhenFenced::Refuse | WhenFenced::StaleIfError) | None => {
+            Level::Fenced
+        }
     }
 }

@@ -2,12 +2,17 @@
 
 mod stages;
 
+use std::collections::BTreeMap;
+
 use control::rollouts::{Rollout, Step, Target, Verdict, judge};
 use control::{Command, Refusal, State};
 use follow::nodes::Responses;
+use model::resource::Key;
 use model::rollout::{HEADER, Plan, RolloutId, Stage};
-use model::{Right, Tier};
-use wire::rollouts::{GetRolloutCounts, StageCounts};
+use model::traffic::Rank;
+use model::{NodeName, Right, Tier};
+use wire::rollouts::StageCounts;
+use wire::timeline::GetUrls;
 
 use crate::candidates::Checked;
 use crate::error::Error;
@@ -19,12 +24,17 @@ use crate::view::{
 };
 use stages::Edge;
 
+/// The period in which the edge of a first stage should have had viewers of the changed sites.
+const RECENT_MINUTES: u32 = 5;
+/// The sites of one rollout whose viewers are looked up.
+const SITES_ASKED_MAX: usize = 8;
+
 impl Session {
     /// The rollouts of the caller's distributions, with the figures of those that run.
     pub async fn rollouts(&self) -> Rollouts {
         let state = self.log.state();
         let counts = match state.has_rollouts() {
-            true => self.nodes.ask_all(&GetRolloutCounts).await,
+            true => follow::rollouts::collect(&*self.nodes).await,
             false => Responses::new(),
         };
         let shown = self.visible_rollouts(&state).map(|it| self.show(&state, it, &counts));
@@ -40,7 +50,8 @@ impl Session {
         let (state, options) = (self.log.state(), WriteOptions::of(query)?);
         let Checked { batch, warnings, .. } = self.check_candidate(&state, candidate).await?;
         let keys: Vec<_> = batch.changes.iter().map(control::Change::key).collect();
-        let step = Step::Start { changes: batch.changes, plan: self.plan(plan)? };
+        let plan = self.plan(plan, &self.recent_requests(&state, &keys).await)?;
+        let step = Step::Start { changes: batch.changes, plan };
         let receipt = self.submit(Command::Rollout(step), &options).await?;
         let is_it = |it: &&Rollout| it.resources.iter().all(|key| keys.contains(key));
         let after = self.log.state();
@@ -100,13 +111,34 @@ impl Session {
         Ok(RolloutReceipt { rollout, warnings: Vec::new(), receipt })
     }
 
-    fn plan(&self, given: RolloutPlan) -> Result<Plan, Error> {
+    /// The recent requests at each edge that had any for the sites which use `changed`.
+    async fn recent_requests(&self, state: &State, changed: &[Key]) -> BTreeMap<NodeName, u64> {
+        let changed = changed.iter().cloned().collect();
+        let sites =
+            state.users_of(&changed).filter_map(|it| Some(it.as_distribution()?.name.clone()));
+        let sites: Vec<_> = sites.take(SITES_ASKED_MAX).collect();
+        let mut requests = BTreeMap::new();
+        for distribution in sites {
+            let query = GetUrls { distribution, minutes: RECENT_MINUTES, by: Rank::Requests };
+            for (edge, urls) in self.nodes.ask_all(&query).await {
+                for (_, count) in urls.unwrap_or_default() {
+                    *requests.entry(edge.clone()).or_default() += count;
+                }
+            }
+        }
+        requests
+    }
+
+    fn plan(&self, given: RolloutPlan, recent: &BTreeMap<NodeName, u64>) -> Result<Plan, Error> {
         let RolloutPlan { edges: first, header_first, manual, stage_seconds, .. } = given;
         let (state, facts) = (self.log.state(), self.process.facts());
         let edges = state.roster().filter(|member| member.tiers.contains(Tier::Edge));
         let edges = edges.filter_map(|member| {
             let (said, _) = facts.get(&member.name).filter(|(_, is_alive)| *is_alive)?;
-            let requests = said.served[Tier::Edge as usize].requests;
+            let requests = match recent.is_empty() {
+                true => said.served[Tier::Edge as usize].requests,
+                false => recent.get(&member.name).copied().unwrap_or(0),
+            };
             let is_draining = state.draining_since(&member.name).is_some();
             (!is_draining).then_some(Edge { member, requests })
         });

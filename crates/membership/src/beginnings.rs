@@ -1,13 +1,20 @@
-//! Beginnings: limits how many gossip exchanges chitchat begins in a large mesh.
+//! Beginnings: limits how many gossip exchanges chitchat begins.
+//!
+//! An exchange informs both sides, but in a small mesh each node would begin one with every peer in
+//! every round. So two nodes pause between their exchanges, whichever began the last one.
 //!
 //! Every exchange begins with a digest of all nodes and is answered by another, so the traffic of a
 //! round grows with the mesh. Above about eighty nodes, digests have a budget, and most exchanges
 //! are skipped: of a certain number in a row, a randomly chosen one takes place. So the pauses are
 //! even, and no peer is always skipped. News then takes longer to reach all nodes.
 
+use std::collections::BTreeMap;
 use std::collections::hash_map::RandomState;
 use std::hash::BuildHasher;
+use std::net::SocketAddr;
 use std::time::Duration;
+
+use tokio::time::Instant;
 
 /// Bytes of digests that one node may send per round to begin exchanges.
 const ROUND_BYTES: usize = 13 * 1024;
@@ -21,6 +28,31 @@ const CROWD: usize = 80;
 pub(crate) fn echo(nodes: usize, round: Duration) -> Duration {
     let times = nodes.div_ceil(CROWD).max(1);
     round * 5 * u32::try_from(times).unwrap_or(u32::MAX)
+}
+
+/// The peers with which an exchange has just begun.
+#[derive(Clone, Debug)]
+pub(crate) struct Recent {
+    pause: Duration,
+    peers: BTreeMap<SocketAddr, Instant>,
+}
+
+impl Recent {
+    /// For rounds of this length.
+    pub(crate) fn new(round: Duration) -> Recent {
+        Recent { pause: round * 5 / 4, peers: BTreeMap::new() }
+    }
+
+    /// Whether the pause with `peer` is over at `now`.
+    pub(crate) fn allows(&self, peer: SocketAddr, now: Instant) -> bool {
+        self.peers.get(&peer).is_none_or(|began| now - *began >= self.pause)
+    }
+
+    /// Notes that an exchange with `peer` begins at `now`.
+    pub(crate) fn note(&mut self, peer: SocketAddr, now: Instant) {
+        self.peers.retain(|_, began| now - *began < self.pause);
+        self.peers.insert(peer, now);
+    }
 }
 
 /// Counts the exchanges that one run of chitchat would begin.

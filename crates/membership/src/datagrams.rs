@@ -19,11 +19,13 @@ use tokio::sync::{Mutex, mpsc};
 use tokio::time::Instant;
 use tracing::{debug, warn};
 
-use crate::beginnings::Beginnings;
+use crate::beginnings::{Beginnings, Recent};
 use crate::digest::{self, DigestLimiter};
 
 /// The shortest time between two warnings of a full digest.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+/// Bytes of the last message of an exchange if it has no news: its header, and the end of blocks.
+const EMPTY_ACK_BYTES: usize = 5;
 
 /// Carries gossip to other nodes.
 pub trait Datagrams: Send + Sync {
@@ -45,6 +47,7 @@ pub(crate) struct DatagramSocket {
     datagrams: Arc<dyn Datagrams>,
     inbox: Arc<Mutex<mpsc::Receiver<Datagram>>>,
     beginnings: Beginnings,
+    recent: Recent,
     digest: DigestLimiter,
     warned_at: Option<Instant>,
 }
@@ -55,10 +58,15 @@ impl DatagramSocket {
         self.datagrams.address_of(member)
     }
 
-    /// A socket that sends through `datagrams` and receives from `inbox`.
-    pub(crate) fn new(datagrams: Arc<dyn Datagrams>, inbox: mpsc::Receiver<Datagram>) -> Self {
+    /// A socket that sends through `datagrams` and receives from `inbox`, for rounds of `round`.
+    pub(crate) fn new(
+        datagrams: Arc<dyn Datagrams>,
+        inbox: mpsc::Receiver<Datagram>,
+        round: Duration,
+    ) -> Self {
         let (inbox, (beginnings, digest)) = (Arc::new(Mutex::new(inbox)), Default::default());
-        DatagramSocket { datagrams, inbox, beginnings, digest, warned_at: None }
+        let recent = Recent::new(round);
+        DatagramSocket { datagrams, inbox, beginnings, recent, digest, warned_at: None }
     }
 
     /// Decodes a peer's message, without the runs for which this node's digest has no room.
@@ -88,11 +96,16 @@ impl Transport for DatagramSocket {
 impl Socket for DatagramSocket {
     async fn send(&mut self, to: SocketAddr, message: ChitchatMessage) -> anyhow::Result<()> {
         let begins = matches!(message, ChitchatMessage::Syn { .. });
+        let ends = matches!(message, ChitchatMessage::Ack { .. });
         let message = message.serialize_to_vec();
         if begins {
-            self.digest.note_own(&message, Instant::now());
-        }
-        if begins && !self.beginnings.begin(message.len()) {
+            let now = Instant::now();
+            self.digest.note_own(&message, now);
+            if !self.recent.allows(to, now) || !self.beginnings.begin(message.len()) {
+                return Ok(());
+            }
+            self.recent.note(to, now);
+        } else if ends && message.len() == EMPTY_ACK_BYTES {
             return Ok(());
         }
         if message.len() <= GOSSIP_BYTES_MAX {
@@ -108,7 +121,12 @@ impl Socket for DatagramSocket {
         loop {
             let (from, message) = inbox.recv().await.context("this node stops")?;
             match self.read(&message) {
-                Ok(message) => return Ok((from, message)),
+                Ok(message) => {
+                    if matches!(message, ChitchatMessage::Syn { .. }) {
+                        self.recent.note(from, Instant::now());
+                    }
+                    return Ok((from, message));
+                }
                 Err(malformed) => debug!(%from, %malformed, "gossip dropped"),
             }
         }

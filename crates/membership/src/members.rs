@@ -44,7 +44,7 @@ impl Gossip {
     pub fn start(options: Options, datagrams: Arc<dyn Datagrams>, replica: Arc<Replica>) -> Gossip {
         let name = options.name.clone();
         let (inbox, queue) = mpsc::channel(GOSSIP_QUEUED_MAX);
-        let socket = DatagramSocket::new(datagrams, queue);
+        let socket = DatagramSocket::new(datagrams, queue, options.interval);
         let (own, said) = watch::channel(Facts::default());
         let (hear, heard) = watch::channel(Arc::default());
         let (hear, began) = (Arc::new(hear), Instant::now());

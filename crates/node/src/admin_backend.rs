@@ -45,6 +45,8 @@ struct Backend {
     directory: Arc<Directory>,
     control: Arc<Control>,
     me: Member,
+    /// When it was first found to have caught up with the log.
+    caught_up_at: std::sync::OnceLock<model::Moment>,
 }
 
 /// The management layer of this node.
@@ -60,6 +62,7 @@ pub(crate) fn manager(
         directory: foundation.directory.clone(),
         control,
         me: foundation.me.clone(),
+        caught_up_at: std::sync::OnceLock::new(),
     });
     Manager::new(Ports {
         me: foundation.me.clone(),

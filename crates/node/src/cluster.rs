@@ -7,3 +7,4 @@ pub(crate) mod belonging;
 pub(crate) mod ways;
 pub(crate) mod news;
 pub(crate) mod leaving;
+pub(crate) mod hand_over;

@@ -3,6 +3,7 @@
 pub mod directory;
 pub mod member_file;
 pub mod shelf;
+mod floor;
 pub mod migration;
 pub mod lost_log;
 pub(crate) mod access_keys;

@@ -56,7 +56,7 @@ pub(super) async fn fetch(fetch: Fetch, mut sender: Sender) -> Result<OriginAnsw
         false => Duration::ZERO,
     };
     let is_stream = is_event_stream(&head.headers);
-    let lease = slot.for_body(is_stream).lease(link, keep);
+    let lease = slot.for_body(is_stream)?.lease(link, keep);
     answer(lease, sender, head, timeouts.for_body(wait, is_stream))
 }
 

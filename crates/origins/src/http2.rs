@@ -65,7 +65,7 @@ pub(super) async fn fetch(
         false => length(&head.headers),
     };
     let is_stream = is_event_stream(&head.headers);
-    let slot = slot.for_body(is_stream);
+    let slot = slot.for_body(is_stream)?;
     let wait = timeouts.for_body(wait, is_stream);
     let held = Held { lane, wait, seat, upload, _sending: sending, _slot: slot };
     let body = Body::Stream { stream: receive(incoming, held), bytes: body_bytes };

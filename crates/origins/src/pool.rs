@@ -192,12 +192,18 @@ pub(crate) struct Slot {
 }
 
 impl Slot {
-    /// The slot for the body of a response: one for event streams if it is one, and there is room.
-    pub(crate) fn for_body(mut self, is_stream: bool) -> Slot {
-        if is_stream && let Some(permit) = self.lane.streams.try_take(self.party) {
-            (self.permit, self.is_stream) = (permit, true);
+    /// The slot for the body of a response: one for event streams if it is one. If those are taken,
+    /// it may keep this one while more than half of its kind are free for pages.
+    pub(crate) fn for_body(mut self, is_stream: bool) -> Result<Slot, OriginError> {
+        if !is_stream {
+            return Ok(self);
         }
-        self
+        match self.lane.streams.try_take(self.party) {
+            Some(permit) => (self.permit, self.is_stream) = (permit, true),
+            None if self.lane.slots.free() > self.lane.connections_max / 2 => {}
+            None => return Err(OriginError::Overloaded),
+        }
+        Ok(self)
     }
 
     /// Uses `link` with this right, and keeps it afterwards for as long as `keep`.

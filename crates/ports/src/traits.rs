@@ -278,6 +278,11 @@ pub trait Ledger: Send + Sync {
         tags: Option<&Tags>,
         timeout: Duration,
     ) -> Option<BoxFuture<'static, bool>>;
+    /// Whether `state` has every purge that this node has acknowledged, so that copies may be served
+    /// by it under `when_fenced = "stale-if-error"` (R23).
+    fn may_serve_unproven(&self, _state: &State) -> bool {
+        false
+    }
     /// Puts into the log that the shields of `region` ask the origins at `server`.
     fn place_shields(&self, _server: String, _region: Region) -> BoxFuture<'static, ()> {
         Box::pin(std::future::ready(()))

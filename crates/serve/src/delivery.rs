@@ -27,7 +27,7 @@ pub trait Recorder: Send + Sync {
     fn world(&self) -> &World;
 
     /// Records the complete account.
-    fn record(&self, account: Box<Account>) {
+    fn record(self: Arc<Self>, account: Box<Account>) {
         self.world().journal.record(account);
     }
 }

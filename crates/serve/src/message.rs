@@ -6,11 +6,13 @@ use std::sync::Arc;
 
 use http::{HeaderMap, HeaderValue, Method, StatusCode, Version};
 use model::fields::{Common, Patched};
+use model::rule::BandwidthLimit;
 use model::{RequestHeaders, Viewer};
 use policy::Scheme;
 use ports::{Body, BodyStream, Channel, Handshake, Interim};
 
 use crate::delivery::Delivery;
+use crate::world::World;
 
 /// A viewer's request as it arrived.
 pub struct Request {
@@ -56,6 +58,13 @@ impl Response {
     /// A response that no purge can stop.
     pub fn new(status: StatusCode, headers: HeaderMap, body: Body) -> Response {
         Response { status, headers: headers.into(), body, delivery: Delivery::default() }
+    }
+
+    /// Limits the speed of its body.
+    pub fn throttle(&mut self, world: &Arc<World>, limit: BandwidthLimit) {
+        if self.status != StatusCode::SWITCHING_PROTOCOLS {
+            self.delivery.throttle(&mut self.body, world, limit);
+        }
     }
 }
 

@@ -67,8 +67,8 @@ pub async fn fetch(
 
 /// The copy that may be served since the origin has failed (RFC 5861 §4).
 pub fn stale(world: &World, request: &CacheRequest, account: &mut Account) -> Option<Obtained> {
-    let found = lookup::find(world, request);
-    let is_allowed = found.facts(world.host.now()).is_some_and(caching::may_serve_on_error);
+    let mut found = lookup::find(world, request);
+    let is_allowed = found.survives_failure(world, request);
     is_allowed.then(|| Obtained(Representation::found(found, world, account, Verdict::Stale)))
 }
 

@@ -209,6 +209,7 @@ impl Said {
             (Profile::Orders, "--profile orders"),
             (Profile::Outages, "--profile outages"),
             (Profile::Keys, "--profile keys"),
+            (Profile::StaleIfError, "--profile stale-if-error"),
             (Profile::Moves, "--profile moves"),
         ] {
             if level == Level::L1 && profiles.contains(&profile) {

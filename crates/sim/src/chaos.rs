@@ -4,6 +4,7 @@
 //! Faults end when the viewers stop. Then everything is repaired, so that the final state can be
 //! checked.
 
+mod holdouts;
 mod moves;
 mod recovery;
 mod restarts;
@@ -42,6 +43,7 @@ pub(crate) async fn reign(stage: Arc<Stage>, mut dice: Dice, until: Duration) {
             let until = stage.setting.now() + crate::limits::PARTITIONED;
             return strikes(stage.clone(), dice, until, (2_000..=12_000, partition)).await;
         }
+        Profile::StaleIfError => return holdouts::reign(&stage, &mut dice, until).await,
         Profile::Restarts => return restarts::reign(&stage, &mut dice, until).await,
         Profile::Ordinary
         | Profile::Outages

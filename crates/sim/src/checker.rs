@@ -25,6 +25,7 @@ pub(crate) mod tokens;
 pub(crate) mod conditions;
 pub(crate) mod rate_limit;
 pub(crate) mod one_version;
+pub(crate) mod stale_if_error;
 mod places;
 
 use std::fmt;
@@ -88,11 +89,13 @@ pub enum Promise {
     RateLimit,
     /// During rollouts, no answer mixes two versions of a distribution.
     OneVersion,
+    /// With `stale-if-error`, no node serves what a fenced purge covers, however long it is alone.
+    StaleIfError,
 }
 
 impl Promise {
     /// All promises.
-    pub const ALL: [Promise; 24] = [
+    pub const ALL: [Promise; 25] = [
         Promise::Fenced,
         Promise::Stops,
         Promise::Monotonic,
@@ -117,6 +120,7 @@ impl Promise {
         Promise::Conditions,
         Promise::RateLimit,
         Promise::OneVersion,
+        Promise::StaleIfError,
     ];
 
     /// The checker's name.
@@ -146,6 +150,7 @@ impl Promise {
             Promise::Conditions => "conditions",
             Promise::RateLimit => "rate_limit",
             Promise::OneVersion => "one_version",
+            Promise::StaleIfError => "stale_if_error",
         }
     }
 
@@ -175,6 +180,7 @@ impl Promise {
             Promise::Conditions => conditions::check(case),
             Promise::RateLimit => rate_limit::check(case),
             Promise::OneVersion => one_version::check(case),
+            Promise::StaleIfError => stale_if_error::check(case),
         }
     }
 }

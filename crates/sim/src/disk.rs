@@ -17,6 +17,7 @@ pub(crate) struct Disk(Mutex<Content>);
 struct Content {
     snapshot: Option<(LogPosition, Bytes)>,
     entries: Vec<Bytes>,
+    floor: Option<LogPosition>,
 }
 
 impl Content {
@@ -77,7 +78,17 @@ impl Shelf for Disk {
     }
 
     fn replace(&self, position: LogPosition, snapshot: Bytes) {
-        *self.lock() = Content { snapshot: Some((position, snapshot)), entries: Vec::new() };
+        let mut content = self.lock();
+        content.snapshot = Some((position, snapshot));
+        content.entries.clear();
+    }
+
+    fn floor(&self) -> Option<LogPosition> {
+        self.lock().floor
+    }
+
+    fn raise_floor(&self, position: LogPosition) {
+        self.lock().floor = Some(position);
     }
 }
 

@@ -248,6 +248,21 @@ pub(crate) struct Use {
     pub(crate) revoked_at: Option<Duration>,
 }
 
+/// A purge of the site with `stale-if-error`.
+pub(crate) struct StrictPurge {
+    pub(crate) called: Duration,
+    pub(crate) fenced: crate::operators::Answered,
+}
+
+/// A response of that site.
+pub(crate) struct Sighting {
+    /// The time of the request.
+    pub(crate) at: Duration,
+    pub(crate) node: usize,
+    /// When the origin made it.
+    pub(crate) made: Duration,
+}
+
 /// Everything that the checkers read.
 #[derive(Default)]
 pub(crate) struct Records {
@@ -285,6 +300,9 @@ pub(crate) struct Records {
     pub(crate) steps: Vec<Step>,
     /// Signatures that nodes have accepted.
     pub(crate) uses: Vec<Use>,
+    /// The purges and responses of the site with `stale-if-error`.
+    pub(crate) strict_purges: Vec<StrictPurge>,
+    pub(crate) sightings: Vec<Sighting>,
     /// Requests under a rate limit.
     pub(crate) limited: Vec<limited::Limited>,
     /// The site that rollouts change.

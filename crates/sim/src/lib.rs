@@ -29,6 +29,7 @@ mod viewers;
 mod operators;
 mod orders;
 mod keys;
+mod stale_if_error;
 mod sites;
 mod writes;
 mod management;
@@ -203,6 +204,10 @@ async fn play(stage: Arc<Stage>, mut dice: Dice) {
     let (work, last) = (dice.fork(), dice.fork());
     if stage.setting.scenario.profile == Profile::Keys {
         stage.setting.clock.spawn(Owner::WORLD, keys::work(stage.clone(), dice.fork(), until));
+    }
+    if stage.setting.scenario.profile == Profile::StaleIfError {
+        let viewers = stale_if_error::work(stage.clone(), dice.fork(), until);
+        stage.setting.clock.spawn(Owner::WORLD, viewers);
     }
     if stage.setting.scenario.profile == Profile::Sites {
         stage.setting.clock.spawn(Owner::WORLD, sites::work(stage.clone(), dice.fork(), until));

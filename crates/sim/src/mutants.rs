@@ -127,6 +127,8 @@ pub enum Mutant {
     LostRefusals,
     /// An edge reports each request to that owner twice.
     DoubleCounts,
+    /// With `stale-if-error`, a node serves by a log that a crash has left behind its promises.
+    NoFloor,
 }
 
 /// The description of a mutant.
@@ -150,7 +152,7 @@ const fn about(
 
 impl Mutant {
     /// All mutants.
-    pub const ALL: [Mutant; 50] = [
+    pub const ALL: [Mutant; 51] = [
         Mutant::EarlyAnswer,
         Mutant::Restamp,
         Mutant::JoinAny,
@@ -201,6 +203,7 @@ impl Mutant {
         Mutant::OverwrittenUrl,
         Mutant::LostRefusals,
         Mutant::DoubleCounts,
+        Mutant::NoFloor,
     ];
 
     const fn about(self) -> About {
@@ -267,6 +270,9 @@ impl Mutant {
             }
             Mutant::LostRefusals => about("lost-refusals", "", Promise::RateLimit, (L0, Limits)),
             Mutant::DoubleCounts => about("double-counts", "", Promise::RateLimit, (L0, Limits)),
+            Mutant::NoFloor => {
+                about("no-floor", "R23", Promise::StaleIfError, (L0, Profile::StaleIfError))
+            }
             Mutant::Versionless => about("versionless", "", Promise::OneVersion, (L0, Rollouts)),
             Mutant::OverwrittenUrl => {
                 about("overwritten-url", "R16", Promise::Fenced, (L0, Rollouts))

@@ -100,7 +100,10 @@ pub(crate) fn founding(scenario: &Scenario) -> Vec<Bytes> {
     let edges = scenario.edges().map(|node| scenario.members[node].clone()).collect::<Vec<_>>();
     let ordering = if orders { orders::founding(&edges) } else { Vec::new() };
     let keys = (scenario.profile == Profile::Keys).then(keys::founding);
-    let commands = commands.chain(sites.map(Command::PutDistribution)).chain(ordering).chain(keys);
+    let news = (scenario.profile == Profile::StaleIfError)
+        .then(|| crate::stale_if_error::put(model::WhenFenced::StaleIfError));
+    let commands = commands.chain(sites.map(Command::PutDistribution));
+    let commands = commands.chain(ordering).chain(keys).chain(news);
     let envelopes = (1..)
         .zip(commands)
         .map(|(id, command)| codec::encode(&Envelope::new(CommandId(id), command)));
@@ -128,6 +131,7 @@ async fn settle(stage: &Arc<Stage>, node: usize, command: Command) {
 }
 
 /// The answer to a purge.
+#[derive(Clone)]
 pub(crate) struct Answered(Arc<Mutex<Option<Duration>>>);
 
 impl Answered {

@@ -224,6 +224,12 @@ impl ports::Origins for Road {
         let (origin, node) = (self.origin.clone(), self.node);
         if request.host.host.as_str() == staged::HOST {
             return staged::answer(origin, node, to.domain_name.clone()).boxed();
+        } else if request.host.host.as_str() == crate::stale_if_error::HOST {
+            return async move {
+                origin.setting.clock.sleep(origin.distance(node)).await;
+                crate::stale_if_error::answer(origin.setting.now())
+            }
+            .boxed();
         } else if request.method == Method::POST {
             let way = origin.distance(node);
             return writes::answer(origin, request, way).map(Ok).boxed();

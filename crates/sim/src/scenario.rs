@@ -145,6 +145,7 @@ impl Scenario {
             | Profile::Addresses
             | Profile::Management
             | Profile::Rollouts
+            | Profile::StaleIfError
             | Profile::Keys => Stumbles { refused: 1, cut: 3 },
             Profile::Heavy => Stumbles { refused: 3, cut: 8 },
         };
@@ -158,7 +159,7 @@ impl Scenario {
             Level::L1 => *dice.pick(&[1_000, 2_000, 3_000, 5_000]),
         };
         let (open_for, rest) = match (level, profile) {
-            (_, Profile::Limits | Profile::Rollouts) => (220, 40),
+            (_, Profile::Limits | Profile::Rollouts | Profile::StaleIfError) => (220, 40),
             (Level::L0, _) => (860, 40),
             (Level::L1, Profile::Recovery) => (90, 20),
             (Level::L1, Profile::Damage | Profile::Addresses) => (135, 20),
@@ -173,7 +174,9 @@ impl Scenario {
             places: members.iter().map(place).collect(),
             members,
             delays: delays(dice),
-            caches: match dice.chance(50) && profile != Profile::Comeback {
+            caches: match dice.chance(50)
+                && !matches!(profile, Profile::Comeback | Profile::StaleIfError)
+            {
                 true => Caches::Cold,
                 false => Caches::Warm,
             },
@@ -297,6 +300,7 @@ fn rate(profile: Profile, dice: &mut Dice) -> f64 {
         | Profile::Damage
         | Profile::Addresses
         | Profile::Management
+        | Profile::StaleIfError
         | Profile::Keys => dice.within(900..=1_100) as f64 / 1_000.0,
     }
 }

@@ -146,6 +146,12 @@ impl Authority {
         Ok(identity.name)
     }
 
+    /// Whether its own certificate is valid at `now`.
+    pub fn is_valid_at(&self, now: std::time::SystemTime) -> bool {
+        let der = CertificateDer::from_pem_slice(self.certificate_pem.as_bytes());
+        der.is_ok_and(|der| crate::credentials::check_dates(Path::new(""), &der, now).is_ok())
+    }
+
     /// Its certificate, in PEM.
     pub fn certificate(&self) -> &str {
         &self.certificate_pem

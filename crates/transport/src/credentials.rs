@@ -253,7 +253,7 @@ fn certificates(file: &Path, pem: &str) -> Result<Vec<CertificateDer<'static>>, 
     })
 }
 
-fn check_dates(file: &Path, leaf: &[u8], now: SystemTime) -> Result<(), TransportError> {
+pub(crate) fn check_dates(file: &Path, leaf: &[u8], now: SystemTime) -> Result<(), TransportError> {
     let (_, certificate) = X509Certificate::from_der(leaf).map_err(|_| {
         let source = Invalid::new("certificate", "", "X.509 in DER");
         TransportError::Identity { file: file.into(), source }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use model::evidence::Room;
 use model::limits::{COMMAND_BYTES_MAX, FRAME_BYTES_MAX};
 use model::rehearsal::{Findings, RehearsalId, RehearsedSample};
-use model::rollout::{Comparison, RolloutId};
+use model::rollout::{Comparison, Endings, RolloutId};
 use model::{DistributionName, LogPosition};
 use serde::{Deserialize, Serialize};
 
@@ -25,6 +25,29 @@ const SLOW: Limits = LIMITS.with_timeout(Duration::from_secs(8));
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct GetRolloutCounts;
 query!("rollouts.counts", GetRolloutCounts => Vec<StageCounts>, LIMITS);
+
+/// The same with how the requests ended, since protocol 5.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct GetWholeCounts;
+query!("rollouts.whole_counts", GetWholeCounts => Vec<WholeCounts>, LIMITS);
+
+/// [`StageCounts`], and what their encoding leaves out: the current version's, and the candidate's.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct WholeCounts(StageCounts, [Endings; 2]);
+
+impl From<StageCounts> for WholeCounts {
+    fn from(counts: StageCounts) -> WholeCounts {
+        let endings = [counts.comparison.current.endings, counts.comparison.candidate.endings];
+        WholeCounts(counts, endings)
+    }
+}
+
+impl From<WholeCounts> for StageCounts {
+    fn from(WholeCounts(mut counts, endings): WholeCounts) -> StageCounts {
+        [counts.comparison.current.endings, counts.comparison.candidate.endings] = endings;
+        counts
+    }
+}
 
 /// The counts of one distribution at one edge.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,10 +1,14 @@
-"""Ten mistakes that a rehearsal names, of which a rollout undoes six, and ten harmless changes."""
+"""Thirteen mistakes that a rehearsal names or a rollout undoes, and ten harmless changes."""
 
+import contextlib
+import http.client
 import itertools
+import threading
 import time
 
 from mesh import EDGES, REHEARSAL_FAILED, ROLLED_BACK, SECRET, Request, wait
 from origin import Origin
+from scripted_origin import Reply
 
 PUBLIC_KEY = """\
 -----BEGIN PUBLIC KEY-----
@@ -14,6 +18,7 @@ z41VFelcQSer3zBwWqR5wPA+xrLMoag50qaT4mDCl4ssuitjICByBketKA==
 """
 SESSION_IN_KEY = {"cache_policy": {"cookies": {"whitelist": ["session"]}}}
 NO_QUERY_IN_KEY = {"cache_policy": {"query_strings": "none"}}
+BROKEN = (OSError, http.client.HTTPException)
 CLICKS = itertools.count()
 
 
@@ -133,6 +138,57 @@ def slow_origin(site):
     return named_and_undone(site, change, lambda: requests, "other-origin", "latency")
 
 
+def origin_that(site, script):
+    """A change to an origin that answers by `script`."""
+    origin = site.enter_context(Origin("faulty"))
+    origin.script = script
+    return site.change(origin=origin.settings)
+
+
+def origin_redirects_to_itself(site):
+    site.create()
+    change = origin_that(site, lambda it: Reply(301, {"Location": it.target}))
+    return undone(site, change, lambda: browse(site), "redirects")
+
+
+def undone_for_impatient_viewers(site, script):
+    """Requires a rollout to end for requests that break off, or that get no answer in 0.2 s."""
+    site.create()
+    change = origin_that(site, script)
+    stop = threading.Event()
+
+    def visit(address):
+        while not stop.wait(0.15):
+            connection = http.client.HTTPConnection(address, timeout=0.2 if hangs(address) else 10)
+            with contextlib.closing(connection), contextlib.suppress(*BROKEN):
+                connection.request("GET", "/api/items", headers={"Host": site.host})
+                connection.getresponse().read()
+
+    def hangs(address):
+        return address == site.mesh.edges[site.edges[0]]
+
+    viewers = [threading.Thread(target=visit, args=[it]) for it in site.mesh.edges.values()]
+    try:
+        for viewer in viewers:
+            viewer.start()
+        site.roll_out(change, "--edges", site.edges[0])
+        end = site.rollout_end(ROLLED_BACK)
+    finally:
+        stop.set()
+        for viewer in viewers:
+            viewer.join()
+    assert end["stage"] == 1 and end["reason"].startswith(f"{site.name}: incomplete"), end
+    return f"undone{end['reason'].removeprefix(site.name)}"
+
+
+def origin_hangs(site):
+    return undone_for_impatient_viewers(site, lambda _: time.sleep(10) or Reply())
+
+
+def downloads_break_off(site):
+    return undone_for_impatient_viewers(site, lambda _: Reply(body=b"x" * 200_000, cut_at=100_000))
+
+
 def passes(site, change):
     """Requires a change to pass its rehearsal, and to be promoted after both stages."""
     site.send(browse(site))
@@ -187,6 +243,9 @@ CHECKS = {
     "mistake.session-cookie-dropped": session_cookie_dropped,
     "mistake.signing-removed": signing_removed,
     "mistake.redirect-loop": redirect_loop,
+    "mistake.origin-redirects-to-itself": origin_redirects_to_itself,
+    "mistake.origin-hangs": origin_hangs,
+    "mistake.downloads-break-off": downloads_break_off,
     "mistake.private-pages-cached": private_pages_cached,
     "harmless.function": harmless_function,
     "harmless.response-header": harmless(default={"response_headers_policy": HSTS}),

@@ -2,7 +2,8 @@
 
 use axum::Json;
 use manage::view::{
-    Audit, AuditQuery, ChangeQuery, Difference, DifferenceQuery, History, Rollback, RollbackRequest,
+    Audit, AuditQuery, ChangeQuery, Difference, DifferenceQuery, History, Rollback,
+    RollbackRequest, Undo, UndoRequest,
 };
 use model::resource::Kind;
 
@@ -12,7 +13,7 @@ use crate::extract::{Asked, Authorized, Given, Keyed, Reply};
 use crate::routes::{Routes, routes};
 
 pub(super) fn routes() -> Routes {
-    routes!(read_history, read_difference, roll_back, read_audit)
+    routes!(read_history, read_difference, roll_back, roll_back_last_change, read_audit)
 }
 
 /// The versions of a resource
@@ -77,6 +78,26 @@ async fn roll_back(
     Given(request): Given<RollbackRequest>,
 ) -> Reply<Rollback> {
     Ok(Json(session.rollback(key, request, query).await.map_err(conditional)?))
+}
+
+/// Undo the last change
+///
+/// What it wrote or deleted returns to its earlier version, and what it created is deleted, in one
+/// step. Functions, stores, certificates and tokens stay as they are.
+#[utoipa::path(
+    post,
+    path = "/v1/rollback",
+    tag = "history",
+    params(ChangeQuery),
+    request_body = UndoRequest,
+    responses((status = 200, description = "Undone, or only checked", body = Undo), WriteProblems)
+)]
+async fn roll_back_last_change(
+    session: Authorized,
+    Asked(query): Asked<ChangeQuery>,
+    Given(request): Given<UndoRequest>,
+) -> Reply<Undo> {
+    Ok(Json(session.undo(request, query).await.map_err(conditional)?))
 }
 
 /// The audit trail

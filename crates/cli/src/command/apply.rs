@@ -139,6 +139,9 @@ async fn apply(
     definitions.retain(|one| defined.documents.get(&one.key()) != Some(one));
     let differs = |one: &Distribution| known.get(&one.name).is_none_or(|known| **known != *one);
     let distributions: Vec<_> = sites.into_iter().filter(differs).collect();
+    if !globals.json {
+        note_stale_if_error(&distributions);
+    }
     if writer.earlier(identity).await?.is_some() {
         report.leave_unchanged();
         if !purge.is_empty() {
@@ -171,6 +174,22 @@ async fn apply(
         terminal::output::note("no distribution changes, so nothing is purged");
     }
     Ok(report)
+}
+
+/// Points to `when_fenced` if a site that changes wants its copies served while the origin fails.
+fn note_stale_if_error(sites: &[Distribution]) {
+    let is_affected = |site: &&Distribution| {
+        site.purging.when_fenced == model::WhenFenced::Revalidate
+            && site.behaviors().any(|(_, it)| it.cache_policy.stale_if_error_seconds > 0)
+    };
+    if let Some(site) = sites.iter().find(is_affected) {
+        terminal::output::note(format!(
+            "{}: stale_if_error_seconds only holds while the mesh has a quorum. To serve copies \
+             without one too, set purging.when_fenced = \"stale-if-error\"; purges then wait for \
+             stopped nodes",
+            site.name
+        ));
+    }
 }
 
 /// Prints the result of `--check`.

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use http::Method;
-use manage::view::{Difference, History, Rollback, RollbackRequest};
+use manage::view::{Difference, History, Rollback, RollbackRequest, Undo, UndoRequest};
 use model::resource::{Key, Kind};
 use terminal::output::inline;
 use terminal::table::{Fit, Table};
 
-use crate::client::{Change, Globals, Retry};
+use crate::client::{Change, Globals, LARGE_TIMEOUT, Retry, Written};
 use crate::command::rollout::Shown;
 use crate::command::{warnings, when};
 
@@ -34,13 +34,17 @@ pub(crate) struct DiffArguments {
     to: Option<u64>,
 }
 
-/// Write an earlier version of a resource again, also of a deleted one.
+/// Undo the last change, such as a whole `apply`, or write an earlier version of one resource again.
 #[derive(clap::Args)]
 pub(crate) struct RollbackArguments {
-    #[command(flatten)]
-    resource: Resource,
+    /// The kind of resource, such as distribution, cache-policy or function. Without it, everything
+    /// is undone that the last change wrote, created or deleted.
+    #[arg(requires = "name")]
+    kind: Option<Kind>,
+    /// Its name; `default` for acme and mesh-settings.
+    name: Option<String>,
     /// The version, as `shoal history` shows it. By default, the one before the current one.
-    #[arg(long, value_name = "VERSION")]
+    #[arg(long, value_name = "VERSION", requires = "name")]
     to: Option<u64>,
     /// Purge everything, or this path, in the same step; may be repeated.
     #[arg(long, value_name = "PATH", num_args = 0..=1, default_missing_value = "/*")]
@@ -90,7 +94,7 @@ pub(crate) async fn diff(arguments: DiffArguments, globals: &Globals) -> anyhow:
     let target = format!("{path}/difference?{}", query.join("&"));
     let found: Difference = globals.admin.get(&target, DEADLINE).await?;
     globals.show(&found, || {
-        format!("{key}, version {} -> {}\n{}", found.from, found.to, lines(&found))
+        format!("{key}, version {} -> {}\n{}", found.from, found.to, lines(&found.differences))
     })
 }
 
@@ -99,41 +103,80 @@ pub(crate) async fn rollback(
     arguments: RollbackArguments,
     globals: &Globals,
 ) -> anyhow::Result<()> {
-    let RollbackArguments { resource, to, purge, dry_run, retry } = arguments;
-    let (key, path) = resource.parse()?;
-    let (target, request) =
-        (format!("{path}/rollback"), RollbackRequest { to, purge, if_version: None });
-    let answer = if dry_run {
-        globals.admin.post(&format!("{target}?dry_run=true"), &request, DEADLINE).await?
-    } else {
-        let change = Change::new(Method::POST, &target).json(&request)?;
-        let mut writer = retry.writer(&globals.admin);
-        let written = match request.purge.is_empty() {
-            true => writer.send(&change).await?,
-            false => writer.send_fenced(&change, "serve old content").await?,
-        };
-        if written.is_earlier {
-            return globals.show(&written.answer, || format!("{key} rolled back\n"));
-        }
-        written.answer
+    let Some((kind, name)) = arguments.kind.zip(arguments.name.clone()) else {
+        return undo(&arguments, globals).await;
     };
-    let Rollback { difference, result } = serde_json::from_value(answer.clone())?;
+    let (key, path) = Resource { kind, name }.parse()?;
+    let request =
+        RollbackRequest { to: arguments.to, purge: arguments.purge.clone(), if_version: None };
+    let written = send(&format!("{path}/rollback"), &request, &arguments, globals).await?;
+    if written.is_earlier {
+        return globals.show(&written.answer, || format!("{key} rolled back\n"));
+    }
+    let Rollback { difference, result } = serde_json::from_value(written.answer.clone())?;
+    let Difference { from, to, differences } = difference;
+    let what = format!("{key} {} from version {from} to {to}\n", verb(&arguments));
+    report(&written, what + &lines(&differences), &result, globals)
+}
+
+async fn undo(arguments: &RollbackArguments, globals: &Globals) -> anyhow::Result<()> {
+    let request = UndoRequest { purge: arguments.purge.clone() };
+    let written = send("/v1/rollback", &request, arguments, globals).await?;
+    if written.is_earlier {
+        return globals.show(&written.answer, || "the change was rolled back\n");
+    }
+    let Undo { time, author, resources, result } = serde_json::from_value(written.answer.clone())?;
+    let by = author.map(|author| format!(" by {}", inline(&author))).unwrap_or_default();
+    let date = when::date(Duration::from_secs(time));
+    let mut text = format!("the change of {date} UTC{by} {}\n", verb(arguments));
+    for one in resources {
+        text += &format!("{} {}\n{}", one.kind.noun(), one.name, lines(&one.differences));
+    }
+    report(&written, text, &result, globals)
+}
+
+fn verb(arguments: &RollbackArguments) -> &'static str {
+    if arguments.dry_run { "would be rolled back" } else { "rolled back" }
+}
+
+/// Sends a rollback, or has it checked in a dry run.
+async fn send(
+    target: &str,
+    request: &impl serde::Serialize,
+    arguments: &RollbackArguments,
+    globals: &Globals,
+) -> anyhow::Result<Written> {
+    if arguments.dry_run {
+        let target = format!("{target}?dry_run=true");
+        let answer = globals.admin.post(&target, request, LARGE_TIMEOUT).await?;
+        return Ok(Written { answer, is_earlier: false });
+    }
+    let change = Change::new(Method::POST, target).json(request)?;
+    let mut writer = arguments.retry.writer(&globals.admin);
+    match arguments.purge.is_empty() {
+        true => writer.send(&change).await,
+        false => writer.send_fenced(&change, "serve old content").await,
+    }
+}
+
+fn report(
+    written: &Written,
+    mut text: String,
+    result: &manage::view::ResourcesReceipt,
+    globals: &Globals,
+) -> anyhow::Result<()> {
     if !globals.json {
         warnings::print(&result.warnings);
     }
-    globals.show(&answer, || {
-        let (from, to) = (difference.from, difference.to);
-        let mut text =
-            format!("{key} rolled back from version {from} to {to}\n{}", lines(&difference));
-        text.extend(result.purged.iter().map(|name| format!("distribution {name} purged\n")));
-        text + if dry_run { "dry run: nothing was written\n" } else { "" }
-    })
+    text.extend(result.purged.iter().map(|name| format!("distribution {name} purged\n")));
+    let end = if result.receipt.is_none() { "dry run: nothing was written\n" } else { "" };
+    globals.show(&written.answer, || text + end)
 }
 
-fn lines(difference: &Difference) -> String {
-    match difference.differences.is_empty() {
+fn lines(differences: &[String]) -> String {
+    match differences.is_empty() {
         true => "  no difference\n".to_owned(),
-        false => difference.differences.iter().map(|it| format!("  {}\n", inline(it))).collect(),
+        false => differences.iter().map(|it| format!("  {}\n", inline(it))).collect(),
     }
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::ensure;
 use clap::builder::RangedU64ValueParser;
 use http::Method;
-use manage::view::{Distributions, Invite, InviteRequest};
+use manage::view::{Distributions, Invite, InviteRequest, Status};
 use model::{Distribution, NodeName, Region, Tiers};
 
 use crate::client::{Change, Globals, Retry};
@@ -66,7 +66,19 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     {
         distributions.iter().filter_map(|site| stranded(site)).for_each(output::note);
     }
+    if let Ok(status) = globals.admin.get("/v1/status", DEADLINE).await {
+        single_voter(&status, &invite, tiers).into_iter().for_each(output::note);
+    }
     Ok(())
+}
+
+/// Says so if the mesh will have one voter even with the invited node.
+fn single_voter(status: &Status, invite: &Invite, tiers: Option<Tiers>) -> Option<String> {
+    let others = status.nodes.iter().filter(|node| node.name != invite.name.as_str());
+    let able = others.filter(|node| node.tiers != ["edge"]).count();
+    let able = able + usize::from(tiers.is_none_or(Tiers::may_vote));
+    let voter = status.leader.as_ref().filter(|_| able < 3)?;
+    Some(format!("Only one node will vote: {}", Status::single_voter_warning(voter)))
 }
 
 /// Says so if a site's origin is an address that means another machine on every node.

@@ -122,7 +122,7 @@ async fn open(data_dir: &Path, replica: &Arc<Replica>) -> anyhow::Result<(Instan
     })?;
     migration::ensure_done(data_dir).await?;
     let remains = Remains::open(&raft, Arc::new(Applied(replica.clone()))).await?;
-    drop(Shelf::open(remains.journal(), replica).await?);
+    drop(Shelf::open(&raft, remains.journal(), replica).await?);
     ensure!(
         !replica.is_halted(),
         "{place}: the log has an entry that this version cannot read: use the newer one"

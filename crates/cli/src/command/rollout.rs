@@ -207,6 +207,8 @@ impl Display for Shown<'_> {
             "REQUESTS",
             "5XX",
             "4XX",
+            "3XX",
+            "INCOMPLETE",
             "FUNCTION FAILURES",
             "MISSES",
             "P95",
@@ -220,7 +222,7 @@ impl Display for Shown<'_> {
     }
 }
 
-fn row(name: &str, version: &str, figures: &VersionFigures) -> [String; 8] {
+fn row(name: &str, version: &str, figures: &VersionFigures) -> [String; 10] {
     let VersionFigures { requests, errors, refusals, function_failures, .. } = *figures;
     let percent = |part: u64, all: u64| match all {
         0 => "-".to_owned(),
@@ -232,6 +234,8 @@ fn row(name: &str, version: &str, figures: &VersionFigures) -> [String; 8] {
         grouped(requests),
         percent(errors, requests),
         percent(refusals, requests),
+        percent(figures.redirects, figures.ended),
+        percent(figures.incomplete, figures.ended),
         percent(function_failures, requests),
         percent(figures.warm_misses, figures.warm),
         figures.p95_ms.map_or("-".to_owned(), |ms| format!("< {ms} ms")),

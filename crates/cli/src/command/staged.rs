@@ -47,8 +47,8 @@ pub(super) struct Staged {
     /// The shortest duration of a stage. [default: 1m]
     #[arg(long, value_name = "TIME", value_parser = duration, requires = "rollout")]
     stage_time: Option<Duration>,
-    /// What may get worse without a rollback: errors, refusals, function-failures, latency,
-    /// origin-load.
+    /// What may get worse without a rollback: errors, incomplete, refusals, redirects, bytes,
+    /// function-failures, latency, origin-load.
     #[arg(long, value_name = "SIGNALS", value_delimiter = ',', requires = "rollout")]
     tolerate: Vec<Signal>,
     /// Requests that a rehearsal needs, and each version in a stage. [default: 100]
@@ -104,7 +104,9 @@ impl Staged {
             manual: self.manual,
             stage_seconds: self.stage_time.map_or(usual.stage_seconds, |it| it.as_secs() as u32),
             requests_min: self.min_requests.unwrap_or(usual.requests_min),
-            tolerate: self.tolerate.iter().copied().collect(),
+            tolerate: (self.tolerate.iter().copied())
+                .chain(self.allow.contains(&FindingKind::Redirected).then_some(Signal::Redirects))
+                .collect(),
         }
     }
 }

@@ -102,7 +102,9 @@ fn table(status: &Status) -> String {
     );
     let expiry = expiry(nodes, Machine.since_1970());
     let canary = self::canary(*canary);
-    format!("{summary}{}\n{canary}\n{expiry}{}\n", node_table(nodes), paint(DIM, legend))
+    let quorum = status.quorum_warning.iter().flat_map(|warning| warning.split_inclusive(". "));
+    let quorum: String = quorum.map(|sentence| format!("{}\n", sentence.trim_end())).collect();
+    format!("{summary}{}\n{quorum}{canary}\n{expiry}{}\n", node_table(nodes), paint(DIM, legend))
 }
 
 /// Says which certificate expires first, if any node reports that.
@@ -273,6 +275,7 @@ mod tests {
             canary: Canary::default(),
             protocol: Some(3),
             dns_ttl_seconds: None,
+            quorum_warning: None,
         }
     }
 

@@ -41,6 +41,7 @@ pub async fn run(
     looks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         looks.tick().await;
+        group.take_over().await;
         let Some(view) = look(&group, &*roster, rules) else { continue };
         let Some(step) = next_step(clock(), &view) else { continue };
         let said = describe(step, &*roster);
@@ -65,7 +66,7 @@ fn describe(step: Step, roster: &dyn Roster) -> String {
 fn look(group: &Group, roster: &dyn Roster, rules: Rules) -> Option<Seats> {
     let role = group.role();
     let candidates = roster.candidates();
-    if !role.quorum_acked_recently || candidates.is_empty() {
+    if !role.quorum_acked_recently || group.hands_over() || candidates.is_empty() {
         return None;
     }
     let learner = |instance| Learner { instance, matched: group.matched(instance).unwrap_or(0) };

@@ -64,7 +64,10 @@ impl Session {
         let timeout = timings.election_max;
         let index = committed.load(std::sync::atomic::Ordering::Acquire);
         let now = Role::of(&raft.metrics().borrow(), index, timeout);
-        if now.voters == [*me] {
+        if fault.get().is_some() {
+            // It is a copy, in which a vote or an entry would be forgotten.
+            drop(raft.shutdown().await);
+        } else if now.voters == [*me] {
             raft.trigger().elect().await.map_err(|_| ConsensusError::Stopped)?;
         }
         roles.send_replace(now);

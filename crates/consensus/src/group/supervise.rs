@@ -5,9 +5,6 @@
 //! Other I/O errors need an operator: the kernel may show data that it failed to write, so reading
 //! the log again proves nothing.
 
-use std::fs::{self, File};
-use std::io::{self, Read};
-use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
@@ -84,7 +81,9 @@ impl Group {
         loop {
             tokio::time::sleep(RETRY).await;
             let directory = self.inner.options.directory.clone();
-            let probed = tokio::task::spawn_blocking(move || probe(&directory)).await;
+            let probed =
+                tokio::task::spawn_blocking(move || disk::full::probe(&directory, PROBE_BYTES))
+                    .await;
             if !matches!(probed, Ok(Ok(()))) {
                 continue;
             }
@@ -143,13 +142,4 @@ async fn unused_space(session: &Session, pause: &mut Duration) {
             return;
         }
     }
-}
-
-/// Checks that [`PROBE_BYTES`] can be written in `directory`.
-fn probe(directory: &Path) -> io::Result<()> {
-    let path = directory.join("probe");
-    let mut file = File::create(&path)?;
-    fs::remove_file(&path)?;
-    io::copy(&mut io::repeat(0xA5).take(PROBE_BYTES), &mut file)?;
-    file.sync_data()
 }

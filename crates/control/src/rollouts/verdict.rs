@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use model::DistributionName;
-use model::rollout::{Comparison, Plan, Signal};
+use model::rollout::{Comparison, Counts, Plan, Signal};
 
 /// Standard deviations by which two rates must differ. It is high, since the test is repeated
 /// every second.
@@ -17,6 +17,10 @@ const FACTOR_MIN: f64 = 1.5;
 const EVENTS_MIN: u64 = 5;
 /// By how much the share of errors must differ.
 const ERRORS_MARGIN: f64 = 0.02;
+/// The same for incomplete requests, and for those that still wait.
+const INCOMPLETE_MARGIN: f64 = 0.05;
+/// A size is unusual if it differs from the median by more than compression explains.
+const SIZE_FACTOR: u64 = 16;
 /// Probes that it takes to blame the candidate for failed reads.
 const PROBES_MIN: u64 = 3;
 /// No time to the first byte below this counts as slow.
@@ -47,15 +51,10 @@ pub fn judge(plan: &Plan, counts: &BTreeMap<DistributionName, Comparison>) -> Ve
         }
         all.add(comparison);
     }
-    let mut unexplained = counts.iter().filter(|(_, it)| {
-        let [new, old] = [it.candidate, it.current].map(|it| Rate(it.errors, it.requests));
-        !plan.tolerated.contains(&Signal::Errors) && new.clearly_exceeds(old, ERRORS_MARGIN)
-    });
-    if let Some((name, _)) = unexplained.next() {
-        return Verdict::Undecided(format!(
-            "{name}: the candidate has more errors, but the current version's origin is not known \
-             to work for those URLs"
-        ));
+    for (name, comparison) in counts {
+        if let Some(reason) = unexplained(plan, comparison) {
+            return Verdict::Undecided(format!("{name}: {reason}"));
+        }
     }
     let (candidate, current) = (all.candidate.answered(), all.current.answered());
     match candidate.min(current) < u64::from(plan.requests_min) {
@@ -68,19 +67,58 @@ pub fn judge(plan: &Plan, counts: &BTreeMap<DistributionName, Comparison>) -> Ve
     }
 }
 
+/// What keeps a candidate in its stage, although it may not be to blame.
+fn unexplained(plan: &Plan, comparison: &Comparison) -> Option<String> {
+    let exceeds = |signal, margin, rate: fn(&Counts) -> Rate| {
+        !plan.tolerated.contains(&signal)
+            && rate(&comparison.candidate).clearly_exceeds(rate(&comparison.current), margin)
+    };
+    let waiting =
+        |it: &Counts| Rate(it.endings.waiting, it.requests.saturating_add(it.endings.waiting));
+    let incomplete = |it: &Counts| Rate(it.endings.incomplete, it.endings.ended);
+    let what = if exceeds(Signal::Errors, ERRORS_MARGIN, |it| Rate(it.errors, it.requests)) {
+        "errors"
+    } else if exceeds(Signal::Incomplete, INCOMPLETE_MARGIN, incomplete) {
+        "incomplete requests"
+    } else {
+        let hangs = exceeds(Signal::Incomplete, INCOMPLETE_MARGIN, waiting);
+        return hangs.then(|| "more requests wait for a response under the candidate".to_owned());
+    };
+    Some(format!(
+        "the candidate has more {what}, but the current version's origin is not known to work for \
+         those URLs"
+    ))
+}
+
 fn worse(signal: Signal, comparison: &Comparison) -> Option<String> {
     let Comparison { current: old, candidate: new, probes, probe_failures } = *comparison;
+    // A warm cache hides an outage of the origin, and the candidate's may be cold.
+    let is_own = probes >= PROBES_MIN && probe_failures < probes.div_ceil(4);
     let (what, margin, candidate, current) = match signal {
         Signal::FunctionFailures => {
             let [new, old] = [new, old].map(|it| Rate(it.function_failures, it.requests));
             ("function failures".to_owned(), 0.01, new, old)
         }
         Signal::Errors => {
-            // A warm cache hides an outage of the origin, and the candidate's may be cold.
-            let is_own = probes >= PROBES_MIN && probe_failures < probes.div_ceil(4);
             let errors = new.errors.saturating_sub(if is_own { 0 } else { new.read_errors });
             let current = Rate(old.errors, old.requests.saturating_add(probes));
             ("errors (5xx)".to_owned(), ERRORS_MARGIN, Rate(errors, new.requests), current)
+        }
+        Signal::Incomplete => {
+            let [new, old] = [new.endings, old.endings];
+            let own = new.incomplete.saturating_sub(if is_own { 0 } else { new.incomplete_reads });
+            let what = "incomplete requests (broken off, or given up by the viewer)".to_owned();
+            (what, INCOMPLETE_MARGIN, Rate(own, new.ended), Rate(old.incomplete, old.ended))
+        }
+        Signal::Redirects => {
+            let [new, old] = [new, old].map(|it| Rate(it.endings.redirects, it.endings.ended));
+            ("redirects (3xx)".to_owned(), 0.05, new, old)
+        }
+        Signal::Bytes => {
+            let median = old.endings.median_bytes()?;
+            let [new, old] = [new.endings, old.endings]
+                .map(|it| Rate(it.far_from(median, SIZE_FACTOR), it.sized()));
+            (format!("bytes (sizes far from the current median of up to {median})"), 0.4, new, old)
         }
         Signal::Refusals => {
             let [new, old] = [new, old].map(|it| Rate(it.refusals, it.requests));
@@ -122,7 +160,7 @@ impl Rate {
 mod tests {
     use std::time::Duration;
 
-    use model::rollout::{Counts, Stage};
+    use model::rollout::Stage;
 
     use super::*;
 
@@ -135,6 +173,8 @@ mod tests {
             ..Counts::default()
         };
         (0..800).for_each(|_| counts.add_latency(Duration::from_millis(3)));
+        counts.endings.ended = 1_000;
+        (0..900).for_each(|_| counts.endings.add_size(50_000));
         Comparison { current: counts, candidate: counts, ..Comparison::default() }
     }
 
@@ -149,10 +189,13 @@ mod tests {
 
     #[test]
     fn each_signal_rolls_back_unless_it_is_tolerated() {
-        let changes: [fn(&mut Counts); 5] = [
+        let changes: [fn(&mut Counts); 8] = [
             |it| it.function_failures = 40,
             |it| it.errors = 40,
+            |it| it.endings.incomplete = 100,
             |it| it.refusals = 100,
+            |it| it.endings.redirects = 100,
+            |it| (0..900).for_each(|_| it.endings.add_size(500)),
             |it| it.warm_misses = 400,
             |it| (0..200).for_each(|_| it.add_latency(Duration::from_millis(300))),
         ];
@@ -183,5 +226,20 @@ mod tests {
         let reason = "shop: errors (5xx) in 100.0 % of 1000 requests, against 0.0 % now";
         assert_eq!(with(0), Verdict::Worse(reason.into()));
         assert!(matches!(with(8), Verdict::Undecided(it) if it.contains("more errors")));
+    }
+
+    #[test]
+    fn compression_is_no_change_of_bytes_and_hanging_requests_hold_a_stage() {
+        let compressed = verdict(&[], |it| {
+            it.candidate.endings.sizes = Default::default();
+            (0..900).for_each(|_| it.candidate.endings.add_size(5_000));
+        });
+        assert_eq!(compressed, Verdict::Good);
+        let hanging = verdict(&[], |it| it.candidate.endings.waiting = 200);
+        assert!(matches!(hanging, Verdict::Undecided(it) if it.contains("wait for a response")));
+        let given_up = verdict(&[], |it| {
+            (it.candidate.endings.incomplete, it.candidate.endings.incomplete_reads) = (200, 200);
+        });
+        assert!(matches!(given_up, Verdict::Undecided(it) if it.contains("more incomplete")));
     }
 }

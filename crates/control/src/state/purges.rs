@@ -150,6 +150,7 @@ impl State {
             (_, _) => {}
         }
         self.bound_epochs(at);
+        self.stale_if_error.purge(at, distribution);
         if id.is_of_change() {
             // The list is for operators' purges, and decides nothing.
             return Ok(());

@@ -36,6 +36,7 @@ use crate::invites::{Digest, Invited};
 use crate::owners::{Owners, Writer};
 use crate::processes::Processes;
 use crate::rollouts::Rollouts;
+use crate::stale_if_error::StaleIfError;
 use crate::state::State;
 use crate::state::distributions::Distributions;
 use crate::state::outcomes::Outcomes;
@@ -130,6 +131,7 @@ sections! {
     "has_owners" 1 state.has_owners: bool,
     "owners" 1 state.table.owners: Owners,
     "rollout_starters" 1 state.rollout_starters: BTreeMap<RolloutId, Writer>,
+    "stale_if_error" 1 state.stale_if_error: StaleIfError,
 }
 
 /// The state, and the documents of its table that no index has.

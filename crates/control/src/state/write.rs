@@ -139,6 +139,10 @@ impl State {
             }
         };
         match (document, secret) {
+            (Document::Distribution(site), _) => {
+                let is_in_mode = site.purging.when_fenced == model::WhenFenced::StaleIfError;
+                self.stale_if_error.set(at, &site.name, is_in_mode);
+            }
             (Document::Function(function), _) => self.index_function(at, function),
             (Document::AddressSet(_), _) => self.index_blocked(),
             (Document::RedirectList(_), _) => self.check_redirect_lists()?,
@@ -162,6 +166,7 @@ impl State {
         let (kind, name) = (key.kind(), key.name());
         if let (Kind::Distribution, Ok(name)) = (kind, name.parse()) {
             self.purge_deleted(at, &name);
+            self.stale_if_error.set(at, &name, false);
             self.rollouts.sites.remove(&name);
         } else if let (Kind::Function, Ok(name)) = (kind, name.parse::<DefinitionName>()) {
             self.functions.remove(&name);

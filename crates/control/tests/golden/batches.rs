@@ -223,7 +223,8 @@ fn rollouts_are_read_and_written_as_they_were() {
         vec![Change::put(document(Kind::Distribution, site))]
     };
     let edges = Stage::Edges(["eu-1".parse().unwrap()].into());
-    let (stages, tolerated) = (vec![Stage::Header, edges, Stage::Viewers(25)], Signal::ALL.into());
+    let stages = vec![Stage::Header, edges, Stage::Viewers(25)];
+    let tolerated = Signal::ALL.into_iter().filter(|signal| !signal.needs_protocol_5()).collect();
     let plan = Plan { stages, stage_seconds: 60, requests_min: 100, tolerated, is_manual: true };
     let start = |port| Command::Rollout(Step::Start { changes: site(port), plan: plan.clone() });
     let go = |id, to| {
@@ -242,6 +243,27 @@ fn rollouts_are_read_and_written_as_they_were() {
     let commands: Vec<_> = [envelope(951, site(80))].into_iter().chain(steps).collect();
     check("rollouts-1", &commands);
     check("rollouts-1-snapshot", &state([all_commands(), commands].concat(), fingerprint));
+}
+
+#[test]
+fn stale_if_error_and_later_signals_are_read_and_written_as_they_were() {
+    let mut site = plain();
+    site["purging"] = json!({ "when_fenced": "stale-if-error" });
+    let site = super::distribution(site);
+    let scopes = vec![model::Scope::All];
+    let purge = model::Invalidation {
+        distribution: site.name.clone(),
+        scopes,
+        effect: model::Effect::Hard,
+    };
+    let commands = vec![
+        envelope(971, vec![Change::put(site)]),
+        signed(972, Command::Invalidate(purge)),
+        signed(973, Command::AppliedByAll(model::LogPosition::new(0, 2))),
+    ];
+    check("stale-if-error-1", &commands);
+    check("stale-if-error-1-snapshot", &state([all_commands(), commands].concat(), fingerprint));
+    check("signals-2", &Signal::ALL);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::sync::Mutex;
 
 use control::State;
 use model::limits::rollouts::TRACKED_KEYS_MAX;
-use model::rollout::{Comparison, RolloutId};
+use model::rollout::{Comparison, Counts, RolloutId};
 use model::{DistributionName, Moment};
 use ports::account::Side;
 use serve::lock;
@@ -31,13 +31,13 @@ pub(crate) struct Tally {
 
 impl RolloutCounts {
     /// The counts of all distributions.
-    pub fn all(&self) -> Vec<StageCounts> {
+    pub fn all<T: From<StageCounts>>(&self) -> Vec<T> {
         let of = |(name, tally): (&DistributionName, &Tally)| StageCounts {
             distribution: name.clone(),
             stage: tally.stage,
             comparison: tally.comparison,
         };
-        lock(&self.0).iter().map(of).collect()
+        lock(&self.0).iter().map(of).map(T::from).collect()
     }
 
     /// Frees those of rollouts that have ended.
@@ -62,6 +62,14 @@ impl RolloutCounts {
 }
 
 impl Tally {
+    /// Those of one version.
+    pub(crate) fn of(&mut self, side: Side) -> &mut Counts {
+        match side {
+            Side::Current => &mut self.comparison.current,
+            Side::Candidate | Side::Chosen => &mut self.comparison.candidate,
+        }
+    }
+
     /// Notes an answer for `key`, and returns whether a cache would have been warm for it.
     pub(crate) fn is_warm(&mut self, key: (Side, u64)) -> bool {
         if self.keys.len() >= TRACKED_KEYS_MAX && !self.keys.contains_key(&key) {

@@ -51,6 +51,17 @@ fn unique_header_costs_one_more_fetch_of_a_public_object() {
 }
 
 #[test]
+fn unique_header_name_costs_one_more_fetch_of_a_public_object_only() {
+    for (lines, fetches) in [(PUBLIC, 2), ("cache-control:max-age=60", 20)] {
+        for lab in labs() {
+            lab.origin.on("/a", Reply::new(lines, "hello"));
+            (0..20).for_each(|name| assert_eq!(ask(&lab, &format!("x-h{name}:1")).body(), "hello"));
+            assert_eq!(lab.origin.count(), fetches, "{lines}");
+        }
+    }
+}
+
+#[test]
 fn header_is_never_left_out_unless_the_response_is_public() {
     let lab = Lab::three_tiers();
     lab.origin.on("/a", Reply::new("cache-control:max-age=60", "hello"));

@@ -36,6 +36,7 @@ impl Session {
         // `None` if any of the nodes does not report its protocol, since `None` is the minimum.
         let protocol = alive.map(|node| node.protocol).min().flatten();
         Status {
+            quorum_warning: Status::quorum_warning(&nodes),
             protocol,
             canary,
             lease_ms: u64::try_from(state.lease().as_millis()).unwrap_or(u64::MAX),

@@ -13,7 +13,7 @@ const VIEWERS: [u8; 2] = [5, 25];
 /// A live edge that does not drain.
 pub(super) struct Edge<'a> {
     pub(super) member: &'a Member,
-    /// Those of its viewers, since it started.
+    /// Those for the changed sites lately, or those for all sites if no edge had any.
     pub(super) requests: u64,
 }
 

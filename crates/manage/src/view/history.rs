@@ -81,3 +81,38 @@ pub struct Rollback {
     #[serde(flatten)]
     pub result: ResourcesReceipt,
 }
+
+/// A return to the configuration before the last change.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct UndoRequest {
+    /// Paths to purge in the same log entry, in every distribution that this affects.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(examples("/*"))]
+    pub purge: Vec<String>,
+}
+
+/// The change that was undone, or would be.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Undo {
+    /// When it was made, in seconds since 1970.
+    pub time: u64,
+    /// Who made it, if that is known.
+    pub author: Option<String>,
+    /// What it had written or deleted.
+    pub resources: Vec<UndoneResource>,
+    /// The write that undoes it.
+    #[serde(flatten)]
+    pub result: ResourcesReceipt,
+}
+
+/// A resource that returns to its earlier state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct UndoneResource {
+    /// Its kind.
+    pub kind: model::resource::Kind,
+    /// Its name.
+    pub name: String,
+    /// From its current version to the earlier one.
+    pub differences: Vec<String>,
+}

@@ -147,6 +147,18 @@ pub struct VersionFigures {
     pub warm_misses: u64,
     /// Their time to the first byte, rounded up to a power of two.
     pub p95_ms: Option<u64>,
+    /// Those that have ended, with a response or without.
+    #[serde(default)]
+    pub ended: u64,
+    /// Those of the ended ones that broke off, or that their viewers gave up.
+    #[serde(default)]
+    pub incomplete: u64,
+    /// Those of the ended ones with a 3xx other than 304.
+    #[serde(default)]
+    pub redirects: u64,
+    /// The median size of responses with a 200, rounded up to a power of two.
+    #[serde(default)]
+    pub median_bytes: Option<u64>,
 }
 
 /// A rollout after a command.
@@ -207,6 +219,10 @@ impl RolloutFigures {
             warm: counts.warm,
             warm_misses: counts.warm_misses,
             p95_ms: counts.p95_ms(),
+            ended: counts.endings.ended,
+            incomplete: counts.endings.incomplete,
+            redirects: counts.endings.redirects,
+            median_bytes: counts.endings.median_bytes(),
         };
         RolloutFigures { current: of(&comparison.current), candidate: of(&comparison.candidate) }
     }

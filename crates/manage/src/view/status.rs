@@ -39,7 +39,42 @@ pub struct Status {
     /// queries.
     #[serde(default)]
     pub dns_ttl_seconds: Option<u32>,
+    /// Which node's failure would cost the quorum, and what to do about it; null if there is none,
+    /// or no other node.
+    #[serde(default)]
+    pub quorum_warning: Option<String>,
 }
+
+impl Status {
+    /// The warning for a mesh in which only `voter` votes.
+    pub fn single_voter_warning(voter: &str) -> String {
+        format!(
+            "if {voter} fails, {WITHOUT_QUORUM}. With three regionals or shields, any one may fail"
+        )
+    }
+
+    /// The value of `quorum_warning` for a mesh of `nodes`.
+    pub(crate) fn quorum_warning(nodes: &[NodeStatus]) -> Option<String> {
+        let voters = nodes.iter().filter(|node| node.role != NodeRole::Follower);
+        let (working, failed): (Vec<_>, Vec<_>) =
+            voters.partition(|node| node.alive && node.log_fault.is_none());
+        let names = |nodes: &[&NodeStatus], word: &str| {
+            nodes.iter().map(|node| node.name.as_str()).collect::<Vec<_>>().join(word)
+        };
+        match (&working[..], failed.len()) {
+            ([voter], 0) if nodes.len() > 1 => Some(Status::single_voter_warning(&voter.name)),
+            (_, count @ 1..) if (count + 1..=count + 2).contains(&working.len()) => Some(format!(
+                "if {} fails too, {WITHOUT_QUORUM}. Bring {} back first",
+                names(&working, " or "),
+                names(&failed, " and ")
+            )),
+            _ => None,
+        }
+    }
+}
+
+const WITHOUT_QUORUM: &str =
+    "purges and changes stop, and the other nodes check every cached copy with the origin";
 
 /// The position of the log, as this node knows it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

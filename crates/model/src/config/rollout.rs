@@ -17,7 +17,7 @@ use crate::misfit::Misfit;
 use crate::name::{Invalid, NodeName};
 pub use crate::rollout_id::RolloutId;
 use crate::viewer::Viewer;
-pub use counts::{Comparison, Counts};
+pub use counts::{Comparison, Counts, Endings};
 pub use lineage::Lineage;
 
 /// With a rollout's secret, it selects the candidate at every edge.
@@ -64,14 +64,23 @@ pub enum Signal {
     OriginLoad,
     /// The time to the first byte.
     Latency,
+    /// Responses that break off, and requests that their viewers give up.
+    Incomplete,
+    /// Responses with a 3xx other than 304.
+    Redirects,
+    /// Responses that are far smaller or larger than usual.
+    Bytes,
 }
 
 impl Signal {
     /// All of them, causes before their effects.
-    pub const ALL: [Signal; 5] = [
+    pub const ALL: [Signal; 8] = [
         Signal::FunctionFailures,
         Signal::Errors,
+        Signal::Incomplete,
         Signal::Refusals,
+        Signal::Redirects,
+        Signal::Bytes,
         Signal::OriginLoad,
         Signal::Latency,
     ];
@@ -84,7 +93,15 @@ impl Signal {
             Signal::Refusals => "refusals",
             Signal::OriginLoad => "origin-load",
             Signal::Latency => "latency",
+            Signal::Incomplete => "incomplete",
+            Signal::Redirects => "redirects",
+            Signal::Bytes => "bytes",
         }
+    }
+
+    /// Whether nodes before protocol 5 cannot read it.
+    pub const fn needs_protocol_5(self) -> bool {
+        matches!(self, Signal::Incomplete | Signal::Redirects | Signal::Bytes)
     }
 }
 
@@ -138,7 +155,8 @@ impl FromStr for Signal {
     type Err = Invalid;
 
     fn from_str(given: &str) -> Result<Signal, Invalid> {
-        let expected = "errors, refusals, function-failures, latency or origin-load";
+        let expected = "errors, incomplete, refusals, redirects, bytes, function-failures, latency \
+            or origin-load";
         let found = Signal::ALL.into_iter().find(|signal| signal.as_str() == given);
         found.ok_or_else(|| Invalid::new("signal", given, expected))
     }

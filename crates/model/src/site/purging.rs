@@ -15,8 +15,9 @@ pub struct Purging {
     /// `leased`: a node serves hits while it has a lease. `confirm`: the leader confirms every hit.
     #[serde(default)]
     pub freshness: Freshness,
-    /// What a node without a lease does with cached copies: revalidate them, respond with 503, or
-    /// serve them. With `stale-ok`, no purge reaches `fenced`.
+    /// What a node without a lease does with cached copies: revalidate them, respond with 503,
+    /// serve them, or serve them if the origin fails. With `stale-ok`, no purge reaches `fenced`;
+    /// with `stale-if-error`, only one that every member has applied.
     #[serde(default)]
     pub when_fenced: WhenFenced,
     /// Whether running responses are aborted when a purge covers them, or when their node has had
@@ -106,6 +107,16 @@ pub enum WhenFenced {
     Refuse,
     /// Serves them. No purge of this distribution can then reach the level `fenced`.
     StaleOk,
+    /// Revalidates them, and serves them if the origin fails. A purge is then only `fenced` once
+    /// every member has applied it, running or not.
+    StaleIfError,
+}
+
+impl WhenFenced {
+    /// Whether a node may serve copies that neither its lease nor the origin vouches for.
+    pub fn serves_unproven(self) -> bool {
+        matches!(self, WhenFenced::StaleOk | WhenFenced::StaleIfError)
+    }
 }
 
 /// What a `POST`, `PUT`, `DELETE` or the like does to cached responses, once the origin has

@@ -1,11 +1,18 @@
 //! Whether viewers should be sent to this node.
 
+use std::time::Duration;
+
 use adapters::{outdated, succession};
 use manage::Readiness;
 use storage::Condition;
 
 use super::Backend;
 use crate::services::Services;
+use crate::system::host::Machine;
+
+/// How long a node that has caught up waits for its first lease. Without one, viewers' requests
+/// revalidate what its disks have.
+const FIRST_LEASE: Duration = Duration::from_secs(5);
 
 pub(super) fn of(node: &Backend) -> Readiness {
     let Services { follow, store, .. } = &*node.services;
@@ -21,8 +28,12 @@ pub(super) fn of(node: &Backend) -> Readiness {
         return waiting("this node has not joined the mesh yet");
     }
     let fault = node.group.fault().map(|fault| format!("this node does not vote, since {fault}"));
-    if !follow.is_caught_up() {
-        return waiting(fault.as_deref().unwrap_or("catching up with the log"));
+    if fault.is_none() && !follow.is_caught_up() {
+        return waiting("catching up with the log");
+    }
+    let waited = Machine.now().since(*node.caught_up_at.get_or_init(|| Machine.now()));
+    if fault.is_none() && follow.valid_until().is_none() && waited < FIRST_LEASE {
+        return waiting("waiting for its first lease");
     }
     match (certificates(&node.services), fault) {
         (Readiness::Ready, None) => {}

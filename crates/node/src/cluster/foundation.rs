@@ -20,7 +20,7 @@ use crate::data::{directory, lost_log, migration};
 use crate::mesh::directory::Directory;
 use crate::mesh::dispatcher::Dispatcher;
 use crate::mesh::raft::Messages;
-use crate::pki::renewal::Papers;
+use crate::pki::renewal::{self, Papers};
 use crate::system::host::Machine;
 
 /// The parts of a node that its services need.
@@ -52,7 +52,7 @@ impl Foundation {
     pub(crate) async fn lay(config: &Config) -> anyhow::Result<Foundation> {
         let credentials = Arc::new(load_credentials(config)?);
         let identity = credentials.identity().clone();
-        let papers = Arc::new(Papers::new(config.tls_dir.clone(), credentials.clone()));
+        let papers = Arc::new(Papers::new(config, credentials.clone()));
         directory::create(&config.data_dir)?;
         let migrated = migration::run(&config.data_dir, &credentials).await;
         migrated.map_err(|error| lost_log::handle(config, error))?;
@@ -120,7 +120,7 @@ pub(crate) fn load_credentials(config: &Config) -> anyhow::Result<Credentials> {
             certificate.display()
         );
     }
-    let credentials = Credentials::of_node(tls_dir, name, Machine.wall())?;
+    let credentials = renewal::load(&config.data_dir, tls_dir, name)?;
     let identity = credentials.identity();
     if identity.name != *name {
         bail!("{}: belongs to the node {}, not to {name}", certificate.display(), identity.name);
@@ -173,13 +173,14 @@ async fn open_log(
         Distance::Wan => Timings::wan(),
     };
     let timings = Timings { snapshot_every_entries: config.snapshot_every_entries, ..timings };
-    let options = Options { directory: config.data_dir.join("raft"), me, claim, timings };
+    let place = config.data_dir.join("raft");
+    let options = Options { directory: place.clone(), me, claim, timings };
     let machine = Arc::new(Applied(network.replica.clone()));
     let group = Group::open(options, machine, network.clone()).await?;
     if claim == Claim::New {
         directory::record(&config.data_dir, me)?;
     }
-    let shelf = Shelf::open(group.journal(), &network.replica).await?;
+    let shelf = Shelf::open(&place, group.journal(), &network.replica).await?;
     Ok((me, group, shelf))
 }
 

@@ -46,9 +46,15 @@ pub fn read(directory: &Path) -> anyhow::Result<Option<Instance>> {
 }
 
 fn check_writable(directory: &Path) -> anyhow::Result<()> {
-    write(directory, ".writable", "yes\n")?;
-    fs::remove_file(directory.join(".writable"))?;
-    Ok(())
+    match write(directory, ".writable", "yes\n") {
+        Ok(()) => Ok(fs::remove_file(directory.join(".writable"))?),
+        // A node that has a log serves without writing it.
+        Err(error) if error.downcast_ref().is_some_and(consensus::is_full) => {
+            drop(fs::remove_file(directory.join(".writable.new")));
+            if directory.join(FILE).exists() { Ok(()) } else { Err(error) }
+        }
+        Err(error) => Err(error),
+    }
 }
 
 /// Writes a file and syncs it before its content is used: a node must never run under an identity

@@ -6,6 +6,7 @@
 //! If the queue is full, entries are dropped. `follow` sees the gap in [`Shelf::last`], and then
 //! sends a snapshot.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
@@ -18,6 +19,8 @@ use model::position::Watermark;
 use tokio::sync::mpsc;
 use tokio::time::MissedTickBehavior;
 use tokio_util::task::AbortOnDropHandle;
+
+use crate::data::floor::Floor;
 
 /// How long an entry may be unsynced.
 const FLUSH: Duration = Duration::from_millis(500);
@@ -38,13 +41,18 @@ pub struct Shelf {
     snapshot_bytes: AtomicU64,
     /// Whether the journal lacks entries that were queued, since its disk was full.
     has_gap: Arc<AtomicBool>,
+    floor: Floor,
     queue: mpsc::Sender<Work>,
     _writer: AbortOnDropHandle<()>,
 }
 
 impl Shelf {
-    /// Applies what `journal` holds to `replica`, and continues from there.
-    pub async fn open(journal: Journal, replica: &Replica) -> Result<Shelf, ConsensusError> {
+    /// Applies what the `journal` in `directory` holds to `replica`, and continues from there.
+    pub async fn open(
+        directory: &Path,
+        journal: Journal,
+        replica: &Replica,
+    ) -> Result<Shelf, ConsensusError> {
         let kept = journal.load().await?;
         let bytes = AtomicU64::new(kept.entries.iter().map(|(_, entry)| entry.len() as u64).sum());
         let snapshot_bytes = kept.snapshot.as_ref().map_or(0, |(_, state)| state.len() as u64);
@@ -74,6 +82,7 @@ impl Shelf {
             bytes,
             snapshot_bytes: snapshot_bytes.into(),
             has_gap,
+            floor: Floor::open(directory),
             queue,
             _writer: writer,
         })
@@ -96,6 +105,14 @@ impl follow::Shelf for Shelf {
     fn needs_snapshot(&self) -> bool {
         let threshold = compaction::threshold(self.snapshot_bytes.load(Ordering::Relaxed));
         self.has_gap.load(Ordering::Relaxed) || self.bytes.load(Ordering::Relaxed) > threshold
+    }
+
+    fn floor(&self) -> Option<LogPosition> {
+        self.floor.get()
+    }
+
+    fn raise_floor(&self, position: LogPosition) {
+        self.floor.raise(position);
     }
 
     fn append(&self, first: LogPosition, entries: &[Bytes]) {

@@ -11,6 +11,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use crate::cluster::foundation::Foundation;
+use crate::cluster::hand_over;
 use crate::config::Config;
 use crate::data::lost_log;
 use crate::lifecycle::control::{Control, Signals, Stop};
@@ -78,6 +79,9 @@ impl Running {
             );
         }
         tokio::time::sleep(FAREWELL).await;
+        if stop == Stop::Close {
+            hand_over::run(&foundation, &services).await;
+        }
         tasks.shutdown().await;
         finish_writing(&services).await;
         foundation.raft.group.clone().shutdown().await;

@@ -19,6 +19,7 @@ use wire::backup::ExportKeys;
 use wire::codec;
 use wire::enrol::{Enrolment, Issued};
 use wire::hello::Kind;
+use wire::limits::LimitMessage;
 use wire::query::{Query, Request};
 
 use crate::mesh::directory::Directory;
@@ -65,6 +66,14 @@ fn is_listed(replica: &Replica, from: &PeerIdentity) -> Result<(), Refused> {
         None if state.mesh().is_none() => Ok(()),
         None => Err(Refused(format!("{} is not in the roster", from.name))),
     }
+}
+
+async fn query(parts: &Parts, from: &PeerIdentity, request: &Bytes) -> Result<Bytes, Refused> {
+    let (name, body) = Request::decode(request).map_err(|error| Refused(error.to_string()))?;
+    if name == ExportKeys::NAME && !from.tiers.may_vote() {
+        return Err(Refused("only regionals and shields may ask for this".into()));
+    }
+    Ok(codec::encode(&parts.handlers.answer(name, body).await))
 }
 
 fn starting() -> Refused {
@@ -114,7 +123,8 @@ impl Service for Dispatcher {
                     .boxed()
             }
             Kind::Submit => {
-                async move { commands::accept(&parts?.follow, from, request).await }.boxed()
+                let accept = async move { commands::accept(&parts?.follow, from, request).await };
+                offload::run(accept.boxed()).boxed()
             }
             Kind::Ask => async move { commands::answer(&parts?.follow, request).await }.boxed(),
             Kind::Certify => async move { parts?.certifier.answer(from, request).await }.boxed(),
@@ -122,14 +132,12 @@ impl Service for Dispatcher {
                 Some(keys) => ready(Ok(wire::tickets::encode(&keys.known()))).boxed(),
                 None => ready(Err(Refused("this node has no viewers with TLS".into()))).boxed(),
             },
-            Kind::Query => async move {
-                let (name, body) = Request::decode(&request).map_err(|e| Refused(e.to_string()))?;
-                if name == ExportKeys::NAME && !from.tiers.may_vote() {
-                    return Err(Refused("only regionals and shields may ask for this".into()));
-                }
-                Ok(codec::encode(&parts?.handlers.answer(name, body).await))
+            Kind::Query => {
+                // Viewers wait for these, and they are many and small.
+                let is_quick = Request::decode(&request).is_ok_and(|it| it.0 == LimitMessage::NAME);
+                let answer = async move { query(parts?.as_ref(), &from, &request).await }.boxed();
+                if is_quick { answer } else { offload::run(answer).boxed() }
             }
-            .boxed(),
             Kind::Origins | Kind::Caches | Kind::Traffic | Kind::Routing => async move {
                 let response = legacy::answer(&parts?.handlers, kind, &request).await;
                 response.map_err(|error| Refused(error.to_string()))
@@ -147,7 +155,7 @@ impl Service for Dispatcher {
                 exchange::answer(parts.world.clone(), channel).boxed()
             }
             Some(parts) if kind == Kind::Follow => {
-                commands::feed(parts.follow.clone(), from, channel).boxed()
+                offload::run(commands::feed(parts.follow.clone(), from, channel).boxed()).boxed()
             }
             Some(_) | None => async {}.boxed(),
         }

@@ -93,7 +93,12 @@ impl Certifier {
 
     /// Whether the mesh can issue certificates: the authority's key may also be offline.
     pub(crate) async fn can_issue(&self) -> bool {
-        self.keyring.authority().is_some() || is_present(&self.ask(Certify::Presence).await)
+        self.keyring.authority().is_some() || self.has_other_issuer().await
+    }
+
+    /// Whether another voter has the authority's key.
+    pub(crate) async fn has_other_issuer(&self) -> bool {
+        is_present(&self.ask(Certify::Presence).await)
     }
 
     /// Answers another node.
@@ -123,9 +128,11 @@ impl Certifier {
 
     /// Asks the voters, one after the other, until one has the authority's key.
     pub(crate) async fn ask(&self, asked: Certify) -> Option<Result<Certified, Refused>> {
-        let peers = self.neighbours.peers().into_iter();
-        let voters = peers.filter(|peer| peer.votes && peer.alive && peer.name != self.me.name);
-        for voter in voters {
+        let mut peers = self.neighbours.peers();
+        peers.retain(|peer| peer.tiers.may_vote() && peer.name != self.me.name);
+        // Of two, either may have it: the vote changes hands when one stops.
+        let is_pair = peers.len() == 1;
+        for voter in peers.into_iter().filter(|peer| peer.alive && (peer.votes || is_pair)) {
             let target = Target::Node(voter.name);
             match self.links.call(&target, Kind::Certify, asked.encode(), SUBMIT).await {
                 Ok(answer) => match Certified::decode(&answer) {

@@ -24,6 +24,7 @@ use crate::data::directory;
 use crate::data::member_file::MemberFile;
 use crate::pki::certify::enrolment::response_without_log;
 use crate::pki::certify::keyring::Keyring;
+use crate::pki::renewal;
 use crate::system::host::Machine;
 
 /// The name of a mesh that created its own CA.
@@ -108,7 +109,7 @@ pub(crate) fn has_certificate(config: &Config) -> Result<bool, TransportError> {
     if !config.tls_dir.join(format!("{}.pem", config.name)).exists() {
         return Ok(false);
     }
-    match Credentials::of_node(&config.tls_dir, &config.name, Machine.wall()) {
+    match renewal::load(&config.data_dir, &config.tls_dir, &config.name) {
         Ok(_) => Ok(true),
         Err(TransportError::Expired { .. }) => Ok(false),
         Err(error) => Err(error),

@@ -3,16 +3,18 @@
 //! The mesh issues it after two thirds of the old one's life. If the authority is offline, an
 //! operator puts another certificate into the file, and the node notices.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use arc_swap::ArcSwap;
 use model::NodeName;
-use transport::{Credentials, Links, Refused, Validity};
+use transport::{Credentials, Links, Refused, TransportError, Validity};
 use wire::enrol::Short;
 
+use crate::config::Config;
 use crate::pki::certify::Certifier;
+use crate::pki::certify::keyring::Keyring;
 use crate::system::host::Machine;
 
 const LOOK_EVERY: Duration = Duration::from_secs(2);
@@ -21,16 +23,21 @@ const RETRY_MAX: Duration = Duration::from_secs(60 * 60);
 
 /// The certificate that this node uses.
 pub(crate) struct Papers {
+    data_dir: PathBuf,
     directory: PathBuf,
     name: NodeName,
     current: ArcSwap<Credentials>,
 }
 
 impl Papers {
-    /// The files in `directory`, which hold `credentials`.
-    pub(crate) fn new(directory: PathBuf, credentials: Arc<Credentials>) -> Papers {
-        let name = credentials.identity().name.clone();
-        Papers { directory, name, current: ArcSwap::new(credentials) }
+    /// The files that `config` names, which hold `credentials`.
+    pub(crate) fn new(config: &Config, credentials: Arc<Credentials>) -> Papers {
+        Papers {
+            data_dir: config.data_dir.clone(),
+            directory: config.tls_dir.clone(),
+            name: credentials.identity().name.clone(),
+            current: ArcSwap::new(credentials),
+        }
     }
 
     /// The certificate, its key and the authorities that this node trusts.
@@ -48,6 +55,27 @@ impl Papers {
     pub(crate) fn authority(&self) -> Short {
         self.credentials().fingerprint()
     }
+}
+
+/// Reads the certificate of the node `name`. If that is not valid now and the node has the CA's key,
+/// it signs a new one: it could not reach the log with the old one.
+pub(crate) fn load(
+    data_dir: &Path,
+    tls_dir: &Path,
+    name: &NodeName,
+) -> Result<Credentials, TransportError> {
+    let now = Machine.wall();
+    let loaded = Credentials::of_node(tls_dir, name, now);
+    let own = tls_dir.join(format!("{name}.pem"));
+    let is_own = matches!(&loaded, Err(TransportError::Expired { file, .. }) if *file == own);
+    // If the CA is not valid now either, it is the clock that is wrong.
+    let authority = is_own.then(|| Keyring::open(data_dir).ok()?.authority()).flatten();
+    let Some(authority) = authority.filter(|it| it.is_valid_at(now)) else { return loaded };
+    authority.renew(&own, Validity::of_node(now))?;
+    tracing::warn!(
+        "this node's certificate was not valid at this time, so it has issued a new one"
+    );
+    Credentials::of_node(tls_dir, name, now)
 }
 
 fn end(Validity { from, lasts }: Validity) -> SystemTime {
@@ -70,7 +98,7 @@ pub(crate) async fn keep(papers: Arc<Papers>, links: Links, certifier: Arc<Certi
     let mut retry_at = UNIX_EPOCH;
     loop {
         let now = Machine.wall();
-        match Credentials::of_node(&papers.directory, &papers.name, now) {
+        match load(&papers.data_dir, &papers.directory, &papers.name) {
             Ok(credentials) => {
                 let credentials = Arc::new(credentials);
                 told = None;

@@ -79,6 +79,10 @@ impl follow::Host for Machine {
     fn is_busy(&self) -> bool {
         precedence::is_busy(Machine::now(*self))
     }
+
+    fn offload(&self, task: BoxFuture<'static, ()>) -> BoxFuture<'static, ()> {
+        offload::run(task).boxed()
+    }
 }
 
 /// A time as a number, for logs, answers and atomics.

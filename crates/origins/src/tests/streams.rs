@@ -68,15 +68,15 @@ async fn holding() -> Stage {
 }
 
 #[tokio::test]
-async fn event_streams_take_no_slot_from_pages_until_their_own_are_full() {
+async fn excess_event_streams_are_refused_instead_of_pages() {
     let mut stage = holding().await;
     stage.origin.connections_max = 2;
     let (outbound, mut open) = (Outbound::new(), Vec::new());
     let ask = |target| outbound.fetch(&stage.origin, request(target));
     open.push(ask("/events").await.unwrap());
     assert!(ask("/page").await.is_ok());
-    open.push(ask("/events").await.unwrap());
-    assert_eq!(ask("/page").await.err(), Some(ports::OriginError::Crowded));
+    assert_eq!(ask("/events").await.err(), Some(ports::OriginError::Overloaded));
+    assert!(ask("/page").await.is_ok());
 }
 
 #[tokio::test]

@@ -29,6 +29,8 @@ pub(crate) use permit::ServePermit;
 
 /// A copy is due for a check up to `recheck / JITTER` early, so that not all are due at once.
 const JITTER: u32 = 5;
+/// The shortest time for which a copy is served unproven after the origin has failed.
+const EXCUSE_MIN: Duration = Duration::from_secs(2);
 
 /// What may be done with a cached copy.
 #[derive(Debug)]
@@ -82,6 +84,7 @@ pub fn is_fresh(known: &Knowledge, now: Moment, consistency: Consistency) -> boo
 
 /// Judges responses for one request, by the purges known at one moment.
 pub(crate) struct Judge<'a> {
+    world: &'a World,
     known: Knowledge,
     now: Moment,
     request: &'a CacheRequest,
@@ -91,16 +94,16 @@ pub(crate) struct Judge<'a> {
 
 impl<'a> Judge<'a> {
     /// Reads the clock last, so a pause in between makes the knowledge seem older, never newer.
-    pub(crate) fn new(world: &World, request: &'a CacheRequest) -> Judge<'a> {
+    pub(crate) fn new(world: &'a World, request: &'a CacheRequest) -> Judge<'a> {
         let known = world.ledger.knowledge();
-        Judge { known, now: world.host.now(), request, confirmed_at: None }
+        Judge { world, known, now: world.host.now(), request, confirmed_at: None }
     }
 
     /// The judge of a response that arrives. If the response took longer than a recheck
     /// and this node has no lease, it asks the voters first. So a node that was paused or cut off
     /// learns of missed purges, if it can, before it sends a byte.
     pub(crate) async fn of_arrival(
-        world: &World,
+        world: &'a World,
         request: &'a CacheRequest,
         opening: &Opening,
     ) -> Judge<'a> {
@@ -126,9 +129,30 @@ impl<'a> Judge<'a> {
         self.known.state.applied()
     }
 
-    /// Whether this node serves copies although it may have missed purges.
-    pub(crate) fn is_lenient(&self) -> bool {
-        !self.is_vouched_for() && self.is_stale_ok()
+    /// Whether this node serves `copy` although it may have missed purges.
+    pub(crate) fn is_lenient(&self, copy: &CachedResponse) -> bool {
+        !self.is_vouched_for() && (self.is_stale_ok() || self.is_excused(copy))
+    }
+
+    /// Lets an unproven `copy` be served for one recheck, if the distribution wants that when the
+    /// origin has failed.
+    pub(crate) fn excuse(&self, copy: &CachedResponse) {
+        if self.is_stale_if_error() {
+            copy.excuse_until(self.now.plus(self.known.state.times().recheck().max(EXCUSE_MIN)));
+        }
+    }
+
+    fn is_excused(&self, copy: &CachedResponse) -> bool {
+        copy.is_excused_at(self.now) && self.is_stale_if_error()
+    }
+
+    /// By the state, not by the request: the mode may have been left while that waited.
+    fn is_stale_if_error(&self) -> bool {
+        let state = &self.known.state;
+        let site = state.distribution(&self.request.resolved.distribution.name);
+        site.is_some_and(|site| site.purging.when_fenced == WhenFenced::StaleIfError)
+            && self.request.consistency != Consistency::Changed
+            && self.world.ledger.may_serve_unproven(state)
     }
 
     /// What may be done with `copy`. This compares log positions, times and the last tentative
@@ -143,6 +167,7 @@ impl<'a> Judge<'a> {
             && (self.request.consistency == Consistency::Changed
                 || proof.age_at(self.now) > self.copy_proof_age_max()
                 || self.leaves_no_time(&copy.object.head))
+            && !self.is_excused(copy)
         {
             return Gate::Unproven;
         }

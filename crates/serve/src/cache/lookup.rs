@@ -160,8 +160,18 @@ impl Found {
     pub(crate) fn judge_again(&mut self, world: &World, request: &CacheRequest) {
         let judge = Judge::new(world, request);
         self.gate = self.copy().map_or(Gate::Old, |copy| judge.copy(copy));
-        self.is_lenient = judge.is_lenient();
+        self.is_lenient = self.copy().is_some_and(|copy| judge.is_lenient(copy));
         self.judged_at = judge.now();
+    }
+
+    /// Asks the gate again, and returns whether the copy may be served since the origin has failed.
+    pub(crate) fn survives_failure(&mut self, world: &World, request: &CacheRequest) -> bool {
+        self.judge_again(world, request);
+        if let (Gate::Unproven, Some(copy)) = (&self.gate, self.copy()) {
+            Judge::new(world, request).excuse(copy);
+            self.judge_again(world, request);
+        }
+        self.facts(world.host.now()).is_some_and(caching::may_serve_on_error)
     }
 
     /// The reason for a fetch, with its own value if only the variant is missing.
@@ -256,9 +266,8 @@ fn select(
 /// Whether the copy under `key` may be served if the origin fails. An error response then does not
 /// replace it.
 pub(crate) fn outlives_failures(world: &World, request: &CacheRequest, key: CacheKey) -> bool {
-    let found = find(world, request);
-    let facts = found.facts(world.host.now());
-    found.key == key && facts.is_some_and(caching::may_serve_on_error)
+    let mut found = find(world, request);
+    found.key == key && found.survives_failure(world, request)
 }
 
 /// The request headers that select among the copies under `key`, as far as memory knows them.

@@ -7,7 +7,7 @@ use std::task::{Context, Poll};
 
 use futures_util::task::AtomicWaker;
 use model::position::Watermark;
-use model::{Attributes, Moment, Tags, WhenFenced};
+use model::{Attributes, Moment, Tags};
 use ports::entry::proof::Proof;
 
 use crate::cache::gate::ServePermit;
@@ -167,7 +167,7 @@ impl Watch {
             return Time::Enough;
         }
         let purging = stops(&known.state, &flight.attributes);
-        let is_strict = purging.is_some_and(|purging| purging.when_fenced != WhenFenced::StaleOk);
+        let is_strict = purging.is_some_and(|purging| !purging.when_fenced.serves_unproven());
         let (age, longest) = (runs_from.age_at(now), known.state.times().recheck());
         match is_strict {
             true if age > longest => Time::Over,

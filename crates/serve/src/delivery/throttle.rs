@@ -8,13 +8,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::{Either, select};
 use futures_util::{StreamExt, stream};
-use http::StatusCode;
 use model::Moment;
 use model::rule::BandwidthLimit;
 use ports::{Body, BodyError, BodyStream, Chunk};
 
+use super::Delivery;
 use super::recall::{Parts, Recall, Watched};
-use crate::message::Response;
 use crate::world::World;
 
 /// Pieces in each second.
@@ -31,19 +30,18 @@ struct Throttle {
     recall: Parts,
 }
 
-impl Response {
-    /// Limits the speed of its body.
-    pub fn throttle(&mut self, world: &Arc<World>, limit: BandwidthLimit) {
-        let bytes = self.body.bytes();
-        let is_short = bytes.is_some_and(|bytes| bytes <= limit.after_bytes);
-        if is_short || self.status == StatusCode::SWITCHING_PROTOCOLS {
+impl Delivery {
+    /// Limits the speed of `body`.
+    pub(crate) fn throttle(&mut self, body: &mut Body, world: &Arc<World>, limit: BandwidthLimit) {
+        let bytes = body.bytes();
+        if bytes.is_some_and(|bytes| bytes <= limit.after_bytes) {
             return;
         }
         // A sender only looks for purges while it waits for the viewer.
         let recall = Parts::default();
-        self.delivery.join(&recall);
-        self.delivery.recall = Recall(Watched::Parts(recall.clone()));
-        let rest = mem::replace(&mut self.body, Body::Empty).into_stream();
+        self.join(&recall);
+        self.recall = Recall(Watched::Parts(recall.clone()));
+        let rest = mem::replace(body, Body::Empty).into_stream();
         let throttle = Throttle {
             world: world.clone(),
             rest,
@@ -52,7 +50,7 @@ impl Response {
             due: world.host.now(),
             recall,
         };
-        self.body =
+        *body =
             Body::Stream { stream: stream::try_unfold(throttle, Throttle::next).boxed(), bytes };
     }
 }

@@ -163,12 +163,10 @@ impl FetchOutcome {
         if !caching::is_failure(status) || request.asker == Asker::Peer {
             return self;
         }
-        found.judge_again(world, request);
-        let now = world.host.now();
-        if !found.facts(now).is_some_and(caching::may_serve_on_error) {
+        if !found.survives_failure(world, request) {
             return self;
         }
-        found.excuse(request, status, now);
+        found.excuse(request, status, world.host.now());
         FetchOutcome::ServeStale
     }
 }

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
-use http::Method;
+use http::header::ORIGIN;
+use http::{HeaderName, Method};
 use model::CacheKey;
 use model::limits::{HIT_FOR_MISS, OBJECT_BYTES_MAX};
 use ports::{Account, BodyStream, CachedResponse, Chunk, Entry, Selectors};
@@ -38,7 +39,11 @@ pub(crate) fn begin(
         Comparison::Different => return None,
     };
     let bare = bare(request, fields, &candidate.names);
-    let is_third = ![candidate.key, candidate.bare_key].contains(&found.key);
+    // Another name is like another value: each would otherwise get a copy of its own.
+    let is_new = |name: &HeaderName| !fields.contains(name) && name != ORIGIN;
+    let has_new_name = || request.shared().selecting().iter().any(is_new);
+    let is_third = ![candidate.key, candidate.bare_key].contains(&found.key)
+        || candidate.names != [policy::CONTEXT] && has_new_name();
     if !is_third || bare.variant_by(fields, &bare.headers) != candidate.bare_key {
         return None;
     }

@@ -123,7 +123,10 @@ impl Dress {
             Some(inherited) => inherited,
             None if self.is(Mutant::Unlisted) => Box::new(knowledge::listed),
             None if self.is(Mutant::OldKeys) => knowledge::old_keys(),
-            None if self.is(Mutant::NoPending) || self.is(Mutant::TimeoutApplied) => {
+            None if self.is(Mutant::NoFloor)
+                || self.is(Mutant::NoPending)
+                || self.is(Mutant::TimeoutApplied) =>
+            {
                 Box::new(|_: &Follow, known| known)
             }
             None => return Arc::new(honest),

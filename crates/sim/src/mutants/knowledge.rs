@@ -141,6 +141,10 @@ impl ports::Ledger for Believer {
         Some(wait.map(move |is_applied| is_applied || ignores_timeout).boxed())
     }
 
+    fn may_serve_unproven(&self, state: &State) -> bool {
+        self.mutant == Some(Mutant::NoFloor) || self.honest.may_serve_unproven(state)
+    }
+
     fn applied_at(&self, moment: Moment) -> LogPosition {
         self.honest.applied_at(moment)
     }

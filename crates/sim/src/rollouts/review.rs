@@ -38,6 +38,9 @@ impl Nodes for Counters {
     fn call(&self, name: &NodeName, _: Request) -> BoxFuture<'_, Result<Bytes, QueryError>> {
         let node = self.0.setting.scenario.members.iter().position(|member| member.name == *name);
         let process = node.and_then(|node| self.0.process(node)).ok_or(QueryError::Down);
-        ready(process.map(|process| codec::encode(&process.edge.rollouts.all()))).boxed()
+        ready(process.map(|process| {
+            codec::encode(&process.edge.rollouts.all::<wire::rollouts::WholeCounts>())
+        }))
+        .boxed()
     }
 }

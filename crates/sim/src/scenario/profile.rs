@@ -45,6 +45,8 @@ pub enum Profile {
     Limits,
     /// Directed: a site is changed by rollouts and purged all the time, among ordinary faults.
     Rollouts,
+    /// Directed: a site with `stale-if-error` is purged while edges are alone and its origin fails.
+    StaleIfError,
 }
 
 impl Profile {
@@ -52,7 +54,7 @@ impl Profile {
     pub const ALL: [Profile; 4] =
         [Profile::Calm, Profile::Ordinary, Profile::Heavy, Profile::Correlated];
     /// The profiles with one fixed course of events, which random faults would cause too rarely.
-    pub const DIRECTED: [Profile; 14] = [
+    pub const DIRECTED: [Profile; 15] = [
         Profile::Comeback,
         Profile::Recovery,
         Profile::Restarts,
@@ -67,6 +69,7 @@ impl Profile {
         Profile::Management,
         Profile::Limits,
         Profile::Rollouts,
+        Profile::StaleIfError,
     ];
 
     /// Whether nodes come back as other instances or at other addresses. That needs the real Raft
@@ -101,6 +104,7 @@ impl Profile {
             Profile::Management => "management",
             Profile::Limits => "limits",
             Profile::Rollouts => "rollouts",
+            Profile::StaleIfError => "stale-if-error",
         }
     }
 }

@@ -41,7 +41,8 @@ function tiles({ nodes, leader, log }, links) {
   ];
 }
 
-function nextStep({ nodes }, links) {
+function nextStep({ nodes, quorum_warning: warning }, links) {
+  if (warning) return h("p", `The quorum is at risk: ${warning}.`);
   if (nodes.length === 1)
     return h(
       "p",

@@ -37,6 +37,8 @@ function figures(rollout) {
     numeric("Requests", (one) => one.requests),
     numeric("Errors", (one) => share(one.errors, one.requests), percent),
     numeric("Refused", (one) => share(one.refusals, one.requests), percent),
+    numeric("Redirected", (one) => share(one.redirects, one.ended), percent),
+    numeric("Incomplete", (one) => share(one.incomplete, one.ended), percent),
     numeric("Function failures", (one) => one.function_failures),
     numeric("p95", (one) => one.p95_ms, format.milliseconds),
   ];

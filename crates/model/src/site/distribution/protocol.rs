@@ -2,6 +2,7 @@
 //! one although its file has not changed.
 
 use crate::distribution::Distribution;
+use crate::purging::WhenFenced;
 use crate::rule::Rule;
 
 impl Distribution {
@@ -17,6 +18,7 @@ impl Distribution {
             ("scheme", self.conditions().any(|it| it.scheme.is_some())),
             ("esi_fragment", self.conditions().any(|it| it.esi_fragment.is_some())),
             ("${…}", !self.rules.variables().is_empty()),
+            ("when_fenced", self.purging.when_fenced == WhenFenced::StaleIfError),
             ("client_roots", self.client_roots.is_some()),
             ("tags", self.origin_responses.iter().any(|rule| !rule.tags.is_empty())),
             ("esi_continue_on_error", self.behaviors().any(|(_, it)| it.esi_continue_on_error)),

@@ -60,8 +60,11 @@ impl Keyring {
 
 /// Fetches the key when this node becomes a voter, and deletes it when it no longer is one.
 pub(crate) async fn keep(certifier: Arc<Certifier>) {
+    let mut roles = certifier.group.changes();
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        // A voter that hands its vote over waits only briefly for its successor to ask.
+        let voted = certifier.group.role().voter;
+        drop(tokio::time::timeout(LOOK_EVERY, roles.wait_for(|role| role.voter && !voted)).await);
         let keyring = &certifier.keyring;
         match (certifier.group.role().voter, keyring.authority()) {
             (true, None) => {

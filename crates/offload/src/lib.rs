@@ -1,0 +1,67 @@
+//! Runs a future that may compute for long off the runtime's workers.
+//!
+//! A worker that computes holds up the tasks in its queue, and often all timers and sockets: those
+//! of viewers, heartbeats and leases. `block_in_place` would move the worker to another thread each
+//! time, and with it every cache that is kept per thread.
+
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll, Wake, Waker};
+
+use tokio::sync::Notify;
+use tokio::task::spawn_blocking;
+
+/// A future that can be moved to another thread.
+pub type Task<T> = Pin<Box<dyn Future<Output = T> + Send>>;
+
+struct Woken(Notify);
+
+impl Wake for Woken {
+    fn wake(self: Arc<Self>) {
+        self.0.notify_one();
+    }
+}
+
+/// Polls `task` on a thread for blocking work. It holds no thread while it waits, and dropping the
+/// result cancels it as usual.
+pub async fn run<T: Send + 'static>(mut task: Task<T>) -> T {
+    let woken = Arc::new(Woken(Notify::new()));
+    loop {
+        let waker = Waker::from(woken.clone());
+        let poll = move || match task.as_mut().poll(&mut Context::from_waker(&waker)) {
+            Poll::Ready(output) => Ok(output),
+            Poll::Pending => Err(task),
+        };
+        task = match spawn_blocking(poll).await {
+            Ok(Ok(output)) => return output,
+            Ok(Err(pending)) => pending,
+            Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
+            // The runtime is shutting down.
+            Err(_) => std::future::pending().await,
+        };
+        woken.0.notified().await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc;
+
+    use tokio::sync::oneshot;
+
+    #[tokio::test]
+    async fn the_only_worker_goes_on_while_a_task_blocks() {
+        let (release, released) = mpsc::channel();
+        let (block, blocked) = oneshot::channel();
+        let task = super::run(Box::pin(async move {
+            tokio::time::sleep(std::time::Duration::from_millis(1)).await;
+            block.send(()).unwrap();
+            released.recv().unwrap()
+        }));
+        let other = async {
+            blocked.await.unwrap();
+            release.send(7).unwrap();
+        };
+        assert_eq!(tokio::join!(task, other).0, 7);
+    }
+}
