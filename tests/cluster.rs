@@ -51,6 +51,7 @@ mod serving;
 mod serve_restarts;
 mod readme;
 mod tutorial;
+mod first_hour;
 mod examples;
 mod memory_limits;
 mod strangers;

@@ -91,7 +91,7 @@ groups:
         for: 2m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} is fenced: it checks every copy with the origin"
+          summary: "{{ $labels.instance }} has no lease: it checks every copy with the origin"
           description: "It cannot reach the leader. Check its network connections, and the voters."
       - alert: ShoalRaftLogFailing
         expr: shoal_raft_log_failing == 1
@@ -152,7 +152,7 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: "{{ $labels.instance }} refuses more than one request in five"
-          description: "Usually they are for hosts that no distribution has: see shoal get."
+          description: "Usually they are for hosts that no site has: see shoal get."
       - alert: ShoalAccessLogIncomplete
         expr: sum by (instance, reason) (increase(shoal_access_log_lost_total[10m])) > 0
         labels: {severity: warn}

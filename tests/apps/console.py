@@ -102,6 +102,7 @@ def create_site(day, browser):
     browser.go("/sites")
     browser.tab_to("New site")
     browser.keys(Keys.ENTER)
+    browser.press("write it as TOML")
     browser.sees("Creates the site shop")
     text = SHOP.format(origin=day.mesh.origin)
     browser.type("TOML", text.replace("aliases", "alias"))
@@ -372,7 +373,7 @@ def large_mesh(day, browser):
     assert browser.js(size) < 1000
     browser.type("Filter by name or host", "www.987.")
     browser.sees("site-987")
-    browser.go("/mesh", "98 of 100", "1 dead", "1 fenced", "14 nodes", "more sites")
+    browser.go("/mesh", "98 of 100", "1 dead", "1 no lease", "14 nodes", "more sites")
     assert browser.js(size) < 1500
     assert console_large.DEAD in browser.text("tbody tr")
     browser.check("mesh-large")

@@ -61,7 +61,7 @@ async fn settings_without_effect_get_warnings(stage: &Stage) -> Result<()> {
     shoal_at(at, &["get", "distributions", "--strict"]).await?.refuses(&[warning])?;
     stage.is_served("/page", 0).await?;
     let again = shoal_at(at, &apply).await?.well()?;
-    ensure!(again == "distribution demo unchanged\n", "{again}");
+    ensure!(again == "site demo unchanged\n", "{again}");
     shoal_at(at, &["delete", "distribution", "demo"]).await?.well().map(drop)
 }
 
@@ -76,12 +76,12 @@ async fn distributions_are_applied_read_back_and_deleted(stage: &Stage) -> Resul
     let good = shoal(&["apply", "--check", "-f", &file]).await?.well()?;
     ensure!(good == "no mistakes found in demo\n", "{good}");
     let dry = shoal_at(at, &["apply", "-f", &file, "--dry-run"]).await?.well()?;
-    ensure!(dry == "distribution demo created\ndry run: nothing was written\n", "{dry}");
+    ensure!(dry == "site demo created\ndry run: nothing was written\n", "{dry}");
     let all = shoal_at(at, &["get", "distributions", "--json"]).await?.well()?;
     ensure!(all.trim() == none, "a dry run made {all}");
 
     let made = shoal_at(at, &["apply", "-f", &file]).await?.well()?;
-    ensure!(made == "distribution demo created\n", "{made}");
+    ensure!(made == "site demo created\n", "{made}");
     stage.is_served("/page", 0).await?;
     let toml = shoal_at(at, &["get", "distributions"]).await?.well()?;
     ensure!(toml == site(stage), "{toml}");
@@ -90,7 +90,7 @@ async fn distributions_are_applied_read_back_and_deleted(stage: &Stage) -> Resul
     let read_back = stage.directory().join("read-back.toml");
     std::fs::write(&read_back, &whole)?;
     let same = shoal_at(at, &["apply", "-f", &apply(&read_back)]).await?.well()?;
-    ensure!(same == "distribution demo unchanged\n", "{same}");
+    ensure!(same == "site demo unchanged\n", "{same}");
     let again = shoal_at(at, &["get", "distribution", "demo"]).await?.well()?;
     ensure!(again == toml, "{again}\nis not\n{toml}");
     let json = shoal_at(at, &["get", "distributions", "demo", "--json"]).await?.well()?;
@@ -99,7 +99,7 @@ async fn distributions_are_applied_read_back_and_deleted(stage: &Stage) -> Resul
     the_receipt_says_it_all(stage).await?;
 
     let gone = shoal_at(at, &["delete", "distribution", "demo"]).await?.well()?;
-    ensure!(gone == "distribution demo deleted\n", "{gone}");
+    ensure!(gone == "site demo deleted\n", "{gone}");
     let answer = get(door, "/page").await?;
     ensure!(answer.status == StatusCode::MISDIRECTED_REQUEST, "{}", answer.status);
     shoal_at(at, &["get", "distribution", "demo"]).await?.refuses(&["demo"])?;
@@ -178,7 +178,7 @@ async fn errors_name_flags_and_are_json_if_asked_for() -> Result<()> {
     for (words, expected) in [
         (&["delete", "node", "edge-eu-1"][..], &["edge-eu-1 is alive", "add --force"][..]),
         (&["delete", "node", "edge-eu-7"], &["no node is called edge-eu-7"]),
-        (&["purge", "--all"], &["--distribution: expected blog or demo"]),
+        (&["purge", "--all"], &["--site: expected blog or demo"]),
         (&["purge", "/a", "--wait", "ever"], &["--wait", "committed, applied, fenced"]),
     ] {
         let said = shoal_at(node.admin, words).await?;

@@ -90,10 +90,11 @@ async fn check(text: &str, directory: &Path) -> Result<()> {
 }
 
 fn complete_site(mut site: Table) -> Table {
-    if let Some(one) = site.get_mut("distribution").filter(|value| value.is_table()) {
+    let section = if site.contains_key("site") { "site" } else { "distribution" };
+    if let Some(one) = site.get_mut(section).filter(|value| value.is_table()) {
         *one = Value::Array(vec![one.clone()]);
     }
-    let all = site.get_mut("distribution").and_then(Value::as_array_mut).into_iter().flatten();
+    let all = site.get_mut(section).and_then(Value::as_array_mut).into_iter().flatten();
     for fragment in all.filter_map(Value::as_table_mut).filter(|one| !one.contains_key("name")) {
         fragment.insert("name".into(), "example".into());
         if !fragment.contains_key("origin") {

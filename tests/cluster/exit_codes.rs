@@ -20,7 +20,7 @@ use crate::cluster::stage::{Stage, cast, certify, eventually, name, turn};
 /// run before its retry; and one that shows afterwards that the retry did not undo that.
 const RETRIED: [[&str; 4]; 11] = [
     ["apply -f @/a.toml", "apply -f @/b.toml", "get distributions shop", "b.example"],
-    ["delete distribution shop", "apply -f @/a.toml", "get distributions shop", "a.example"],
+    ["delete site shop", "apply -f @/a.toml", "get distributions shop", "a.example"],
     ["kv put s k old", "kv put s k new", "kv get s k", "new"],
     ["kv delete s k", "kv put s k back", "kv get s k", "back"],
     ["kv import s @/kv.json", "kv put s k later", "kv get s k", "later"],
@@ -112,7 +112,7 @@ async fn without_a_quorum_every_change_is_code_2_and_succeeds_when_retried() -> 
     }
     let commands = [
         "apply -f @/a.toml",
-        "delete distribution demo",
+        "delete site demo",
         "delete node edge-eu-1 --force",
         "delete node stolen --revoke",
         "drain mid-eu-3 --no-wait",

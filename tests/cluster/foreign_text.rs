@@ -23,7 +23,7 @@ async fn control_characters_are_escaped_for_people_and_kept_for_programs() -> Re
         ensure!(answer.status.is_success(), "{}", local::client::problem(&answer));
     }
     shoal_at(admin, &["kv", "put", "s", "k", HOSTILE]).await?.well()?;
-    for words in ["history distribution a", "diff distribution a", "kv get s"] {
+    for words in ["history site a", "diff site a", "kv get s"] {
         let shown = shoal_at(admin, &words.split(' ').collect::<Vec<_>>()).await?.well()?;
         ensure!(shown.contains(ESCAPED), "{words}: {shown:?}");
     }

@@ -29,26 +29,26 @@ async fn bad_change_is_found_and_undone_also_after_a_restart() -> Result<()> {
     ensure!(page(&stage, "shop", "/a").await?.starts_with("/good/a"));
     version("/bad", "s3cret-2")?;
     let applied = deploy.ok("apply -f shop.toml --purge /*").await?;
-    ensure!(applied.contains("distribution shop purged"), "{applied}");
+    ensure!(applied.contains("site shop purged"), "{applied}");
     ensure!(page(&stage, "shop", "/a").await?.starts_with("/bad/a"));
     lines_in(&file, "purge").await?;
 
     stage.kill(&name(NODE)).await?;
     stage.revive(&name(NODE)).await?;
     stage.settled(1).await?;
-    let history = owner.ok("history distribution shop").await?;
+    let history = owner.ok("history site shop").await?;
     ensure!(history.contains("deploy") && history.contains(r#""/good" -> "/bad""#), "{history}");
-    let diff = owner.ok("diff distribution shop 2 1").await?;
+    let diff = owner.ok("diff site shop 2 1").await?;
     ensure!(diff.contains(r#""/bad" -> "/good""#) && diff.contains("not shown"), "{diff}");
-    owner.run("rollback distribution shop --to 7").await?.refuses(&["expected 1 to 2"])?;
-    owner.ok("rollback distribution shop --dry-run").await?;
-    deploy.ok("rollback distribution shop --purge").await?;
+    owner.run("rollback site shop --to 7").await?.refuses(&["expected 1 to 2"])?;
+    owner.ok("rollback site shop --dry-run").await?;
+    deploy.ok("rollback site shop --purge").await?;
     ensure!(page(&stage, "shop", "/a").await?.starts_with("/good/a"));
     ensure!(stage.origin.requests("/good/a") == 2, "the rollback has purged it");
-    owner.ok("delete distribution shop").await?;
-    owner.ok("rollback distribution shop").await?;
+    owner.ok("delete site shop").await?;
+    owner.ok("rollback site shop").await?;
     ensure!(owner.ok("get distributions --secrets").await?.contains("s3cret-1"));
-    let versions = owner.json("history distribution shop").await?;
+    let versions = owner.json("history site shop").await?;
     let changes = versions["versions"].as_array().into_iter().flatten().map(|it| &it["change"]);
     ensure!(Vec::from_iter(changes) == ["created", "changed", "changed", "deleted", "created"]);
 

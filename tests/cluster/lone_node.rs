@@ -1,10 +1,11 @@
 //! What `shoal serve` repairs or bears by itself, since no other node can help.
 
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use local::Origin;
 use local::client::{self, Call};
+use node::host::Machine;
 use tokio::process::Command;
 use transport::{Authority, Validity};
 
@@ -22,7 +23,7 @@ async fn it_reissues_a_certificate_that_has_expired_or_is_not_valid_yet() -> Res
     let flags = format!("--origin=http://{} {}", origin.address, node.ports());
     node.start(&flags).await?;
     let authority = Authority::load(&node.data.join("authority"))?;
-    for from in [SystemTime::now() - DAY * 400, SystemTime::now() + DAY * 300] {
+    for from in [Machine.wall() - DAY * 400, Machine.wall() + DAY * 300] {
         node.stop().await?;
         authority.renew(&node.data.join("tls/node-1.pem"), Validity::of_node(from))?;
         node.start(&flags).await?;

@@ -62,7 +62,7 @@ async fn deletion_needs_no_users_and_the_current_version(stage: &Stage, stale: &
     let delete = "delete response-headers-policy branding";
     run(stage, delete).await?.refuses(&["branding", "blog"])?;
     for site in SITES {
-        run(stage, &format!("delete distribution {site}")).await?.well()?;
+        run(stage, &format!("delete site {site}")).await?.well()?;
     }
     let refused = run(stage, &format!("{delete} --if-version {stale}")).await?;
     refused.refuses(&["branding", "changed"])?;

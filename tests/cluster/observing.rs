@@ -24,7 +24,8 @@ async fn is_wrong(stage: &Stage, expect: &[&str]) -> Result<Traffic> {
     eventually(&format!("{expect:?}"), async || {
         let traffic = traffic(stage).await?;
         let said: Vec<_> = traffic.troubles.iter().map(|trouble| trouble.what.as_str()).collect();
-        ensure!(said == expect, "{said:?}");
+        let fits = said.iter().zip(expect).all(|(said, start)| said.starts_with(start));
+        ensure!(fits && said.len() == expect.len(), "{said:?}");
         Ok(traffic)
     })
     .await
@@ -74,10 +75,10 @@ async fn any_node_names_what_is_wrong_in_the_mesh() -> Result<()> {
     })
     .await?;
     ensure!(seen.iter().all(|one| one.url.ends_with("/fails/%3Cscript%3E")), "{seen:?}");
-    let failing = is_wrong(&stage, &["the origin origin of demo fails"]).await?;
+    let failing = is_wrong(&stage, &["the origin of demo fails (127.0.0.1:"]).await?;
     ensure!(failing.urls[0].url == "demo.example/fails/%3Cscript%3E", "{failing:?}");
     let said = shoal_at(through, &["top", "--by=errors"]).await?.well()?;
-    ensure!(said.starts_with("The origin origin of demo fails since "), "{said}");
+    ensure!(said.starts_with("The origin of demo fails (127.0.0.1:"), "{said}");
 
     stage.kill(&name("edge-us-1")).await?;
     let began = Instant::now();

@@ -2,14 +2,17 @@
 //!
 //! Its default ports may be taken on this machine, so they are mapped to free ones. A machine is a
 //! directory, and its first `shoal serve` gets flags for its ports; nothing else is added.
+//! pebble stands in for Let's Encrypt, and curl's `--connect-to` for the DNS.
 
 use std::process::Stdio;
+use std::sync::{Arc, Mutex};
 
 use anyhow::{Context, Result, bail, ensure};
 use local::Origin;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::time::timeout;
 
+use crate::clients::pebble::{Open, Pebble};
 use crate::clients::with_all;
 use crate::cluster::serve_process::ServeProcess;
 use crate::cluster::stage::{PATIENCE, turn};
@@ -21,12 +24,18 @@ const COVERED_ELSEWHERE: [&str; 3] =
 
 #[test]
 fn the_readme_works_from_top_to_bottom() {
-    with_all(&["curl"], async || {
+    with_all(&["curl", "pebble"], async || {
         let (_turn, home, origin) = (turn().await?, tempfile::tempdir()?, Origin::start().await?);
         let machine = |name| ServeProcess::new(&home.path().join(name));
-        let mut reader = Reader { here: machine("here")?, there: machine("there")?, token: None };
+        let mut here = machine("here")?;
+        let pebble = Pebble::start(Open::Https, &Arc::new(Mutex::new(vec![here.https]))).await?;
+        here.order_from(&pebble);
+        let root = pebble.path("root.pem").display().to_string();
+        let curl = format!("curl --connect-to :443:{} --cacert '{root}' ", here.https);
+        let mut reader = Reader { here, there: machine("there")?, token: None };
         let text = README
-            .replace("127.0.0.1:3000", &origin.address.to_string())
+            .replace("curl ", &curl)
+            .replace("localhost:3000", &origin.address.to_string())
             .replace("localhost:8080", &format!("localhost:{}", reader.here.http.port()));
         for block in text.split("```").skip(1).step_by(2) {
             match block.split_once('\n').context("an empty block")? {
@@ -41,6 +50,7 @@ fn the_readme_works_from_top_to_bottom() {
             }
         }
         ensure!(reader.token.is_some() && origin.all_requests() > 0, "commands were left out");
+        ensure!(pebble.said("Issued certificate")? == 2, "expected one for each site");
         reader.here.stop().await?;
         reader.there.stop().await
     });
@@ -75,7 +85,8 @@ impl Reader {
         let output = timeout(PATIENCE, command.output()).await??;
         ensure!(output.status.success(), "{output:?}");
         let printed = String::from_utf8_lossy(&output.stdout);
-        let is_served = printed.starts_with("HTTP/1.1 200") && printed.contains("cache-status");
+        let is_served =
+            printed.split(' ').nth(1) == Some("200") && printed.contains("cache-status");
         ensure!(is_served || !line.starts_with("curl"), "{printed}");
         if let Some(token) = printed.strip_prefix("shoal serve --join ") {
             self.token = Some(token.trim().to_owned());
@@ -89,6 +100,10 @@ async fn serve(machine: &mut ServeProcess, line: &str) -> Result<()> {
     std::fs::create_dir_all(&machine.data)?;
     let log = machine.start_as(machine.shell(&format!("{line} {ports}"))?).await?;
     ensure!(!log.contains("error: "), "{log}");
-    ensure!(log.contains(&format!("http://localhost:{}/", machine.http.port())), "{log}");
+    let url = match line.contains("--domain") {
+        true => format!("https://shop.example:{}/", machine.https.port()),
+        false => format!("http://localhost:{}/", machine.http.port()),
+    };
+    ensure!(log.contains(&url), "{log}");
     Ok(())
 }

@@ -73,7 +73,7 @@ async fn a_node_that_was_away_knows_everything_before_it_is_ready() -> Result<()
     stage.revive(&edge).await?;
     let status = stage.status(stage.mesh.node(&edge)).await?;
     ensure!(status.log.applied_index >= head, "ready at {}, behind {head}", status.log.applied);
-    ensure!(status.distributions == 41, "ready with {} distributions", status.distributions);
+    ensure!(status.distributions == 41, "ready with {} sites", status.distributions);
     stage.is_served("/page", version).await?;
     stage.end().await
 }
@@ -84,7 +84,7 @@ async fn an_edge_that_comes_back_alone_serves_from_what_its_disk_knows() -> Resu
     let edge = name("edge-eu-1");
     // Nobody acknowledges what an edge keeps, so it is looked for where it must be in the end.
     let disk = stage.directory().join(edge.as_str());
-    eventually("the edge's disk has the distribution", async || {
+    eventually("the edge's disk has the site", async || {
         ensure!(holds(&disk, b"demo")?, "not in any file in {}", disk.display());
         Ok(())
     })
@@ -126,7 +126,7 @@ async fn remembers(stage: &Stage, purges: &[(&str, u64)]) -> Result<()> {
         let (who, status) = (&node.spec.name, stage.status(node).await?);
         let last = purges.iter().map(|(_, index)| *index).max().unwrap_or_default();
         ensure!(status.mesh.as_deref() == Some("local"), "{who}: mesh {:?}", status.mesh);
-        ensure!(status.distributions == 1, "{who}: {} distributions", status.distributions);
+        ensure!(status.distributions == 1, "{who}: {} sites", status.distributions);
         ensure!(status.log.applied_index >= last, "{who} is at {}", status.log.applied);
     }
     for (key, index) in purges {

@@ -9,6 +9,7 @@ use anyhow::{Context, Result};
 use local::CheckedChild;
 use tokio::process::Command;
 
+use crate::clients::pebble::Pebble;
 use crate::cluster::program::{Said, shoal_at};
 use crate::cluster::stage::eventually;
 
@@ -19,6 +20,8 @@ pub(crate) struct ServeProcess {
     pub(crate) https: SocketAddr,
     pub(crate) admin: SocketAddr,
     pub(crate) listen: SocketAddr,
+    /// Variables for the lines of the manual.
+    variables: Vec<(&'static str, String)>,
     child: Option<CheckedChild>,
 }
 
@@ -30,7 +33,23 @@ impl ServeProcess {
     pub(crate) fn new(data: &Path) -> Result<ServeProcess> {
         let (http, https) = (free_address()?, free_address()?);
         let (admin, listen) = (free_address()?, free_address()?);
-        Ok(ServeProcess { data: data.to_owned(), http, https, admin, listen, child: None })
+        Ok(ServeProcess {
+            data: data.to_owned(),
+            http,
+            https,
+            admin,
+            listen,
+            variables: Vec::new(),
+            child: None,
+        })
+    }
+
+    /// Puts `pebble` in the place of Let's Encrypt.
+    pub(crate) fn order_from(&mut self, pebble: &Pebble) {
+        self.variables = vec![
+            ("SHOAL_ACME_DIRECTORY", pebble.directory_url()),
+            ("SHOAL_ACME_CA_FILE", pebble.path("ca.pem").display().to_string()),
+        ];
     }
 
     /// The flags for its ports.
@@ -73,6 +92,7 @@ impl ServeProcess {
         let mut command = Command::new("sh");
         command.args(["-c", &format!("exec {line}")]).current_dir(&self.data).env_clear();
         command.env("PATH", format!("{}:{}", programs.display(), std::env::var("PATH")?));
+        command.envs(self.variables.clone());
         command.env("SHOAL_ADMIN", self.admin.to_string()).stdin(Stdio::null()).kill_on_drop(true);
         Ok(command)
     }

@@ -76,7 +76,7 @@ async fn only_a_changed_origin_flag_changes_the_site() -> Result<()> {
     ensure!(log.contains("has no effect: the site `site` was changed"), "{log}");
     is_from(&node, &first, "/applied").await?;
 
-    node.run("delete distribution site").await?.well()?;
+    node.run("delete site site").await?.well()?;
     node.run("delete certificate localhost").await?.well()?;
     // A start that fails is no change of the flag.
     let data = format!("--data-dir={}", node.data.display());

@@ -44,7 +44,7 @@ async fn mesh_follows_a_directory() -> Result<()> {
     ensure!(would_change("apply -f sites").await? == 0);
     ensure!(would_change("apply -f sites --prune").await? == 3);
     let pruned = ci.run("apply -f sites --prune").await?;
-    ensure!(pruned.err.contains("to be deleted:\n  distribution blog\n"), "{pruned:?}");
+    ensure!(pruned.err.contains("to be deleted:\n  site blog\n"), "{pruned:?}");
     ensure!(pruned.well()?.contains("in use: cache policy pages"));
     ensure!(ci.json("status").await?["distributions"] == 1);
     stage.end().await

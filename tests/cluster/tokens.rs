@@ -64,7 +64,7 @@ async fn token_for_one_site_sees_nothing_of_the_other() -> Result<()> {
         "trace http://shop.example/cart",
         "apply -f shop.toml --prune",
         "purge /cart",
-        "history distribution shop",
+        "history site shop",
     ] {
         let text = team.json(words).await?.to_string();
         ensure!(!text.contains("blog"), "{words}: {text}");
@@ -76,7 +76,7 @@ async fn token_for_one_site_sees_nothing_of_the_other() -> Result<()> {
     {
         team.run(words).await?.refuses(&["not for the host blog.example"])?;
     }
-    team.run("purge /post --distribution blog").await?.refuses(&["not for the distribution"])?;
+    team.run("purge /post --distribution blog").await?.refuses(&["not for the site"])?;
     team.run("token create more --can read").await?.refuses(&["whole mesh"])?;
     stage.end().await
 }
@@ -123,7 +123,7 @@ async fn edge_changes_nothing_by_itself_once_tokens_are_required() -> Result<()>
     owner.ok("token require").await?;
     let (writer, reader) =
         (owner.token("ci --can write").await?, owner.token("r --can read").await?);
-    for words in ["delete distribution blog", "token require --off", "token create x --can admin"] {
+    for words in ["delete site blog", "token require --off", "token create x --can admin"] {
         edge.run(words).await?.refuses(&["is an edge", "requires tokens"])?;
     }
     edge.ok("purge /a --distribution shop").await?;
@@ -148,7 +148,7 @@ async fn edge_changes_nothing_by_itself_once_tokens_are_required() -> Result<()>
     owner.ok("delete node edge-eu-2 --force").await?;
     stage.revive(&stolen).await?;
     stage.settled(1).await?;
-    owner.ok("delete distribution blog").await?;
+    owner.ok("delete site blog").await?;
     stage.end().await
 }
 

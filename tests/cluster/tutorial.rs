@@ -10,7 +10,6 @@ use anyhow::{Context, Result, bail, ensure};
 use local::Origin;
 use manage::view::Status;
 use tokio::time::timeout;
-use toml::Table;
 
 use crate::clients::pebble::{Open, Pebble};
 use crate::clients::with_all;
@@ -19,7 +18,7 @@ use crate::cluster::serve_process::ServeProcess;
 use crate::cluster::stage::{PATIENCE, eventually, turn, votes};
 
 const ORIGIN: &str = "198.51.100.7:3000";
-const PUBLIC_PORTS: &str = "--http 0.0.0.0:80 --https 0.0.0.0:443";
+const PUBLIC_PORTS: &str = "--http 80 --https 443";
 /// The test uses the program that cargo has built for it, and no privileged port.
 const INSTALLATION: [&str; 2] = ["cargo install ", "sudo setcap "];
 
@@ -28,9 +27,10 @@ fn the_tutorial_leads_to_three_nodes_with_https() {
     with_all(&["curl", "pebble"], async || {
         let (_turn, home, origin) = (turn().await?, tempfile::tempdir()?, Origin::start().await?);
         let machine = |name| ServeProcess::new(&home.path().join(name));
-        let machines = [machine("1")?, machine("2")?, machine("3")?];
+        let mut machines = [machine("1")?, machine("2")?, machine("3")?];
         let edges = Arc::new(Mutex::new(vec![machines[0].https]));
         let pebble = Pebble::start(Open::Https, &edges).await?;
+        machines[0].order_from(&pebble);
         let mut reader = Reader { machines, origin, pebble, token: None, printed: String::new() };
         for block in markdown::blocks("docs/start.md")? {
             reader.follow(&block).await.with_context(|| block.place.clone())?;
@@ -97,9 +97,9 @@ impl Reader {
     }
 
     async fn serve(&mut self, at: usize, line: &str) -> Result<String> {
-        ensure!(line.contains(PUBLIC_PORTS), "expected {PUBLIC_PORTS}");
+        ensure!(line.contains(PUBLIC_PORTS) || line.contains("--domain"), "it is not public");
         let machine = &mut self.machines[at];
-        let mut line = line.replace(PUBLIC_PORTS, &machine.ports());
+        let mut line = format!("{} {}", line.replace(PUBLIC_PORTS, ""), machine.ports());
         line = line.replace(ORIGIN, &self.origin.address.to_string());
         if line.contains("TOKEN") {
             line = line.replace("TOKEN", &self.token.take().context("no unused token")?);
@@ -131,12 +131,8 @@ impl Reader {
     }
 
     fn save_site(&self, text: &str) -> Result<()> {
-        let mut site: Table = text.replace(ORIGIN, &self.origin.address.to_string()).parse()?;
-        let acme =
-            site.get_mut("acme").and_then(|acme| acme.as_table_mut()).context("no [acme]")?;
-        acme.insert("directory".into(), self.pebble.directory_url().into());
-        acme.insert("ca_file".into(), self.pebble.path("ca.pem").display().to_string().into());
-        Ok(fs::write(self.machines[0].data.join("site.toml"), site.to_string())?)
+        let site = text.replace(ORIGIN, &self.origin.address.to_string());
+        Ok(fs::write(self.machines[0].data.join("site.toml"), site)?)
     }
 
     /// The TTL depends on the origin, and is not compared.

@@ -55,7 +55,7 @@ async fn play(theme: &str) -> Result<Vec<String>> {
     for shape in shapes().await? {
         shape.publish(theme, &toml::Table::new()).await?;
         for (name, differences) in &cases.distribution {
-            let differences = differences.as_table().context("a distribution is a table")?;
+            let differences = differences.as_table().context("a site is a table")?;
             shape.publish(&format!("{theme}-{name}"), differences).await?;
         }
         let versions = shape.versions.iter().copied();

@@ -26,6 +26,10 @@ fn section(command: &Command, level: &str) -> String {
     let usage = usage.trim_start_matches("Usage: ").replace("\n       ", "\n");
     let mut text = format!("{level} {}\n\n", code(name(command)));
     text += &paragraphs(&plain(command.get_long_about().or(command.get_about())));
+    let aliases: Vec<_> = command.get_all_aliases().map(code).collect();
+    if !aliases.is_empty() {
+        text += &format!("Also called {}.\n\n", aliases.join(" or "));
+    }
     text += &format!("```text\n{usage}\n```\n\n");
     text += &arguments(command.get_arguments().filter(|argument| !argument.is_global_set()));
     if let Some(more) = command.get_after_help() {
@@ -55,6 +59,9 @@ fn row(argument: &Arg) -> [String; 4] {
             let meaning = choice.get_help().map(|help| format!(": {help}")).unwrap_or_default();
             help += &format!(" {}{meaning}.", code(choice.get_name()));
         }
+    }
+    for alias in argument.get_all_aliases().into_iter().flatten() {
+        help += &format!(" Also `--{alias}`.");
     }
     // Defaults that clap does not know stand in the help.
     if let Some((before, rest)) = help.split_once(" [default: ")

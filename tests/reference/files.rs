@@ -71,12 +71,15 @@ fn site_schema() -> Result<Value> {
     for kind in Kind::ALL.iter().filter(|kind| kind.is_declarative()) {
         let name = format!("{kind:?}").replace("PublicKey", "NamedKey");
         ensure!(objects.get(&name).is_some(), "the OpenAPI document has no schema {name}");
-        properties[kind.name()] = json!({
+        let section = if *kind == Kind::Distribution { "site" } else { kind.name() };
+        properties[section] = json!({
             "type": "array",
             "items": { "$ref": format!("#/$defs/{name}"), "required": ["name"] },
             "description": objects[&name]["description"],
         });
     }
+    properties["distribution"] = properties["site"].clone();
+    properties["distribution"]["description"] = "Another name for `site`, as in CloudFront.".into();
     let root = json!({ "type": "object", "properties": properties, "additionalProperties": false });
     Ok(document("Shoal site file", root, objects))
 }
@@ -91,7 +94,7 @@ fn add_file_keys(objects: &mut Value) -> Result<()> {
         ("Acme", "eab_key_file", "File with the key of `eab_key_id`, in base64url."),
         ("BasicAuth", "htpasswd_file", "File that `htpasswd` has written, instead of `users`."),
         ("Distribution", "client_ca_file", "File with CA certificates, instead of `client_roots`."),
-        ("Distribution", "origin", "The URL of the only origin: short for `origins`."),
+        ("Distribution", "origin", "URL or address of the only origin: short for `origins`."),
         ("Jwt", "key_file", "File with the public key in PEM, instead of `key`."),
         ("Jwt", "secret_env", "Environment variable with the secret, instead of `secret`."),
         ("Jwt", "secret_file", "File with the secret, instead of `secret`."),
@@ -109,6 +112,19 @@ fn add_file_keys(objects: &mut Value) -> Result<()> {
     let description = "An application whose settings the site gets. Its own keys override them.";
     objects["Distribution"]["properties"]["preset"] =
         json!({ "type": "string", "enum": sitefile::preset_names(), "description": description });
+    let site = &mut objects["Distribution"]["properties"];
+    site["domains"] = site["aliases"].clone();
+    site["aliases"]["description"] =
+        "Another name for `domains`, as in CloudFront and JSON.".into();
+    let description = "Orders a certificate for each domain, and redirects HTTP to HTTPS. If the \
+        mesh has no CA yet, `shoal apply` chooses Let's Encrypt, which accepts its terms.";
+    site["https"] = json!({ "type": "boolean", "default": false, "description": description });
+    let description = "Default TTLs by path pattern, such as `{ \"/static/*\" = \"1d\" }`, or one \
+        for all paths. The longest pattern wins, and the origin's `Cache-Control` wins over it. \
+        Short for `origin_responses` with `default_ttl_seconds`.";
+    let ttl = json!({ "type": "string" });
+    site["cache"] =
+        json!({ "type": "object", "additionalProperties": ttl, "description": description });
     for (object, keys) in [
         ("BasicAuth", &["htpasswd_file", "users"][..]),
         ("Distribution", &["origin", "origins"]),
@@ -141,8 +157,32 @@ fn document(title: &str, mut root: Value, objects: Value) -> Value {
     root
 }
 
+/// Adds the types that a file may have beside the stored one, which stays first.
+fn accept_short_forms(node: &mut Value) {
+    match node {
+        Value::Array(list) => list.iter_mut().for_each(accept_short_forms),
+        Value::Object(table) => table.values_mut().for_each(accept_short_forms),
+        _ => {}
+    }
+    let properties = node.get_mut("properties").and_then(Value::as_object_mut);
+    for (key, property) in properties.into_iter().flatten() {
+        let units = ["_seconds", "_ms", "_mib", "_gib"];
+        let has_unit = key.contains("bytes") || units.iter().any(|unit| key.ends_with(unit));
+        let other = match (text(&property["type"]), key.as_str()) {
+            ("array", _) => property["items"]["type"].as_str().unwrap_or("object"),
+            ("integer", _) if has_unit => "string",
+            ("object", "cache") => "string",
+            ("string", "listen" | "per" | "origin") => "integer",
+            _ => continue,
+        };
+        property["type"] = json!([property["type"], other]);
+    }
+}
+
 fn compare_both(file: &str, schema: &Value) -> Result<()> {
-    let json = serde_json::to_string_pretty(schema)? + "\n";
+    let mut published = schema.clone();
+    accept_short_forms(&mut published);
+    let json = serde_json::to_string_pretty(&published)? + "\n";
     compare(&format!("cluster/{file}.schema.json"), &json)?;
     let sections = sections(schema);
     let link = |one: &Section| (one.name.to_owned(), format!("[table](#{})", anchor(&one.heading)));
@@ -182,7 +222,7 @@ fn sections(schema: &Value) -> Vec<Section<'_>> {
             continue;
         }
         let children = entries(&section.object["properties"]).filter_map(|(key, property)| {
-            let name = object_name(property)?;
+            let name = object_name(property).filter(|_| key != "distribution")?;
             let path = format!("{}.{key}", section.path).trim_start_matches('.').to_owned();
             let is_list = property["type"] == "array";
             let heading = if is_list { format!("`[[{path}]]`") } else { format!("`[{path}]`") };

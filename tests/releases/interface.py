@@ -73,14 +73,18 @@ def commands(mesh: Mesh, words: list[str]) -> Iterator[str]:
     for flag, end in zip(flags, [*(flag.start() for flag in flags[1:]), len(text)], strict=False):
         yield from (f"flag {command} {name}" for name in flag.groups() if name)
         about = text[flag.end() : end]
+        for aliases in re.findall(r"\[alias(?:es)?:([^]]*)]", about):
+            yield from (f"flag {command} {name}" for name in re.findall(r"--[\w-]+", aliases))
         short = re.findall(r"\[possible\s+values:([^]]*)]", about)
         long = re.findall(r"^ +- ([\w-]+)(?::|$)", about, re.MULTILINE)
         for value in re.findall(r"[\w-]+", " ".join(short + long)):
             yield f"value {command} {flag[2]} {value}"
     if "<COMMAND>" in text or "[COMMAND]" in text:
-        for name in sorted(set(re.findall(r"^  ([a-z][a-z-]*)  ", text, re.MULTILINE)) - {"help"}):
+        names = re.findall(r"^  ([a-z][a-z-]*)  ", text, re.MULTILINE)
+        names += re.findall(r"\[alias(?:es)?:\s+([a-z][a-z-]*)]", text)
+        for name in sorted(set(names) - {"help"}):
             yield from commands(mesh, [*words, name])
-            # The help does not show aliases, which are all singulars.
+            # The help does not show singulars.
             if name.endswith("s") and mesh.run(*words, name[:-1], "--help").returncode == 0:
                 yield f"command {command} {name[:-1]}"
 

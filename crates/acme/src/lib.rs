@@ -35,6 +35,7 @@ use model::{Certificate, Host, LogPosition, Sealed, SecretName};
 use tokio::time::timeout;
 
 pub use account::read_eab_key;
+pub use prove::is_reserved;
 
 use account::Session;
 use error::OrderError;

@@ -135,7 +135,7 @@ fn preferred(offered: &[Proof], ways: Ways, refusals: u32) -> Option<Proof> {
 }
 
 /// Whether `host` is reserved (RFC 2606 §2), so that the public DNS does not have it.
-fn is_reserved(host: &Host) -> bool {
+pub fn is_reserved(host: &Host) -> bool {
     matches!(host.as_str().rsplit('.').next(), Some("example" | "invalid"))
 }
 

@@ -19,7 +19,7 @@ pub(crate) async fn log(replica: Arc<Replica>) {
         };
         tracing::warn!(
             %distribution, %position,
-            "distribution flushed, so its older copies count as purged: {cause}. Purging by \
+            "site flushed, so its older copies count as purged: {cause}. Purging by \
              directory or by a shared tag needs fewer records (docs/guides/purging.md)"
         );
     }

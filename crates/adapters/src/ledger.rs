@@ -142,7 +142,7 @@ fn log_widening(distribution: &DistributionName, widening: &Widening) {
         Widening::Site => tracing::warn!(
             %distribution,
             "unsafe requests changed more URLs than can be recorded: older copies of the whole \
-             distribution are fetched again; unsafe_methods = \"ignore\" avoids that"
+             site are fetched again; unsafe_methods = \"ignore\" avoids that"
         ),
     }
 }

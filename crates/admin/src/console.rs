@@ -25,6 +25,7 @@ macro_rules! files {
     ($($path:literal,)*) => {
         [
             ("/", include_str!("console/index.html")),
+            ("/site.schema.json", sitefile::SITE_SCHEMA),
             $(($path, include_str!(concat!("console", $path))),)*
         ]
     };
@@ -44,14 +45,19 @@ const FILES: &[(&str, &str)] = &files![
     "/lib/format.js",
     "/lib/page.js",
     "/lib/table.js",
+    "/lib/toml.js",
     "/lib/widgets.js",
     "/parts/advice.js",
     "/parts/code-editor.js",
+    "/parts/completion.js",
     "/parts/first-run.js",
+    "/parts/https.js",
     "/parts/links.js",
     "/parts/receipt.js",
     "/parts/rehearsal.js",
     "/parts/resource.js",
+    "/parts/review.js",
+    "/parts/rule-forms.js",
     "/parts/states.js",
     "/parts/topology.js",
     "/parts/traffic.js",
@@ -61,10 +67,12 @@ const FILES: &[(&str, &str)] = &files![
     "/views/history.js",
     "/views/inspect.js",
     "/views/mesh.js",
+    "/views/new-site.js",
     "/views/node.js",
     "/views/overview.js",
     "/views/purge.js",
     "/views/rollouts.js",
+    "/views/settings.js",
     "/views/sign-in.js",
     "/views/site.js",
     "/views/sites.js",
@@ -102,6 +110,7 @@ fn file(path: &str, text: &'static str) -> impl IntoResponse + use<> {
     let content_type = match path.rsplit_once('.') {
         Some((_, "js")) => "text/javascript; charset=utf-8",
         Some((_, "css")) => "text/css; charset=utf-8",
+        Some((_, "json")) => "application/json",
         Some((_, "svg")) => "image/svg+xml",
         _ => "text/html; charset=utf-8",
     };

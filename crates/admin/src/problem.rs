@@ -85,7 +85,7 @@ pub(crate) enum Fault {
     Exposed,
     /// No such resource.
     NotFound,
-    /// No such distribution.
+    /// No such site.
     NoSuchDistribution,
     /// No such node.
     NoSuchNode,
@@ -117,9 +117,7 @@ impl Fault {
             Fault::Proxied => (403, "proxied", "The request came through a proxy"),
             Fault::Exposed => (403, "exposed", "Others could read the request"),
             Fault::NotFound => (404, "not-found", "The path does not exist"),
-            Fault::NoSuchDistribution => {
-                (404, "no-such-distribution", "There is no such distribution")
-            }
+            Fault::NoSuchDistribution => (404, "no-such-distribution", "There is no such site"),
             Fault::NoSuchNode => (404, "no-such-node", "There is no such node"),
             Fault::MethodNotAllowed => {
                 (405, "method-not-allowed", "The method is not allowed here")
@@ -155,9 +153,7 @@ impl From<Error> for Problem {
             Error::Refused(refusal) => refusal_terms(refusal),
             Error::OutcomeUnknown { .. } => (503, "outcome-unknown", "The outcome is unknown"),
             Error::NoDistribution(_) => Fault::NoSuchDistribution.terms(),
-            Error::AmbiguousDistribution(_) => {
-                (400, "which-distribution", "The distribution is not named")
-            }
+            Error::AmbiguousDistribution(_) => (400, "which-distribution", "The site is not named"),
             Error::NoSuchNode(_) => Fault::NoSuchNode.terms(),
             Error::NodeAlive(_) => (409, "node-alive", "The node is alive"),
             Error::NoSuchPurge(_) => (404, "no-such-invalidation", "There is no such invalidation"),
@@ -201,7 +197,7 @@ fn refusal_terms(refusal: &Refusal) -> Terms {
         Refusal::NoSuchDistribution(_) => Fault::NoSuchDistribution.terms(),
         Refusal::AliasTaken { .. } => (409, "alias-taken", "The alias is taken"),
         Refusal::DistributionChanged(_) => {
-            (409, "distribution-changed", "Somebody else has changed the distribution")
+            (409, "distribution-changed", "Somebody else has changed the site")
         }
         Refusal::DefinitionChanged(_) | Refusal::ResourceChanged(_) => {
             (409, "definition-changed", "Somebody else has changed the definition")

@@ -330,6 +330,10 @@ impl manage::Keys for FakeBackend {
         Ok(text.into())
     }
 
+    fn hash_password(&self, password: &str) -> Result<String, Error> {
+        Ok(format!("hash of {} bytes", password.len()))
+    }
+
     fn seal(&self, _: &SecretName, _: &[u8]) -> Result<Sealed, Error> {
         Err(Refusal::VaultChanged.into())
     }
@@ -394,6 +398,18 @@ impl manage::Process for FakeBackend {
             memory_bytes,
         })
         .boxed()
+    }
+
+    fn look_up<'a>(&'a self, _: &'a model::Host) -> BoxFuture<'a, Vec<std::net::IpAddr>> {
+        ready(vec![[192, 0, 2, 9].into()]).boxed()
+    }
+
+    fn probe_origin<'a>(
+        &'a self,
+        _: &'a model::Origin,
+        _: model::Authority,
+    ) -> BoxFuture<'a, Result<u16, String>> {
+        ready(Err("connection refused".to_owned())).boxed()
     }
 
     fn advise(&self, evidence: Vec<Evidence>) -> BoxFuture<'_, advice::Report> {

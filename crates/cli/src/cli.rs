@@ -45,6 +45,7 @@ enum Command {
     Rollout(rollout::Arguments),
     Import(import::Arguments),
     Renew(renew::Arguments),
+    #[command(visible_alias = "list")]
     Get(get::Arguments),
     Delete(delete::Arguments),
     Function(function::Arguments),
@@ -247,7 +248,7 @@ mod tests {
             "shoal --json --admin-token-file t status",
             "shoal status --json --admin-token-file t",
             "shoal --json get distributions --admin-token-file t",
-            "shoal --admin-token-file t get --json distributions",
+            "shoal --admin-token-file t get --json sites",
         ] {
             let Globals { admin, json } = parsed(words).globals;
             assert!(json && admin.token_file().is_some_and(|file| file == Path::new("t")));

@@ -184,9 +184,18 @@ impl Admin {
             (None, None) => return Ok(None),
         };
         let token = content.trim();
+        anyhow::ensure!(!token.is_empty(), "{source}: it is empty, expected a token");
         anyhow::ensure!(
             token.bytes().all(|byte| byte.is_ascii_graphic()),
             "{source}: expected only the token, as one word of ASCII characters"
+        );
+        // A node without a token file would take it for no token, and give the rights of loopback.
+        let has_token_inside = token
+            .split_once("shoal_")
+            .is_some_and(|(before, _)| before.ends_with(['"', '\'', '`', '=', ':']));
+        anyhow::ensure!(
+            !has_token_inside,
+            "{source}: expected only the token, without quotes or a variable's name before it"
         );
         Ok(Some(format!("Bearer {token}")))
     }

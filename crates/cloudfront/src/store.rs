@@ -91,7 +91,10 @@ pub(crate) struct View<C> {
 
 impl Codes {
     pub(crate) fn missing(&self, kind: Kind, id: &str) -> Error {
-        Error::new(self.missing, format!("there is no {} with the id {id}", kind.noun()))
+        Error::new(
+            self.missing,
+            format!("there is no {} with the id {id}", kind.name().replace('_', " ")),
+        )
     }
 
     /// Makes `changes`, of which the first may create its resource.

@@ -54,7 +54,7 @@ impl Default for PurgeQuota {
 const _: () = {
     let ceiling = PurgeQuota { threshold: PurgeQuota::THRESHOLD_MAX }.ceiling();
     assert!(ceiling + RESERVED * DISTRIBUTIONS_MAX + SCOPES_MAX <= EPOCHS_TOTAL_MAX);
-    assert!(EPOCHS_MAX < PurgeQuota::THRESHOLD_MAX, "one distribution alone never meets the quota");
+    assert!(EPOCHS_MAX < PurgeQuota::THRESHOLD_MAX, "one site alone never meets the quota");
 };
 
 /// Records of a distribution were dropped to free memory, so copies that nobody purged count as

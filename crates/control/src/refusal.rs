@@ -38,10 +38,10 @@ pub enum Refusal {
     )]
     RosterFull(u64),
     /// There is no such distribution.
-    #[error("no distribution is called {0}")]
+    #[error("no site is called {0}")]
     NoSuchDistribution(DistributionName),
     /// Another distribution has this alias.
-    #[error("the alias {host} belongs to the distribution {holder}")]
+    #[error("the alias {host} belongs to the site {holder}")]
     AliasTaken {
         /// The host.
         host: Host,
@@ -80,7 +80,7 @@ pub enum Refusal {
         max_ms: u32,
     },
     /// The mesh has the maximum number of distributions.
-    #[error("the mesh has {0} distributions, which is the limit")]
+    #[error("the mesh has {0} sites, which is the limit")]
     DistributionsFull(u64),
     /// The maximum number of names has revoked certificates.
     #[error("certificates of {0} names are revoked, which is the limit: create a new CA")]
@@ -103,7 +103,7 @@ pub enum Refusal {
     #[error("{0} invitations are open, which is the limit: wait until some expire")]
     InvitesFull(u64),
     /// The distribution is not the one that the author of the command knew.
-    #[error("the distribution {0} was changed concurrently: review it and try again")]
+    #[error("the site {0} was changed concurrently: review it and try again")]
     DistributionChanged(DistributionName),
     /// A secret is sealed to another vault, or a new vault lacks a change.
     #[error("the key for secrets of this mesh has changed in the meantime: try again")]
@@ -128,7 +128,7 @@ pub enum Refusal {
     CertificateImported(CertificateName),
     /// A distribution relies on imported certificates, and none covers an alias.
     #[error(
-        "the alias {alias} of the distribution {distribution} would have no imported \
+        "the alias {alias} of the site {distribution} would have no imported \
          certificate{}: import one with `shoal import certificate`", beside(.nearest)
     )]
     Uncovered {

@@ -70,7 +70,7 @@ pub fn start_rehearsal(
     if !edge.rehearsals.add(id, rehearsal) {
         return Err(format!(
             "{REHEARSALS_MAX} rehearsals may run at once, and {SITE_REHEARSALS_MAX} for one \
-             distribution or one site's token: try again later"
+             site or one site's token: try again later"
         ));
     }
     edge.world.host.spawn(run(edge.clone(), id, sandboxes).boxed());

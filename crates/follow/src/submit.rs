@@ -100,7 +100,7 @@ async fn submit_one(
         && let Some(name) = never_fenced(node, &command)
     {
         let sentence = format!(
-            "the distribution {name} has when_fenced = \"stale-ok\", so no purge of it is ever \
+            "the site {name} has when_fenced = \"stale-ok\", so no purge of it is ever \
              fenced: wait for applied"
         );
         return Err(SubmitError::Unacceptable(sentence));

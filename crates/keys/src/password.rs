@@ -8,6 +8,16 @@ use md5::{Digest, Md5};
 use model::rule::{HashScheme, PasswordHash};
 use sha_crypt::{PasswordVerifier, ShaCrypt};
 
+/// bcrypt's cost for new hashes. Edges pay it for each new viewer of a protected site.
+const COST: u32 = 10;
+
+/// The bcrypt hash of `password`, with a new salt. `None` if the system gives no randomness.
+pub fn hash(password: &str) -> Option<String> {
+    let mut salt = [0; 16];
+    aws_lc_rs::rand::fill(&mut salt).ok()?;
+    Some(bcrypt::hash_with_salt(password, COST, salt).ok()?.to_string())
+}
+
 /// Whether `password` has `hash`. That may take a quarter of a second.
 pub fn matches(hash: &PasswordHash, password: &[u8]) -> bool {
     let text = hash.reveal();

@@ -19,10 +19,12 @@ mod pages;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
 use std::fmt;
 
+use model::address_set::BLOCKED;
 use model::distribution::Misfit;
-use model::resource::{Document, Kind};
+use model::resource::{Document, Key, Kind};
 use model::{CacheBehavior, Definitions, Distribution};
 
 /// A setting that does not do what it says.
@@ -72,6 +74,25 @@ pub fn definitions(given: &Definitions) -> Vec<Warning> {
         }
     }
     warnings.0
+}
+
+/// A warning for each list in `definitions` that none of `sites` uses.
+pub fn unused_lists(definitions: &[Document], sites: &[Document]) -> Vec<String> {
+    let used: BTreeSet<Key> =
+        sites.iter().flat_map(Document::references).map(|it| it.target).collect();
+    let warning = |list: &Document| {
+        let name = list.name();
+        let rule = match list.kind() {
+            Kind::RedirectList => format!("redirect_list = \"{name}\""),
+            Kind::AddressSet if name != BLOCKED => format!("when.address_set = \"{name}\""),
+            _ => return None,
+        };
+        let key = list.key();
+        (!used.contains(&key)).then(|| {
+            format!("the {key} has no effect, since no site uses it: add a rule with {rule}")
+        })
+    };
+    definitions.iter().filter_map(warning).collect()
 }
 
 /// [`prepare`] or [`definitions`] for a document of any kind. Keys are relative to the document.

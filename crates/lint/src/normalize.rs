@@ -43,7 +43,7 @@ fn response_timeout(origin: &mut Origin) {
 
 fn rewritten(given: &str, meant: &str) -> String {
     format!(
-        "\"{given}\" has no effect as it is stored: apply the distribution again, which makes it \
+        "\"{given}\" has no effect as it is stored: apply the site again, which makes it \
          {meant}"
     )
 }

@@ -1,9 +1,13 @@
 //! Rules that no request reaches, and settings for challenges that nothing uses.
 
 use model::rule::{Conditions, Mode};
-use model::{CacheBehavior, Distribution, Rule};
+use model::wildcard::Wildcard;
+use model::{CacheBehavior, Distribution, Host, Rule};
 
 use crate::{Warnings, pattern};
+
+/// How often a redirect must match its own rule to count as a loop.
+const REDIRECTS_FOLLOWED: usize = 4;
 
 pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
     for (at, rule) in site.rules.iter().enumerate() {
@@ -23,6 +27,8 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
             );
             warnings.add(format!("rules[{at}].rewrite"), message);
         }
+        check_hosts(site, at, warnings);
+        check_target(rule, at, warnings);
         let mut later = site.rules[at + 1..].iter();
         let exempts = later.any(|it| it.block || it.challenge || it.rate_limit.is_some());
         if rule.allow && !exempts && site.origin_budget.is_none() {
@@ -46,6 +52,53 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
     }
 }
 
+/// A request for another host never reaches the site's rules.
+fn check_hosts(site: &Distribution, at: usize, warnings: &mut Warnings) {
+    let overlap = |one: &Host, other: &Host| {
+        let matches =
+            |pattern: &Host, host: &Host| Wildcard::Star.matches(pattern.as_str(), host.as_str());
+        matches(one, other) || matches(other, one)
+    };
+    let is_served = |host: &&Host| site.aliases.iter().any(|alias| overlap(alias, host));
+    if let Some(host) = site.rules[at].when.host.iter().find(|host| !is_served(host)) {
+        let message = format!(
+            "\"{host}\" never matches, since the site does not serve it: add it to domains"
+        );
+        warnings.add(format!("rules[{at}].when.host"), message);
+    }
+}
+
+fn check_target(rule: &Rule, at: usize, warnings: &mut Warnings) {
+    let redirect = rule.redirect.as_ref().and_then(|it| it.to.as_ref());
+    for (key, target) in [("redirect.to", redirect), ("rewrite", rule.rewrite.as_ref())] {
+        if target.is_some_and(|target| target.as_str().contains('*')) {
+            let message =
+                "has a *, which stays as it is: write $1 for what the first * has matched";
+            warnings.add(format!("rules[{at}].{key}"), message);
+        }
+    }
+    let Some(target) = redirect.filter(|target| target.is_path()) else { return };
+    let Conditions { path, path_regex, host, scheme, .. } = rule.when.clone();
+    let only_url = Conditions { path, path_regex, host, scheme, ..Conditions::default() };
+    let follow = |from: &str| {
+        let by_wildcard = rule.when.path.iter().find_map(|it| it.captures(from));
+        let captures =
+            by_wildcard.or_else(|| rule.when.path_regex.iter().find_map(|it| it.captures(from)))?;
+        let to = target.expand(&[&[from], &captures[..]].concat(), None);
+        Some(to.split(['?', '#']).next()?.to_owned())
+    };
+    // A request for the rule's own target is not redirected, so only a path that changes loops.
+    let first = target.expand(&["x"; 10], None);
+    let paths = std::iter::successors(Some(first), |from| follow(from).filter(|to| to != from));
+    if rule.when == only_url && paths.take(REDIRECTS_FOLLOWED).count() == REDIRECTS_FOLLOWED {
+        let message = format!(
+            "matches this rule again, so viewers are redirected without end: add not = {{ path = \"{}*\" }} to when",
+            target.as_str().split(['$', '?']).next().unwrap_or_default()
+        );
+        warnings.add(format!("rules[{at}].redirect.to"), message);
+    }
+}
+
 /// The origins before and after a rewrite that leaves a behavior for the default one, as when it
 /// strips the prefix of a second application.
 fn changed_origin<'a>(site: &'a Distribution, rule: &Rule) -> Option<[&'a str; 2]> {
@@ -61,4 +114,28 @@ fn changed_origin<'a>(site: &'a Distribution, rule: &Rule) -> Option<[&'a str; 2
         &rule.when.path.iter().find_map(|it| listed(&format!("{}x", it.start())))?.target_origin_id;
     let to = &site.default_cache_behavior.target_origin_id;
     (from != to && listed(&target.expand(&["x"; 10], None)).is_none()).then_some([from, to])
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn rules_that_cannot_do_what_they_say_get_a_warning() {
+        let redirect = |path, to| format!("when.path = '{path}'\nredirect.to = '{to}'");
+        let block = |host| format!("when.host = '{host}'\nblock = true");
+        for (rule, expected) in [
+            (redirect("/blog/*", "/blog/new/$1"), "rules[0].redirect.to: matches this rule again"),
+            (redirect("/blog/*", "/news/*"), "rules[0].redirect.to: has a *"),
+            (block("www.a.example"), "rules[0].when.host: \"www.a.example\" never matches"),
+            (redirect("/blog/*", "/news/$1"), ""),
+            (redirect("/*", "/maintenance"), ""),
+            (block("*.example"), ""),
+            (block("x.b.example"), ""),
+        ] {
+            let site = "name = 'a'\naliases = ['a.example', '*.b.example']\norigin = 'a'";
+            let text = format!("{site}\n[[rules]]\n{rule}");
+            let found = crate::prepare(&mut toml::from_str(&text).unwrap()).unwrap();
+            let said: String = found.iter().map(ToString::to_string).collect();
+            assert!(said.starts_with(expected) && said.is_empty() == expected.is_empty(), "{said}");
+        }
+    }
 }

@@ -66,7 +66,7 @@ fn values_with_one_meaning_are_rewritten_and_reported_if_stored() {
     ] {
         let mut written = site(&given);
         let stored = inspect(&written);
-        assert!(stored[0].message.contains("apply the distribution again"), "{given}");
+        assert!(stored[0].message.contains("apply the site again"), "{given}");
         assert_eq!(prepare(&mut written), Ok(Vec::new()), "{given}");
         assert_eq!(written, site(&meant), "{given}");
         assert_eq!(inspect(&written), [], "{given}");

@@ -10,10 +10,11 @@ use std::fmt;
 use std::time::Duration;
 
 use model::Region;
+use model::origin::ORIGIN_ID;
 use model::traffic::{Counts, Period, Refusals, Times};
 
 pub use refusals::Refused;
-pub use setup::{CertificateError, Setup};
+pub use setup::{CertificateError, OriginDetail, Setup};
 
 /// Requests of a minute from which shares are computed.
 const REQUESTS_MIN: u64 = 20;
@@ -58,8 +59,8 @@ pub struct Outage {
 /// Something that is wrong.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Trouble {
-    /// An origin fails.
-    Origin(Outage),
+    /// An origin fails; with its address and the cause, if they are known.
+    Origin(Outage, Option<String>),
     /// A function of a site fails again and again.
     Function {
         /// Its name.
@@ -107,7 +108,7 @@ impl Trouble {
     /// Since when it is like that, in seconds since 1970, if that is known.
     pub fn since(&self) -> Option<u64> {
         match self {
-            Trouble::Origin(outage) => Some(outage.since),
+            Trouble::Origin(outage, _) => Some(outage.since),
             Trouble::Function { since, .. }
             | Trouble::Overload { since, .. }
             | Trouble::Slow { since, .. }
@@ -124,8 +125,10 @@ impl Trouble {
 impl fmt::Display for Trouble {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Trouble::Origin(Outage { distribution, origin, .. }) => {
-                write!(f, "the origin {origin} of {distribution} fails")
+            Trouble::Origin(Outage { distribution, origin, .. }, detail) => {
+                let id = if origin == ORIGIN_ID { String::new() } else { format!("{origin} ") };
+                write!(f, "the origin {id}of {distribution} fails")?;
+                detail.iter().try_for_each(|detail| write!(f, " ({detail})"))
             }
             Trouble::Function { name, .. } => write!(f, "the function {name} fails"),
             Trouble::Overload { node, .. } => write!(f, "{node} is overloaded"),
@@ -151,7 +154,7 @@ impl fmt::Display for Trouble {
 
 /// What is wrong now, the causes that explain most first.
 pub fn diagnose(nodes: &[Figures<'_>], setup: &Setup) -> Vec<Trouble> {
-    let mut troubles = outages(nodes);
+    let mut troubles = outages(nodes, setup);
     troubles.extend(functions(nodes));
     let has_outage = !troubles.is_empty();
     troubles.extend(silent(nodes));
@@ -193,11 +196,11 @@ fn few(names: &[String]) -> String {
 }
 
 /// The failing origins; each once, since the first node has seen it.
-fn outages(nodes: &[Figures<'_>]) -> Vec<Trouble> {
+fn outages(nodes: &[Figures<'_>], setup: &Setup) -> Vec<Trouble> {
     let mut all: Vec<&Outage> = nodes.iter().flat_map(|node| node.outages).collect();
     all.sort_by_key(|outage| (&outage.distribution, &outage.origin, outage.since));
     all.dedup_by_key(|outage| (&outage.distribution, &outage.origin));
-    all.into_iter().cloned().map(Trouble::Origin).collect()
+    all.into_iter().map(|it| Trouble::Origin(it.clone(), setup.describe(it))).collect()
 }
 
 /// The failing functions; each once, since the first node has seen it.

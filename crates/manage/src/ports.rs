@@ -1,7 +1,7 @@
 //! What the management layer needs from the node that it runs on.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -91,6 +91,8 @@ pub trait Keys: Send + Sync {
     fn read_certificate(&self, pem: &CertificateRequest) -> Result<(Certificate, Vec<u8>), Error>;
     /// Decodes the key of an ACME external account binding.
     fn read_eab_key(&self, text: &str) -> Result<Vec<u8>, Error>;
+    /// Hashes a password for `basic_auth`, with a new salt.
+    fn hash_password(&self, password: &str) -> Result<String, Error>;
     /// Encrypts a secret so that only edges can read it.
     fn seal(&self, name: &SecretName, secret: &[u8]) -> Result<Sealed, Error>;
 }
@@ -117,6 +119,14 @@ pub trait Process: Send + Sync {
     fn stored_as(&self, host: &model::Host, path: Path) -> Urls;
     /// The shields that ask `origin`: `all`, `off`, or a region.
     fn shields_before(&self, origin: &Origin) -> String;
+    /// The addresses that the DNS has for `host`.
+    fn look_up<'a>(&'a self, host: &'a model::Host) -> BoxFuture<'a, Vec<IpAddr>>;
+    /// The status with which `origin` answers a request for `/` on `host`, or why it does not.
+    fn probe_origin<'a>(
+        &'a self,
+        origin: &'a Origin,
+        host: model::Authority,
+    ) -> BoxFuture<'a, Result<u16, String>>;
     /// Why every call of a function with this `code` would fail, if that is so.
     fn function_error(&self, code: String, has_store: bool) -> BoxFuture<'_, Option<String>>;
     /// Calls a function once.

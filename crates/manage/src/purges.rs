@@ -198,7 +198,7 @@ pub(crate) fn of_changes(
     let all = purges.iter().flat_map(|purge| &purge.scopes);
     if all.filter(|scope| **scope != Scope::All).count() > SCOPES_MAX {
         return Err(Error::Invalid(format!(
-            "purge: these paths in {} distributions are more than {SCOPES_MAX}: purge /* instead",
+            "purge: these paths in {} sites are more than {SCOPES_MAX}: purge /* instead",
             purges.len()
         )));
     }

@@ -32,7 +32,7 @@ impl Session {
         // Edges limit rehearsals for each distribution, so these would count against none.
         let keys = batch.changes.iter().map(Change::key).collect();
         if self.is_scoped() && state.users_of(&keys).chain(after.users_of(&keys)).next().is_none() {
-            let problem = "changes: no distribution uses these: write them without a rehearsal";
+            let problem = "changes: no site uses these: write them without a rehearsal";
             return Err(Error::Invalid(problem.into()));
         }
         let not_rehearsed = blind_spots::of(&state, &after, &batch.changes);

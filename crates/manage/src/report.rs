@@ -9,3 +9,4 @@ mod timeline;
 mod functions;
 mod advice;
 mod handling;
+mod site_check;

@@ -283,7 +283,7 @@ pub(crate) fn prepare(state: &State, change: &mut Change) -> Result<Vec<lint::Wa
 pub(crate) fn check_resolved(before: &State, after: &State) -> Result<(), Error> {
     let changed = after.distributions().filter(|one| before.distribution(&one.name) != Some(*one));
     for site in changed.filter(|one| one.names_policies()) {
-        let path = format!("distribution {}: ", site.name);
+        let path = format!("site {}: ", site.name);
         lint::prepare(&mut site.as_ref().clone()).map_err(|error| within(&path, error))?;
     }
     Ok(())

@@ -45,8 +45,7 @@ impl Session {
         Document::from(token.clone()).check()?;
         let missing =
             token.distributions.iter().flatten().filter(|it| state.distribution(it).is_none());
-        let warnings =
-            missing.map(|name| format!("no distribution is called {name} yet")).collect();
+        let warnings = missing.map(|name| format!("no site is called {name} yet")).collect();
         let (author, created) = (Some(self.name().to_owned()), Some(date));
         let status = TokenStatus { author, created, ..self.describe(&token) };
         let change = Change::put(token).only_if(Condition::Absent);

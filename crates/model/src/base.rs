@@ -10,4 +10,6 @@ pub mod wildcard;
 pub mod name_pattern;
 pub mod date;
 pub mod duration;
+pub mod size;
+pub mod listen;
 pub mod moment;

@@ -20,7 +20,7 @@ use std::time::Duration;
 
 pub use liveness::*;
 
-/// Bytes of a node, region or distribution name: one DNS label (RFC 1035 §2.3.4), so that a name
+/// Bytes of a node, region or site name: one DNS label (RFC 1035 §2.3.4), so that a name
 /// can be a host name.
 pub const NAME_BYTES_MAX: usize = 63;
 /// Bytes of a request target or purge path. nginx, Varnish and CloudFront all accept 8 KiB.
@@ -91,7 +91,7 @@ pub const COUNTRIES_BYTES_MAX: usize = 512 << 20;
 /// bytes of memory.
 pub const COUNTRIES_LINES_MAX: usize = 2_000_000;
 
-/// Distributions in one mesh: each costs every node a few KiB.
+/// Sites in one mesh: each costs every node a few KiB.
 pub const DISTRIBUTIONS_MAX: usize = 10_000;
 /// Named policies of each kind in a mesh.
 pub const POLICIES_MAX: usize = 1_000;
@@ -107,7 +107,7 @@ pub const POLICY_NAMES_MAX: usize = 100;
 pub const POLICY_NAMES_BYTES_MAX: usize = 8 * 1024;
 /// Bytes of the body of a fixed response: every node has all of them in memory.
 pub const FIXED_BODY_BYTES_MAX: usize = 8 * 1024;
-/// Bytes of the name of a cookie or a form's field in a distribution.
+/// Bytes of the name of a cookie or a form's field in a site.
 pub const NAME_PATTERN_BYTES_MAX: usize = 128;
 /// Bytes of a header name in a policy (CloudFront's quota).
 pub const FIELD_NAME_BYTES_MAX: usize = 256;
@@ -131,21 +131,21 @@ pub const INVITES_MAX: usize = 1_000;
 pub const ISSUED_MAX: usize = 10_000;
 /// Paths, patterns, tags and hosts in one purge: a log entry stays below 1 MiB with ordinary paths.
 pub const SCOPES_MAX: usize = 3_000;
-/// Purge records of one distribution. Beyond it, everything cached for the distribution is
+/// Purge records of one site. Beyond it, everything cached for the site is
 /// invalidated, and its records are dropped.
 pub const EPOCHS_MAX: usize = 1_000_000;
-/// Purge records of all distributions together: 64 MiB at 16 bytes each.
+/// Purge records of all sites together: 64 MiB at 16 bytes each.
 pub const EPOCHS_TOTAL_MAX: usize = 4_000_000;
-/// URLs and cache groups that viewers' unsafe requests invalidated, of all distributions together:
+/// URLs and cache groups that viewers' unsafe requests invalidated, of all sites together:
 /// 56 MiB at 28 bytes each.
 pub const CHANGES_TOTAL_MAX: usize = 2_000_000;
 /// How long a generation of the records in [`CHANGES_TOTAL_MAX`] should last. URLs that would fill
 /// it sooner are recorded as their path or directory, if they have one in common.
 pub const CHANGES_KEPT: Duration = Duration::from_secs(24 * 60 * 60);
-/// Such paths and directories of one distribution on one edge: half of [`GLOBS_MAX`].
+/// Such paths and directories of one site on one edge: half of [`GLOBS_MAX`].
 pub const CHANGES_PREFIXES_MAX: usize = 32;
 /// URLs and cache groups that wait for the log in one batch: 1.3 MB of a command. Beyond it, the
-/// distribution with the most is invalidated as a whole.
+/// site with the most is invalidated as a whole.
 pub const CHANGES_QUEUED_MAX: usize = 16 * CHANGES_MAX;
 /// The shortest time between two such batches of one edge.
 pub const CHANGES_INTERVAL: Duration = Duration::from_millis(100);
@@ -154,7 +154,7 @@ pub const CHANGES_WIDENED_INTERVAL_MAX: Duration = Duration::from_secs(30);
 /// How long a request waits until a change that covers it is applied on its edge. Then it goes to
 /// the origin, past all caches.
 pub const CHANGES_WAIT: Duration = Duration::from_secs(1);
-/// Purged patterns with a `*` inside that one distribution records. Beyond it the oldest is widened
+/// Purged patterns with a `*` inside that one site records. Beyond it the oldest is widened
 /// to its directory, so that a look-up stays cheap.
 pub const GLOBS_MAX: usize = 64;
 /// Depth to which purged directories are recorded exactly. A purge further down also covers the
@@ -273,7 +273,7 @@ pub const VARY_FIELDS_MAX: usize = 32;
 /// Headers that `no-cache` and `private` of one response may name. Beyond it the directives apply
 /// to the whole response, which is always safe.
 pub const WITHHELD_FIELDS_MAX: usize = 32;
-/// Times that one request may pass through this mesh (RFC 8586): a chain of distributions, each the
+/// Times that one request may pass through this mesh (RFC 8586): a chain of sites, each the
 /// origin of another, is rarely longer than two.
 pub const CDN_LOOPS_MAX: usize = 4;
 
@@ -299,7 +299,7 @@ pub const COMPARISON_WAIT: Duration = Duration::from_secs(5);
 pub const COOKIE_COMPARISON_MEMORY: Duration = Duration::from_secs(600);
 /// How long a node that cannot connect to an origin passes requests through a shield instead.
 pub const RELAY_MEMORY: Duration = Duration::from_secs(60 * 60);
-/// How long a request of a distribution with `freshness = "confirm"` waits for the voters: a few
+/// How long a request of a site with `freshness = "confirm"` waits for the voters: a few
 /// round trips across the world.
 pub const CONFIRM: Duration = Duration::from_secs(1);
 /// Timeout for a command to reach the log. Then its outcome is unknown.

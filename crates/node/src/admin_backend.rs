@@ -2,9 +2,10 @@
 
 mod readiness;
 mod metrics;
+mod site_check;
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
@@ -162,6 +163,10 @@ impl manage::Keys for Backend {
         acme::read_eab_key(text).map_err(unacceptable)
     }
 
+    fn hash_password(&self, password: &str) -> Result<String, Error> {
+        keys::password::hash(password).ok_or_else(|| unacceptable("the password cannot be hashed"))
+    }
+
     fn seal(&self, name: &SecretName, secret: &[u8]) -> Result<Sealed, Error> {
         self.services.vault.seal(name, secret).map_err(unacceptable)
     }
@@ -219,6 +224,18 @@ impl manage::Process for Backend {
 
     fn shields_before(&self, origin: &Origin) -> String {
         serve::shields_before(&self.services.world, origin)
+    }
+
+    fn look_up<'a>(&'a self, host: &'a Host) -> BoxFuture<'a, Vec<IpAddr>> {
+        site_check::look_up(host).boxed()
+    }
+
+    fn probe_origin<'a>(
+        &'a self,
+        origin: &'a Origin,
+        host: model::Authority,
+    ) -> BoxFuture<'a, Result<u16, String>> {
+        site_check::probe(&*self.services.world.origins, origin, host).boxed()
     }
 
     fn function_error(&self, code: String, has_store: bool) -> BoxFuture<'_, Option<String>> {

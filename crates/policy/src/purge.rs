@@ -98,7 +98,7 @@ pub enum PurgeError {
     #[error("more than {SCOPES_MAX} tags or URLs: send several purges")]
     TooMany,
     /// It names a host or service of another distribution, or of none.
-    #[error("{0} is not part of the distribution that the Host header selects")]
+    #[error("{0} is not part of the site that the Host header selects")]
     Elsewhere(String),
     /// A URL, host or tag is invalid.
     #[error(transparent)]

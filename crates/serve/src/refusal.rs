@@ -25,7 +25,7 @@ pub enum Refusal {
     #[error("the request target is not a path of printable characters, or is too long")]
     Target,
     /// More header fields, or larger ones, than the distribution accepts.
-    #[error("the headers are too many or too large for this distribution")]
+    #[error("the headers are too many or too large for this site")]
     Headers,
     /// A longer body than the behavior accepts.
     #[error("the body of the request is too long")]
@@ -46,7 +46,7 @@ pub enum Refusal {
     #[error("this method is not served here")]
     Method,
     /// The distribution has `enabled = false`.
-    #[error("this distribution is disabled")]
+    #[error("this site is disabled")]
     Disabled,
     /// The request has been through this mesh before, for the same distribution (RFC 8586).
     #[error("forwarding loop: the origin sent this request back to the CDN")]
@@ -61,7 +61,7 @@ pub enum Refusal {
     #[error("this host needs a TLS connection of its own: connect again with its name")]
     Misdirected,
     /// No distribution has the host as an alias.
-    #[error("no distribution answers for this host")]
+    #[error("no site answers for this host")]
     UnknownHost,
     /// `only-if-cached`, but the response is not in the cache (RFC 9111 §5.2.1.7).
     #[error("not in the cache, and the request asked for nothing else")]
@@ -156,7 +156,7 @@ fn sentence(failure: Failure) -> &'static str {
             "the origin has just answered this URL with an error: try again later"
         }
         Failure::TimedOut => "the origin timed out",
-        Failure::Misdirected => "the distribution names no origin",
+        Failure::Misdirected => "the site names no origin",
         Failure::Overloaded => "too many requests to the origin at once",
         Failure::OverBudget => "the origin gets too many requests: try again later",
         Failure::Crowded => "too many requests to the origin at once for one address",

@@ -29,10 +29,30 @@ pub fn brief(document: &Document) -> Result<Value, Error> {
     Ok(shortened(Value::try_from(document)?, &is_same))
 }
 
+/// The words of a file that is written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Spelling {
+    /// `[[site]]` with `domains`.
+    Site,
+    /// `[[distribution]]` with `aliases`, as in JSON and in CloudFront.
+    Distribution,
+}
+
 /// The site's file with these tables.
-pub fn file(tables: impl IntoIterator<Item = (Kind, Value)>) -> Result<String, Error> {
+pub fn file(
+    tables: impl IntoIterator<Item = (Kind, Value)>,
+    spelling: Spelling,
+) -> Result<String, Error> {
     let text = |(kind, table): (Kind, Value)| {
-        toml::to_string(&Table::from_iter([(kind.to_string(), vec![table].into())]))
+        let (section, table) = match (kind, spelling, table) {
+            (Kind::Distribution, Spelling::Site, Value::Table(site)) => {
+                let domains =
+                    site.get("aliases").map(|it| with(&site, "aliases", "domains", it.clone()));
+                ("site", domains.unwrap_or(site).into())
+            }
+            (.., table) => (kind.name(), table),
+        };
+        toml::to_string(&Table::from_iter([(section.to_owned(), vec![table].into())]))
     };
     Ok(tables.into_iter().map(text).collect::<Result<Vec<_>, _>>()?.join("\n"))
 }

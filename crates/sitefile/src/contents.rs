@@ -11,9 +11,12 @@ use toml::de::{DeTable, DeValue};
 use crate::sources::Sources;
 
 /// What is wrong with the value of a key.
-pub(super) struct Unusable {
-    pub(super) key: String,
-    pub(super) problem: String,
+#[derive(Debug)]
+pub struct Unusable {
+    /// The path of the key.
+    pub key: String,
+    /// What is wrong, and what is expected.
+    pub problem: String,
 }
 
 /// Puts the content of these files into `root`, the table of a site's file.
@@ -34,7 +37,7 @@ pub(super) fn read(root: &mut DeTable<'_>, sources: Sources<'_>) -> Result<(), U
 }
 
 impl Unusable {
-    fn within(self, table: &str) -> Unusable {
+    pub(super) fn within(self, table: &str) -> Unusable {
         Unusable { key: format!("{table}.{}", self.key), ..self }
     }
 }

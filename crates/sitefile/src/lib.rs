@@ -5,6 +5,8 @@
 
 mod site;
 mod written;
+mod schema;
+mod short_forms;
 mod screening;
 mod spelling;
 mod aliases;
@@ -22,9 +24,11 @@ mod brief;
 mod mistakes;
 
 pub use acme::Acme;
-pub use brief::{brief, file};
+pub use brief::{Spelling, brief, file};
+pub use contents::Unusable;
 pub use preset::{Preset, names as preset_names};
+pub use schema::{SITE_SCHEMA, Schema};
 pub use screening::Authorize;
 pub use site::{Site, name_of};
 pub use sources::from_variable;
-pub use written::{Error, Mistake};
+pub use written::{Error, Mistake, plain_words};

@@ -4,7 +4,7 @@ use super::site::Site;
 
 /// Files, each with the message for it.
 const MISTAKES: &[(&str, &str)] = &[
-    ("", "1:1: no site in it: expected at least one [[distribution]] with a name and an origin"),
+    ("", "1:1: no site in it: expected at least one [[site]] with a name and an origin"),
     (
         "[[distribution]]\nname = shop\norigin = \"http://app\"",
         "2:8: string values must be quoted, expected literal string",
@@ -14,11 +14,6 @@ const MISTAKES: &[(&str, &str)] = &[
         "2:13: invalid basic string, expected `\"`",
     ),
     (
-        "[distribution]\nname = \"shop\"\norigin = \"http://app\"",
-        "1:1: distribution: expected a list, found one table: put its name in double brackets, \
-         [[ and ]]",
-    ),
-    (
         "[[distribution]]\nnmae = \"shop\"\norigin = \"http://app\"",
         "2:1: distribution[0].nmae: unknown key \"nmae\", did you mean \"name\"?",
     ),
@@ -26,13 +21,8 @@ const MISTAKES: &[(&str, &str)] = &[
     ("[[distribution]]\nname = \"shop\"", "1:1: distribution[0]: the key origin is missing"),
     (
         "[[distribution]]\nname = \"My Shop\"\norigin = \"http://app\"",
-        "2:8: distribution[0].name: distribution name \"My Shop\" is not valid: expected 1 to 63 \
+        "2:8: distribution[0].name: site name \"My Shop\" is not valid: expected 1 to 63 \
          characters of a-z, 0-9 and -, not starting or ending with -",
-    ),
-    (
-        "[[distribution]]\nname = \"shop\"\norigin = \"localhost:3000\"",
-        "3:10: distribution[0].origin: origin \"localhost:3000\" is not valid: expected a URL such \
-         as http://127.0.0.1:3000",
     ),
     (
         "[[distribution]]\nname = \"shop\"\norigin = \"http://app:0\"",
@@ -49,16 +39,13 @@ const MISTAKES: &[(&str, &str)] = &[
         "[[distribution]]\nname = \"shop\"\n[[distribution.origins]]\ndomain_name = \"app\"\n\
          http_port = \"eighty\"",
         "5:13: distribution[0].origins[0].http_port: expected a port from 1 to 65535, found \
-         \"eighty\"",
+         \"eighty\". For example: http_port = 80",
     ),
     (
         "[[distribution]]\nname = \"shop\"\n[[distribution.origins]]\ndomain_name = \"app\"\n\
          http_port = 0",
-        "5:13: distribution[0].origins[0].http_port: expected a port from 1 to 65535, found 0",
-    ),
-    (
-        "[[distribution]]\nname = \"shop\"\naliases = \"shop.example\"\norigin = \"http://app\"",
-        "3:11: distribution[0].aliases: expected a list in [ and ], found \"shop.example\"",
+        "5:13: distribution[0].origins[0].http_port: expected a port from 1 to 65535, found 0. \
+         For example: http_port = 80",
     ),
     (
         "[[distribution]]\nname = \"shop\"\norigin = \"http://app\"\n\
@@ -75,7 +62,7 @@ const MISTAKES: &[(&str, &str)] = &[
         "[[distribution]]\nname = \"shop\"\norigin = \"http://app\"\n\
          [[distribution]]\nname = \"blog\"\norigin = \"http://app\"",
         "4:1: distribution[1].aliases[0]: shop answers for all other hosts already: give this one \
-         its own, such as aliases = [\"www.example.org\"]",
+         its own, such as domains = [\"www.example.org\"]",
     ),
     (
         "[[distribution]]\nname = \"shop\"\norigin = \"http://app\"\n\
@@ -87,7 +74,7 @@ const MISTAKES: &[(&str, &str)] = &[
         "[[distribution]]\nname = \"shop\"\norigin = \"http://app\"\n\
          [distribution.default_cache_behavior]\ncompress = \"yes\"",
         "5:12: distribution[0].default_cache_behavior.compress: expected true or false, found \
-         \"yes\"",
+         \"yes\". For example: compress = true",
     ),
     (
         "[[distribution]]\nname = \"shop\"\norigin = \"http://app\"\n\
@@ -97,15 +84,16 @@ const MISTAKES: &[(&str, &str)] = &[
     ),
     (
         "[[distribution]]\nname = \"shop\"\norigin = \"http://app\"\n\
-         [distribution.default_cache_behavior.cache_policy]\ndefault_ttl_seconds = \"1h\"",
-        "5:23: distribution[0].default_cache_behavior.cache_policy.default_ttl_seconds: expected a \
-         whole number from 0 to 4294967295, found \"1h\"",
+         [distribution.default_cache_behavior.cache_policy]\ndefault_ttl_seconds = \"1 moon\"",
+        "5:23: distribution[0].default_cache_behavior.cache_policy.default_ttl_seconds: duration \
+         \"1 moon\" is not valid: expected a time such as 30s, 2m, 1m30s, 500ms, 1h, 7d, 1w or 30 \
+         (seconds)",
     ),
     (
         "[[distribution]]\nname = \"shop\"\norigin = \"http://app\"\n\
          [distribution.default_cache_behavior.cache_policy]\ncookies = [\"session\"]",
         "5:11: distribution[0].default_cache_behavior.cache_policy.cookies: expected text in \
-         quotes, or a table",
+         quotes, or a table. For example: cookies = { whitelist = [\"language\"] }",
     ),
     (
         "[[distribution]]\nname = \"shop\"\norigin = \"http://app\"\n\
@@ -145,6 +133,38 @@ const MISTAKES: &[(&str, &str)] = &[
         "[[cache_policy]]\nname = 'a'\nmin_ttl_second = 1",
         "3:1: cache_policy[0].min_ttl_second: unknown key \"min_ttl_second\", did you mean \
          \"min_ttl_seconds\"?",
+    ),
+    ("name = 'shop'", "1:1: name: the key \"name\" belongs in [[site]]"),
+    (
+        "[[site]]\nname = 'a'\norigin = 'a'\ncompress = true",
+        "4:1: site[0].compress: the key \"compress\" belongs in [site.default_cache_behavior] or \
+         [[site.cache_behaviors]]",
+    ),
+    (
+        "[[site]]\nname = 'a'\norigin = 'a'\n[[site.rules]]\npath = '/a'",
+        "5:1: site[0].rules[0].path: the key \"path\" belongs in [site.rules.when]",
+    ),
+    (
+        "[[site]]\nname = 'a'\norigin = 'a'\n[[site.rules]]\nblock = true\nhttps = true",
+        "6:1: site[0].rules[0].https: the key \"https\" belongs in [[site]]",
+    ),
+    (
+        "[[site]]\nname = 'a'\norigin = 'a'\n[[site.rules]]\nredirect = '/new'",
+        "5:12: site[0].rules[0].redirect: expected a table, found \"/new\". For example: \
+         redirect = { to = \"/new\" }",
+    ),
+    (
+        "[[site]]\nname = 'a'\norigin = 'a'\ndomain = 'a.example'",
+        "4:1: site[0].domain: unknown key \"domain\", did you mean \"domains\"?",
+    ),
+    (
+        "[[site]]\nname = 'a'\norigin = 'a'\nhttps = true",
+        "4:9: site[0].https: a certificate needs a domain: add domains = [\"shop.example\"]",
+    ),
+    (
+        "[[site]]\nname = 'a'\norigin = 'a'\ndomains = 'x'\n\
+         [[distribution]]\nname = 'b'\norigin = 'a'\naliases = 'x'",
+        "4:11: site[0].domains[0]: b has \"x\" already",
     ),
     ("{\"name\": \"shop\"}", "1:1: this is JSON, expected TOML"),
     (

@@ -37,9 +37,9 @@ impl Preset {
     /// `site` with the settings of this preset. Its other settings must be the defaults.
     pub fn apply(self, site: Distribution) -> Result<Distribution, Error> {
         let text = "name = 'site'\norigin = 'http://origin'";
-        let expanded = written::read::<Distribution>(text, |table| {
-            merge::expand(table, self.table(), 0..0);
-            Ok(())
+        let expanded = written::parse(text).and_then(|mut root| {
+            merge::expand(root.get_mut(), self.table(), 0..0);
+            written::read::<Distribution>(text, root)
         });
         let expanded =
             expanded.map_err(|mistake| Error::Mistake("preset".into(), mistake.into()))?;

@@ -6,16 +6,17 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use control::Refusal;
-use model::Distribution;
 use model::distribution::Misfit;
 use model::resource::{self, Document};
+use model::{Distribution, DistributionName};
 use serde::Serialize;
 
 use super::acme::Acme;
 use super::screening::{self, Authorize};
 use super::sources::Sources;
-use super::{aliases, contents, rule_files, secrets, spelling};
-use crate::preset::{self, Expansion};
+use super::{aliases, contents, rule_files, secrets, short_forms, spelling};
+use crate::preset;
+use crate::schema::SITE;
 use crate::written::{self, Error, Mistake};
 
 /// Bytes of a file. Only what differs from the mesh is sent, so it may be larger than a command.
@@ -30,6 +31,9 @@ pub struct Site {
     pub definitions: Vec<Document>,
     /// The distributions.
     pub distribution: Vec<Distribution>,
+    /// The sites whose `https = true` orders certificates.
+    #[serde(skip)]
+    pub with_https: Vec<DistributionName>,
     /// Its settings that do not do what they say, each with its place.
     #[serde(skip)]
     pub warnings: Vec<Mistake>,
@@ -70,20 +74,26 @@ impl Site {
         sources: Sources<'_>,
         authorize: Authorize<'_>,
     ) -> Result<Site, Mistake> {
-        let (mut warnings, mut presets) = (Vec::new(), Expansion::default());
-        let mut site: Site = written::read(text, |root| {
-            let mistake = |bad: contents::Unusable| Mistake::at(text, bad.key, bad.problem);
-            spelling::correct(root);
-            presets = preset::expand(root, text)?;
-            screening::check(root, authorize).map_err(mistake)?;
-            warnings = aliases::reduce(root).map_err(mistake)?;
-            secrets::read(root, sources).map_err(mistake)?;
-            warnings.extend(rule_files::read(root, sources).map_err(mistake)?);
-            contents::read(root, sources).map_err(mistake)
-        })?;
+        let mistake = |bad: contents::Unusable| Mistake::at(text, bad.key, bad.problem);
+        let mut literals = Vec::new();
+        let mut parsed = written::parse(text)?;
+        let root = parsed.get_mut();
+        SITE.wrap_lists(root);
+        let with_https = short_forms::expand(root).map_err(mistake)?;
+        SITE.convert_units(root, &mut literals).map_err(mistake)?;
+        spelling::correct(root);
+        let mut presets = preset::expand(root, text)?;
+        screening::check(root, authorize).map_err(mistake)?;
+        let mut warnings = aliases::reduce(root).map_err(mistake)?;
+        secrets::read(root, sources).map_err(mistake)?;
+        warnings.extend(rule_files::read(root, sources).map_err(mistake)?);
+        contents::read(root, sources).map_err(mistake)?;
+        let mut site: Site = written::read(text, parsed)?;
+        let sites = with_https.into_iter().map(|at| &site.distribution[at]);
+        let ordering = sites.filter(|one| one.orders_certificates());
+        site.with_https = ordering.map(|one| one.name.clone()).collect();
         if site.distribution.is_empty() && site.acme.is_none() && site.definitions.is_empty() {
-            let problem = "no site in it: expected at least one [[distribution]] with a name and \
-                an origin";
+            let problem = "no site in it: expected at least one [[site]] with a name and an origin";
             return Err(Mistake::at(text, String::new(), problem.into()));
         }
         let mistake = |misfit: Misfit| Mistake::at(text, misfit.key, misfit.problem);
@@ -137,7 +147,7 @@ impl Site {
                 let problem = match host.as_str() {
                     "*" => format!(
                         "{holder} answers for all other hosts already: give this one its own, such \
-                         as aliases = [\"www.example.org\"]"
+                         as domains = [\"www.example.org\"]"
                     ),
                     _ => format!("{holder} has \"{host}\" already"),
                 };

@@ -8,9 +8,11 @@ use std::fmt;
 
 use model::redact;
 use serde::de::DeserializeOwned;
+use toml::Spanned;
 use toml::de::DeTable;
 
 use place::Place;
+pub use words::plain as plain_words;
 
 /// Why a site's file was not read or written.
 #[derive(Debug, thiserror::Error)]
@@ -37,13 +39,16 @@ pub struct Mistake {
     excerpt: String,
 }
 
-/// Parses `text`, after `change` has replaced in it what is only for people.
+/// Parses the syntax of `text`.
+pub(crate) fn parse(text: &str) -> Result<Spanned<DeTable<'_>>, Mistake> {
+    DeTable::parse(text).map_err(|error| Mistake::of_syntax(text, &error))
+}
+
+/// Reads `root`, the table of `text` in which what is only for people has been replaced.
 pub(crate) fn read<T: DeserializeOwned>(
     text: &str,
-    change: impl FnOnce(&mut DeTable<'_>) -> Result<(), Mistake>,
+    root: Spanned<DeTable<'_>>,
 ) -> Result<T, Mistake> {
-    let mut root = DeTable::parse(text).map_err(|error| Mistake::of_syntax(text, &error))?;
-    change(root.get_mut())?;
     serde_path_to_error::deserialize(toml::Deserializer::from(root)).map_err(|error| {
         let key = error.path().to_string();
         Mistake::of(text, if key == "." { String::new() } else { key }, error.inner())
@@ -53,27 +58,33 @@ pub(crate) fn read<T: DeserializeOwned>(
 impl Mistake {
     /// A mistake in the value of `key`, a path in `text`.
     pub(crate) fn at(text: &str, key: String, problem: String) -> Mistake {
-        Mistake::new(text, place::of_key(text, &key), key, &problem)
+        match place::of_key(text, &key) {
+            Some((place, key)) => Mistake::new(text, Some(place), key, &problem),
+            None => Mistake::new(text, None, key, &problem),
+        }
     }
 
     /// Several of them, each with its key and problem.
     pub(crate) fn all_at(text: &str, found: Vec<(String, String)>) -> Vec<Mistake> {
         let root = DeTable::parse(if found.is_empty() { "" } else { text }).ok();
         let placed = |(key, problem): (String, String)| {
-            let place = root.as_ref().map(|root| place::within(text, root.get_ref(), &key));
+            let found = root.as_ref().map(|root| place::within(text, root.get_ref(), &key));
+            let (place, key) = found.map_or((None, key), |(place, key)| (Some(place), key));
             Mistake { place, key, problem: redact::credentials(&problem), excerpt: String::new() }
         };
         found.into_iter().map(placed).collect()
     }
 
     fn of(text: &str, key: String, error: &toml::de::Error) -> Mistake {
+        let (place, written) = place::of_key(text, &key).unzip();
         let place = match key.ends_with(']') {
             // The parser points at the list, which may begin many lines above the item.
-            true => place::of_key(text, &key),
+            true => place,
             false => error.span().map(|span| Place::new(text, span.start)),
         };
-        let problem = words::plain(&redact::parse_error(&key, error.message()));
-        Mistake::new(text, place, key, &problem)
+        let written = written.unwrap_or_default();
+        let problem = words::explain(&written, &redact::parse_error(&key, error.message()));
+        Mistake::new(text, place, written, &problem)
     }
 
     fn new(text: &str, place: Option<Place>, key: String, problem: &str) -> Mistake {

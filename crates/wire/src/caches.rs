@@ -129,7 +129,7 @@ pub struct Found {
 /// What a site with a share has in one node's cache.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SiteUsage {
-    /// Its distribution.
+    /// Its site.
     pub distribution: String,
     /// Bytes in memory, if it has a share of that.
     pub memory_bytes: Option<u64>,

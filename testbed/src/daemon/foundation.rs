@@ -81,7 +81,7 @@ pub(super) async fn lay(orders: &Orders<'_>, say: &dyn Fn(&str)) -> anyhow::Resu
     daemon.raise_nodes(say).await?;
     say("waiting for voters");
     daemon.elect().await?;
-    say("publishing a distribution");
+    say("publishing a site");
     daemon.publish().await?;
     Ok(daemon)
 }

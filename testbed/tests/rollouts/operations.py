@@ -172,7 +172,7 @@ def plain_apply_ends_a_rollout(site):
 
 def unstageable_change_is_refused_with_the_next_step(site):
     error = site.shoal(*site.change(), "--rollout", code=1).stderr
-    assert "a new distribution has no version to compare with" in " ".join(error.split()), error
+    assert "a new site has no version to compare with" in " ".join(error.split()), error
     site.create()
     change = marked(site, aliases=[site.host, f"www.{site.host}"])
     error = " ".join(site.shoal(*change, "--rollout", code=1).stderr.split())

@@ -48,7 +48,7 @@ fn every_edge_serves_an_imported_certificate_and_no_disk_has_its_key() {
         no_disk_has_the_key(&stage, files.path())?;
 
         let needed = shoal_at(admin, &["delete", "certificate", "shop"]).await?;
-        needed.refuses(&[SHOP, "the distribution shop"])?;
+        needed.refuses(&[SHOP, "the site shop"])?;
         shoal_at(admin, &["delete", "distribution", "shop"]).await?.well()?;
         shoal_at(admin, &["delete", "certificate", "shop"]).await?.well()?;
         stage.end().await

@@ -41,7 +41,7 @@ async fn read_addresses(
 
 /// Add or remove entries of an address set
 ///
-/// Adding creates the set if it does not exist. Every distribution refuses the set `blocked`.
+/// Adding creates the set if it does not exist. Every site refuses the set `blocked`.
 #[utoipa::path(
     post,
     path = "/v1/address-sets/{name}",

@@ -108,7 +108,7 @@ async fn verify_cache(session: Authorized, Asked(query): Asked<Part>) -> Reply<V
     Ok(Json(session.process.verify_disk(query.disk, query.part).await?))
 }
 
-/// The origins of all distributions, as all nodes together see them
+/// The origins of all sites, as all nodes together see them
 ///
 /// Every node is asked, so the answer can take a few seconds if some of them do not respond.
 #[utoipa::path(
@@ -116,7 +116,7 @@ async fn verify_cache(session: Authorized, Asked(query): Asked<Part>) -> Reply<V
     path = "/v1/origins",
     tag = "origins",
     responses(
-        (status = 200, description = "Sorted by distribution", body = Origins),
+        (status = 200, description = "Sorted by site", body = Origins),
         ReadProblems
     )
 )]

@@ -59,7 +59,7 @@ async fn import_certificate(
 
 /// Delete a certificate, with its private key
 ///
-/// It is refused while a distribution with `certificate = "imported"` needs it.
+/// It is refused while a site with `certificate = "imported"` needs it.
 #[utoipa::path(
     delete,
     path = "/v1/certificates/{name}",

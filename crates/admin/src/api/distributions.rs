@@ -32,24 +32,24 @@ pub(super) fn routes() -> Routes {
     )
 }
 
-/// How distributions are shown.
+/// How sites are shown.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 struct ReadQuery {
     /// Also show the values of `custom_headers` of origins. Without it, `(not shown)` stands for
-    /// each; when a distribution is written, that means the present value.
+    /// each; when a site is written, that means the present value.
     #[serde(default)]
     secrets: bool,
 }
 
-/// Which distributions are shown, and how.
+/// Which sites are shown, and how.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 struct ListQuery {
     /// Also show the values of `custom_headers` of origins. Without it, `(not shown)` stands for
-    /// each; when a distribution is written, that means the present value.
+    /// each; when a site is written, that means the present value.
     #[serde(default)]
     secrets: bool,
     /// Only those of these names that exist, separated by commas.
@@ -65,7 +65,7 @@ struct NamesQuery {
     limit: Option<usize>,
 }
 
-/// Every distribution
+/// Every site
 #[utoipa::path(
     get,
     path = "/v1/distributions",
@@ -80,7 +80,7 @@ async fn list_distributions(
     Ok(Json(session.distributions(query.names.as_deref(), query.secrets)?))
 }
 
-/// The names of the distributions
+/// The names of the sites
 #[utoipa::path(
     get,
     path = "/v1/distribution-names",
@@ -95,9 +95,9 @@ async fn list_distribution_names(
     Json(session.distribution_names(query.limit))
 }
 
-/// Create or replace several distributions at once
+/// Create or replace several sites at once
 ///
-/// Either all of them are written, as one entry of the log, or none. Distributions that are not in
+/// Either all of them are written, as one entry of the log, or none. Sites that are not in
 /// the request stay as they are.
 #[utoipa::path(
     post,
@@ -118,14 +118,14 @@ async fn put_distributions(
     Ok(Json(session.put_site(request, query).await?))
 }
 
-/// One distribution
+/// One site
 #[utoipa::path(
     get,
     path = "/v1/distributions/{name}",
     tag = "distributions",
-    params(("name" = String, Path, description = "The distribution's name"), ReadQuery),
+    params(("name" = String, Path, description = "The site's name"), ReadQuery),
     responses(
-        (status = 200, description = "The distribution", body = Distribution),
+        (status = 200, description = "The site", body = Distribution),
         ReadProblems
     )
 )]
@@ -137,14 +137,14 @@ async fn read_distribution(
     Ok(Json(session.distribution(name, query.secrets)?))
 }
 
-/// Create or replace a distribution
+/// Create or replace a site
 ///
 /// Cached content stays. New lifetimes apply to responses that are fetched from then on.
 #[utoipa::path(
     put,
     path = "/v1/distributions/{name}",
     tag = "distributions",
-    params(("name" = String, Path, description = "The distribution's name"), ChangeQuery),
+    params(("name" = String, Path, description = "The site's name"), ChangeQuery),
     request_body = Distribution,
     responses(
         (status = 200, description = "Replaced, or only checked", body = DistributionReceipt),
@@ -168,12 +168,12 @@ async fn put_distribution(
     Ok((if is_new { StatusCode::CREATED } else { StatusCode::OK }, Json(result)))
 }
 
-/// Delete a distribution, and everything cached for it
+/// Delete a site, and everything cached for it
 #[utoipa::path(
     delete,
     path = "/v1/distributions/{name}",
     tag = "distributions",
-    params(("name" = String, Path, description = "The distribution's name"), WaitQuery),
+    params(("name" = String, Path, description = "The site's name"), WaitQuery),
     responses((status = 200, description = "Deleted", body = DistributionReceipt), WriteProblems)
 )]
 async fn delete_distribution(
@@ -184,7 +184,7 @@ async fn delete_distribution(
     Ok(Json(session.delete_distribution(name, query).await?))
 }
 
-/// Everything to which distributions may refer by name
+/// Everything to which sites may refer by name
 #[utoipa::path(
     get,
     path = "/v1/definitions",
@@ -202,7 +202,7 @@ async fn list_definitions(session: Authorized) -> Json<Definitions> {
 ///
 /// A public key is also removed from its groups. By default, the answer comes when no node accepts
 /// what its owner has signed, apart from nodes that have lost touch with the mesh, if their
-/// distributions allow that: then the level in the receipt is `applied`.
+/// sites allow that: then the level in the receipt is `applied`.
 #[utoipa::path(
     delete,
     path = "/v1/definitions/{table}/{name}",

@@ -1,19 +1,32 @@
-//! Resources as TOML, for editors such as the console's.
+//! Resources as TOML, and checks of sites, for editors and forms such as the console's.
 
 use axum::Json;
-use manage::view::{Diagnostic, ResourceToml, SiteFile, SiteFileReport};
+use manage::view::{
+    Capabilities, Diagnostic, HashedPassword, PasswordRequest, ResourceToml, SiteCheck,
+    SiteCheckRequest, SiteFile, SiteFileReport,
+};
 use manage::{Error, Session};
 use model::resource::{Document, Kind};
-use sitefile::{Mistake, Site};
+use serde::Deserialize;
+use sitefile::{Mistake, Site, Spelling};
 use tokio::task::spawn_blocking;
+use utoipa::IntoParams;
 
 use crate::api::problems::ReadProblems;
-use crate::extract::{Authorized, Given, Keyed, Reply};
+use crate::extract::{Asked, Authorized, Given, Keyed, Reply};
 use crate::problem::Problem;
 use crate::routes::{Routes, routes};
 
 pub(super) fn routes() -> Routes {
-    routes!(read_toml, check_site_file)
+    routes!(read_toml, check_site_file, read_capabilities, check_site, hash_password)
+}
+
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct TomlQuery {
+    /// Write `[[site]]` with `domains`, and not `[[site]]` with `aliases`.
+    #[serde(default)]
+    as_site: bool,
 }
 
 /// One resource, as `shoal get` prints it
@@ -23,17 +36,24 @@ pub(super) fn routes() -> Routes {
     tag = "resources",
     params(
         ("kind" = Kind, Path, description = "The kind of resource"),
-        ("name" = String, Path, description = "The resource's name")
+        ("name" = String, Path, description = "The resource's name"),
+        TomlQuery
     ),
     responses((status = 200, description = "Without secrets", body = ResourceToml), ReadProblems)
 )]
-async fn read_toml(session: Authorized, Keyed(key): Keyed) -> Reply<ResourceToml> {
+async fn read_toml(
+    session: Authorized,
+    Keyed(key): Keyed,
+    Asked(query): Asked<TomlQuery>,
+) -> Reply<ResourceToml> {
     let kind = key.kind();
     let (version, document) = session.document(key)?;
     if !kind.is_declarative() {
         return Err(Error::Invalid(format!("kind: {kind} cannot stand in a site's file")).into());
     }
-    let toml = blocking(move || sitefile::file([(kind, sitefile::brief(&document)?)])).await;
+    let spelling = if query.as_site { Spelling::Site } else { Spelling::Distribution };
+    let toml =
+        blocking(move || sitefile::file([(kind, sitefile::brief(&document)?)], spelling)).await;
     let toml = toml.map_err(|error| Error::Unacceptable(error.to_string()))?;
     Ok(Json(ResourceToml { version, toml }))
 }
@@ -53,30 +73,78 @@ async fn check_site_file(
     Given(file): Given<SiteFile>,
 ) -> Json<SiteFileReport> {
     let (own, text) = (session.clone(), file.toml.clone());
-    let report = blocking(move || check(&own, &text)).await;
-    Json(match session.check_planned(&report.changes).await {
-        Ok(()) => report,
-        Err(refusal) => failed(locate(&file.toml, Problem::from(refusal).detail)),
-    })
+    let site = match blocking(move || parse(&own, &text)).await {
+        Ok(site) => site,
+        Err(error) => return Json(failed(error)),
+    };
+    let sites: Vec<_> = site.distribution.into_iter().map(Document::from).collect();
+    let of_mesh = session.mesh_warnings(&sites, &site.definitions).await;
+    let changes = session.plan_changes([sites, site.definitions].concat());
+    if let Err(refusal) = session.check_planned(&changes).await {
+        return Json(failed(locate(&file.toml, Problem::from(refusal).detail)));
+    }
+    let of_mesh = of_mesh.into_iter().map(|message| locate(&file.toml, message));
+    let warnings = site.warnings.iter().map(diagnostic).chain(of_mesh).collect();
+    Json(SiteFileReport { error: None, warnings, changes })
 }
 
-fn check(session: &Session, text: &str) -> SiteFileReport {
+/// What the mesh offers to sites
+#[utoipa::path(
+    get,
+    path = "/v1/capabilities",
+    tag = "resources",
+    responses((status = 200, description = "As the live edges say", body = Capabilities), ReadProblems)
+)]
+async fn read_capabilities(session: Authorized) -> Json<Capabilities> {
+    Json(session.capabilities().await)
+}
+
+/// Check the DNS and the origin of a site
+///
+/// This node looks up the domains, and requests `/` from the origin. Nothing is written.
+#[utoipa::path(
+    post,
+    path = "/v1/site-check",
+    tag = "resources",
+    request_body = SiteCheckRequest,
+    responses((status = 200, description = "Checked", body = SiteCheck), ReadProblems)
+)]
+async fn check_site(
+    session: Authorized,
+    Given(request): Given<SiteCheckRequest>,
+) -> Reply<SiteCheck> {
+    Ok(Json(session.check_site(request).await?))
+}
+
+/// Hash a password for `basic_auth`
+///
+/// Nothing is written.
+#[utoipa::path(
+    post,
+    path = "/v1/password-hash",
+    tag = "resources",
+    request_body = PasswordRequest,
+    responses((status = 200, description = "With a new salt", body = HashedPassword), ReadProblems)
+)]
+async fn hash_password(
+    session: Authorized,
+    Given(request): Given<PasswordRequest>,
+) -> Reply<HashedPassword> {
+    let session = session.clone();
+    Ok(Json(blocking(move || session.hash_password(&request.password)).await?))
+}
+
+fn parse(session: &Session, text: &str) -> Result<Site, Diagnostic> {
     let authorize = |name: &str| session.require_distribution(name).map_err(|it| it.to_string());
-    let site = match Site::parse_for(text.trim_start_matches('\u{feff}'), &authorize) {
-        Ok(site) => site,
-        Err(mistake) => return failed(diagnostic(&mistake)),
-    };
+    let site = Site::parse_for(text.trim_start_matches('\u{feff}'), &authorize);
+    let site = site.map_err(|mistake| diagnostic(&mistake))?;
     if site.acme.is_some() {
         let line = text.lines().position(|line| line.contains("[acme]")).unwrap_or(0) + 1;
-        let message = "acme: only `shoal apply` writes this table: remove it".to_owned();
-        return failed(Diagnostic { line, column: 1, message });
+        let message = "acme: the editor does not write this table: remove it, and choose the CA in \
+            the site's settings";
+        return Err(Diagnostic { line, column: 1, message: message.to_owned() });
     }
-    let sites = site.distribution.into_iter().map(Document::from);
-    SiteFileReport {
-        error: None,
-        warnings: site.warnings.iter().map(diagnostic).collect(),
-        changes: session.plan_changes(sites.chain(site.definitions).collect()),
-    }
+    Ok(site)
 }
 
 fn failed(error: Diagnostic) -> SiteFileReport {

@@ -12,10 +12,12 @@ import { edit } from "./views/edit.js";
 import { history } from "./views/history.js";
 import { inspect } from "./views/inspect.js";
 import { mesh } from "./views/mesh.js";
+import { newSite } from "./views/new-site.js";
 import { node } from "./views/node.js";
 import { overview } from "./views/overview.js";
 import { purge } from "./views/purge.js";
 import { rollouts } from "./views/rollouts.js";
+import { settings } from "./views/settings.js";
 import { signIn } from "./views/sign-in.js";
 import { site } from "./views/site.js";
 import { sites } from "./views/sites.js";
@@ -29,7 +31,9 @@ const ROUTES = [
   { path: "/mesh/:name", view: node, name: "Mesh", right: "read", meshWide: true },
   { path: "/sites", view: sites, name: "Sites", icon: "globe", right: "read" },
   { path: "/sites/:name", view: site, name: "Sites", right: "read" },
-  { path: "/new-site", view: edit, name: "Sites", right: "write" },
+  { path: "/sites/:name/settings", view: settings, name: "Sites", right: "write" },
+  { path: "/new-site", view: newSite, name: "Sites", right: "write" },
+  { path: "/new-site/toml", view: edit, name: "Sites", right: "write" },
   { path: "/resources/:kind/:name", view: edit, name: "Sites", right: "read" },
   { path: "/resources/:kind/:name/history", view: history, name: "Sites", right: "read" },
   { path: "/rollouts", view: rollouts, name: "Rollouts", icon: "stages", right: "read" },

@@ -1,11 +1,13 @@
 //! Frees letter case in the values of all flags where it has no meaning: choices such as
-//! `--wait FENCED`, and names, which exist only in lower case.
+//! `--wait FENCED`, and names, which exist only in lower case. Also reads all addresses and sizes
+//! as people type them.
 
 use std::any::TypeId;
+use std::net::SocketAddr;
 use std::str::FromStr;
 
 use clap::{Arg, Command};
-use model::{DistributionName, Invalid, NodeName, Region};
+use model::{DistributionName, Invalid, NodeName, Region, listen, size};
 
 /// Applies it to `command` and all its subcommands.
 pub(super) fn ignored(command: Command) -> Command {
@@ -13,7 +15,12 @@ pub(super) fn ignored(command: Command) -> Command {
 }
 
 fn argument(argument: Arg) -> Arg {
+    let flag = argument.get_long().unwrap_or_default();
     match argument.get_value_parser().type_id() {
+        _ if flag == "admin-listen" => argument.value_parser(listen::parse_admin),
+        id if id == TypeId::of::<SocketAddr>() => argument.value_parser(listen::parse),
+        _ if flag.ends_with("-mib") => argument.value_parser(|it: &str| size::parse(it, size::MIB)),
+        _ if flag.ends_with("-gib") => argument.value_parser(|it: &str| size::parse(it, size::GIB)),
         id if id == TypeId::of::<DistributionName>() => {
             argument.value_parser(name::<DistributionName>)
         }

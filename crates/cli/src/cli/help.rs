@@ -3,25 +3,33 @@
 //! Flags that choose a node are not listed for commands that ask none.
 
 use clap::{Args, Command};
+use terminal::output::DIM;
 
 use crate::client::Admin;
 
-/// Every command, in groups, in the order in which people need them.
+/// The commands that most people need, each with an example.
+const EVERYDAY: [(&str, &str); 12] = [
+    ("serve", "--origin localhost:3000 --domain shop.example"),
+    ("apply", "site.toml --dry-run"),
+    ("get", "sites"),
+    ("purge", "'/img/*' --site shop"),
+    ("status", "--watch"),
+    ("top", "--last 1h"),
+    ("tail", "--status 5xx"),
+    ("trace", "https://shop.example/cart"),
+    ("advise", ""),
+    ("block", "203.0.113.7 --for 1d"),
+    ("rollback", "site shop"),
+    ("invite", "--region eu"),
+];
+
+/// The other commands, in groups, in the order in which people need them.
 const GROUPS: [(&str, &[&str]); 7] = [
-    ("Run a mesh", &["serve", "invite", "demo", "node", "reload", "restart", "ca", "recover"]),
-    (
-        "Serve sites",
-        &["apply", "import", "renew", "get", "delete", "function", "kv", "warm", "sign", "decrypt"],
-    ),
-    (
-        "Purge and watch",
-        &["purge", "invalidations", "status", "top", "tail", "trace", "cache", "explain", "advise"],
-    ),
-    ("Protect sites", &["block", "unblock", "addresses"]),
-    (
-        "Work as a team",
-        &["token", "rollout", "history", "diff", "rollback", "audit", "backup", "restore"],
-    ),
+    ("Run a mesh", &["demo", "node", "reload", "restart", "ca", "recover"]),
+    ("Serve sites", &["import", "renew", "delete", "function", "kv", "warm", "sign", "decrypt"]),
+    ("Inspect caches", &["explain", "cache", "invalidations"]),
+    ("Protect sites", &["unblock", "addresses"]),
+    ("Work as a team", &["token", "rollout", "history", "diff", "audit", "backup", "restore"]),
     ("Route viewers to edges", &["route", "drain", "undrain", "announce"]),
     ("Shell", &["completions", "man"]),
 ];
@@ -30,14 +38,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
 const ALONE: [&str; 10] =
     ["serve", "demo", "node", "ca", "recover", "sign", "decrypt", "announce", "completions", "man"];
 
-const EXAMPLES: &str = "\
-Examples:
-  shoal serve --origin http://127.0.0.1:3000   caches the web server on port 3000
-  shoal invite                                 prints how another machine joins
-  shoal apply -f site.toml                     tells the mesh what to serve
-  shoal purge '/img/*'                         removes content from all caches
-  shoal top                                    shows problems, traffic and the top URLs
-
+const AFTER: &str = "\
 shoal COMMAND --help explains a command. Any node can be asked; choose it with --admin or
 SHOAL_ADMIN.";
 
@@ -47,22 +48,27 @@ pub(super) fn arranged(program: Command) -> Command {
         "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n{}\n{{options}}{{after-help}}",
         groups(&program)
     );
-    let program = program.help_template(template).after_help(EXAMPLES);
+    let program = program.help_template(template).after_help(AFTER);
     ALONE.iter().fold(program, |program, name| program.mut_subcommand(name, without_node))
 }
 
 /// The commands with what they are for.
 fn groups(program: &Command) -> String {
     let header = program.get_styles().get_header();
-    let mut text = String::new();
+    let literal = program.get_styles().get_literal();
+    let line = |name: &str| {
+        let about = program.find_subcommand(name).and_then(Command::get_about);
+        let about = about.map(ToString::to_string).unwrap_or_default();
+        format!("  {literal}{name:<15}{literal:#}{about}\n")
+    };
+    let mut text = format!("\n{header}Everyday commands:{header:#}\n");
+    for (name, arguments) in EVERYDAY {
+        let example = format!("shoal {name} {arguments}");
+        text += &format!("{}{:19}{DIM}{}{DIM:#}\n", line(name), "", example.trim_end());
+    }
     for (heading, names) in GROUPS {
-        text.push_str(&format!("\n{header}{heading}:{header:#}\n"));
-        for name in names {
-            let about = program.find_subcommand(name).and_then(Command::get_about);
-            let about = about.map(ToString::to_string).unwrap_or_default();
-            let literal = program.get_styles().get_literal();
-            text.push_str(&format!("  {literal}{name:<15}{literal:#}{about}\n"));
-        }
+        text += &format!("\n{header}{heading}:{header:#}\n");
+        text.extend(names.iter().map(|name| line(name)));
     }
     format!("{text}\n{header}Options:{header:#}")
 }
@@ -87,6 +93,7 @@ mod tests {
         let program = definition();
         let mut known: Vec<&str> = program.get_subcommands().map(Command::get_name).collect();
         let mut grouped: Vec<&str> = GROUPS.iter().flat_map(|(_, names)| *names).copied().collect();
+        grouped.extend(EVERYDAY.map(|(name, _)| name));
         known.sort_unstable();
         grouped.sort_unstable();
         assert_eq!(known, grouped);
@@ -103,5 +110,28 @@ mod tests {
         assert!(help("purge").contains("--admin <URL>"));
         assert!(!help("ca").contains("--admin <URL>"));
         assert!(help("node").contains("--admin-token-file <FILE>"));
+    }
+
+    #[test]
+    fn examples_and_other_spellings_are_accepted() {
+        let examples =
+            EVERYDAY.map(|(name, arguments)| format!("{name} {arguments}").replace('\'', ""));
+        let spellings = [
+            "list sites",
+            "addresses list",
+            "token get",
+            "cache list",
+            "delete site a",
+            "delete distribution a",
+            "purge --all --dry-run --site a",
+            "purge --all --plan -d a",
+            "serve --http 80 --https :443 --admin-listen 7481 --memory 1G --disk 1T",
+        ];
+        for line in examples.iter().map(String::as_str).chain(spellings) {
+            let words = ["shoal"].into_iter().chain(line.split_whitespace());
+            definition()
+                .try_get_matches_from(words)
+                .unwrap_or_else(|error| panic!("{line}: {error}"));
+        }
     }
 }

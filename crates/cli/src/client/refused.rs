@@ -69,7 +69,7 @@ fn worded(admin: &Admin, problem: &Problem) -> String {
             let fact = detail.split_once(", or ").map_or(detail.as_str(), |(fact, _)| fact);
             format!("{fact}, or add --force")
         }
-        ("which-distribution", _) => format!("--{detail}"),
+        ("which-distribution", _) => detail.replacen("distribution", "--site", 1),
         ("unauthorized", None) => {
             format!("the node at {url} requires its admin token: add --admin-token-file FILE")
         }

@@ -34,6 +34,7 @@ pub(crate) struct Arguments {
 #[derive(Subcommand)]
 enum What {
     /// Show the sets, or the content of one. `blocked` is that of `shoal block`.
+    #[command(visible_alias = "list")]
     Get {
         /// The set.
         set: Option<DefinitionName>,
@@ -54,8 +55,9 @@ enum What {
     },
     /// Add the addresses in a file. If it is interrupted, run it again.
     ///
-    /// The file has an address or prefix on each line, with comments after # or ;. Or it is JSON,
-    /// as Google and Bing publish it for their crawlers.
+    /// Each line begins with an address, a prefix or a range; further columns and comments after #
+    /// or ; are skipped. Or it is JSON, as Spamhaus, AWS, Cloudflare, Fastly, GitHub, Google and
+    /// Bing publish it.
     Import {
         /// The set.
         set: DefinitionName,
@@ -71,7 +73,7 @@ enum What {
     },
 }
 
-/// Refuse addresses with 403, on all edges and for all distributions.
+/// Refuse addresses with 403, on all edges and for all sites.
 #[derive(clap::Args)]
 pub(crate) struct BlockArguments {
     /// Addresses or prefixes, such as 203.0.113.7 or 203.0.113.0/24.
@@ -96,7 +98,7 @@ pub(crate) struct UnblockArguments {
 #[derive(clap::Args)]
 struct Lifetime {
     /// Until they expire, such as 1h or 7d [default: never]
-    #[arg(long = "for", value_name = "TIME", value_parser = lifetime)]
+    #[arg(long = "for", visible_alias = "expires", value_name = "TIME", value_parser = lifetime)]
     seconds: Option<u64>,
 }
 

@@ -51,7 +51,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     globals.show(&report, || Shown { report: &report, present: &distributions })
 }
 
-/// The distributions with the values of the policies that they name.
+/// The sites with the values of the policies that they name.
 async fn resolved(
     all: Vec<Arc<Distribution>>,
     globals: &Globals,

@@ -3,7 +3,9 @@
 mod authority;
 mod definitions;
 mod files;
+mod https;
 mod limits;
+mod mesh;
 mod present;
 mod prune;
 mod report;
@@ -21,6 +23,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use sitefile::Site;
 
+use super::certificate_orders::DefaultAuthority;
 use super::staged::Staged;
 use super::warnings::{self, Strict};
 use crate::client::{self, Globals, Identity, LARGE_TIMEOUT, Retry, Unfinished, Writer, Written};
@@ -34,15 +37,19 @@ const DEADLINE: Duration = Duration::from_secs(30);
 const WOULD_CHANGE: u8 = 3;
 const OLD_CONTENT: &str = "serve old content";
 
-/// Create or replace the distributions in files: all of them, or none if one is wrong.
+/// Create or replace the sites in files: all of them, or none if one is wrong.
 ///
 /// Prints what changes, and warns of settings that have no effect. What is not in the files stays
-/// as it is, unless --prune is given.
+/// as it is, unless --prune is given. For a site with https = true, it waits for the certificates, and
+/// exits with 2 if one cannot be ordered.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
-    /// TOML file with [[distribution]] tables, or a directory with *.toml files at any depth; `-`
-    /// reads standard input. May be repeated. cluster/site.toml is an example.
-    #[arg(short, long, value_name = "FILE", required = true, num_args = 1..)]
+    /// TOML file with [[site]] tables, or a directory with *.toml files at any depth; `-` reads
+    /// standard input. cluster/site.toml is an example.
+    #[arg(value_name = "FILE", required_unless_present = "file")]
+    paths: Vec<PathBuf>,
+    /// The same as a flag; may be repeated.
+    #[arg(short, long, value_name = "FILE", num_args = 1..)]
     file: Vec<PathBuf>,
     /// Only look for mistakes in the files, without a mesh. The exit status is 0 if there are none.
     #[arg(long, conflicts_with_all = ["dry_run", "idempotency_key", "prune", "purge"])]
@@ -54,18 +61,20 @@ pub(crate) struct Arguments {
     /// With --dry-run: exit with 3 if anything would change.
     #[arg(long, requires = "dry_run")]
     exit_code: bool,
-    /// Delete the distributions, keys and policies that are not in the files. On a terminal it asks
+    /// Delete the sites, keys and policies that are not in the files. On a terminal it asks
     /// first.
     #[arg(long, conflicts_with = "rollout")]
     prune: bool,
     /// With --prune: do not ask.
     #[arg(long, short, requires = "prune")]
     yes: bool,
-    /// Purge everything, or this path, of each distribution that changes, in the same step; may be
+    /// Purge everything, or this path, of each site that changes, in the same step; may be
     /// repeated.
     #[arg(long, value_name = "PATH", num_args = 0..=1, default_missing_value = "/*")]
     #[arg(conflicts_with = "staged")]
     purge: Vec<String>,
+    #[command(flatten)]
+    authority: DefaultAuthority,
     #[command(flatten)]
     strict: Strict,
     #[command(flatten)]
@@ -76,12 +85,16 @@ pub(crate) struct Arguments {
 
 /// Runs the command.
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
-    let files = Files::read(&arguments.file)?;
+    let files = Files::read(&[&arguments.paths[..], &arguments.file].concat())?;
     arguments.strict.check(&files.warnings)?;
     if arguments.check {
         return checked(&files.site, &files.warnings, globals).map(|()| ExitCode::SUCCESS);
     }
-    let authority = files.authority()?;
+    let domains = https::domains(&files.site);
+    let authority = match files.authority()? {
+        None if !domains.is_empty() => https::authority(&arguments.authority, globals).await?,
+        given => given,
+    };
     let mut writer = arguments.retry.writer(&globals.admin);
     if let Some(request) = authority.as_ref().filter(|_| arguments.staged.is_wanted()) {
         anyhow::ensure!(
@@ -90,22 +103,27 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         );
     }
     let authority = authority.filter(|_| !arguments.staged.is_wanted());
-    let mut report = apply(files, &arguments, &mut writer, globals).await?;
+    let mut report = apply(files, authority.is_some(), &arguments, &mut writer, globals).await?;
     if let Some(request) = authority {
         let change = authority::apply(&request, arguments.dry_run, &mut writer, globals).await;
         let change = change.map_err(|error| writer.failed(error))?;
         report.authority = Some((request.authority.directory, change));
     }
-    globals.show(&report, || &report)?;
+    if arguments.dry_run || report.staged.is_some() || domains.is_empty() {
+        globals.show(&report, || &report)?;
+    } else if !https::show_and_wait(&report, &domains, globals).await? {
+        return Ok(ExitCode::from(2));
+    }
     if let Some(staged) = &report.staged {
         return Ok(staged.exit_code().into());
     }
     Ok(if arguments.exit_code && report.has_changes() { WOULD_CHANGE } else { 0 }.into())
 }
 
-/// Compares the distributions and definitions with the mesh's, and writes those that differ.
+/// Compares the sites and definitions with the mesh's, and writes those that differ.
 async fn apply(
     mut files: Files,
+    sets_authority: bool,
     arguments: &Arguments,
     writer: &mut Writer<'_>,
     globals: &Globals,
@@ -131,7 +149,8 @@ async fn apply(
         .iter()
         .for_each(|one| report.add_definition(one, defined.documents.get(&one.key())));
     report.add_pruned(&pruned);
-    report.warnings = [files.warnings, limits::warnings(&sites, globals).await?].concat();
+    let of_mesh = mesh::warnings(&sites, &definitions, sets_authority, globals).await?;
+    report.warnings = [files.warnings, limits::warnings(&sites, globals).await?, of_mesh].concat();
     arguments.strict.check(&report.warnings)?;
     if !globals.json {
         warnings::print(&report.warnings);
@@ -171,7 +190,7 @@ async fn apply(
             }
         }
     } else if !purge.is_empty() {
-        terminal::output::note("no distribution changes, so nothing is purged");
+        terminal::output::note("no site changes, so nothing is purged");
     }
     Ok(report)
 }

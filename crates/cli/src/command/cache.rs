@@ -38,6 +38,7 @@ enum What {
     /// Show memory and disks of all nodes: entries, bytes, what was written, and disks that fail.
     Stat,
     /// List the URLs in the caches of all nodes.
+    #[command(visible_aliases = ["list", "get"])]
     Ls {
         /// Only URLs that begin with this, such as https://shop.example/css/.
         #[arg(default_value = "", hide_default_value = true)]

@@ -14,7 +14,7 @@ use crate::command::per_kind::{KindArguments, PerKind, hyphenated};
 
 const DEADLINE: Duration = Duration::from_secs(30);
 
-/// Delete a distribution, a key or another resource, or remove a node from the mesh.
+/// Delete a site, a key or another resource, or remove a node from the mesh.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     #[command(subcommand)]
@@ -55,7 +55,7 @@ struct Target {
 impl KindArguments for Target {
     fn command(kind: Kind) -> Option<Command> {
         let about = match kind {
-            Kind::Distribution => "Delete a distribution, and everything cached for it".into(),
+            Kind::Distribution => "Delete a site, and everything cached for it".into(),
             Kind::Certificate => "Delete a certificate with its private key".into(),
             Kind::Token => "Revoke a token, as `shoal token revoke` does".into(),
             Kind::MeshSettings => "Reset the settings of the mesh, which are called default".into(),
@@ -65,6 +65,7 @@ impl KindArguments for Target {
             _ => format!("Delete one {}, unless it is in use", kind.noun()),
         };
         let command = match kind {
+            Kind::Distribution => Command::new("site").visible_alias("distribution"),
             Kind::PublicKey => Command::new("key").alias("public-key"),
             _ => Command::new(hyphenated(kind.name())),
         };

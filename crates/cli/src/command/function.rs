@@ -28,7 +28,7 @@ Examples:
   shoal function publish rewrite                      publishes it to all edges
   shoal get functions                                 shows calls and failures
 
-A distribution uses it with: functions = { viewer_request = \"rewrite\" }";
+A site uses it with: functions = { viewer_request = \"rewrite\" }";
 
 /// Run your own code at the edges, as CloudFront Functions do.
 #[derive(clap::Args)]

@@ -13,7 +13,7 @@ use clap::{Subcommand, ValueEnum};
 use manage::view::Distributions;
 use model::resource::{Document, Kind};
 use model::{Definitions, Distribution, DistributionName};
-use sitefile::{brief, file};
+use sitefile::{Spelling, brief, file};
 use terminal::output;
 use toml::Value;
 
@@ -25,7 +25,7 @@ pub(super) use changed::changed_lines;
 
 const DEADLINE: Duration = Duration::from_secs(10);
 
-/// Show distributions, policies, keys, functions, certificates or other resources.
+/// Show sites, policies, keys, functions, certificates or other resources.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     #[command(subcommand)]
@@ -34,23 +34,12 @@ pub(crate) struct Arguments {
 
 #[derive(Subcommand)]
 enum What {
-    /// Show all distributions, or one, as `shoal apply` reads them.
+    /// Show all sites, or one, as `shoal apply` reads them.
+    #[command(alias = "site")]
+    Sites(Sites),
+    /// The same in CloudFront's words: [[distribution]] with aliases.
     #[command(alias = "distribution")]
-    Distributions {
-        /// Show only this one.
-        name: Option<DistributionName>,
-        /// Show all keys, also those with their default. JSON always has them.
-        #[arg(long)]
-        all: bool,
-        /// Show the values of `custom_headers`, which may be passwords.
-        #[arg(long)]
-        secrets: bool,
-        /// Show all keys in this format. Unlike with --json, JSON is indented.
-        #[arg(short, long, value_enum, value_name = "FORMAT")]
-        output: Option<Format>,
-        #[command(flatten)]
-        strict: Strict,
-    },
+    Distributions(Sites),
     /// Show the certificates that the mesh distributes: when they expire, and which nodes lack
     /// them.
     #[command(alias = "certificate")]
@@ -64,7 +53,7 @@ enum What {
         #[command(flatten)]
         strict: Strict,
     },
-    /// Show functions: their stages, the distributions that use them, and their calls and failures.
+    /// Show functions: their stages, the sites that use them, and their calls and failures.
     #[command(alias = "function")]
     Functions {
         /// Show only this one.
@@ -82,17 +71,28 @@ enum Format {
     Json,
 }
 
+#[derive(clap::Args)]
+struct Sites {
+    /// Show only this one.
+    name: Option<DistributionName>,
+    /// Show all keys, also those with their default. JSON always has them.
+    #[arg(long)]
+    all: bool,
+    /// Show the values of `custom_headers`, which may be passwords.
+    #[arg(long)]
+    secrets: bool,
+    /// Show all keys in this format. Unlike with --json, JSON is indented.
+    #[arg(short, long, value_enum, value_name = "FORMAT")]
+    output: Option<Format>,
+    #[command(flatten)]
+    strict: Strict,
+}
+
 /// Runs the command.
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     match arguments.what {
-        What::Distributions { name, all, secrets, output, strict } => {
-            ensure!(
-                !globals.json || output != Some(Format::Toml),
-                "--json and --output toml contradict each other: give only one"
-            );
-            let target = format!("/v1/distributions?secrets={secrets}");
-            distributions(name.as_ref(), all, output, &target, &strict, globals).await
-        }
+        What::Sites(given) => sites(given, Spelling::Site, globals).await,
+        What::Distributions(given) => sites(given, Spelling::Distribution, globals).await,
         What::Certificates { name } => certificates::run(name, globals).await,
         What::Keys { strict } => keys(&strict, globals).await,
         What::Functions { name } => functions::run(name, globals).await,
@@ -126,30 +126,28 @@ async fn keys(strict: &Strict, globals: &Globals) -> anyhow::Result<()> {
         output::note("no keys: docs/guides/access.md says how to restrict content");
     } else {
         let tables = definitions.documents().map(|one| Ok((one.kind(), Value::try_from(one)?)));
-        output::content(file(tables.collect::<anyhow::Result<Vec<_>>>()?)?);
+        output::content(file(tables.collect::<anyhow::Result<Vec<_>>>()?, Spelling::Site)?);
     }
     Ok(())
 }
 
-async fn distributions(
-    name: Option<&DistributionName>,
-    all: bool,
-    format: Option<Format>,
-    target: &str,
-    strict: &Strict,
-    globals: &Globals,
-) -> anyhow::Result<()> {
+async fn sites(given: Sites, spelling: Spelling, globals: &Globals) -> anyhow::Result<()> {
+    let Sites { name, all, secrets, output: format, strict } = given;
+    ensure!(
+        !globals.json || format != Some(Format::Toml),
+        "--json and --output toml contradict each other: give only one"
+    );
+    let target = format!("/v1/distributions?secrets={secrets}");
     let Distributions { distributions: mut shown, warnings } =
-        globals.admin.get_documents(target, DEADLINE).await?;
-    retain_named(&mut shown, Kind::Distribution, name.map(|it| it.as_str()), |it| {
-        it.name.as_str()
-    })?;
+        globals.admin.get_documents(&target, DEADLINE).await?;
+    let name = name.as_ref().map(DistributionName::as_str);
+    retain_named(&mut shown, Kind::Distribution, name, |it| it.name.as_str())?;
     let of_site = |site: &Distribution| -> Vec<String> {
         let recorded = warnings.get(site.name.as_str()).into_iter().flatten();
         stored_warnings(site).chain(recorded.map(|it| format!("{}: {it}", site.name))).collect()
     };
     let found: Vec<_> = shown.iter().flat_map(|one| of_site(one)).collect();
-    warn(&found, strict, globals)?;
+    warn(&found, &strict, globals)?;
     if format == Some(Format::Json) {
         output::json(serde_json::to_string_pretty(&shown)?);
         return Ok(());
@@ -159,18 +157,18 @@ async fn distributions(
         return Ok(());
     }
     if shown.is_empty() && format.is_none() {
-        output::note("no distributions: create one with shoal apply -f FILE");
+        output::note("no sites: create one with shoal apply -f FILE");
         return Ok(());
     }
     if shown.is_empty() {
-        output::line("distribution = []");
+        output::line(if spelling == Spelling::Site { "site = []" } else { "distribution = []" });
     }
     let form = |one: Document| match all || format.is_some() {
         true => Ok((one.kind(), Value::try_from(one)?)),
         false => Ok((one.kind(), brief(&one)?)),
     };
     let tables = shown.into_iter().map(Document::Distribution).map(form);
-    output::content(file(tables.collect::<anyhow::Result<Vec<_>>>()?)?);
+    output::content(file(tables.collect::<anyhow::Result<Vec<_>>>()?, spelling)?);
     Ok(())
 }
 

@@ -37,7 +37,7 @@ pub(crate) struct DiffArguments {
 /// Undo the last change, such as a whole `apply`, or write an earlier version of one resource again.
 #[derive(clap::Args)]
 pub(crate) struct RollbackArguments {
-    /// The kind of resource, such as distribution, cache-policy or function. Without it, everything
+    /// The kind of resource, such as site, cache-policy or function. Without it, everything
     /// is undone that the last change wrote, created or deleted.
     #[arg(requires = "name")]
     kind: Option<Kind>,
@@ -58,7 +58,7 @@ pub(crate) struct RollbackArguments {
 
 #[derive(clap::Args)]
 struct Resource {
-    /// The kind of resource, such as distribution, cache-policy or function.
+    /// The kind of resource, such as site, cache-policy or function.
     kind: Kind,
     /// Its name; `default` for acme and mesh-settings.
     name: String,
@@ -168,7 +168,7 @@ fn report(
     if !globals.json {
         warnings::print(&result.warnings);
     }
-    text.extend(result.purged.iter().map(|name| format!("distribution {name} purged\n")));
+    text.extend(result.purged.iter().map(|name| format!("site {name} purged\n")));
     let end = if result.receipt.is_none() { "dry run: nothing was written\n" } else { "" };
     globals.show(&written.answer, || text + end)
 }

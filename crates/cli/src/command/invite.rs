@@ -14,6 +14,8 @@ use terminal::output;
 
 const DEADLINE: Duration = Duration::from_secs(30);
 
+const HOUR: u64 = 60 * 60;
+
 /// Let one more machine join: prints a token for `shoal serve --join`.
 ///
 /// The token is good for one machine and one hour. Whoever has it can join the mesh, so send it
@@ -30,11 +32,20 @@ pub(crate) struct Arguments {
     /// Tiers of the new node: edge, regional, shield, or several with commas [default: all].
     #[arg(long)]
     tiers: Option<Tiers>,
-    /// How many hours the token can be used.
-    #[arg(long, default_value_t = 1, value_parser = up_to_a_month())]
-    hours: u64,
+    /// How long the token can be used, such as 30m or 2d [default: 1h].
+    #[arg(long, value_name = "TIME", value_parser = lifetime)]
+    expires: Option<u64>,
+    /// The same in hours.
+    #[arg(long, conflicts_with = "expires", value_parser = up_to_a_month())]
+    hours: Option<u64>,
     #[command(flatten)]
     retry: Retry,
+}
+
+fn lifetime(given: &str) -> anyhow::Result<u64> {
+    let seconds = model::duration::seconds(given)?;
+    ensure!((60..=720 * HOUR).contains(&seconds), "expected 1m to 30d");
+    Ok(seconds)
 }
 
 fn up_to_a_month() -> RangedU64ValueParser {
@@ -43,8 +54,10 @@ fn up_to_a_month() -> RangedU64ValueParser {
 
 /// Runs the command.
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
-    let Arguments { name, region, tiers, hours, retry } = arguments;
-    let wanted = InviteRequest { name, region, tiers, lasts_seconds: Some(hours * 60 * 60) };
+    let Arguments { name, region, tiers, expires, hours, retry } = arguments;
+    let seconds = expires.unwrap_or(hours.unwrap_or(1) * HOUR);
+    let time = model::duration::format(std::time::Duration::from_secs(seconds), [60, 60, 721]);
+    let wanted = InviteRequest { name, region, tiers, lasts_seconds: Some(seconds) };
     ensure!(
         retry.key().len() >= Invite::KEY_CHARS_MIN,
         "--idempotency-key: expected at least {} random characters, since it leads to the token",
@@ -57,7 +70,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         output::json(serde_json::to_string(&invite)?);
         return Ok(());
     }
-    output::note(format!("On the new machine, which becomes {}, within {hours} h:\n", invite.name));
+    output::note(format!("On the new machine, which becomes {}, within {time}:\n", invite.name));
     output::line(format!("shoal serve --join {}", invite.token));
     output::note(format!("\n{}", advice(&invite.addresses)));
     // Only advice is missing if this fails.

@@ -54,6 +54,7 @@ enum What {
         retry: Retry,
     },
     /// Show the stores, the content of one, or a single value.
+    #[command(visible_alias = "list")]
     Get {
         /// The store.
         store: Option<DefinitionName>,

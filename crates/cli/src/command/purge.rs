@@ -31,9 +31,9 @@ Examples:
   shoal purge '/*.jpg'                                    * is any characters; any query
   shoal purge --tag product-42 --tag home                 responses with these tags
   shoal purge --host shop.example                         everything on a host
-  shoal purge --all -d shop                               everything in a distribution
+  shoal purge --all --site shop                           everything in a site
   shoal purge -f paths.txt --optimize                     up to 3,000 items, as one purge
-  shoal purge '/img/*' --plan                             only counts copies
+  shoal purge '/img/*' --dry-run                          only counts copies
   shoal purge /a.css --wait applied --timeout 2s --json
 
 Levels (--wait):
@@ -49,7 +49,7 @@ Exit code:
 /// Remove content from the caches of all nodes.
 ///
 /// Paths are exact URLs with their query (/a.css, https://shop.example/a.css?v=2) or patterns
-/// (/img/*, /*.jpg). You need no --distribution if there is only one, or with a full URL. A
+/// (/img/*, /*.jpg). You need no --site if there is only one, or with a full URL. A
 /// URL may be pasted from a browser, and covers other spellings too, such as %40 for @.
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -61,8 +61,8 @@ pub(crate) struct Arguments {
         required_unless_present_any = ["all", "tags", "hosts", "file"]
     )]
     paths: Vec<Item>,
-    /// The distribution.
-    #[arg(short, long, value_name = "NAME")]
+    /// The site.
+    #[arg(short = 'd', long = "site", visible_alias = "distribution", value_name = "NAME")]
     distribution: Option<DistributionName>,
     /// All responses with this tag (Surrogate-Key, Cache-Tag); can be repeated.
     #[arg(long = "tag", value_name = "TAG", value_parser = Tag::parse)]
@@ -70,11 +70,11 @@ pub(crate) struct Arguments {
     /// Everything on this host; can be repeated.
     #[arg(long = "host", value_name = "HOST", value_parser = Host::from_input)]
     hosts: Vec<Host>,
-    /// Everything in the distribution.
+    /// Everything in the site.
     #[arg(long, conflicts_with_all = ["paths", "tags", "hosts", "file"])]
     all: bool,
-    /// File with a path or full URL on each line; - is standard input. Blank lines and lines that
-    /// start with # are skipped.
+    /// A sitemap, or a file with a path or full URL in the first column of each line; - is standard
+    /// input. Blank lines and lines that start with # are skipped.
     #[arg(short, long, value_name = "FILE")]
     file: Option<String>,
     /// If more than ten paths are in one directory, purge the whole directory.
@@ -85,7 +85,7 @@ pub(crate) struct Arguments {
     #[arg(long)]
     soft: bool,
     /// The level that the purge must reach before the command returns [default: fenced; applied if
-    /// the distribution has when_fenced = "stale-ok"].
+    /// the site has when_fenced = "stale-ok"].
     #[arg(long, value_enum)]
     wait: Option<Wait>,
     /// Timeout for reaching the level: 30s, 500ms, 2m.
@@ -95,7 +95,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "KEY")]
     idempotency_key: Option<String>,
     /// Only count the copies that would be purged, on every node.
-    #[arg(long)]
+    #[arg(long = "dry-run", visible_alias = "plan")]
     plan: bool,
 }
 

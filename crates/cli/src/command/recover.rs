@@ -36,7 +36,7 @@ pub(crate) struct Arguments {
     #[arg(long, env = "SHOAL_DATA_DIR", value_name = "DIR")]
     data_dir: PathBuf,
     /// Show what the disk knows and what would happen, but change nothing.
-    #[arg(long, conflicts_with = "yes")]
+    #[arg(long = "dry-run", visible_alias = "plan", conflicts_with = "yes")]
     plan: bool,
     /// Recover the mesh.
     #[arg(long)]
@@ -207,7 +207,7 @@ impl Recovery {
             ("knows the log to", format!("{applied}, term {}; {doubtful}", remains.term())),
             ("lost voters", if lost.is_empty() { "all that vote now".into() } else { lost }),
             ("continues at", format!("{at}, in mesh epoch {}, as the only voter", at.epoch())),
-            ("keeps", format!("{roster} nodes, {} distributions", known.distributions().count())),
+            ("keeps", format!("{roster} nodes, {} sites", known.distributions().count())),
             (
                 "may lose",
                 format!(

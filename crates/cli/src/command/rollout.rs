@@ -70,7 +70,7 @@ enum What {
 
 #[derive(clap::Args)]
 struct Which {
-    /// Its number, or the name of a distribution or function. Needed if several are running.
+    /// Its number, or the name of a site or function. Needed if several are running.
     rollout: Option<String>,
 }
 

@@ -11,17 +11,19 @@ mod record;
 mod application;
 mod site;
 mod https;
+mod domains;
 
 use std::future::pending;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use anyhow::bail;
-use model::{Prefix, Region};
+use model::{Host, Prefix, Region};
 use sitefile::Preset;
 use terminal::output;
 
 use crate::client::Globals;
+use crate::command::certificate_orders::DefaultAuthority;
 use crate::command::run_node;
 use node::advertise::Advertise;
 use node::config::Config;
@@ -37,9 +39,16 @@ use node::restart;
 #[derive(clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct Arguments {
-    /// The web server to cache, such as http://127.0.0.1:3000 or https://www.example.org.
+    /// The web server to cache, such as localhost:3000 or https://www.example.org.
     #[arg(long, value_name = "URL", conflicts_with = "join")]
     origin: Option<String>,
+    /// The site's domain; may be repeated. Orders a certificate, which accepts the CA's terms, and
+    /// redirects to HTTPS. Also compresses, opens ports 80 and 443, and caches up to 10 GiB on disk.
+    #[arg(long = "domain", value_name = "HOST", value_delimiter = ',', conflicts_with = "join")]
+    #[arg(value_parser = domains::parse)]
+    domains: Vec<Host>,
+    #[command(flatten)]
+    authority: DefaultAuthority,
     /// The application at the origin, whose settings the site gets.
     #[arg(long, value_enum, ignore_case = true, conflicts_with = "join")]
     preset: Option<Preset>,
@@ -67,10 +76,10 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "ADDR")]
     admin_listen: Option<SocketAddr>,
     /// Memory for the cache, in MiB [default: 256, or half of a container's limit if that is less].
-    #[arg(long, value_name = "MIB")]
+    #[arg(long, visible_alias = "memory", value_name = "MIB")]
     memory_mib: Option<u64>,
     /// Disk space for the cache, in GiB, so that it is still there after a restart [default: none].
-    #[arg(long, value_name = "GIB")]
+    #[arg(long, visible_alias = "disk", value_name = "GIB")]
     disk_gib: Option<u64>,
     /// What is logged; each level includes those before it [default: warn].
     #[arg(long, env = "SHOAL_LOG_LEVEL", value_enum)]
@@ -85,11 +94,11 @@ pub(crate) struct Arguments {
 
 const EXAMPLES: &str = "\
 Examples:
-  shoal serve --origin http://127.0.0.1:3000            caches the site on port 3000
+  shoal serve --origin localhost:3000                   caches the site, for this machine
+  shoal serve --domain shop.example                     the same node, for everybody, with HTTPS
   shoal serve --preset drupal --purge-from 127.0.0.1    the same, for Drupal on this machine
-  shoal serve --http 0.0.0.0:80                         the same node again, for everybody
   shoal invite                                          on any node: prints a token
-  shoal serve --join TOKEN                              on another machine: joins the mesh
+  shoal serve --join TOKEN --http 80 --https 443        on another machine: joins the mesh
 A second node on the same machine needs ports and a directory of its own:
   shoal serve --join TOKEN --data-dir b --http 127.0.0.1:8081 --https 127.0.0.1:8444 \\
               --listen 0.0.0.0:7401 --admin-listen 127.0.0.1:7481";
@@ -101,12 +110,18 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     let data_dir = arguments.data_dir.clone();
     let last = record::Record::read(&data_dir)?;
     site::record(arguments.origin.as_deref(), &data_dir)?;
-    application::record(arguments.preset, &arguments.purge_from, &data_dir)?;
-    let given = node_arguments(&arguments, globals);
-    let saved =
-        flags::save(given, &data_dir).or_else(|error| last.restore(&data_dir).and(Err(error)))?;
+    application::record(arguments.preset, &arguments.purge_from, &arguments.domains, &data_dir)?;
+    let save = || {
+        let mut given = node_arguments(&arguments, globals);
+        if !arguments.domains.is_empty() && last.application.domains.is_empty() {
+            domains::imply(&mut given, &data_dir)?;
+        }
+        flags::save(given, &data_dir)
+    };
+    let saved = save().or_else(|error| last.restore(&data_dir).and(Err(error)))?;
     let mut is_ready = false;
-    let guide = |config: &Config| site::Guide::of(config, setup, arguments.origin);
+    let guide =
+        |config: &Config| site::Guide::of(config, setup, arguments.origin, arguments.authority);
     let ended = run_guided(saved.arguments.clone(), guide, &mut is_ready).await;
     // A port that is taken, say, must not break the next start.
     if ended.as_ref().is_err_and(|error| !is_ready && !restart::is_asked(error))
@@ -168,7 +183,7 @@ async fn prepare(arguments: &Arguments, globals: &Globals) -> anyhow::Result<set
     }
     if origin.is_none() {
         bail!(
-            "nothing to serve yet: give the site with --origin http://HOST:PORT, or join a mesh \
+            "nothing to serve yet: give the site with --origin localhost:3000, or join a mesh \
              with --join TOKEN (`shoal invite` on one of its nodes prints the token)"
         );
     }

@@ -92,11 +92,11 @@ fn table(status: &Status) -> String {
     let summary = format!(
         "mesh {mesh}   {}{dead}   {}   log {}{leaderless}\nasked {node}, which is {ready}\n\n",
         count(nodes.len() as u64, "node", "nodes"),
-        count(*distributions, "distribution", "distributions"),
+        count(*distributions, "site", "sites"),
         status.log.applied,
     );
     let legend = format!(
-        "LEASE: its age, at most {} s; a fenced node checks copies with the origin first\n\
+        "LEASE: its age, at most {} s; without one, a node checks copies with the origin first\n\
          LAG: log entries behind   EDGE, REGIONAL, SHIELD: hit ratio in the node's tiers",
         status.lease_ms as f64 / 1000.0
     );
@@ -173,7 +173,7 @@ fn state(node: &NodeStatus) -> String {
     }
     let (word, style) = match (node.alive, node.fenced, node.role) {
         (false, _, _) => ("dead", BAD),
-        (true, true, _) => ("fenced", BAD),
+        (true, true, _) => ("no lease", BAD),
         (true, false, NodeRole::Leader) => ("leader", GOOD),
         (true, false, NodeRole::Voter) => ("voter", GOOD),
         (true, false, NodeRole::Follower) => ("alive", GOOD),
@@ -287,7 +287,7 @@ mod tests {
         dead.alive = false;
         let text = plain(&table(&mesh(vec![dead, node("edge-1", "eu", &["edge"]), voter])));
         let expected = "\
-mesh prod   3 nodes, 1 dead   1 distribution   log 0:12
+mesh prod   3 nodes, 1 dead   1 site   log 0:12
 asked edge-2, which is ready
 
   NODE    STATE    LEASE    LAG   EDGE  REGIONAL  SHIELD  VIEWERS

@@ -27,6 +27,7 @@ enum What {
     /// Create a token that works on every node, and print it once.
     Create(Create),
     /// List the tokens, without their secrets.
+    #[command(visible_alias = "get")]
     List,
     /// Revoke a token. Once this returns, no node accepts it.
     Revoke {
@@ -54,8 +55,9 @@ struct Create {
     /// Its rights: read, purge, write (includes read), admin (includes all).
     #[arg(long, value_name = "RIGHTS", value_delimiter = ',', required = true)]
     can: Vec<Right>,
-    /// Limit it to this distribution; may be repeated. By default it is for the whole mesh.
-    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    /// Limit it to this site; may be repeated. By default it is for the whole mesh.
+    #[arg(long = "site", visible_alias = "distribution", value_name = "NAME")]
+    #[arg(value_delimiter = ',')]
     distribution: Vec<DistributionName>,
     /// How long it is valid, such as 90d. By default, as long as the token that creates it.
     #[arg(long, value_name = "TIME", value_parser = duration::seconds)]
@@ -125,7 +127,7 @@ async fn create(arguments: Create, globals: &Globals) -> anyhow::Result<()> {
             false => "Use it with --admin-token-file FILE or SHOAL_ADMIN_TOKEN.",
         };
         output::note(format!(
-            "token {name} can {can} (distributions: {scope}; expires: {expires})\n\
+            "token {name} can {can} (sites: {scope}; expires: {expires})\n\
              It is shown only now. {usage}"
         ));
     }

@@ -43,7 +43,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_enum, default_value = "requests")]
     by: By,
     /// The time window, up to an hour.
-    #[arg(long, value_name = "TIME", default_value = "5m", value_parser = minutes)]
+    #[arg(long, visible_alias = "since", value_name = "TIME", default_value = "5m", value_parser = minutes)]
     last: u32,
 }
 
@@ -211,7 +211,13 @@ fn row(name: &str, volume: &Volume, origin_requests: Option<u64>) -> [String; 8]
     ]
 }
 
+/// A sentence that begins with a node's name stays as it is.
 fn capital(sentence: &str) -> String {
+    if sentence.ends_with(" is overloaded")
+        || sentence.ends_with(" does not answer") && !sentence.starts_with("the ")
+    {
+        return sentence.to_owned();
+    }
     let mut letters = sentence.chars();
     letters.next().map_or_else(String::new, |first| first.to_uppercase().chain(letters).collect())
 }
@@ -241,7 +247,7 @@ mod tests {
                 what: "the origin web of shop fails".into(),
                 since: Some(60),
             }],
-            changes: vec![SettingChange { at: 120, what: "distribution shop".into() }],
+            changes: vec![SettingChange { at: 120, what: "site shop".into() }],
             mesh: volume(""),
             regions: vec![volume("eu"); REGIONS_MAX + 2],
             uncounted_requests: 3,
@@ -254,7 +260,7 @@ mod tests {
             plain(&Screen { traffic: &traffic, by: By::Misses, room: (24, 80), now }.to_string());
         let expect = "\
 The origin web of shop fails since 00:01:00 UTC, 4 min ago
-Last change, 3 min ago: distribution shop
+Last change, 3 min ago: site shop
 
                     REQUESTS   ERRORS     SLOW   HITS  ORIGIN      P50      P95
 mesh               1,234,567    5.0 %    0.0 %   97 %     1 %     1 ms      3 s

@@ -18,6 +18,7 @@ use serde::Serialize;
 use terminal::output::{self, BAD, paint};
 use terminal::units::{count, grouped};
 
+use super::{url_list, warnings};
 use crate::client::Globals;
 
 /// Longer than a node waits for the edge.
@@ -40,13 +41,13 @@ pub(crate) struct Arguments {
     /// The site: `https://shop.example/`. Paths in the file are relative to it.
     #[arg(value_parser = Url::parse)]
     url: Url,
-    /// File with one URL or path in each line; `-` reads standard input. Blank lines and lines that
-    /// start with # are skipped. Without a file, only the URL itself is requested.
+    /// A sitemap, or a file with a URL or path in the first column of each line; `-` reads standard
+    /// input. Lines that start with # are skipped. Without a file, only the URL itself is requested.
     #[arg(short, long, value_name = "FILE")]
     file: Option<PathBuf>,
-    /// The region whose caches are filled.
+    /// The region whose caches are filled. Needed if edges are in several.
     #[arg(long)]
-    region: Region,
+    region: Option<Region>,
     /// Concurrent requests.
     #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u8).range(1..=64))]
     at_once: u8,
@@ -55,9 +56,12 @@ pub(crate) struct Arguments {
 /// Runs the command.
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
     let urls = urls(&arguments)?;
-    let mut report = Report::of(arguments.region.clone());
+    let region = &match arguments.region.clone() {
+        Some(region) => region,
+        None => only_region(globals).await?,
+    };
+    let mut report = Report::of(region.clone());
     let total = urls.len() as u64;
-    let region = &arguments.region;
     let warmed = urls.into_iter().map(|url| async move {
         let warmed = warm(&url, region, globals).await;
         (url, warmed)
@@ -89,17 +93,28 @@ async fn warm(url: &str, region: &Region, globals: &Globals) -> anyhow::Result<W
     }
 }
 
+async fn only_region(globals: &Globals) -> anyhow::Result<Region> {
+    let status: manage::view::Status = globals.admin.get("/v1/status", DEADLINE).await?;
+    let edges = status.nodes.iter().filter(|node| node.tiers.iter().any(|tier| tier == "edge"));
+    let regions: std::collections::BTreeSet<_> = edges.map(|node| node.region.as_str()).collect();
+    match Vec::from_iter(regions)[..] {
+        [only] => Ok(only.parse()?),
+        ref all => bail!("--region: expected one of: {}", all.join(", ")),
+    }
+}
+
 /// The URLs to request.
 fn urls(arguments: &Arguments) -> anyhow::Result<Vec<String>> {
     let Arguments { url, file, .. } = arguments;
     let Some(file) = file else { return Ok(vec![url.to_string()]) };
     let text = text::read_or_stdin(file, FILE_BYTES_MAX)?;
     let name = if file == "-" { text::STDIN.to_owned() } else { file.display().to_string() };
-    let lines = (1..).zip(text.lines().map(str::trim));
+    let list = url_list::parse(&name, &text)?;
     let mut urls = Vec::new();
-    for (number, line) in lines.filter(|(_, line)| !line.is_empty() && !line.starts_with('#')) {
+    for (number, line) in &list.urls {
         urls.push(resolve(url, line).with_context(|| format!("{name}:{number}"))?.to_string());
     }
+    warnings::print(&list.warnings);
     if urls.is_empty() {
         bail!("{name}: no URLs in it: expected one in each line");
     }

@@ -70,7 +70,7 @@ mod tests {
         let known = of(vec![site("a", "http://x"), site("b", "http://x")]);
         let given = of(vec![site("a", "http://x"), site("b", "http://y")]);
         let changed = Command::PutSite { given, known: known.clone() }.settings();
-        assert_eq!(changed.as_deref(), Some("distribution b"));
+        assert_eq!(changed.as_deref(), Some("site b"));
         assert_eq!(Command::PutSite { given: known.clone(), known }.settings(), None);
     }
 }

@@ -61,7 +61,7 @@ impl Outlines {
         outline.check()?;
         self.count += 1;
         if self.count > DISTRIBUTIONS_MAX {
-            return misfit("", format!("expected at most {DISTRIBUTIONS_MAX} distributions"));
+            return misfit("", format!("expected at most {DISTRIBUTIONS_MAX} sites"));
         }
         // Else the right to write one site would be enough to have any number compiled.
         if outline.regexes > 0 && !self.with_regexes.insert(name.to_owned()) {

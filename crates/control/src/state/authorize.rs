@@ -57,13 +57,13 @@ pub enum Denial {
     },
     /// A site's rollout would now change other distributions too.
     #[error(
-        "another distribution has begun to use the {0}: instead of this rollout, apply the \
+        "another site has begun to use the {0}: instead of this rollout, apply the \
          change under another name, or with a token for the whole mesh"
     )]
     Shared(Key),
     /// Its sites would have more than their quota.
     #[error(
-        "{what}: the token's distributions would have {wanted}, and their quota is {quota}: delete \
+        "{what}: the token's sites would have {wanted}, and their quota is {quota}: delete \
          some, or use a token for the whole mesh"
     )]
     Quota {
@@ -231,7 +231,7 @@ impl State {
             return Err(Denial::Host(host.clone()));
         }
         match changed_grant(site, known).or_else(|| site.changed_mesh_setting(old)) {
-            Some(key) => Err(Denial::Setting(format!("distribution {}: {key}", site.name))),
+            Some(key) => Err(Denial::Setting(format!("site {}: {key}", site.name))),
             None => Ok(()),
         }
     }

@@ -113,7 +113,7 @@ impl State {
             let changed = running.sources.iter().find(is_changed);
             if let Some(key) = changed.or(running.references.iter().find(is_deleted)) {
                 let author = by.actor.map_or("another command", |actor| actor.name.as_str());
-                let reason = format!("the {key} was changed by {author}");
+                let reason = format!("the {} was changed by {author}", key.stable_text());
                 let time = by.time().max(running.rollout.since);
                 self.rollouts.end(running.rollout.id, End { is_promoted: false, reason }, time);
             }
@@ -196,7 +196,7 @@ impl State {
         let problem = match (known, change.document()) {
             (_, None) => format!("a deletion has no stages: {how}"),
             (None, Some(Document::Distribution(_))) => {
-                format!("a new distribution has no version to compare with: {how}")
+                format!("a new site has no version to compare with: {how}")
             }
             (Some(Document::Distribution(current)), Some(Document::Distribution(candidate))) => {
                 let Some(name) = current.unstageable_key(candidate) else { return Ok(()) };
@@ -224,9 +224,9 @@ impl State {
         let problem = if let Some((name, id)) = busy {
             format!("{name} is in rollout {id}: promote or abort that first")
         } else if names.is_empty() {
-            "no distribution would change: write it without a rollout".to_owned()
+            "no site would change: write it without a rollout".to_owned()
         } else if names.len() > DISTRIBUTIONS_MAX {
-            format!("{} distributions would change, at most {DISTRIBUTIONS_MAX} may", names.len())
+            format!("{} sites would change, at most {DISTRIBUTIONS_MAX} may", names.len())
         } else if self.rollouts.running.len() >= ROLLOUTS_MAX {
             format!("{ROLLOUTS_MAX} are running, the limit: wait for one to end")
         } else {

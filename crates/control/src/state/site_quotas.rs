@@ -115,7 +115,7 @@ impl State {
         }
         // The total is not known without encoding all distributions.
         let bytes = own_of(Kind::Distribution).map(|it| VersionedDocument::of(it).text.len()).sum();
-        all.push(Usage::of("bytes of distributions", bytes, 0, SNAPSHOT_BYTES_MAX));
+        all.push(Usage::of("bytes of sites", bytes, 0, SNAPSHOT_BYTES_MAX));
         let is_own = |rollout: &&Rollout| rollout.distributions.is_subset(account);
         let rollouts = self.running_rollouts().filter(is_own).count();
         all.push(Usage::of(

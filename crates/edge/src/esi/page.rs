@@ -30,7 +30,7 @@ const CONTENT_ENCODING: Common = Common::named("content-encoding");
 /// Why a page or a fragment is missing.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum EsiError {
-    #[error("an include does not name a URL of this distribution")]
+    #[error("an include does not name a URL of this site")]
     Source,
     #[error("a fragment includes itself, or includes are nested more than {DEPTH_MAX} deep")]
     Depth,

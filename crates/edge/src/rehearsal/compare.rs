@@ -26,7 +26,7 @@ const NAME_BYTES_MAX: usize = 40;
 pub(super) fn differences(current: &Treatment, candidate: &Treatment) -> Vec<Difference> {
     // The caller may have no right to know the other distribution.
     if changes_site(current, candidate) {
-        return vec![difference(Warning, OtherOrigin, "would be answered by another distribution")];
+        return vec![difference(Warning, OtherOrigin, "would be answered by another site")];
     }
     let is_served = matches!(candidate.action, Action::Forward(_) | Action::Answer(_));
     let dropped = current.guards.iter().filter(|it| is_served && !candidate.guards.contains(it));

@@ -65,7 +65,7 @@ fn every_edge_answers_before_the_distribution_does() {
         assert_eq!(lab.get(edge, path).answer(), (200, "token.thumb".into()), "{edge}");
         for other in ["toke", "tokem", "token2", "other", ""] {
             let path = format!("/.well-known/acme-challenge/{other}");
-            assert_eq!(lab.get(edge, &path).status(), 403, "{other:?} is the distribution's");
+            assert_eq!(lab.get(edge, &path).status(), 403, "{other:?} is the site's");
         }
         assert_eq!(lab.ask(edge, Ask::get(path).at_host("other.example")).status(), 421);
     }

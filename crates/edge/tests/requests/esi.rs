@@ -167,7 +167,7 @@ fn fragment_passes_the_access_checks_of_its_own_behavior() {
 fn include_of_another_site_is_not_requested() {
     let lab = with_page(&include("http://other.example/a"));
     let viewer = lab.get("e1", "/page");
-    let expect = "502 ESI: an include does not name a URL of this distribution\n";
+    let expect = "502 ESI: an include does not name a URL of this site\n";
     assert_eq!((viewer.answer(), lab.origin.count()), ((502, expect.into()), 1));
 }
 

@@ -48,7 +48,7 @@ pub(crate) enum Failure {
     NoName,
     #[error("no certificate covers {0}")]
     NoCertificate(Host),
-    #[error("no distribution answers for {0}")]
+    #[error("no site answers for {0}")]
     NoDistribution(Host),
     #[error("a CA has validated the challenge for {0}")]
     Proven(Host),

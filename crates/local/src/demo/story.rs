@@ -25,7 +25,7 @@ const MEBIBYTE: usize = 1024 * 1024;
 /// Runs all steps. Returns `None` if one failed.
 pub(super) async fn tell(stage: &mut Stage, mesh: &mut LocalMesh, origin: &Origin) -> Option<()> {
     stage.step("all nodes are alive, and three in two regions vote", voters(mesh)).await?;
-    stage.step("a distribution is created through an edge", publish(mesh, origin)).await?;
+    stage.step("a site is created through an edge", publish(mesh, origin)).await?;
     stage
         .step("a certificate is imported once, and every edge serves it", https::import(mesh))
         .await?;
@@ -93,10 +93,27 @@ async fn settle(
             return views.into_iter().next().context("no node runs");
         };
         if began.elapsed() > SETTLE {
-            bail!("not after {} s: {}", SETTLE.as_secs(), serde_json::to_string(&status)?);
+            bail!(
+                "after {} s, {}. The machine may be too busy",
+                SETTLE.as_secs(),
+                describe(status)
+            );
         }
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
+}
+
+/// What a node sees, as a sentence.
+fn describe(status: &manage::view::Status) -> String {
+    let alive = || status.nodes.iter().filter(|node| node.alive);
+    format!(
+        "{} sees {} of {} nodes alive, {} voters, and {} as the leader",
+        status.node,
+        alive().count(),
+        status.nodes.len(),
+        alive().filter(|node| votes(node)).count(),
+        status.leader.as_deref().unwrap_or("none"),
+    )
 }
 
 fn votes(node: &manage::view::NodeStatus) -> bool {
@@ -137,7 +154,7 @@ async fn publish(mesh: &LocalMesh, origin: &Origin) -> anyhow::Result<String> {
     let began = now();
     for edge in mesh.edges() {
         while get(edge.http, "/hello").await?.status.as_u16() == 421 {
-            ensure!(began.elapsed() < SETTLE, "{} does not know the distribution", edge.spec.name);
+            ensure!(began.elapsed() < SETTLE, "{} does not know the site", edge.spec.name);
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     }

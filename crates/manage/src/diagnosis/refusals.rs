@@ -56,7 +56,7 @@ pub(super) fn many(nodes: &[Figures<'_>], known: &[Trouble]) -> Vec<Refused> {
 
 fn explains(trouble: &Trouble, cause: &RefusalCause) -> bool {
     let is_error = cause.status >= 500;
-    if let Trouble::Origin(outage) = trouble {
+    if let Trouble::Origin(outage, _) = trouble {
         return is_error && cause.distribution.as_ref() == Some(&outage.distribution);
     }
     (matches!(trouble, Trouble::Overload { .. }) && is_error)

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::{Trouble, first};
+use super::{Outage, Trouble, first};
 
 /// What is known of a mesh besides its figures.
 #[derive(Clone, Debug, Default)]
@@ -13,6 +13,21 @@ pub struct Setup {
     pub geo_restricted: Vec<String>,
     /// The edges that have no countries file.
     pub edges_without_countries: Vec<String>,
+    /// What nodes know of origins, while any fails.
+    pub origins: Vec<OriginDetail>,
+}
+
+/// The address of an origin, and its fault.
+#[derive(Clone, Debug)]
+pub struct OriginDetail {
+    /// Its site.
+    pub distribution: String,
+    /// Its id.
+    pub origin: String,
+    /// Its host and port.
+    pub server: String,
+    /// Why a node avoids it, as the word that metrics have.
+    pub fault: Option<String>,
 }
 
 /// A certificate that cannot be ordered or served.
@@ -27,6 +42,24 @@ pub struct CertificateError {
 }
 
 impl Setup {
+    /// The address of a failing origin, and the cause.
+    pub(super) fn describe(&self, outage: &Outage) -> Option<String> {
+        let is_it = |it: &&OriginDetail| {
+            it.distribution == outage.distribution && it.origin == outage.origin
+        };
+        let OriginDetail { server, fault, .. } = self.origins.iter().find(is_it)?;
+        let cause = match fault.as_deref() {
+            Some("unreachable") => "cannot be connected to",
+            Some("connect-timeout") => "does not accept connections in time",
+            Some("response-timeout") => "does not respond in time",
+            Some("slow") => "is slow",
+            Some("broken-body") => "breaks off its responses",
+            Some("status") => "answers with 5xx",
+            Some(_) | None => "answers with errors, or not at all",
+        };
+        Some(format!("{server} {cause}"))
+    }
+
     pub(super) fn troubles(&self) -> Vec<Trouble> {
         let (edges, distributions) = (&self.edges_without_countries, &self.geo_restricted);
         let countries = (!edges.is_empty() && !distributions.is_empty()).then(|| {

@@ -39,7 +39,7 @@ impl Session {
             (!keys.is_empty()).then_some((entry, keys))
         };
         state.audit(LogPosition::ZERO).into_iter().rev().find_map(changed).ok_or_else(|| {
-            let next = "name a resource, as in `shoal rollback distribution NAME`";
+            let next = "name a resource, as in `shoal rollback site NAME`";
             Error::NoSuchVersion(format!("the audit trail has no change to undo: {next}"))
         })
     }

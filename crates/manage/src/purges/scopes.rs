@@ -76,7 +76,7 @@ fn check_hosts_without_scheme(state: &control::State, paths: &[String]) -> Resul
             && state.distribution_for(&authority.host).is_none()
         {
             let detail = format!(
-                "paths[{at}]: no distribution answers for the host {}: start a path with /, or a \
+                "paths[{at}]: no site answers for the host {}: start a path with /, or a \
                  URL with https://",
                 authority.host
             );
@@ -101,15 +101,15 @@ fn whose(
             (Some(whose), Some(holder)) if whose == holder => {}
             (Some(whose), Some(holder)) => {
                 return Err(Error::Invalid(format!(
-                    "\"{scope}\" belongs to the distribution {holder}, not to {whose}: purge each \
-                     distribution separately"
+                    "\"{scope}\" belongs to the site {holder}, not to {whose}: purge each \
+                     site separately"
                 )));
             }
             (None, Some(holder)) => whose = Some(holder.clone()),
             // Copies from a removed alias can still be purged if the distribution is named.
             (Some(_), None) if named.is_some() => {}
             (Some(_) | None, None) => {
-                let detail = format!("\"{scope}\": no distribution answers for the host {host}");
+                let detail = format!("\"{scope}\": no site answers for the host {host}");
                 return Err(Error::NoDistribution(detail));
             }
         }
@@ -121,7 +121,7 @@ fn whose(
 fn the_only_one(state: &control::State) -> Result<DistributionName, Error> {
     let names: Vec<&str> = state.distributions().map(|known| known.name.as_str()).collect();
     match names.as_slice() {
-        [] => Err(Error::NoDistribution("the mesh has no distributions yet".into())),
+        [] => Err(Error::NoDistribution("the mesh has no sites yet".into())),
         [only] => Ok(only.parse()?),
         [first @ .., last] if names.len() <= NAMED_MAX => {
             let detail = format!("{} or {last}", first.join(", "));

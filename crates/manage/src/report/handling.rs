@@ -24,7 +24,7 @@ impl Session {
         let host = Url::parse(url)?.authority.host;
         self.require_host(&host)?;
         let site = self.state().distribution_for(&host).map(|site| site.name.clone());
-        let site = site.ok_or_else(|| Error::Invalid(format!("no distribution is for {host}")))?;
+        let site = site.ok_or_else(|| Error::Invalid(format!("no site is for {host}")))?;
         let lines = headers.iter();
         let request = ExplainRequest {
             method: method.to_string(),

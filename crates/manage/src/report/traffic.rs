@@ -13,7 +13,7 @@ use wire::routing::GetRoute;
 use wire::timeline::GetUrls;
 use wire::traffic::{GetEnded, GetFigures, GetHealth, GetHops, GetRuleMatches, SendTraced, Wanted};
 
-use crate::diagnosis::{CertificateError, Setup};
+use crate::diagnosis::{CertificateError, OriginDetail, Setup};
 use crate::error::{Error, check_range};
 use crate::session::Session;
 use crate::view::{
@@ -57,7 +57,10 @@ impl Session {
         }
         let lacking =
             health.iter().filter(|(_, it)| it.as_ref().is_ok_and(|it| it.lacks_countries));
-        let setup = self.setup(lacking.map(|(name, _)| name.to_string()).collect());
+        let mut setup = self.setup(lacking.map(|(name, _)| name.to_string()).collect());
+        if figures.values().flatten().any(|it| !it.outages.is_empty()) {
+            setup.origins = self.origin_details().await;
+        }
         let peers = self.members.peers();
         let figures = figures.into_iter().map(|(name, figures)| {
             let region = peers.iter().find(|peer| peer.name == name).map(|peer| &peer.region);
@@ -203,6 +206,18 @@ impl Session {
             certificates: certificates.collect(),
             geo_restricted: restricted.map(|one| one.name.to_string()).collect(),
             edges_without_countries,
+            origins: Vec::new(),
         }
+    }
+
+    async fn origin_details(&self) -> Vec<OriginDetail> {
+        let origins = self.origins().await.origins.into_iter();
+        let details = origins.map(|status| OriginDetail {
+            fault: status.avoided_by.into_iter().next().map(|node| node.reason),
+            distribution: status.distribution,
+            origin: status.origin,
+            server: status.server,
+        });
+        details.collect()
     }
 }

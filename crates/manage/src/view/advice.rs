@@ -12,7 +12,7 @@ use wire::explain::Explanation;
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct AdviceQuery {
-    /// Only this distribution.
+    /// Only this site.
     #[param(value_type = Option<String>)]
     pub distribution: Option<DistributionName>,
 }
@@ -43,7 +43,7 @@ pub struct Advised {
     /// How many more percent of all requests edges would answer from their caches, on top of the
     /// changes before this one.
     pub hit_ratio_points: f64,
-    /// The distribution; null for changes of nodes.
+    /// The site; null for changes of nodes.
     pub distribution: Option<String>,
     /// The paths that it is about.
     pub paths: String,
@@ -54,9 +54,9 @@ pub struct Advised {
     pub details: serde_json::Value,
     /// What shows that it does no harm.
     pub reason: String,
-    /// The distribution with this change alone, as `PUT` takes it.
+    /// The site with this change alone, as `PUT` takes it.
     pub settings: Option<Distribution>,
-    /// The version of the distribution that `settings` is made from, for `If-Match`.
+    /// The version of the site that `settings` is made from, for `If-Match`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub version: Option<Version>,
@@ -79,7 +79,7 @@ pub struct NodeSettings {
 /// How requests for a URL are handled.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Handling {
-    /// The distribution that answers for the host.
+    /// The site that answers for the host.
     pub distribution: String,
     /// The pattern of the cache behavior that covers the path; `*` for the default one.
     pub behavior: String,
@@ -135,7 +135,7 @@ impl Handling {
 /// Purges that could be fewer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RepeatedPurges {
-    /// The distribution.
+    /// The site.
     pub distribution: String,
     /// What was seen, and what to do instead.
     pub advice: String,

@@ -51,7 +51,7 @@ pub struct BackupResource {
     /// The operator's labels.
     #[schema(value_type = BTreeMap<String, String>)]
     pub tags: ResourceTags,
-    /// The distributions that own it, unless the mesh does.
+    /// The sites that own it, unless the mesh does.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Vec<String>>)]
     pub owner: Option<Sites>,

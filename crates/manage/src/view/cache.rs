@@ -31,12 +31,12 @@ pub struct Cache {
     /// How it has answered; missing if the node's version does not tell.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hits: Option<CacheHits>,
-    /// The distributions with a `cache_share`, by name.
+    /// The sites with a `cache_share`, by name.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub shares: Vec<CacheUsage>,
 }
 
-/// What a distribution with a `cache_share` has in the cache of one node.
+/// What a site with a `cache_share` has in the cache of one node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CacheUsage {
     /// Its name.

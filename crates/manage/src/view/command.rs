@@ -54,8 +54,8 @@ impl ChangeQuery {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct InvalidationRequest {
-    /// The distribution. Not needed if there is only one, if a path is a full URL, or if `hosts`
-    /// names a host of the distribution.
+    /// The site. Not needed if there is only one, if a path is a full URL, or if `hosts`
+    /// names a host of the site.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(examples("shop"))]
     pub distribution: Option<String>,
@@ -74,7 +74,7 @@ pub struct InvalidationRequest {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(examples("shop.example"))]
     pub hosts: Vec<String>,
-    /// Everything in the distribution. Cannot be combined with `paths`, `tags` and `hosts`.
+    /// Everything in the site. Cannot be combined with `paths`, `tags` and `hosts`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub all: bool,
     /// `hard` removes copies. `soft` marks them stale: they are revalidated, and may be served
@@ -83,7 +83,7 @@ pub struct InvalidationRequest {
     #[schema(default = Effect::default)]
     pub effect: Effect,
     /// The level that the purge must reach before the answer: by default `fenced`, or `applied` if
-    /// the distribution has `when_fenced = "stale-ok"`, whose purges are never fenced.
+    /// the site has `when_fenced = "stale-ok"`, whose purges are never fenced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wait: Option<Level>,
     /// Timeout in milliseconds: 1 to 120000, by default 30000.

@@ -12,7 +12,7 @@ use utoipa::ToSchema;
 
 use super::Receipt;
 
-/// Every distribution of the mesh.
+/// Every site of the mesh.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Distributions {
     /// Sorted by name.
@@ -23,21 +23,21 @@ pub struct Distributions {
     pub warnings: BTreeMap<String, Vec<String>>,
 }
 
-/// The names of the mesh's distributions.
+/// The names of the mesh's sites.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct DistributionNames {
     /// Sorted; only the first ones if a limit was given.
     #[schema(value_type = Vec<String>)]
     pub names: Vec<model::DistributionName>,
-    /// The number of all distributions.
+    /// The number of all sites.
     pub total: usize,
 }
 
-/// Distributions to create or replace together.
+/// Sites to create or replace together.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DistributionsRequest {
-    /// The distributions. All others stay as they are.
+    /// The sites. All others stay as they are.
     pub distributions: Vec<model::Distribution>,
     /// What the caller has read under these names. If somebody else has changed one of them since,
     /// or created it, nothing is written.
@@ -51,7 +51,7 @@ pub struct DistributionsRequest {
     pub known_definitions: Definitions,
 }
 
-/// What writing several distributions did, or would do.
+/// What writing several sites did, or would do.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct DistributionsReceipt {
     /// For the name of each, the difference to what this node knew before.
@@ -64,7 +64,7 @@ pub struct DistributionsReceipt {
     pub receipt: Option<Receipt>,
 }
 
-/// What writing a distribution did, or would do.
+/// What writing a site did, or would do.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct DistributionReceipt {
     /// The difference to what this node knew before.

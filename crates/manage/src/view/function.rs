@@ -41,7 +41,7 @@ pub struct FunctionStatus {
     pub is_published: bool,
     /// Whether edges run the code of its development stage.
     pub is_up_to_date: bool,
-    /// The distributions that use it.
+    /// The sites that use it.
     pub used_by: Vec<String>,
     /// Calls since the nodes were started.
     pub calls: u64,

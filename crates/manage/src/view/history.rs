@@ -61,7 +61,7 @@ pub struct RollbackRequest {
     /// The version. By default, the last one before the current one that is no deletion.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<u64>,
-    /// Paths to purge in the same log entry, in every distribution that the rollback affects.
+    /// Paths to purge in the same log entry, in every site that the rollback affects.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(examples("/*"))]
     pub purge: Vec<String>,
@@ -86,7 +86,7 @@ pub struct Rollback {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct UndoRequest {
-    /// Paths to purge in the same log entry, in every distribution that this affects.
+    /// Paths to purge in the same log entry, in every site that this affects.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(examples("/*"))]
     pub purge: Vec<String>,

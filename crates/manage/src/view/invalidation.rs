@@ -17,7 +17,7 @@ use super::Receipt;
 /// A summary of what a purge covers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Summary {
-    /// The distribution.
+    /// The site.
     pub distribution: String,
     /// `hard`: copies are removed. `soft`: they are marked stale.
     pub effect: Effect,

@@ -23,7 +23,7 @@ pub struct Link {
     pub tier: String,
     /// The other end: `viewers`, the tier in which a peer is asked, or `origin`.
     pub end: String,
-    /// The name of that peer, or of the origin's distribution.
+    /// The name of that peer, or of the origin's site.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub name: String,
     /// All requests.

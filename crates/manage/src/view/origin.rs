@@ -10,10 +10,10 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use wire::origins::Seen;
 
-/// The origins of all distributions.
+/// The origins of all sites.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Origins {
-    /// Sorted by distribution.
+    /// Sorted by site.
     pub origins: Vec<OriginStatus>,
     /// How many more there are: nodes keep figures of 1,000 origins.
     #[serde(default)]
@@ -25,7 +25,7 @@ pub struct Origins {
 /// One origin. All numbers count since the nodes started.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct OriginStatus {
-    /// The distribution that names it.
+    /// The site that names it.
     pub distribution: String,
     /// Its id there.
     pub origin: String,

@@ -23,7 +23,7 @@ pub struct Rehearsal {
 /// What a rehearsal has found.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct RehearsalReport {
-    /// Requests for the affected distributions.
+    /// Requests for the affected sites.
     pub requests: u64,
     /// Those that were judged under both versions.
     pub judged: u64,
@@ -44,7 +44,7 @@ pub struct Finding {
     pub severity: Severity,
     /// What differs.
     pub kind: FindingKind,
-    /// The distribution; none if it is about all affected ones.
+    /// The site; none if it is about all affected ones.
     pub distribution: Option<String>,
     /// The directory.
     #[schema(examples("/api/*"))]

@@ -32,7 +32,7 @@ pub struct Resource {
     /// The operator's labels, which have no effect on requests.
     #[schema(value_type = BTreeMap<String, String>)]
     pub tags: ResourceTags,
-    /// The distributions of the token that created it; null if it belongs to the mesh.
+    /// The sites of the token that created it; null if it belongs to the mesh.
     #[serde(default)]
     #[schema(value_type = Option<Vec<String>>)]
     pub owner: Option<BTreeSet<DistributionName>>,
@@ -68,7 +68,7 @@ pub struct ResourceRequest {
 pub struct ResourcesRequest {
     /// All are made, or none.
     pub changes: Vec<ResourceChange>,
-    /// Paths to purge in the same log entry, in every distribution that is changed or uses a
+    /// Paths to purge in the same log entry, in every site that is changed or uses a
     /// changed resource. The answer then waits for `fenced` by default.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(examples("/*"))]
@@ -108,7 +108,7 @@ pub struct ResourceChange {
 pub struct ResourcesReceipt {
     /// In the order of the request.
     pub changes: Vec<ChangedResource>,
-    /// The distributions in which `purge` was purged.
+    /// The sites in which `purge` was purged.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub purged: BTreeSet<DistributionName>,

@@ -73,7 +73,7 @@ pub struct PromotionRequest {
 /// Rollouts.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Rollouts {
-    /// The running ones, and the last 10 of each distribution; oldest first.
+    /// The running ones, and the last 10 of each site; oldest first.
     pub rollouts: Vec<Rollout>,
 }
 
@@ -85,9 +85,9 @@ pub struct Rollout {
     /// Whether it is running, or how it has ended.
     pub state: RolloutState,
     /// What it changes.
-    #[schema(examples("distribution shop"))]
+    #[schema(examples("site shop"))]
     pub resources: Vec<String>,
-    /// The distributions whose viewers that affects.
+    /// The sites whose viewers that affects.
     pub distributions: Vec<String>,
     /// Who gets the candidate in each stage. After the last one, everybody does.
     pub stages: Vec<String>,
@@ -104,7 +104,7 @@ pub struct Rollout {
     /// The header that selects the candidate at any edge; only for tokens that may write.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub header: Option<String>,
-    /// What edges have counted in this stage, by distribution.
+    /// What edges have counted in this stage, by site.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub figures: BTreeMap<String, RolloutFigures>,
 }
@@ -195,7 +195,7 @@ impl Rollout {
         Rollout {
             id: rollout.id.0,
             state,
-            resources: rollout.resources.iter().map(ToString::to_string).collect(),
+            resources: rollout.resources.iter().map(model::resource::Key::stable_text).collect(),
             distributions: rollout.distributions.iter().map(ToString::to_string).collect(),
             stages: rollout.plan.stages.iter().map(ToString::to_string).collect(),
             stage: rollout.stage + 1,

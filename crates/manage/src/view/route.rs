@@ -14,7 +14,7 @@ pub struct RouteQuery {
     /// The viewer's address.
     #[param(value_type = String, example = "203.0.113.7")]
     pub viewer: IpAddr,
-    /// The distribution.
+    /// The site.
     #[param(value_type = String)]
     pub distribution: DistributionName,
 }

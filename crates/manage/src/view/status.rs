@@ -25,7 +25,7 @@ pub struct Status {
     pub log: LogStatus,
     /// All nodes of the mesh, sorted by name.
     pub nodes: Vec<NodeStatus>,
-    /// How many distributions there are.
+    /// How many sites there are.
     pub distributions: u64,
     /// How long a node may serve from its cache after it has lost contact with the mesh, in
     /// milliseconds.
@@ -125,7 +125,7 @@ pub struct NodeStatus {
     pub served: ServedByTier,
     /// The age of its lease at the last report, in milliseconds; null if it has none.
     pub lease_age_ms: Option<u64>,
-    /// Whether it is fenced: its lease has expired, so it checks with the origin before serving.
+    /// Whether its lease has expired, so it checks with the origin before serving.
     pub fenced: bool,
     /// The canary's results on this node.
     pub canary: Canary,

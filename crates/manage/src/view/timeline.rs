@@ -19,7 +19,7 @@ pub struct TimelineQuery {
     /// The time range. Steps have 5 s up to 5 minutes, 1 minute up to an hour, and else 15 minutes.
     #[param(default = 60, minimum = 1, maximum = 1440)]
     pub minutes: Option<u32>,
-    /// Only this distribution.
+    /// Only this site.
     #[param(value_type = Option<String>)]
     pub distribution: Option<DistributionName>,
 }
@@ -37,7 +37,7 @@ pub struct Timeline {
     pub total: TimelineStep,
     /// Purges and changes, oldest first: at most one mark of each kind for a step.
     pub marks: Vec<Mark>,
-    /// Nodes that count too many distributions to have all of the wanted ones.
+    /// Nodes that count too many sites to have all of the wanted ones.
     pub partial: Vec<String>,
     /// Nodes that did not answer.
     pub silent: Vec<String>,

@@ -16,7 +16,7 @@ pub struct Identity {
     pub name: String,
     /// Its rights, with those that they include.
     pub can: Vec<Right>,
-    /// The distributions that it is limited to, if it is.
+    /// The sites that it is limited to, if it is.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub distributions: Option<BTreeSet<DistributionName>>,
     /// When its token expires, in seconds since 1970.
@@ -34,7 +34,7 @@ pub struct TokenRequest {
     pub name: DefinitionName,
     /// Its rights.
     pub can: BTreeSet<Right>,
-    /// The distributions that it is limited to. By default it is for the whole mesh.
+    /// The sites that it is limited to. By default it is for the whole mesh.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Vec<String>>)]
     pub distributions: Option<BTreeSet<DistributionName>>,
@@ -53,7 +53,7 @@ pub struct TokenStatus {
     pub name: String,
     /// Its rights.
     pub can: BTreeSet<Right>,
-    /// The distributions that it is limited to; null for the whole mesh.
+    /// The sites that it is limited to; null for the whole mesh.
     #[schema(value_type = Option<Vec<String>>)]
     pub distributions: Option<BTreeSet<DistributionName>>,
     /// When it expires, in seconds since 1970; null for never.

@@ -29,7 +29,7 @@ pub struct TrafficQuery {
     #[serde(default)]
     #[param(inline, default = "requests")]
     pub by: Rank,
-    /// Only this distribution.
+    /// Only this site.
     #[param(value_type = Option<String>)]
     pub distribution: Option<DistributionName>,
 }
@@ -57,7 +57,7 @@ pub struct Traffic {
     pub regions: Vec<Volume>,
     /// The totals by node.
     pub nodes: Vec<Volume>,
-    /// The totals by distribution. What a node has beyond 1,000 of them is listed as `(others)`.
+    /// The totals by site. What a node has beyond 1,000 of them is listed as `(others)`.
     pub distributions: Vec<Volume>,
     /// Each node since it was started, for who asks again and again.
     pub totals: Vec<Volume>,
@@ -93,11 +93,11 @@ pub struct SettingChange {
     /// When it was ordered, in seconds since 1970.
     pub at: u64,
     /// What was changed.
-    #[schema(examples("distribution shop", "function rewrite", "edge-1 drained"))]
+    #[schema(examples("site shop", "function rewrite", "edge-1 drained"))]
     pub what: String,
 }
 
-/// Requests in figures. Those of a moment, a region, a node or a distribution have its name.
+/// Requests in figures. Those of a moment, a region, a node or a site have its name.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Volume {
     /// Whose they are.

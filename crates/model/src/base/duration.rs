@@ -75,14 +75,14 @@ fn sum(mut rest: &str) -> Option<u64> {
 }
 
 /// A decimal `number` times `unit`, if that is a whole number.
-fn scale(number: &str, unit: u64) -> Option<u64> {
+pub(crate) fn scale(number: &str, unit: u64) -> Option<u64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let divisor = 10_u64.checked_pow(u32::try_from(fraction.len()).ok()?)?;
     let product = [whole, fraction].concat().parse::<u64>().ok()?.checked_mul(unit)?;
     product.is_multiple_of(divisor).then_some(product / divisor)
 }
 
-fn is_numeric(letter: char) -> bool {
+pub(crate) fn is_numeric(letter: char) -> bool {
     letter.is_ascii_digit() || letter == '.'
 }
 

@@ -106,8 +106,8 @@ label!(
     Region, "region"
 );
 label!(
-    /// The name of a distribution in commands and purges: one DNS label.
-    DistributionName, "distribution name"
+    /// The name of a site in commands and purges: one DNS label.
+    DistributionName, "site name"
 );
 
 #[cfg(test)]

@@ -10,8 +10,8 @@ use crate::name::{DistributionName, Invalid};
 use crate::tag::Tag;
 use crate::url::{Host, Path, Url, spelling};
 
-/// What a purge covers within one distribution. Without a host it covers every host of the
-/// distribution.
+/// What a purge covers within one site. Without a host it covers every host of the
+/// site.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub enum Scope {
@@ -40,7 +40,7 @@ pub enum Scope {
     Tag(Tag),
     /// Everything of one host.
     Host(Host),
-    /// Everything of the distribution.
+    /// Everything of the site.
     All,
 }
 
@@ -179,11 +179,11 @@ impl fmt::Display for Effect {
     }
 }
 
-/// One purge: a batch of scopes of one distribution, one entry in the log.
+/// One purge: a batch of scopes of one site, one entry in the log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Invalidation {
-    /// The distribution whose content is purged.
+    /// The site whose content is purged.
     pub distribution: DistributionName,
     /// What is purged; at most [`crate::limits::SCOPES_MAX`] scopes.
     pub scopes: Vec<Scope>,

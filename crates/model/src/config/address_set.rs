@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::definition_name::DefinitionName;
 use crate::prefix::Prefix;
 
-/// The set whose addresses get a 403 from every distribution.
+/// The set whose addresses get a 403 from every site.
 pub const BLOCKED: &str = "blocked";
 
 /// Addresses that rules refer to by name. `shoal addresses` adds more, also with an expiry.

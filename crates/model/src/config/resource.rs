@@ -125,7 +125,7 @@ macro_rules! kinds {
 // index, so new ones go to the end.
 kinds! {
     Distribution(Distribution, DistributionName)
-        "distribution" "distributions" "distribution" DISTRIBUTIONS_MAX,
+        "distribution" "distributions" "site" DISTRIBUTIONS_MAX,
     PublicKey(NamedKey, DefinitionName)
         "public_key" "public_keys" "public key" PUBLIC_KEYS_MAX,
     KeyGroup(KeyGroup, DefinitionName)
@@ -192,8 +192,11 @@ impl FromStr for Kind {
     type Err = Invalid;
     fn from_str(given: &str) -> Result<Kind, Invalid> {
         let name = given.replace('-', "_");
+        if matches!(name.as_str(), "site" | "sites") {
+            return Ok(Kind::Distribution);
+        }
         let found = Kind::ALL.iter().find(|kind| name == kind.name() || name == kind.plural());
-        let expected = "a kind of resource, such as distribution or key_group";
+        let expected = "a kind of resource, such as site or key_group";
         found.copied().ok_or_else(|| Invalid::new("kind", given, expected))
     }
 }
@@ -215,7 +218,7 @@ impl Document {
         self.spec().references()
     }
 
-    /// The distribution, if it is one.
+    /// The site, if it is one.
     pub fn as_distribution(&self) -> Option<&Arc<Distribution>> {
         if let Document::Distribution(distribution) = self { Some(distribution) } else { None }
     }

@@ -50,7 +50,7 @@ pub struct Token {
     pub name: DefinitionName,
     /// Its rights.
     pub can: BTreeSet<Right>,
-    /// The distributions that it is limited to; `None` for the whole mesh.
+    /// The sites that it is limited to; `None` for the whole mesh.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub distributions: Option<BTreeSet<DistributionName>>,
     /// When it expires, in seconds since 1970.
@@ -92,7 +92,7 @@ impl Token {
         self.can.iter().any(|own| own.includes(right))
     }
 
-    /// Whether its rights apply to the distribution `name`.
+    /// Whether its rights apply to the site `name`.
     pub fn covers(&self, name: &str) -> bool {
         let is_named = |names: &BTreeSet<_>| name.parse().is_ok_and(|it| names.contains(&it));
         self.distributions.as_ref().is_none_or(is_named)

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 /// Tokens of a mesh: a request is compared with each.
 pub const TOKENS_MAX: usize = 1_000;
-/// Distributions that one token names.
+/// Sites that one token names.
 pub const TOKEN_DISTRIBUTIONS_MAX: usize = 1_000;
 /// Versions of one resource in the history, including the current one.
 pub const VERSIONS_MAX: usize = 50;
@@ -38,5 +38,5 @@ pub const PURGE_BODY_BYTES_MAX: usize = 512 * 1024;
 pub const CLOUDFRONT_BODY_BYTES_MAX: usize = 1024 * 1024;
 /// Invalidations of one distribution that CloudFront's API lists.
 pub const INVALIDATION_BATCHES_MAX: usize = 1_000;
-/// Bytes of those of all distributions. Beyond it, the one with the most bytes loses its oldest.
+/// Bytes of those of all sites. Beyond it, the one with the most bytes loses its oldest.
 pub const INVALIDATION_BATCHES_BYTES_MAX: usize = 16 * 1024 * 1024;

@@ -4,22 +4,22 @@ use std::time::Duration;
 
 /// Rollouts that run at the same time.
 pub const ROLLOUTS_MAX: usize = 64;
-/// Distributions that one rollout may affect. Edges count requests for each.
+/// Sites that one rollout may affect. Edges count requests for each.
 pub const DISTRIBUTIONS_MAX: usize = 100;
 /// Stages of a rollout before it is promoted.
 pub const STAGES_MAX: usize = 8;
-/// Ended rollouts that the mesh keeps for each distribution.
+/// Ended rollouts that the mesh keeps for each site.
 pub const ENDED_MAX: usize = 10;
 /// How often the leader compares the versions of running rollouts.
 pub const REVIEW_INTERVAL: Duration = Duration::from_secs(1);
-/// Cache keys of a distribution that an edge tracks in a stage, to tell cold misses from others.
+/// Cache keys of a site that an edge tracks in a stage, to tell cold misses from others.
 pub const TRACKED_KEYS_MAX: usize = 50_000;
 /// The pause after an edge has repeated a candidate's failed request under the current version.
 pub const PROBE_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Rehearsals that an edge runs at the same time.
 pub const REHEARSALS_MAX: usize = 8;
-/// Those of them that may concern the same distribution.
+/// Those of them that may concern the same site.
 pub const SITE_REHEARSALS_MAX: usize = 2;
 /// A rehearsal ends if nobody has asked for its report for this long.
 pub const REHEARSAL_TIMEOUT: Duration = Duration::from_secs(15);

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-/// Rules of one distribution: a request is compared with each.
+/// Rules of one site: a request is compared with each.
 pub const RULES_MAX: usize = 100;
 /// Values of one condition, and headers of one action.
 pub const RULE_VALUES_MAX: usize = 100;
 /// Bytes of one pattern, regular expression or target of a rule.
 pub const RULE_TEXT_BYTES_MAX: usize = 2_048;
-/// Regular expressions in the rules of one distribution.
+/// Regular expressions in the rules of one site.
 pub const REGEXES_MAX: usize = 100;
 /// Bytes of a compiled regular expression, and of its cache in each thread.
 pub const REGEX_BYTES_MAX: usize = 128 * 1024;
@@ -41,7 +41,7 @@ pub const ALL_ADDRESS_ENTRIES_MAX: usize = 4_000_000;
 pub const RATE_LIMIT_REQUESTS_MAX: u32 = 50_000;
 /// The longest period of a rate limit.
 pub const RATE_LIMIT_PERIOD_MAX: Duration = Duration::from_secs(24 * 60 * 60);
-/// Bytes of a node's counters as an edge, and as many again as the owner of keys. One distribution
+/// Bytes of a node's counters as an edge, and as many again as the owner of keys. One site
 /// gets at most half.
 pub const RATE_COUNTERS_BYTES_MAX: usize = 32 * 1024 * 1024;
 /// How long an edge collects counted requests before it reports them to their owner.
@@ -66,9 +66,9 @@ pub const BCRYPT_COST_MAX: u32 = 12;
 pub const SHA_CRYPT_ROUNDS_MAX: u32 = 700_000;
 /// Bytes of a password, as `htpasswd` takes them.
 pub const PASSWORD_BYTES_MAX: usize = 255;
-/// Wrong passwords of one address at one distribution in a minute.
+/// Wrong passwords of one address at one site in a minute.
 pub const LOGIN_FAILURES_MAX: u32 = 20;
-/// Passwords of one distribution that wait to be checked on a node.
+/// Passwords of one site that wait to be checked on a node.
 pub const PASSWORD_CHECKS_MAX: usize = 64;
 /// How far the clock of a JWT's issuer may be off.
 pub const JWT_LEEWAY: Duration = Duration::from_secs(30);
@@ -82,7 +82,7 @@ pub const JWKS_RETRY: Duration = Duration::from_secs(10);
 pub const AUTH_TIMEOUT: Duration = Duration::from_secs(5);
 /// Bytes of the body of their responses.
 pub const AUTH_BODY_BYTES_MAX: usize = 256 * 1024;
-/// Bytes of a distribution's `client_roots`: they are parsed for each handshake.
+/// Bytes of a site's `client_roots`: they are parsed for each handshake.
 pub const CLIENT_ROOTS_BYTES_MAX: usize = 64 * 1024;
 /// How long a connection's client certificate counts as valid before it is verified again.
 pub const CLIENT_CERTIFICATE_RECHECK: Duration = Duration::from_secs(60);

@@ -3,7 +3,7 @@
 //!
 //! All of it is in the memory and on the disk of every node.
 
-/// Certificates for viewers that a mesh distributes: one for each distribution.
+/// Certificates for viewers that a mesh distributes: one for each site.
 pub const CERTIFICATES_MAX: usize = 10_000;
 /// Bytes of a certificate for viewers with its issuers: four RSA certificates have 6 KiB.
 pub const CERTIFICATE_BYTES_MAX: usize = 16 * 1024;

@@ -41,7 +41,7 @@ impl Borrow<str> for Host {
 }
 
 impl Host {
-    /// Parses the `Host` field or the authority of a URL; a port is dropped, since a distribution
+    /// Parses the `Host` field or the authority of a URL; a port is dropped, since a site
     /// answers on any.
     pub fn parse(given: &str) -> Result<Host, Invalid> {
         let refuse = || Invalid::new("host", given, "a host name or address with an optional port");

@@ -119,7 +119,7 @@ pub struct Difference {
 pub struct Group {
     /// What they have in common.
     pub difference: Difference,
-    /// Their distribution.
+    /// Their site.
     pub distribution: DistributionName,
     /// A path pattern, such as `/api/*`.
     pub paths: String,
@@ -143,7 +143,7 @@ pub struct Findings {
     pub represented: u64,
     /// Requests that were left out, or judged only up to a server for authentication.
     pub skipped: u64,
-    /// All requests for the affected distributions.
+    /// All requests for the affected sites.
     pub requests: u64,
     /// Those that were answered from the edge's cache.
     pub hits: u64,

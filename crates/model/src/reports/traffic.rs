@@ -106,7 +106,7 @@ pub struct Period {
 pub struct Refusals {
     /// All requests of that time, refused or not.
     pub requests: u64,
-    /// The same by distribution.
+    /// The same by site.
     pub distributions: Vec<(String, u64)>,
     /// The number of refused ones, by cause.
     pub causes: Vec<(RefusalCause, u64)>,
@@ -115,7 +115,7 @@ pub struct Refusals {
 /// Why requests were refused.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct RefusalCause {
-    /// Their distribution, if they have one.
+    /// Their site, if they have one.
     pub distribution: Option<String>,
     /// The status of the responses.
     pub status: u16,
@@ -127,7 +127,7 @@ pub struct RefusalCause {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 pub struct RuleCounts {
-    /// Its distribution.
+    /// Its site.
     pub distribution: String,
     /// Its name.
     pub rule: String,

@@ -147,7 +147,7 @@ impl CacheBehavior {
         self.functions.as_ref()?.viewer_response.as_ref()
     }
 
-    /// The default behavior of a distribution that has no such table.
+    /// The default behavior of a site that has no such table.
     pub(crate) fn unwritten() -> CacheBehavior {
         CacheBehavior { allowed_methods: Methods::Unlisted, ..CacheBehavior::default() }
     }
@@ -170,7 +170,7 @@ pub enum Methods {
     /// GET, HEAD, OPTIONS, PUT, POST, PATCH and DELETE.
     All,
     /// The site names none: `Reading` for an origin that gets signed requests, else `All`. Only
-    /// distributions with such an origin have it.
+    /// sites with such an origin have it.
     Unlisted,
 }
 

@@ -11,20 +11,20 @@ pub const MEMORY_RESERVED_PERCENT_MAX: u8 = 80;
 /// when the log wraps around, which needs as much free space again.
 pub const DISK_RESERVED_PERCENT_MAX: u8 = 50;
 
-/// The share of each node's cache for one distribution, in percent.
+/// The share of each node's cache for one site, in percent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct CacheShare {
-    /// Up to this share of memory, other distributions do not evict its content. They use what it
-    /// leaves free. The minimums of all distributions may add up to 80.
+    /// Up to this share of memory, other sites do not evict its content. They use what it
+    /// leaves free. The minimums of all sites may add up to 80.
     #[cfg_attr(feature = "schema", schema(maximum = 80))]
     pub memory_min_percent: u8,
     /// At this share of memory, it evicts its own content.
     #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 100))]
     pub memory_max_percent: u8,
-    /// Up to this share of each disk, other distributions do not evict its content. The minimums of
-    /// all distributions may add up to 50.
+    /// Up to this share of each disk, other sites do not evict its content. The minimums of
+    /// all sites may add up to 50.
     #[cfg_attr(feature = "schema", schema(maximum = 50))]
     pub disk_min_percent: u8,
     /// At this share of a disk, it evicts its own content. With 0, nothing of it is written.
@@ -116,7 +116,7 @@ impl Percentages {
             ("min", format!("{min} given, expected at most {reserved_max}"))
         } else if u32::from(min) > left {
             let problem = format!(
-                "{min} given, expected at most {left}: other distributions reserve {reserved}, and \
+                "{min} given, expected at most {left}: other sites reserve {reserved}, and \
                  all together may reserve {reserved_max}"
             );
             ("min", problem)

@@ -47,7 +47,7 @@ pub struct Distribution {
     #[cfg_attr(feature = "schema", schema(default = true))]
     pub enabled: bool,
     /// Host names. `*.example.com` covers every name below `example.com`; `*` covers every host
-    /// that no other distribution names, and is the default.
+    /// that no other site names, and is the default.
     #[serde(default = "any_host")]
     #[cfg_attr(feature = "schema", schema(default = any_host))]
     pub aliases: Vec<Host>,
@@ -210,13 +210,13 @@ impl fmt::Debug for RootObject {
 
 impl Distribution {
     /// The site `name` with the origin at `url`, such as `http://127.0.0.1:3000`. It answers for
-    /// all hosts that no other distribution names, and has defaults for everything else.
+    /// all hosts that no other site names, and has defaults for everything else.
     pub fn of_origin(name: DistributionName, url: &str) -> Result<Distribution, Invalid> {
         Ok(Distribution {
             name,
             enabled: true,
             aliases: any_host(),
-            origins: vec![Origin::at(url)?],
+            origins: vec![Origin::from_input(url)?],
             origin_groups: Vec::new(),
             default_cache_behavior: CacheBehavior::default(),
             cache_behaviors: Vec::new(),
@@ -343,12 +343,12 @@ impl Distribution {
     }
 
     /// Checks values against each other and against the limits; the first misfit is the error.
-    /// Every node does that for each distribution in the log.
+    /// Every node does that for each site in the log.
     pub fn check(&self) -> Result<(), Misfit> {
         check::distribution(self)
     }
 
-    /// The same, and checks that distributions from the log may fail, since they were added later:
+    /// The same, and checks that sites from the log may fail, since they were added later:
     /// for what people write.
     pub fn check_new(&self) -> Result<(), Misfit> {
         self.check()?;

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::limits::NAME_PATTERN_BYTES_MAX;
 use crate::name::{Invalid, checked_text};
 
-/// The access log of a distribution: files on each edge, or its standard output, as the node's own
+/// The access log of a site: files on each edge, or its standard output, as the node's own
 /// settings say.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]

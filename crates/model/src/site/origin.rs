@@ -180,6 +180,19 @@ impl Origin {
         Ok(origin)
     }
 
+    /// The same for what people type: without a scheme, only port 443 means HTTPS, and a port alone
+    /// is one of this machine.
+    pub fn from_input(given: &str) -> Result<Origin, Invalid> {
+        let port = given.trim_start_matches(':');
+        let url = match crate::url::split(given) {
+            _ if given.contains("://") || given.is_empty() => return Origin::at(given),
+            _ if port.parse::<u16>().is_ok() => format!("http://127.0.0.1:{port}"),
+            (_, authority, _) if authority.ends_with(":443") => format!("https://{given}"),
+            _ => format!("http://{given}"),
+        };
+        Origin::at(&url)
+    }
+
     /// The origin with this host name or address, with all defaults.
     fn on(host: &str) -> Origin {
         Origin {
@@ -340,6 +353,17 @@ mod tests {
             ("http://www.example.org", "shop.example"),
         ] {
             assert_eq!(Origin::at(url).unwrap().host_for(&asked).to_string(), expect, "{url}");
+        }
+    }
+
+    #[test]
+    fn address_stands_for_its_url() {
+        for (given, url) in [
+            ("localhost:3000", "http://localhost:3000"),
+            (":3000", "http://127.0.0.1:3000"),
+            ("app.example:443/blog", "https://app.example/blog"),
+        ] {
+            assert_eq!(Origin::from_input(given).unwrap(), Origin::at(url).unwrap());
         }
     }
 

@@ -7,7 +7,7 @@ use crate::field::FieldName;
 use crate::prefix::{self, Prefix};
 use crate::url::Path;
 
-/// How purges act on a distribution's content.
+/// How purges act on a site's content.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema), schema(default))]
 #[serde(deny_unknown_fields)]
@@ -105,7 +105,7 @@ pub enum WhenFenced {
     Revalidate,
     /// Answers 503.
     Refuse,
-    /// Serves them. No purge of this distribution can then reach the level `fenced`.
+    /// Serves them. No purge of this site can then reach the level `fenced`.
     StaleOk,
     /// Revalidates them, and serves them if the origin fails. A purge is then only `fenced` once
     /// every member has applied it, running or not.

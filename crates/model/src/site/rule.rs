@@ -96,7 +96,7 @@ pub struct Rule {
     /// Action: let another server decide, such as oauth2-proxy or Authelia.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub forward_auth: Option<Box<ForwardAuth>>,
-    /// Action: require a certificate that one of the distribution's `client_roots` has issued.
+    /// Action: require a certificate that one of the site's `client_roots` has issued.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_certificate: Option<Box<ClientCertificate>>,
     /// Action: challenge viewers who have no pass and are no verified crawler.

@@ -57,7 +57,7 @@ impl From<ClientRoots> for String {
     }
 }
 
-/// Where the certificates for a distribution's aliases come from.
+/// Where the certificates for a site's aliases come from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "lowercase")]

@@ -45,7 +45,7 @@ impl Country {
 
 checked_text!(Country);
 
-/// The countries whose viewers may have the content of a distribution.
+/// The countries whose viewers may have the content of a site.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]

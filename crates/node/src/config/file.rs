@@ -87,7 +87,7 @@ pub(super) struct File {
     /// The node's own log, on standard error.
     #[serde(default)]
     pub(super) log: LogTable,
-    /// Access logs of distributions.
+    /// Access logs of sites.
     #[serde(default)]
     pub(super) logs: LogsTable,
     /// OpenTelemetry traces.
@@ -120,7 +120,7 @@ pub(super) struct MeshTable {
     /// mesh is formed.
     #[schema(default = 1, minimum = 1, maximum = 10)]
     pub(super) recheck_seconds: Option<u64>,
-    /// Purge records in the mesh from which on the quota of each distribution applies. Set it on
+    /// Purge records in the mesh from which on the quota of each site applies. Set it on
     /// all voters.
     #[schema(default = 3000000, minimum = 3000, maximum = 3000000)]
     pub(super) purge_records: Option<usize>,
@@ -154,7 +154,7 @@ pub(super) struct HttpTable {
     pub(super) connections_max: Option<usize>,
     /// Open connections of one viewer address. Default: a tenth of `connections_max`.
     pub(super) connections_per_viewer_max: Option<usize>,
-    /// Concurrent cache misses of one viewer address at one distribution. Further ones wait.
+    /// Concurrent cache misses of one viewer address at one site. Further ones wait.
     #[schema(default = 128, minimum = 1)]
     pub(super) fetches_per_viewer_max: Option<usize>,
     /// Event streams, long polls and long downloads of one viewer address, in addition to its

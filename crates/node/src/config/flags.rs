@@ -85,10 +85,10 @@ pub struct Flags {
     #[arg(long, env = "SHOAL_ADMIN_TOKEN_FILE", value_name = "FILE")]
     pub admin_token_file: Option<PathBuf>,
     /// Memory for the cache, in MiB [default: 256, or half of a container's limit if that is less].
-    #[arg(long, env = "SHOAL_MEMORY_MIB", value_name = "MIB")]
+    #[arg(long, visible_alias = "memory", env = "SHOAL_MEMORY_MIB", value_name = "MIB")]
     pub memory_mib: Option<u64>,
     /// Disk space for the cache, in GiB, in DATA_DIR/cache [default: none].
-    #[arg(long, env = "SHOAL_DISK_GIB", value_name = "GIB")]
+    #[arg(long, visible_alias = "disk", env = "SHOAL_DISK_GIB", value_name = "GIB")]
     pub disk_gib: Option<u64>,
     /// Distance between voters; must be the same on every node [default: lan].
     #[arg(long, env = "SHOAL_RAFT_DISTANCE", value_enum)]

@@ -61,7 +61,7 @@ pub(super) struct DnsTable {
     /// UDP and TCP address.
     #[schema(value_type = String)]
     listen: SocketAddr,
-    /// The zone in which `NAME.ZONE` resolves to edges for the distribution `NAME`.
+    /// The zone in which `NAME.ZONE` resolves to edges for the site `NAME`.
     #[schema(value_type = String)]
     zone: Host,
     /// Names of the name servers, as the parent zone has them.

@@ -8,6 +8,9 @@ use std::path::Path;
 use anyhow::{Context, anyhow};
 use http::HeaderMap;
 use model::redact;
+use serde::Deserialize;
+use sitefile::{Schema, plain_words};
+use toml::de::DeTable;
 use toml::{Table, Value};
 
 use crate::config::Flags;
@@ -98,8 +101,14 @@ impl fmt::Debug for Source {
 fn read(path: &Path) -> anyhow::Result<(File, Table)> {
     let content = text::read(path, FILE_BYTES_MAX)?;
     let parse = || {
-        let table = parse_table(&content)?;
-        let file = serde_path_to_error::deserialize(toml::Deserializer::parse(&content)?);
+        let mut literals = Vec::new();
+        let mut root = DeTable::parse(&content).map_err(|error| describe(&content, "", &error))?;
+        let schema = Schema::new(include_str!("../../../../cluster/node.schema.json"));
+        schema.wrap_lists(root.get_mut());
+        let converted = schema.convert_units(root.get_mut(), &mut literals);
+        converted.map_err(|bad| anyhow!("{}: {}", bad.key, bad.problem))?;
+        let table = Table::deserialize(toml::Deserializer::from(root.clone()))?;
+        let file = serde_path_to_error::deserialize(toml::Deserializer::from(root));
         let file =
             file.map_err(|error| describe(&content, &error.path().to_string(), error.inner()));
         anyhow::Ok((file?, table))
@@ -119,7 +128,7 @@ fn describe(content: &str, key: &str, error: &toml::de::Error) -> anyhow::Error 
     let line = content.lines().nth(index).unwrap_or_default();
     let message = match key {
         "" => syntax_cause(content, line, error.message()).unwrap_or(error.message()).to_owned(),
-        key => format!("{key}: {}", redact::parse_error(key, error.message())),
+        key => format!("{key}: {}", plain_words(&redact::parse_error(key, error.message()))),
     };
     anyhow!("line {}: {message}", index + 1)
 }

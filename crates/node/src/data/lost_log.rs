@@ -86,7 +86,7 @@ fn advice(data_dir: &Path, why: Option<Distrust>) -> String {
             "No other voter is known. If the mesh has one, move `raft` and `instance` out of \
              {place}, and start this node with --seed. If not, first recover the mesh on another \
              regional or shield (`shoal recover --help`). If this was its only one, move {place} \
-             away, form a new mesh, and apply your distributions again"
+             away, form a new mesh, and apply your sites again"
         ),
     }
 }

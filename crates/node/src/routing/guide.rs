@@ -178,7 +178,7 @@ impl Guide {
         self.refresh();
         let state = self.follow.replica.state();
         let found = state.distribution(distribution);
-        let found = found.ok_or_else(|| format!("no distribution is called {distribution}"))?;
+        let found = found.ok_or_else(|| format!("no site is called {distribution}"))?;
         let Distribution { price_class, .. } = **found;
         let family = if viewer.to_canonical().is_ipv4() { Family::V4 } else { Family::V6 };
         let mut guided = self.lead(viewer, price_class, family);

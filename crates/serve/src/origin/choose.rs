@@ -62,7 +62,7 @@ async fn whole_if_template(world: &World, resolved: &Resolved, outgoing: Outgoin
 async fn choose_and_send(world: &World, resolved: &Resolved, outgoing: Outgoing) -> Answered {
     let (distribution, behavior) = (&resolved.distribution, resolved.behavior());
     let Some(first) = distribution.origin_of(behavior) else {
-        return Err(OriginError::Unreachable("the distribution has no such origin".into()));
+        return Err(OriginError::Unreachable("the site has no such origin".into()));
     };
     if let Some(budget) = distribution.origin_budget {
         let is_unknown = outgoing.occasion == Occasion::Wish

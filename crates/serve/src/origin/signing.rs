@@ -41,7 +41,7 @@ pub(super) fn confine(
         return Ok(());
     } else {
         "no origin with `access` has its address, host, path and x-amz-* headers: add one to the \
-         distribution"
+         site"
     };
     let host = &request.host;
     Err(OriginError::Misnamed(format!("a request for {host} is not signed, since {problem}")))

@@ -45,7 +45,7 @@ impl RuleAnswer {
 
     /// The response that a rule describes.
     pub fn written(given: &Respond) -> RuleAnswer {
-        let status = StatusCode::from_u16(given.status).expect("distributions are checked");
+        let status = StatusCode::from_u16(given.status).expect("sites are checked");
         let answer = RuleAnswer { body: given.body.clone().into(), ..RuleAnswer::listed(status) };
         match &given.content_type {
             Some(content_type) => answer.with(CONTENT_TYPE, content_type.as_str()),

@@ -11,7 +11,7 @@ use crate::world::World;
 
 /// The response to a viewer.
 pub fn answer(world: &World, fixed: &FixedResponse, account: &mut Account) -> Response {
-    let status = StatusCode::from_u16(fixed.response_code).expect("distributions are checked");
+    let status = StatusCode::from_u16(fixed.response_code).expect("sites are checked");
     let mut headers = HeaderMap::new();
     headers.insert(CONTENT_TYPE, fixed.content_type.as_header().clone());
     account.detail = Some("fixed-response");

@@ -79,57 +79,45 @@ impl fmt::Display for Place {
 }
 
 /// The value of the key with this path, or of the deepest table on the way to it that is in the
-/// file.
-pub(super) fn of_key(text: &str, path: &str) -> Option<Place> {
+/// file; and that path in the file's words, such as `site[0].domains`.
+pub(super) fn of_key(text: &str, path: &str) -> Option<(Place, String)> {
     Some(within(text, DeTable::parse(text).ok()?.get_ref(), path))
 }
 
 /// The same in `root`, which was parsed from `text`.
-pub(super) fn within(text: &str, root: &DeTable<'_>, path: &str) -> Place {
-    let mut parts = path.split(['.', '[']);
-    let Some(mut found) = parts.next().and_then(|first| root.get(first)) else {
-        return Place::new(text, 0);
-    };
-    for part in parts {
-        let next = match found.get_ref() {
-            DeValue::Table(table) => table.get(part),
-            DeValue::Array(list) => {
-                let at = part.strip_suffix(']').and_then(|at| at.parse::<usize>().ok());
-                at.and_then(|at| list.get(at))
+pub(super) fn within(text: &str, root: &DeTable<'_>, path: &str) -> (Place, String) {
+    let mut path = with_section_as_written(root, path);
+    let parts: Vec<String> = path.split(['.', '[']).map(str::to_owned).collect();
+    let Some(mut found) = root.get(parts[0].as_str()) else { return (Place::new(text, 0), path) };
+    for part in &parts[1..] {
+        let index = part.strip_suffix(']').and_then(|at| at.parse::<usize>().ok());
+        let next = match (found.get_ref(), index) {
+            (DeValue::Array(list), Some(index)) => list.get(index),
+            // One value stands for a list.
+            (_, Some(0)) => Some(found),
+            (DeValue::Table(table), None) if part == "aliases" && table.contains_key("domains") => {
+                path = path.replacen(".aliases", ".domains", 1);
+                table.get("domains")
             }
+            (DeValue::Table(table), None) => table.get(part.as_str()),
             _ => None,
         };
         let Some(next) = next else { break };
         found = next;
     }
-    Place::new(text, found.span().start)
+    (Place::new(text, found.span().start), path)
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_key_is_found_or_else_the_table_that_should_have_it() {
-        let text =
-            "# Sites.\n[[site]]\nname = 'a'\nhosts = [\n  'x',\n  'y',\n]\n\n[[site]]\nname = 'b'";
-        for (path, expect) in [
-            ("site[0].name", "3:8"),
-            ("site[0].hosts[1]", "6:3"),
-            ("site[1].name", "10:8"),
-            ("site[0].hosts[2]", "4:9"),
-            ("site[1].hosts[0]", "9:1"),
-        ] {
-            assert_eq!(of_key(text, path).unwrap().to_string(), expect, "{path}");
-        }
-    }
-
-    #[test]
-    fn the_mark_is_below_the_character() {
-        let text = "[a]\nbé = 2";
-        let place = Place::new(text, "[a]\nbé = ".len());
-        assert_eq!(place.excerpt(text), "\n  2 | bé = 2\n    |      ^");
-        assert_eq!(Place::new(text, 4).excerpt(text), "\n  2 | bé = …\n    | ^");
-        assert_eq!(Place::new(text, 1).excerpt(text), "\n  1 | [a]\n    |  ^");
-    }
+/// The tables of `[[site]]` are counted after those of `[[distribution]]`.
+fn with_section_as_written(root: &DeTable<'_>, path: &str) -> String {
+    let Some(rest) = path.strip_prefix("distribution").filter(|_| root.contains_key("site")) else {
+        return path.to_owned();
+    };
+    let listed =
+        root.get("distribution").map(|it| it.get_ref().as_array().map_or(1, |it| it.len()));
+    let Some((index, rest)) = rest.strip_prefix('[').and_then(|rest| rest.split_once(']')) else {
+        return if listed.is_some() { path.to_owned() } else { format!("site{rest}") };
+    };
+    let index = index.parse::<usize>().ok().and_then(|it| it.checked_sub(listed.unwrap_or(0)));
+    index.map_or_else(|| path.to_owned(), |index| format!("site[{index}]{rest}"))
 }

@@ -1,14 +1,41 @@
 //! Says in words what a parser refused. Its own messages name types of the program, such as `u16`,
 //! and list every possible key.
 
+use crate::schema::SITE;
+
 /// How similar a name must be to be suggested: 1 is equal.
 const SIMILAR: f64 = 0.75;
 
-/// A parser's message in plain words.
-pub(super) fn plain(message: &str) -> String {
+/// A parser's message about the key `path` of a site's file in plain words, with the right form.
+pub(super) fn explain(path: &str, message: &str) -> String {
     if let Some(rest) = message.strip_prefix("unknown field ") {
-        return unknown("unknown key", rest);
+        return unknown_key(path.rsplit_once('.').map_or("", |(table, _)| table), rest);
     }
+    let words = plain(message);
+    let is_about_type = words.starts_with("expected ") && !words.contains(", such as ");
+    match SITE.example(path).filter(|_| is_about_type && path.contains('.')) {
+        Some(example) => format!("{words}. For example: {example}"),
+        None => words,
+    }
+}
+
+/// `rest` has a key of the table at `path`, and then those that the parser knows there.
+fn unknown_key(path: &str, rest: &str) -> String {
+    let given = rest.split('`').nth(1).unwrap_or_default();
+    let known = SITE.keys_at(path);
+    let places = SITE.places_of(given, path);
+    if known.is_empty() || known.contains(&given) {
+        return unknown("unknown key", rest);
+    } else if places.is_empty() {
+        return suggest("unknown key", given, &known);
+    }
+    let longer = known.iter().find(|key| key.starts_with(given));
+    let here = longer.map(|key| format!(", or did you mean \"{key}\"?")).unwrap_or_default();
+    format!("the key \"{given}\" belongs in {}{here}", places.join(" or "))
+}
+
+/// A parser's message about a value in plain words.
+pub fn plain(message: &str) -> String {
     if let Some(rest) = message.strip_prefix("unknown variant ") {
         return unknown("unknown value", rest);
     }
@@ -76,7 +103,10 @@ fn misread(found: &str, expected: &str) -> String {
 fn unknown(what: &str, rest: &str) -> String {
     let mut names = rest.split('`').skip(1).step_by(2);
     let given = names.next().unwrap_or_default();
-    let known: Vec<&str> = names.collect();
+    suggest(what, given, &names.collect::<Vec<_>>())
+}
+
+fn suggest(what: &str, given: &str, known: &[&str]) -> String {
     match nearest(given, known.iter().copied()) {
         Some(meant) => format!("{what} \"{given}\", did you mean \"{meant}\"?"),
         None => format!("{what} \"{given}\", expected one of: {}", known.join(", ")),

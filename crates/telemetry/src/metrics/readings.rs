@@ -151,7 +151,7 @@ impl Gauges {
         let lost = ("access_log_lost", "Requests that are missing in access logs, by reason");
         let queries = ("dns_queries", "DNS queries, by outcome");
         let fates = ["answered", "refused", "truncated", "malformed"];
-        let flushes = ("purge_flushes", "Distributions flushed to free memory for purge records");
+        let flushes = ("purge_flushes", "Sites flushed to free memory for purge records");
         let limits = ["distribution_limit", "quota", "mesh_limit"];
         Gauges {
             purge_flushes: by_reason(registry, flushes, limits),

@@ -62,7 +62,11 @@ async fn mistake_has_its_line_and_nothing_of_the_node_is_read() {
         (TEXT.replace("aliases", "alias"), 3, "aliases"),
         (TEXT.replace("wiki.example", "blog.example"), 3, "blog"),
         (TEXT.replace("value = 's3cret'", "value_env = 'PATH'"), 6, "only `shoal apply` reads"),
-        (format!("{TEXT}[acme]\ndirectory = 'https://ca.example/'"), 7, "only `shoal apply`"),
+        (
+            format!("{TEXT}[acme]\ndirectory = 'https://ca.example/'"),
+            7,
+            "the editor does not write",
+        ),
     ] {
         let report = check(&caller, &text).await;
         assert_eq!(report["error"]["line"], line, "{report}");
@@ -88,5 +92,5 @@ async fn timeline_has_the_steps_of_its_range_and_marks() {
     let mark = json!({ "at": 1_700_000_000, "kind": "purge", "what": what, "count": 2 });
     assert_eq!(read("distribution=shop").await.json()["marks"][0], mark);
     let marks = read("distribution=wiki").await.json()["marks"].to_string();
-    assert!(marks.contains("distribution wiki: version 1") && !marks.contains("shop"), "{marks}");
+    assert!(marks.contains("site wiki: version 1") && !marks.contains("shop"), "{marks}");
 }

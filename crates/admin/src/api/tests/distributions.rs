@@ -97,7 +97,7 @@ async fn a_dry_run_says_what_would_happen_and_writes_nothing() {
         assert_eq!(receipt.receipt, None);
     }
     let clash = run("wiki", distribution("wiki", "blog.example")).await;
-    clash.is_problem(409, "alias-taken", "the alias blog.example belongs to the distribution blog");
+    clash.is_problem(409, "alias-taken", "the alias blog.example belongs to the site blog");
     let mut misfit = distribution("wiki", "wiki.example");
     misfit["default_cache_behavior"]["target_origin_id"] = "cgi".into();
     let key = "default_cache_behavior.target_origin_id: \"cgi\" is no origin's id";
@@ -111,7 +111,7 @@ async fn the_logs_refusals_are_passed_on() {
     let caller = Caller::of(&FakeBackend::new());
     let clash = distribution("wiki", "blog.example");
     let answer = caller.send("PUT", "/v1/distributions/wiki", clash).await;
-    answer.is_problem(409, "alias-taken", "blog.example belongs to the distribution blog");
+    answer.is_problem(409, "alias-taken", "blog.example belongs to the site blog");
     let mut misfit = distribution("wiki", "wiki.example");
     misfit["origins"][0]["connections_max"] = 0.into();
     let answer = caller.send("PUT", "/v1/distributions/wiki", misfit).await;
@@ -161,12 +161,12 @@ async fn several_are_written_at_once_unless_somebody_else_was_faster() {
     assert!(backend.is_untouched());
 
     let clash = caller.send("POST", uri, sites("*.shop.example")).await;
-    clash.is_problem(409, "alias-taken", "*.shop.example belongs to the distribution shop");
+    clash.is_problem(409, "alias-taken", "*.shop.example belongs to the site shop");
     assert_eq!(caller.get("/v1/distributions/wiki").await.status, 404, "all or nothing");
     let written = caller.send("POST", uri, sites("x.example")).await;
     assert_eq!(written.json()["changes"], changes, "{}", written.text);
     let late = caller.send("POST", uri, sites("y.example")).await;
-    late.is_problem(409, "distribution-changed", "the distribution blog was changed concurrently");
+    late.is_problem(409, "distribution-changed", "the site blog was changed concurrently");
     let wrong = json!({ "distributions": [{ "name": "b" }], "known": [] });
     let wrong = caller.send("POST", uri, wrong).await;
     wrong.is_problem(400, "malformed", "distributions[0]: missing field `origins`");
@@ -189,7 +189,7 @@ async fn a_malformed_body_is_told_its_key_and_what_was_expected() {
         ("/origins/0/http_port", json!("x"), "origins[0].http_port: invalid type: string"),
         ("/origins/0/port", json!(80), "origins[0].port: unknown field `port`, expected one of"),
         ("/aliases/0", json!("a b"), "aliases[0]: host \"a b\" is not valid: expected a host name"),
-        ("/name", json!("Wiki"), "name: distribution name \"Wiki\" is not valid: expected 1 to 63"),
+        ("/name", json!("Wiki"), "name: site name \"Wiki\" is not valid: expected 1 to 63"),
         ("/ttl", json!(1), "ttl: unknown field `ttl`"),
     ] {
         let mut body = distribution("wiki", "wiki.example");
@@ -213,9 +213,9 @@ async fn a_deleted_distribution_is_gone() {
     let gone = caller.delete("/v1/distributions/shop").await;
     assert_eq!((gone.status.as_u16(), &gone.json()["change"]), (200, &json!("deleted")));
     let read = caller.get("/v1/distributions/shop").await;
-    read.is_problem(404, "no-such-distribution", "no distribution is called shop");
+    read.is_problem(404, "no-such-distribution", "no site is called shop");
     let again = caller.delete("/v1/distributions/shop").await;
-    again.is_problem(404, "no-such-distribution", "no distribution is called shop");
+    again.is_problem(404, "no-such-distribution", "no site is called shop");
 }
 
 #[tokio::test]

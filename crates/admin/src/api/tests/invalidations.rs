@@ -89,7 +89,7 @@ async fn path_without_its_slash_is_not_purged_as_an_unknown_host() {
     let body = json!({ "distribution": "shop", "paths": ["/a", "jquery.ui/a.js"] });
     let answer = purge(&FakeBackend::new(), body).await;
     assert_eq!(answer.status, 404);
-    let expect = "paths[1]: no distribution answers for the host jquery.ui: start a path with /";
+    let expect = "paths[1]: no site answers for the host jquery.ui: start a path with /";
     assert!(answer.text.contains(expect), "{}", answer.text);
 }
 
@@ -155,7 +155,7 @@ async fn level_patience_and_key_reach_the_backend() {
 
 #[tokio::test]
 async fn a_purge_that_could_cover_less_than_it_seems_to_is_refused() {
-    let several = "belongs to the distribution blog, not to shop: purge each";
+    let several = "belongs to the site blog, not to shop: purge each";
     for (body, words) in [
         (json!({ "paths": ["https://a.shop.example/a", "https://blog.example/a"] }), several),
         (json!({ "distribution": "shop", "paths": ["https://blog.example/a"] }), several),
@@ -172,7 +172,7 @@ async fn a_purge_that_could_cover_less_than_it_seems_to_is_refused() {
         (json!({ "distribution": "shop", "tags": ["a", "b c"] }), "tags[1]: tag \"b c\" is not"),
         (json!({ "hosts": ["*.shop.example"] }), "\"https://*.shop.example/*\" has a *"),
         (json!({ "distribution": "shop" }), "a purge names 1 to 3000 paths, 0 were given"),
-        (json!({ "distribution": "The Shop", "all": true }), "distribution name \"The Shop\""),
+        (json!({ "distribution": "The Shop", "all": true }), "site name \"The Shop\""),
     ] {
         let backend = FakeBackend::new();
         purge(&backend, body).await.is_problem(400, "malformed", words);
@@ -193,7 +193,7 @@ async fn the_distribution_is_named_unless_there_is_only_one() {
     assert_eq!(taken.distribution.as_str(), "shop");
     backend.remove("shop");
     let refused = purge(&backend, json!({ "all": true })).await;
-    refused.is_problem(404, "no-such-distribution", "the mesh has no distributions yet");
+    refused.is_problem(404, "no-such-distribution", "the mesh has no sites yet");
 }
 
 #[tokio::test]
@@ -209,16 +209,12 @@ async fn a_purge_names_as_many_paths_as_one_command_takes() {
 async fn what_does_not_exist_is_not_purged() {
     let backend = FakeBackend::new();
     let unknown = purge(&backend, json!({ "distribution": "wiki", "all": true })).await;
-    unknown.is_problem(404, "no-such-distribution", "no distribution is called wiki");
+    unknown.is_problem(404, "no-such-distribution", "no site is called wiki");
     for paths in
         [json!(["https://x.example/a"]), json!(["https://blog.example/", "https://x.example/a"])]
     {
         let unknown = purge(&backend, json!({ "paths": paths })).await;
-        unknown.is_problem(
-            404,
-            "no-such-distribution",
-            "no distribution answers for the host x.example",
-        );
+        unknown.is_problem(404, "no-such-distribution", "no site answers for the host x.example");
     }
 }
 
@@ -423,5 +419,5 @@ async fn a_purge_that_the_log_refused_is_told_so_afterwards() {
     let body = json!({ "distribution": "wiki", "all": true, "idempotency_key": "deploy-42" });
     assert_eq!(purge(&backend, body).await.status, 404);
     let later = Caller::of(&backend).get("/v1/invalidations/deploy-42").await;
-    later.is_problem(404, "no-such-distribution", "no distribution is called wiki");
+    later.is_problem(404, "no-such-distribution", "no site is called wiki");
 }

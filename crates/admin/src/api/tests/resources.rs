@@ -91,7 +91,7 @@ async fn batch_is_applied_whole_or_not_at_all() {
     assert_eq!(tried.json()["changes"][0]["change"], "deleted", "{}", tried.text);
     assert!(backend.is_untouched());
     let clash = caller.send("POST", ALL, batch("*.shop.example")).await;
-    clash.is_problem(409, "alias-taken", "belongs to the distribution shop");
+    clash.is_problem(409, "alias-taken", "belongs to the site shop");
     assert_eq!(caller.get("/v1/distributions/blog").await.status, 200);
     let written = caller.send("POST", ALL, batch("blog.example")).await;
     assert_eq!(written.json()["changes"], tried.json()["changes"], "{}", written.text);
@@ -152,6 +152,6 @@ async fn named_policy_cannot_expose_private_responses_of_its_users() {
     let created = caller.send("PUT", WIKI, json!({ "document": site })).await;
     assert_eq!(created.status, 201, "{}", created.text);
     let exposing = json!({ "document": { "dangerously_cache_private": true } });
-    caller.send("PUT", POLICY, exposing).await.is_problem(400, "malformed", "distribution wiki");
-    caller.delete(POLICY).await.is_problem(409, "definition-used", "distribution wiki uses");
+    caller.send("PUT", POLICY, exposing).await.is_problem(400, "malformed", "site wiki");
+    caller.delete(POLICY).await.is_problem(409, "definition-used", "site wiki uses");
 }

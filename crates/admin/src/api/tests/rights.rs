@@ -86,6 +86,8 @@ async fn send(
                 "/v1/site-file/check" => {
                     json!({ "toml": format!("[[distribution]]\nname = '{site}'\norigin = 'http://a'") })
                 }
+                "/v1/password-hash" => json!({ "password": "a" }),
+                "/v1/site-check" => json!({ "domains": [host], "origin": "a" }),
                 "/v1/trace" => json!({ "url": url }),
                 "/v1/warm" => json!({ "url": url, "region": "eu" }),
                 "/v1/tokens" => json!({ "name": "u", "can": ["read"], "distributions": [site] }),

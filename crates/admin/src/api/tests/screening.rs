@@ -73,14 +73,14 @@ async fn regular_expressions_are_counted_before_they_are_compiled() {
 #[tokio::test]
 async fn rights_are_checked_before_parsing() {
     for (method, uri, body) in requests(&site("blog", 2)) {
-        as_shop(method, &uri, body).await.is_problem(403, "forbidden", "distribution blog");
+        as_shop(method, &uri, body).await.is_problem(403, "forbidden", "site blog");
     }
     for uri in ["/v1/stores/other", "/v1/address-sets/other"] {
         as_shop("POST", uri, "{ unparsed").await.is_problem(403, "forbidden", "other");
     }
     let toml = "[[distribution]]\nname = 'blog'\nrules = [{ when.path_regex = '(' }]";
     let report = as_shop("POST", "/v1/site-file/check", json!({ "toml": toml })).await;
-    assert!(report.text.contains("not for the distribution blog"), "{}", report.text);
+    assert!(report.text.contains("not for the site blog"), "{}", report.text);
 }
 
 #[tokio::test]

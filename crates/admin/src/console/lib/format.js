@@ -71,3 +71,6 @@ export const capitalized = (text) => text.charAt(0).toUpperCase() + text.slice(1
 /** The first of many names. */
 export const names = (all, max = 5) =>
   all.slice(0, max).join(", ") + (all.length > max ? ` and ${number(all.length - max)} more` : "");
+
+/** The items of a field in which people separate them by spaces, commas or lines. */
+export const words = (text) => text.split(/[\s,]+/).filter(Boolean);

@@ -4,6 +4,7 @@ import { segments, withQuery } from "../lib/api.js";
 import { link } from "../lib/widgets.js";
 
 export const siteUrl = (name) => segments`#/sites/${name}`;
+export const settingsUrl = (name) => `${siteUrl(name)}/settings`;
 export const nodeUrl = (name) => segments`#/mesh/${name}`;
 export const resourceUrl = (kind, name) => segments`#/resources/${kind}/${name}`;
 

@@ -3,7 +3,7 @@
 import { get, segments, withQuery } from "../lib/api.js";
 import { h } from "../lib/dom.js";
 import { heading, notice } from "../lib/widgets.js";
-import { resourceUrl, siteUrl } from "./links.js";
+import { resourceUrl, settingsUrl, siteUrl } from "./links.js";
 
 export const resourcePath = (kind, name) => segments`/v1/resources/${kind}/${name}`;
 export const noun = (kind) => (kind === "distribution" ? "site" : kind.replaceAll("_", " "));
@@ -12,6 +12,7 @@ export function resourceHeading(page, kind, name, about, ...controls) {
   const isSite = kind === "distribution";
   const tabs = [
     isSite && ["Traffic", siteUrl(name)],
+    isSite && page.can("write") && ["Settings", settingsUrl(name)],
     ["Configuration", resourceUrl(kind, name)],
     ["History", `${resourceUrl(kind, name)}/history`],
   ];

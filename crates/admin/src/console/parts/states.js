@@ -14,15 +14,16 @@ const OUTCOME_TONES = {
 /** The tone and the word for a node of `/v1/status`. */
 export function nodeState(node) {
   if (!node.alive) return ["bad", "dead"];
-  if (node.fenced) return ["warning", "fenced"];
+  if (node.fenced) return ["warning", "no lease"];
   if (node.draining) return ["warning", "draining"];
   return node.log_fault ? ["warning", "log fault"] : ["good", "serving"];
 }
 
 /** The same for an origin of `/v1/origins`. `troubles` are those of `/v1/traffic`. */
 export function originState(origin, troubles) {
-  const trouble = `the origin ${origin.origin} of ${origin.distribution} fails`;
-  if (origin.avoided_by.length > 0 || troubles.some(({ what }) => what === trouble))
+  const id = origin.origin === "origin" ? "" : `${origin.origin} `;
+  const trouble = `the origin ${id}of ${origin.distribution} fails`;
+  if (origin.avoided_by.length > 0 || troubles.some(({ what }) => what.startsWith(trouble)))
     return ["bad", "failing"];
   return origin.requests.origin > 0 ? ["good", "healthy"] : ["", "not asked yet"];
 }

@@ -16,10 +16,7 @@ export function verdict(page, { troubles, distributions, nodes, silent }, allIsW
     return at === 0 ? format.capitalized(word) : word;
   };
   const sentence = ({ what, since }) => [
-    what
-      .replace("origin origin", "origin")
-      .split(/([ ,:])/)
-      .map(linked),
+    what.split(/([ ,:])/).map(linked),
     since ? ` since ${format.clock(since)}.` : ".",
   ];
   const [first, ...rest] = troubles.slice(0, SHOWN_MAX);

@@ -17,6 +17,7 @@ import {
   select,
 } from "../lib/widgets.js";
 import { CodeEditor } from "../parts/code-editor.js";
+import { complete } from "../parts/completion.js";
 import { resourceUrl, siteUrl } from "../parts/links.js";
 import { rehearse } from "../parts/rehearsal.js";
 import {
@@ -28,10 +29,10 @@ import {
   rolloutWarning,
 } from "../parts/resource.js";
 
-const TEMPLATE = `[[distribution]]
+const TEMPLATE = `[[site]]
 name = "shop"
-aliases = ["shop.example"]
-origin = "http://127.0.0.1:3000"
+domains = ["shop.example"]
+origin = "localhost:3000"
 
 # Settings for an application: wordpress, drupal, magento,
 # mediawiki, symfony, nextjs, spa or video.
@@ -71,6 +72,7 @@ class Editing {
   outcome = h("div", { class: "stack" });
   #draftKey;
   #timer;
+  #schema = {};
   #rehearsal = new AbortController();
 
   constructor(page) {
@@ -78,6 +80,7 @@ class Editing {
     this.editor = new CodeEditor({
       label: "TOML",
       oninput: () => this.#edited(),
+      complete: (before) => complete(this.#schema, before),
     });
     this.#draftKey = `${page.caller.name} ${page.path}`;
     page.signal.addEventListener("abort", () => this.#rehearsal.abort());
@@ -86,8 +89,9 @@ class Editing {
   async load() {
     this.editor.isLocked = true;
     const draft = drafts.get(this.#draftKey);
-    if (this.name)
-      this.base = draft?.base ?? (await get(`${resourcePath(this.kind, this.name)}/toml`));
+    const read = () => get(`${resourcePath(this.kind, this.name)}/toml`, { as_site: true });
+    this.#schema = await get("/site.schema.json");
+    if (this.name) this.base = draft?.base ?? (await read());
     this.editor.value = draft?.text ?? this.base.toml;
     this.editor.isLocked = !this.page.can("write");
     if (this.page.can("write")) await this.#check();

@@ -24,7 +24,7 @@ const POLL_SECONDS = 3;
 const { share, percent, bytes } = format;
 const MEANINGS = {
   dead: "The other nodes do not hear from it, and send it no requests. Check its process and its network.",
-  fenced:
+  "no lease":
     "Its lease has expired, so it checks with the origin before it serves a copy. Check its connection to the voters.",
   draining: "It gets no new traffic, and can be stopped.",
 };

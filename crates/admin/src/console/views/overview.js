@@ -17,7 +17,7 @@ function meshTroubles({ leader, nodes }) {
     !leader && "the mesh has no leader: serving goes on, but purges and changes wait",
     leader &&
       fenced.length > 0 &&
-      `${format.names(fenced)} ${fenced.length > 1 ? "are" : "is"} fenced`,
+      `${format.names(fenced)} ${fenced.length > 1 ? "have" : "has"} no lease`,
   ]
     .filter(Boolean)
     .map((what) => ({ what }));

@@ -7,7 +7,8 @@ import { numeric, Table, text } from "../lib/table.js";
 import { badge, card, columns, empty, link, muted, notice, time } from "../lib/widgets.js";
 import { adviceCard } from "../parts/advice.js";
 import { firstSteps } from "../parts/first-run.js";
-import { resourceUrl } from "../parts/links.js";
+import { certificatesFor, certificateState } from "../parts/https.js";
+import { settingsUrl } from "../parts/links.js";
 import { resourceHeading, resourcePath } from "../parts/resource.js";
 import { originState } from "../parts/states.js";
 import { trafficPanel } from "../parts/traffic.js";
@@ -15,16 +16,8 @@ import { verdict } from "../parts/verdict.js";
 
 const actionOf = (rule) => Object.keys(rule).find((key) => !["name", "mode", "when"].includes(key));
 
-/** Whether one of two hosts is the other, or a wildcard for it. */
-const overlap = (a, b) =>
-  a === b ||
-  [
-    [a, b],
-    [b, a],
-  ].some(([one, other]) => one[0] === "*" && other.endsWith(one.slice(1)));
-
 function tables(name) {
-  const configuration = link(resourceUrl("distribution", name), "configuration");
+  const settings = () => link(settingsUrl(name), "settings");
   const avoidance = ({ avoided_by: nodes }) =>
     nodes.length > 0 &&
     muted(
@@ -63,38 +56,21 @@ function tables(name) {
     empty: () =>
       empty(
         "No rules",
-        "Rules block, redirect, rate limit or authenticate. Add ",
-        h("code", "[[distribution.rules]]"),
-        " to the ",
-        configuration.cloneNode(true),
+        "Rules block, redirect, rate limit or authenticate. Add them in the ",
+        settings(),
         ".",
       ),
   });
-  const state = (one) => {
-    if (one.last_error) return [badge("bad", "error"), ` ${one.last_error}`];
-    if (one.expires && one.expires < Date.now() / 1000) return badge("bad", "expired");
-    return one.missing_on.length > 0
-      ? badge("warning", `missing on ${format.names(one.missing_on, 2)}`)
-      : badge(one.expires ? "good" : "info", one.expires ? "valid" : "pending");
-  };
   const certificates = new Table({
     label: "Certificates",
     pageSize: 10,
     columns: [
       text("Hosts", (one) => format.names(one.hosts, 3), undefined, "wrap"),
       text("Source", (one) => one.origin),
-      { title: "State", cell: state },
+      { title: "State", cell: certificateState },
       { title: "Expires", cell: (one) => time(one.expires) },
     ],
-    empty: () =>
-      empty(
-        "No certificate",
-        "For HTTPS, order them with an ",
-        h("code", "[acme]"),
-        " table, or import one with ",
-        h("code", "shoal import certificate"),
-        ".",
-      ),
+    empty: () => empty("No certificate", "Order or import one in the ", settings(), "."),
   });
   return { origins, rules, certificates };
 }
@@ -141,11 +117,7 @@ export function site(page) {
         };
       }),
     );
-    certificates.update(
-      all.certificates.filter((one) =>
-        one.hosts.some((host) => aliases.some((alias) => overlap(host, alias))),
-      ),
-    );
+    certificates.update(certificatesFor(aliases, all.certificates));
   };
   const onTraffic = (latest, range) => {
     traffic = latest;

@@ -1,27 +1,32 @@
 //! The file of `shoal addresses import`, checked as a whole before anything is sent.
 
+use std::net::IpAddr;
 use std::path::Path;
 
-use anyhow::{Context, anyhow, ensure};
+use anyhow::{Context, anyhow, bail, ensure};
+use ipnet::{IpNet, IpSubnets, Ipv4Subnets, Ipv6Subnets};
 use model::Prefix;
 use model::limits::rules::ADDRESS_ENTRIES_MAX;
-use serde::Deserialize;
+use serde_json::Value;
 
 /// A full set of IPv6 prefixes, with comments.
 const FILE_BYTES_MAX: usize = 256 << 20;
 
-/// As the operators of crawlers publish it, or as `shoal addresses get --json` prints it.
-#[derive(Deserialize)]
-struct Json {
-    #[serde(alias = "entries")]
-    prefixes: Vec<Item>,
-}
-
-#[derive(Deserialize)]
-struct Item {
-    #[serde(alias = "ipv4Prefix", alias = "ipv6Prefix")]
-    address: String,
-}
+/// The keys that hold addresses in the lists of Google, Bing, AWS, Spamhaus, Cloudflare and Fastly,
+/// and in `shoal addresses get --json`. There, a value that is no address is an error.
+const ADDRESS_KEYS: [&str; 11] = [
+    "ipv4Prefix",
+    "ipv6Prefix",
+    "ip_prefix",
+    "ipv6_prefix",
+    "cidr",
+    "ip",
+    "ipv4_cidrs",
+    "ipv6_cidrs",
+    "addresses",
+    "ipv6_addresses",
+    "address",
+];
 
 /// The prefixes in `file`, sorted, and each once.
 pub(super) fn read(file: &Path, has_lifetime: bool) -> anyhow::Result<Vec<Prefix>> {
@@ -42,24 +47,21 @@ fn has_expiries(text: &str) -> bool {
 }
 
 fn parse(text: &str) -> anyhow::Result<Vec<Prefix>> {
-    let parse = |place: &str, at: usize, given: &str| {
-        Prefix::parse_or_address(given)
-            .map_err(|error| anyhow!("{place} {at}: \"{given:.60}\" given, {error}"))
-    };
-    let mut all: Vec<_> = if text.trim_start().starts_with('{') {
-        let expected = r#"expected {"prefixes": [{"ipv4Prefix": "192.0.2.0/24"}]}"#;
-        let Json { prefixes } = serde_json::from_str(text).context(expected)?;
-        (1..)
-            .zip(prefixes)
-            .map(|(at, it)| parse("prefix", at, &it.address))
-            .collect::<Result<_, _>>()?
+    let mut all = Vec::new();
+    if text.trim_start().starts_with(['{', '[']) {
+        // Spamhaus has one object on each line.
+        for value in serde_json::Deserializer::from_str(text).into_iter() {
+            collect("", &value.context("expected JSON")?, &mut all)?;
+        }
     } else {
-        let lines = text.lines().map(|line| line.split(['#', ';']).next().unwrap_or(line).trim());
-        let lines = (1..).zip(lines).filter(|(_, line)| !line.is_empty());
-        lines
-            .map(|(at, line)| parse("line", at, line.trim_matches('"')))
-            .collect::<Result<_, _>>()?
-    };
+        let lines =
+            (1..).zip(text.lines().map(|line| line.split('#').next().unwrap_or(line).trim()));
+        let mut lines = lines.filter(|(_, it)| !it.is_empty() && !it.starts_with(';')).peekable();
+        lines.next_if(|(_, line)| is_header(line));
+        for (number, line) in lines {
+            all.extend(row(line).with_context(|| format!("line {number}"))?);
+        }
+    }
     all.sort_unstable();
     all.dedup();
     // With --replace, a failed download would empty the set.
@@ -70,6 +72,88 @@ fn parse(text: &str) -> anyhow::Result<Vec<Prefix>> {
         all.len()
     );
     Ok(all)
+}
+
+/// Adds the addresses in `value`, which is that of `key`. GitHub names its lists by their service,
+/// so a list that begins with a prefix counts under any key.
+fn collect(key: &str, value: &Value, all: &mut Vec<Prefix>) -> anyhow::Result<()> {
+    let is_known = ADDRESS_KEYS.contains(&key);
+    match value {
+        Value::Object(table) => table.iter().try_for_each(|(key, it)| collect(key, it, all))?,
+        Value::Array(list) => {
+            let first = list.first().and_then(Value::as_str);
+            let has_addresses = is_known || first.is_some_and(|it| entry(it).is_ok());
+            for item in list {
+                match item.as_str() {
+                    Some(text) if has_addresses => all.extend(entry(text).context(key.to_owned())?),
+                    _ => collect("", item, all)?,
+                }
+            }
+        }
+        Value::String(text) if is_known => all.extend(entry(text).context(key.to_owned())?),
+        _ => {}
+    }
+    Ok(())
+}
+
+/// A mistyped address has a digit and a dot, or a colon; a column's name has neither.
+fn is_header(line: &str) -> bool {
+    let first = line.split([',', ';', '\t']).next().unwrap_or(line).to_lowercase();
+    let names = ["ip", "addr", "cidr", "prefix", "net", "range", "start"];
+    !first.contains(['.', ':']) && names.iter().any(|name| first.contains(name))
+}
+
+/// The first column of a line. Further ones describe it, unless they are addresses too.
+fn row(line: &str) -> anyhow::Result<Vec<Prefix>> {
+    let line = line.replace(" - ", "-");
+    let words = line.split([',', ';', '\t', ' ']).map(|word| word.trim_matches('"'));
+    let mut words = words.filter(|word| !word.is_empty());
+    let Some(first) = words.next() else { return Ok(Vec::new()) };
+    match words.next().filter(|second| entry(second).is_ok()) {
+        Some(mask) if mask.starts_with("255.") => entry(&format!("{first}/{mask}")),
+        Some(second) => bail!(
+            "several addresses: write one on each line, or a range as {first:.50}-{second:.50}"
+        ),
+        None => entry(first),
+    }
+}
+
+/// An address, a prefix with its length or its netmask, or a range.
+fn entry(given: &str) -> anyhow::Result<Vec<Prefix>> {
+    let pair = |separator| {
+        let (one, other) = given.split_once(separator)?;
+        Some([one.trim().parse::<IpAddr>().ok()?, other.trim().parse().ok()?])
+    };
+    let prefix = |net: IpNet| Prefix::around(net.addr(), net.prefix_len());
+    if let Some([address, mask]) = pair('/') {
+        let net =
+            IpNet::with_netmask(address, mask).map_err(|_| anyhow!("{mask} is no netmask"))?;
+        return Ok(vec![Prefix::parse(&net.to_string())?]);
+    }
+    let range: IpSubnets = match pair('-') {
+        Some([IpAddr::V4(first), IpAddr::V4(last)]) if first <= last => {
+            Ipv4Subnets::new(first, last, 0).into()
+        }
+        Some([IpAddr::V6(first), IpAddr::V6(last)]) if first <= last => {
+            Ipv6Subnets::new(first, last, 0).into()
+        }
+        Some(_) => {
+            bail!("\"{given}\" given, expected a range from the lower address to the higher")
+        }
+        None if given
+            .split('.')
+            .any(|it| it.len() > 1 && it.starts_with('0') && it.parse::<u8>().is_ok()) =>
+        {
+            bail!(
+                "\"{given:.60}\" given, expected no leading zeros: some programs read them as octal"
+            )
+        }
+        None => {
+            let parsed = Prefix::parse_or_address(given);
+            return Ok(vec![parsed.map_err(|error| anyhow!("\"{given:.60}\" given, {error}"))?]);
+        }
+    };
+    Ok(range.map(prefix).collect())
 }
 
 #[cfg(test)]
@@ -83,11 +167,23 @@ mod tests {
             "; DROP\n2001:db8::/32 ; SBL1\n\n  192.0.2.7 # office\n192.0.2.7/32",
             r#"{"creationTime": "",
             "prefixes": [{"ipv6Prefix": "2001:db8::/32"}, {"ipv4Prefix": "192.0.2.7/32"}]}"#,
+            "{\"cidr\":\"192.0.2.7/32\"}\n{\"cidr\":\"2001:db8::/32\"}\n{\"type\":\"metadata\"}",
+            r#"{"prefixes": [{"ip_prefix": "192.0.2.7/32", "region": "eu-west-1"}],
+            "ipv6_prefixes": [{"ipv6_prefix": "2001:db8::/32"}]}"#,
+            r#"{"result": {"ipv4_cidrs": ["192.0.2.7/32"], "ipv6_cidrs": ["2001:db8::/32"]}}"#,
+            r#"{"addresses": ["192.0.2.7/32"], "ipv6_addresses": ["2001:db8::/32"]}"#,
+            r#"{"ssh_keys": ["ssh-rsa A"], "hooks": ["192.0.2.7/32", "2001:db8::/32"]}"#,
+            "IP address,Comment\n\"192.0.2.7\",a scanner\n2001:db8::/32\t9",
+            "192.0.2.7/255.255.255.255\n192.0.2.7 255.255.255.255\n192.0.2.7 - 192.0.2.7\n\
+             2001:db8::-2001:db8:ffff:ffff:ffff:ffff:ffff:ffff",
         ] {
             assert_eq!(parse(text).unwrap(), expect);
         }
-        let error = parse("192.0.2.1\n192.0.2.1 192.0.2.2").unwrap_err().to_string();
-        assert!(error.starts_with("line 2: "), "{error}");
+        for line in ["192.0.2.1; 192.0.2.2", "192.0.2.010", "192.0.2.9-192.0.2.1", "ip", "1.2.3"] {
+            let error = format!("{:#}", parse(&format!("192.0.2.1\n{line}")).unwrap_err());
+            assert!(error.starts_with("line 2: "), "{error}");
+        }
+        assert!(parse(r#"{"hooks": ["192.0.2.7/32", "x"]}"#).is_err());
         assert!(parse("# nothing\n").is_err());
     }
 }

@@ -70,6 +70,7 @@ impl Files {
             }
         }
         self.site.distribution.extend(site.distribution);
+        self.site.with_https.extend(site.with_https);
         self.site.definitions.extend(site.definitions);
         self.site.acme = self.site.acme.take().or(site.acme);
         Ok(())
@@ -84,7 +85,7 @@ impl Files {
         let other = sites.find(|one| one.name != *holder && one.aliases.contains(host));
         let other = other.map_or(holder, |one| &one.name);
         anyhow::anyhow!(
-            "{}: {other} has the alias \"{host}\", and so has {holder} in {}: give each distribution \
+            "{}: {other} has the alias \"{host}\", and so has {holder} in {}: give each site \
              its own aliases",
             self.source_of(&other.into()),
             self.source_of(&holder.into()),
@@ -92,8 +93,8 @@ impl Files {
     }
 }
 
-/// Adds `path`, or the TOML files below it by name. Hidden entries, such as `.git`, are skipped.
-/// `seen` has the real paths, which ends loops of links.
+/// Adds `path`, or the TOML files below it by name. Hidden entries, such as `.git`, are skipped, as
+/// are the data directories of nodes. `seen` has the real paths, which ends loops of links.
 fn collect(
     path: &Path,
     found: &mut Vec<PathBuf>,
@@ -111,7 +112,8 @@ fn collect(
     let is_wanted = |entry: &&PathBuf| {
         let is_hidden = entry.file_name().is_some_and(|it| it.as_encoded_bytes().starts_with(b"."));
         let is_toml = entry.extension().is_some_and(|it| it.eq_ignore_ascii_case("toml"));
-        !is_hidden && (is_toml || entry.is_dir())
+        let is_data_dir = entry.join("member.toml").exists();
+        !is_hidden && !is_data_dir && (is_toml || entry.is_dir())
     };
     entries.iter().filter(is_wanted).try_for_each(|entry| collect(entry, found, seen))
 }

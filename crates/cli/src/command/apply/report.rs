@@ -129,10 +129,10 @@ impl fmt::Display for Report {
             differences.try_for_each(|line| writeln!(f, "  {}", inline(line)))?;
         }
         for (name, Changed { change, differences }) in &self.distributions {
-            writeln!(f, "distribution {name} {}", self.verb(*change))?;
+            writeln!(f, "site {name} {}", self.verb(*change))?;
             differences.iter().try_for_each(|line| writeln!(f, "  {}", inline(line)))?;
         }
-        self.purged.iter().try_for_each(|name| writeln!(f, "distribution {name} purged"))?;
+        self.purged.iter().try_for_each(|name| writeln!(f, "site {name} purged"))?;
         if !self.kept.is_empty() {
             let text = format!("not in the files, but in use: {}", self.kept.join(", "));
             writeln!(f, "{}", paint(DIM, text))?;

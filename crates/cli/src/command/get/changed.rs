@@ -9,8 +9,9 @@ pub(in crate::command) fn changed_lines(
     old: &Distribution,
     new: &Distribution,
 ) -> anyhow::Result<String> {
-    let [old, new] =
-        [old, new].map(|one| file([(Kind::Distribution, brief(&one.clone().into())?)]));
+    let [old, new] = [old, new].map(|one| {
+        file([(Kind::Distribution, brief(&one.clone().into())?)], sitefile::Spelling::Site)
+    });
     Ok(beyond(&old?, &new?))
 }
 

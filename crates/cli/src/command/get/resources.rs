@@ -73,12 +73,12 @@ pub(super) async fn of_kind(kind: Kind, filter: Filter, globals: &Globals) -> an
 fn as_toml(resource: &Resource) -> anyhow::Result<String> {
     let json = resource.document.clone().unwrap_or_default();
     let document = Document::deserialize_as(resource.kind, json)?;
-    let tables = file([(resource.kind, brief(&document)?)])?;
+    let tables = file([(resource.kind, brief(&document)?)], sitefile::Spelling::Site)?;
     let owned = resource.owner.as_ref().map(|_| format!("# owner {}\n", owner(resource)));
     Ok(format!("# version {}\n{}{tables}", resource.version, owned.unwrap_or_default()))
 }
 
-/// `(mesh)` is no name that a distribution can have.
+/// `(mesh)` is no name that a site can have.
 fn owner(resource: &Resource) -> String {
     let Some(sites) = &resource.owner else { return "(mesh)".into() };
     let names: Vec<_> = sites.iter().map(ToString::to_string).collect();

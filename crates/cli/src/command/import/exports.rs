@@ -43,7 +43,12 @@ pub(super) fn run(arguments: &Arguments, globals: &Globals) -> anyhow::Result<()
     let comments: String =
         left_out.iter().map(|line| format!("# Not carried over: {line}\n")).collect();
     let gap = if comments.is_empty() { "" } else { "\n" };
-    let site = [&comments, gap, &file(tables.collect::<anyhow::Result<Vec<_>>>()?)?].concat();
+    let site = [
+        &comments,
+        gap,
+        &file(tables.collect::<anyhow::Result<Vec<_>>>()?, sitefile::Spelling::Distribution)?,
+    ]
+    .concat();
     if !globals.json {
         warnings::print(&warnings);
         left_out.iter().for_each(|line| output::note(format!("not carried over: {line}")));

@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use anyhow::{Context, bail};
 use model::{Invalid, Scope, Url};
 
+use crate::command::{url_list, warnings};
+
 /// The maximum number of bytes read: far more than one purge allows, even before folding.
 const FILE_BYTES_MAX: usize = 64 * 1024 * 1024;
 
@@ -43,16 +45,13 @@ pub(super) fn read(file: &str) -> anyhow::Result<Vec<Item>> {
     parse(name, &text::read_or_stdin(file, FILE_BYTES_MAX)?)
 }
 
-/// Parses the lines. Skips blank ones and those that start with `#`.
 fn parse(name: &str, text: &str) -> anyhow::Result<Vec<Item>> {
+    let list = url_list::parse(name, text)?;
     let mut items = Vec::new();
-    for (at, line) in text.lines().enumerate() {
-        let line = line.trim();
-        if line.is_empty() || line.starts_with('#') {
-            continue;
-        }
-        items.push(Item::parse(line).with_context(|| format!("{name}:{}", at + 1))?);
+    for (number, url) in &list.urls {
+        items.push(Item::parse(url).with_context(|| format!("{name}:{number}"))?);
     }
+    warnings::print(&list.warnings);
     match items.is_empty() {
         true => bail!("{name}: no paths in it: expected one path or full URL on each line"),
         false => Ok(items),

@@ -52,7 +52,11 @@ impl Record {
     pub(super) fn restore(&self, data_dir: &Path) -> anyhow::Result<()> {
         Record::update(data_dir, |record| match self.origin {
             Some(_) => record.clone_from(self),
-            None => record.flags.clone_from(&self.flags),
+            None => {
+                record.flags.clone_from(&self.flags);
+                // What it implies was taken back with the flags, and must be implied again.
+                record.application.domains.clear();
+            }
         })
     }
 

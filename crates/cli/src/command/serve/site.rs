@@ -14,14 +14,16 @@ use bytes::Bytes;
 use http::{Method, StatusCode};
 use http_client::problem;
 use model::origin::EARLIER_RESPONSE_TIMEOUT_SECONDS;
-use model::{Distribution, HttpVersion, Origin};
+use model::{Distribution, Host, HttpVersion, Origin};
 use terminal::output::{self, BOLD, DIM, paint};
 use terminal::table::{Fit, Table};
 
+use super::domains;
 use super::https::Https;
 use super::record::Record;
 use super::setup::Setup;
 use crate::client::Admin;
+use crate::command::certificate_orders::{self, AUTHORITY_PATH, DefaultAuthority};
 use node::config::Config;
 
 const NAME: &str = "site";
@@ -60,16 +62,22 @@ pub(super) struct Guide {
     setup: Setup,
     /// The `--origin` of this start.
     origin: Option<String>,
+    authority: DefaultAuthority,
 }
 
 impl Guide {
     /// The guide for the node that runs with `config`.
-    pub(super) fn of(config: &Config, setup: Setup, origin: Option<String>) -> Guide {
+    pub(super) fn of(
+        config: &Config,
+        setup: Setup,
+        origin: Option<String>,
+        authority: DefaultAuthority,
+    ) -> Guide {
         let data_dir = config.data_dir.clone();
         let https = config.https.map(|listen| Https { listen, data_dir: data_dir.clone() });
         let admin = config.admin.listen;
         let client = Admin::at(admin, config.admin.token_file.clone());
-        Guide { http: config.http, https, admin, client, data_dir, setup, origin }
+        Guide { http: config.http, https, admin, client, data_dir, setup, origin, authority }
     }
 
     /// Returns when the node takes commands.
@@ -83,12 +91,38 @@ impl Guide {
             output::error(&error.context("the site is not written; the next start tries again"));
             None
         });
-        if let Some(https) = &self.https
-            && let Err(error) = https.certify(&self.client).await
-        {
+        let ordering = site.as_ref().filter(|site| site.orders_certificates());
+        let domains = ordering.map(|site| certificate_orders::orderable(&site.aliases));
+        let domains = domains.unwrap_or_default();
+        let certified = match &self.https {
+            Some(_) if !domains.is_empty() => {
+                certificate_orders::wait(&domains, &self.client, false).await
+            }
+            Some(https) => https.certify(&self.client).await,
+            None => Ok(()),
+        };
+        let has_https = certified.is_ok();
+        if let Err(error) = certified {
             output::error(&error.context("no HTTPS yet"));
         }
-        self.greet(site.as_ref());
+        self.greet(site.as_ref(), domains.first().filter(|_| has_https));
+        if !has_https && !domains.is_empty() {
+            self.announce_certificates(&domains).await;
+        }
+    }
+
+    /// Says when a later order has succeeded.
+    async fn announce_certificates(&self, domains: &[Host]) {
+        while certificate_orders::wait(domains, &self.client, true).await.is_err() {
+            tokio::time::sleep(PATIENCE).await;
+        }
+        output::line(format!("the certificates are ready: {}", self.https_url(&domains[0])));
+    }
+
+    fn https_url(&self, domain: &Host) -> String {
+        let port = self.https.as_ref().map(|it| it.listen.port()).filter(|port| *port != 443);
+        let port = port.map(|port| format!(":{port}")).unwrap_or_default();
+        format!("https://{}{port}/", domain.as_str().replace('*', "www"))
     }
 
     /// Writes what new flags say. Returns the site if it has the last `--origin`.
@@ -96,9 +130,15 @@ impl Guide {
         let mut record = Record::read(&self.data_dir)?;
         let Some(url) = record.origin.clone() else {
             let is_unused = record.application.is_unused();
-            ensure!(is_unused, "--preset and --purge-from need the --origin of this node's site");
+            ensure!(is_unused, "--domain, --preset and --purge-from need the site's --origin");
             return Ok(None);
         };
+        if record.application.is_domain_pending
+            && let Some(request) = self.authority.request(&self.client).await?
+        {
+            let body = serde_json::to_vec(&request)?.into();
+            self.client.expect(Method::PUT, AUTHORITY_PATH, body, DEADLINE).await?;
+        }
         let (wanted, present) = (read(&url)?, self.present().await?);
         let site = updated(present.clone(), &wanted, &mut record)?;
         if site != present {
@@ -129,13 +169,18 @@ impl Guide {
             .context("the node's answer")
     }
 
-    fn greet(&self, site: Option<&Distribution>) {
-        let url = format!("http://{}/", reached_at(self.http));
+    /// `certified` is a domain of the site with a certificate.
+    fn greet(&self, site: Option<&Distribution>, certified: Option<&Host>) {
+        let local = || format!("http://{}/", reached_at(self.http));
+        let url = certified.map_or_else(local, |domain| self.https_url(domain));
         let flag = match self.admin.port() {
             7480 => String::new(),
             _ => format!(" --admin http://{}", reached_at(self.admin)),
         };
         let what = match (self.setup, site) {
+            (_, Some(site)) if site.orders_certificates() && certified.is_none() => {
+                format!("viewers reach {} once there is a certificate", asked_at(&site.origins[0]))
+            }
             (_, Some(site)) => {
                 format!("caching {} at {}", asked_at(&site.origins[0]), paint(BOLD, &url))
             }
@@ -144,9 +189,10 @@ impl Guide {
         };
         let console = paint(BOLD, format!("http://{}/", reached_at(self.admin)));
         output::line(format!("\n{what}\nconsole at {console}\n"));
+        let which = if site.is_some() { format!(" --site {NAME}") } else { String::new() };
         let next = [
             (format!("curl -I {url}"), "Cache-Status says what the cache did"),
-            (format!("shoal purge --all{flag}"), "removes the site from all caches"),
+            (format!("shoal purge --all{which}{flag}"), "removes the site from all caches"),
             (format!("shoal status{flag}"), "shows the nodes"),
             (format!("shoal invite{flag}"), "adds another machine"),
         ];
@@ -155,7 +201,7 @@ impl Guide {
             table.row([format!("  {command}"), paint(DIM, meaning)]);
         }
         output::text(table);
-        if let Some(https) = &self.https
+        if let Some(https) = self.https.as_ref().filter(|_| certified.is_none())
             && let Some(trust) = https.trust()
         {
             let at = reached_at(https.listen);
@@ -174,6 +220,13 @@ fn updated(
     let application = &mut record.application;
     let is_origin_new = mem::take(&mut record.is_origin_pending);
     let preset = application.preset.filter(|_| mem::take(&mut application.is_preset_pending));
+    match (&mut site, mem::take(&mut application.is_domain_pending)) {
+        (Some(site), true) => domains::apply(&application.domains, site),
+        (None, true) if !is_origin_new => {
+            output::note(format!("--domain has no effect: there is no site `{NAME}`"));
+        }
+        _ => {}
+    }
     let is_ours = match &site {
         Some(site) => is_untouched(site, &application.written(plain.clone())),
         None => is_origin_new,

@@ -29,7 +29,7 @@ pub(super) fn table(status: &Origins) -> String {
     ]);
     origins.iter().for_each(|one| add_row(&mut table, one));
     let mut text = match origins.is_empty() {
-        true => "no distributions: create one with shoal apply -f FILE\n".to_owned(),
+        true => "no sites: create one with shoal apply -f FILE\n".to_owned(),
         false => table.to_string(),
     };
     if *unlisted > 0 {

@@ -94,7 +94,7 @@ fn references_are_checked_after_all_changes() {
     log.apply(all.clone()).unwrap();
     let delete: Vec<_> = all.iter().rev().map(|change| Change::delete(change.key())).collect();
     let refusal = log.apply(delete[..2].to_vec()).unwrap_err().to_string();
-    assert_eq!(refusal, "the distribution shop uses the key group g: change that first");
+    assert_eq!(refusal, "the site shop uses the key group g: change that first");
     log.apply(delete).unwrap();
     assert!(Kind::ALL.iter().all(|kind| log.state.count(*kind) == 0));
 }

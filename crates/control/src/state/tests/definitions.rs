@@ -96,7 +96,7 @@ fn what_something_refers_to_stays() {
     log.say(put(Definitions::default(), both, vec![shop(&["g"])])).unwrap();
     let delete = Command::DeleteDefinition(Definition::KeyGroup(named("g")));
     let refusal = log.say(delete.clone()).unwrap_err().to_string();
-    assert_eq!(refusal, "the distribution shop uses the key group g: change that first");
+    assert_eq!(refusal, "the site shop uses the key group g: change that first");
     log.say(Command::PutDistribution(shop(&[]))).unwrap();
     log.say(delete).unwrap();
 }

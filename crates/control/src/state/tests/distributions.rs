@@ -88,7 +88,7 @@ fn a_distribution_that_is_created_again_never_serves_its_old_copies() {
     assert!(log.is_old("/a", fetched));
     let fetched = log.state.applied();
     log.say(put).unwrap();
-    assert!(!log.is_old("/a", fetched), "replacing a distribution keeps its copies");
+    assert!(!log.is_old("/a", fetched), "replacing a site keeps its copies");
 }
 
 #[test]

@@ -46,7 +46,7 @@ fn policy_must_be_valid_and_exist_while_it_is_named() {
     assert!(refusal(vec![user("shop")]).ends_with("does not exist: add it as [[cache_policy]]"));
     assert!(refusal(vec![pages(u32::MAX)]).starts_with("min_ttl_seconds: 4294967295 is more"));
     assert_eq!(refusal(vec![user("shop"), pages(5)]), "");
-    let used = "the distribution shop uses the cache policy pages: change that first";
+    let used = "the site shop uses the cache policy pages: change that first";
     assert_eq!(refusal(vec![Change::delete(pages(5).key())]), used);
 }
 

@@ -114,10 +114,10 @@ fn another_write_of_what_a_version_is_made_from_ends_the_rollout() {
 fn changes_without_two_versions_are_refused() {
     let mut log = log();
     for (change, expected) in [
-        (site("blog", "blog.example"), "a new distribution"),
+        (site("blog", "blog.example"), "a new site"),
         (site("shop", "other.example"), "`aliases` cannot have two values"),
         (Change::delete(shop(80).key()), "a deletion"),
-        (shop(80), "no distribution would change"),
+        (shop(80), "no site would change"),
     ] {
         let refusal = log.start(vec![change]).unwrap_err().to_string();
         assert!(refusal.contains(expected), "{refusal}");

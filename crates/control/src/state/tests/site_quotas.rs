@@ -25,7 +25,7 @@ fn resources_count_also_when_nothing_refers_to_them() {
     let mut log = two_sites(true);
     log.submit("a", sets("a", 0..60)).unwrap();
     log.submit("a", sets("a", 60..100)).unwrap();
-    let refusal = "address sets: the token's distributions would have 101, and their quota is 100";
+    let refusal = "address sets: the token's sites would have 101, and their quota is 100";
     log.refuses("a", sets("a", 100..101), refusal);
     log.submit("b", sets("b", 0..100)).unwrap();
     log.submit("a", write([Change::delete(set("a-0").key())])).unwrap();
@@ -53,7 +53,7 @@ fn tokens_that_a_site_creates_share_its_quota() {
     log.submit("c", sets("c", 0..100)).unwrap();
     log.refuses("d", sets("d", 0..1), "their quota is 100");
     let more = |count| write((0..count).map(|it| Change::put(token(&format!("t{it}"), &["d"]))));
-    log.refuses("d", more(98), "tokens: the token's distributions would have 101");
+    log.refuses("d", more(98), "tokens: the token's sites would have 101");
     log.submit("d", more(97)).unwrap();
 }
 

@@ -70,6 +70,16 @@ impl TryFrom<(Kind, String)> for Key {
     }
 }
 
+impl Key {
+    /// As it is displayed, but a site is a `distribution`: for stored text and values in JSON.
+    pub fn stable_text(&self) -> String {
+        match self.0 {
+            Kind::Distribution => format!("{} {}", self.0, self.1),
+            _ => self.to_string(),
+        }
+    }
+}
+
 impl fmt::Display for Key {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.0.noun(), self.1)

@@ -25,7 +25,7 @@ impl<'de> Visitor<'de> for ListOrUrl {
     }
 
     fn visit_str<E: Error>(self, url: &str) -> Result<Vec<Origin>, E> {
-        Origin::at(url).map(|origin| vec![origin]).map_err(E::custom)
+        Origin::from_input(url).map(|origin| vec![origin]).map_err(E::custom)
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Vec<Origin>, A::Error> {

@@ -29,7 +29,7 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 }
 
 /// Whether `name` is that of a managed policy, or probably meant as one. New managed policies must
-/// be among these, since stored distributions may use all other names.
+/// be among these, since stored sites may use all other names.
 pub(super) fn is_reserved<P: Managed>(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     let is_id = name.split('-').map(str::len).eq([8, 4, 4, 4, 12]);

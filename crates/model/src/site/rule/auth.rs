@@ -34,7 +34,7 @@ pub struct BasicAuth {
     /// them.
     #[cfg_attr(feature = "schema", schema(value_type = BTreeMap<String, String>))]
     pub users: BTreeMap<String, PasswordHash>,
-    /// The realm; by default the distribution's name.
+    /// The realm; by default the site's name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub realm: Option<FieldValue>,
     /// A header in which the origin gets the user's name.

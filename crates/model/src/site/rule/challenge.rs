@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::definition_name::DefinitionName;
 
-/// How many requests the whole mesh sends to a distribution's origins. Hits do not count.
+/// How many requests the whole mesh sends to a site's origins. Hits do not count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(deny_unknown_fields)]

@@ -63,7 +63,7 @@ pub struct Conditions {
     #[serde(deserialize_with = "values::read", skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "schema", schema(value_type = Option<values::OneOrMore>))]
     pub country: Vec<Country>,
-    /// Whether the viewer is one of the distribution's `crawlers`.
+    /// Whether the viewer is one of the site's `crawlers`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub verified_crawler: Option<bool>,
     /// Whether the request is an edge's own, for a fragment of an ESI page.

@@ -51,7 +51,7 @@ pub(super) fn all(site: &Distribution) -> Result<(), Misfit> {
             return unknown_origin(format!("{at}.origin"), site, id);
         }
         if one.client_certificate.is_some() && site.client_roots.is_none() {
-            let problem = "no CA is known: add client_ca_file to the distribution";
+            let problem = "no CA is known: add client_ca_file to the site";
             return misfit(format!("{at}.client_certificate"), problem);
         }
     }

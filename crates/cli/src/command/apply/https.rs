@@ -1,0 +1,60 @@
+//! What `https = true` asks of `shoal apply` beside the site's own settings.
+
+use anyhow::ensure;
+use manage::view::{AuthorityRequest, Identity};
+use model::Host;
+use sitefile::Site;
+use terminal::output;
+
+use super::report::Report;
+use super::{DEADLINE, mesh};
+use crate::client::Globals;
+use crate::command::certificate_orders::{self, DefaultAuthority};
+
+/// The domains that it orders certificates for.
+pub(super) fn domains(file: &Site) -> Vec<Host> {
+    let sites = file.distribution.iter().filter(|site| file.with_https.contains(&site.name));
+    sites.flat_map(|site| certificate_orders::orderable(&site.aliases)).collect()
+}
+
+/// The CA to set, if the mesh has none.
+pub(super) async fn authority(
+    default: &DefaultAuthority,
+    globals: &Globals,
+) -> anyhow::Result<Option<AuthorityRequest>> {
+    let caller: Identity = globals.admin.get("/v1/caller", DEADLINE).await?;
+    if caller.distributions.is_none() {
+        return default.request(&globals.admin).await;
+    }
+    ensure!(
+        mesh::capabilities(&globals.admin).await?.is_none_or(|it| it.has_certificate_authority),
+        "https = true: the mesh has no CA yet, and only a token for the whole mesh chooses one: ask \
+         an administrator to apply an [acme] table"
+    );
+    Ok(None)
+}
+
+/// Prints the report, and follows the orders. Returns whether all domains have a certificate.
+pub(super) async fn show_and_wait(
+    report: &Report,
+    domains: &[Host],
+    globals: &Globals,
+) -> anyhow::Result<bool> {
+    if !globals.json {
+        output::text(report);
+    }
+    let ordered = certificate_orders::wait(domains, &globals.admin, globals.json).await;
+    let mut json = serde_json::to_value(report)?;
+    match &ordered {
+        Err(error) if globals.json => {
+            json["error"] = format!("{error:#}").into();
+            json["code"] = "partly-applied".into();
+        }
+        Err(error) => output::error(&anyhow::anyhow!("the files are applied, but {error:#}")),
+        Ok(()) => {}
+    }
+    if globals.json {
+        output::json(json);
+    }
+    Ok(ordered.is_ok())
+}

@@ -1,0 +1,56 @@
+//! Warns of what the files need and the mesh lacks, and of lists that no site of the mesh uses.
+
+use bytes::Bytes;
+use http::{Method, StatusCode};
+use manage::view::{Capabilities, Distributions};
+use model::Distribution;
+use model::resource::Document;
+
+use super::DEADLINE;
+use crate::client::{Admin, Globals, LARGE_TIMEOUT};
+
+/// The warnings. `sets_authority` says that the same command gives the mesh a CA.
+pub(super) async fn warnings(
+    sites: &[Distribution],
+    definitions: &[Document],
+    sets_authority: bool,
+    globals: &Globals,
+) -> anyhow::Result<Vec<String>> {
+    let mut found = unused_lists(sites, definitions, &globals.admin).await?;
+    if sites.iter().any(Capabilities::matter_to)
+        && let Some(mut capabilities) = capabilities(&globals.admin).await?
+    {
+        capabilities.has_certificate_authority |= sets_authority;
+        found.extend(sites.iter().flat_map(|site| capabilities.warnings(site)));
+    }
+    Ok(found)
+}
+
+/// What the mesh offers; `None` if the node is of an earlier release.
+pub(super) async fn capabilities(admin: &Admin) -> anyhow::Result<Option<Capabilities>> {
+    let answer = admin.call(Method::GET, "/v1/capabilities", Bytes::new(), DEADLINE).await?;
+    match answer.status {
+        StatusCode::OK => Ok(Some(admin.read(&answer)?)),
+        StatusCode::NOT_FOUND => Ok(None),
+        _ => Err(admin.refused(&answer).into()),
+    }
+}
+
+/// The mesh's sites are only read if those in the files leave a list unused.
+async fn unused_lists(
+    sites: &[Distribution],
+    definitions: &[Document],
+    admin: &Admin,
+) -> anyhow::Result<Vec<String>> {
+    if lint::unused_lists(definitions, &[]).is_empty() {
+        return Ok(Vec::new());
+    }
+    let mut users: Vec<Document> = sites.iter().cloned().map(Document::from).collect();
+    if !lint::unused_lists(definitions, &users).is_empty() {
+        let Distributions { distributions: mut others, .. } =
+            admin.get_documents("/v1/distributions", LARGE_TIMEOUT).await?;
+        others.retain(|other| sites.iter().all(|site| site.name != other.name));
+        users.extend(others.into_iter().map(Document::Distribution));
+    }
+    Ok(lint::unused_lists(definitions, &users))
+}

@@ -1,0 +1,170 @@
+//! The short forms of a site's file: `[[site]]`, `domains`, `https` and `cache`. They are replaced
+//! by the keys that the mesh stores.
+
+use std::borrow::Cow;
+use std::cmp::Reverse;
+use std::ops::Range;
+
+use model::behavior::PathPattern;
+use model::duration;
+use toml::Spanned;
+use toml::de::{DeArray, DeTable, DeValue};
+
+use crate::contents::{Unusable, tables};
+
+/// Expands them in `root`, the table of a site's file. Returns the indexes of the sites that have
+/// `https = true`.
+pub(crate) fn expand(root: &mut DeTable<'_>) -> Result<Vec<usize>, Unusable> {
+    if let Some(sites) = root.remove("site") {
+        append(root, "distribution", sites);
+    }
+    let mut with_https = Vec::new();
+    for (at, site) in tables(root, "distribution") {
+        let within = |bad: Unusable| bad.within(&format!("distribution[{at}]"));
+        domains(site).and_then(|()| cache(site)).map_err(within)?;
+        if https(site).map_err(within)? {
+            with_https.push(at);
+        }
+    }
+    Ok(with_https)
+}
+
+fn domains(site: &mut DeTable<'_>) -> Result<(), Unusable> {
+    let Some((name, domains)) = site.remove_entry("domains") else { return Ok(()) };
+    match site.insert(Spanned::new(name.span(), "aliases".into()), domains) {
+        Some(_) => Err(unusable("domains", "write either domains or aliases, which mean the same")),
+        None => Ok(()),
+    }
+}
+
+/// The site's own values for the keys that it stands for stay.
+fn https(site: &mut DeTable<'_>) -> Result<bool, Unusable> {
+    let Some(given) = site.remove("https") else { return Ok(false) };
+    let span = given.span();
+    match given.get_ref().as_bool() {
+        None => return Err(unusable("https", "expected true or false, such as https = true")),
+        Some(false) => return Ok(false),
+        Some(true) if !site.contains_key("aliases") => {
+            let problem = "a certificate needs a domain: add domains = [\"shop.example\"]";
+            return Err(unusable("https", problem));
+        }
+        Some(true) => {}
+    }
+    let set = |table: &mut DeTable<'_>, name, value: &'static str| {
+        let value = Spanned::new(span.clone(), DeValue::String(value.into()));
+        table.entry(key(name, &span)).or_insert(value);
+    };
+    for (table, name, value) in [
+        ("viewer_certificate", "certificate", "auto"),
+        ("default_cache_behavior", "viewer_protocol_policy", "redirect-to-https"),
+    ] {
+        let empty = Spanned::new(span.clone(), DeValue::Table(DeTable::new()));
+        if let DeValue::Table(table) = site.entry(key(table, &span)).or_insert(empty).get_mut() {
+            set(table, name, value);
+        }
+    }
+    for (_, behavior) in tables(site, "cache_behaviors") {
+        set(behavior, "viewer_protocol_policy", "redirect-to-https");
+    }
+    Ok(true)
+}
+
+/// The keys of a table have no order, so the longest pattern wins, as in nginx.
+fn cache(site: &mut DeTable<'_>) -> Result<(), Unusable> {
+    let Some(given) = site.remove("cache") else { return Ok(()) };
+    let span = given.span();
+    let mut entries: Vec<_> = match given.get_ref() {
+        DeValue::Table(table) => table.clone().into_iter().collect(),
+        _ => vec![(key("*", &span), given)],
+    };
+    entries.sort_by_key(|(pattern, _)| Reverse(pattern.get_ref().replace('*', "").len()));
+    let mut rules = DeArray::new();
+    for (pattern, ttl) in entries {
+        let checked = PathPattern::parse(pattern.get_ref()).and_then(|_| match ttl.get_ref() {
+            DeValue::Integer(_) => Ok(()),
+            other => duration::seconds(other.as_str().unwrap_or(other.type_str())).map(drop),
+        });
+        let example = "cache = { \"/static/*\" = \"1d\" }";
+        checked.map_err(|invalid| unusable("cache", &format!("{invalid}, as in {example}")))?;
+        let pattern = Spanned::new(pattern.span(), DeValue::String(pattern.into_inner()));
+        let rule =
+            [(key("path_pattern", &span), pattern), (key("default_ttl_seconds", &span), ttl)];
+        rules.push(Spanned::new(span.clone(), DeValue::Table(rule.into_iter().collect())));
+    }
+    append(site, "origin_responses", Spanned::new(span, DeValue::Array(rules)));
+    Ok(())
+}
+
+/// Adds the items of `more` to the list `name`. What is no list stays, and is refused later.
+fn append<'i>(table: &mut DeTable<'i>, name: &'static str, more: Spanned<DeValue<'i>>) {
+    let empty = Spanned::new(more.span(), DeValue::Array(DeArray::new()));
+    let list = table.entry(key(name, &more.span())).or_insert(empty).get_mut();
+    match (list, more.into_inner()) {
+        (DeValue::Array(list), DeValue::Array(more)) => {
+            more.into_iter().for_each(|it| list.push(it))
+        }
+        (list @ DeValue::Array(_), other) => *list = other,
+        _ => {}
+    }
+}
+
+fn key(name: &'static str, span: &Range<usize>) -> Spanned<Cow<'static, str>> {
+    Spanned::new(span.clone(), Cow::Borrowed(name))
+}
+
+fn unusable(key: &str, problem: &str) -> Unusable {
+    Unusable { key: key.to_owned(), problem: problem.to_owned() }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::Site;
+
+    fn same(short: &str, long: &str) {
+        let [short, long] =
+            [short, long].map(|it| Site::parse(it).unwrap_or_else(|e| panic!("{e}")));
+        assert_eq!(short.distribution, long.distribution);
+    }
+
+    #[test]
+    fn short_forms_are_stored_as_the_long_ones() {
+        same(
+            "[[site]]\nname = 'a'\ndomains = 'a.example'\norigin = 'localhost:3000'\nhttps = true\n\
+             cache = { '/*' = 60, '/static/*' = '1d' }\ncache_behaviors.path_pattern = '/b'",
+            "[[distribution]]\nname = 'a'\naliases = ['a.example']\n\
+             origin = 'http://localhost:3000'\nviewer_certificate.certificate = 'auto'\n\
+             default_cache_behavior.viewer_protocol_policy = 'redirect-to-https'\n\
+             cache_behaviors = [{ path_pattern = '/b', viewer_protocol_policy = 'redirect-to-https' }]\n\
+             origin_responses = [{ path_pattern = '/static/*', default_ttl_seconds = 86400 },\
+             { path_pattern = '/*', default_ttl_seconds = 60 }]",
+        );
+    }
+
+    #[test]
+    fn durations_sizes_and_single_values_are_read_at_any_depth() {
+        same(
+            "[site]\nname = 'a'\norigin = 3000\nignore_cookies = 'x'\n\
+             default_cache_behavior.cache_policy = { default_ttl_seconds = '10m', \
+             collapse_timeout_ms = '2s', cookies.whitelist = 'id' }\n\
+             rules = [{ bandwidth_limit.bytes_per_second = '1M' }, { rate_limit = { requests = 1, per = 5 } },\
+             { request_headers.set = { ttl_seconds = '1m' } }]",
+            "[[distribution]]\nname = 'a'\norigin = 'http://127.0.0.1:3000'\nignore_cookies = ['x']\n\
+             default_cache_behavior.cache_policy = { default_ttl_seconds = 600, \
+             collapse_timeout_ms = 2000, cookies.whitelist = ['id'] }\n\
+             rules = [{ bandwidth_limit.bytes_per_second = 1048576 }, { rate_limit = { requests = 1, per = '5' } },\
+             { request_headers.set = { ttl_seconds = '1m' } }]",
+        );
+    }
+
+    #[test]
+    fn https_reaches_the_behaviors_of_a_preset() {
+        let text = "[[site]]\nname = 'a'\ndomains = 'a.example'\norigin = 'a'\nhttps = true\n\
+            preset = 'wordpress'";
+        let site = Site::parse(text).unwrap();
+        assert_eq!(site.with_https, [site.distribution[0].name.clone()]);
+        for (at, behavior) in site.distribution[0].behaviors() {
+            let redirects = model::behavior::ViewerProtocolPolicy::RedirectToHttps;
+            assert_eq!(behavior.viewer_protocol_policy, redirects, "{at}");
+        }
+    }
+}

@@ -1,0 +1,151 @@
+"""A first hour in the console, by forms alone, from a node without sites."""
+
+import base64
+import http.client
+import socket
+import ssl
+from pathlib import Path
+
+import kit
+import rules_kit
+from console_kit import Browser, Keys
+from scripted_origin import Reply
+
+
+def script(received):
+    rules_kit.log(received)
+    if received.target == "/cart":
+        return Reply(200, {"Cache-Control": "max-age=60", "Set-Cookie": "cart=1"}, b"cart")
+    return Reply(200, {}, b"hello")
+
+
+def serve(port):
+    rules_kit.serve(port, script)
+
+
+class Viewer:
+    """Trusts only the CA, and checks the certificate's name."""
+
+    def __init__(self, https, root):
+        self.port, self.context = int(https.split(":")[1]), ssl.create_default_context(cafile=root)
+
+    def get(self, target, headers=None, source="127.0.0.1"):
+        plain = socket.create_connection(("127.0.0.1", self.port), source_address=(source, 0))
+        connection = http.client.HTTPConnection("shop.example")
+        connection.sock = self.context.wrap_socket(plain, server_hostname="shop.example")
+        connection.request("GET", target, headers=headers or {})
+        return connection.getresponse()
+
+    def gets(self, status, *arguments, **options):
+        kit.until(status, lambda: self.get(*arguments, **options).status == status)
+
+
+def review(browser, button, name, *texts):
+    browser.check(f"form-{name}")
+    browser.press(button)
+    browser.sees(*texts, within="dialog")
+    browser.check(f"review-{name}")
+    browser.confirm("Apply")
+
+
+def add_site(browser, origin, directory, roots):
+    browser.go("/sites")
+    browser.press("New site")
+    browser.type("Domains", "shop.example")
+    browser.type("Origin", "127.0.0.1:1")
+    browser.press("Order from another CA than Let's Encrypt")
+    browser.type("ACME directory", directory)
+    browser.type("Root certificate of that directory", Path(roots).read_text())
+    browser.press("Check and review…")
+    browser.sees("gets no answer from 127.0.0.1:1", "shop.example has no address", within="dialog")
+    browser.confirm("Cancel")
+    browser.type("Origin", origin)
+    review(browser, "Check and review…", "site", "answers with 200", "accepts the terms", "https")
+    browser.sees("shop.example valid")
+
+
+def add_rule(browser, kind, values, *texts):
+    browser.act("New rule", lambda it: it.send_keys(Keys.HOME, kind, Keys.TAB))
+    for label, text in values.items():
+        browser.type(label, text)
+    review(browser, "Add rule…", kind.lower().replace(" ", "-"), *texts)
+
+
+def add_rules(browser, viewer):
+    add_rule(browser, "Redirect", {"From path": "/a/*", "To path or URL": "/b/$1"}, "/b/$1")
+    viewer.gets(301, "/a/1")
+    assert viewer.get("/a/1").getheader("Location").endswith("/b/1")
+
+    values = {"Paths": "/admin/*", "User": "ann", "User's password": "correct horse"}
+    add_rule(browser, "Password", values, "basic_auth")
+    viewer.gets(401, "/admin/")
+
+    add_rule(browser, "Block", {"Addresses": "127.0.0.9"}, "127.0.0.9")
+    viewer.gets(403, "/", source="127.0.0.9")
+    viewer.gets(200, "/")
+    # The password has outlasted a change that moved its rule.
+    credentials = base64.b64encode(b"ann:correct horse").decode()
+    viewer.gets(200, "/admin/", {"Authorization": f"Basic {credentials}"})
+
+    add_rule(browser, "Rate limit", {"Paths": "/login", "Requests": "2", "Per": "1h"}, "/login")
+    viewer.gets(429, "/login")
+    add_rule(browser, "Header", {"Header name": "X-Shop", "Value": "<b>"}, "<b>")
+    kit.until("the header", lambda: viewer.get("/").getheader("X-Shop") == "<b>")
+    add_rule(browser, "Never cache", {"Paths": "/account/*"}, "bypass_cache")
+
+    review(browser, "Remove…", "removal", "127.0.0.9")
+    viewer.gets(200, "/", source="127.0.0.9")
+
+
+def set_ttl(browser, viewer):
+    browser.type("Path pattern", "/static/*")
+    browser.type("TTL", "soon")
+    browser.press("Set TTL…")
+    browser.sees('"soon" is not valid')
+    browser.type("TTL", "1d")
+    review(browser, "Set TTL…", "ttl", "/static/*", "86400")
+    kit.until("a hit", lambda: "; hit" in viewer.get("/static/a").getheader("Cache-Status"))
+
+
+def learn_why_not_cached(browser):
+    browser.go("/inspect")
+    browser.type("URL", "https://shop.example/cart")
+    browser.press("Explain and trace")
+    browser.sees("Not cached", "Set-Cookie")
+
+
+def complete_keys(browser):
+    browser.go("/new-site/toml", "Creates the site")
+    browser.type("TOML", "[[site]]\nrules = [{ when = { path = '/a' }, redirect = { ke")
+    browser.sees("keep_query", within=".completions")
+    browser.check("completion")
+    browser.keys(Keys.TAB)
+    assert browser.value("TOML").endswith("{ keep_query")
+    browser.press("Discard…")
+    browser.confirm("Discard")
+
+
+def delete_site(browser):
+    browser.go("/sites/shop/settings")
+    browser.press("Use a certificate of your own")
+    browser.press("Delete site…")
+    browser.sees("shop.example", within="dialog")
+    browser.check("review-deletion")
+    browser.confirm("Delete")
+    browser.sees("No sites yet")
+
+
+def visit(axe_tools, screenshots, admin, https, origin, directory, roots, root):
+    browser, viewer = Browser(axe_tools, screenshots), Viewer(https, root)
+    browser.open(admin)
+    browser.sees("No sites yet")
+    add_site(browser, origin, directory, roots)
+    add_rules(browser, viewer)
+    set_ttl(browser, viewer)
+    learn_why_not_cached(browser)
+    complete_keys(browser)
+    delete_site(browser)
+    browser.driver.quit()
+
+
+kit.main(serve, visit)
