@@ -12,7 +12,7 @@ pub(crate) mod operator;
 mod readers;
 mod join_secret;
 mod judge;
-mod serve_process;
+pub(crate) mod serve_process;
 mod markdown;
 
 mod collapsing;

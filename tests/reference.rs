@@ -27,6 +27,11 @@ fn read(file: &str) -> Result<String> {
     fs::read_to_string(path(file)).with_context(|| file.to_owned())
 }
 
+/// From the file, so that an update needs no build after that of the document.
+fn openapi() -> Result<serde_json::Value> {
+    Ok(serde_json::from_str(&read("crates/admin/openapi.json")?)?)
+}
+
 /// Compares the generated part of `docs/reference/NAME`.
 fn compare_page(name: &str, generated: &str) -> Result<()> {
     let file = format!("docs/reference/{name}");

@@ -122,7 +122,9 @@ def visit(program, origin, *_):
     ann = Client("ann")
     opened = ann.connect(port)
     assert get(opened).is_hit
-    assert mesh.get("/staff/a", {"Host": "shop.example", "X-Forwarded-Proto": "https"}).status == 403
+    assert (
+        mesh.get("/staff/a", {"Host": "shop.example", "X-Forwarded-Proto": "https"}).status == 403
+    )
     assert get(ann.connect(port, "open.example")).status == 421
 
     session = opened.sock.session

@@ -77,9 +77,15 @@ def caller_reference_invalidates_once(mesh):
 
 
 @check
+def star_inside_a_path_is_a_literal(mesh):
+    targets = ["/index.html", "/other.html", "/*.html"]
+    equal(removed_by(mesh.site(), targets, "/index.html", "/*.html"), ["/index.html", "/*.html"])
+
+
+@check
 def batch_has_valid_paths_and_at_most_3000(mesh):
     api, site = mesh.api, mesh.site()
-    for path in ("/a*/b", "a", "/" + "a" * 4000):
+    for path in ("a", "/" + "a" * 4000):
         refused(400, "InvalidArgument", api.invalidate, site.id, "/valid", path)
     refused(404, "NoSuchDistribution", api.invalidate, "E0000000000000", "/a")
     paths = [f"/many/{number}" for number in range(3001)]

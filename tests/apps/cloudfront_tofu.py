@@ -12,18 +12,25 @@ TOOLS = TARGET / "tofu-tools"
 TIMEOUT = 300
 
 
-def prepare(api, admin, origin):
-    """Returns a function that runs `tofu`, with providers from the installation only."""
-    Path("stack").mkdir()
-    shutil.copy(Path(__file__).with_name("cloudfront.tf"), "stack")
+def environment_for_tofu(admin):
+    """Providers come from the installation only."""
     mirror = f'filesystem_mirror {{\n path = "{TOOLS / "plugins"}"\n }}'
     Path("tofurc").write_text(f"provider_installation {{\n {mirror}\n}}\n")
-    environment = api.environment(admin) | {
+    return {
         "CHECKPOINT_DISABLE": "1",
         "TF_CLI_CONFIG_FILE": str(Path("tofurc").resolve()),
         "TF_INPUT": "0",
         "TF_CLI_ARGS": "-no-color",
         "TF_VAR_endpoint": f"http://{admin}",
+    }
+
+
+def prepare(api, admin, origin):
+    """Returns a function that runs `tofu`."""
+    Path("stack").mkdir()
+    shutil.copy(Path(__file__).with_name("cloudfront.tf"), "stack")
+    environment = api.environment(admin) | environment_for_tofu(admin)
+    environment |= {
         "TF_VAR_origin_port": origin.split(":")[1],
         "TF_VAR_public_key": configs.public_key()["EncodedKey"],
     }

@@ -7,6 +7,7 @@ import cloudfront_configs as configs
 import kit
 from cloudfront_configs import DISTRIBUTION, items
 from cloudfront_kit import Api, check, equal, matches, outcome, refused
+from rules_kit import request
 
 DENIED = (403, "AccessDenied")
 
@@ -113,8 +114,31 @@ def edge_takes_changes_when_tokens_are_required_and_the_audit_names_the_token(me
         mesh.run("token", "require", "--off")
     equal(site.read()[0]["DefaultRootObject"], "home.html")
     audit = mesh.run("audit", "--actor", "pipeline").stdout
-    actions = re.findall(rf" pipeline .* (\w+) +distribution {site.name}\b", audit)
+    actions = re.findall(rf" pipeline .* (\w+) +site {site.name}\b", audit)
     equal(actions, ["put", "purge"], audit)
+
+
+@check
+def existing_key_signs_with_its_tokens_rights_and_is_no_bearer_token(mesh):
+    key_id, secret = "AKIAEXISTING00000000", "an/existing+secret/of/forty/characters00"
+    Path("credentials").write_text(
+        f"[deploy]\naws_access_key_id = {key_id}\naws_secret_access_key = {secret}\n"
+    )
+    source = ["--aws-key-file", "credentials", "--aws-profile", "deploy"]
+    created = mesh.json("token", "create", "existing", "--can", "read", *source)
+    equal((created["access_key_id"], created["secret"]), (key_id, ""))
+    reader = Api(mesh.admins, key_id, secret)
+    equal(everywhere(reader), None)
+    refused(*DENIED, reader.create, DISTRIBUTION, mesh.config())
+    equal(everywhere(Api(mesh.admins, key_id, secret[::-1])), (403, "SignatureDoesNotMatch"))
+    caller = request(mesh.admins[0], "/v1/caller", {"Authorization": f"Bearer {secret}"})
+    assert "existing" not in caller.text, caller.text
+    assert "has this key" in mesh.shoal(
+        "token", "create", "second", "--can", "read", *source, succeeds=False
+    )
+    holders = [file for file in Path().glob("*/**/*") if file.is_file()]
+    equal({file.name for file in holders if secret.encode() in file.read_bytes()}, {"access-keys"})
+    mesh.run("token", "revoke", "existing")
 
 
 @check

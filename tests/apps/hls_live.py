@@ -39,7 +39,9 @@ def visit(url, _origin, *_other_edges):
     source = ["-re", "-f", "lavfi", "-i", "testsrc2=size=160x90:rate=10"]
     encoding = ["-c:v", "libx264", "-preset", "ultrafast", "-g", "10", "-f", "flv"]
     target = f"rtmp://127.0.0.1:{Path('rtmp.port').read_text()}/live/show"
-    with subprocess.Popen(["ffmpeg", "-nostdin", "-v", "error", *source, *encoding, target]) as camera:
+    with subprocess.Popen(
+        ["ffmpeg", "-nostdin", "-v", "error", *source, *encoding, target]
+    ) as camera:
         try:
             follow(f"{url}/hls")
             play = ["ffmpeg", "-nostdin", "-v", "error", "-xerror", "-i", f"{url}/hls/show.m3u8"]
@@ -54,7 +56,9 @@ def follow(url):
 
     def has_enough():
         playlist = requests.get(f"{url}/show.m3u8")
-        names = [line for line in playlist.text.splitlines() if playlist.ok and line.endswith(".ts")]
+        names = [
+            line for line in playlist.text.splitlines() if playlist.ok and line.endswith(".ts")
+        ]
         for name in [name for name in names if name not in seen]:
             got = kit.expect(requests.get(f"{url}/{name}")).content
             whole = Path("hls", name).read_bytes()

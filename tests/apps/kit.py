@@ -56,7 +56,9 @@ def php(port, root):
     # Debian's parameters give PHP a `Host` without its port.
     parameters = Path("/etc/nginx/fastcgi_params").read_text()
     Path("fastcgi_params").write_text(re.sub(r"fastcgi_param +HTTP_HOST .*", "", parameters))
-    nginx(port, f"""
+    nginx(
+        port,
+        f"""
         root {root};
         index index.php;
         location / {{ try_files $uri $uri/ /index.php?$args; }}
@@ -65,7 +67,8 @@ def php(port, root):
             fastcgi_param SCRIPT_FILENAME $document_root$fastcgi_script_name;
             fastcgi_pass unix:{here}/php.sock;
         }}
-    """)
+    """,
+    )
 
 
 def free_port():

@@ -21,6 +21,12 @@ fn viewers_authenticate_with_htpasswd_pyjwt_and_oauth2_proxy() {
 }
 
 #[test]
+fn openid_provider_signs_in_through_oauth2_proxy_and_its_tokens_pass_by_discovery() {
+    let proxy = script::root().join("target/auth-tools/bin/oauth2-proxy");
+    works("openid", &[&proxy.display().to_string()], stage::turn());
+}
+
+#[test]
 fn six_real_configurations_answer_as_in_nginx() {
     works("configurations", &["nginx"], stage::turn());
 }

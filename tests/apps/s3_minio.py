@@ -30,8 +30,14 @@ def serve(port):
 def visit(url, origin):
     kit.until("MinIO is ready", lambda: requests.get(f"{origin}/minio/health/cluster").ok)
     config = Config(signature_version="s3v4", retries={"total_max_attempts": 1})
-    s3 = boto3.client("s3", "us-east-1", endpoint_url=url, config=config,
-                      aws_access_key_id=USER, aws_secret_access_key=PASSWORD)
+    s3 = boto3.client(
+        "s3",
+        "us-east-1",
+        endpoint_url=url,
+        config=config,
+        aws_access_key_id=USER,
+        aws_secret_access_key=PASSWORD,
+    )
     s3.create_bucket(Bucket="files")
     s3.put_bucket_policy(Bucket="files", Policy=PUBLIC)
     first_requests(s3)
@@ -58,8 +64,13 @@ def first_requests(s3):
 
     head = requests.head(s3.generate_presigned_url("head_object", new("signed-head")[0]))
     assert kit.expect(head).headers["Content-Length"] == str(len(content))
-    signed = s3.generate_presigned_url("get_object", new("signed-range")[0] | {"Range": "bytes=5-9"})
-    assert kit.expect(requests.get(signed, headers={"Range": "bytes=5-9"}), 206).content == content[5:10]
+    signed = s3.generate_presigned_url(
+        "get_object", new("signed-range")[0] | {"Range": "bytes=5-9"}
+    )
+    assert (
+        kit.expect(requests.get(signed, headers={"Range": "bytes=5-9"}), 206).content
+        == content[5:10]
+    )
 
 
 def multipart(s3, url):

@@ -47,14 +47,32 @@ def visit(url, _origin, *others):
     becomes("They swim in pairs")
     write(editor, url, route, content="They swim in shoals")
     becomes("They swim in shoals")
-    submit(editor, f"{url}/wp-admin/options-general.php", f"{url}/wp-admin/options.php", {
-        "option_page": "general", "action": "update", "blogname": "Ocean news",
-        "siteurl": url, "home": url, "new_admin_email": "alice@example.org",
-    })
+    submit(
+        editor,
+        f"{url}/wp-admin/options-general.php",
+        f"{url}/wp-admin/options.php",
+        {
+            "option_page": "general",
+            "action": "update",
+            "blogname": "Ocean news",
+            "siteurl": url,
+            "home": url,
+            "new_admin_email": "alice@example.org",
+        },
+    )
     becomes("Ocean news")
-    submit(editor, f"{url}/wp-admin/post.php?post={post['id']}&action=edit",
-           f"{url}/wp-admin/post.php", {"action": "editpost", "post_ID": post["id"],
-           "post_type": "post", "post_title": "Sprat", "post_status": "publish"})
+    submit(
+        editor,
+        f"{url}/wp-admin/post.php?post={post['id']}&action=edit",
+        f"{url}/wp-admin/post.php",
+        {
+            "action": "editpost",
+            "post_ID": post["id"],
+            "post_type": "post",
+            "post_title": "Sprat",
+            "post_status": "publish",
+        },
+    )
     becomes("Sprat")
     edges.assert_hit(STYLE, "dashicons")
 

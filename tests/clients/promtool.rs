@@ -1,6 +1,7 @@
 //! promtool: every alert fires when it should, and stays silent when it should not.
 
 use super::*;
+use crate::cluster::serve_process::ServeProcess;
 
 const DIRECTORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../cluster/prometheus");
 
@@ -12,6 +13,25 @@ fn promtool_finds_that_every_alert_fires_when_it_should() {
         let said = [output.stdout, output.stderr].concat();
         ensure!(output.status.success(), "{}", String::from_utf8_lossy(&said));
         Ok(())
+    });
+}
+
+#[test]
+fn promtool_accepts_the_metrics_that_curl_gets() {
+    with_all(&["promtool", "curl"], async || {
+        let _turn = crate::cluster::stage::turn().await?;
+        let home = tempfile::tempdir()?;
+        let origin = local::Origin::start().await?;
+        let mut node = ServeProcess::new(&home.path().join("node"))?;
+        node.start(&format!("--origin {} {}", origin.address, node.ports())).await?;
+        let line = format!(
+            "curl -fs {}/page > /dev/null && curl -fs {}/metrics > page && grep -q _total page && \
+             promtool check metrics < page",
+            node.http, node.admin
+        );
+        let output = run("sh", &["-c", &line], home.path()).await?;
+        ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        node.stop().await
     });
 }
 

@@ -7,11 +7,11 @@ use serde_json::Value;
 
 use super::markdown::{anchor, code, paragraphs, sentence, table};
 use super::schema::{self, Links, entries, items, text};
-use super::{compare_page, files};
+use super::{compare_page, files, openapi};
 
 #[test]
 fn api_is_current() -> Result<()> {
-    let document: Value = serde_json::from_str(admin::openapi())?;
+    let document = openapi()?;
     let components = &document["components"]["schemas"];
     let mut links = files::site_links()?;
     let mut objects = schema::objects(components);

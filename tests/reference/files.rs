@@ -63,7 +63,7 @@ pub(super) fn site_links() -> Result<Links> {
 }
 
 fn site_schema() -> Result<Value> {
-    let api: Value = serde_json::from_str(admin::openapi())?;
+    let api = super::openapi()?;
     let mut objects = Value::from(schema::objects(&api["components"]["schemas"]));
     add_file_keys(&mut objects)?;
     let mut properties = json!({ "acme": { "$ref": "#/$defs/Acme" } });
@@ -95,7 +95,7 @@ fn add_file_keys(objects: &mut Value) -> Result<()> {
         ("BasicAuth", "htpasswd_file", "File that `htpasswd` has written, instead of `users`."),
         ("Distribution", "client_ca_file", "File with CA certificates, instead of `client_roots`."),
         ("Distribution", "origin", "URL or address of the only origin: short for `origins`."),
-        ("Jwt", "key_file", "File with the public key in PEM, instead of `key`."),
+        ("Jwt", "key_file", "Public key or certificate in PEM, or a JWKS: for `key` or `jwks`."),
         ("Jwt", "secret_env", "Environment variable with the secret, instead of `secret`."),
         ("Jwt", "secret_file", "File with the secret, instead of `secret`."),
         ("NamedKey", "pem_file", "File with the key, instead of `pem`."),

@@ -26,7 +26,7 @@ const COMMON: [(&str, &str, &str); 21] = [
     ("Wait in an origin's queue", "origins::ORIGIN_QUEUE", "503"),
     ("Paths and tags of a purge", "SCOPES_MAX", "refused"),
     ("Purge records of a site", "EPOCHS_MAX", "all its copies are purged"),
-    ("Distributions", "DISTRIBUTIONS_MAX", "refused"),
+    ("Sites", "DISTRIBUTIONS_MAX", "refused"),
     ("Aliases of a site", "ALIASES_MAX", "refused"),
     ("Cache behaviors of a site", "BEHAVIORS_MAX", "refused"),
     ("Origins of a site", "origins::ORIGINS_MAX", "refused"),

@@ -44,9 +44,12 @@ pub(crate) fn is_open(path: &str) -> bool {
 impl Access {
     /// Whether a request for CloudFront's API is admitted by its signature alone. Without a token
     /// file, a key that is not Shoal's is like none: AWS clients always sign.
-    fn goes_by_signature(&self, path: &str, headers: &HeaderMap) -> bool {
+    fn goes_by_signature(&self, manager: &Manager, path: &str, headers: &HeaderMap) -> bool {
         let shown = only(headers, &AUTHORIZATION).and_then(|it| it.strip_prefix("AWS4-"));
-        let is_ours = |it: &str| it.contains(&format!("Credential={ACCESS_KEY_PREFIX}"));
+        let is_ours = |shown: &str| {
+            let id = shown.split_once("Credential=").and_then(|(_, rest)| rest.split('/').next());
+            id.is_some_and(|id| id.starts_with(ACCESS_KEY_PREFIX) || manager.has_access_key(id))
+        };
         path.starts_with(cloudfront::PREFIX)
             && shown.is_some_and(|it| matches!(self, Access::Bearer(_)) || is_ours(it))
     }
@@ -88,7 +91,7 @@ pub(crate) async fn guard(
     let (method, path) = (request.method().clone(), request.uri().path().to_owned());
     let connection = request.extensions().get::<ConnectInfo<entrance::Caller>>();
     let address = connection.map(|ConnectInfo(connection)| connection.address());
-    let is_signed = access.borrow().goes_by_signature(&path, request.headers());
+    let is_signed = access.borrow().goes_by_signature(&manager, &path, request.headers());
     let mut actor = None;
     let mut authorize = || {
         let caller = access.borrow().admit(&method, request.headers())?;

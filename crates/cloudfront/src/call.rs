@@ -137,7 +137,13 @@ impl Page {
     }
 
     pub(crate) fn content(&self, name: &str, items: Vec<Value>, next: Option<String>) -> Value {
-        let older = ["Distribution", "Invalidation", "OriginAccessControl", "RealtimeLog"];
+        let older = [
+            "CloudFrontOrigin",
+            "Distribution",
+            "Invalidation",
+            "OriginAccessControl",
+            "RealtimeLog",
+        ];
         let is_older = older.iter().any(|start| name.starts_with(start));
         json!({
             "Marker": is_older.then_some(&self.marker),

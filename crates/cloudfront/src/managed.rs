@@ -13,9 +13,82 @@ const VIEWER_HEADERS: &str = "Forwarded-Proto Is-Android-Viewer Is-Desktop-Viewe
     Viewer-Http-Version Viewer-Latitude Viewer-Longitude Viewer-Metro-Code Viewer-Postal-Code \
     Viewer-Time-Zone Viewer-TLS";
 
+/// The policy to whose headers CloudFront adds its own, although its configuration lists none.
+pub(crate) const ALL_EXCEPT_HOST: &str = "b689b0a8-53d0-40ab-baf2-68738e2966ac";
+
+const YEAR: u64 = 31_536_000;
+
 pub(crate) fn cache_policies() -> Vec<(&'static str, CachePolicyConfig)> {
-    let policy = |name: &str, [min_ttl, default, max]: [u64; 3], compresses| CachePolicyConfig {
-        name: format!("Managed-{name}"),
+    let long = [1, 86_400, YEAR];
+    let mut package =
+        keyed("Managed-Elemental-MediaPackage", [0, 86_400, YEAR], "origin", [Mode::None; 2]);
+    package.key.enable_accept_encoding_brotli = false;
+    package.key.query_strings_config = QueryStringsConfig {
+        query_string_behavior: Mode::Whitelist,
+        query_strings: Some(List::of(["aws.manifestfilter", "start", "end", "m"])),
+    };
+    let by_origin =
+        |name, headers, cookies, queries| keyed(name, [0, 0, YEAR], headers, [cookies, queries]);
+    let overrides = "host origin x-http-method x-http-method-override x-method-override";
+    let amplify = "Accept Authorization CloudFront-Viewer-Country Host";
+    vec![
+        ("658327ea-f89d-4fab-a63d-7e88639e58f6", plain("Managed-CachingOptimized", long, true)),
+        ("4135ea2d-6df8-44a3-9df3-4b5a84be39ad", plain("Managed-CachingDisabled", [0; 3], false)),
+        (
+            "b2884449-e4de-46a7-ac36-70bc7f1ddd6d",
+            plain("Managed-CachingOptimizedForUncompressedObjects", long, false),
+        ),
+        ("08627262-05a9-4f76-9ded-b50ca2e3a84f", package),
+        (
+            "83da9c7e-98b4-4e11-a168-04f0df8e2c65",
+            by_origin("UseOriginCacheControlHeaders", overrides, Mode::All, Mode::None),
+        ),
+        (
+            "4cc15a8a-d715-48a4-82b8-cc0b614638fe",
+            by_origin("UseOriginCacheControlHeaders-QueryStrings", overrides, Mode::All, Mode::All),
+        ),
+        (
+            "2e54312d-136d-493c-8eb9-b001f22f67d2",
+            keyed(
+                "Managed-Amplify",
+                [2, 2, 600],
+                "Authorization CloudFront-Viewer-Country Host",
+                [Mode::All; 2],
+            ),
+        ),
+        (
+            "4d1d2f1d-3a71-49ad-9e08-7ea5d843a556",
+            by_origin("Managed-Amplify-Default", amplify, Mode::All, Mode::All),
+        ),
+        (
+            "a6bad946-36c3-4c33-aa98-362c74a7fb13",
+            by_origin("Managed-Amplify-DefaultNoCookies", amplify, Mode::None, Mode::All),
+        ),
+        (
+            "1c6db51a-a33f-469a-8245-dae26771f530",
+            by_origin(
+                "Managed-Amplify-ImageOptimization",
+                "Accept Authorization Host",
+                Mode::None,
+                Mode::All,
+            ),
+        ),
+        (
+            "7e5fad67-ee98-4ad0-b05a-394999eefc1a",
+            by_origin(
+                "Managed-Amplify-StaticContent",
+                "Authorization Host",
+                Mode::None,
+                Mode::None,
+            ),
+        ),
+    ]
+}
+
+/// A policy whose key has only the path.
+fn plain(name: &str, [min_ttl, default, max]: [u64; 3], compresses: bool) -> CachePolicyConfig {
+    CachePolicyConfig {
+        name: name.to_owned(),
         comment: String::new(),
         min_ttl,
         default_ttl: Some(default),
@@ -25,16 +98,22 @@ pub(crate) fn cache_policies() -> Vec<(&'static str, CachePolicyConfig)> {
             enable_accept_encoding_brotli: compresses,
             ..KeyParameters::default()
         },
-    };
-    let long = [1, 86_400, 31_536_000];
-    vec![
-        ("658327ea-f89d-4fab-a63d-7e88639e58f6", policy("CachingOptimized", long, true)),
-        ("4135ea2d-6df8-44a3-9df3-4b5a84be39ad", policy("CachingDisabled", [0; 3], false)),
-        (
-            "b2884449-e4de-46a7-ac36-70bc7f1ddd6d",
-            policy("CachingOptimizedForUncompressedObjects", long, false),
-        ),
-    ]
+    }
+}
+
+/// One whose key also has `headers`, which spaces separate, and all or no cookies and parameters.
+fn keyed(
+    name: &str,
+    ttls: [u64; 3],
+    headers: &str,
+    [cookies, queries]: [Mode; 2],
+) -> CachePolicyConfig {
+    let mut policy = plain(name, ttls, true);
+    let headers = Some(List::of(headers.split(' ')));
+    policy.key.headers_config = HeadersConfig { header_behavior: Mode::Whitelist, headers };
+    policy.key.cookies_config.cookie_behavior = cookies;
+    policy.key.query_strings_config.query_string_behavior = queries;
+    policy
 }
 
 pub(crate) fn origin_request_policies() -> Vec<(&'static str, OriginRequestPolicyConfig)> {
@@ -56,12 +135,14 @@ pub(crate) fn origin_request_policies() -> Vec<(&'static str, OriginRequestPolic
     let derived: Vec<_> = derived.iter().map(String::as_str).collect();
     let cors = ["origin", "access-control-request-headers", "access-control-request-method"];
     let (only, with_derived) = (Mode::Whitelist, Mode::AllViewerAndWhitelistCloudFront);
+    let tailored = [&cors[..], &["user-agent", "x-forwarded-for"]].concat();
+    let mut tailor = policy("Elemental-MediaTailor-PersonalizedManifests", only, &tailored);
+    tailor.query_strings_config.query_string_behavior = Mode::All;
     vec![
+        ("775133bc-15f2-49f9-abea-afb2e0bf67d2", tailor),
+        ("bf0718e1-ba1e-49d1-88b1-f726733018ae", policy("HostHeaderOnly", only, &["host"])),
         ("216adef6-5c7f-47e4-b989-5492eafa07d3", policy("AllViewer", Mode::AllViewer, &[])),
-        (
-            "b689b0a8-53d0-40ab-baf2-68738e2966ac",
-            policy("AllViewerExceptHostHeader", Mode::AllExcept, &["host"]),
-        ),
+        (ALL_EXCEPT_HOST, policy("AllViewerExceptHostHeader", Mode::AllExcept, &["host"])),
         ("88a5eaf4-2fd4-4709-b370-b4c650ea3fcf", policy("CORS-S3Origin", only, &cors)),
         ("59781a5b-3903-41f3-afcb-af62929ccde1", policy("CORS-CustomOrigin", only, &["origin"])),
         (

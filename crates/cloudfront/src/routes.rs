@@ -10,11 +10,13 @@ use crate::call::{Call, Request, Response, decode, ok, with_header};
 use crate::error::{Error, Result};
 use crate::id;
 use crate::operation::simple::{self, Simple};
-use crate::operation::{aliases, distributions, functions, invalidations, real_time_logs, tags};
+use crate::operation::{
+    aliases, distributions, functions, invalidations, monitoring, real_time_logs, tags,
+};
 use crate::shape::{
     CachePolicyConfig, DistributionConfig, EncryptionConfig, EncryptionProfileConfig,
-    KeyGroupConfig, OriginAccessControlConfig, OriginRequestPolicyConfig, PublicKeyConfig,
-    ResponseHeadersPolicyConfig,
+    KeyGroupConfig, OriginAccessControlConfig, OriginAccessIdentityConfig,
+    OriginRequestPolicyConfig, PublicKeyConfig, ResponseHeadersPolicyConfig,
 };
 
 /// How the path of every operation begins.
@@ -72,6 +74,16 @@ async fn route(call: &Call<'_>, method: &str, path: &[&str]) -> Result<Response>
         (_, ["key-group", rest @ ..]) => kind::<KeyGroupConfig>(call, method, rest).await,
         (_, ["origin-access-control", rest @ ..]) => {
             kind::<OriginAccessControlConfig>(call, method, rest).await
+        }
+        (_, ["origin-access-identity", "cloudfront", rest @ ..]) => {
+            kind::<OriginAccessIdentityConfig>(call, method, rest).await
+        }
+        ("POST", ["distributions", id, "monitoring-subscription"]) => {
+            monitoring::create(call, id).await
+        }
+        ("GET", ["distributions", id, "monitoring-subscription"]) => monitoring::get(call, id),
+        ("DELETE", ["distributions", id, "monitoring-subscription"]) => {
+            monitoring::delete(call, id).await
         }
         (_, ["field-level-encryption", rest @ ..]) => {
             kind::<EncryptionConfig>(call, method, rest).await

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use manage::{Caller, Manager};
-use model::TokenSecret;
+use model::token::SigningSecret;
 use policy::sigv4::{self, AccessKey, VerifyError};
 use wire::cloudfront::{SignedRequest, SignedResponse};
 
@@ -48,7 +48,7 @@ pub fn answer_forwarded(
 }
 
 /// The secret of the access key that a request names; `None` if this node does not have it.
-pub fn secret(manager: &Manager, headers: &HeaderMap) -> Result<Option<TokenSecret>> {
+pub fn secret(manager: &Manager, headers: &HeaderMap) -> Result<Option<SigningSecret>> {
     let (id, _) = sigv4::credential(headers).map_err(mismatch)?;
     manager.access_secret(id).map_err(|error| match error {
         manage::Error::Token(_) => Error::new(
@@ -82,18 +82,17 @@ async fn verified(
     manager: &Manager,
     request: Request,
     address: Option<IpAddr>,
-    secret: TokenSecret,
+    secret: SigningSecret,
 ) -> Response {
     let (head, body) = request.into_parts();
-    let key =
-        AccessKey { id: secret.access_key_id(), secret: secret.expose(), session_token: None };
     // Clients sign for whatever region they are configured with.
-    let verdict = sigv4::credential(&head.headers).and_then(|(_, region)| {
-        sigv4::verify(&head, &body, ("cloudfront", region), manager.now(), |_| Some(&key))
+    let verdict = sigv4::credential(&head.headers).and_then(|(id, region)| {
+        let key = AccessKey { id: id.to_owned(), secret: secret.expose(), session_token: None };
+        sigv4::verify(&head, &body, ("cloudfront", region), manager.now(), |_| Some(&key)).map(drop)
     });
-    let verdict = verdict.map(drop).map_err(mismatch);
+    let verdict = verdict.map_err(mismatch);
     let request = Request::from_parts(head, body);
-    match verdict.and_then(|()| Ok(manager.authorize(Caller::Token(secret), address)?)) {
+    match verdict.and_then(|()| Ok(manager.authorize(Caller::Token(secret.token), address)?)) {
         Ok(session) => answer(&session, &request).await.unwrap_or_else(|error| {
             refuse(manager, (&request, address), Some(session.name()), &error)
         }),

@@ -54,8 +54,8 @@ fn managed_policies_are_derived_from_their_documents() {
     fn all<C: Config>() -> Vec<Document> {
         C::managed().into_iter().map(|(_, config)| survives(config)).collect()
     }
-    assert_eq!(all::<CachePolicyConfig>().len(), 3);
-    assert_eq!(all::<OriginRequestPolicyConfig>().len(), 6);
+    assert_eq!(all::<CachePolicyConfig>().len(), 11);
+    assert_eq!(all::<OriginRequestPolicyConfig>().len(), 8);
     assert_eq!(all::<ResponseHeadersPolicyConfig>().len(), 5);
 }
 

@@ -30,9 +30,17 @@ pub(crate) fn begin(edge: &Edge, request: &ViewerRequest) -> Option<Box<Said>> {
     let has_all = stream
         .as_ref()
         .is_some_and(|log| log.fields.iter().any(|field| field.as_str().starts_with("cs-header")));
-    let headers = if has_all { HeaderMap::clone(&request.headers) } else { HeaderMap::new() };
+    let headers = if has_all { without_tokens(request) } else { HeaderMap::new() };
     let channel = request.channel;
     Some(Box::new(Said { fields, headers, bytes, channel, country, stream, ..Said::default() }))
+}
+
+fn without_tokens(request: &ViewerRequest) -> HeaderMap {
+    let mut headers = HeaderMap::clone(&request.headers);
+    for name in request.site().rules.iter().filter_map(|rule| rule.jwt.as_ref()?.header.as_ref()) {
+        headers.remove(name.as_header());
+    }
+    headers
 }
 
 /// Notes the header of the response.

@@ -53,6 +53,7 @@ pub use health::HEALTH_HOST;
 pub use pass::{Changes, TagPurges, WebSockets};
 pub use rehearsal::{Rehearsals, end_rehearsal, rehearsal_findings, start_rehearsal};
 pub use rollout::RolloutCounts;
+pub use rules::key_errors;
 pub use warm::{Warmed, warm};
 
 use access::Signatures;

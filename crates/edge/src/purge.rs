@@ -9,7 +9,7 @@ use futures_util::FutureExt;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use http::{HeaderMap, HeaderValue, StatusCode};
 use model::limits::management::PURGE_BODY_BYTES_MAX;
-use model::{DistributionName, Host, Invalidation, Level, WhenFenced};
+use model::{DistributionName, Host, Invalidation, Level, Scope, WhenFenced};
 use policy::purge::{Dialect, FastlyRoute, PurgeError, Request, Sender};
 use ports::{Account, Body, Purged, Purger};
 use serde_json::{Value, json};
@@ -44,6 +44,7 @@ pub(crate) async fn execute(
         }
     }
     let purge = read(world, request, &dialect).await?;
+    let keys = fastly_keys(&dialect, &purge);
     let wanted = match distribution.purging.when_fenced {
         WhenFenced::Revalidate | WhenFenced::Refuse | WhenFenced::StaleIfError => Level::Fenced,
         WhenFenced::StaleOk => Level::Applied,
@@ -58,7 +59,11 @@ pub(crate) async fn execute(
                 true => (StatusCode::OK, "ok"),
                 false => (StatusCode::ACCEPTED, "pending"),
             };
-            (status, json!({ "status": word, "id": id, "level": level }))
+            let mut body = json!({ "status": word, "id": id, "level": level });
+            // Fastly's clients read every value as text, and look for each key that they sent.
+            let id = body["id"].as_str().map_or_else(|| body["id"].to_string(), str::to_owned);
+            keys.into_iter().for_each(|key| body[key] = id.as_str().into());
+            (status, body)
         }
         Purged::Refused(reason) => {
             Refusal::from(PurgeError::Empty).record(account);
@@ -67,6 +72,19 @@ pub(crate) async fn execute(
         Purged::Unknown(_) => (StatusCode::SERVICE_UNAVAILABLE, json!({ "status": "unknown" })),
     };
     Ok(respond(world, status, &body, account))
+}
+
+/// The keys at which an answer in Fastly's shape has the purge's id; none in other dialects.
+fn fastly_keys(dialect: &Dialect, purge: &Invalidation) -> Vec<String> {
+    let tags = purge.scopes.iter().filter_map(|scope| match scope {
+        Scope::Tag(tag) => Some(tag.to_string()),
+        _ => None,
+    });
+    match dialect {
+        Dialect::Fastly(_, FastlyRoute::Tags) => tags.chain(["id".to_owned()]).collect(),
+        Dialect::Fastly(..) | Dialect::FastlyUrl => vec!["id".to_owned()],
+        _ => Vec::new(),
+    }
 }
 
 fn authorize(request: &ViewerRequest) -> Result<(), Refusal> {

@@ -27,6 +27,7 @@ use crate::request::{Kind, RuleEffects, ViewerRequest};
 use crate::{Edge, access};
 
 pub(crate) use key_sets::KeySets;
+pub use key_sets::key_errors;
 use lookups::Lookups;
 pub(crate) use request::{change_headers, choose_origin, pack_headers};
 
@@ -240,6 +241,7 @@ impl Rules {
             request.resolved = resolved;
             account.target = Some(request.resolved.target());
         }
+        request::remove_token_parameters(&effects.applied, &mut request.resolved);
         request.rule_effects = Some(effects);
         Ok(())
     }

@@ -1,6 +1,5 @@
 //! Verifies the signatures of JSON Web Tokens.
 
-use jsonwebtoken::jwk::Jwk;
 use jsonwebtoken::{Algorithm, DecodingKey};
 use model::KeyKind;
 use model::rule::JwtAlgorithm;
@@ -13,6 +12,9 @@ pub fn is_signed(token: &Token, algorithm: JwtAlgorithm, key: JwtKey<'_>) -> boo
 }
 
 fn verify(token: &Token, algorithm: JwtAlgorithm, key: JwtKey<'_>) -> Option<bool> {
+    if matches!(key, JwtKey::Jwk(key) if !key.is_for(algorithm)) {
+        return None;
+    }
     let algorithm: Algorithm =
         serde_json::from_value(serde_json::to_value(algorithm).ok()?).ok()?;
     let key = match key {
@@ -24,9 +26,11 @@ fn verify(token: &Token, algorithm: JwtAlgorithm, key: JwtKey<'_>) -> Option<boo
             }
         }
         JwtKey::Secret(secret) => DecodingKey::from_secret(secret.as_bytes()).ok()?,
-        JwtKey::Jwk(json) => {
-            DecodingKey::from_jwk(&serde_json::from_str::<Jwk>(json).ok()?).ok()?
-        }
+        JwtKey::Jwk(key) => match key.get("kty") {
+            "RSA" => DecodingKey::from_rsa_components(key.get("n"), key.get("e")).ok()?,
+            "EC" => DecodingKey::from_ec_components(key.get("x"), key.get("y")).ok()?,
+            _ => DecodingKey::from_ed_components(key.get("x")).ok()?,
+        },
     };
     let fits = key.family().algorithms().contains(&algorithm);
     let (signature, message) = (&token.signature, token.message.as_bytes());

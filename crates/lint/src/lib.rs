@@ -42,6 +42,7 @@ pub struct Warning {
 pub fn prepare(site: &mut Distribution) -> Result<Vec<Warning>, Misfit> {
     normalize::distribution(site, &mut Warnings::default())?;
     site.check_new()?;
+    site_rules::check_passwords(site)?;
     let mut warnings = Warnings::default();
     rules(site, &mut warnings);
     match warnings.0.iter().find(|warning| warning.is_exposure).cloned() {

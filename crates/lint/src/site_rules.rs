@@ -1,5 +1,6 @@
 //! Rules that no request reaches, and settings for challenges that nothing uses.
 
+use model::distribution::Misfit;
 use model::rule::{Conditions, Mode};
 use model::wildcard::Wildcard;
 use model::{CacheBehavior, Distribution, Host, Rule};
@@ -50,6 +51,19 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
         let message = "has no effect without verified_crawler, a challenge or an origin_budget";
         warnings.add("crawlers", message);
     }
+}
+
+/// Refuses a hash with which its user could never log in.
+pub(crate) fn check_passwords(site: &Distribution) -> Result<(), Misfit> {
+    for (at, rule) in site.rules.iter().enumerate() {
+        let mut users = rule.basic_auth.iter().flat_map(|basic| &basic.users);
+        if let Some((user, _)) = users.find(|(_, hash)| !hash.is_possible()) {
+            let problem =
+                format!("the hash of {user:?} is damaged: set it again with `htpasswd -B`");
+            return Err(Misfit { key: format!("rules[{at}].basic_auth"), problem });
+        }
+    }
+    Ok(())
 }
 
 /// A request for another host never reaches the site's rules.

@@ -4,9 +4,11 @@
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use control::TokenError;
+use follow::nodes::Nodes;
 use futures_util::future::join_all;
-use model::{NodeName, TokenSecret};
-use wire::cloudfront::{KeepSecrets, SignedRequest, SignedResponse};
+use model::NodeName;
+use model::token::SigningSecret;
+use wire::cloudfront::{KeepRegisteredKeys, KeepSecrets, SignedRequest, SignedResponse};
 use wire::query::QueryError;
 
 use crate::error::Error;
@@ -17,13 +19,32 @@ use crate::session::{Manager, Session};
 const ATTEMPTS: usize = 20;
 const PAUSE: Duration = Duration::from_millis(250);
 
+/// Gives `secrets` to a voter, and returns whether it has stored all of them.
+pub async fn offer_secrets(
+    nodes: &(dyn Nodes + 'static),
+    voter: &NodeName,
+    secrets: &[SigningSecret],
+) -> bool {
+    let (registered, own): (Vec<_>, Vec<_>) =
+        secrets.iter().cloned().partition(|secret| secret.registered.is_some());
+    let own = KeepSecrets(own.into_iter().map(|secret| secret.token).collect());
+    (own.0.is_empty() || nodes.ask(voter, &own).await == Ok(true))
+        && (registered.is_empty()
+            || nodes.ask(voter, &KeepRegisteredKeys(registered)).await == Ok(true))
+}
+
 impl Manager {
     /// The secret of an access key; `None` if this node does not have it.
-    pub fn access_secret(&self, access_key_id: &str) -> Result<Option<TokenSecret>, Error> {
+    pub fn access_secret(&self, access_key_id: &str) -> Result<Option<SigningSecret>, Error> {
         let state = self.0.log.leased_state().ok_or(Error::NoLease)?;
         let token = state.tokens().find(|it| it.access_key_id.as_deref() == Some(access_key_id));
         let token = token.ok_or(Error::Token(TokenError::Unknown))?;
         Ok(token.digest.and_then(|digest| self.0.keys.access_secret(digest)))
+    }
+
+    /// Whether a token has this access key.
+    pub fn has_access_key(&self, id: &str) -> bool {
+        self.0.log.state().tokens().any(|token| token.access_key_id.as_deref() == Some(id))
     }
 
     /// Has a voter verify and answer a signed request.
@@ -62,12 +83,12 @@ impl Manager {
 
 impl Session {
     /// Gives the voters the secret of a new token. Those that miss it get it from the others.
-    pub(crate) async fn deposit(&self, secret: TokenSecret) -> Result<(), Error> {
-        let query = KeepSecrets(vec![secret]);
+    pub(crate) async fn deposit(&self, secret: SigningSecret) -> Result<(), Error> {
+        let secrets = [secret];
         for _ in 0..ATTEMPTS {
             let names: Vec<NodeName> = voters(self.members.peers()).map(|it| it.name).collect();
-            let kept = join_all(names.iter().map(|name| self.nodes.ask(name, &query))).await;
-            if kept.contains(&Ok(true)) {
+            let offers = names.iter().map(|name| offer_secrets(&*self.nodes, name, &secrets));
+            if join_all(offers).await.contains(&true) {
                 return Ok(());
             }
             self.host.sleep(PAUSE).await;

@@ -34,6 +34,7 @@ pub mod difference;
 pub mod diagnosis;
 pub mod view;
 
+pub use access_keys::offer_secrets;
 pub use error::Error;
 pub use functions::check_code_size;
 pub use options::KnownId;

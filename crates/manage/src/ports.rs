@@ -13,10 +13,8 @@ use follow::{
 use futures_util::future::BoxFuture;
 use model::evidence::Evidence;
 use model::purging::Digest;
-use model::{
-    Certificate, Level, LogPosition, Member, NodeName, Origin, Path, Sealed, SecretName,
-    TokenSecret,
-};
+use model::token::SigningSecret;
+use model::{Certificate, Level, LogPosition, Member, NodeName, Origin, Path, Sealed, SecretName};
 use wire::caches::Urls;
 use wire::enrol::{Short, SigningKey};
 use wire::gossip::Facts;
@@ -84,7 +82,7 @@ pub trait Keys: Send + Sync {
     /// The mesh's CA with its key, if this node holds it.
     fn authority(&self) -> Option<SigningKey>;
     /// The secret of the token with this digest, if this node votes and has been given it.
-    fn access_secret(&self, _token: Digest) -> Option<TokenSecret> {
+    fn access_secret(&self, _token: Digest) -> Option<SigningSecret> {
         None
     }
     /// Checks a chain against its private key, and returns that in DER.

@@ -2,12 +2,15 @@
 
 use control::{Change, Condition};
 use model::resource::{Document, Key, Kind};
-use model::{DefinitionName, Level, MeshSettings, Token, TokenSecret};
+use model::token::{ACCESS_KEY_PREFIX, SigningSecret};
+use model::{DefinitionName, Level, MeshSettings, Right, Token, TokenSecret};
 
 use crate::error::{Error, check_range};
 use crate::options::WriteOptions;
 use crate::session::Session;
-use crate::view::{CreatedToken, Receipt, TokenRequest, TokenStatus, Tokens, WaitQuery};
+use crate::view::{
+    CreatedToken, ExistingKey, Receipt, TokenRequest, TokenStatus, Tokens, WaitQuery,
+};
 
 /// A hundred years: anything longer is a mistake in the unit.
 const LASTS_SECONDS_MAX: u64 = 100 * 365 * 24 * 60 * 60;
@@ -27,7 +30,7 @@ impl Session {
     /// Creates a token. Its secret is in this answer only: the log gets a digest.
     pub async fn create_token(
         &self,
-        TokenRequest { name, can, distributions, lasts_seconds, aws }: TokenRequest,
+        TokenRequest { name, can, distributions, lasts_seconds, aws, access_key }: TokenRequest,
         query: WaitQuery,
     ) -> Result<CreatedToken, Error> {
         let (state, date) = (self.state(), self.process.date().as_secs());
@@ -40,7 +43,12 @@ impl Session {
             .try_for_each(|it| check_range("lasts_seconds", *it, LASTS_SECONDS_MAX))?;
         let expires = lasts_seconds.map(|seconds| date + seconds).or(self.token.expires);
         let secret = TokenSecret::new([self.host.dice(), self.host.dice()]);
-        let (digest, access_key_id) = (Some(secret.digest()), aws.then(|| secret.access_key_id()));
+        access_key.iter().try_for_each(|key| self.check_existing(key))?;
+        let digest = Some(secret.digest());
+        let access_key_id = match &access_key {
+            Some(key) => Some(key.id.clone()),
+            None => aws.then(|| secret.access_key_id()),
+        };
         let token = Token { name, can, distributions, expires, digest, access_key_id };
         Document::from(token.clone()).check()?;
         let missing =
@@ -50,11 +58,13 @@ impl Session {
         let status = TokenStatus { author, created, ..self.describe(&token) };
         let change = Change::put(token).only_if(Condition::Absent);
         let receipt = self.commit(vec![change], &WriteOptions::of(query)?).await?;
-        if aws {
-            self.deposit(secret).await?;
+        let registered = access_key.map(|key| key.secret);
+        let shown = if registered.is_some() { String::new() } else { secret.expose() };
+        if status.access_key_id.is_some() {
+            self.deposit(SigningSecret { token: secret, registered }).await?;
         }
-        let (secret, access_key_id) = (secret.expose(), status.access_key_id.clone());
-        Ok(CreatedToken { secret, access_key_id, token: status, warnings, receipt })
+        let access_key_id = status.access_key_id.clone();
+        Ok(CreatedToken { secret: shown, access_key_id, token: status, warnings, receipt })
     }
 
     /// Deletes a token, and by default waits until no node accepts it.
@@ -75,6 +85,26 @@ impl Session {
     ) -> Result<Receipt, Error> {
         let options = WriteOptions::of_purge(query, Level::Fenced)?;
         self.commit(vec![Change::put(settings)], &options).await
+    }
+
+    fn check_existing(&self, ExistingKey { id, secret }: &ExistingKey) -> Result<(), Error> {
+        self.require_mesh(Right::Admin)?;
+        let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte);
+        let is_printable = |byte: u8| byte.is_ascii_graphic() || byte == b' ';
+        let state = self.state();
+        let problem = if !(3..=128).contains(&id.len()) || !id.bytes().all(is_plain) {
+            "access_key.id: expected 3 to 128 letters and digits".to_owned()
+        } else if id.starts_with(ACCESS_KEY_PREFIX) {
+            "access_key.id: this is a key of Shoal's: use the token that it belongs to".to_owned()
+        } else if !(16..=256).contains(&secret.len()) || !secret.bytes().all(is_printable) {
+            "access_key.secret: expected 16 to 256 printable ASCII characters".to_owned()
+        } else if let Some(other) = state.tokens().find(|it| it.access_key_id.as_ref() == Some(id))
+        {
+            format!("access_key.id: the token {} has this key: revoke it first", other.name)
+        } else {
+            return Ok(());
+        };
+        Err(Error::Invalid(problem))
     }
 
     fn describe(&self, token: &Token) -> TokenStatus {

@@ -149,7 +149,7 @@ impl manage::Keys for Backend {
         Some(self.services.certifier.keyring.authority()?.to_send())
     }
 
-    fn access_secret(&self, token: model::purging::Digest) -> Option<model::TokenSecret> {
+    fn access_secret(&self, token: model::purging::Digest) -> Option<model::token::SigningSecret> {
         self.services.access_keys.secret(token)
     }
 

@@ -17,10 +17,11 @@ use serve::World;
 use storage::Store;
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
-use wire::cloudfront::{KeepSecrets, SignedRequest};
+use wire::cloudfront::{KeepRegisteredKeys, KeepSecrets, SignedRequest};
 use wire::limits::LimitMessage;
 use wire::query::QueryError;
 use wire::routing::{GetDistances, GetRoute};
+use wire::traffic::GetKeyErrors;
 
 use crate::data::access_keys::AccessKeys;
 use crate::pki::vault::Vault;
@@ -52,10 +53,17 @@ pub(crate) fn handlers(sources: Sources) -> Handlers {
     rollouts::register(&mut handlers, &node);
     traffic::register(&mut handlers, &node.journal);
     handlers.add(&node, |node, KeepSecrets(secrets)| async move {
-        spawn_blocking(move || node.access_keys.accept(&secrets))
-            .await
-            .map_err(|_| QueryError::Busy)
+        spawn_blocking(move || {
+            node.access_keys.accept(secrets.into_iter().map(Into::into).collect())
+        })
+        .await
+        .map_err(|_| QueryError::Busy)
     });
+    handlers.add(&node, |node, KeepRegisteredKeys(secrets)| async move {
+        let accepted = spawn_blocking(move || node.access_keys.accept(secrets));
+        accepted.await.map_err(|_| QueryError::Busy)
+    });
+    handlers.add(&node, |node, GetKeyErrors| async move { Ok(edge::key_errors(&node.edge)) });
     handlers.add(&node, |node, request: SignedRequest| async move {
         let Some(manager) = node.manager.get() else { return Ok(None) };
         Ok(cloudfront::answer_forwarded(manager, request).await)

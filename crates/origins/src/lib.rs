@@ -94,7 +94,7 @@ impl Outbound {
         } = request;
         let purpose = if websocket.is_some() { Purpose::WebSockets } else { Purpose::Fetches };
         let lane = self.pool.lane(origin, tls, purpose);
-        let tls_name = origin.sni.as_ref().unwrap_or(&host.host).clone();
+        let tls_name = if tls { origin.tls_name(&host.host) } else { host.host.clone() };
         let (body, replay) = Replay::of(&method, body);
         let mut request = Request { method, host, forwarded_host, target, headers, body };
         authorize(&mut request, origin, &lane)?;

@@ -289,11 +289,14 @@ impl Account {
         self.rules.iter_mut().for_each(|rules| rules.add_refusal(index));
     }
 
-    /// Removes the signature from the URL of restricted content.
+    /// Removes the signature from the URL of restricted content, and any token that rules read.
     pub fn hide_signature(&mut self) {
-        let is_restricted = |target: &Target| !target.behavior().trusted_key_groups.is_empty();
-        if self.target.as_ref().is_some_and(is_restricted) {
+        let Some(target) = &self.target else { return };
+        if !target.behavior().trusted_key_groups.is_empty() {
             self.path = self.path.take().map(|path| policy::access::unsigned(&path));
+        }
+        for name in target.distribution.rules.token_parameters() {
+            self.path = self.path.take().map(|path| path.without_parameter(name));
         }
     }
 

@@ -112,9 +112,14 @@ impl Resolved {
 
     /// The same without the parameters of a signature.
     pub fn unsigned(&self) -> Resolved {
-        let asked = Attributes { path: unsigned(&self.asked.path), ..self.asked.as_ref().clone() };
+        self.with_queries(&unsigned)
+    }
+
+    /// The same with another query in each of its URLs.
+    pub fn with_queries(&self, change: &dyn Fn(&Path) -> Path) -> Resolved {
+        let asked = Attributes { path: change(&self.asked.path), ..self.asked.as_ref().clone() };
         let resolved = Resolved::of(self.distribution.clone(), Arc::new(asked));
-        resolved.with_earlier(self.earlier_paths().map(unsigned))
+        resolved.with_earlier(self.earlier_paths().map(change))
     }
 
     /// The paths that the request had before it was rewritten.

@@ -1,8 +1,9 @@
 //! The files that rules name. The mesh gets their content: `htpasswd_file` becomes `users`,
-//! `key_file` becomes `key`, `secret_file` and `secret_env` become `secret`, and the `file` or
-//! `csv_file` of a redirect list becomes its `redirects`.
+//! `key_file` becomes `key` or `jwks`, `secret_file` and `secret_env` become `secret`, and the `file`
+//! or `csv_file` of a redirect list becomes its `redirects`.
 
 mod htpasswd;
+mod public_keys;
 mod redirects;
 
 use std::borrow::Cow;
@@ -12,11 +13,13 @@ use std::sync::LazyLock;
 use model::FieldValue;
 use model::limits::rules::REDIRECT_LIST_BYTES_MAX;
 use model::redirect_list::ListedRedirect;
+use model::rule::Jwk;
 use toml::Spanned;
 use toml::de::{DeArray, DeTable, DeValue};
 
 use super::contents::{Unusable, tables};
 use super::sources::Sources;
+use public_keys::PublicKeys;
 
 const HTPASSWD_BYTES_MAX: usize = 4 << 20;
 
@@ -41,9 +44,7 @@ pub(super) fn read(
                 })?;
             }
             if let Some(DeValue::Table(jwt)) = rule.get_mut("jwt").map(Spanned::get_mut) {
-                replace(jwt, &at("jwt"), ("key_file", "key"), |name, _| {
-                    text::pem::read(sources.path(name)?).map(string).map_err(|it| it.to_string())
-                })?;
+                read_key_file(jwt, &at("jwt"), sources)?;
                 replace(jwt, &at("jwt"), ("secret_file", "secret"), |name, _| {
                     secret(&sources.secret_file(name)?)
                 })?;
@@ -73,6 +74,26 @@ pub(super) fn read(
         }
     }
     Ok(warnings)
+}
+
+fn read_key_file(jwt: &mut DeTable<'_>, at: &str, sources: Sources<'_>) -> Result<(), Unusable> {
+    let Some(name) = jwt.get("key_file") else { return Ok(()) };
+    let name = name.get_ref().as_str().unwrap_or_default();
+    let keys = sources.path(name).and_then(|path| {
+        let bytes = text::read_bytes(path, text::pem::BYTES_MAX).map_err(|it| it.to_string())?;
+        // The text around PEM blocks may be in any code page.
+        let text = text::decode(&bytes).unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into());
+        public_keys::parse(&text).map_err(|problem| format!("{name}: {problem}"))
+    });
+    let to = if matches!(keys, Ok(PublicKeys::Jwks(_))) { "jwks" } else { "key" };
+    replace(jwt, at, ("key_file", to), |_, span| match keys? {
+        PublicKeys::Pem(pem) => Ok(string(pem)),
+        PublicKeys::Jwks(keys) => {
+            let members = |key: Jwk| key.0.into_iter().map(|(name, value)| (name, string(value)));
+            let item = |key| Spanned::new(span.clone(), table(members(key), span));
+            Ok(DeValue::Array(keys.into_iter().map(item).collect()))
+        }
+    })
 }
 
 /// The aliases of the file's distributions. Without any, a list may be for every host.

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use model::TokenSecret;
 use model::limits::FRAME_BYTES_MAX;
 use model::limits::management::CLOUDFRONT_BODY_BYTES_MAX;
+use model::token::SigningSecret;
 use serde::{Deserialize, Serialize};
 
 use crate::query::{Limits, query};
@@ -18,6 +19,16 @@ pub struct KeepSecrets(pub Vec<TokenSecret>);
 
 query!("access-keys.keep", KeepSecrets => bool, Limits {
     request_bytes: 64 * 1024,
+    response_bytes: 64,
+    timeout: Duration::from_secs(5),
+});
+
+/// The same for tokens with an existing access key. New in protocol 5.
+#[derive(Serialize, Deserialize)]
+pub struct KeepRegisteredKeys(pub Vec<SigningSecret>);
+
+query!("access-keys.keep-registered", KeepRegisteredKeys => bool, Limits {
+    request_bytes: 512 * 1024,
     response_bytes: 64,
     timeout: Duration::from_secs(5),
 });

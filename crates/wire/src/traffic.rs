@@ -41,6 +41,22 @@ pub struct GetHealth {
 }
 query!("traffic.health", GetHealth => Health, LIMITS);
 
+/// The issuers of JWTs whose keys an edge has lately failed to fetch. New in protocol 5.
+#[derive(Serialize, Deserialize)]
+pub struct GetKeyErrors;
+query!("traffic.key-errors", GetKeyErrors => Vec<KeyError>, LIMITS);
+
+/// Why the keys of an issuer could not be fetched.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct KeyError {
+    /// The site whose rule needs them.
+    pub site: String,
+    /// The URL that failed, without its query.
+    pub url: String,
+    /// What happened.
+    pub cause: String,
+}
+
 /// The requests that have ended since the last query for this watch, and how many more there were.
 /// The first query starts the watch; a node with too many watches is busy.
 #[derive(Serialize, Deserialize)]

@@ -40,7 +40,7 @@ pub fn check(input: &[u8]) {
         headers.insert("cookie", value);
     }
     basic::credentials(&headers);
-    jwt::read(&serde_json::from_value(token).expect("settings"), &headers, 0).ok();
+    jwt::read(&serde_json::from_value(token).expect("settings"), (&headers, None), 0).ok();
     let Ok(path) = Path::parse(String::from_utf8_lossy(input).trim_end()) else { return };
     let request = Request {
         distribution,

@@ -202,7 +202,7 @@ impl Display for Shown<'_> {
             return Ok(());
         }
         let columns = [
-            "DISTRIBUTION",
+            "SITE",
             "VERSION",
             "REQUESTS",
             "5XX",

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::ensure;
 use clap::Subcommand;
 use http::Method;
-use manage::view::{CreatedToken, TokenRequest, TokenStatus, Tokens};
+use manage::view::{CreatedToken, ExistingKey, TokenRequest, TokenStatus, Tokens};
 use model::{DefinitionName, DistributionName, MeshSettings, Right, TokenSecret, duration};
 use terminal::output;
 use terminal::table::{Fit, Table};
@@ -65,6 +65,13 @@ struct Create {
     /// Print an access key id and a secret, with which AWS clients can use CloudFront's API.
     #[arg(long)]
     aws: bool,
+    /// Register the existing access key in this AWS credentials file for CloudFront's API, so that
+    /// one key works for AWS and for Shoal. Every voter then keeps its secret.
+    #[arg(long, value_name = "FILE", conflicts_with = "aws")]
+    aws_key_file: Option<std::path::PathBuf>,
+    /// The profile in that file [default: default].
+    #[arg(long, value_name = "NAME", requires = "aws_key_file")]
+    aws_profile: Option<String>,
     #[command(flatten)]
     retry: Retry,
 }
@@ -101,13 +108,16 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
 }
 
 async fn create(arguments: Create, globals: &Globals) -> anyhow::Result<()> {
-    let Create { name, can, distribution, expires, aws, retry } = arguments;
+    let Create { name, can, distribution, expires, aws, aws_key_file, aws_profile, retry } =
+        arguments;
+    let access_key = aws_key_file.map(|file| existing_key(file, aws_profile)).transpose()?;
     let request = TokenRequest {
         name: name.clone(),
         can: can.into_iter().collect(),
         distributions: (!distribution.is_empty()).then(|| distribution.into_iter().collect()),
         lasts_seconds: expires,
         aws,
+        access_key,
     };
     let change = Change::new(Method::POST, "/v1/tokens").json(&request)?;
     let written = retry.writer(&globals.admin).send(&change).await?;
@@ -116,6 +126,13 @@ async fn create(arguments: Create, globals: &Globals) -> anyhow::Result<()> {
         "the secret is shown only once: run `shoal token revoke {name}`, and create it again"
     );
     let created: CreatedToken = serde_json::from_value(written.answer.clone())?;
+    if let Some(key) = &request.access_key {
+        warnings::print(&created.warnings);
+        let [_, can, scope, ..] = row(&created.token);
+        let text =
+            format!("token {name} has the access key {}, and can {can} (sites: {scope})\n", key.id);
+        return globals.show(&written.answer, || text);
+    }
     if !globals.json {
         warnings::print(&created.warnings);
         let [_, can, scope, expires, _] = row(&created.token);
@@ -137,8 +154,18 @@ async fn create(arguments: Create, globals: &Globals) -> anyhow::Result<()> {
     })
 }
 
+fn existing_key(file: std::path::PathBuf, profile: Option<String>) -> anyhow::Result<ExistingKey> {
+    let profile = profile.unwrap_or_else(|| "default".to_owned());
+    let key = text::aws::AwsCredentials::file(file, profile).current()?;
+    ensure!(
+        key.session_token.is_none(),
+        "this key is temporary: register one without a session token"
+    );
+    Ok(ExistingKey { id: key.id.clone(), secret: key.secret.clone() })
+}
+
 fn list(Tokens { tokens, require_tokens }: &Tokens) -> String {
-    let headings = ["NAME", "CAN", "DISTRIBUTIONS", "EXPIRES (UTC)", "CREATED BY"];
+    let headings = ["NAME", "CAN", "SITES", "EXPIRES (UTC)", "CREATED BY"];
     let mut table = Table::new(headings.map(|heading| (heading, Fit)));
     tokens.iter().for_each(|token| table.row(row(token)));
     let table = match tokens.is_empty() {

@@ -228,8 +228,8 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         let read = |text: &str| {
             std::fs::write(&file, text).unwrap();
-            let (url, region) = (Url::parse("p.example").unwrap(), "eu".parse().unwrap());
-            urls(&Arguments { url, file: Some(file.path().into()), region, at_once: 1 })
+            let url = Url::parse("p.example").unwrap();
+            urls(&Arguments { url, file: Some(file.path().into()), region: None, at_once: 1 })
         };
         assert_eq!(read("\u{feff}p.example/a\r\n\r\n# b\r\n").unwrap(), ["https://p.example/a"]);
         let error = format!("{:#}", read("/a\n\nftp://p.example/b").unwrap_err());
@@ -238,7 +238,7 @@ mod tests {
 
     #[test]
     fn failures_are_listed_by_their_reason() {
-        let mut report = Report::of("eu".parse().unwrap());
+        let mut report = Report::of(None);
         let warmed = |status, problem: Option<&str>| Warmed {
             status,
             bytes: 1 << 20,

@@ -80,6 +80,8 @@ fn gives<T: DeserializeOwned + PartialEq>(translation: Result<Value>, native: &T
 fn origin(native: &model::Origin, earlier: Origin) -> Origin {
     let is_bucket = earlier.s3_origin_config.is_some() && native.uses_tls(false);
     let is_signed = is_bucket && native.access.is_some();
+    let identity =
+        earlier.s3_origin_config.filter(|_| is_signed).map(|it| it.origin_access_identity);
     let known = earlier.custom_origin_config.unwrap_or_default();
     let origin_read_timeout = native.response_timeout_seconds;
     let custom = CustomOriginConfig {
@@ -104,8 +106,10 @@ fn origin(native: &model::Origin, earlier: Origin) -> Origin {
         domain_name: native.domain_name.clone(),
         origin_path: word(&native.origin_path),
         custom_headers: List::default(),
-        s3_origin_config: is_bucket
-            .then(|| S3OriginConfig { origin_read_timeout, ..Default::default() }),
+        s3_origin_config: is_bucket.then(|| S3OriginConfig {
+            origin_read_timeout,
+            origin_access_identity: identity.unwrap_or_default(),
+        }),
         custom_origin_config: (!is_bucket).then_some(custom),
         connection_attempts: native.connection_attempts,
         connection_timeout: native.connection_timeout_seconds,

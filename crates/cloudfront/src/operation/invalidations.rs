@@ -6,7 +6,7 @@ use control::invalidation_batches::Entry;
 use model::cloudfront::InvalidationBatch;
 use model::limits::SCOPES_MAX;
 use model::resource::Kind;
-use model::{Distribution, Effect, Invalidation, Level, Scope, Tag, WhenFenced};
+use model::{Distribution, Effect, Invalidation, Level, Path, Scope, Tag, WhenFenced};
 use serde_json::{Value, json};
 
 use crate::call::{Call, Response, ok};
@@ -103,8 +103,9 @@ fn scope(site: &Distribution, path: &str) -> std::result::Result<Scope, String> 
         None if path.len() > PATH_CHARS_MAX => {
             return Err(format!("a path has at most {PATH_CHARS_MAX} characters"));
         }
-        None if path.strip_suffix('*').unwrap_or(path).contains('*') => {
-            return Err("* may only be the last character: `shoal purge` takes it anywhere".into());
+        // Only a last `*` is a wildcard. A pattern has no literal one, and covers it with the rest.
+        None if !path.ends_with('*') => {
+            Path::from_input(path).map(|path| Scope::Url { host: None, path })
         }
         None => Scope::parse(path),
     };

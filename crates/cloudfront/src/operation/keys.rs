@@ -2,13 +2,15 @@
 
 use control::State;
 use model::DefinitionName;
-use model::resource::{Document, Kind};
+use model::resource::{Document, Kind, Record};
 use serde_json::{Value, json};
 
 use super::simple::{Simple, describe};
 use crate::error::{Error, Result};
 use crate::id;
-use crate::shape::{KeyGroupConfig, List, OriginAccessControlConfig, PublicKeyConfig};
+use crate::shape::{
+    KeyGroupConfig, List, OriginAccessControlConfig, OriginAccessIdentityConfig, PublicKeyConfig,
+};
 use crate::store::{Codes, Config, View, check_text};
 use crate::translate::{self, Context};
 
@@ -135,6 +137,10 @@ impl Config for OriginAccessControlConfig {
 
     fn translate(&self, _: &mut Context<'_>) -> Result<Value> {
         translate::keys::access_control(self)
+    }
+
+    fn includes(record: Option<&Record>) -> bool {
+        !OriginAccessIdentityConfig::includes(record)
     }
 
     /// Its document has nothing that could change.

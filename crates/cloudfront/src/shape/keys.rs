@@ -24,6 +24,11 @@ shapes! {
         origin_access_control_origin_type: String,
     }
 
+    struct OriginAccessIdentityConfig {
+        caller_reference: String,
+        #[serde(default)] comment: String,
+    }
+
     struct EncryptionProfileConfig {
         name: String,
         caller_reference: String,

@@ -3,6 +3,14 @@
 use super::{DistributionConfig, List, shapes};
 
 shapes! {
+    struct MonitoringSubscription {
+        realtime_metrics_subscription_config: RealtimeMetricsSubscriptionConfig,
+    }
+
+    struct RealtimeMetricsSubscriptionConfig {
+        realtime_metrics_subscription_status: String,
+    }
+
     struct InvalidationBatch {
         paths: List<String>,
         caller_reference: String,

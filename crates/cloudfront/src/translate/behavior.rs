@@ -1,5 +1,6 @@
 //! Cache behaviors. They name custom policies, and have managed ones as tables.
 
+use model::policy::DERIVED_HEADERS;
 use model::resource::Kind;
 use serde_json::{Value, json};
 
@@ -44,7 +45,16 @@ pub(crate) fn managed_tables(
             .map(|(id, it)| table(*id, &|cx| policies::cache_policy(it, cx)))
             .collect(),
         Kind::OriginRequestPolicy => (managed::origin_request_policies().iter())
-            .map(|(id, it)| table(*id, &|cx| policies::origin_request_policy(it, cx)))
+            .map(|(id, it)| {
+                table(*id, &|cx| {
+                    let mut keys = policies::origin_request_policy(it, cx)?;
+                    if *id == managed::ALL_EXCEPT_HOST {
+                        keys["headers"] =
+                            json!({ "allViewerAndWhitelistCloudFront": DERIVED_HEADERS });
+                    }
+                    Ok(keys)
+                })
+            })
             .collect(),
         _ => (managed::response_headers_policies().iter())
             .map(|(id, it)| table(*id, &|_| Ok(response_headers::policy(it))))

@@ -168,5 +168,42 @@ fn logging(config: &DistributionConfig, cx: &mut Context<'_>) -> Option<Value> {
     }
     cx.warn("Logging.Bucket", "logs are written to files on each edge, and not to a bucket");
     let Logging { include_cookies, prefix, .. } = given;
-    Some(json!({ "enabled": true, "include_cookies": include_cookies, "prefix": prefix }))
+    Some(
+        json!({ "enabled": true, "include_cookies": include_cookies, "prefix": file_prefix(prefix) }),
+    )
+}
+
+/// Any prefix of S3's keys as one of files that stay below the directory for logs.
+fn file_prefix(key_prefix: &str) -> String {
+    let mut safe = String::new();
+    for letter in key_prefix.chars() {
+        let begins_name = safe.is_empty() || safe.ends_with('/');
+        match letter {
+            '/' if begins_name => {}
+            '.' if begins_name => safe.push('_'),
+            _ if letter.is_ascii_alphanumeric() || "-_./".contains(letter) => safe.push(letter),
+            _ => safe.push('_'),
+        }
+    }
+    safe.truncate(model::limits::NAME_PATTERN_BYTES_MAX);
+    safe
+}
+
+#[cfg(test)]
+mod tests {
+    use model::logging::LogPrefix;
+
+    use super::*;
+
+    #[test]
+    fn every_key_prefix_becomes_a_log_prefix() {
+        for (given, prefix) in [
+            ("/cloudfront/", "cloudfront/"),
+            ("env=prod//my logs/é", "env_prod/my_logs/_"),
+            ("../../a/./", "_./_./a/_/"),
+            (&"a".repeat(1_024), &"a".repeat(128)),
+        ] {
+            assert_eq!(LogPrefix::try_from(file_prefix(given)).unwrap().as_str(), prefix);
+        }
+    }
 }

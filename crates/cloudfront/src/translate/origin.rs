@@ -69,19 +69,29 @@ fn custom(at: &str, config: &CustomOriginConfig, cx: &mut Context<'_>) -> Value 
 }
 
 fn s3(at: &str, origin: &Origin, config: &S3OriginConfig, cx: &mut Context<'_>) -> Result<Value> {
-    if !config.origin_access_identity.is_empty() {
-        let (at, code) = (format!("{at}.OriginAccessIdentity"), "InvalidOriginAccessIdentity");
-        cx.refuse(code, &at, "Shoal has no such identities: use an origin access control");
-    }
     let mut keys = json!({
         "protocol_policy": "https-only",
         "response_timeout_seconds": config.origin_read_timeout,
     });
-    let Some(id) = nonempty(&origin.origin_access_control_id) else { return Ok(keys) };
-    let (at, kind) = (format!("{at}.OriginAccessControlId"), Kind::OriginAccessControl);
+    let identity = nonempty(&config.origin_access_identity);
+    let (at, id, code) = match (nonempty(&origin.origin_access_control_id), identity) {
+        (None, None) => return Ok(keys),
+        (Some(id), None) => {
+            (format!("{at}.OriginAccessControlId"), id, "InvalidOriginAccessControl")
+        }
+        (None, Some(path)) => {
+            let id = path.strip_prefix("origin-access-identity/cloudfront/").unwrap_or(path);
+            (format!("{at}.OriginAccessIdentity"), id, "InvalidOriginAccessIdentity")
+        }
+        (Some(_), Some(_)) => {
+            let message =
+                format!("{at}: expected an origin access control or an identity, not both");
+            return Err(Error::new("IllegalOriginAccessConfiguration", message));
+        }
+    };
     if cx.state().is_some() {
-        let name = cx.reference(&at, kind, id, "InvalidOriginAccessControl")?;
-        cx.uses.extend(Key::new(kind, &name));
+        let name = cx.reference(&at, Kind::OriginAccessControl, id, code)?;
+        cx.uses.extend(Key::new(Kind::OriginAccessControl, &name));
     }
     let region = bucket_region(&origin.domain_name);
     let message = format!(

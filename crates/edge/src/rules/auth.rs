@@ -7,14 +7,15 @@ use flow::rate_limit::Limit;
 use http::header::{CACHE_CONTROL, CONTENT_LENGTH, RETRY_AFTER, SET_COOKIE, WWW_AUTHENTICATE};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use model::limits::rules::LOGIN_FAILURES_MAX;
-use model::rule::{Auth, BasicAuth, Client, ClientCertificate, ForwardAuth, Jwt, Mode};
+use model::rule::{Auth, BasicAuth, Client, ClientCertificate, ForwardAuth, Jwk, Jwt, Mode};
 use model::{CacheKey, Party};
 use policy::rules::jwt::{self, JwtError, Token};
 use policy::rules::{Request, basic, forward_auth};
 use ports::{CertificateError, Handshake, JwtKey, Scheme};
 use serve::{RuleAnswer, World, limits};
 
-use super::{key_sets, service};
+use super::key_sets::{self, Source};
+use super::service;
 use crate::Edge;
 use crate::request::Io;
 
@@ -41,7 +42,7 @@ pub(super) async fn check(
 ) -> Result<Identity, RuleAnswer> {
     let needed = match auth {
         Auth::Basic(_) => Some(Io::Password),
-        Auth::Jwt(settings) => settings.jwks_url.as_ref().map(|_| Io::AuthServer),
+        Auth::Jwt(settings) => settings.fetches_keys().then_some(Io::AuthServer),
         Auth::Forward(_) => Some(Io::AuthServer),
         Auth::Certificate(_) => (request.scheme == Scheme::Https).then_some(Io::Certificate),
     };
@@ -118,32 +119,53 @@ async fn by_token(
         RuleAnswer::new(StatusCode::UNAUTHORIZED, UNAUTHENTICATED, &error.to_string())
             .with(WWW_AUTHENTICATE, scheme)
     };
-    let token = jwt::read(settings, request.headers, edge.world.date()).map_err(refuse)?;
+    let shown = (request.headers, request.path.query());
+    let token = jwt::read(settings, shown, edge.world.date()).map_err(refuse)?;
     let verifies = |key| is_signed(edge, settings, &token, key);
-    let is_signed = match (&settings.key, &settings.secret, &settings.jwks_url) {
-        _ if is_assumed => true,
-        (Some(key), ..) => verifies(JwtKey::Public(key)),
-        (_, Some(secret), _) => verifies(JwtKey::Secret(secret.reveal().as_str())),
-        (.., Some(url)) => {
-            let keys = key_sets::get(edge, url, token.key_id.as_deref()).await;
-            let keys = keys
-                .ok_or_else(|| unavailable("the keys of the token's issuer cannot be fetched"))?;
-            let mut named =
-                keys.iter().filter(|(id, _)| token.key_id.is_none() || *id == token.key_id);
-            named.any(|(_, jwk)| is_signed(edge, settings, &token, JwtKey::Jwk(jwk)))
-        }
-        (None, None, None) => false,
+    let key_id = token.key_id.as_deref();
+    let any_verifies = |keys: &[Jwk]| {
+        let is_named = |key: &&Jwk| key_id.is_none_or(|id| ["", id].contains(&key.get("kid")));
+        keys.iter().filter(is_named).any(|key| is_signed(edge, settings, &token, JwtKey::Jwk(key)))
     };
-    is_signed.then_some(token.identity).ok_or_else(|| refuse(JwtError::Signature))
+    let is_signed = match (&settings.key, &settings.secret) {
+        _ if is_assumed => true,
+        (Some(key), _) => verifies(JwtKey::Public(key)),
+        (_, Some(secret)) => verifies(JwtKey::Secret(secret.reveal().as_str())),
+        _ if !settings.jwks.is_empty() => any_verifies(&settings.jwks),
+        _ => {
+            let source = match &settings.jwks_url {
+                Some(url) => Source::Jwks(url.to_string()),
+                None => {
+                    Source::Issuer(token.issuer.clone().ok_or_else(|| refuse(JwtError::Issuer))?)
+                }
+            };
+            let keys = key_sets::get(edge, (&request.distribution.name, source), key_id).await;
+            let missing = || unavailable("the keys of the token's issuer cannot be fetched");
+            any_verifies(&keys.ok_or_else(missing)?)
+        }
+    };
+    match (is_signed, token.is_sufficient) {
+        (false, _) => Err(refuse(JwtError::Signature)),
+        (true, false) => {
+            let reason = "the token lacks a required claim";
+            Err(RuleAnswer::new(StatusCode::FORBIDDEN, UNAUTHENTICATED, reason)
+                .with(WWW_AUTHENTICATE, "Bearer error=\"insufficient_scope\""))
+        }
+        (true, true) => Ok(token.identity),
+    }
 }
 
 fn is_signed(edge: &Edge, settings: &Jwt, token: &Token, key: JwtKey<'_>) -> bool {
-    let material = match key {
-        JwtKey::Public(key) => key.digest(),
-        JwtKey::Secret(text) | JwtKey::Jwk(text) => text.as_bytes(),
+    let [one, two, three, four]: [&[u8]; 4] = match key {
+        JwtKey::Public(key) => [b"public", key.digest(), b"", b""],
+        JwtKey::Secret(text) => [b"secret", text.as_bytes(), b"", b""],
+        // Before the marks are consulted, since the same numbers may be a key for other uses.
+        JwtKey::Jwk(key) if !key.is_for(settings.algorithm) => return false,
+        JwtKey::Jwk(key) => ["n", "e", "x", "y"].map(|member| key.get(member).as_bytes()),
     };
-    let mark =
-        CacheKey::of(&[b"jwt", material, token.message.as_bytes(), token.signature.as_bytes()]);
+    let message = token.message.as_bytes();
+    let signature = token.signature.as_bytes();
+    let mark = CacheKey::of(&[b"jwt", one, two, three, four, message, signature]);
     let verifies = || {
         edge.ports
             .authenticator
@@ -180,7 +202,7 @@ async fn by_server(
     let viewer =
         (Party::of(request.viewer.address()), Some(forward_auth::forwarded_host(&request)));
     let answer = service::get(world, &settings.url, forward_auth::headers(&request), viewer).await;
-    let answer = answer.filter(|(status, ..)| !status.is_server_error());
+    let answer = answer.ok().filter(|(status, ..)| !status.is_server_error());
     let (status, mut headers, body) =
         answer.ok_or_else(|| unavailable("the server for authentication fails"))?;
     if status.is_success() {
@@ -196,7 +218,11 @@ async fn by_server(
     let wants_page = request.method == Method::GET && policy::accept::wants_page(request.headers);
     if let Some(page) = settings.sign_in_url.as_ref().filter(|_| wants_page && status == 401) {
         let location = forward_auth::sign_in(&request, page);
-        return Err(RuleAnswer::redirect(StatusCode::FOUND, UNAUTHENTICATED, &location));
+        let mut redirect = RuleAnswer::redirect(StatusCode::FOUND, UNAUTHENTICATED, &location);
+        for cookie in headers.get_all(SET_COOKIE) {
+            redirect.headers.append(SET_COOKIE, cookie.clone());
+        }
+        return Err(redirect.with(CACHE_CONTROL, "no-store"));
     }
     headers.remove(CONTENT_LENGTH);
     Err(RuleAnswer { status, detail: UNAUTHENTICATED, headers, body }

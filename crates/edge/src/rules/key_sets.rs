@@ -1,26 +1,40 @@
-//! Fetches the keys at a JWKS URL, once for all requests that wait.
+//! Fetches the keys of an issuer of JWTs, once for all requests that wait.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
+use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Shared};
 use http::header::{ACCEPT, USER_AGENT};
 use http::{HeaderMap, HeaderValue, StatusCode};
 use model::limits::rules::{JWKS_RETRY, JWKS_STALE, JWKS_TTL};
-use model::rule::ServiceUrl;
-use model::{Moment, Party};
-use serve::lock;
+use model::rule::{Jwk, ServiceUrl, discovery_url};
+use model::{DistributionName, Moment, Party};
+use serde_json::Value;
+use serve::{World, lock};
+use wire::traffic::KeyError;
 
 use super::service;
 use crate::Edge;
 
-/// Each key as JSON, with its `kid`.
-pub(super) type Keys = Arc<[(Option<String>, String)]>;
+/// Errors in one answer to a query.
+const ERRORS_MAX: usize = 100;
 
-/// The keys of issuers of JWTs, by URL.
+pub(super) type Keys = Arc<[Jwk]>;
+
+/// Where the keys are.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Source {
+    /// At this URL.
+    Jwks(String),
+    /// At the URL that this issuer publishes by OpenID discovery.
+    Issuer(String),
+}
+
+/// The keys of issuers of JWTs.
 #[derive(Default)]
-pub(crate) struct KeySets(Mutex<BTreeMap<String, KeySet>>);
+pub(crate) struct KeySets(Mutex<BTreeMap<Source, KeySet>>);
 
 #[derive(Clone)]
 struct KeySet {
@@ -28,14 +42,32 @@ struct KeySet {
     keys: Option<(Keys, Moment)>,
     /// The last fetch, which may still run, and when it began.
     fetch: (Shared<BoxFuture<'static, Option<Keys>>>, Moment),
+    /// Why the last fetch that has ended failed.
+    error: Option<KeyError>,
 }
 
-/// The keys at `url`. A request only waits for them if there are none, or none is called `key_id`.
-pub(super) async fn get(edge: &Arc<Edge>, url: &ServiceUrl, key_id: Option<&str>) -> Option<Keys> {
-    let has_key = |keys: &Keys| key_id.is_none() || keys.iter().any(|it| it.0.as_deref() == key_id);
+/// A URL, and what went wrong there.
+struct Failure(String, String);
+
+/// The fetches of the last minutes that have failed.
+pub fn key_errors(edge: &Edge) -> Vec<KeyError> {
+    let now = edge.world.host.now();
+    let all = lock(&edge.key_sets.0);
+    let recent = all.values().filter(|set| now.since(set.fetch.1) < JWKS_TTL);
+    recent.filter_map(|set| set.error.clone()).take(ERRORS_MAX).collect()
+}
+
+/// The keys at `source`. A request only waits for them if there are none, or none is called `key_id`.
+pub(super) async fn get(
+    edge: &Arc<Edge>,
+    (site, source): (&DistributionName, Source),
+    key_id: Option<&str>,
+) -> Option<Keys> {
+    let has_key = |keys: &Keys| key_id.is_none_or(|id| keys.iter().any(|key| key.get("kid") == id));
     let (keys, fetch) = {
-        let (mut all, now) = (lock(&edge.key_sets.0), edge.world.host.now());
-        let known = all.get(url.as_str());
+        let mut all = lock(&edge.key_sets.0);
+        let now = edge.world.host.now();
+        let known = all.get(&source);
         let keys =
             known.and_then(|it| it.keys.clone()).filter(|(_, at)| now.since(*at) < JWKS_STALE);
         let is_good =
@@ -43,12 +75,13 @@ pub(super) async fn get(edge: &Arc<Edge>, url: &ServiceUrl, key_id: Option<&str>
         let fetch = match known.map(|known| &known.fetch) {
             Some((fetch, began)) if is_good || now.since(*began) < JWKS_RETRY => fetch.clone(),
             Some(_) | None => {
-                let fetch = fetch(edge.clone(), url.clone()).boxed().shared();
+                let error = known.and_then(|known| known.error.clone());
+                let fetch = refresh(edge.clone(), site.clone(), source.clone()).boxed().shared();
                 edge.world.host.spawn(fetch.clone().map(drop).boxed());
                 all.retain(|_, it| now.since(it.fetch.1) < JWKS_STALE);
                 all.insert(
-                    url.to_string(),
-                    KeySet { keys: keys.clone(), fetch: (fetch.clone(), now) },
+                    source,
+                    KeySet { keys: keys.clone(), fetch: (fetch.clone(), now), error },
                 );
                 fetch
             }
@@ -61,13 +94,78 @@ pub(super) async fn get(edge: &Arc<Edge>, url: &ServiceUrl, key_id: Option<&str>
     }
 }
 
-async fn fetch(edge: Arc<Edge>, url: ServiceUrl) -> Option<Keys> {
+async fn refresh(edge: Arc<Edge>, site: DistributionName, source: Source) -> Option<Keys> {
+    let fetched = fetch(&edge.world, &source).await;
+    let error = fetched.as_ref().err().map(|Failure(url, cause)| KeyError {
+        site: site.to_string(),
+        // A query may have a secret.
+        url: url.split('?').next().unwrap_or_default().to_owned(),
+        cause: cause.clone(),
+    });
+    let mut all = lock(&edge.key_sets.0);
+    let set = all.get_mut(&source)?;
+    if let Some((error, authenticator)) = error.as_ref().zip(edge.ports.authenticator.as_ref())
+        && set.error.as_ref() != Some(error)
+    {
+        authenticator.log_key_error(error);
+    }
+    set.error = error;
+    let keys = fetched.ok()?;
+    set.keys = Some((keys.clone(), edge.world.host.now()));
+    Some(keys)
+}
+
+async fn fetch(world: &World, source: &Source) -> Result<Keys, Failure> {
+    let url = match source {
+        Source::Jwks(url) => url.clone(),
+        Source::Issuer(issuer) => discover(world, issuer).await?,
+    };
+    let body = download(world, &url).await?;
+    let cause = match policy::rules::jwt::keys(&body) {
+        Some(keys) if !keys.is_empty() => return Ok(keys.into()),
+        Some(_) => "it has no key for signatures",
+        None if text_at(&body, "jwks_uri").is_some() => {
+            "this is a discovery document: remove jwks_url, and give only issuer"
+        }
+        None => "the response is no JWKS",
+    };
+    Err(Failure(url, cause.to_owned()))
+}
+
+/// The URL of the issuer's keys (OpenID Connect Discovery §4.3).
+async fn discover(world: &World, issuer: &str) -> Result<String, Failure> {
+    let url = discovery_url(issuer);
+    let body = download(world, &url).await?;
+    let cause = match (text_at(&body, "issuer"), text_at(&body, "jwks_uri")) {
+        (Some(other), _) if discovery_url(&other) != url => {
+            format!("it describes another issuer, {other:.200}")
+        }
+        (Some(_), Some(keys)) if keys.starts_with("https://") || url.starts_with("http://") => {
+            return Ok(keys);
+        }
+        (Some(_), Some(_)) => "its jwks_uri has no HTTPS".to_owned(),
+        _ => "the response is no discovery document".to_owned(),
+    };
+    Err(Failure(url, cause))
+}
+
+async fn download(world: &World, url: &str) -> Result<Bytes, Failure> {
+    let fail = |cause: String| Failure(format!("{url:.500}"), cause);
+    let parsed =
+        ServiceUrl::parse(url).map_err(|error| fail(format!("expected {}", error.expected)))?;
     let headers = [(ACCEPT, "application/json"), (USER_AGENT, "Shoal")];
     let headers =
         HeaderMap::from_iter(headers.map(|(name, it)| (name, HeaderValue::from_static(it))));
-    let (status, _, body) = service::get(&edge.world, &url, headers, (Party::NOBODY, None)).await?;
-    let keys: Keys = policy::rules::jwt::keys(&body).filter(|_| status == StatusCode::OK)?.into();
-    lock(&edge.key_sets.0).get_mut(url.as_str())?.keys =
-        Some((keys.clone(), edge.world.host.now()));
-    Some(keys)
+    match service::get(world, &parsed, headers, (Party::NOBODY, None)).await {
+        Ok((StatusCode::OK, _, body)) => Ok(body),
+        Ok((status, ..)) if status.is_redirection() => {
+            Err(fail(format!("status {}, and redirects are not followed", status.as_u16())))
+        }
+        Ok((status, ..)) => Err(fail(format!("status {}", status.as_u16()))),
+        Err(error) => Err(fail(error.to_string())),
+    }
+}
+
+fn text_at(json: &[u8], key: &str) -> Option<String> {
+    Some(serde_json::from_slice::<Value>(json).ok()?.get(key)?.as_str()?.to_owned())
 }

@@ -6,6 +6,7 @@ use model::rule::Auth;
 use policy::rules::headers::{self, UNKNOWN_VIEWER};
 use policy::rules::{challenge, jwt};
 use ports::Account;
+use ports::resolved::Resolved;
 use serve::Refusal;
 use wire::exchange::Failure;
 
@@ -21,6 +22,9 @@ pub(crate) fn change_headers(request: &mut ViewerRequest) {
     headers::remove_forged(&resolved.distribution, headers);
     challenge::remove_pass(headers);
     for rule in effects.applied.iter().map(|index| &resolved.distribution.rules[*index]) {
+        if let Some(name) = rule.jwt.as_ref().and_then(|jwt| jwt.header.as_ref()) {
+            headers.remove(name.as_header());
+        }
         match rule.auth() {
             Some(Auth::Basic(_)) => drop(headers.remove(AUTHORIZATION)),
             Some(Auth::Jwt(settings)) if settings.shared && is_read => {
@@ -36,6 +40,15 @@ pub(crate) fn change_headers(request: &mut ViewerRequest) {
         }
     }
     effects.set.identify(std::mem::take(&mut effects.identity), headers);
+}
+
+/// Removes the query parameters in which the `applied` rules look for a token.
+pub(super) fn remove_token_parameters(applied: &[usize], resolved: &mut Resolved) {
+    let site = resolved.distribution.clone();
+    let tokens = applied.iter().filter_map(|index| site.rules[*index].jwt.as_ref());
+    for name in tokens.filter_map(|jwt| jwt.query.as_ref()) {
+        *resolved = resolved.with_queries(&|path| path.without_parameter(name));
+    }
 }
 
 /// Gives `request` the origin that a rule has chosen. Until now it had the distribution as it is

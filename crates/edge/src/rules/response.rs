@@ -79,6 +79,9 @@ impl Rules {
         if let Some(own) = self.own_headers {
             response.headers.unpacked().extend(own);
         }
+        if !self.set_cookies.is_empty() {
+            policy::rules::forward_auth::make_private(response.headers.unpacked());
+        }
         for cookie in self.set_cookies {
             response.headers.unpacked().append(SET_COOKIE, cookie);
         }

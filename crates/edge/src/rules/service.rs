@@ -7,16 +7,27 @@ use http::{HeaderMap, Method, StatusCode};
 use model::limits::rules::{AUTH_BODY_BYTES_MAX, AUTH_TIMEOUT};
 use model::rule::ServiceUrl;
 use model::{Authority, Party};
-use ports::{Body, OriginRequest};
+use ports::{Body, OriginError, OriginRequest};
 use serve::{World, within};
 
-/// The whole response to a `GET`; `None` if there is none in time, or it is too long.
+/// Why a server gave no usable response.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ServiceError {
+    #[error(transparent)]
+    Connection(#[from] OriginError),
+    #[error("the body is incomplete, or longer than {AUTH_BODY_BYTES_MAX} bytes")]
+    Body,
+    #[error("timeout after {} s", AUTH_TIMEOUT.as_secs())]
+    Timeout,
+}
+
+/// The whole response to a `GET`.
 pub(super) async fn get(
     world: &World,
     url: &ServiceUrl,
     headers: HeaderMap,
     (party, forwarded_host): (Party, Option<Authority>),
-) -> Option<(StatusCode, HeaderMap, Bytes)> {
+) -> Result<(StatusCode, HeaderMap, Bytes), ServiceError> {
     let request = OriginRequest {
         method: Method::GET,
         tls: url.origin.uses_tls(false),
@@ -31,15 +42,15 @@ pub(super) async fn get(
         connection: None,
     };
     let exchange = async move {
-        let mut answer = world.origins.fetch(&url.origin, request).await.ok()?;
+        let mut answer = world.origins.fetch(&url.origin, request).await?;
         caching::strip_hop_by_hop(&mut answer.headers);
         let mut room = AUTH_BODY_BYTES_MAX;
         let reserve = |bytes| room.checked_sub(bytes).map(|left| room = left).is_some();
         let body = answer.body.collect(reserve).await;
-        Some((answer.status, answer.headers, body.ok()??))
+        Ok((answer.status, answer.headers, body.ok().flatten().ok_or(ServiceError::Body)?))
     };
     match within(&*world.host, AUTH_TIMEOUT, exchange.boxed()).await {
         Either::Left(answer) => answer,
-        Either::Right(_) => None,
+        Either::Right(_) => Err(ServiceError::Timeout),
     }
 }

@@ -67,6 +67,15 @@ fn a_purge_names_the_url_a_pattern_or_tags() {
 }
 
 #[test]
+fn fastlys_clients_get_an_id_as_text_for_each_key() {
+    let ask = Ask::with_method(Method::POST, "/service/S1/purge")
+        .with("fastly-key:sesame|surrogate-key:a b");
+    let answer: std::collections::BTreeMap<String, String> =
+        serde_json::from_str(&lab().ask("e1", ask).body()).unwrap();
+    assert_eq!([&answer["a"], &answer["b"]], [&answer["id"]; 2]);
+}
+
+#[test]
 fn what_no_purge_can_name_is_said_to_be_so() {
     let viewer = lab().ask("e1", purge("/a").with("fastly-key:sesame|surrogate-key:a,b"));
     assert_eq!(viewer.status(), 400);

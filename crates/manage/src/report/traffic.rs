@@ -11,7 +11,9 @@ use wire::explain::{TraceSteps, TracedSteps};
 use wire::query::QueryError;
 use wire::routing::GetRoute;
 use wire::timeline::GetUrls;
-use wire::traffic::{GetEnded, GetFigures, GetHealth, GetHops, GetRuleMatches, SendTraced, Wanted};
+use wire::traffic::{
+    GetEnded, GetFigures, GetHealth, GetHops, GetKeyErrors, GetRuleMatches, SendTraced, Wanted,
+};
 
 use crate::diagnosis::{CertificateError, OriginDetail, Setup};
 use crate::error::{Error, check_range};
@@ -22,6 +24,8 @@ use crate::view::{
 
 /// The pauses before nodes are asked about a trace.
 const PAUSES_MS: [u64; 4] = [50, 100, 300, 1_000];
+/// Issuers that are named among the troubles.
+const KEY_ERRORS_MAX: usize = 5;
 const HOUR: Duration = Duration::from_secs(3_600);
 
 impl Session {
@@ -70,7 +74,8 @@ impl Session {
         let now = self.process.date();
         let mut traffic = Traffic::of(figures.collect(), (&health, &setup), minutes, now);
         traffic.rules = rules;
-        traffic.troubles.splice(0..0, self.log_faults());
+        let key_errors = self.key_errors().await;
+        traffic.troubles.splice(0..0, self.log_faults().into_iter().chain(key_errors));
         if self.is_scoped() {
             return Ok(traffic);
         }
@@ -181,6 +186,23 @@ impl Session {
         let mut rules: Vec<_> = sums.into_values().collect();
         rules.sort_by_key(|rule| Reverse(rule.matches));
         rules
+    }
+
+    /// The issuers whose keys edges cannot fetch. Only a mesh with such rules is asked.
+    async fn key_errors(&self) -> Vec<Trouble> {
+        let state = self.state();
+        let rules = state.distributions().flat_map(|site| site.rules.iter());
+        if !rules.filter_map(|rule| rule.jwt.as_ref()).any(|jwt| jwt.fetches_keys()) {
+            return Vec::new();
+        }
+        let all = self.nodes.ask_all(&GetKeyErrors).await.into_values().flatten().flatten();
+        let own = all.filter(|error| self.token.covers(&error.site));
+        let by_url: BTreeMap<_, _> = own.map(|it| ((it.site, it.url), it.cause)).collect();
+        let trouble = |((site, url), cause)| Trouble {
+            what: format!("the keys for tokens of {site} cannot be fetched from {url}: {cause}"),
+            since: None,
+        };
+        by_url.into_iter().take(KEY_ERRORS_MAX).map(trouble).collect()
     }
 
     /// The live nodes that do not write their log.

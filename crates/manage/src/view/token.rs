@@ -44,6 +44,26 @@ pub struct TokenRequest {
     /// Whether it is also an access key for CloudFront's API. Voters then keep its secret.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub aws: bool,
+    /// An existing access key to use for that, in place of a new one. The token then has no secret
+    /// for `Authorization: Bearer`. It needs `admin` for the whole mesh.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub access_key: Option<ExistingKey>,
+}
+
+/// An access key that clients have already, such as one of AWS.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ExistingKey {
+    /// Its id.
+    pub id: String,
+    /// Its secret, which every voter keeps.
+    pub secret: String,
+}
+
+impl std::fmt::Debug for ExistingKey {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.id)
+    }
 }
 
 /// A token without its secret.

@@ -68,6 +68,28 @@ pub struct Token {
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TokenSecret([u128; 2]);
 
+/// What voters keep of a token that signs requests as AWS clients do.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SigningSecret {
+    /// The token's own secret. With a registered key, nobody else has ever seen it.
+    pub token: TokenSecret,
+    /// The secret of an existing access key, with which clients sign instead.
+    pub registered: Option<String>,
+}
+
+impl SigningSecret {
+    /// What clients sign with.
+    pub fn expose(&self) -> String {
+        self.registered.clone().unwrap_or_else(|| self.token.expose())
+    }
+}
+
+impl From<TokenSecret> for SigningSecret {
+    fn from(token: TokenSecret) -> SigningSecret {
+        SigningSecret { token, registered: None }
+    }
+}
+
 impl Right {
     const ALL: [Right; 4] = [Right::Read, Right::Purge, Right::Write, Right::Admin];
 

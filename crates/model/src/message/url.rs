@@ -157,6 +157,14 @@ impl Path {
         }
     }
 
+    /// The same path without the query parameter `name`.
+    pub fn without_parameter(&self, name: &str) -> Path {
+        let Some(query) = self.query() else { return self.clone() };
+        let others: Vec<_> =
+            query.split('&').filter(|it| it.split('=').next() != Some(name)).collect();
+        self.with_query((!others.is_empty()).then(|| others.join("&")).as_deref())
+    }
+
     /// The same path with every run of slashes as one. Dot segments are gone already, so nothing
     /// else changes.
     pub fn with_slashes_merged(&self) -> Path {

@@ -242,6 +242,18 @@ impl Origin {
         format!("{}:{port}", self.domain_name)
     }
 
+    /// The name that its certificate must have, for a request with this `host`. S3's certificates do
+    /// not cover buckets with dots in their names, so for those it is the name of S3's endpoint.
+    pub fn tls_name(&self, host: &Host) -> Host {
+        let endpoint = || {
+            let name = host.as_str();
+            let is_aws = name.ends_with(".amazonaws.com") || name.ends_with(".amazonaws.com.cn");
+            let start = is_aws.then(|| name.rfind(".s3.").max(name.rfind(".s3-")))??;
+            name[..start].contains('.').then(|| Host::parse(&name[start + 1..]).ok())?
+        };
+        self.sni.clone().or_else(endpoint).unwrap_or_else(|| host.clone())
+    }
+
     /// Whether it is reached with TLS for a viewer who used TLS, or did not.
     pub fn uses_tls(&self, viewer_did: bool) -> bool {
         match self.protocol_policy {
@@ -353,6 +365,18 @@ mod tests {
             ("http://www.example.org", "shop.example"),
         ] {
             assert_eq!(Origin::at(url).unwrap().host_for(&asked).to_string(), expect, "{url}");
+        }
+    }
+
+    #[test]
+    fn bucket_with_dots_is_verified_as_its_endpoint() {
+        for (host, name) in [
+            ("www.a.example.s3.eu-west-1.amazonaws.com", "s3.eu-west-1.amazonaws.com"),
+            ("a.s3.b.s3-us-west-2.amazonaws.com", "s3-us-west-2.amazonaws.com"),
+            ("shop.s3.amazonaws.com", "shop.s3.amazonaws.com"),
+            ("a.b.s3.example", "a.b.s3.example"),
+        ] {
+            assert_eq!(Origin::on(host).tls_name(&Host::parse(host).unwrap()).as_str(), name);
         }
     }
 

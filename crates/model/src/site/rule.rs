@@ -3,6 +3,7 @@
 mod auth;
 mod challenge;
 mod conditions;
+mod jwt;
 mod list;
 mod password;
 mod path;
@@ -23,9 +24,10 @@ use crate::field::{FieldName, FieldValue};
 use crate::tag::Tag;
 use crate::url::{Authority, Path};
 
-pub use auth::{Auth, BasicAuth, ClientCertificate, ForwardAuth, Jwt, JwtAlgorithm, ServiceUrl};
+pub use auth::{Auth, BasicAuth, ClientCertificate, ForwardAuth, ServiceUrl};
 pub use challenge::{Beyond, ChallengeSettings, Crawler, OriginBudget};
 pub use conditions::{Conditions, MethodName, Patterns};
+pub use jwt::{AnyOf, Jwk, Jwt, JwtAlgorithm, discovery_url};
 pub use list::RuleList;
 pub use password::{HashScheme, PasswordHash};
 pub use path::{PathRegex, PathWildcard};

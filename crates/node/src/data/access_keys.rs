@@ -17,8 +17,8 @@ use follow::nodes::Nodes;
 use futures_util::future::join_all;
 use model::TokenSecret;
 use model::purging::Digest;
+use model::token::SigningSecret;
 use tokio::task::spawn_blocking;
-use wire::cloudfront::KeepSecrets;
 
 use crate::data::directory;
 
@@ -26,7 +26,7 @@ const FILE: &str = "access-keys";
 const LOOK_EVERY: Duration = Duration::from_secs(2);
 
 /// By their digests.
-type Secrets = BTreeMap<[u8; 32], TokenSecret>;
+type Secrets = BTreeMap<[u8; 32], SigningSecret>;
 
 /// The secrets that this node has.
 pub(crate) struct AccessKeys {
@@ -44,22 +44,23 @@ impl AccessKeys {
             Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
             read => read.with_context(|| format!("{} cannot be read", path.display()))?,
         };
-        let secrets = text.lines().filter_map(TokenSecret::parse);
-        let held = Mutex::new(secrets.map(|secret| (secret.digest().0, secret)).collect());
+        let secrets = text.lines().filter_map(parse_line);
+        let held = Mutex::new(secrets.map(|secret| (secret.token.digest().0, secret)).collect());
         Ok(AccessKeys { data_dir: data_dir.to_owned(), follow, group, held })
     }
 
-    pub(crate) fn secret(&self, token: Digest) -> Option<TokenSecret> {
-        self.held().get(&token.0).copied()
+    pub(crate) fn secret(&self, token: Digest) -> Option<SigningSecret> {
+        self.held().get(&token.0).cloned()
     }
 
     /// Stores those of `offered` that belong to access keys. Returns whether all are stored.
-    pub(crate) fn accept(&self, offered: &[TokenSecret]) -> bool {
+    pub(crate) fn accept(&self, offered: Vec<SigningSecret>) -> bool {
         if !self.group.role().voter {
             return false;
         }
         let known = digests(&self.follow.replica.state());
-        let offered: Secrets = offered.iter().map(|secret| (secret.digest().0, *secret)).collect();
+        let offered: Secrets =
+            offered.into_iter().map(|secret| (secret.token.digest().0, secret)).collect();
         let are_known = offered.keys().all(|digest| known.contains(digest));
         let valid = offered.into_iter().filter(|(digest, _)| known.contains(digest));
         self.change(|held| held.extend(valid)) && are_known
@@ -70,7 +71,7 @@ impl AccessKeys {
         let mut held = self.held();
         let mut next = held.clone();
         change(&mut next);
-        let lines: String = next.values().map(|secret| secret.expose() + "\n").collect();
+        let lines: String = next.values().map(line).collect();
         let written = match next.is_empty() {
             _ if next == *held => Ok(()),
             true => std::fs::remove_file(self.data_dir.join(FILE)).map_err(Into::into),
@@ -110,11 +111,10 @@ pub(crate) async fn keep(keys: Arc<AccessKeys>, nodes: Arc<dyn Nodes>) {
         let others =
             others.filter(|it| it.name != keys.follow.name && voters.contains(&it.instance));
         let others: Vec<_> = others.map(|peer| (peer.name, peer.instance)).collect();
-        let due = (others, keys.held().values().copied().collect::<Vec<_>>());
+        let due = (others, keys.held().values().cloned().collect::<Vec<_>>());
         if due != delivered {
-            let query = KeepSecrets(due.1.clone());
-            let kept = join_all(due.0.iter().map(|(name, _)| nodes.ask(name, &query))).await;
-            if kept.iter().any(|kept| *kept != Ok(true)) {
+            let offers = due.0.iter().map(|(name, _)| manage::offer_secrets(&*nodes, name, &due.1));
+            if join_all(offers).await.contains(&false) {
                 continue;
             }
             delivered = due;
@@ -130,6 +130,18 @@ async fn change(keys: &Arc<AccessKeys>, change: impl FnOnce(&mut Secrets) + Send
     let keys = keys.clone();
     // A failure is logged, and tried again in the next round.
     _ = spawn_blocking(move || keys.change(change)).await;
+}
+
+/// The token's secret, and after a space that of a registered key.
+fn line(secret: &SigningSecret) -> String {
+    let registered = secret.registered.as_ref().map(|it| format!(" {it}")).unwrap_or_default();
+    format!("{}{registered}\n", secret.token.expose())
+}
+
+fn parse_line(line: &str) -> Option<SigningSecret> {
+    let mut parts = line.splitn(2, ' ');
+    let token = TokenSecret::parse(parts.next()?)?;
+    Some(SigningSecret { token, registered: parts.next().map(str::to_owned) })
 }
 
 fn digests(state: &State) -> BTreeSet<[u8; 32]> {

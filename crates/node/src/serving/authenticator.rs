@@ -56,6 +56,11 @@ impl ports::Authenticator for Authenticator {
         .boxed()
     }
 
+    fn log_key_error(&self, error: &wire::traffic::KeyError) {
+        let wire::traffic::KeyError { site, url, cause } = error;
+        tracing::warn!(%site, %url, %cause, "cannot fetch the keys for a jwt rule");
+    }
+
     fn is_signed(&self, token: &Token, algorithm: JwtAlgorithm, key: JwtKey<'_>) -> bool {
         keys::jwt::is_signed(token, algorithm, key)
     }

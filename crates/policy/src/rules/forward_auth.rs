@@ -21,6 +21,10 @@ pub fn headers(request: &Request<'_>) -> HeaderMap {
     let mut headers: RequestHeaders =
         kept.map(|(name, value)| (name.clone(), value.clone())).collect();
     super::headers::remove_forged(request.distribution, &mut headers);
+    // It may be an identity header for the origin, but for the server it is the credentials.
+    if let Some(credentials) = request.headers.get(header::AUTHORIZATION) {
+        headers.insert(header::AUTHORIZATION, credentials.clone());
+    }
     super::challenge::remove_pass(&mut headers);
     tell_arrival(spelled(request.viewer), (request.scheme, None), &mut headers);
     let mut headers = headers.into_map();
@@ -34,6 +38,23 @@ pub fn headers(request: &Request<'_>) -> HeaderMap {
         headers.insert(name, HeaderValue::try_from(value).expect("a parsed request is printable"));
     }
     headers
+}
+
+/// Keeps caches after us from sharing a response that gets one of the server's cookies.
+pub fn make_private(response: &mut HeaderMap) {
+    let lines = response.get_all(header::CACHE_CONTROL).iter().filter_map(|it| it.to_str().ok());
+    let directives = lines.flat_map(|line| line.split(',')).map(str::trim);
+    let is_for_browsers = |directive: &&str| {
+        let name = directive.split('=').next().unwrap_or_default().to_ascii_lowercase();
+        ["max-age", "no-store", "must-revalidate", "immutable", "no-transform"]
+            .contains(&name.as_str())
+            || directive.eq_ignore_ascii_case("no-cache")
+    };
+    let kept: Vec<_> = ["private"].into_iter().chain(directives.filter(is_for_browsers)).collect();
+    let value = HeaderValue::try_from(kept.join(", ")).expect("it was a header's value");
+    response.insert(header::CACHE_CONTROL, value);
+    response.remove("cdn-cache-control");
+    response.remove("surrogate-control");
 }
 
 /// The value of `X-Forwarded-Host`.

@@ -6,7 +6,8 @@ use http::header::AUTHORIZATION;
 use http::{HeaderMap, HeaderValue};
 use model::RequestHeaders;
 use model::limits::rules::JWT_LEEWAY;
-use model::rule::{Jwt, JwtAlgorithm};
+use model::rule::{AnyOf, Jwk, Jwt, JwtAlgorithm};
+use model::wildcard::Wildcard;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
@@ -23,6 +24,10 @@ pub struct Token {
     pub signature: String,
     /// Its `kid`.
     pub key_id: Option<String>,
+    /// Its `iss`, if the rule names issuers: then it is one of those.
+    pub issuer: Option<String>,
+    /// Whether it has the claims that the rule requires.
+    pub is_sufficient: bool,
     /// The headers with its claims, for the origin.
     pub identity: HeaderMap,
 }
@@ -57,11 +62,13 @@ struct Header {
     crit: Option<Value>,
 }
 
-/// The token of a request, at `now` in seconds since 1970.
-pub fn read(settings: &Jwt, headers: &HeaderMap, now: u64) -> Result<Token, JwtError> {
-    let in_cookie =
-        || str::from_utf8(cookies::values(headers, settings.cookie.as_ref()?).next()?).ok();
-    let text = basic::token(headers, "bearer").or_else(in_cookie).ok_or(JwtError::Missing)?;
+/// The token of a request with this `query`, at `now` in seconds since 1970.
+pub fn read(
+    settings: &Jwt,
+    (headers, query): (&HeaderMap, Option<&str>),
+    now: u64,
+) -> Result<Token, JwtError> {
+    let text = find(settings, headers, query).ok_or(JwtError::Missing)?;
     let (message, signature) = text.rsplit_once('.').ok_or(JwtError::Malformed)?;
     let (header, claims) = message.split_once('.').ok_or(JwtError::Malformed)?;
     let (Header { alg, kid, crit }, claims) = (decode(header)?, decode(claims)?);
@@ -77,24 +84,71 @@ pub fn read(settings: &Jwt, headers: &HeaderMap, now: u64) -> Result<Token, JwtE
             identity.insert(name.as_header(), value.map_err(|_| JwtError::Malformed)?);
         }
     }
-    Ok(Token { message: message.into(), signature: signature.into(), key_id: kid, identity })
+    let issuer = settings.issuer.as_ref().and_then(|_| claims.get("iss")?.as_str());
+    Ok(Token {
+        message: message.into(),
+        signature: signature.into(),
+        key_id: kid,
+        issuer: issuer.map(str::to_owned),
+        is_sufficient: has_required_claims(settings, &claims),
+        identity,
+    })
 }
 
 /// Removes the token from a request.
 pub fn remove(settings: &Jwt, headers: &mut RequestHeaders) {
-    if basic::token(headers, "bearer").is_some() {
+    if settings.header.is_none() && basic::token(headers, "bearer").is_some() {
         headers.remove(AUTHORIZATION);
     }
     settings.cookie.iter().for_each(|name| cookies::remove(headers, name));
 }
 
-/// The keys of a JWKS (RFC 7517 §5) that may verify signatures, each as JSON with its `kid`.
-pub fn keys(jwks: &[u8]) -> Option<Vec<(Option<String>, String)>> {
-    let jwks: Value = serde_json::from_slice(jwks).ok()?;
-    let all = jwks.get("keys")?.as_array()?.iter();
-    let signing = all.filter(|key| key.get("use").is_none_or(|purpose| purpose == "sig"));
-    let id = |key: &Value| Some(key.get("kid")?.as_str()?.to_owned());
-    Some(signing.map(|key| (id(key), key.to_string())).collect())
+/// The public keys in a JWKS (RFC 7517 §5), or in a single JWK, that may verify signatures.
+pub fn keys(json: &[u8]) -> Option<Vec<Jwk>> {
+    let json: Value =
+        serde_json::from_slice(json.strip_prefix("\u{feff}".as_bytes()).unwrap_or(json)).ok()?;
+    let all = match json.get("kty") {
+        Some(_) => std::slice::from_ref(&json),
+        None => json.get("keys")?.as_array()?,
+    };
+    let verifies = |key: &&Value| {
+        let operations = key.get("key_ops").and_then(Value::as_array);
+        key.get("use").is_none_or(|purpose| purpose == "sig")
+            && operations.is_none_or(|all| all.iter().any(|operation| operation == "verify"))
+    };
+    let members = |key: &Value| {
+        let member =
+            |name: &str| Some((name.to_owned(), normalized(name, key.get(name)?.as_str()?)));
+        Jwk(Jwk::MEMBERS.into_iter().filter_map(member).collect())
+    };
+    Some(all.iter().filter(verifies).map(members).collect())
+}
+
+/// Some issuers pad numbers, or put a zero byte before a modulus, against RFC 7518 §6.3.1.1.
+fn normalized(member: &str, value: &str) -> String {
+    if !["n", "e", "x", "y"].contains(&member) {
+        return value.to_owned();
+    }
+    let text = value.trim_end_matches('=').replace('+', "-").replace('/', "_");
+    match BASE64_URL_SAFE_NO_PAD.decode(&text).as_deref() {
+        Ok([0, rest @ ..]) if member == "n" => BASE64_URL_SAFE_NO_PAD.encode(rest),
+        _ => text,
+    }
+}
+
+fn find<'a>(settings: &Jwt, headers: &'a HeaderMap, query: Option<&'a str>) -> Option<&'a str> {
+    let in_header = || match &settings.header {
+        // With or without `Bearer`.
+        Some(name) => headers.get(name.as_header())?.to_str().ok()?.split_whitespace().last(),
+        None => basic::token(headers, "bearer"),
+    };
+    let in_query = || {
+        let name = settings.query.as_deref()?;
+        query?.split('&').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))
+    };
+    let in_cookie =
+        || str::from_utf8(cookies::values(headers, settings.cookie.as_ref()?).next()?).ok();
+    in_header().or_else(in_query).or_else(in_cookie)
 }
 
 fn decode<T: DeserializeOwned>(part: &str) -> Result<T, JwtError> {
@@ -104,25 +158,41 @@ fn decode<T: DeserializeOwned>(part: &str) -> Result<T, JwtError> {
 
 fn check_claims(settings: &Jwt, claims: &Map<String, Value>, now: u64) -> Result<(), JwtError> {
     let (now, leeway) = (now as f64, JWT_LEEWAY.as_secs_f64());
-    let is_ours = |audience: &Value| settings.audience.as_ref().is_some_and(|own| audience == own);
-    let has_audience = match claims.get("aud") {
-        None => settings.audience.is_none(),
-        Some(Value::Array(all)) => all.iter().any(is_ours),
-        Some(one) => is_ours(one),
+    let is_among = |own: &Option<AnyOf>, claim: &Value| {
+        own.iter().flat_map(AnyOf::as_slice).any(|own| claim == own)
     };
+    let has_audience = match claims.get("aud") {
+        None if settings.audience.is_none() => true,
+        // Access tokens of Amazon Cognito name their client only here.
+        None => claims.get("client_id").is_some_and(|client| is_among(&settings.audience, client)),
+        Some(Value::Array(all)) => all.iter().any(|one| is_among(&settings.audience, one)),
+        Some(one) => is_among(&settings.audience, one),
+    };
+    let has_issuer = claims.get("iss").is_some_and(|issuer| is_among(&settings.issuer, issuer));
     if claims.get("exp").and_then(Value::as_f64).is_none_or(|expiry| expiry + leeway <= now) {
         Err(JwtError::Expired)
     } else if claims.get("nbf").is_some_and(|it| it.as_f64().is_none_or(|it| now + leeway < it)) {
         Err(JwtError::Early)
-    } else if settings
-        .issuer
-        .as_ref()
-        .is_some_and(|own| claims.get("iss").is_none_or(|it| it != own))
-    {
+    } else if settings.issuer.is_some() && !has_issuer {
         Err(JwtError::Issuer)
     } else {
         has_audience.then_some(()).ok_or(JwtError::Audience)
     }
+}
+
+fn has_required_claims(settings: &Jwt, claims: &Map<String, Value>) -> bool {
+    settings.required_claims.iter().all(|(name, patterns)| {
+        let values: Vec<String> = match claims.get(name) {
+            None | Some(Value::Null) => Vec::new(),
+            Some(Value::Array(list)) => list.iter().map(as_text).collect(),
+            // RFC 8693 §4.2; Microsoft calls it `scp`.
+            Some(Value::String(text)) if name == "scope" || name == "scp" => {
+                text.split(' ').map(str::to_owned).collect()
+            }
+            Some(one) => vec![as_text(one)],
+        };
+        values.iter().any(|value| patterns.0.iter().any(|it| Wildcard::Star.matches(it, value)))
+    })
 }
 
 fn as_text(claim: &Value) -> String {

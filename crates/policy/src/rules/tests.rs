@@ -243,7 +243,7 @@ fn claims_of_a_token_are_checked() {
         let [head, claims] = [json!({ "alg": algorithm }), claims]
             .map(|part| BASE64_URL_SAFE_NO_PAD.encode(part.to_string()));
         let headers = fields(&format!("authorization:bearer {head}.{claims}.x"));
-        jwt::read(&settings, &headers, NOW).map(|token| token.identity)
+        jwt::read(&settings, (&headers, None), NOW).map(|token| token.identity)
     };
     assert_eq!(judge("RS256", json!({})), Ok(fields("x-groups:1,2")));
     for (algorithm, changes, error) in [

@@ -1,9 +1,10 @@
 //! The port that checks the passwords and tokens of viewers.
 
 use futures_util::future::BoxFuture;
-use model::rule::{JwtAlgorithm, PasswordHash};
+use model::rule::{Jwk, JwtAlgorithm, PasswordHash};
 use model::{DistributionName, SiteKey};
 use policy::rules::jwt::Token;
+use wire::traffic::KeyError;
 
 /// A key that verifies a JWT.
 #[derive(Clone, Copy, Debug)]
@@ -12,8 +13,8 @@ pub enum JwtKey<'a> {
     Public(&'a SiteKey),
     /// The secret of an HMAC.
     Secret(&'a str),
-    /// A key of a JWKS, as JSON.
-    Jwk(&'a str),
+    /// A key of a JWKS.
+    Jwk(&'a Jwk),
 }
 
 /// Checks credentials.
@@ -27,4 +28,6 @@ pub trait Authenticator: Send + Sync {
     ) -> BoxFuture<'static, Option<bool>>;
     /// Whether `token` is signed with `key`.
     fn is_signed(&self, token: &Token, algorithm: JwtAlgorithm, key: JwtKey<'_>) -> bool;
+    /// Logs why the keys of an issuer could not be fetched.
+    fn log_key_error(&self, error: &KeyError);
 }

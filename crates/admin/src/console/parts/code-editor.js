@@ -9,7 +9,13 @@ export class CodeEditor {
   #lines = h("div", { class: "lines", "aria-hidden": "true" });
   #tones = new Map();
   #area;
-  #list = h("ul", { class: "completions", role: "listbox", id: "completions", "aria-label": "Keys", hidden: true });
+  #list = h("ul", {
+    class: "completions",
+    role: "listbox",
+    id: "completions",
+    "aria-label": "Keys",
+    hidden: true,
+  });
   #offer = { word: "", keys: [] };
   #chosen = 0;
 

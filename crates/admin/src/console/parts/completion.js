@@ -1,6 +1,6 @@
 // The keys that may stand at the cursor of a site's file, by its JSON Schema.
 
-const TOKENS = /"""[^]*?"""|'''[^]*?'''|"(?:\\.|[^"\\\n])*"|'[^'\n]*'|#.*|[\w.-]+|\n|\S/g;
+const TOKENS = /"""[\s\S]*?"""|'''[\s\S]*?'''|"(?:\\.|[^"\\\n])*"|'[^'\n]*'|#.*|[\w.-]+|\n|\S/g;
 
 /** The keys of the table that `node` describes, or of each table in its list. */
 function properties(schema, node) {

@@ -6,8 +6,10 @@ import { field, input, select } from "../lib/widgets.js";
 
 const STATUSES = { 301: "301, permanent", 302: "302, temporary", 307: "307", 308: "308" };
 
-const needed = (label, name, placeholder) => field(label, input({ name, placeholder, required: true }));
-const paths = () => field("Paths", input({ name: "path", placeholder: "all, or such as /admin/*" }));
+const needed = (label, name, placeholder) =>
+  field(label, input({ name, placeholder, required: true }));
+const paths = () =>
+  field("Paths", input({ name: "path", placeholder: "all, or such as /admin/*" }));
 
 /** The conditions that have a value. */
 const when = (given) =>
@@ -82,7 +84,11 @@ export const RULE_FORMS = {
   header: {
     name: "Header",
     about: "Sets a header of the responses that viewers get.",
-    fields: () => [paths(), needed("Header name", "header", "X-Frame-Options"), needed("Value", "value", "DENY")],
+    fields: () => [
+      paths(),
+      needed("Header name", "header", "X-Frame-Options"),
+      needed("Value", "value", "DENY"),
+    ],
     rule: ({ path, header, value }) => ({
       when: when({ path }),
       response_headers: { set: { [header.trim()]: value.trim() } },

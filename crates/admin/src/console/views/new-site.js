@@ -31,7 +31,10 @@ const nameFor = (domain) =>
 
 async function check(page, domains, origin) {
   if (!page.can("write", true))
-    return notice("info", "The DNS and the origin are only checked for a token for the whole mesh.");
+    return notice(
+      "info",
+      "The DNS and the origin are only checked for a token for the whole mesh.",
+    );
   const request = { domains: domains.slice(0, CHECKED_DOMAINS_MAX), origin };
   const found = await send("POST", "/v1/site-check", request);
   return [...found.domains, found.origin].map(({ ok, message }) =>
@@ -75,7 +78,11 @@ export function newSite(page) {
       "The web server that has the content, as the nodes reach it.",
     ),
     field("Application", presets, "A preset knows which pages and cookies are personal."),
-    field("Name", input({ name: "name" }), "For commands and reports. By default, from the domain."),
+    field(
+      "Name",
+      input({ name: "name" }),
+      "For commands and reports. By default, from the domain.",
+    ),
     checkbox("https", "HTTPS: order certificates, and redirect HTTP", true),
     authorityFields(page),
     row(submit("Check and review…")),

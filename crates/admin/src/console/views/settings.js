@@ -21,8 +21,8 @@ import {
 } from "../lib/widgets.js";
 import {
   authorityFields,
-  certificatesFor,
   certificateState,
+  certificatesFor,
   withAuthority,
 } from "../parts/https.js";
 import { differences, resourceHeading, resourcePath } from "../parts/resource.js";
@@ -68,7 +68,9 @@ class Settings {
   }
 
   #renew(name) {
-    this.page.load(() => send("POST", segments`/v1/certificates/${name}/renewal`).then(this.refresh));
+    this.page.load(() =>
+      send("POST", segments`/v1/certificates/${name}/renewal`).then(this.refresh),
+    );
   }
 
   /** The `items` of the site's list `key`, each of which can be removed. */
@@ -123,7 +125,12 @@ function ruleCard(settings) {
   show("redirect");
   const kinds = Object.fromEntries(Object.entries(RULE_FORMS).map(([kind, it]) => [kind, it.name]));
   const kind = select({ onchange: ({ target }) => show(target.value) }, kinds);
-  return card(["Rules", muted("in their order")], settings.rules, fields(field("New rule", kind)), place);
+  return card(
+    ["Rules", muted("in their order")],
+    settings.rules,
+    fields(field("New rule", kind)),
+    place,
+  );
 }
 
 function ttlCard(settings) {
@@ -202,7 +209,10 @@ function deleteCard({ name, path }) {
     const result = await confirm({
       title: `Delete the site ${name}?`,
       body: [
-        h("p", "Its viewers are refused at once, and its cached copies are dropped. This is removed:"),
+        h(
+          "p",
+          "Its viewers are refused at once, and its cached copies are dropped. This is removed:",
+        ),
         h("pre", { class: "file" }, text),
       ],
       action: "Delete",
@@ -213,7 +223,11 @@ function deleteCard({ name, path }) {
   };
   return card(
     "Delete",
-    form(remove, muted("Its history stays, so a rollback brings it back."), row(submit("Delete site…", "danger"))),
+    form(
+      remove,
+      muted("Its history stays, so a rollback brings it back."),
+      row(submit("Delete site…", "danger")),
+    ),
   );
 }
 

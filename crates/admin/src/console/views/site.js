@@ -7,7 +7,7 @@ import { numeric, Table, text } from "../lib/table.js";
 import { badge, card, columns, empty, link, muted, notice, time } from "../lib/widgets.js";
 import { adviceCard } from "../parts/advice.js";
 import { firstSteps } from "../parts/first-run.js";
-import { certificatesFor, certificateState } from "../parts/https.js";
+import { certificateState, certificatesFor } from "../parts/https.js";
 import { settingsUrl } from "../parts/links.js";
 import { resourceHeading, resourcePath } from "../parts/resource.js";
 import { originState } from "../parts/states.js";

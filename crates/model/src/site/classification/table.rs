@@ -182,7 +182,7 @@ fn bypass(old: &CacheBehavior, new: &CacheBehavior) -> bool {
 
 fn rules(old: &Distribution, new: &Distribution) -> Vec<BlindSpot> {
     let asks_server = |rule: &Rule| {
-        rule.forward_auth.is_some() || rule.jwt.as_ref().is_some_and(|it| it.jwks_url.is_some())
+        rule.forward_auth.is_some() || rule.jwt.as_ref().is_some_and(|it| it.fetches_keys())
     };
     let is_new_limit = |rule: &Rule| rule.rate_limit.is_some() && !old.rules.contains(rule);
     let auth = new.rules.iter().any(asks_server).then_some(ExternalAuth);

@@ -19,6 +19,7 @@ use crate::url::Host;
 
 mod applications;
 mod origins;
+mod jwt;
 mod rules;
 
 /// Fields that a response headers policy cannot remove, set or replace: without the origin's or our

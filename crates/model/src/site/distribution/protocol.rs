@@ -12,6 +12,7 @@ impl Distribution {
         let keys = [
             ("purge_tags", has(|it| !it.purge_tags.is_empty())),
             ("origin", has(|it| it.origin.is_some())),
+            ("jwt", has(|it| it.jwt.as_ref().is_some_and(|jwt| jwt.needs_protocol_5()))),
             ("respond", has(|it| it.respond.is_some())),
             ("bandwidth_limit", has(|it| it.bandwidth_limit.is_some())),
             ("status", has(|it| it.when.needs_response())),

@@ -5,11 +5,11 @@ use std::ops::Not;
 
 use serde::{Deserialize, Serialize};
 
+use super::jwt::Jwt;
 use super::password::PasswordHash;
 use crate::field::{FieldName, FieldValue};
 use crate::name::{Invalid, checked_text};
-use crate::origin::{Origin, SecretValue};
-use crate::site_key::SiteKey;
+use crate::origin::Origin;
 use crate::url::{self, Authority, Path};
 
 /// One way to authenticate.
@@ -44,65 +44,6 @@ pub struct BasicAuth {
     /// Otherwise a response is only stored if it says `public`, `s-maxage` or `must-revalidate`.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub shared: bool,
-}
-
-/// A JSON Web Token (RFC 7519) in `Authorization: Bearer`, or in a cookie. It must have `exp`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
-#[serde(deny_unknown_fields)]
-pub struct Jwt {
-    /// The only algorithm that is accepted.
-    pub algorithm: JwtAlgorithm,
-    /// The public key in PEM: RSA with 2,048 bits, or P-256. In a site's file also `key_file`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "schema", schema(value_type = Option<String>))]
-    pub key: Option<SiteKey>,
-    /// The secret of an HMAC, of at least 32 characters. In a site's file also `secret_file` or
-    /// `secret_env`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub secret: Option<SecretValue>,
-    /// Where the issuer publishes its keys. It needs `audience`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(feature = "schema", schema(value_type = Option<String>))]
-    pub jwks_url: Option<ServiceUrl>,
-    /// The value that `iss` must have.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub issuer: Option<String>,
-    /// A value that `aud` must have. Without it, a token with `aud` is refused.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub audience: Option<String>,
-    /// A cookie that may have the token.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub cookie: Option<String>,
-    /// Headers for the origin, and the claim that each gets.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(feature = "schema", schema(value_type = BTreeMap<String, String>))]
-    pub claim_headers: BTreeMap<FieldName, String>,
-    /// Whether the content is the same for all who may have it, so that it is cached as usual.
-    /// Otherwise a response is only stored if it says `public`, `s-maxage` or `must-revalidate`.
-    #[serde(default, skip_serializing_if = "Not::not")]
-    pub shared: bool,
-}
-
-/// The algorithm of a signature (RFC 7518 §3.1).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
-#[serde(rename_all = "UPPERCASE")]
-#[expect(missing_docs, reason = "they have the names of the standard")]
-pub enum JwtAlgorithm {
-    Hs256,
-    Hs384,
-    Hs512,
-    Rs256,
-    Rs384,
-    Rs512,
-    Ps256,
-    Ps384,
-    Ps512,
-    Es256,
-    Es384,
-    #[serde(rename = "EdDSA")]
-    EdDsa,
 }
 
 /// Forward authentication: a server gets the headers of each request. A 2xx lets the request pass,

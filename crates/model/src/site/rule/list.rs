@@ -22,6 +22,7 @@ pub struct RuleList {
     filters: Vec<Bits>,
     variables: Vec<Variable>,
     unkeyed_headers: Vec<FieldName>,
+    token_parameters: Vec<String>,
 }
 
 /// A number of which only the bits in `mask` are known.
@@ -63,6 +64,12 @@ impl RuleList {
         &self.unkeyed_headers
     }
 
+    /// The query parameters in which any rule looks for a token.
+    #[inline]
+    pub fn token_parameters(&self) -> &[String] {
+        &self.token_parameters
+    }
+
     /// Changes the rules.
     pub fn edit<T>(&mut self, edit: impl FnOnce(&mut Vec<Rule>) -> T) -> T {
         let result = edit(&mut self.rules);
@@ -74,6 +81,8 @@ impl RuleList {
         let set = enforced.flat_map(|rule| &rule.request_headers).flat_map(|changes| &changes.set);
         let unkeyed = set.filter(|(_, it)| !Variable::all_in(it.as_str()).all(Variable::is_keyed));
         self.unkeyed_headers = unkeyed.map(|(name, _)| name.clone()).collect();
+        let tokens = self.rules.iter().filter_map(|rule| rule.jwt.as_ref());
+        self.token_parameters = tokens.filter_map(|jwt| jwt.query.clone()).collect();
         result
     }
 }

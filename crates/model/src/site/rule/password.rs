@@ -54,6 +54,22 @@ impl PasswordHash {
         fits.then_some(scheme)
     }
 
+    /// Whether any password can have it. Earlier releases have stored hashes that none can.
+    pub fn is_possible(&self) -> bool {
+        let digest = self.0.rsplit('$').next().unwrap_or_default();
+        match self.scheme() {
+            Some(HashScheme::Bcrypt) => {
+                let cost = self.0.split('$').nth(2).unwrap_or_default();
+                cost.len() == 2 && cost >= "04" && !digest.contains(['+', '='])
+            }
+            Some(HashScheme::Apr1 | HashScheme::ShaCrypt) => !digest.contains(['+', '=']),
+            Some(HashScheme::Sha1) => {
+                !digest.contains('.') && digest.find('=') == Some(digest.len() - 1)
+            }
+            None => true,
+        }
+    }
+
     /// The hash, to compare a password with.
     pub fn reveal(&self) -> &str {
         &self.0

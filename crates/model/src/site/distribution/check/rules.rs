@@ -12,10 +12,9 @@ use crate::limits::rules::{
 };
 use crate::misfit::Misfit;
 use crate::rule::{
-    Action, Auth, BasicAuth, Conditions, HeaderChanges, Jwt, JwtAlgorithm, REDIRECT_STATUSES,
-    RateLimit, Redirect, Respond, Rule, Target, Variable,
+    Action, Auth, BasicAuth, Conditions, HeaderChanges, REDIRECT_STATUSES, RateLimit, Redirect,
+    Respond, Rule, Target, Variable,
 };
-use crate::site_key::KeyKind;
 
 /// Request headers that describe the connection, or that the cache itself sets or obeys.
 const NOT_FOR_ORIGINS: [&str; 13] = [
@@ -232,7 +231,10 @@ fn headers(at: &str, changes: &HeaderChanges) -> Result<(), Misfit> {
     }
 }
 
-fn for_origin<'a>(at: &str, names: impl IntoIterator<Item = &'a FieldName>) -> Result<(), Misfit> {
+pub(super) fn for_origin<'a>(
+    at: &str,
+    names: impl IntoIterator<Item = &'a FieldName>,
+) -> Result<(), Misfit> {
     let is_ours = |name: &str| {
         OURS.contains(&name) || NOT_FOR_ORIGINS.contains(&name) || name.starts_with("shoal-")
     };
@@ -258,7 +260,7 @@ fn authentication(at: &str, auth: Auth<'_>) -> Result<(), Misfit> {
     for_origin(at, names)?;
     match auth {
         Auth::Basic(given) => basic(at, given),
-        Auth::Jwt(given) => jwt(at, given),
+        Auth::Jwt(given) => super::jwt::check(at, given),
         Auth::Forward(given)
             if given.sign_in_url.as_ref().is_some_and(Target::has_variable_host) =>
         {
@@ -278,34 +280,5 @@ fn basic(at: &str, given: &BasicAuth) -> Result<(), Misfit> {
         Some(name) => misfit(at, format!("{name:?} cannot be the name of a user")),
         None if given.users.is_empty() => misfit(at, "has no user: add one with `htpasswd -B`"),
         None => count(&format!("{at}.users"), given.users.len(), USERS_MAX),
-    }
-}
-
-fn jwt(at: &str, given: &Jwt) -> Result<(), Misfit> {
-    use JwtAlgorithm::*;
-
-    let is_hmac = matches!(given.algorithm, Hs256 | Hs384 | Hs512);
-    let fits = match (&given.key, &given.secret, &given.jwks_url) {
-        (Some(key), None, None) => match key.kind() {
-            KeyKind::Rsa => {
-                matches!(given.algorithm, Rs256 | Rs384 | Rs512 | Ps256 | Ps384 | Ps512)
-            }
-            KeyKind::Ecdsa => given.algorithm == Es256,
-        },
-        // RFC 7518 §3.2 asks this of HS256. Issuers use the same secrets for longer hashes.
-        (None, Some(secret), None) if secret.is_shown() && secret.reveal().as_str().len() < 32 => {
-            return misfit(format!("{at}.secret"), "expected at least 32 characters");
-        }
-        (None, Some(_), None) => is_hmac,
-        (None, None, Some(_)) if given.audience.is_none() => {
-            let problem = "needs `audience`, or the issuer's tokens for other sites would pass";
-            return misfit(format!("{at}.jwks_url"), problem);
-        }
-        (None, None, Some(_)) => !is_hmac,
-        _ => return misfit(at, "expected exactly one of key_file, secret_file and jwks_url"),
-    };
-    match fits {
-        true => Ok(()),
-        false => misfit(format!("{at}.algorithm"), "is not one for this kind of key"),
     }
 }
