@@ -14,7 +14,7 @@ const LAYERS: &[&[&str]] = &[
     &["edge"],
     &["manage", "lab"],
     &["cloudfront"],
-    &["allocator", "text", "http-core", "http-client", "terminal"],
+    &["allocator", "offload", "text", "http-core", "http-client", "terminal"],
     &["sitefile"],
     &[
         "acme",

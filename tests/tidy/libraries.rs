@@ -84,7 +84,7 @@ const CONFINED: &[(&str, &[&str])] = &[
     ("tokio-tun", &["netlink", "testbed"]),
     ("utoipa", &["admin", "manage", "model", "node", "wire"]),
     ("utoipa-axum", &["admin"]),
-    ("x509-parser", &["gateway", "http-core", "origins", "transport"]),
+    ("x509-parser", &["gateway", "http-core", "origins", "sitefile", "transport"]),
     ("zstd", &["encoding"]),
 ];
 

@@ -16,9 +16,10 @@ use crate::disk::{self, Disk, identity};
 use crate::error::{ConsensusError, Distrust};
 use crate::journal::{Journal, Kept};
 use crate::log_store::LogStore;
-use crate::machine::{SNAPSHOT_FILE, Saved};
+use crate::machine::Saved;
 use crate::raft::Entry;
 use crate::records::{self, RECORD_BYTES_MAX};
+use crate::snapshot_file::RAFT_SNAPSHOT;
 
 /// The content of a directory, in memory. While this value exists, no node can use the directory.
 pub struct Export {
@@ -38,7 +39,7 @@ impl Export {
             let directory = directory.to_owned();
             return Err(ConsensusError::Distrusted { directory, why: Distrust::Missing });
         }
-        let snapshot = disk.medium().file(SNAPSHOT_FILE).read().map_err(met)?;
+        let snapshot = disk.medium().file(RAFT_SNAPSHOT).read().map_err(met)?;
         let journal = Journal::open(disk.clone()).await?.load().await?;
         Ok(Export { disk, entries, snapshot, journal })
     }
@@ -99,7 +100,7 @@ impl Export {
             records::put(&copy.entries, entry.log_id.index, &record)?;
         }
         if let Some(snapshot) = &self.snapshot {
-            copy.medium().file(SNAPSHOT_FILE).replace(snapshot)?;
+            copy.medium().file(RAFT_SNAPSHOT).replace(snapshot)?;
         }
         // Opening sets the mark to what was written.
         LogStore::open(copy.clone()).map(drop)

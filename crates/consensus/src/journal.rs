@@ -14,10 +14,7 @@ use serde::{Deserialize, Serialize};
 use crate::disk::Disk;
 use crate::error::ConsensusError;
 use crate::records;
-use crate::snapshot_file::SnapshotFile;
-
-/// The file with its snapshot.
-pub(crate) const SNAPSHOT_FILE: &str = "journal.snapshot";
+use crate::snapshot_file::{JOURNAL_SNAPSHOT, SnapshotFile};
 
 /// The journal of one data directory. Clones share it.
 #[derive(Clone)]
@@ -57,7 +54,7 @@ struct Saved {
 impl Journal {
     /// Opens the journal in `disk`, and removes what a crash left incomplete.
     pub(crate) async fn open(disk: Arc<Disk>) -> Result<Journal, ConsensusError> {
-        let file = disk.medium().file(SNAPSHOT_FILE);
+        let file = disk.medium().file(JOURNAL_SNAPSHOT);
         let inner = Arc::new(Inner { disk, file, ends: Mutex::default() });
         let journal = Journal { inner: Arc::new(Mutex::new(Some(inner))) };
         journal.blocking(Inner::recover).await?;

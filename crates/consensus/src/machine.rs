@@ -22,10 +22,7 @@ use crate::medium::Medium;
 use crate::raft::{
     Entry, LogId, Snapshot, SnapshotMeta, State, StorageError, StoredMembership, TypeConfig,
 };
-use crate::snapshot_file::SnapshotFile;
-
-/// The file with the snapshot.
-pub(crate) const SNAPSHOT_FILE: &str = "raft.snapshot";
+use crate::snapshot_file::{RAFT_SNAPSHOT, SnapshotFile};
 
 /// The state machine that committed commands are applied to. Calls may come from several threads.
 pub trait Machine: Send + Sync + 'static {
@@ -81,7 +78,7 @@ impl Replica {
         medium: &Medium,
         machine: Arc<dyn Machine>,
     ) -> Result<Replica, ConsensusError> {
-        let (directory, file) = (medium.directory(), medium.file(SNAPSHOT_FILE));
+        let (directory, file) = (medium.directory(), medium.file(RAFT_SNAPSHOT));
         let (newest, bytes) = Default::default();
         let shelf = Arc::new(Shelf { medium: medium.clone(), file, newest, bytes });
         let met = |error| ConsensusError::met(directory, error);

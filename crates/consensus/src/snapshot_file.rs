@@ -20,6 +20,11 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::directory::sync_directory;
 use crate::memory::Memory;
 
+/// The file with the snapshot of Raft's state machine.
+pub(crate) const RAFT_SNAPSHOT: &str = "raft.snapshot";
+/// The file with the snapshot of the journal.
+pub(crate) const JOURNAL_SNAPSHOT: &str = "journal.snapshot";
+
 /// Bytes of a snapshot besides the state itself: its membership.
 const ENVELOPE_BYTES_MAX: usize = 64 * 1024;
 

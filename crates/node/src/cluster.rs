@@ -7,4 +7,3 @@ pub(crate) mod belonging;
 pub(crate) mod ways;
 pub(crate) mod news;
 pub(crate) mod leaving;
-pub(crate) mod hand_over;

@@ -18,7 +18,10 @@ const MISTAKES: &[(&str, &str)] = &[
         "2:1: distribution[0].nmae: unknown key \"nmae\", did you mean \"name\"?",
     ),
     ("[[distribution]]\norigin = \"http://app\"", "1:1: distribution[0]: the key name is missing"),
-    ("[[distribution]]\nname = \"shop\"", "1:1: distribution[0]: the key origin is missing"),
+    (
+        "[[distribution]]\nname = \"shop\"",
+        "1:1: distribution[0]: the key origin is missing. For example: origin = \"localhost:3000\"",
+    ),
     (
         "[[distribution]]\nname = \"My Shop\"\norigin = \"http://app\"",
         "2:8: distribution[0].name: site name \"My Shop\" is not valid: expected 1 to 63 \
@@ -133,6 +136,10 @@ const MISTAKES: &[(&str, &str)] = &[
         "[[cache_policy]]\nname = 'a'\nmin_ttl_second = 1",
         "3:1: cache_policy[0].min_ttl_second: unknown key \"min_ttl_second\", did you mean \
          \"min_ttl_seconds\"?",
+    ),
+    (
+        "[[site]]\nname = 'a'\norigin = 'a'\ncache = true",
+        "4:9: site[0].cache: expected how long to cache, as in cache = { \"/static/*\" = \"1d\" }",
     ),
     ("name = 'shop'", "1:1: name: the key \"name\" belongs in [[site]]"),
     (

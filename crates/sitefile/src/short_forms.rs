@@ -3,6 +3,7 @@
 
 use std::borrow::Cow;
 use std::cmp::Reverse;
+use std::fmt::Display;
 use std::ops::Range;
 
 use model::behavior::PathPattern;
@@ -80,12 +81,15 @@ fn cache(site: &mut DeTable<'_>) -> Result<(), Unusable> {
     entries.sort_by_key(|(pattern, _)| Reverse(pattern.get_ref().replace('*', "").len()));
     let mut rules = DeArray::new();
     for (pattern, ttl) in entries {
-        let checked = PathPattern::parse(pattern.get_ref()).and_then(|_| match ttl.get_ref() {
-            DeValue::Integer(_) => Ok(()),
-            other => duration::seconds(other.as_str().unwrap_or(other.type_str())).map(drop),
-        });
-        let example = "cache = { \"/static/*\" = \"1d\" }";
-        checked.map_err(|invalid| unusable("cache", &format!("{invalid}, as in {example}")))?;
+        let refuse = |problem: &dyn Display| {
+            unusable("cache", &format!("{problem}, as in cache = {{ \"/static/*\" = \"1d\" }}"))
+        };
+        PathPattern::parse(pattern.get_ref()).map_err(|invalid| refuse(&invalid))?;
+        match ttl.get_ref() {
+            DeValue::Integer(_) => {}
+            DeValue::String(text) => drop(duration::seconds(text).map_err(|it| refuse(&it))?),
+            _ => return Err(refuse(&"expected how long to cache")),
+        }
         let pattern = Spanned::new(pattern.span(), DeValue::String(pattern.into_inner()));
         let rule =
             [(key("path_pattern", &span), pattern), (key("default_ttl_seconds", &span), ttl)];

@@ -70,6 +70,7 @@ fn worded(admin: &Admin, problem: &Problem) -> String {
             format!("{fact}, or add --force")
         }
         ("which-distribution", _) => detail.replacen("distribution", "--site", 1),
+        ("no-such-distribution", _) => format!("{detail}; `shoal get sites` lists them"),
         ("unauthorized", None) => {
             format!("the node at {url} requires its admin token: add --admin-token-file FILE")
         }

@@ -101,7 +101,7 @@ fn stranded(site: &Distribution) -> Option<String> {
     };
     let origin = site.origins.iter().find(|origin| is_local(&origin.domain_name))?;
     Some(format!(
-        "The origin of {} is {}:{}, which is a loopback address on every machine. Give it an \
+        "The site `{}` has the origin {}:{}, a loopback address on every machine. Give it an \
          address that all of them reach{}",
         site.name,
         origin.domain_name,

@@ -238,7 +238,7 @@ mod tests {
 
     #[test]
     fn failures_are_listed_by_their_reason() {
-        let mut report = Report::of(None);
+        let mut report = Report::of("eu".parse().unwrap());
         let warmed = |status, problem: Option<&str>| Warmed {
             status,
             bytes: 1 << 20,

@@ -10,8 +10,8 @@ use bytes::Bytes;
 use super::{HOME, config, lock, rewrite};
 use crate::error::ConsensusError;
 use crate::fault::is_full;
-use crate::machine::SNAPSHOT_FILE;
 use crate::memory::{Content, MemoryDisk};
+use crate::snapshot_file::{JOURNAL_SNAPSHOT, RAFT_SNAPSHOT};
 
 /// The free space without which a log is not opened in place.
 const OPEN_BYTES: u64 = 2 * 1024 * 1024;
@@ -55,7 +55,7 @@ fn read(directory: &Path, scratch: &Path) -> io::Result<MemoryDisk> {
             copy.insert(key.to_vec(), Bytes::copy_from_slice(&value));
         }
     }
-    for name in [SNAPSHOT_FILE, crate::journal::SNAPSHOT_FILE] {
+    for name in [RAFT_SNAPSHOT, JOURNAL_SNAPSHOT] {
         if directory.join(name).exists() {
             content.files.insert(name, fs::read(directory.join(name))?.into());
         }

@@ -11,10 +11,10 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use crate::cluster::foundation::Foundation;
-use crate::cluster::hand_over;
 use crate::config::Config;
 use crate::data::lost_log;
 use crate::lifecycle::control::{Control, Signals, Stop};
+use crate::lifecycle::hand_over;
 use crate::lifecycle::restart::Upgrade;
 use crate::services::Services;
 use crate::system::exit::Restart;

@@ -13,7 +13,12 @@ pub(super) fn explain(path: &str, message: &str) -> String {
     }
     let words = plain(message);
     let is_about_type = words.starts_with("expected ") && !words.contains(", such as ");
-    match SITE.example(path).filter(|_| is_about_type && path.contains('.')) {
+    let missing = words.strip_prefix("the key ").and_then(|it| it.strip_suffix(" is missing"));
+    let example = match missing {
+        Some(key) => SITE.example(&format!("{path}.{key}")),
+        None => SITE.example(path).filter(|_| is_about_type && path.contains('.')),
+    };
+    match example {
         Some(example) => format!("{words}. For example: {example}"),
         None => words,
     }

@@ -103,12 +103,16 @@ fn is_header(line: &str) -> bool {
     !first.contains(['.', ':']) && names.iter().any(|name| first.contains(name))
 }
 
-/// The first column of a line. Further ones describe it, unless they are addresses too.
+/// The first column of a line. Further ones describe it, unless they are addresses too: then they
+/// count if all are prefixes, since two plain addresses may be the ends of a range.
 fn row(line: &str) -> anyhow::Result<Vec<Prefix>> {
     let line = line.replace(" - ", "-");
     let words = line.split([',', ';', '\t', ' ']).map(|word| word.trim_matches('"'));
     let mut words = words.filter(|word| !word.is_empty());
-    let Some(first) = words.next() else { return Ok(Vec::new()) };
+    if words.clone().all(|word| word.contains('/') && entry(word).is_ok()) {
+        return Ok(words.flat_map(entry).flatten().collect());
+    }
+    let first = words.next().unwrap_or_default();
     match words.next().filter(|second| entry(second).is_ok()) {
         Some(mask) if mask.starts_with("255.") => entry(&format!("{first}/{mask}")),
         Some(second) => bail!(
@@ -173,6 +177,7 @@ mod tests {
             r#"{"result": {"ipv4_cidrs": ["192.0.2.7/32"], "ipv6_cidrs": ["2001:db8::/32"]}}"#,
             r#"{"addresses": ["192.0.2.7/32"], "ipv6_addresses": ["2001:db8::/32"]}"#,
             r#"{"ssh_keys": ["ssh-rsa A"], "hooks": ["192.0.2.7/32", "2001:db8::/32"]}"#,
+            "192.0.2.7/32; 2001:db8::/32",
             "IP address,Comment\n\"192.0.2.7\",a scanner\n2001:db8::/32\t9",
             "192.0.2.7/255.255.255.255\n192.0.2.7 255.255.255.255\n192.0.2.7 - 192.0.2.7\n\
              2001:db8::-2001:db8:ffff:ffff:ffff:ffff:ffff:ffff",
