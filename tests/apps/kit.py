@@ -72,8 +72,12 @@ def php(port, root):
 
 
 def free_port():
+    """Leaves the port in TIME_WAIT, so that only a server with SO_REUSEADDR gets it meanwhile."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
-        return listener.getsockname()[1]
+        address = listener.getsockname()
+        with socket.create_connection(address):
+            listener.accept()[0].close()
+        return address[1]
 
 
 def is_listening(port):

@@ -46,7 +46,7 @@ def visit(*arguments):
             earned = read(browser, f"/search?scripts={scripts}")
         cookie = {"Cookie": f"shoal-pass={earned['value']}"}
         assert mesh.get(f"/search?scripts={scripts}", cookie, edge=1).status == 200
-        assert mesh.get("/search", cookie, source="127.0.0.2").status == 403
+        assert mesh.get("/search", cookie, source="127.0.1.2").status == 403
     assert not any("cookie" in it["headers"] for it in fetched("/search")), fetched("/search")
     crawl(mesh)
 

@@ -110,8 +110,7 @@ async fn an_overloaded_node_is_named() -> Result<()> {
     let mut viewers = JoinSet::new();
     visit(busy.http, CROWD, Duration::from_millis(1), &mut viewers);
     let through = stage.mesh.node(&name("edge-eu-2")).admin;
-    is_named(through, &format!("{} is overloaded since ", capital(busy.spec.name.as_str())))
-        .await?;
+    is_named(through, &format!("{} is overloaded since ", busy.spec.name)).await?;
     drop(viewers);
     stage.end().await
 }
@@ -141,9 +140,4 @@ async fn refusals_a_missing_countries_file_and_a_failing_order_are_named() -> Re
     }
     is_named(through, "Shoal refused 30 of the last 30 requests: 421 unknown-host").await?;
     stage.end().await
-}
-
-fn capital(name: &str) -> String {
-    let (first, rest) = name.split_at(1);
-    first.to_uppercase() + rest
 }

@@ -84,13 +84,6 @@ fn check_hosts(site: &Distribution, at: usize, warnings: &mut Warnings) {
 
 fn check_target(rule: &Rule, at: usize, warnings: &mut Warnings) {
     let redirect = rule.redirect.as_ref().and_then(|it| it.to.as_ref());
-    for (key, target) in [("redirect.to", redirect), ("rewrite", rule.rewrite.as_ref())] {
-        if target.is_some_and(|target| target.as_str().contains('*')) {
-            let message =
-                "has a *, which stays as it is: write $1 for what the first * has matched";
-            warnings.add(format!("rules[{at}].{key}"), message);
-        }
-    }
     let Some(target) = redirect.filter(|target| target.is_path()) else { return };
     let Conditions { path, path_regex, host, scheme, .. } = rule.when.clone();
     let only_url = Conditions { path, path_regex, host, scheme, ..Conditions::default() };

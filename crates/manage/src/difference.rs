@@ -91,17 +91,24 @@ fn compare(key: &str, old: Option<&Value>, new: Option<&Value>, lines: &mut Vec<
         (Some(Value::Array(old)), None) if old.iter().any(Value::is_object) => {
             lists(key, old, &[], lines);
         }
-        (None, Some(Value::Object(_))) if !key.starts_with("rules[") => {
-            lines.push(format!("{key}: added"))
+        (None, Some(table @ Value::Object(_))) if is_shown_whole(key) => {
+            lines.push(format!("{key}: added {}", printed(table)))
         }
-        (Some(Value::Object(_)), None) if !key.starts_with("rules[") => {
-            lines.push(format!("{key}: removed"))
+        (Some(table @ Value::Object(_)), None) if is_shown_whole(key) => {
+            lines.push(format!("{key}: removed {}", printed(table)))
         }
+        (None, Some(Value::Object(_))) => lines.push(format!("{key}: added")),
+        (Some(Value::Object(_)), None) => lines.push(format!("{key}: removed")),
         (old, new) => {
             let [old, new] = [old, new].map(|value| value.map_or("not set".into(), printed));
             lines.push(format!("{key}: {old} -> {new}"));
         }
     }
+}
+
+/// Behaviors and origins have dozens of keys with defaults, which would hide what was written.
+fn is_shown_whole(key: &str) -> bool {
+    !(key.ends_with(']') && (key.starts_with("cache_behaviors[") || key.starts_with("origins[")))
 }
 
 /// Tables with names are compared one by one. Of other lists, the members are shown that differ.
@@ -154,9 +161,11 @@ fn printed(value: &Value) -> String {
             format!("[{}]", members.iter().map(printed).collect::<Vec<_>>().join(", "))
         }
         Value::Object(table) => {
-            let set = table.iter().filter(|(_, value)| !value.is_null());
-            let pairs = set.map(|(key, value)| format!("{} = {}", toml_key(key), printed(value)));
-            let pairs = pairs.collect::<Vec<_>>().join(", ");
+            // A rule begins with its conditions, if it has any.
+            let mut set = Vec::from_iter(table.iter().filter(|(_, value)| !value.is_null()));
+            set.sort_by_key(|(key, _)| *key != "when");
+            let pairs = set.iter().map(|(key, it)| format!("{} = {}", toml_key(key), printed(it)));
+            let pairs = Vec::from_iter(pairs.filter(|pair| pair != "when = {}")).join(", ");
             if pairs.is_empty() { "{}".to_owned() } else { format!("{{ {pairs} }}") }
         }
         Value::String(text) if text.contains('\n') && text.chars().count() > SHOWN_CHARS_MAX => {

@@ -6,6 +6,7 @@
 //! last.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use chitchat::{Chitchat, ChitchatId, NodeState};
 use control::State;
@@ -16,6 +17,11 @@ use crate::liveness::Sign;
 
 /// The key under which a node publishes the identity of its data directory.
 const INSTANCE: &str = "instance";
+/// In a mesh of up to so many members, a heartbeat reaches all of them within a few rounds.
+const SMALL_MESH_MEMBERS: usize = 16;
+/// There, a longer silence means death. Chitchat would wait longer, because of the pauses between
+/// exchanges.
+const SILENT_ROUNDS_MAX: u32 = 9;
 
 /// What gossip says about one member.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,7 +47,9 @@ pub(crate) fn say(instance: Instance, facts: &Facts) -> Vec<(String, String)> {
 pub(crate) struct Listener {
     us: NodeName,
     heard: Hearsay,
-    beats: BTreeMap<ChitchatId, u64>,
+    round: Duration,
+    /// The last heartbeat of each run, and since when it is known.
+    beats: BTreeMap<ChitchatId, (u64, Moment)>,
 }
 
 /// Whether facts from an earlier run of chitchat still count.
@@ -55,8 +63,8 @@ pub(crate) enum Memory {
 
 impl Listener {
     /// A listener at the node `us` that continues from what was `heard` before.
-    pub(crate) fn new(us: NodeName, heard: Hearsay) -> Listener {
-        Listener { us, heard, beats: BTreeMap::new() }
+    pub(crate) fn new(us: NodeName, heard: Hearsay, round: Duration) -> Listener {
+        Listener { us, heard, round, beats: BTreeMap::new() }
     }
 
     /// What gossip says now about the members in `roster`.
@@ -68,6 +76,7 @@ impl Listener {
         now: Moment,
     ) -> Hearsay {
         let live: BTreeSet<&ChitchatId> = chitchat.live_nodes().collect();
+        let is_small = roster.roster().count() <= SMALL_MESH_MEMBERS;
         let mut beats = BTreeMap::new();
         let mut heard = match memory {
             Memory::Holds => self.heard.clone(),
@@ -76,13 +85,16 @@ impl Listener {
         heard.retain(|name, _| roster.member(name).is_some());
         for (id, node) in chitchat.node_states() {
             let beat = u64::from(node.heartbeat());
-            let rose = self.beats.get(id).is_some_and(|last| *last < beat);
-            beats.insert(id.clone(), beat);
+            let last = self.beats.get(id);
+            let rose = last.is_some_and(|(last, _)| *last < beat);
+            let since = last.filter(|_| !rose).map_or(now, |(_, since)| *since);
+            beats.insert(id.clone(), (beat, since));
+            let is_silent = is_small && now.since(since) > self.round * SILENT_ROUNDS_MAX;
             let Some(name) = speaker(roster, id, node).filter(|name| *name != self.us) else {
                 continue;
             };
             let beat = if rose { now } else { self.last_beat(&name) };
-            let sign = Sign { live: live.contains(id), beat };
+            let sign = Sign { live: live.contains(id) && !is_silent, beat };
             // Runs of one name come in order: the last one counts, unless only an earlier one is
             // alive.
             if sign.live || heard.get(&name).is_none_or(|other| !other.sign.live) {

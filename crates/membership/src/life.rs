@@ -32,7 +32,7 @@ const PHI: f64 = 8.0;
 /// Heartbeats from which the usual interval is computed, besides five assumed ones of two rounds
 /// each. Every message carries heartbeats, so nodes of a small mesh get one every few milliseconds;
 /// without the assumed ones, a pause of a quarter of a second would count as death. With eight, a
-/// node counts as dead after 6 to 13 rounds of silence (1.2 s to 2.6 s with the usual rounds),
+/// node counts as dead after no less than 6 rounds of silence (1.2 s with the usual rounds),
 /// however frequent the messages are.
 const SAMPLES: usize = 8;
 /// How long dead nodes are remembered. For half of that time they take room in the digest.
@@ -85,7 +85,7 @@ impl Life {
         let Options { name, instance, interval: pace, .. } = self.options.clone();
         let first = say(instance, &self.own.borrow_and_update());
         let handle = spawn_chitchat(self.config(), first, &self.socket).await?;
-        let mut listener = Listener::new(name, self.heard.borrow().as_ref().clone());
+        let mut listener = Listener::new(name, self.heard.borrow().as_ref().clone(), pace);
         let chitchat = handle.chitchat();
         let mut nodes = chitchat.lock().await.live_nodes_watcher();
         let (settled, mut greeted) = (Instant::now() + pace * ROUNDS_TO_SETTLE, None);

@@ -331,7 +331,7 @@ mod tests {
             ("\nname =\u{a0}\"a\"", "node.toml: line 2: a no-break"),
             ("name = \"A\"", "expected 1 to 63 characters"),
             ("name = \"a\"\nnmae = 1", "unknown field `nmae`"),
-            ("name = \"a\"\n[http]\nlisten = 80", "line 3"),
+            ("name = \"a\"\n[http]\nlisten = true", "line 3"),
             (
                 "name = \"a\"\n[http]\ntrusted_proxies = [\"10.0.0.1\"]",
                 "a prefix like 192.0.2.0/24",

@@ -45,8 +45,10 @@ const SELECTING: [&str; 13] = [
 pub enum Dialect {
     /// `PURGE`: its URL, unless headers name something else.
     Purge,
-    /// `BAN`, `PURGEKEYS` or `PURGETAGS`: headers, or a pattern as its target.
+    /// `BAN`: headers, or a pattern as its target.
     Ban,
+    /// `PURGEKEYS` or `PURGETAGS`: the same, but its target `/` means nothing.
+    Keys,
     /// `GET` of this path below the distribution's `get_prefix`.
     Get(Path),
     /// A route of Fastly's API, with the service's id.
@@ -116,7 +118,8 @@ pub fn dialect(
     match method.as_str() {
         "PURGE" => Some(Dialect::Purge),
         "BAN" | "PURGEKEYS" | "PURGETAGS" => {
-            (purging.has_senders() || !purging.tag_headers.is_empty()).then_some(Dialect::Ban)
+            let dialect = if method == "BAN" { Dialect::Ban } else { Dialect::Keys };
+            (purging.has_senders() || !purging.tag_headers.is_empty()).then_some(dialect)
         }
         "POST" if !purging.has_senders() => {
             fastly(method, path).filter(|_| headers.contains_key(FASTLY_KEY))
@@ -180,7 +183,8 @@ impl Request<'_> {
     /// The purge that it asks for.
     pub fn read(self, dialect: &Dialect) -> Result<Invalidation, PurgeError> {
         // Clients send the root when a header says what to purge.
-        let is_for_root = matches!(dialect, Dialect::Purge | Dialect::Ban) && self.is_for_root();
+        let is_by_method = matches!(dialect, Dialect::Purge | Dialect::Ban | Dialect::Keys);
+        let is_for_root = is_by_method && self.is_for_root();
         let is_unknown = |name: &&HeaderName| self.is_unknown_selector(name, is_for_root);
         if let Some(name) = self.headers.keys().find(is_unknown) {
             return Err(PurgeError::Header(name.clone()));
@@ -200,7 +204,9 @@ impl Request<'_> {
             Dialect::Get(path) => {
                 scopes.extend(self.on_hosts(&self.own_host(), &[path.to_string()])?)
             }
-            Dialect::Purge | Dialect::Ban => scopes = self.by_method(dialect, scopes)?,
+            Dialect::Purge | Dialect::Ban | Dialect::Keys => {
+                scopes = self.by_method(dialect, scopes)?;
+            }
         }
         if scopes.contains(&Scope::All) {
             scopes = vec![Scope::All];
@@ -236,7 +242,7 @@ impl Request<'_> {
             (None, Some(patterns)) => patterns,
             (None, None) if *dialect == Dialect::Purge => vec![self.target.to_owned()],
             // As a regular expression, which is how Shopware means it, `/` finds every URL.
-            (None, None) if self.is_for_root() => vec!["/*".to_owned()],
+            (None, None) if *dialect == Dialect::Ban && self.is_for_root() => vec!["/*".to_owned()],
             (None, None) => Vec::new(),
         };
         self.on_hosts(&hosts.unwrap_or_else(|| self.own_host()), &paths)

@@ -47,8 +47,7 @@ const MISTAKES: &[(&str, &str)] = &[
     (
         "[[distribution]]\nname = \"shop\"\n[[distribution.origins]]\ndomain_name = \"app\"\n\
          http_port = 0",
-        "5:13: distribution[0].origins[0].http_port: expected a port from 1 to 65535, found 0. \
-         For example: http_port = 80",
+        "5:13: distribution[0].origins[0].http_port: expected a port from 1 to 65535, found 0",
     ),
     (
         "[[distribution]]\nname = \"shop\"\norigin = \"http://app\"\n\
@@ -213,7 +212,7 @@ fn no_mistake_quotes_a_secret_or_its_line() {
         "[default]\naws_secret_access_key = hunter2".to_owned(),
         site("origin = 'https://alice:hunter2@a'"),
         site("origin = 'https://alice:hunter2/b@a'"),
-        site("origin = 7 # hunter2"),
+        site("origin = true # hunter2"),
         site("origin = 'http://a'\npurging.viewer_token_sha256 = 'hunter2'"),
         site("origins = [{ http_port = 0, custom_headers = [{ name = 'A', value = 'hunter2' }] }]"),
         origin("custom_headers = ['A: hunter2']"),

@@ -34,7 +34,7 @@ pub(crate) struct DiffArguments {
     to: Option<u64>,
 }
 
-/// Undo the last change, such as a whole `apply`, or write an earlier version of one resource again.
+/// Undo the last change, such as a whole `apply`, or go back to an earlier version.
 #[derive(clap::Args)]
 pub(crate) struct RollbackArguments {
     /// The kind of resource, such as site, cache-policy or function. Without it, everything

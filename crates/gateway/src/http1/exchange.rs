@@ -172,11 +172,12 @@ impl<'a, S: Socket> Exchange<'a, S> {
     }
 
     /// Whether the viewer may still send something through a WebSocket that its origin has ended.
-    /// The viewer gets to know that.
+    /// The viewer gets to know that. A node that stops does not wait for it.
     fn is_half_open(&mut self, cx: &mut Context<'_>) -> bool {
         let is_half_open = self.after == After::Switch
             && matches!(self.answer, Answer::Sent)
-            && self.upload.is_some();
+            && self.upload.is_some()
+            && self.delivery.poll_recall(cx).is_pending();
         if is_half_open {
             // Fails only if the viewer is gone, which is noticed when we read.
             let _ = Pin::new(&mut self.link.socket).poll_shutdown(cx);

@@ -207,7 +207,7 @@ mod tests {
         for (text, expect) in [
             ("hunter2", "line 2: "),
             ("tracing.headers.a = 'hunter2", "line 2: "),
-            ("tracing.headers = 'a: hunter2'", "line 2: tracing.headers: invalid type"),
+            ("tracing.headers = 'a: hunter2'", "line 2: tracing.headers: expected a table"),
             ("tracing.haeders = { a = 'hunter2' }", "unknown field `haeders`"),
             ("tracing = { headers.a = 'hunter2', sampling_rate = true }", "tracing.sampling_rate"),
             ("tracing.endpoint = 'https://a:hunter2/b@c'", "tracing.endpoint"),

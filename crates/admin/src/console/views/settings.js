@@ -63,7 +63,7 @@ class Settings {
       h("li", h("span", format.names(one.hosts, 3), " ", certificateState(one)), retry(one));
     patch(
       this.certificates,
-      own.length > 0 ? h("ul", { class: "items" }, own.map(item)) : muted("No certificate yet."),
+      own.length > 0 ? h("ul", { class: "settings" }, own.map(item)) : muted("No certificate yet."),
     );
   }
 
@@ -83,7 +83,7 @@ class Settings {
     const item = (text) =>
       h(
         "li",
-        h("code", text.replace(/^{ | }$/g, "")),
+        h("code", text.replace(/^{ |(, when = {})? }$/g, "")),
         button(
           "Remove…",
           () => this.edit(remove(text)).catch((error) => this.page.report(error, key)),
@@ -91,7 +91,7 @@ class Settings {
         ),
       );
     return [
-      h("ul", { class: "items" }, items.slice(0, LISTED_MAX).map(toml.value).map(item)),
+      h("ul", { class: "settings" }, items.slice(0, LISTED_MAX).map(toml.value).map(item)),
       items.length > LISTED_MAX && muted(`${items.length - LISTED_MAX} more are in Configuration.`),
     ];
   }

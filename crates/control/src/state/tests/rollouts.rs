@@ -106,7 +106,8 @@ fn another_write_of_what_a_version_is_made_from_ends_the_rollout() {
         log.apply(vec![site("blog", "blog.example")]).unwrap();
         assert!(log.state.has_rollouts());
         log.apply(vec![change.clone()]).unwrap();
-        assert!(log.reason().starts_with(&format!("the {} was changed", change.key())));
+        let reason = format!("the {} was changed", change.key().stable_text());
+        assert!(log.reason().starts_with(&reason));
     }
 }
 
