@@ -115,7 +115,7 @@ def learn_why_not_cached(browser):
 
 
 def complete_keys(browser):
-    browser.go("/new-site/toml", "Creates the site")
+    browser.go("/new-site/toml", "The site shop exists")
     browser.type("TOML", "[[site]]\nrules = [{ when = { path = '/a' }, redirect = { ke")
     browser.sees("keep_query", within=".completions")
     browser.check("completion")
