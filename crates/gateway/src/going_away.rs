@@ -5,8 +5,8 @@ use std::task::{Poll, ready};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::{StreamExt, stream};
-use ports::{Body, Chunk};
+use futures_util::{FutureExt, StreamExt, stream};
+use ports::{Body, BodyError, Chunk};
 use serve::Response;
 use tokio_util::sync::CancellationToken;
 
@@ -20,10 +20,13 @@ const OPCODE_CLOSE: u8 = 8;
 pub(crate) fn close_when(stopping: CancellationToken, response: Response) -> Response {
     let Response { status, headers, body, delivery } = response;
     let mut stopped = Box::pin(stopping.clone().cancelled_owned());
-    let delivery = delivery.until(Box::pin(async move {
+    let late = async move {
         stopping.cancelled().await;
         tokio::time::sleep(GRACE).await;
-    }));
+    };
+    let late = late.boxed().shared();
+    let delivery = delivery.until(late.clone().boxed());
+    let mut late = late.fuse();
     let mut rest = body.into_stream();
     let mut frames = Frames::default();
     let stream = stream::poll_fn(move |cx| {
@@ -31,6 +34,9 @@ pub(crate) fn close_when(stopping: CancellationToken, response: Response) -> Res
         if is_stopping && frames.is_between() {
             let was_closed = std::mem::replace(&mut frames.is_closed, true);
             return Poll::Ready((!was_closed).then(|| Ok(Chunk::Data(Bytes::from_static(&CLOSE)))));
+        }
+        if is_stopping && late.poll_unpin(cx).is_ready() {
+            return Poll::Ready(Some(Err(BodyError::Broken("the node stops".into()))));
         }
         let mut chunk = ready!(rest.poll_next_unpin(cx));
         if let Some(Ok(Chunk::Data(data))) = &mut chunk {

@@ -271,6 +271,11 @@ impl Lab {
         self.desk.pass(Duration::from_secs(seconds));
     }
 
+    /// Makes every random draw give `number`, instead of 0.
+    pub fn set_dice(&self, number: u128) {
+        *self.desk.dice.lock().unwrap() = number;
+    }
+
     /// Sends `ask` to the node `name`, without running any task.
     pub fn send(&self, name: &str, ask: Ask) -> Viewer {
         let (viewer, task) = ask.sent_to(self.edge(name).clone());

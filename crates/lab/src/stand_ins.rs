@@ -30,6 +30,8 @@ const SHORT: Duration = Duration::from_millis(200);
 #[derive(Default)]
 pub(crate) struct Desk {
     pub(crate) now: Mutex<Duration>,
+    /// What every random draw gives.
+    pub(crate) dice: Mutex<u128>,
     /// Who sleeps, and until when.
     asleep: Mutex<Vec<(Duration, Gate)>>,
     pub(crate) spawned: Mutex<Vec<BoxFuture<'static, ()>>>,
@@ -61,7 +63,7 @@ impl ports::Host for Desk {
     }
 
     fn dice(&self) -> u128 {
-        0
+        *self.dice.lock().unwrap()
     }
 
     fn wall(&self) -> SystemTime {

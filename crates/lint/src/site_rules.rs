@@ -131,7 +131,7 @@ mod tests {
         let block = |host| format!("when.host = '{host}'\nblock = true");
         for (rule, expected) in [
             (redirect("/blog/*", "/blog/new/$1"), "rules[0].redirect.to: matches this rule again"),
-            (redirect("/blog/*", "/news/*"), "rules[0].redirect.to: has a *"),
+            (redirect("/blog/*", "/news/*"), "rules[0].redirect.to: * is sent as text"),
             (block("www.a.example"), "rules[0].when.host: \"www.a.example\" never matches"),
             (redirect("/blog/*", "/news/$1"), ""),
             (redirect("/*", "/maintenance"), ""),

@@ -30,22 +30,28 @@ pub(crate) fn echo(nodes: usize, round: Duration) -> Duration {
     round * 5 * u32::try_from(times).unwrap_or(u32::MAX)
 }
 
+/// Rounds after its start in which a node does not pause, so that the others soon count it as alive.
+const EAGER_ROUNDS: u32 = 25;
+
 /// The peers with which an exchange has just begun.
 #[derive(Clone, Debug)]
 pub(crate) struct Recent {
     pause: Duration,
+    pauses_from: Instant,
     peers: BTreeMap<SocketAddr, Instant>,
 }
 
 impl Recent {
     /// For rounds of this length.
     pub(crate) fn new(round: Duration) -> Recent {
-        Recent { pause: round * 5 / 4, peers: BTreeMap::new() }
+        let pauses_from = Instant::now() + round * EAGER_ROUNDS;
+        Recent { pause: round * 5 / 4, pauses_from, peers: BTreeMap::new() }
     }
 
     /// Whether the pause with `peer` is over at `now`.
     pub(crate) fn allows(&self, peer: SocketAddr, now: Instant) -> bool {
-        self.peers.get(&peer).is_none_or(|began| now - *began >= self.pause)
+        now < self.pauses_from
+            || self.peers.get(&peer).is_none_or(|began| now - *began >= self.pause)
     }
 
     /// Notes that an exchange with `peer` begins at `now`.

@@ -345,7 +345,7 @@ mod tests {
             ),
             ("name = \"a\"\n[http]\nfetches_per_viewer_max = 0", "expected 1 or more"),
             ("name = \"a\"\n[http]\nproxy_protocol = true", "expected those that send"),
-            ("name = \"a\"\n[https]\ncertificate = [{ chain = \"a\" }]", "missing field `key`"),
+            ("name = \"a\"\n[https]\ncertificate = [{ chain = \"a\" }]", "\"key\" is missing"),
             ("name = \"a\"\n[mesh]\nlease_seconds = 61", "expected 1 to 60"),
             ("name = \"a\"\n[mesh]\nlease_seconds = 2\nrecheck_seconds = 3", "expected 1 to 2"),
             ("name = \"a\"\n[mesh]\npurge_records = 2999", "expected 3000 to 3000000"),

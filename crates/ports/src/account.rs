@@ -281,7 +281,15 @@ impl Account {
         self.target = Some(resolved.target());
         self.distribution = Some(attributes.distribution.clone());
         self.host = Some(attributes.host.clone());
-        self.path = Some(attributes.path.clone());
+        self.note_path(resolved);
+    }
+
+    /// Notes its path and query, without any token that rules read.
+    #[inline]
+    pub fn note_path(&mut self, resolved: &Resolved) {
+        let tokens = resolved.distribution.rules.token_parameters().iter();
+        let path = resolved.asked.path.clone();
+        self.path = Some(tokens.fold(path, |path, name| path.without_parameter(name)));
     }
 
     /// Notes that the rule at `index` has refused the request, or would have.
@@ -289,14 +297,11 @@ impl Account {
         self.rules.iter_mut().for_each(|rules| rules.add_refusal(index));
     }
 
-    /// Removes the signature from the URL of restricted content, and any token that rules read.
+    /// Removes the signature from the URL of restricted content.
     pub fn hide_signature(&mut self) {
         let Some(target) = &self.target else { return };
         if !target.behavior().trusted_key_groups.is_empty() {
             self.path = self.path.take().map(|path| policy::access::unsigned(&path));
-        }
-        for name in target.distribution.rules.token_parameters() {
-            self.path = self.path.take().map(|path| path.without_parameter(name));
         }
     }
 

@@ -17,10 +17,13 @@ const MISTAKES: &[(&str, &str)] = &[
         "[[distribution]]\nnmae = \"shop\"\norigin = \"http://app\"",
         "2:1: distribution[0].nmae: unknown key \"nmae\", did you mean \"name\"?",
     ),
-    ("[[distribution]]\norigin = \"http://app\"", "1:1: distribution[0]: the key name is missing"),
+    (
+        "[[distribution]]\norigin = \"http://app\"",
+        "1:1: distribution[0]: the key \"name\" is missing",
+    ),
     (
         "[[distribution]]\nname = \"shop\"",
-        "1:1: distribution[0]: the key origin is missing. For example: origin = \"localhost:3000\"",
+        "1:1: distribution[0]: the key \"origin\" is missing. For example: origin = \"localhost:3000\"",
     ),
     (
         "[[distribution]]\nname = \"My Shop\"\norigin = \"http://app\"",

@@ -52,7 +52,7 @@ mod tests {
             (site(REGEXES_MAX), "not a regular expression"),
             (site(REGEXES_MAX + 1), "distribution[0].rules: 101 regular expressions"),
             (site(2).repeat(2), "distribution[1].name: \"a\" is given twice"),
-            (empty(DISTRIBUTIONS_MAX), "distribution[0]: the key name is missing"),
+            (empty(DISTRIBUTIONS_MAX), "distribution[0]: the key \"name\" is missing"),
             (empty(DISTRIBUTIONS_MAX + 1), "expected at most 10000 sites"),
         ] {
             let message = Site::parse(&text).unwrap_err().message();

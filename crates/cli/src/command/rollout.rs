@@ -185,7 +185,8 @@ pub(super) struct Shown<'a>(pub(super) &'a Rollout);
 impl Display for Shown<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Rollout { id, state, resources, since, reason, header, figures, .. } = self.0;
-        let (what, since) = (resources.join(", "), when::date(Duration::from_secs(*since)));
+        let what = resources.join(", ").replace("distribution ", "site ");
+        let since = when::date(Duration::from_secs(*since));
         let state = match state {
             RolloutState::Running => format!("in {}, since", stage(self.0)),
             RolloutState::Promoted => "promoted to all viewers at".to_owned(),

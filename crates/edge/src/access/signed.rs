@@ -29,7 +29,7 @@ pub(crate) fn check(
         record.add(if verdict.is_ok() { "is valid, and is removed" } else { "is required" }.into());
     }
     request.resolved = request.resolved.unsigned();
-    account.path = Some(request.resolved.asked.path.clone());
+    account.note_path(&request.resolved);
     access::hide_cookies(&mut request.headers);
     verdict
 }

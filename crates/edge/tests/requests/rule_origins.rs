@@ -5,12 +5,11 @@ use lab::{Ask, Lab, Reply};
 use serde_json::{Value, json};
 
 /// A site whose origins send their id and the target.
-fn site(rules: Value, more: Value, behavior: Value) -> Lab {
-    let lab = Lab::with_keys(more, behavior);
-    lab.configure(|shop| {
-        shop.origins.push(model::Origin { id: "relay".into(), ..shop.origins[0].clone() });
-        shop.rules = serde_json::from_value(rules).unwrap();
-    });
+fn site(rules: Value, mut keys: Value, behavior: Value) -> Lab {
+    let origin = |id| json!({ "id": id, "domain_name": "origin.example" });
+    keys["origins"] = json!([origin("main"), origin("relay")]);
+    keys["rules"] = rules;
+    let lab = Lab::with_keys(keys, behavior);
     lab.origin.otherwise(|seen| {
         let name = if seen.to == "relay" { "relay" } else { "main" };
         let status = if seen.target.contains("missing") { 404 } else { 200 };
@@ -63,17 +62,14 @@ fn pages_and_fragments_have_the_origin_of_their_own_path() {
 
 #[test]
 fn behavior_of_the_viewers_path_restricts_too() {
-    let lab = site(stripping(), json!({}), json!({}));
-    lab.configure(|shop| {
-        let own = json!({
-            "path_pattern": "/app/*",
-            "target_origin_id": "relay",
-            "allowed_methods": ["GET", "HEAD"],
-            "viewer_protocol_policy": "https-only",
-            "bypass": { "cookies": ["session"] },
-        });
-        shop.cache_behaviors.insert(0, serde_json::from_value(own).unwrap());
+    let own = json!({
+        "path_pattern": "/app/*",
+        "target_origin_id": "relay",
+        "allowed_methods": ["GET", "HEAD"],
+        "viewer_protocol_policy": "https-only",
+        "bypass": { "cookies": ["session"] },
     });
+    let lab = site(stripping(), json!({ "cache_behaviors": [own] }), json!({}));
     assert_eq!(lab.get("e1", "/app/a").status(), 403);
     assert_eq!(lab.ask("e1", Ask::with_method(Method::PUT, "/app/a").over_tls()).status(), 405);
     let viewer = lab.ask("e1", Ask::get("/app/a").over_tls().with("cookie:session=1"));

@@ -137,9 +137,10 @@ fn body_is_sent_at_the_limit_until_a_purge_stops_it() {
     lab.origin.on("/film", Reply::new(FRESH, &"x".repeat(9_000)));
     for is_purged in [false, true] {
         let viewer = lab.get("e1", "/film");
-        assert_eq!(viewer.bytes_so_far(), 1_200);
+        // In the lab, the first 200 ms pass at once.
+        assert_eq!(viewer.bytes_so_far(), 1_600);
         lab.wait(1);
-        assert!((1_400..=3_200).contains(&viewer.bytes_so_far()), "{}", viewer.bytes_so_far());
+        assert!((1_800..=3_200).contains(&viewer.bytes_so_far()), "{}", viewer.bytes_so_far());
         if is_purged {
             let sent = viewer.bytes_so_far();
             lab.ask("e1", Ask::with_method(Method::POST, "/film"));

@@ -50,7 +50,10 @@ fn origin_viewer_and_log_get_one_id_for_each_request() {
     let echo = json!({ "response_headers": { "set": { "X-Id": "${request_id}" } } });
     rules.as_array_mut().unwrap().push(echo);
     let lab = site(rules, json!({}), "");
-    let [miss, hit] = [(); 2].map(|()| lab.get("e1", "/a"));
+    let [miss, hit] = [1, 2].map(|number| {
+        lab.set_dice(number);
+        lab.get("e1", "/a")
+    });
     assert_eq!(miss.body(), miss.header("x-id"));
     assert_eq!(hit.header("x-cache"), "Hit from shoal");
     assert_ne!(hit.header("x-id"), miss.header("x-id"));

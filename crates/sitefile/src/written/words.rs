@@ -13,7 +13,7 @@ pub(super) fn explain(path: &str, message: &str) -> String {
     }
     let words = plain(message);
     let is_about_type = words.starts_with("expected ") && !words.contains(", such as ");
-    let missing = words.strip_prefix("the key ").and_then(|it| it.strip_suffix(" is missing"));
+    let missing = words.strip_prefix("the key \"").and_then(|it| it.strip_suffix("\" is missing"));
     let example = match missing {
         Some(key) => SITE.example(&format!("{path}.{key}")),
         None => SITE.example(path).filter(|_| is_about_type && path.contains('.')),
@@ -45,10 +45,10 @@ pub fn plain(message: &str) -> String {
         return unknown("unknown value", rest);
     }
     if message == "missing field `origins`" {
-        return "the key origin is missing".into();
+        return "the key \"origin\" is missing".into();
     }
     if let Some(key) = message.strip_prefix("missing field ") {
-        return format!("the key {} is missing", key.replace('`', ""));
+        return format!("the key {} is missing", key.replace('`', "\""));
     }
     match message {
         "duplicate field `origins`" => {

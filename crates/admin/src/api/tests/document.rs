@@ -116,6 +116,7 @@ fn elaborate() -> Value {
     written["default_cache_behavior"]["cache_policy"]["set_cookie"] = json!("strip");
     written["default_cache_behavior"]["cache_policy"]["collapse_timeout_ms"] = json!(250);
     written["default_cache_behavior"]["cache_policy"]["viewer_cache_control"] = json!("ignore");
+    written["client_roots"] = json!("-----BEGIN CERTIFICATE-----");
     written["index_file"] = json!("index.html");
     written["origin_responses"] = json!([{ "max_ttl_seconds": 1 }]);
     written["default_cache_behavior"]["cache_policy"]["share_despite_cookie"] = json!("if-ttl");
@@ -127,6 +128,7 @@ fn elaborate() -> Value {
     for (key, value) in [
         ("bypass", json!({ "cookies": ["login"] })),
         ("esi", json!(true)),
+        ("esi_continue_on_error", json!(true)),
         ("esi_content_types", json!(["text/html"])),
         ("fallback_page", json!("/index.html")),
         ("prefetch_segments", json!(true)),

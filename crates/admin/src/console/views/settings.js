@@ -213,7 +213,7 @@ function deleteCard({ name, path }) {
           "p",
           "Its viewers are refused at once, and its cached copies are dropped. This is removed:",
         ),
-        h("pre", { class: "file" }, text),
+        h("pre", { class: "file", tabindex: 0 }, text),
       ],
       action: "Delete",
       isDestructive: true,
