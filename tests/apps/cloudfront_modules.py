@@ -32,8 +32,10 @@ def access_identity_makes_an_origin_signed(mesh):
 
 @check
 def monitoring_subscription_is_echoed(mesh):
-    api, site = mesh.api, mesh.site()
-    where, before = {"DistributionId": site.id}, site.read()
+    api = mesh.api
+    site = mesh.site()
+    where = {"DistributionId": site.id}
+    before = site.read()
     status = {"RealtimeMetricsSubscriptionStatus": "Enabled"}
     wanted = {"MonitoringSubscription": {"RealtimeMetricsSubscriptionConfig": status}}
     includes(api.create_monitoring_subscription(**where, **wanted), wanted)

@@ -120,7 +120,8 @@ def edge_takes_changes_when_tokens_are_required_and_the_audit_names_the_token(me
 
 @check
 def existing_key_signs_with_its_tokens_rights_and_is_no_bearer_token(mesh):
-    key_id, secret = "AKIAEXISTING00000000", "an/existing+secret/of/forty/characters00"
+    key_id = "AKIAEXISTING00000000"
+    secret = "an/existing+secret/of/forty/characters00"
     Path("credentials").write_text(
         f"[deploy]\naws_access_key_id = {key_id}\naws_secret_access_key = {secret}\n"
     )

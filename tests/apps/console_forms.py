@@ -27,7 +27,8 @@ class Viewer:
     """Trusts only the CA, and checks the certificate's name."""
 
     def __init__(self, https, root):
-        self.port, self.context = int(https.split(":")[1]), ssl.create_default_context(cafile=root)
+        self.port = int(https.split(":")[1])
+        self.context = ssl.create_default_context(cafile=root)
 
     def get(self, target, headers=None, source="127.0.0.1"):
         plain = socket.create_connection(("127.0.0.1", self.port), source_address=(source, 0))
@@ -136,7 +137,8 @@ def delete_site(browser):
 
 
 def visit(axe_tools, screenshots, admin, https, origin, directory, roots, root):
-    browser, viewer = Browser(axe_tools, screenshots), Viewer(https, root)
+    browser = Browser(axe_tools, screenshots)
+    viewer = Viewer(https, root)
     browser.open(admin)
     browser.sees("No sites yet")
     add_site(browser, origin, directory, roots)

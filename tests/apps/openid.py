@@ -83,7 +83,8 @@ def start_proxy(mesh, issuer):
 def session(mesh, issuer):
     """Returns the user's ID token."""
     start_proxy(mesh, issuer)
-    browser, site = requests.Session(), f"http://{mesh.edges[0]}"
+    browser = requests.Session()
+    site = f"http://{mesh.edges[0]}"
     form = kit.expect(browser.get(f"{site}/wiki?a=1", headers=PAGE))
     assert form.url.startswith(f"{issuer}/oauth2/authorize"), form.url
     page = kit.expect(browser.post(form.url, {"sub": "ann"}))
@@ -153,7 +154,8 @@ def certificate(key):
 
 
 def key_files(mesh):
-    large, curve = rsa.generate_private_key(65537, 3072), ec.generate_private_key(ec.SECP384R1())
+    large = rsa.generate_private_key(65537, 3072)
+    curve = ec.generate_private_key(ec.SECP384R1())
     edwards = ed25519.Ed25519PrivateKey.generate()
 
     def pem(key, form=PublicFormat.SubjectPublicKeyInfo):

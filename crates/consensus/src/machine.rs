@@ -78,7 +78,8 @@ impl Replica {
         medium: &Medium,
         machine: Arc<dyn Machine>,
     ) -> Result<Replica, ConsensusError> {
-        let (directory, file) = (medium.directory(), medium.file(RAFT_SNAPSHOT));
+        let directory = medium.directory();
+        let file = medium.file(RAFT_SNAPSHOT);
         let (newest, bytes) = Default::default();
         let shelf = Arc::new(Shelf { medium: medium.clone(), file, newest, bytes });
         let met = |error| ConsensusError::met(directory, error);

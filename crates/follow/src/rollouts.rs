@@ -30,7 +30,8 @@ pub async fn supervise(node: &Follow, nodes: &dyn Nodes, date: impl Fn() -> u64)
             seen_since.clear();
             continue;
         }
-        let (responses, now) = (collect(nodes).await, node.host.now());
+        let responses = collect(nodes).await;
+        let now = node.host.now();
         let earlier = std::mem::take(&mut seen_since);
         for rollout in state.running_rollouts() {
             let (id, stage) = (rollout.id, rollout.stage);

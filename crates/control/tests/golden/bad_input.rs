@@ -35,7 +35,8 @@ fn no_broken_byte_makes_a_node_panic() {
 #[test]
 fn every_table_of_a_distribution_refuses_a_key_that_it_does_not_know() {
     let whole = elaborate();
-    let (mut tables, mut left) = (0, vec![String::new()]);
+    let mut tables = 0;
+    let mut left = vec![String::new()];
     while let Some(at) = left.pop() {
         let value = whole.pointer(&at).expect("found on the way");
         if let Value::Object(table) = value {
