@@ -135,20 +135,24 @@ fn body_is_sent_at_the_limit_until_a_purge_stops_it() {
         json!({ "rules": [{ "bandwidth_limit": limit }], "purging": { "stop_in_flight": true } });
     let lab = site(keys, json!({}));
     lab.origin.on("/film", Reply::new(FRESH, &"x".repeat(9_000)));
+    let second = || {
+        lab.wait(1);
+        lab.run();
+    };
     for is_purged in [false, true] {
         let viewer = lab.get("e1", "/film");
         // In the lab, the first 200 ms pass at once.
         assert_eq!(viewer.bytes_so_far(), 1_600);
-        lab.wait(1);
+        second();
         assert!((1_800..=3_200).contains(&viewer.bytes_so_far()), "{}", viewer.bytes_so_far());
         if is_purged {
             let sent = viewer.bytes_so_far();
             lab.ask("e1", Ask::with_method(Method::POST, "/film"));
             lab.commit_changes("e1");
-            lab.wait(1);
+            second();
             assert!(viewer.is_broken() && viewer.bytes_so_far() == sent);
         } else {
-            (0..40).take_while(|_| viewer.end().is_none()).for_each(|_| lab.wait(1));
+            (0..40).take_while(|_| viewer.end().is_none()).for_each(|_| second());
             assert_eq!(viewer.body().len(), 9_000);
         }
     }
