@@ -44,12 +44,13 @@ def start_s3():
 
 def start_shoal(program, environment):
     """With a token file, so that only a registered key is accepted."""
-    Path("token").write_text("the admin token of this test")
+    Path("token").write_text("the-admin-token-of-this-test-alone")
+    Path("token").chmod(0o600)
     shoal = [program, "--admin-token-file", "token"]
     subprocess.Popen([*shoal, "serve", "--origin", "1"], env=environment)
-    kit.until(
-        "the site", lambda: subprocess.run([*shoal, "delete", "site", "site"]).returncode == 0
-    )
+    kit.until("the edge listens", lambda: kit.is_listening(8080))
+    kit.until("the site", lambda: request(EDGE, "/", {}).status == 502)
+    run([*shoal, "delete", "site", "site"])
     lines = [f"{name.lower()} = {value}\n" for name, value in KEY.items()]
     Path("credentials").write_text("[default]\n" + "".join(lines))
     run([*shoal, "token", "create", "tofu", "--can", "write", "--aws-key-file", "credentials"])
