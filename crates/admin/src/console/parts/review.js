@@ -31,7 +31,9 @@ export async function review(site, { version, notes, isExpected = () => false, f
   return confirm({
     title: `${version ? "Change" : "Create"} the site ${site.name}?`,
     body: [
-      version ? planned && differences(planned.differences) : h("pre", { class: "file", tabindex: 0 }, text),
+      version
+        ? planned && differences(planned.differences)
+        : h("pre", { class: "file", tabindex: 0 }, text),
       notes,
       warnings.map((warning) => notice("warning", warning)),
       await rolloutWarning(changes),
