@@ -28,8 +28,8 @@ network and disks are simulated, and everything follows from one seed.
                             l0: many nodes, a quarter of an hour, simple models of both
   --profile P               how many faults: calm, ordinary, heavy, correlated or all; or one of the
                             special cases comeback, recovery, restarts, orders, outages, keys,
-                            moves, writes, sites, damage, addresses, management, limits, rollouts
-                            (default: ordinary for one seed, all for many)
+                            moves, writes, sites, damage, addresses, management, limits, rollouts,
+                            stale-if-error (default: ordinary for one seed, all for many)
   --from A                  the first seed of many (default: 0)
   --mutant M                breaks this rule; --mutants lists the names
 
@@ -57,6 +57,7 @@ Guarantees:
   tokens     once a revocation is fenced, no node accepts the token, and no command with it succeeds
   conditions of the conditional writes for one version of a resource, at most one succeeds
   one_version during rollouts, no answer mixes two versions of a distribution
+  stale_if_error a site that serves copies without a lease serves none that a fenced purge covers
 
 Faults stop when the viewers stop, and each run continues until the mesh has recovered. The special
 cases are for situations that are rare with random faults:

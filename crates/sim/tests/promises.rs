@@ -80,6 +80,11 @@ fn a_node_that_is_back_behind_its_own_word_keeps_every_promise() {
 }
 
 #[test]
+fn a_site_that_serves_without_a_lease_keeps_every_promise() {
+    good("1 --level l0 --profile stale-if-error");
+}
+
+#[test]
 fn a_mesh_that_orders_certificates_keeps_every_promise() {
     good("1 --level l0 --profile orders");
 }
