@@ -3,9 +3,12 @@
 //!
 //! `visit` gets the URLs of the first edge, the origin, and the other edge.
 
-use anyhow::anyhow;
+use std::net::SocketAddr;
+use std::path::Path;
 
-use super::route;
+use anyhow::{Result, anyhow};
+
+use super::route::{self, Proxy};
 use super::script::{self, Script};
 use crate::clients::with_all;
 use crate::cluster::stage;
@@ -22,6 +25,11 @@ fn wordpress_needs_no_plugin_to_purge_its_pages() {
     let theme = "/usr/share/wordpress/wp-content/themes/twentytwentythree/style.css";
     let programs = ["/usr/sbin/nginx", "/usr/sbin/mariadbd", "php-cgi", "setpriv", theme];
     works("wordpress_plain", "preset = 'wordpress'", &programs);
+    works_behind("wordpress_plain", &programs, async |origin, directory| {
+        let node = route::serve(&origin.to_string(), &["--preset=wordpress"], directory).await?;
+        let address = node.address;
+        Ok((node, address))
+    });
 }
 
 #[test]
@@ -55,6 +63,17 @@ fn ffmpeg_gets_a_cold_title_from_the_cache_after_its_first_segment() {
 
 /// Uses `apps/NAME.py` behind a site with these `keys`, if `programs` are installed.
 fn works(name: &str, keys: &str, programs: &[&str]) {
+    works_behind(name, programs, async |origin, directory| {
+        route::with_site(origin, keys, directory).await
+    });
+}
+
+/// The same behind what `start` sets up for an origin. It returns the other edge too.
+fn works_behind(
+    name: &str,
+    programs: &[&str],
+    start: impl AsyncFn(SocketAddr, &Path) -> Result<(Proxy, SocketAddr)>,
+) {
     let python = script::python();
     with_all(&[programs, &[&python]].concat(), async || {
         let _turn = stage::turn().await?;
@@ -62,7 +81,7 @@ fn works(name: &str, keys: &str, programs: &[&str]) {
         let (origin, directory) = (route::free_address()?, home.path());
         let mut server = Script::start(name, "serve", &[origin.port().to_string()], directory)?;
         server.listens_on(origin).await?;
-        let (proxy, other) = route::with_site(origin, keys, directory).await?;
+        let (proxy, other) = start(origin, directory).await?;
         let urls = [proxy.address, origin, other].map(|address| format!("http://{address}"));
         let visited = Script::start(name, "visit", &urls, directory)?.succeeds().await;
         visited.map_err(|error| {

@@ -46,7 +46,7 @@ impl Route {
         let url = format!("http://{origin}");
         match self {
             Route::Direct => Ok(Proxy { address: origin, nodes: Nodes::None }),
-            Route::Serve => serve(&url, directory).await,
+            Route::Serve => serve(&url, &[], directory).await,
             Route::ThreeTiers => mesh(&url, directory).await,
         }
     }
@@ -81,11 +81,12 @@ pub(super) fn free_address() -> Result<SocketAddr> {
     Ok((Ipv4Addr::LOCALHOST, local::free_port()?).into())
 }
 
-async fn serve(origin: &str, directory: &Path) -> Result<Proxy> {
+/// `shoal serve` with further `flags`.
+pub(super) async fn serve(origin: &str, flags: &[&str], directory: &Path) -> Result<Proxy> {
     let (address, log) = (free_address()?, directory.join("shoal.log"));
     let output = File::create(&log)?;
     let mut node = Command::new(SHOAL);
-    node.args(["serve", "--origin", origin, &format!("--http={address}")]);
+    node.args(["serve", "--origin", origin, &format!("--http={address}")]).args(flags);
     for flag in ["--https", "--listen", "--admin-listen"] {
         node.arg(format!("{flag}={}", free_address()?));
     }
