@@ -24,7 +24,7 @@ fn opentofu_applies_changes_and_destroys_with_empty_plans() {
 }
 
 #[test]
-#[ignore = "the same"]
+#[ignore = "the AWS provider has 1.3 GB; `tests/packages tofu` installs it"]
 fn opentofu_serves_a_static_site_from_a_dotted_bucket_with_one_key() {
     let tools = ["tofu-tools/bin/tofu", "storage-tools/bin/minio"];
     let [tofu, minio] =

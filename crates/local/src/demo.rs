@@ -90,7 +90,7 @@ fn invite(mesh: &LocalMesh, program: &Path) {
     output::line("Try this in another terminal:");
     let commands = [
         format!("curl -i http://{}/hello", edge.http),
-        format!("{program} purge '/*' --distribution demo --admin http://{}", any.admin),
+        format!("{program} purge '/*' --site demo --admin http://{}", any.admin),
         format!("{program} status --watch --admin http://{}", any.admin),
     ];
     for command in commands.into_iter().chain(https::try_it(mesh, edge)) {
