@@ -31,7 +31,8 @@ fn resident_mib() -> Option<f64> {
     Some(line.split_whitespace().next()?.parse::<f64>().ok()? / 1024.0)
 }
 
-/// Gives all freed pages back to the system.
+/// Gives all freed pages back to the system. jemalloc skips an arena that its background thread is
+/// purging just then; the next call gets that one.
 fn give_back() -> Result<(), Error> {
     for arena in 0..arenas::narenas::read()? {
         let setting = format!("arena.{arena}.dirty_decay_ms\0");
@@ -64,6 +65,8 @@ mod tests {
             let text = String::from_utf8_lossy(&output.stdout);
             return assert!(text.contains(" 1 passed"), "{text}");
         }
+        // That thread would give memory back too, or make `give_back` skip the arena.
+        tikv_jemalloc_ctl::background_thread::write(false).unwrap();
         let blocks = black_box(vec![vec![1_u8; 64 * 1024]; 8 * 1024]);
         let full = resident_mib().unwrap();
         // 256 MiB are freed, in gaps: the allocator may give large areas back by itself.
