@@ -181,8 +181,10 @@ async fn show(theirs: &mut Order, proof: Proof) -> Result<(), OrderError> {
         {
             continue;
         }
-        if let Some(mut challenge) = authorization.challenge(is_of_kind(proof)) {
-            challenge.set_ready().await?;
+        if let Some(mut challenge) = authorization.challenge(is_of_kind(proof))
+            && let Err(error) = challenge.set_ready().await
+        {
+            return Err(unproven_or(theirs, error.into()).await);
         }
     }
     poll_while(theirs, OrderStatus::Pending).await?;
@@ -190,6 +192,18 @@ async fn show(theirs: &mut Order, proof: Proof) -> Result<(), OrderError> {
         OrderStatus::Invalid => Err(why(theirs).await),
         _ => Ok(()),
     }
+}
+
+/// A CA that validates before it answers puts the problem into its answer. That looks like a
+/// refusal of the request, after which no other kind of challenge would be tried soon.
+async fn unproven_or(theirs: &mut Order, error: OrderError) -> OrderError {
+    if matches!(error, OrderError::Refused(_))
+        && theirs.refresh().await.is_ok()
+        && let unproven @ OrderError::Unproven(..) = why(theirs).await
+    {
+        return unproven;
+    }
+    error
 }
 
 /// Why the authority has ended the order.
