@@ -1,13 +1,16 @@
 //! Unmodified applications work through Shoal as they do directly, with no setting.
 //!
 //! Each application is a Python file in `apps/` that can start it and use it (`apps/kit.py`). It is
-//! used three times, each time from a new installation: directly, which shows that the scenario
-//! itself is right, through `shoal serve --origin`, and through three tiers. Nothing connects
-//! beyond loopback. [`differential`] makes the same comparison with generated requests, and
+//! used four times, each time from a new installation: directly, which shows that the scenario
+//! itself is right, through `shoal serve --origin`, through three tiers, and through a tunnel.
+//! Nothing connects beyond loopback.
+//!
+//! [`differential`] makes the same comparison with generated requests, and
 //! [`presets`] has applications that are cached and purged, [`rules`] those that are protected.
 
 mod cloudfront;
 mod console;
+mod deploys;
 mod differential;
 mod presets;
 mod route;
@@ -86,7 +89,7 @@ fn works(name: &str, programs: &[&str]) {
         let _turn = stage::turn().await?;
         visit(name, Route::Direct).await.context("even without Shoal")?;
         let mut failures = Vec::new();
-        for route in [Route::Serve, Route::ThreeTiers] {
+        for route in [Route::Serve, Route::ThreeTiers, Route::Tunnel] {
             if let Err(error) = visit(name, route).await {
                 failures.push(format!("--- {route:?}: {error:#}"));
             }

@@ -71,6 +71,8 @@ mod worst;
 mod draining;
 mod routing;
 mod websockets;
+pub(crate) mod connector;
+mod tunnels;
 mod commands;
 mod mistakes;
 mod saved_files;

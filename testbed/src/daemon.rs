@@ -2,6 +2,7 @@
 //! starts the node processes, and takes commands on a socket in the state directory. When it is
 //! told to end, it removes everything.
 
+mod connectors;
 mod foundation;
 mod inject;
 mod gauge;
@@ -23,6 +24,7 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{UnixListener, UnixStream};
 use tokio::sync::Notify;
 
+use self::connectors::Connectors;
 use crate::control::{Active, Answer, Ask, LINE_BYTES_MAX, LinkState, Roll};
 use crate::operator::Operator;
 use crate::plug;
@@ -52,6 +54,7 @@ pub(crate) struct Daemon {
     matrix: Arc<RwLock<Matrix>>,
     emulator: Emulator,
     origins: BTreeMap<NodeName, Origin>,
+    connectors: tokio::sync::Mutex<Connectors>,
     operator: Operator,
     processes: tokio::sync::Mutex<Processes>,
     active: Mutex<BTreeMap<u64, Active>>,
@@ -88,6 +91,7 @@ pub(crate) async fn run(orders: Orders<'_>) -> anyhow::Result<()> {
             }
         }
     }
+    daemon.connectors.lock().await.end().await;
     daemon.processes.lock().await.dismiss().await?;
     plug::sweep(&daemon.scene).await
 }
@@ -226,7 +230,7 @@ impl Daemon {
             let origin = self.origins.contains_key(name);
             ensure!(node || origin, "no node or origin is called {name}");
         }
-        if chosen.is_empty() && fault.word().starts_with("origin-") {
+        if chosen.is_empty() && fault.suits() == (false, true) {
             chosen.extend(self.origins.keys().next().cloned());
         }
         ensure!(

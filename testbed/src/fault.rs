@@ -70,6 +70,8 @@ pub(crate) enum Fault {
     OriginError,
     /// The origin answers this much later.
     OriginSlow { delay_ms: u64 },
+    /// SIGKILL for the oldest connector of the origin's tunnel, and a new one.
+    ConnectorKill,
 }
 
 /// The names of faults that last until they are healed.
@@ -112,6 +114,7 @@ impl Fault {
             Fault::Clock { .. } => "clock",
             Fault::OriginError => "origin-error",
             Fault::OriginSlow { .. } => "origin-slow",
+            Fault::ConnectorKill => "connector-kill",
         }
     }
 
@@ -143,6 +146,7 @@ impl Fault {
             | Fault::Restart
             | Fault::Rolling
             | Fault::DiskFull
+            | Fault::ConnectorKill
             | Fault::OriginError => String::new(),
         }
     }
@@ -156,7 +160,7 @@ impl Fault {
             | Fault::Slow { .. }
             | Fault::Loss { .. }
             | Fault::Link { .. } => (true, true),
-            Fault::OriginError | Fault::OriginSlow { .. } => (false, true),
+            Fault::OriginError | Fault::OriginSlow { .. } | Fault::ConnectorKill => (false, true),
             Fault::Pause
             | Fault::Restart
             | Fault::Rolling
@@ -188,6 +192,7 @@ impl Fault {
             | Fault::Rolling
             | Fault::Upgrade { .. }
             | Fault::Move
+            | Fault::ConnectorKill
             | Fault::DamageLog { .. } => false,
             Fault::Kill
             | Fault::Pause
@@ -242,7 +247,8 @@ impl Fault {
             | Fault::SlowDisk { .. }
             | Fault::Clock { .. }
             | Fault::OriginError
-            | Fault::OriginSlow { .. } => {}
+            | Fault::OriginSlow { .. }
+            | Fault::ConnectorKill => {}
         }
     }
 }

@@ -67,6 +67,9 @@ pub(crate) struct OriginPlace {
     pub(crate) name: NodeName,
     pub(crate) region: String,
     pub(crate) address: SocketAddr,
+    /// The connectors of its tunnel, if it has one.
+    #[serde(default)]
+    pub(crate) connectors: u8,
 }
 
 /// A testbed with all its addresses.
@@ -159,6 +162,7 @@ impl Scene {
             name: origin.name.clone(),
             region: origin.region.to_string(),
             address: (at(0, 10 + index), 28_000).into(),
+            connectors: origin.connectors,
         });
         Scene {
             topology: topology.name.clone(),

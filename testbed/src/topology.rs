@@ -62,6 +62,9 @@ pub(crate) struct Mesh {
 pub(crate) struct OriginSpec {
     pub(crate) name: NodeName,
     pub(crate) region: Region,
+    /// If not 0, nodes reach it through a tunnel with this many connectors.
+    #[serde(default)]
+    pub(crate) connectors: u8,
 }
 
 #[derive(Deserialize)]

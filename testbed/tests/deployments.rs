@@ -1,5 +1,6 @@
 //! The Helm chart on a real API server, and `cluster/compose.yaml`. Their containers run as local
-//! processes, and are taken through failures by the scripts in `deployments/`.
+//! processes, and are taken through failures by the scripts in `deployments/`. One more has origins
+//! behind a NAT and on loopback.
 
 #[path = "../../tests/skip.rs"]
 mod skip;
@@ -9,16 +10,25 @@ use std::process::Command;
 
 #[test]
 fn chart_gives_a_mesh_that_survives_failures_and_upgrades() {
-    run("helm.py");
+    run("python3", "helm.py");
 }
 
 #[test]
 fn compose_file_gives_a_mesh_that_survives_failures() {
-    run("compose.py");
+    run("python3", "compose.py");
+}
+
+#[test]
+fn origins_behind_a_nat_and_on_loopback_serve_the_whole_mesh() {
+    let python = concat!(env!("CARGO_MANIFEST_DIR"), "/../target/app-tools/bin/python");
+    match Path::new(python).exists() {
+        true => run(python, "nat.py"),
+        false => skip::missing("target/app-tools"),
+    }
 }
 
 /// Runs a script in namespaces of its own: it has only loopback, and its processes end with it.
-fn run(script: &str) {
+fn run(python: &str, script: &str) {
     let own = Path::new(env!("CARGO_MANIFEST_DIR"));
     let tools = own.join("../target/kube-tools/bin");
     if !tools.join("kube-apiserver").exists() || !rustix::process::geteuid().is_root() {
@@ -27,7 +37,7 @@ fn run(script: &str) {
     let home = tempfile::tempdir().expect("a test has what it needs");
     let path = std::env::var("PATH").unwrap_or_default();
     let mut command = Command::new("unshare");
-    command.args(["--net", "--pid", "--mount-proc", "--kill-child", "python3", "-B"]);
+    command.args(["--net", "--pid", "--mount-proc", "--kill-child", python, "-B"]);
     command.arg(own.join("tests/deployments").join(script));
     command.arg(env!("CARGO_BIN_EXE_testbed")).arg(home.path());
     command.env("PATH", format!("{}:{path}:/usr/sbin:/sbin", tools.display()));

@@ -279,6 +279,26 @@ fn chaos_finds_nothing_on_any_backend() {
     }
 }
 
+/// The connectors are killed in turn, and so is a node that holds them.
+const CONNECTOR_FAULTS: &str = r#"{ "seed": 6, "for_ms": 22000, "steps": [
+  { "at_ms": 1000, "last_ms": 0, "whom": ["origin"], "fault": { "kind": "connector-kill" } },
+  { "at_ms": 5000, "last_ms": 0, "whom": ["origin"], "fault": { "kind": "connector-kill" } },
+  { "at_ms": 9000, "last_ms": 6000, "whom": ["edge-eu-1"], "fault": { "kind": "kill" } },
+  { "at_ms": 13000, "last_ms": 0, "whom": ["origin"], "fault": { "kind": "connector-kill" } }
+] }"#;
+
+#[test]
+fn chaos_finds_nothing_while_connectors_are_killed() {
+    let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+    let testbed = Testbed::new("process");
+    let file = |name: &str| testbed.directory.path().join(name);
+    std::fs::write(file("three.toml"), format!("{THREE}connectors = 2\n")).expect("a file");
+    std::fs::write(file("faults.json"), CONNECTOR_FAULTS).expect("a file");
+    let chaos = ["chaos", "--topology", "three.toml", "--schedule", "faults.json", "--out", "out"];
+    let outcome = testbed.well(&[&chaos[..], &["--rate", "30", "--replays", "0"]].concat());
+    assert!(outcome["faults"] == 4 && outcome["bound"].as_u64() > Some(0), "{outcome}");
+}
+
 /// Three faults, of which one matters.
 const FAULTS: &str = r#"{ "seed": 5, "for_ms": 9000, "steps": [
   { "at_ms": 500, "last_ms": 2500, "whom": ["origin"],

@@ -18,6 +18,7 @@ use futures_util::{StreamExt, stream};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
+use crate::cluster::connector::{self, Connector};
 use crate::cluster::stage;
 use crate::conformance::run::RUNTIME;
 use crate::conformance::shapes::{Shape, panic_checks, shapes};
@@ -53,27 +54,33 @@ struct Case {
 
 #[test]
 fn with_caching_disabled_requests_and_responses_pass_unchanged() {
-    run(Situation::CachingDisabled);
+    run(Situation::CachingDisabled, false);
+}
+
+#[test]
+fn through_a_tunnel_requests_and_responses_pass_unchanged() {
+    run(Situation::CachingDisabled, true);
 }
 
 #[test]
 fn for_a_url_known_to_be_uncacheable_requests_and_responses_pass_unchanged() {
-    run(Situation::KnownUncacheable);
+    run(Situation::KnownUncacheable, false);
 }
 
 #[test]
 fn a_first_request_differs_only_as_documented() {
-    run(Situation::FirstRequest);
+    run(Situation::FirstRequest, false);
 }
 
-fn run(situation: Situation) {
+fn run(situation: Situation, has_tunnel: bool) {
     let seed = match std::env::var("SHOAL_DIFFERENTIAL_SEED") {
         Ok(seed) => seed.parse().expect("SHOAL_DIFFERENTIAL_SEED is a number"),
         Err(_) => DEFAULT_SEED,
     };
     eprintln!("{situation:?}: SHOAL_DIFFERENTIAL_SEED={seed}");
-    let failures =
-        RUNTIME.block_on(failures(situation, seed)).expect("the mesh and the origin run");
+    let failures = RUNTIME
+        .block_on(failures(situation, has_tunnel, seed))
+        .expect("the mesh and the origin run");
     let (whole, others) = failures.split_at(failures.len().min(REPORTED_MAX));
     let others = others.iter().filter_map(|failure| failure.lines().next());
     let others: String = others.map(|line| format!("\n{line:.200}")).collect();
@@ -81,15 +88,27 @@ fn run(situation: Situation) {
     assert!(failures.is_empty(), "{} cases of seed {seed} fail:\n\n{reported}", failures.len());
 }
 
-async fn failures(situation: Situation, seed: u64) -> Result<Vec<String>> {
+async fn failures(situation: Situation, has_tunnel: bool, seed: u64) -> Result<Vec<String>> {
     // A peer that gets no CPU for 400 ms counts as silent, and its requests are sent again.
     let _turn = stage::turn_alone().await?;
     let (origin, mut rng) = (Origin::start().await?, StdRng::seed_from_u64(seed));
-    let site = format!("differential-{situation:?}").to_lowercase();
+    let site = format!("differential-{situation:?}-{has_tunnel}").to_lowercase();
+    let directory = tempfile::tempdir()?;
+    let mut connectors = Vec::new();
     let mut cases = Vec::new();
     let _panics = panic_checks().await?;
     for shape in shapes().await? {
-        shape.publish(&site, &settings(situation, &origin)?).await?;
+        let mut settings = settings(situation, &origin)?;
+        if has_tunnel {
+            let token = connector::create(shape.admins()[0], &site).await?;
+            let connector =
+                Connector::start(&token, &origin.address.to_string(), directory.path())?;
+            connector.says("is connected to", shape.admins().len()).await?;
+            connectors.push(connector);
+            let keys = format!("[[origins]]\ndomain_name = 'tunnel://{site}'\nhttp_port = 80");
+            settings.extend(keys.parse::<toml::Table>()?);
+        }
+        shape.publish(&site, &settings).await?;
         for version in [Version::Http1, Version::Http2, Version::Http3] {
             cases.extend((0..CASES).map(|_| (shape, version, rng.random::<u64>())));
         }

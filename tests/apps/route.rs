@@ -12,6 +12,7 @@ use model::Distribution;
 use tokio::process::Command;
 
 use super::script::tail;
+use crate::cluster::connector::{self, Connector};
 use crate::cluster::stage::{command, eventually};
 use crate::conformance::shapes::{met, three_tiers};
 
@@ -25,6 +26,8 @@ pub(super) enum Route {
     Serve,
     /// An edge, a regional and a shield, with the site that `--origin` would write.
     ThreeTiers,
+    /// The same, with the application behind a tunnel.
+    Tunnel,
 }
 
 /// A route that is set up. Its nodes end with it.
@@ -37,7 +40,7 @@ pub(super) struct Proxy {
 enum Nodes {
     None,
     One { _process: Box<CheckedChild>, log: PathBuf },
-    Mesh(LocalMesh),
+    Mesh { mesh: LocalMesh, _connector: Option<Box<Connector>> },
 }
 
 impl Route {
@@ -48,6 +51,16 @@ impl Route {
             Route::Direct => Ok(Proxy { address: origin, nodes: Nodes::None }),
             Route::Serve => serve(&url, &[], directory).await,
             Route::ThreeTiers => mesh(&url, directory).await,
+            Route::Tunnel => {
+                let mut proxy = mesh("tunnel://site", directory).await?;
+                let token = connector::create(proxy.admins()[0], "site").await?;
+                let connector = Connector::start(&token, &url, directory)?;
+                connector.says("is connected to", 3).await?;
+                if let Nodes::Mesh { _connector, .. } = &mut proxy.nodes {
+                    *_connector = Some(Box::new(connector));
+                }
+                Ok(proxy)
+            }
         }
     }
 }
@@ -56,7 +69,7 @@ impl Proxy {
     /// The admin API of each node of a mesh.
     pub(super) fn admins(&self) -> Vec<SocketAddr> {
         match &self.nodes {
-            Nodes::Mesh(mesh) => mesh.nodes.iter().map(|node| node.admin).collect(),
+            Nodes::Mesh { mesh, .. } => mesh.nodes.iter().map(|node| node.admin).collect(),
             Nodes::None | Nodes::One { .. } => Vec::new(),
         }
     }
@@ -66,7 +79,7 @@ impl Proxy {
         match &self.nodes {
             Nodes::None => String::new(),
             Nodes::One { log, .. } => format!("the node:\n{}", tail(log)),
-            Nodes::Mesh(mesh) => {
+            Nodes::Mesh { mesh, .. } => {
                 let nodes = mesh.nodes.iter();
                 let logs =
                     nodes.map(|node| format!("{}:\n{}", node.spec.name, node.last_log_lines()));
@@ -109,7 +122,7 @@ async fn mesh(origin: &str, directory: &Path) -> Result<Proxy> {
     let target = "/v1/distributions/site?wait=applied";
     let answer = command(mesh.nodes[0].admin, Method::PUT, target, &site).await?;
     ensure!(answer.status.is_success(), "{}", client::problem(&answer));
-    Ok(Proxy { address: mesh.edges()[0].http, nodes: Nodes::Mesh(mesh) })
+    Ok(Proxy { address: mesh.edges()[0].http, nodes: Nodes::Mesh { mesh, _connector: None } })
 }
 
 /// Three tiers with two edges, and a site with these `keys` that loopback may purge. Returns the
@@ -133,5 +146,5 @@ pub(super) async fn with_site(
     let applied = apply.env_clear().output().await?;
     ensure!(applied.status.success(), "{}", String::from_utf8_lossy(&applied.stderr));
     let [address, other] = [0, 1].map(|at| mesh.edges()[at].http);
-    Ok((Proxy { address, nodes: Nodes::Mesh(mesh) }, other))
+    Ok((Proxy { address, nodes: Nodes::Mesh { mesh, _connector: None } }, other))
 }

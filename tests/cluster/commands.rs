@@ -160,6 +160,11 @@ async fn purges_are_listed(admin: SocketAddr, one: &Receipt) -> Result<()> {
     let line = line.with_context(|| format!("{} is not in {text}", one.id))?;
     ensure!(line.contains(" ago  fenced  ") || line.contains("just now  fenced  "), "{line}");
     ensure!(line.ends_with("/page in demo"), "{line}");
+    for (site, is_listed) in [("demo", true), ("other", false)] {
+        let text = shoal_at(admin, &["invalidations", "--site", site]).await?.well()?;
+        ensure!(text.contains(&one.id[..8]) == is_listed, "{text}");
+        ensure!(text.contains("no purges of a site named other") != is_listed, "{text}");
+    }
     let short = shoal_at(admin, &["invalidations", &one.id[..8]]).await?.well()?;
     ensure!(short.contains(&one.id) && short.contains("  sent "), "{short}");
     shoal_at(admin, &["invalidations", "release-8"]).await?.refuses(&["no purge release-8"])

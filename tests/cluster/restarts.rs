@@ -8,8 +8,10 @@ use std::path::Path;
 use anyhow::{Context, Result, ensure};
 use futures_util::future::try_join_all;
 use http::Method;
+use manage::view::Receipt;
 use model::NodeName;
 
+use crate::cluster::program::shoal_at;
 use crate::cluster::stage::{Stage, command, eventually, five, get, name};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -39,6 +41,10 @@ async fn nothing_acknowledged_is_lost_when_nodes_are_killed_in_turn_or_all_at_on
     }
     stage.settled(3).await?;
     remembers(&stage, &[("first", purged), ("second", again)]).await?;
+    let words = ["invalidations", "second", "--wait=fenced", "--json"];
+    let receipt = shoal_at(stage.anyone()?.admin, &words).await?.well()?;
+    let receipt: Receipt = serde_json::from_str(&receipt)?;
+    ensure!(receipt.fenced_ms.is_none(), "a time that counts from the restart: {receipt:?}");
     stage.is_served("/page", version).await?;
     let version = stage.origin.change();
     let third = stage.purge(stage.anyone()?, "/page", "third").await?.log_index;

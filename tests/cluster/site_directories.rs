@@ -52,7 +52,7 @@ async fn mesh_follows_a_directory() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn large_changes_take_effect_whole_or_not_at_all() -> Result<()> {
-    let stage = Stage::set(&cast(&NODES), 1).await?;
+    let stage = Stage::set_alone(&cast(&NODES), 1).await?;
     let owner = Operator::at(&stage, NODES[0]);
     owner.ok("token require").await?;
     let ci = Operator::at(&stage, NODES[1]).with_token(&owner.token("ci --can write").await?);

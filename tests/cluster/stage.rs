@@ -98,19 +98,29 @@ impl Stage {
 
     /// The same, with a configuration file for all nodes.
     pub(crate) async fn set_with(specs: &[Spec], voters: usize, config: &str) -> Result<Stage> {
-        Stage::raise(specs, voters, config, Between::Nothing).await
+        Stage::raise(turn().await?, specs, voters, config, Between::Nothing).await
+    }
+
+    /// The same as [`Stage::set`] while no other mesh runs, for a test that keeps the CPUs busy.
+    pub(crate) async fn set_alone(specs: &[Spec], voters: usize) -> Result<Stage> {
+        Stage::raise(turn_alone().await?, specs, voters, "", Between::Nothing).await
     }
 
     /// Nodes with wires between them, to be cut and to be slow, and everything served from the
     /// origin.
     pub(crate) async fn wired(specs: &[Spec], voters: usize, config: &str) -> Result<Stage> {
-        let stage = Stage::raise(specs, voters, config, Between::Wires).await?;
+        let stage = Stage::raise(turn().await?, specs, voters, config, Between::Wires).await?;
         stage.publish().await?;
         Ok(stage)
     }
 
-    async fn raise(specs: &[Spec], voters: usize, config: &str, between: Between) -> Result<Stage> {
-        let turn = turn().await?;
+    async fn raise(
+        turn: SemaphorePermit<'static>,
+        specs: &[Spec],
+        voters: usize,
+        config: &str,
+        between: Between,
+    ) -> Result<Stage> {
         let directory = tempfile::Builder::new().prefix("shoal-test-").tempdir()?;
         let file = directory.path().join("node.toml");
         std::fs::write(&file, config)?;

@@ -100,7 +100,12 @@ impl Shape {
         self.mesh.edges()[0].http
     }
 
-    /// The same with TLS, for HTTP/3.
+    /// The admin API of each node.
+    pub(crate) fn admins(&self) -> Vec<SocketAddr> {
+        self.mesh.nodes.iter().map(|node| node.admin).collect()
+    }
+
+    /// Where viewers are served with TLS, for HTTP/3.
     pub(crate) fn secure_door(&self) -> Result<SocketAddr> {
         self.mesh.edges()[0].https()
     }

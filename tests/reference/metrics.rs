@@ -19,6 +19,8 @@ fn metrics_are_current() -> Result<()> {
     let metrics = Metrics::new();
     metrics.observe_function(ANY, 0, 0);
     metrics.observe_origins(Fault::ALL.map(avoided_origin).to_vec());
+    metrics.observe_tunnels(&[ANY], &[]);
+    metrics.observe_versioned(ANY, Default::default());
     let (distribution, rule) = (ANY.into(), ANY.into());
     metrics.observe_rules(vec![RuleCounts { distribution, rule, matches: 0, refusals: 0 }]);
     let scrape = metrics.encode();

@@ -8,6 +8,7 @@ mod site_files;
 mod history;
 mod rollouts;
 mod tokens;
+mod tunnels;
 mod backups;
 mod distributions;
 mod invalidations;
@@ -69,6 +70,7 @@ fn routes() -> Routes {
         .merge(history::routes())
         .merge(rollouts::routes())
         .merge(tokens::routes())
+        .merge(tunnels::routes())
         .merge(backups::routes())
         .merge(distributions::routes())
         .merge(invalidations::routes())

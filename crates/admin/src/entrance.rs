@@ -110,7 +110,9 @@ enum Cover {
 enum Doing {
     /// Idle since this moment.
     Nothing(Instant),
-    /// A request is being answered.
+    /// A request's body is being read.
+    Receiving,
+    /// A request is being answered, so the caller has nothing to say.
     Answering,
     /// The place was given to another connection.
     Over,
@@ -120,7 +122,7 @@ impl Seat {
     fn idle_since(&self) -> Option<Instant> {
         match *lock(&self.doing) {
             Doing::Nothing(since) => Some(since),
-            Doing::Answering | Doing::Over => None,
+            Doing::Receiving | Doing::Answering | Doing::Over => None,
         }
     }
 
@@ -148,6 +150,23 @@ impl Guest {
             Some(false) | None if self.may_be_clear => Cover::Trusted,
             Some(false) | None => Cover::Exposed,
         });
+    }
+
+    /// Waits for the timeout for silence. The time that the node takes to answer does not count.
+    fn poll_silence(&mut self, context: &mut Context<'_>) -> Poll<()> {
+        loop {
+            ready!(self.silence.as_mut().poll(context));
+            let now = Instant::now();
+            let deadline = match *lock(&self.seat.doing) {
+                Doing::Answering => now + ADMIN_SILENCE,
+                Doing::Nothing(since) => since + ADMIN_SILENCE,
+                Doing::Receiving | Doing::Over => now,
+            };
+            if deadline <= now {
+                return Poll::Ready(());
+            }
+            self.silence.as_mut().reset(deadline);
+        }
     }
 
     fn poll_line<T>(
@@ -202,6 +221,22 @@ impl Answering {
     }
 }
 
+/// Says that an answer waits for the request's body, until it is dropped.
+pub(crate) struct Receiving(Arc<Seat>);
+
+impl Receiving {
+    pub(crate) fn on(Caller(seat, _): &Caller) -> Receiving {
+        *lock(&seat.doing) = Doing::Receiving;
+        Receiving(Arc::clone(seat))
+    }
+}
+
+impl Drop for Receiving {
+    fn drop(&mut self) {
+        *lock(&self.0.doing) = Doing::Answering;
+    }
+}
+
 impl Drop for Answering {
     fn drop(&mut self) {
         *lock(&self.0.doing) = Doing::Nothing(Instant::now());
@@ -228,7 +263,7 @@ impl AsyncRead for Guest {
                 Poll::Ready(read)
             }
             Poll::Pending => {
-                ready!(self.silence.as_mut().poll(context));
+                ready!(self.poll_silence(context));
                 Poll::Ready(Err(io::ErrorKind::TimedOut.into()))
             }
         }
@@ -296,6 +331,23 @@ mod tests {
         assert!(began.elapsed() >= ADMIN_SILENCE);
         drop(guest);
         assert!(lock(&entrance.inside.0).is_empty());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn silence_counts_while_a_body_is_due_but_not_while_the_node_works() {
+        let (mut entrance, address) = entrance().await;
+        let _caller = TcpStream::connect(address).await.unwrap();
+        let (mut guest, _) = entrance.accept().await;
+        let caller = Caller(Arc::clone(&guest.seat), address.ip());
+        let mut is_open_after = async |time| timeout(time, guest.read(&mut [0; 1])).await.is_err();
+        let answering = Answering::on(&caller);
+        drop(Receiving::on(&caller));
+        assert!(is_open_after(ADMIN_SILENCE * 7 / 2).await);
+        drop(answering);
+        assert!(is_open_after(ADMIN_SILENCE * 3 / 4).await);
+        let _answering = Answering::on(&caller);
+        let _receiving = Receiving::on(&caller);
+        assert!(!is_open_after(ADMIN_SILENCE).await);
     }
 
     #[tokio::test(start_paused = true)]

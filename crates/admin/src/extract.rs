@@ -7,6 +7,7 @@ use std::error::Error;
 use std::str::FromStr;
 
 use axum::body::Bytes;
+use axum::extract::connect_info::ConnectInfo;
 use axum::extract::rejection::BytesRejection;
 use axum::extract::{DefaultBodyLimit, FromRequest, FromRequestParts, Path, Query, Request};
 use axum::{Extension, Json};
@@ -20,6 +21,7 @@ use model::redact;
 use model::resource::Key;
 use serde::de::DeserializeOwned;
 
+use crate::entrance::{Caller, Receiving};
 use crate::problem::{Fault, Problem};
 
 pub(crate) type Reply<T> = Result<Json<T>, Problem>;
@@ -91,6 +93,8 @@ pub(crate) async fn read_body<S: Send + Sync>(
         return Err(Problem::new(Fault::WrongContentType, detail));
     }
     DefaultBodyLimit::max(bytes_max).apply(&mut request);
+    let caller = request.extensions().get::<ConnectInfo<Caller>>();
+    let _receiving = caller.map(|ConnectInfo(caller)| Receiving::on(caller));
     let body = Bytes::from_request(request, state).await.map_err(|it| unread(it, bytes_max))?;
     // serde would accept an array as the fields of a struct in their order.
     if !body.trim_ascii_start().starts_with(b"{") {

@@ -99,6 +99,9 @@ pub(crate) const RULES: &[(&str, &str, Rule)] = &[
     ("DELETE", "/v1/tokens/{name}", Site(Admin)),
     ("POST", "/v1/trace", Site(Read)),
     ("GET", "/v1/traffic", Site(Read)),
+    ("GET", "/v1/tunnels", Site(Read)),
+    ("POST", "/v1/tunnels", Site(Admin)),
+    ("GET", "/v1/versioned-files", Site(Read)),
     ("POST", "/v1/warm", Site(Purge)),
 ];
 

@@ -313,6 +313,10 @@ impl manage::Keys for FakeBackend {
         Some(ISSUED_BEFORE - 1)
     }
 
+    fn entry_points(&self) -> (Short, Vec<SocketAddr>) {
+        (Short([1; 16]), vec![([192, 0, 2, 1], 7400).into()])
+    }
+
     fn enrolment(&self) -> BoxFuture<'_, Option<(Short, Vec<SocketAddr>)>> {
         ready(Some((Short([1; 16]), Vec::new()))).boxed()
     }

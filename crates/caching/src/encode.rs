@@ -111,8 +111,7 @@ pub fn encodable(
     if headers.contains_key(CONTENT_ENCODING) {
         return Err(Unencodable::Encoded);
     }
-    let directives = field::all_members(headers, &http::header::CACHE_CONTROL);
-    if directives.into_iter().any(|word| word.eq_ignore_ascii_case(b"no-transform")) {
+    if forbids_transform(headers) {
         return Err(Unencodable::NoTransform);
     }
     if length.is_some_and(|bytes| !WORTH_IT.contains(&bytes)) {
@@ -241,6 +240,17 @@ pub fn add_vary(headers: &mut HeaderMap) {
 /// Turns the fields of the uncompressed response into those of the encoded one (RFC 9110 §8.8.3.3).
 /// `Content-Length` is removed; a caller who knows the new length can add it.
 pub fn encode_fields(headers: &mut HeaderMap, coding: Coding) {
+    encode_fields_as(headers, coding.as_str());
+}
+
+/// Whether a response has `no-transform` (RFC 9111 §5.2.2.6).
+pub fn forbids_transform(headers: &HeaderMap) -> bool {
+    let directives = field::all_members(headers, &http::header::CACHE_CONTROL);
+    directives.into_iter().any(|word| word.eq_ignore_ascii_case(b"no-transform"))
+}
+
+/// [`encode_fields`] for the coding with this name.
+pub fn encode_fields_as(headers: &mut HeaderMap, coding: &'static str) {
     const OF_THE_PLAIN_BYTES: [HeaderName; 5] = [
         CONTENT_LENGTH,
         ACCEPT_RANGES,
@@ -249,7 +259,7 @@ pub fn encode_fields(headers: &mut HeaderMap, coding: Coding) {
         HeaderName::from_static("digest"),
     ];
     OF_THE_PLAIN_BYTES.iter().for_each(|name| drop(headers.remove(name)));
-    headers.insert(CONTENT_ENCODING, HeaderValue::from_static(coding.as_str()));
+    headers.insert(CONTENT_ENCODING, HeaderValue::from_static(coding));
     let Some(etag) = EntityTag::of(headers) else {
         headers.remove(ETAG);
         return;

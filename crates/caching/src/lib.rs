@@ -25,6 +25,7 @@ pub mod encode;
 mod downstream;
 pub mod status;
 pub mod hop;
+pub mod kept;
 
 mod etag;
 mod field;
@@ -34,8 +35,8 @@ mod testing;
 pub use directive::{CacheControl, RequestDirectives, Seconds, targeted};
 pub use downstream::{set_assembled, set_browser_ttl};
 pub use encode::{
-    Coding, Encoding, Unencodable, add_vary, encodable, encode_fields, encoded_key, encoding,
-    negotiate, varies_by_coding,
+    Coding, Encoding, Unencodable, add_vary, encodable, encode_fields, encode_fields_as,
+    encoded_key, encoding, forbids_transform, negotiate, varies_by_coding,
 };
 pub use forward::{CDN_LOOP, Expectation, Passage, Reach, count_forward, meet_expectation};
 pub use freshness::{
@@ -64,7 +65,7 @@ pub use status::{CacheStatus, Handling};
 pub use storable::{
     Obstacles, Storability, Terms, is_public, is_shareable_error, reusable, storable, storable_post,
 };
-pub use tags::{TAG_FIELDS, is_tag_field, tag_names, tags};
+pub use tags::{TAG_FIELDS, add_tag, is_tag_field, tag_names, tags};
 pub use unstorable::Unstorable;
 pub use variant::{
     IMPLICIT_VARY, Vary, implicit_vary, selectors, set_implicit_vary, variant_key, vary,

@@ -86,12 +86,14 @@ impl fmt::Display for CacheStatus<'_> {
 const INTEGER_MAX: i64 = 999_999_999_999_999;
 
 /// Whether `text` can be written without quotes (RFC 9651 §3.3.4).
+#[inline]
 fn is_token(text: &str) -> bool {
     let ordinary = |byte: u8| byte.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~:/".contains(&byte);
     matches!(text.as_bytes(), [b'a'..=b'z' | b'A'..=b'Z' | b'*', ..]) && text.bytes().all(ordinary)
 }
 
 /// Writes a string (RFC 9651 §3.3.3); characters that it cannot hold become question marks.
+#[inline]
 fn write_string(f: &mut impl Write, text: &str) -> fmt::Result {
     f.write_char('"')?;
     if text.bytes().all(|byte| matches!(byte, b' '..=b'~') && byte != b'"' && byte != b'\\') {

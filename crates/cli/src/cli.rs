@@ -14,7 +14,7 @@ use crate::command::{
     addresses, advise, announce, apply, audit, backup, ca, cache, completions, decrypt, delete,
     drain, explain, function, get, history, import, invalidations, invite, kv, man, purge, recover,
     reload, renew, restart, restore, rollout, route, run_node, serve, sign, status, tail, token,
-    top, trace, warm,
+    top, trace, tunnel, warm,
 };
 use local::demo;
 use model::redact;
@@ -57,6 +57,7 @@ enum Command {
     Diff(history::DiffArguments),
     Rollback(history::RollbackArguments),
     Token(token::Arguments),
+    Tunnel(tunnel::Arguments),
     Audit(audit::Arguments),
     Backup(backup::Arguments),
     Restore(restore::Arguments),
@@ -170,6 +171,7 @@ fn run(command: Command, globals: &Globals) -> Running<'_> {
         Command::Diff(arguments) => done(history::diff(arguments, globals)),
         Command::Rollback(arguments) => done(history::rollback(arguments, globals)),
         Command::Token(arguments) => done(token::run(arguments, globals)),
+        Command::Tunnel(arguments) => done(tunnel::run(arguments, globals)),
         Command::Audit(arguments) => done(audit::run(arguments, globals)),
         Command::Backup(arguments) => done(backup::run(arguments, globals)),
         Command::Restore(arguments) => done(restore::run(arguments, globals)),

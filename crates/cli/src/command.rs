@@ -44,6 +44,7 @@ pub(crate) mod tail;
 pub(crate) mod token;
 pub(crate) mod top;
 pub(crate) mod trace;
+pub(crate) mod tunnel;
 mod url_list;
 pub(crate) mod warm;
 mod warnings;

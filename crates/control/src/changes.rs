@@ -45,7 +45,11 @@ impl Changed {
                     changed.urls.push(names::url(secret, host.as_ref(), path.as_str()));
                 }
                 Scope::Tag(tag) => changed.tags.push(tag.mark(secret)),
-                Scope::Host(_) | Scope::Prefix { .. } | Scope::Glob { .. } | Scope::All => {
+                Scope::Host(_)
+                | Scope::Prefix { .. }
+                | Scope::Glob { .. }
+                | Scope::All
+                | Scope::Pages => {
                     changed.hosts.push(names::root(secret, scope.host()));
                 }
             }

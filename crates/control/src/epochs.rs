@@ -13,6 +13,7 @@ pub(crate) mod names;
 
 use imbl::Vector;
 use model::limits::{DIRECTORIES_DEEP_MAX, EPOCHS_MAX, GLOBS_MAX};
+use model::tag::PAGES_MARK;
 use model::{Effect, Glob, Host, LogPosition, Path, Scope, Secret};
 use serde::{Deserialize, Deserializer, Serialize};
 
@@ -140,6 +141,7 @@ impl<P: Copy + Ord + Default> Purged<P> {
         self.newest = self.newest.max(position);
         match scope {
             Scope::All => self.raise_floor(position),
+            Scope::Pages => self.tags.insert(PAGES_MARK, position),
             Scope::Url { host, path } => {
                 self.urls.insert(names::url(secret, host.as_ref(), path.as_str()), position);
             }
@@ -222,6 +224,7 @@ impl<P: Copy + Ord + Default> Purged<P> {
             self.urls.latest(names.urls()),
             self.directories.latest(names.directories(self.depths)),
             self.tags.latest(names.tags.marks().iter().copied()),
+            self.tags.get(PAGES_MARK).filter(|_| !names.tags.is_versioned()),
         ];
         let purges = marks.into_iter().flatten().chain(globs.map(|pattern| pattern.last));
         purges.fold(self.floor, P::max)

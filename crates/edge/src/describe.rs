@@ -82,6 +82,7 @@ pub(crate) fn describe(
         websocket: request.websocket,
         interim: request.interim,
         rule_effects: None,
+        dictionary: None,
         consistency: Consistency::Leased,
     })))
 }

@@ -6,6 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
+use http::header::LOCATION;
 use http::{HeaderMap, HeaderName, HeaderValue, Method, Version};
 use model::evidence::{self, KeyPart};
 use model::explanation::{Decision, ForwardedRequest, NotCached};
@@ -56,16 +57,33 @@ pub fn trace<'a>(edge: &'a Arc<Edge>, url: &'a Url, id: u128) -> BoxFuture<'a, T
         account.record = Some(Box::new(Record { trace_id: Some(id), ..Record::default() }));
         let mut response = handle_as(edge, account, request, Kind::Own).await;
         let account = response.delivery.account().expect("nothing has been sent yet");
-        let not_cached = not_cached::after(account);
+        let mut not_cached = not_cached::after(account);
         let mut record = account.record.take().unwrap_or_default();
+        record.current_step = "response";
         if let Some(effect) = outcome(account) {
-            record.current_step = "response";
             record.add(effect);
+        }
+        let location = response.headers.unpacked().get(LOCATION);
+        match location.filter(|_| response.status.is_redirection()) {
+            Some(location) if is_location_of(url, location) => {
+                record.add("redirects to its own URL: a redirect loop".to_owned());
+                // Caching the loop is no remedy.
+                not_cached = None;
+            }
+            Some(location) => {
+                let location = String::from_utf8_lossy(location.as_bytes());
+                record.add(format!("redirects to {location}"));
+            }
+            None => {}
         }
         let status = response.status.as_u16();
         let (bytes, _) = warm::read(response).await;
         TracedSteps { status, bytes, steps: record.steps, not_cached }
     })
+}
+
+fn is_location_of(url: &Url, location: &HeaderValue) -> bool {
+    *location == url.target || *location == url.to_string()
 }
 
 fn scheme(url: &Url) -> Scheme {

@@ -32,6 +32,7 @@ mod prediction;
 mod rehearsal;
 mod describe;
 mod prefetch;
+mod pool;
 mod cache;
 mod execute;
 mod esi;

@@ -154,7 +154,10 @@ pub(crate) fn judge(
 
 /// The scheme, name and port of `origin`.
 pub(crate) fn server(origin: &Origin, has_tls: bool) -> String {
-    format!("{}://{}", if has_tls { "https" } else { "http" }, origin.server())
+    match origin.tunnel() {
+        Some(_) => origin.server(),
+        None => format!("{}://{}", if has_tls { "https" } else { "http" }, origin.server()),
+    }
 }
 
 fn action(

@@ -17,7 +17,7 @@ use ports::resolved::Resolved;
 use ports::{
     Body, BodyStream, Channel, Handshake, Interim, ViewerConnection, authenticates_connection,
 };
-use serve::{Asker, CacheBypass, CacheRequest, Consistency, MissLimits, Occasion};
+use serve::{Asker, CacheBypass, CacheRequest, Consistency, Dictionary, MissLimits, Occasion};
 use wire::exchange::Mode;
 
 /// Where a request comes from. Each step names the kinds for which it runs.
@@ -86,6 +86,8 @@ pub(crate) struct ViewerRequest {
     /// Sends interim responses to the viewer.
     pub(crate) interim: Option<Interim>,
     pub(crate) rule_effects: Option<Box<RuleEffects>>,
+    /// The dictionary that the viewer has, if this edge has offered it.
+    pub(crate) dictionary: Option<Arc<Dictionary>>,
     /// How this node knows that it has missed no purge.
     pub(crate) consistency: Consistency,
 }
@@ -144,6 +146,7 @@ impl ViewerRequest {
             websocket: None,
             interim: None,
             rule_effects: None,
+            dictionary: None,
             consistency: Consistency::Leased,
         }
     }
@@ -189,6 +192,7 @@ impl ViewerRequest {
     }
 
     /// The request for the cache with its `headers`.
+    #[inline(always)]
     pub(crate) fn cache_request(
         &self,
         mut headers: RequestHeaders,
@@ -203,6 +207,9 @@ impl ViewerRequest {
         policy::forwarded_within(self.site(), behavior, &mut headers);
         if behavior.prefetch_segments {
             headers.remove(policy::prefetch::PREFETCH);
+        }
+        if let Some(dictionary) = &self.dictionary {
+            dictionary.forward(&mut headers);
         }
         CacheRequest {
             mode: Mode::Collapse,
@@ -230,6 +237,7 @@ impl ViewerRequest {
             occasion: Occasion::Wish,
             slice: slice.filter(|number| *number < SLICED_BYTES_MAX / SLICE_BYTES),
             coding,
+            dictionary: self.dictionary.clone(),
             miss_limits: self.miss_limits().cloned(),
         }
     }

@@ -8,7 +8,7 @@ mod error_page;
 use std::sync::Arc;
 
 use caching::Why;
-use http::header::{LOCATION, VARY};
+use http::header::{LOCATION, SET_COOKIE, VARY};
 use http::{HeaderValue, StatusCode, Version};
 use model::Path;
 use model::fields::Common;
@@ -33,7 +33,7 @@ pub(crate) struct Rest {
 }
 
 /// Runs the steps. If one has to wait, that and the later ones are returned with the response.
-#[inline]
+#[inline(always)]
 pub(crate) fn begin(
     world: &World,
     request: &mut Snapshot,
@@ -156,6 +156,9 @@ async fn assemble(
 fn add_headers(world: &World, request: &Snapshot, response: &mut Response, account: &Account) {
     if request.wants_page.is_some() {
         response.headers.unpacked().append(VARY, HeaderValue::from_static("Accept"));
+    }
+    if let Some(cookie) = &request.pool_cookie {
+        response.headers.unpacked().append(SET_COOKIE, HeaderValue::clone(cookie));
     }
     if request.offers_http3 {
         response.headers.replace(ALT_SVC, policy::http3_offer(world.https_port));

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use http::{Method, StatusCode};
+use http::{HeaderValue, Method, StatusCode};
 use model::{CacheKey, Path, RequestHeaders, Viewer};
 use policy::{Asked, ErrorPage, Scheme};
 use ports::resolved::Resolved;
@@ -27,6 +27,8 @@ pub(crate) struct Snapshot {
     pub(crate) wants_page: Option<bool>,
     /// The page that a rule sends, and its status.
     pub(crate) rule_page: Option<Box<(Path, StatusCode)>>,
+    /// The `Set-Cookie` for the viewer's member of a pool.
+    pub(crate) pool_cookie: Option<Box<HeaderValue>>,
     /// Set if fragments or a guarded error page may need it.
     pub(crate) original: Option<Box<Original>>,
     /// Set if the behavior has a function for responses.
@@ -70,6 +72,7 @@ impl Snapshot {
                 && request.site().http_version.is_some_and(|it| it.has_http3()),
             wants_page: has_fallback.then(|| policy::accept::wants_page(&request.headers)),
             rule_page: None,
+            pool_cookie: None,
             original: request.viewer.filter(|_| behavior.esi || may_guard_page(request)).map(copy),
             function: FunctionInput::of(edge, request, account),
         }

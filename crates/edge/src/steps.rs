@@ -17,33 +17,41 @@ use crate::rules::{Found, Rules};
 use crate::snapshot::Snapshot;
 
 /// The steps in their order, each with the kinds of requests for which it runs. The first one that
-/// decides is the last.
-static STEPS: [Step; 24] = [
-    pure("rollout", &[Viewer, Own], actions::rollout),
-    pure("logs", &[Viewer, Own, Fragment], actions::logs),
-    pure("enabled", &[Viewer, Own, Fragment], actions::enabled),
-    pure("blocked", &[Viewer, Own, Fragment], actions::blocked),
-    pure("tls", &[Viewer], actions::tls),
-    pure("limits", &[Viewer, Own, Fragment], actions::limits),
-    pure("purge", &[Viewer], actions::purge),
-    io("rule", &[Viewer, Own, Fragment], actions::meets_rules, actions::rules),
-    pure("snapshot", &[Viewer, Own], actions::snapshot),
-    io("page-credentials", &[ErrorPage], |_| true, page_credentials::check),
-    pure("country", &[Viewer, Own, Fragment], actions::country),
-    pure("preflight", &[Viewer], actions::preflight),
-    pure("method", &[Viewer, Own, Fragment], actions::method),
-    pure("signature", &[Viewer, Own, Fragment], actions::signature),
-    pure("fixed-response", &[Viewer, Own, Fragment, ErrorPage], actions::fixed_response),
-    pure("headers", &[Viewer, Own, Fragment, ErrorPage], actions::headers),
-    io("function", &[Viewer, Own, Fragment], actions::has_function, actions::function),
-    pure("origin", &[Viewer, Own, Fragment], actions::origin),
-    pure("websocket", &[Viewer], actions::websocket),
-    pure("write", &[Viewer, Fragment], actions::write),
-    pure("bypass", &[Viewer, Own, Fragment, Prefetch], actions::bypass),
-    pure("cache-policy", &[Viewer, Own, Fragment, Prefetch], actions::cache_policy),
-    io("confirm", &[Viewer, Own, Fragment, ErrorPage], actions::must_confirm, actions::confirm),
-    pure("key", &[Viewer, Own, Fragment, ErrorPage, Prefetch], actions::key),
-];
+/// decides is the last. They are calls and not a table, so that the compiler can inline them.
+#[inline(always)]
+fn list(steps: &mut impl Steps) -> Stop {
+    steps.pure("rollout", &[Viewer, Own], actions::rollout)?;
+    steps.pure("logs", &[Viewer, Own, Fragment], actions::logs)?;
+    steps.pure("enabled", &[Viewer, Own, Fragment], actions::enabled)?;
+    steps.pure("blocked", &[Viewer, Own, Fragment], actions::blocked)?;
+    steps.pure("tls", &[Viewer], actions::tls)?;
+    steps.pure("limits", &[Viewer, Own, Fragment], actions::limits)?;
+    steps.pure("purge", &[Viewer], actions::purge)?;
+    steps.io("rule", &[Viewer, Own, Fragment], actions::meets_rules, actions::rules)?;
+    steps.pure("snapshot", &[Viewer, Own], actions::snapshot)?;
+    steps.io("page-credentials", &[ErrorPage], |_| true, page_credentials::check)?;
+    steps.pure("country", &[Viewer, Own, Fragment], actions::country)?;
+    steps.pure("preflight", &[Viewer], actions::preflight)?;
+    steps.pure("method", &[Viewer, Own, Fragment], actions::method)?;
+    steps.pure("signature", &[Viewer, Own, Fragment], actions::signature)?;
+    steps.pure("fixed-response", &[Viewer, Own, Fragment, ErrorPage], actions::fixed_response)?;
+    steps.pure("headers", &[Viewer, Own, Fragment, ErrorPage], actions::headers)?;
+    steps.io("function", &[Viewer, Own, Fragment], actions::has_function, actions::function)?;
+    steps.pure("origin", &[Viewer, Own, Fragment], actions::origin)?;
+    steps.pure("pool", &[Viewer, Own, Fragment], actions::pool)?;
+    steps.pure("dictionary", &[Viewer, Own, Fragment], actions::dictionary)?;
+    steps.pure("websocket", &[Viewer], actions::websocket)?;
+    steps.pure("write", &[Viewer, Fragment], actions::write)?;
+    steps.pure("bypass", &[Viewer, Own, Fragment, Prefetch], actions::bypass)?;
+    steps.pure("cache-policy", &[Viewer, Own, Fragment, Prefetch], actions::cache_policy)?;
+    steps.io(
+        "confirm",
+        &[Viewer, Own, Fragment, ErrorPage],
+        actions::must_confirm,
+        actions::confirm,
+    )?;
+    steps.pure("key", &[Viewer, Own, Fragment, ErrorPage, Prefetch], actions::key)
+}
 
 /// What the steps of one request work on.
 pub(crate) struct Context<'a> {
@@ -58,10 +66,10 @@ pub(crate) struct Context<'a> {
 /// How far the steps of a request are, and what they leave to those of its response.
 #[derive(Default)]
 pub(crate) struct Progress {
-    /// The index of the next step.
-    next: usize,
-    /// Whether that step was found to have something to wait for.
-    is_waiting: bool,
+    /// How many steps of the list are not to be begun again.
+    begun: usize,
+    /// What the last of them has to wait for.
+    waiting: Option<IoAction>,
     /// The rules that the request meets, until they are carried out.
     found: Found,
     /// The rules that the request has met, which also change its response.
@@ -86,11 +94,7 @@ impl<'a> Context<'a> {
             if let Some(decision) = self.decide_now() {
                 return decision;
             }
-            let Action::Io(_, run) = STEPS[self.progress.next].action else {
-                unreachable!("a pure step does not wait")
-            };
-            self.progress.next += 1;
-            self.progress.is_waiting = false;
+            let run = self.progress.waiting.take().expect("a step has stopped to wait");
             if let Flow::Break(decision) = run(self).await {
                 return self.explained(decision);
             }
@@ -99,30 +103,14 @@ impl<'a> Context<'a> {
 
     /// Runs the steps up to one that has to wait, with which [`Context::decide`] goes on.
     pub(crate) fn decide_now(&mut self) -> Option<Decision> {
-        if self.progress.is_waiting {
+        if self.progress.waiting.is_some() {
             return None;
         }
-        let kind = bit(self.request.kind);
-        for (at, step) in STEPS.iter().enumerate().skip(self.progress.next) {
-            if step.kinds & kind == 0 {
-                continue;
-            }
-            self.account.begin_step(step.name);
-            match step.action {
-                Action::Pure(run) => {
-                    if let Flow::Break(decision) = run(self) {
-                        return Some(self.explained(decision));
-                    }
-                }
-                Action::Io(applies, _) if applies(self) => {
-                    self.progress.next = at;
-                    self.progress.is_waiting = true;
-                    return None;
-                }
-                Action::Io(..) => {}
-            }
-        }
-        unreachable!("the last step decides for every kind of request")
+        let kind = self.request.kind;
+        let skipped = self.progress.begun;
+        let stop = list(&mut Run { cx: self, kind, skipped, reached: 0 });
+        let decision = stop.break_value().expect("the last step decides for every kind of request");
+        decision.map(|decision| self.explained(decision))
     }
 
     fn explained(&mut self, decision: Decision) -> Decision {
@@ -133,41 +121,55 @@ impl<'a> Context<'a> {
     }
 }
 
-struct Step {
-    name: &'static str,
-    /// One [`bit`] for each kind.
-    kinds: u8,
-    action: Action,
-}
-
-#[derive(Clone, Copy)]
-enum Action {
-    Pure(PureAction),
-    Io(Applies, IoAction),
-}
-
 type Flow = ControlFlow<Decision>;
+/// Breaks with a decision, or without one at a step that has to wait.
+type Stop = ControlFlow<Option<Decision>>;
 type PureAction = fn(&mut Context<'_>) -> Flow;
 /// Whether a step has anything to wait for that the request allows.
 type Applies = fn(&mut Context<'_>) -> bool;
 type IoAction = for<'a> fn(&'a mut Context<'_>) -> BoxFuture<'a, Flow>;
 
-const fn pure(name: &'static str, kinds: &[Kind], action: PureAction) -> Step {
-    Step { name, kinds: bits(kinds), action: Action::Pure(action) }
+/// Is given the steps of the [`list`], one after another.
+trait Steps {
+    fn pure(&mut self, name: &'static str, kinds: &[Kind], run: PureAction) -> Stop;
+    fn io(&mut self, name: &'static str, kinds: &[Kind], applies: Applies, run: IoAction) -> Stop;
 }
 
-const fn io(name: &'static str, kinds: &[Kind], applies: Applies, action: IoAction) -> Step {
-    Step { name, kinds: bits(kinds), action: Action::Io(applies, action) }
+/// Runs the steps for one kind of request, after the `skipped` ones.
+struct Run<'a, 'b> {
+    cx: &'a mut Context<'b>,
+    kind: Kind,
+    skipped: usize,
+    reached: usize,
 }
 
-const fn bit(kind: Kind) -> u8 {
-    1 << kind as u8
+impl Run<'_, '_> {
+    /// Goes on to the next step, and returns whether that is to run.
+    #[inline(always)]
+    fn begin(&mut self, name: &'static str, kinds: &[Kind]) -> bool {
+        self.reached += 1;
+        let is_due = self.reached > self.skipped && kinds.contains(&self.kind);
+        if is_due {
+            self.cx.account.begin_step(name);
+        }
+        is_due
+    }
 }
 
-const fn bits(kinds: &[Kind]) -> u8 {
-    match kinds {
-        [] => 0,
-        [first, rest @ ..] => bit(*first) | bits(rest),
+impl Steps for Run<'_, '_> {
+    #[inline(always)]
+    fn pure(&mut self, name: &'static str, kinds: &[Kind], run: PureAction) -> Stop {
+        if self.begin(name, kinds) { run(self.cx).map_break(Some) } else { Stop::Continue(()) }
+    }
+
+    #[inline(always)]
+    fn io(&mut self, name: &'static str, kinds: &[Kind], applies: Applies, run: IoAction) -> Stop {
+        if !self.begin(name, kinds) || !applies(self.cx) {
+            return Stop::Continue(());
+        }
+        self.cx.progress.begun = self.reached;
+        self.cx.progress.waiting = Some(run);
+        Stop::Break(None)
     }
 }
 
@@ -182,14 +184,26 @@ mod tests {
         let rows = table.take_while(|line| line.starts_with('|'));
         let shown: Vec<_> =
             rows.map(|row| row.splitn(5, " |").take(3).collect::<String>()).collect();
-        let row = |step: &Step| {
-            let kinds =
-                [Viewer, Own, Fragment, ErrorPage, Prefetch].into_iter().zip("VOFEP".chars());
-            let letters = kinds.filter(|(kind, _)| step.kinds & bit(*kind) != 0);
-            let letters: String = letters.map(|(_, letter)| letter).collect();
-            let io = if matches!(step.action, Action::Io(..)) { " yes" } else { "" };
-            format!("| `{}` {letters}{io}", step.name)
-        };
-        assert_eq!(shown, STEPS.iter().map(row).collect::<Vec<_>>());
+        let mut listed = Vec::new();
+        assert!(list(&mut listed).is_continue());
+        assert_eq!(shown, listed);
+    }
+
+    fn row(name: &str, kinds: &[Kind]) -> String {
+        let all = [Viewer, Own, Fragment, ErrorPage, Prefetch].into_iter().zip("VOFEP".chars());
+        let letters = all.filter(|(kind, _)| kinds.contains(kind)).map(|(_, letter)| letter);
+        format!("| `{name}` {}", String::from_iter(letters))
+    }
+
+    impl Steps for Vec<String> {
+        fn pure(&mut self, name: &'static str, kinds: &[Kind], _: PureAction) -> Stop {
+            self.push(row(name, kinds));
+            Stop::Continue(())
+        }
+
+        fn io(&mut self, name: &'static str, kinds: &[Kind], _: Applies, _: IoAction) -> Stop {
+            self.push(row(name, kinds) + " yes");
+            Stop::Continue(())
+        }
     }
 }

@@ -4,7 +4,7 @@
 //! fastest ones, since the result is cached. The windows suffice for the largest encoded body, and
 //! every decoder supports them.
 
-use std::io::{self, Write};
+use std::io::{self, Read, Write};
 use std::mem;
 
 use brotli::CompressorWriter;
@@ -25,6 +25,10 @@ const BROTLI_BUFFER: usize = 16 * 1024;
 const ZSTD_LEVEL: i32 = 6;
 /// As a power of two: 1 MiB. Decoders must support only 8 MiB (RFC 9659).
 const ZSTD_WINDOW: u32 = 20;
+/// For deltas, which no viewer waits for.
+const DELTA_LEVEL: i32 = 12;
+/// As a power of two: the 8 MiB that every decoder of `dcz` supports (RFC 9842 §5).
+const DELTA_WINDOW: u32 = 23;
 /// The highest is 9.
 const GZIP_LEVEL: u32 = 6;
 
@@ -61,6 +65,34 @@ impl ports::Encoders for Codecs {
                 })
             }
         })
+    }
+
+    fn decode(&self, coding: Coding, body: &[u8], bytes_max: usize) -> io::Result<Vec<u8>> {
+        let decoder: Box<dyn Read> = match coding {
+            Coding::Gzip => Box::new(flate2::read::MultiGzDecoder::new(body)),
+            Coding::Brotli => Box::new(brotli::Decompressor::new(body, BROTLI_BUFFER)),
+            Coding::Zstd => {
+                let mut decoder = zstd::stream::read::Decoder::with_buffer(body)?;
+                decoder.window_log_max(DELTA_WINDOW)?;
+                Box::new(decoder)
+            }
+        };
+        let mut content = Vec::new();
+        decoder.take(bytes_max as u64 + 1).read_to_end(&mut content)?;
+        if content.len() > bytes_max {
+            Err(io::ErrorKind::FileTooLarge.into())
+        } else {
+            Ok(content)
+        }
+    }
+
+    fn delta(&self, dictionary: &[u8], content: &[u8]) -> io::Result<Vec<u8>> {
+        let mut encoder = ZstdEncoder::with_ref_prefix(Vec::new(), DELTA_LEVEL, dictionary)?;
+        encoder.window_log(DELTA_WINDOW)?;
+        encoder.long_distance_matching(true)?;
+        encoder.set_pledged_src_size(Some(content.len() as u64))?;
+        encoder.write_all(content)?;
+        encoder.finish()
     }
 }
 

@@ -127,6 +127,10 @@ fn key_of_protocol_5(command: &Command) -> Option<&'static str> {
     {
         return Some("tolerate");
     }
+    if matches!(command, Command::Invalidate(purge) if purge.scopes.contains(&model::Scope::Pages))
+    {
+        return Some("pages");
+    }
     let (Command::Apply(Batch { changes, .. })
     | Command::Stage { part: Batch { changes, .. }, .. }
     | Command::Rollout(Step::Start { changes, .. })) = command
@@ -136,6 +140,7 @@ fn key_of_protocol_5(command: &Command) -> Option<&'static str> {
     changes.iter().filter_map(Change::document).find_map(|document| match document {
         Document::Distribution(site) => site.key_of_protocol_5(),
         Document::RedirectList(list) => list.key_of_protocol_5(),
+        Document::Token(token) => token.is_tunnel().then_some("tunnel"),
         _ => None,
     })
 }

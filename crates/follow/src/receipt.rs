@@ -21,6 +21,8 @@ const LOOK: Duration = Duration::from_millis(100);
 pub(crate) struct Began {
     /// When the leader received the command.
     pub(crate) at: Moment,
+    /// Whether that is known. A process that has started since knows only when it read the entry.
+    pub(crate) is_known: bool,
     /// How long the commit took.
     pub(crate) committed: Duration,
     /// The number of responses that all nodes had cut off by then.
@@ -33,7 +35,8 @@ impl Began {
     pub(crate) fn of(node: &Follow, position: LogPosition) -> Began {
         let (committed, _) = node.fence.times(position);
         let at = committed.unwrap_or(node.host.now());
-        Began { at, committed: Duration::ZERO, cut: node.cut_by_all() }
+        let is_known = node.when_applied(position).is_some();
+        Began { at, is_known, committed: Duration::ZERO, cut: node.cut_by_all() }
     }
 }
 
@@ -106,12 +109,13 @@ fn write(node: &Follow, position: LogPosition, began: Began) -> Progressed {
         expired.sort();
     }
     let (_, fenced_at) = node.fence.times(position);
-    let fenced_at = fenced_at.filter(|_| fenced);
+    let fenced_at = fenced_at.filter(|_| fenced && began.is_known);
     Progressed {
         position,
         level,
         committed_ms: millis(began.committed),
-        fenced_ms: fenced_at.map(|at| millis(at.since(began.at))),
+        // The fence may be noted before the proposer hears of the commit.
+        fenced_ms: fenced_at.map(|at| millis(at.since(began.at).max(began.committed))),
         applied: node.applied_by(position, began.at),
         pending,
         silent,

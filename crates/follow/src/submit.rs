@@ -235,7 +235,7 @@ async fn lead(node: &Follow, command: &Bytes, level: Level, deadline: Moment) ->
             return Fate::Unknown(format!("no quorum: {reason}"));
         }
     };
-    let began = Began { at: began, committed: node.host.now().since(began), cut };
+    let began = Began { at: began, is_known: true, committed: node.host.now().since(began), cut };
     // A repeated command keeps its first position in the log; a refused one changed nothing.
     let (position, level) = match read_outcome(&outcome) {
         Ok(Ok(first)) => (first, level),

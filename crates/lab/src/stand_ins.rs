@@ -114,6 +114,16 @@ impl ports::Encoders for Capitals {
     fn begin(&self, _: Coding) -> io::Result<Box<dyn ports::Encoder>> {
         Ok(Box::new(Capitals))
     }
+
+    fn decode(&self, _: Coding, body: &[u8], _: usize) -> io::Result<Vec<u8>> {
+        Ok(body.to_ascii_lowercase())
+    }
+
+    /// What follows the start that both have in common.
+    fn delta(&self, dictionary: &[u8], content: &[u8]) -> io::Result<Vec<u8>> {
+        let common = dictionary.iter().zip(content).take_while(|(old, new)| old == new).count();
+        Ok(content[common..].to_vec())
+    }
 }
 
 impl ports::Encoder for Capitals {

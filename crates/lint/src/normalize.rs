@@ -79,7 +79,9 @@ fn aliases(aliases: &mut Vec<Host>, stored: &mut Warnings) {
 /// Moves a port to its own key, and writes an international name as DNS has it.
 fn domain_name(origin: &mut Origin) -> Result<(), String> {
     let given = origin.domain_name.clone();
-    if given.contains('/') {
+    if origin.tunnel().is_some() {
+        return Ok(());
+    } else if given.contains('/') {
         return Err(format!(
             "\"{given}\" is more than a host: the scheme belongs in protocol_policy, and a path \
              in origin_path"

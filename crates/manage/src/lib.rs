@@ -21,6 +21,7 @@ mod members;
 mod invites;
 mod access_keys;
 mod tokens;
+mod tunnels;
 mod history;
 mod idempotency;
 mod candidates;

@@ -79,6 +79,8 @@ pub trait Keys: Send + Sync {
     /// The CA's fingerprint and the addresses for a join token; `None` if no node can issue
     /// certificates.
     fn enrolment(&self) -> BoxFuture<'_, Option<(Short, Vec<SocketAddr>)>>;
+    /// The same for the token of a tunnel, which needs no certificate.
+    fn entry_points(&self) -> (Short, Vec<SocketAddr>);
     /// The mesh's CA with its key, if this node holds it.
     fn authority(&self) -> Option<SigningKey>;
     /// The secret of the token with this digest, if this node votes and has been given it.

@@ -9,4 +9,5 @@ mod timeline;
 mod functions;
 mod advice;
 mod handling;
+mod versioned;
 mod site_check;

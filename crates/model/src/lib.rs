@@ -28,7 +28,7 @@ pub use pki::{certificate, certificate_authority, pem, sealed, site_key, ticket_
 pub use reports::{evidence, explanation, rehearsal, traffic};
 pub use site::{
     behavior, cache_share, classification, distribution, error_page, function, logging, origin,
-    origin_response, policy, price_class, purging, rule, viewer_certificate,
+    origin_response, policy, price_class, purging, rule, versioned, viewer_certificate,
 };
 pub use viewers::{country, network, party, prefix, viewer};
 
@@ -79,6 +79,7 @@ pub use site_key::{KeyKind, SiteKey};
 pub use tag::{Tag, Tags};
 pub use token::{Right, Token, TokenSecret};
 pub use url::{Authority, Host, Path, Url};
+pub use versioned::VersionedFiles;
 pub use viewer::{Subscriber, Viewer};
 pub use viewer_certificate::{
     CertificateChoice, ClientRoots, HttpVersion, SecurityPolicy, ViewerCertificate,

@@ -13,6 +13,8 @@ pub mod rollouts;
 pub mod routing;
 pub mod rules;
 pub mod streams;
+pub mod tunnels;
+pub mod versioned;
 pub mod websockets;
 pub mod secrets;
 
@@ -384,8 +386,8 @@ pub const ADMIN_CONNECTIONS_MAX: usize = 128;
 /// Admin requests other than probes that may be answered at once, so that connections stay free for
 /// probes.
 pub const ADMIN_ANSWERS_MAX: usize = 96;
-/// How long a connection to the admin API may be silent: longer than [`ADMIN_WAIT_MAX`], since a
-/// waiting caller sends nothing.
+/// How long a connection to the admin API may be silent. The time that the node takes to answer
+/// does not count.
 pub const ADMIN_SILENCE: Duration = Duration::from_secs(150);
 /// How long a node that stops waits for the admin answers that are under way.
 pub const ADMIN_DRAIN: Duration = Duration::from_secs(5);

@@ -12,5 +12,6 @@ pub mod logging;
 pub mod purging;
 pub mod cache_share;
 pub mod rule;
+pub mod versioned;
 pub mod distribution;
 pub mod classification;

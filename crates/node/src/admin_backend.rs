@@ -145,6 +145,10 @@ impl manage::Keys for Backend {
         })
     }
 
+    fn entry_points(&self) -> (Short, Vec<SocketAddr>) {
+        (self.papers.authority(), self.services.certifier.seeds())
+    }
+
     fn authority(&self) -> Option<SigningKey> {
         Some(self.services.certifier.keyring.authority()?.to_send())
     }

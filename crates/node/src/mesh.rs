@@ -5,11 +5,13 @@ use futures_util::stream::{self, Stream};
 use transport::{LinkError, Receiver};
 
 pub(crate) mod commands;
+pub(crate) mod connectors;
 pub(crate) mod directory;
 pub(crate) mod exchange;
 pub(crate) mod gossip;
 pub(crate) mod raft;
 pub(crate) mod nodes;
+pub(crate) mod relay;
 pub(crate) mod dispatcher;
 
 /// The frames of a stream until its END frame. A stream that stops without one ends in an error.

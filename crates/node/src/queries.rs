@@ -24,6 +24,7 @@ use wire::routing::{GetDistances, GetRoute};
 use wire::traffic::GetKeyErrors;
 
 use crate::data::access_keys::AccessKeys;
+use crate::mesh::connectors::Connectors;
 use crate::pki::vault::Vault;
 use crate::routing::Routing;
 use crate::serving::journal::Journal;
@@ -42,6 +43,7 @@ pub(crate) struct Sources {
     pub(crate) counting: Arc<Mutex<()>>,
     pub(crate) access_keys: Arc<AccessKeys>,
     pub(crate) manager: Arc<OnceLock<Manager>>,
+    pub(crate) connectors: Arc<Connectors>,
 }
 
 pub(crate) fn handlers(sources: Sources) -> Handlers {

@@ -31,10 +31,12 @@ use crate::cluster::seeds;
 use crate::config::{CacheSettings, Config, OriginSettings};
 use crate::data::access_keys::AccessKeys;
 use crate::mesh::commands::Commands;
+use crate::mesh::connectors::Connectors;
 use crate::mesh::dispatcher::Parts;
 use crate::mesh::exchange::Exchange;
 use crate::mesh::gossip::Datagrams;
 use crate::mesh::nodes::MeshNodes;
+use crate::mesh::relay::Relay;
 use crate::pki::certificate_wait::CertificateWait;
 use crate::pki::certify::Certifier;
 use crate::pki::certify::enrolment::SecretEnrolment;
@@ -77,6 +79,8 @@ pub(crate) struct Services {
     pub(crate) world: Arc<World>,
     /// The state for the steps of a request.
     pub(crate) edge: Arc<Edge>,
+    /// Reaches origins through connectors and other nodes.
+    pub(crate) relay: Arc<Relay>,
     /// The cached objects.
     pub(crate) store: Arc<Store>,
     /// Counters.
@@ -125,7 +129,9 @@ impl Services {
         follow.set_purge_quota(config.purge_quota);
         let (metrics, (canary, picked)) = (Arc::new(telemetry::Metrics::new()), Canary::new());
         let canary = Arc::new(canary);
-        let origins: Arc<dyn ports::Origins> = Arc::new(origins(config, admin)?);
+        let relay = Arc::new(relay(foundation, &gossip, &neighbours));
+        let outbound = origins(config, admin, relay.clone())?;
+        let origins: Arc<dyn ports::Origins> = Arc::new(outbound.clone());
         let journal = journal(config, &foundation.me, &metrics, &canary, origins.clone())?;
         let store = Arc::new(store(&config.cache, &foundation.replica)?);
         let nodes = nodes(foundation, &neighbours);
@@ -169,6 +175,7 @@ impl Services {
             follow,
             world,
             edge,
+            relay,
             store,
             metrics,
             journal,
@@ -181,11 +188,11 @@ impl Services {
             certificate_wait: Arc::default(),
             viewer_settings: watch::Sender::new(viewers),
         };
-        foundation.dispatcher.parts.get_or_init(|| Arc::new(services.for_peers(config)));
+        foundation.dispatcher.parts.get_or_init(|| Arc::new(services.for_peers(config, outbound)));
         Ok(services)
     }
 
-    fn for_peers(&self, config: &Config) -> Parts {
+    fn for_peers(&self, config: &Config, origins: Outbound) -> Parts {
         let sources = Sources {
             edge: self.edge.clone(),
             world: self.world.clone(),
@@ -198,14 +205,31 @@ impl Services {
             counting: Arc::default(),
             access_keys: self.access_keys.clone(),
             manager: self.manager.clone(),
+            connectors: self.relay.connectors.clone(),
         };
         Parts {
             follow: self.follow.clone(),
             gossip: self.gossip.clone(),
             world: self.world.clone(),
             certifier: self.certifier.clone(),
+            relay: self.relay.clone(),
+            origins,
             handlers: queries::handlers(sources),
         }
+    }
+}
+
+fn relay(foundation: &Foundation, gossip: &Arc<Gossip>, neighbours: &Arc<Neighbours>) -> Relay {
+    let Foundation { me, replica, links, .. } = foundation;
+    Relay {
+        me: me.clone(),
+        connectors: Arc::new(Connectors::new(me.name.clone(), replica.clone())),
+        replica: replica.clone(),
+        gossip: gossip.clone(),
+        neighbours: neighbours.clone(),
+        links: links.clone(),
+        avoided: Arc::default(),
+        open: Mutex::default(),
     }
 }
 
@@ -321,7 +345,7 @@ fn store(cache: &CacheSettings, replica: &Arc<Replica>) -> anyhow::Result<Store>
 
 /// The way to the origins. Through it, viewers must not reach the port for operators;
 /// that for peers is one of UDP.
-fn origins(config: &Config, admin: SocketAddr) -> anyhow::Result<Outbound> {
+fn origins(config: &Config, admin: SocketAddr, relay: Arc<Relay>) -> anyhow::Result<Outbound> {
     let OriginSettings { public_only, client_certificate, .. } = &config.origins;
     let client_certificate = client_certificate.clone().map(WatchedCertificate::read).transpose();
     let client_certificate = client_certificate.context("[origins] client_certificate")?;
@@ -330,6 +354,7 @@ fn origins(config: &Config, admin: SocketAddr) -> anyhow::Result<Outbound> {
         client_certificate: client_certificate.map(|watched| Arc::new(watched) as _),
         credentials: config.origins.credentials()?,
         congestion: config.tcp_congestion.clone(),
+        relay: Some(relay),
     };
     let by_viewer_max = config.fetches_per_viewer_max.saturating_add(config.streams_per_viewer_max);
     Ok(Outbound::within(reach, by_viewer_max))

@@ -7,7 +7,7 @@ use std::io::{self, ErrorKind};
 use std::net::Shutdown;
 use std::pin::pin;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::task::{Context, Poll, ready};
+use std::task::{Context, Poll, Waker, ready};
 
 use bytes::{BufMut, Bytes, BytesMut};
 use futures_util::FutureExt;
@@ -38,6 +38,8 @@ pub(crate) struct Connection {
 pub(crate) struct Socket {
     pub(crate) stream: Stream,
     pub(crate) sending: Sending,
+    /// Who waits for a relayed stream, which has no socket whose end would wake it.
+    reader: Option<Waker>,
 }
 
 /// How far the latest request has got.
@@ -53,7 +55,11 @@ pub(crate) enum Sending {
 impl Connection {
     pub(crate) fn new(stream: Stream) -> Connection {
         Connection {
-            socket: Arc::new(Mutex::new(Socket { stream, sending: Sending::Incomplete })),
+            socket: Arc::new(Mutex::new(Socket {
+                stream,
+                sending: Sending::Incomplete,
+                reader: None,
+            })),
             input: BytesMut::new(),
             read_bytes: READ_BYTES_MIN,
             was_short: false,
@@ -111,8 +117,11 @@ impl Socket {
     /// Closes the connection, which wakes its reader with the error `reason`.
     pub(crate) fn abort(&mut self, reason: String) {
         self.sending = Sending::Aborted(reason);
-        // Fails only if the connection is already gone.
-        let _ = SockRef::from(tcp(&self.stream)).shutdown(Shutdown::Both);
+        match tcp(&self.stream) {
+            // Fails only if the connection is already gone.
+            Some(tcp) => drop(SockRef::from(tcp).shutdown(Shutdown::Both)),
+            None => self.reader.take().into_iter().for_each(Waker::wake),
+        }
     }
 
     fn poll_read(
@@ -122,6 +131,9 @@ impl Socket {
     ) -> Poll<io::Result<usize>> {
         if let Sending::Aborted(reason) = &self.sending {
             return Poll::Ready(Err(io::Error::other(reason.clone())));
+        }
+        if tcp(&self.stream).is_none() {
+            self.reader = Some(cx.waker().clone());
         }
         let bytes = ready!(pin!(self.stream.read_buf(room)).poll(cx))?;
         // The kernel reports a reset once. If a write got it, this is no clean end.

@@ -1,7 +1,7 @@
 //! Where connections to an origin lead, and what they are for.
 
-use model::Origin;
 use model::origin::OriginHttpVersion;
+use model::{NodeName, Origin};
 
 /// What a lane's connections are for. The two are counted apart: WebSockets stay open for long, and
 /// must not keep fetches waiting.
@@ -19,6 +19,7 @@ pub(crate) struct Destination {
     /// The origin's `domain_name`.
     pub(crate) name: String,
     pub(crate) port: u16,
+    pub(crate) via: Vec<NodeName>,
     pub(crate) tls: bool,
     pub(crate) version: OriginHttpVersion,
     /// The authorities in the origin's settings, if it uses TLS.
@@ -30,10 +31,15 @@ impl Destination {
         Destination {
             name: origin.domain_name.clone(),
             port: Destination::port(origin, tls),
+            via: origin.via.clone(),
             tls,
             version: Destination::version(origin, purpose),
             roots: origin.roots.clone().filter(|_| tls),
         }
+    }
+
+    pub(crate) fn is_tunnel(&self) -> bool {
+        model::origin::tunnel_name(&self.name).is_some()
     }
 
     pub(crate) fn port(origin: &Origin, tls: bool) -> u16 {

@@ -91,6 +91,9 @@ impl Failure {
     pub(super) fn explain(self, lane: &Lane, wait: &Wait) -> OriginError {
         let address = &lane.address;
         match self {
+            Failure::Closed(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
+                OriginError::Unreachable(format!("{address}: {error}"))
+            }
             Failure::Closed(error) => OriginError::Unusable(format!(
                 "{address} closed the connection before answering: {}",
                 chain(&error)

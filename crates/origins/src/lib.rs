@@ -1,7 +1,7 @@
 //! Sends `serve`'s requests to origins, and streams the responses back.
 //!
 //! A request is composed and signed here, and then sent over HTTP/1.1 ([`http1`]) or HTTP/2
-//! ([`http2`]), as the origin's settings say, or opens a WebSocket ([`tunnel`]). Both hold one slot
+//! ([`http2`]), as the origin's settings say, or opens a WebSocket ([`websocket`]). Both hold one slot
 //! of the origin's pool until the last byte of the response, and repeat a request only if that
 //! cannot do harm.
 //!
@@ -21,7 +21,7 @@ mod replay;
 mod wait;
 mod http1;
 mod http2;
-mod tunnel;
+mod websocket;
 
 #[cfg(test)]
 mod tests;
@@ -39,6 +39,8 @@ use model::origin::OriginHttpVersion;
 use model::{Host, Origin, Party};
 use policy::sigv4::{S3Request, sign_s3};
 use ports::{Interim, OriginAnswer, OriginError, OriginRequest, Origins};
+use tokio::net::TcpStream;
+use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::affinity::Affinity;
@@ -49,8 +51,9 @@ use crate::replay::Replay;
 use crate::wait::Timeouts;
 use crate::ways::Ways;
 
+pub use stream::Relayed;
 pub use tls::secure_operator;
-pub use ways::Reach;
+pub use ways::{Reach, Relay};
 
 /// The origin servers, over pooled connections. Clones share the pool.
 #[derive(Clone)]
@@ -71,6 +74,16 @@ impl Outbound {
         let pool = Arc::new(Pool::new(Ways::new(reach), by_viewer_max));
         let sweeper = AbortOnDropHandle::new(tokio::spawn(Arc::clone(&pool).sweep()));
         Outbound { pool, _sweeper: Arc::new(sweeper) }
+    }
+
+    /// A TCP connection from this node to `origin`, for another node.
+    ///
+    /// # Errors
+    /// Why there is none.
+    pub async fn connect(&self, origin: &Origin, tls: bool) -> Result<TcpStream, OriginError> {
+        let lane = self.pool.lane(origin, tls, Purpose::Fetches);
+        let timeout = origin.connection_timeout();
+        Ok(pool::dial::direct(&lane, Instant::now() + timeout, timeout).await?.1)
     }
 
     /// Does what needs no waiting, and returns the rest.
@@ -102,7 +115,7 @@ impl Outbound {
         let affinity = Affinity::of(connection, request.headers.base());
         let fetch = Fetch { lane, timeouts, tls_name, party, affinity, replay, interim };
         Ok(match (websocket, fetch.lane.to.version) {
-            (Some(sent), _) => Box::pin(tunnel::open(fetch, request, sent)),
+            (Some(sent), _) => Box::pin(websocket::open(fetch, request, sent)),
             (None, OriginHttpVersion::Http1) => {
                 let sender = http1::Sender::new(request, &fetch.lane.address)?;
                 Box::pin(http1::fetch(fetch, sender))

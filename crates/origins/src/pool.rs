@@ -74,7 +74,10 @@ impl Pool {
         let slots = slots(origin, purpose);
         let to = Destination::of(origin, tls, purpose);
         Lane {
-            address: format!("{}:{}", to.name, to.port),
+            address: match to.is_tunnel() {
+                true => to.name.clone(),
+                false => format!("{}:{}", to.name, to.port),
+            },
             name: self.ways.names.of(&to.name),
             ways: Arc::clone(&self.ways),
             to,
@@ -132,6 +135,7 @@ impl Lane {
         self.purpose == purpose
             && self.to.tls == tls
             && self.to.port == Destination::port(origin, tls)
+            && self.to.via == origin.via
             && self.to.version == Destination::version(origin, purpose)
             && self.connections_max == slots(origin, purpose)
             && (!tls || self.to.roots == origin.roots)

@@ -26,6 +26,14 @@ mod secured;
 mod streams;
 mod support;
 
+/// A stage has timeouts of a second. That is too short for a test with much to compute: it blocks
+/// the only thread, and a timeout expires although the origin has answered.
+fn with_long_timeouts(mut stage: Stage) -> Stage {
+    stage.origin.connection_timeout_seconds = 20;
+    stage.origin.response_timeout_seconds = 20;
+    stage
+}
+
 /// Sends the same response to every request on a connection.
 async fn repeat(mut stream: TcpStream, answer: &'static str) {
     while read_until(&mut stream, "\r\n\r\n").await.ends_with("\r\n\r\n") {

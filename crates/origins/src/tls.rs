@@ -17,6 +17,7 @@ use rustls::client::{ResolvesClientCert, WebPkiServerVerifier};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{AlertDescription, ClientConfig, Error, InvalidMessage, RootCertStore};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::sync::OnceCell;
 use tokio_rustls::TlsConnector;
@@ -46,12 +47,12 @@ impl Tls {
 
     /// Shakes hands with the origin `to` over `tcp`, for requests to `host`. An error is a sentence
     /// about the origin.
-    pub(crate) async fn secure(
+    pub(crate) async fn secure<T: AsyncRead + AsyncWrite + Unpin>(
         &self,
-        tcp: TcpStream,
+        tcp: T,
         to: &Destination,
         host: &Host,
-    ) -> Result<TlsStream<TcpStream>, String> {
+    ) -> Result<TlsStream<T>, String> {
         let config = self.settings(to).await?;
         let asked = server_name(host.as_str())?;
         let stream = TlsConnector::from(config).connect(asked, tcp).await;
@@ -76,7 +77,7 @@ impl Tls {
         };
         let authorities = authority(&own)?.into_iter().chain(system).collect();
         let algorithms = provider().signature_verification_algorithms;
-        let name = server_name(&to.name)?;
+        let name = server_name(if to.is_tunnel() { "localhost" } else { &to.name })?;
         let trust = Trust { name, authorities, known: own, algorithms };
         let config = Arc::new(self.config(trust, has_http2));
         let mut kept = lock(&self.settings);
@@ -117,6 +118,7 @@ pub async fn secure_operator(
     let to = Destination {
         name: any_node.to_owned(),
         port: 0,
+        via: Vec::new(),
         tls: true,
         version: OriginHttpVersion::Http1,
         roots: authorities,

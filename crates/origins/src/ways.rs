@@ -4,12 +4,27 @@
 use std::sync::Arc;
 
 use flow::Bounds;
+use futures_util::future::BoxFuture;
 use http_core::TcpCongestion;
+use model::NodeName;
 use rustls::client::ResolvesClientCert;
 use text::aws::AwsCredentials;
 
 use crate::names::Names;
+use crate::stream::Relayed;
 use crate::tls::Tls;
+
+/// Connects to origins through other nodes and connectors.
+pub trait Relay: std::fmt::Debug + Send + Sync {
+    /// A connection to the origin with this `domain_name`, `port` and `via`; `None` if this node is
+    /// to make it itself. An error is a sentence for operators.
+    fn open<'a>(
+        &'a self,
+        domain_name: &'a str,
+        port: u16,
+        via: &'a [NodeName],
+    ) -> BoxFuture<'a, Result<Option<Box<dyn Relayed>>, String>>;
+}
 
 /// How a node reaches origins, by its own settings.
 #[derive(Debug, Default)]
@@ -22,6 +37,8 @@ pub struct Reach {
     pub credentials: AwsCredentials,
     /// The congestion control of what it sends to origins.
     pub congestion: TcpCongestion,
+    /// The way to origins that not every node connects to.
+    pub relay: Option<Arc<dyn Relay>>,
 }
 
 /// The ways to all origins.
@@ -31,12 +48,13 @@ pub(crate) struct Ways {
     pub(crate) bounds: Bounds,
     pub(crate) credentials: AwsCredentials,
     pub(crate) congestion: TcpCongestion,
+    pub(crate) relay: Option<Arc<dyn Relay>>,
 }
 
 impl Ways {
     pub(crate) fn new(reach: Reach) -> Ways {
-        let Reach { bounds, client_certificate, credentials, congestion } = reach;
+        let Reach { bounds, client_certificate, credentials, congestion, relay } = reach;
         let (names, tls) = (Names::new(), Tls::showing(client_certificate));
-        Ways { names, tls, bounds, credentials, congestion }
+        Ways { names, tls, bounds, credentials, congestion, relay }
     }
 }

@@ -20,11 +20,12 @@ use model::policy::origin_request::ForwardedHeaders;
 use model::{CacheBehavior, CacheKey, Distribution, Path};
 
 use crate::context::{self, CONTEXT};
+use crate::dictionary::{AVAILABLE_DICTIONARY, DICTIONARY_ID};
 use crate::forward::{Behalf, forwarded_target};
 use crate::{cloudfront, rules};
 
 /// Fields that may be sent on everybody's behalf without being in the cache key.
-static FOR_EVERYBODY: NameSet<24> = NameSet::new([
+static FOR_EVERYBODY: NameSet<25> = NameSet::new([
     // Negotiation (RFC 9110 §12.5, §10.1.5).
     header::ACCEPT,
     header::ACCEPT_CHARSET,
@@ -53,9 +54,10 @@ static FOR_EVERYBODY: NameSet<24> = NameSet::new([
     // Numbers that connect requests (W3C Trace Context).
     HeaderName::from_static("traceparent"),
     HeaderName::from_static("tracestate"),
-    // The first is in the key, and no origin gets the second.
+    // The first is in the key, and no origin gets the others.
     rules::headers::PACKED,
     rules::headers::UNKNOWN_VIEWER,
+    crate::pool::MEMBER,
 ]);
 
 /// Those of them that select a copy if a policy with `vary_by_headers` lists them.
@@ -64,7 +66,8 @@ static NEGOTIATED: [HeaderName; 4] =
 
 /// Headers that differ between equal requests: they describe the way that a request has taken, or
 /// the asker's own copy, which the origin is not told about.
-static INCIDENTAL: NameSet<8> = NameSet::new([
+static INCIDENTAL: NameSet<9> = NameSet::new([
+    crate::pool::MEMBER,
     rules::headers::UNKNOWN_VIEWER,
     cloudfront::REQUEST_ID,
     header::VIA,
@@ -233,6 +236,9 @@ impl SharedRequest<'_> {
         if is_shared(self.behavior, name)
             || self.distribution.cloudfront_headers && name == cloudfront::REQUEST_ID
             || rules::headers::is_unkeyed(self.distribution, name)
+            // They are in the key, and no longer the viewer's word.
+            || self.distribution.versioned_files.is_on()
+                && (name == AVAILABLE_DICTIONARY || name == DICTIONARY_ID)
         {
             return Role::Shared;
         }

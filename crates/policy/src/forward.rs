@@ -23,7 +23,7 @@ use crate::{accept, cookies, encoding, query, rules};
 
 /// Fields that HTTP itself needs: about the body, the viewer's copy, caching and the path of the
 /// request.
-static NEEDED: [HeaderName; 28] = [
+static NEEDED: [HeaderName; 29] = [
     header::CACHE_CONTROL,
     header::PRAGMA,
     header::CONTENT_LENGTH,
@@ -54,6 +54,7 @@ static NEEDED: [HeaderName; 28] = [
     HeaderName::from_static("tracestate"),
     rules::headers::PACKED,
     rules::headers::UNKNOWN_VIEWER,
+    crate::pool::MEMBER,
 ];
 
 /// Fields that belong to the handshake of a WebSocket (RFC 6455 §4.1). Servers refuse pages of

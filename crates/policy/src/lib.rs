@@ -38,6 +38,9 @@ pub mod campaign;
 pub mod purge;
 pub mod esi;
 pub mod prefetch;
+pub mod pool;
+pub mod versioned;
+pub mod dictionary;
 pub mod rules;
 
 #[cfg(test)]

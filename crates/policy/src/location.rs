@@ -51,7 +51,10 @@ impl Hop<'_> {
         }
         let sent = self.origin.host_for(self.requested);
         let own_port = if self.tls { self.origin.https_port } else { self.origin.http_port };
-        let is_own_name = named.host.as_str().eq_ignore_ascii_case(&self.origin.domain_name);
+        let is_own_name = match self.origin.tunnel() {
+            Some(_) => matches!(named.host.as_str(), "localhost" | "127.0.0.1"),
+            None => named.host.as_str().eq_ignore_ascii_case(&self.origin.domain_name),
+        };
         let is_origin = (named.host == sent.host || is_own_name)
             && (port == own_port || port == sent.port.unwrap_or(default_port));
         // With another scheme, the origin wants other connections, which no viewer can give it.

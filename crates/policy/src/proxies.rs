@@ -93,8 +93,10 @@ pub fn tell_arrival(
             && name != FOR
             && name != PROTO
     };
-    for name in headers.uncommon(is_hearsay) {
-        headers.set(&name, address.clone().filter(|_| states_address(name.as_str())));
+    if headers.may_have_uncommon() {
+        for name in headers.uncommon(is_hearsay) {
+            headers.set(&name, address.clone().filter(|_| states_address(name.as_str())));
+        }
     }
     headers.set(FOR, address);
     let scheme_value = match scheme {

@@ -23,7 +23,7 @@ use crate::readings::Readings;
 use crate::verdict::Scheme;
 use conditions::{Paths, Rewritten};
 
-pub use conditions::holds_for_response;
+pub use conditions::{holds_for_response, treats_alike};
 
 /// A viewer's request, as rules see it.
 #[derive(Clone, Copy)]

@@ -163,6 +163,8 @@ impl Resolved {
         let key = policy::salted(&self.distribution, behavior, key);
         let has_rules = !self.distribution.rules.is_empty();
         let key = if has_rules { policy::rules::headers::keyed(key, headers) } else { key };
+        let has_dictionaries = self.distribution.versioned_files.is_on();
+        let key = if has_dictionaries { policy::dictionary::keyed(key, headers) } else { key };
         self.detour.as_ref().map_or(key, |detour| detour.key(&key))
     }
 

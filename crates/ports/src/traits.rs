@@ -49,6 +49,10 @@ pub trait Host: Send + Sync {
     fn wall(&self) -> SystemTime;
     /// Runs `task` to its end, even if nobody waits for it.
     fn spawn(&self, task: BoxFuture<'static, ()>);
+    /// Runs `job`, which only computes and for which no viewer waits, within a budget of CPU time.
+    fn compute(&self, job: Box<dyn FnOnce() + Send>) {
+        job();
+    }
 }
 
 /// Compresses one body, piece by piece.
@@ -65,6 +69,14 @@ pub trait Encoder: Send {
 pub trait Encoders: Send + Sync {
     /// An encoder for one body.
     fn begin(&self, coding: Coding) -> io::Result<Box<dyn Encoder>>;
+    /// Decodes a whole `body`; an error if that gives more than `bytes_max`.
+    fn decode(&self, _coding: Coding, _body: &[u8], _bytes_max: usize) -> io::Result<Vec<u8>> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+    /// One Zstandard frame with `content`, for a decoder that has the raw `dictionary`.
+    fn delta(&self, _dictionary: &[u8], _content: &[u8]) -> io::Result<Vec<u8>> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
 }
 
 /// A peer's answer: the head, then the body as a stream.

@@ -26,6 +26,7 @@ use ports::resolved::Resolved;
 use wire::exchange::Mode;
 
 use crate::miss_limits::MissLimits;
+use crate::offered::Dictionary;
 
 /// A request for one object, by a viewer or by a peer.
 #[derive(Clone)]
@@ -81,6 +82,8 @@ pub struct CacheRequest {
     pub occasion: Occasion,
     /// The coding that the viewer prefers, of those that the policy enables.
     pub coding: Option<Coding>,
+    /// The dictionary that the viewer has, if this edge has offered it.
+    pub dictionary: Option<Arc<Dictionary>>,
     /// The viewer's rate limits that apply if the cache has no answer.
     pub miss_limits: Option<Arc<MissLimits>>,
 }
@@ -193,9 +196,9 @@ impl CacheRequest {
         self.resolved.behavior()
     }
 
-    /// Whether its response may come from one of several origins.
+    /// Whether its response may come from a primary origin or its backup. A pool counts as one.
     pub(crate) fn has_origin_group(&self) -> bool {
-        self.resolved.distribution.group_of(self.behavior()).is_some()
+        self.resolved.distribution.group_of(self.behavior()).is_some_and(|group| !group.is_pool())
     }
 
     /// The distribution's rules for how long a response with this status and these fields may be
@@ -211,7 +214,7 @@ impl CacheRequest {
     /// Whether purges in `state` cover content that reflects `as_of`.
     pub(crate) fn standing(&self, state: &State, tags: &Tags, as_of: LogPosition) -> Standing {
         let standing = state.standing(&self.resolved.kept, tags, as_of);
-        standing.max(self.asked_standing(|asked| state.standing(asked, &Tags::NONE, as_of)))
+        standing.max(self.asked_standing(|asked| state.standing(asked, tags, as_of)))
     }
 
     /// Whether tentative purges cover content that was fetched at `fetched_at`.
@@ -222,7 +225,7 @@ impl CacheRequest {
         fetched_at: Moment,
     ) -> Standing {
         let standing = tentative.standing(&self.resolved.kept, tags, fetched_at);
-        let of = |asked: &Attributes| tentative.standing(asked, &Tags::NONE, fetched_at);
+        let of = |asked: &Attributes| tentative.standing(asked, tags, fetched_at);
         standing.max(self.asked_standing(of))
     }
 
@@ -277,7 +280,11 @@ impl CacheRequest {
     /// `terms` within the limit that the distribution has for such a response.
     pub(crate) fn capped(&self, terms: Terms, status: StatusCode, response: &HeaderMap) -> Terms {
         let limit = self.resolved.origin_rules().max_ttl(status, response);
-        limit.map_or(terms, |limit| terms.capped(limit))
+        let terms = limit.map_or(terms, |limit| terms.capped(limit));
+        match self.resolved.distribution.versioned_files.is_on() {
+            true => caching::kept::limit(terms, response),
+            false => terms,
+        }
     }
 
     /// Whether it is a prefetch, and `status` an error.

@@ -14,6 +14,7 @@ pub(crate) mod revalidate;
 mod task;
 mod crowd;
 mod freshen;
+mod kept;
 mod large;
 pub(crate) mod resume;
 pub(crate) mod refresh;
@@ -110,6 +111,9 @@ pub(crate) async fn fetch(
         }
         Ok(answer) => answer,
     };
+    if let Some(kept) = fetch.kept_instead(stale.as_ref(), &mut answer) {
+        return fetch.keep_freshened(writer, kept, &answer);
+    }
     match fetch.slices_of(&mut answer) {
         Some(slices) => fetch.take_slices(writer, *answer, slices, share),
         None => fetch.take(writer, route, answer).await,

@@ -207,7 +207,9 @@ impl Progress {
     fn of(request: &CacheRequest) -> Progress {
         Progress {
             coalescing: match request.mode {
-                Mode::Legacy | Mode::Collapse | Mode::Run | Mode::Cached => Coalescing::Allowed,
+                Mode::Legacy | Mode::Collapse | Mode::Run | Mode::Cached | Mode::Delta => {
+                    Coalescing::Allowed
+                }
                 Mode::Alone | Mode::PassGet | Mode::PassHead => Coalescing::Alone,
             },
             hedge_id: request.hedge_id,

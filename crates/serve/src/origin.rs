@@ -8,6 +8,7 @@ mod response;
 mod signing;
 mod exchange;
 mod choose;
+mod unsent;
 pub(crate) mod check;
 pub(crate) mod nearest;
 pub(crate) mod behalf;
@@ -32,6 +33,7 @@ use crate::world::World;
 
 pub use check::works;
 pub(crate) use choose::peer_timeout;
+pub use choose::pool::member_for;
 pub use choose::send;
 pub use outgoing::{Outgoing, passage};
 pub(crate) use outgoing::{via, via_text};
@@ -87,7 +89,13 @@ pub(crate) async fn ask(
         (head.status, head.headers) = (StatusCode::OK, whole);
         answered.begins_at = missing.from();
     }
-    let storability = request.storability(head.status, &head.headers);
+    let mut storability = request.storability(head.status, &head.headers);
+    if request.resolved.distribution.versioned_files.is_on()
+        && is_versioned(request, head, &storability)
+    {
+        caching::add_tag(&mut head.headers, model::tag::VERSIONED);
+        storability = request.storability(head.status, &head.headers);
+    }
     let is_private = match head.status {
         StatusCode::NOT_MODIFIED => false,
         StatusCode::PARTIAL_CONTENT if request.slice.is_none() => true,
@@ -100,6 +108,17 @@ pub(crate) async fn ask(
     }
     answered.storability = Some(storability);
     Ok(answered)
+}
+
+/// Whether the response with `head` is a public, versioned file.
+fn is_versioned(request: &CacheRequest, head: &Head, storability: &Storability) -> bool {
+    let Resolved { distribution, kept, .. } = &request.resolved;
+    let files = &distribution.versioned_files;
+    let is_named = |terms: caching::Terms| {
+        policy::versioned::is_versioned(files, &kept.path, &head.headers, terms.lifetime)
+    };
+    matches!(head.status, StatusCode::OK | StatusCode::PARTIAL_CONTENT)
+        && storability.anonymous.is_ok_and(is_named)
 }
 
 /// What the origin is asked first if `request` is a miss.

@@ -73,7 +73,7 @@ async fn ask(
     // After these errors the origin has not got the request. A refused connection costs little to
     // try again, and one that a firewall drops costs a timeout.
     let memory = match error {
-        _ if prefers_shield => return Err(origin::failure_of(error)),
+        _ if prefers_shield || origin.is_relayed() => return Err(origin::failure_of(error)),
         OriginError::Unconnected(_) => Some(RELAY_MEMORY),
         OriginError::Unreachable(_) => Some(HIT_FOR_MISS),
         OriginError::Avoided(_) | OriginError::NotEntitled => None,

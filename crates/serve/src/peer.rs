@@ -18,7 +18,7 @@ use crate::delivery::Delivery;
 use crate::obtain::obtain;
 use crate::refusal::Refusal;
 use crate::world::World;
-use crate::{pass, respond, trace};
+use crate::{dictionary, pass, respond, trace};
 
 /// Answers a peer's question. Interim responses before the answer go to `interim`.
 pub fn answer(
@@ -62,6 +62,7 @@ async fn find_answer(
         Mode::PassGet | Mode::PassHead => Box::pin(pass::for_peer(world, &request))
             .await
             .map(|answer| respond::passed::to_peer(world, *answer, &mut account)),
+        Mode::Delta => return Box::pin(dictionary::answer(world, *request)).await,
         Mode::Legacy | Mode::Collapse | Mode::Alone | Mode::Run | Mode::Cached => {
             obtain(world, &request, &mut account).await.map(|representation| {
                 respond::to_peer(world, &request, representation, &mut account)
@@ -124,6 +125,7 @@ fn cache_request(
         missing: None,
         occasion: Occasion::Wish,
         coding: None,
+        dictionary: None,
         miss_limits: None,
     }))
 }

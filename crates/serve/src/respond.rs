@@ -8,6 +8,7 @@ pub(crate) mod guard;
 pub mod cache_status;
 mod prepared;
 mod steady;
+mod versioned;
 pub(crate) mod partial;
 pub mod passed;
 mod peer;
@@ -76,6 +77,8 @@ fn evaluated(
     let encoding = encode::decide(world, request, &representation).filter(|_| !is_template);
     let narrowed = partial::narrow(request, &representation);
     let is_private = representation.permit().is_private();
+    let plan = (request.resolved.distribution.versioned_files.is_on() && !is_template)
+        .then(|| versioned::plan(world, request, &representation, account));
     let mut headers = match encoding {
         // These fields are still needed, to find the compressed body in the cache.
         Some(Encoding::As(_)) => representation.head().headers.clone(),
@@ -99,6 +102,7 @@ fn evaluated(
         return sending(status, headers, whole(world, method, request, representation));
     }
     let coding = negotiated(encoding, &mut headers);
+    let delta = plan.and_then(|plan| versioned::apply(plan, &mut headers));
     // What the origin has done for this request alone, such as a 201, is not replaced by a 304.
     let is_final = is_private && !matches!(status, StatusCode::OK | StatusCode::PARTIAL_CONTENT);
     match caching::evaluate(method, &request.headers, status, &headers) {
@@ -117,6 +121,13 @@ fn evaluated(
         }
     }
     cache_status::add_to(world, &mut headers, account, status, &trail);
+    if let Some(delta) = delta {
+        headers.insert(CONTENT_LENGTH, HeaderValue::from(delta.content_bytes()));
+        return match *method {
+            Method::HEAD => Response::new(status, headers, Body::Empty),
+            _ => sending(status, headers, versioned::body(world, request, representation, &delta)),
+        };
+    }
     if let Some(coding) = coding {
         if let Some(entry) = encode::kept(world, request, &representation, coding) {
             headers.insert(CONTENT_LENGTH, HeaderValue::from(entry.content_bytes()));

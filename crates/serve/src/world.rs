@@ -9,6 +9,7 @@ pub(crate) mod cookies;
 pub(crate) mod flights;
 pub(crate) mod standing;
 pub(crate) mod limiter;
+pub(crate) mod versioned;
 
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;

@@ -29,7 +29,7 @@ network and disks are simulated, and everything follows from one seed.
   --profile P               how many faults: calm, ordinary, heavy, correlated or all; or one of the
                             special cases comeback, recovery, restarts, orders, outages, keys,
                             moves, writes, sites, damage, addresses, management, limits, rollouts,
-                            stale-if-error (default: ordinary for one seed, all for many)
+                            stale-if-error, deploys (default: ordinary for one seed, all for many)
   --from A                  the first seed of many (default: 0)
   --mutant M                breaks this rule; --mutants lists the names
 
@@ -58,6 +58,7 @@ Guarantees:
   conditions of the conditional writes for one version of a resource, at most one succeeds
   one_version during rollouts, no answer mixes two versions of a distribution
   stale_if_error a site that serves copies without a lease serves none that a fenced purge covers
+  versioned      purges of pages spare only versioned files, and all others end their keeping
 
 Faults stop when the viewers stop, and each run continues until the mesh has recovered. The special
 cases are for situations that are rare with random faults:
@@ -211,6 +212,7 @@ impl Said {
             (Profile::Outages, "--profile outages"),
             (Profile::Keys, "--profile keys"),
             (Profile::StaleIfError, "--profile stale-if-error"),
+            (Profile::Deploys, "--profile deploys"),
             (Profile::Moves, "--profile moves"),
         ] {
             if level == Level::L1 && profiles.contains(&profile) {

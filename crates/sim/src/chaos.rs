@@ -50,6 +50,7 @@ pub(crate) async fn reign(stage: Arc<Stage>, mut dice: Dice, until: Duration) {
         | Profile::Moves
         | Profile::Writes
         | Profile::Rollouts
+        | Profile::Deploys
         | Profile::Management => (800, 3_000, strike),
         Profile::Orders | Profile::Keys => (2_000, 9_000, strike_edge),
         Profile::Heavy => (100, 900, strike),

@@ -26,6 +26,7 @@ pub(crate) mod conditions;
 pub(crate) mod rate_limit;
 pub(crate) mod one_version;
 pub(crate) mod stale_if_error;
+pub(crate) mod versioned;
 mod places;
 
 use std::fmt;
@@ -91,11 +92,13 @@ pub enum Promise {
     OneVersion,
     /// With `stale-if-error`, no node serves what a fenced purge covers, however long it is alone.
     StaleIfError,
+    /// A purge of pages spares only versioned files, and every other purge ends their keeping.
+    Versioned,
 }
 
 impl Promise {
     /// All promises.
-    pub const ALL: [Promise; 25] = [
+    pub const ALL: [Promise; 26] = [
         Promise::Fenced,
         Promise::Stops,
         Promise::Monotonic,
@@ -121,6 +124,7 @@ impl Promise {
         Promise::RateLimit,
         Promise::OneVersion,
         Promise::StaleIfError,
+        Promise::Versioned,
     ];
 
     /// The checker's name.
@@ -151,6 +155,7 @@ impl Promise {
             Promise::RateLimit => "rate_limit",
             Promise::OneVersion => "one_version",
             Promise::StaleIfError => "stale_if_error",
+            Promise::Versioned => "versioned",
         }
     }
 
@@ -181,6 +186,7 @@ impl Promise {
             Promise::RateLimit => rate_limit::check(case),
             Promise::OneVersion => one_version::check(case),
             Promise::StaleIfError => stale_if_error::check(case),
+            Promise::Versioned => versioned::check(case),
         }
     }
 }

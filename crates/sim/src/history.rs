@@ -254,7 +254,23 @@ pub(crate) struct StrictPurge {
     pub(crate) fenced: crate::operators::Answered,
 }
 
-/// A response of that site.
+/// A purge of the site with versioned files.
+pub(crate) struct DeployPurge {
+    /// The one URL that it covers, unless it is of all pages.
+    pub(crate) target: Option<String>,
+    pub(crate) effect: model::Effect,
+    pub(crate) times: StrictPurge,
+}
+
+/// A response of the site with versioned files.
+pub(crate) struct DeployResponse {
+    pub(crate) target: String,
+    /// Whether it says that the origin has lost it.
+    pub(crate) is_kept: bool,
+    pub(crate) seen: Sighting,
+}
+
+/// A response of the site with `stale-if-error`.
 pub(crate) struct Sighting {
     /// The time of the request.
     pub(crate) at: Duration,
@@ -303,6 +319,9 @@ pub(crate) struct Records {
     /// The purges and responses of the site with `stale-if-error`.
     pub(crate) strict_purges: Vec<StrictPurge>,
     pub(crate) sightings: Vec<Sighting>,
+    /// Those of the site with versioned files.
+    pub(crate) deploy_purges: Vec<DeployPurge>,
+    pub(crate) deploy_responses: Vec<DeployResponse>,
     /// Requests under a rate limit.
     pub(crate) limited: Vec<limited::Limited>,
     /// The site that rollouts change.

@@ -30,6 +30,7 @@ mod operators;
 mod orders;
 mod keys;
 mod stale_if_error;
+mod deploys;
 mod sites;
 mod writes;
 mod management;
@@ -208,6 +209,9 @@ async fn play(stage: Arc<Stage>, mut dice: Dice) {
     if stage.setting.scenario.profile == Profile::StaleIfError {
         let viewers = stale_if_error::work(stage.clone(), dice.fork(), until);
         stage.setting.clock.spawn(Owner::WORLD, viewers);
+    }
+    if stage.setting.scenario.profile == Profile::Deploys {
+        stage.setting.clock.spawn(Owner::WORLD, deploys::work(stage.clone(), dice.fork(), until));
     }
     if stage.setting.scenario.profile == Profile::Sites {
         stage.setting.clock.spawn(Owner::WORLD, sites::work(stage.clone(), dice.fork(), until));

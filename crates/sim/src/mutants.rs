@@ -129,6 +129,10 @@ pub enum Mutant {
     DoubleCounts,
     /// With `stale-if-error`, a node serves by a log that a crash has left behind its promises.
     NoFloor,
+    /// A cache takes every copy for a versioned file.
+    AllVersioned,
+    /// A file that the origin has lost counts as just fetched, whatever was purged since.
+    KeptAnew,
 }
 
 /// The description of a mutant.
@@ -152,7 +156,7 @@ const fn about(
 
 impl Mutant {
     /// All mutants.
-    pub const ALL: [Mutant; 51] = [
+    pub const ALL: [Mutant; 53] = [
         Mutant::EarlyAnswer,
         Mutant::Restamp,
         Mutant::JoinAny,
@@ -204,6 +208,8 @@ impl Mutant {
         Mutant::LostRefusals,
         Mutant::DoubleCounts,
         Mutant::NoFloor,
+        Mutant::AllVersioned,
+        Mutant::KeptAnew,
     ];
 
     const fn about(self) -> About {
@@ -272,6 +278,12 @@ impl Mutant {
             Mutant::DoubleCounts => about("double-counts", "", Promise::RateLimit, (L0, Limits)),
             Mutant::NoFloor => {
                 about("no-floor", "R23", Promise::StaleIfError, (L0, Profile::StaleIfError))
+            }
+            Mutant::AllVersioned => {
+                about("all-versioned", "R31", Promise::Versioned, (L0, Profile::Deploys))
+            }
+            Mutant::KeptAnew => {
+                about("kept-anew", "R31", Promise::Versioned, (L0, Profile::Deploys))
             }
             Mutant::Versionless => about("versionless", "", Promise::OneVersion, (L0, Rollouts)),
             Mutant::OverwrittenUrl => {

@@ -102,8 +102,9 @@ pub(crate) fn founding(scenario: &Scenario) -> Vec<Bytes> {
     let keys = (scenario.profile == Profile::Keys).then(keys::founding);
     let news = (scenario.profile == Profile::StaleIfError)
         .then(|| crate::stale_if_error::put(model::WhenFenced::StaleIfError));
+    let app = (scenario.profile == Profile::Deploys).then(crate::deploys::founding);
     let commands = commands.chain(sites.map(Command::PutDistribution));
-    let commands = commands.chain(ordering).chain(keys).chain(news);
+    let commands = commands.chain(ordering).chain(keys).chain(news).chain(app);
     let envelopes = (1..)
         .zip(commands)
         .map(|(id, command)| codec::encode(&Envelope::new(CommandId(id), command)));
@@ -293,7 +294,7 @@ fn covers(distribution: &DistributionName, scope: &Scope, page: &Page) -> bool {
                 directory.split_once('*').is_some_and(|(before, _)| path.starts_with(before))
             }
             Scope::Tag(tag) => page.tag == *tag,
-            Scope::Host(_) | Scope::All => true,
+            Scope::Host(_) | Scope::All | Scope::Pages => true,
         }
 }
 

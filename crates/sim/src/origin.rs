@@ -230,6 +230,12 @@ impl ports::Origins for Road {
                 crate::stale_if_error::answer(origin.setting.now())
             }
             .boxed();
+        } else if request.host.host.as_str() == crate::deploys::HOST {
+            return async move {
+                origin.setting.clock.sleep(origin.distance(node)).await;
+                Ok(crate::deploys::answer(&request.target, origin.setting.now()))
+            }
+            .boxed();
         } else if request.method == Method::POST {
             let way = origin.distance(node);
             return writes::answer(origin, request, way).map(Ok).boxed();

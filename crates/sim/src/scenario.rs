@@ -146,6 +146,7 @@ impl Scenario {
             | Profile::Management
             | Profile::Rollouts
             | Profile::StaleIfError
+            | Profile::Deploys
             | Profile::Keys => Stumbles { refused: 1, cut: 3 },
             Profile::Heavy => Stumbles { refused: 3, cut: 8 },
         };
@@ -159,7 +160,9 @@ impl Scenario {
             Level::L1 => *dice.pick(&[1_000, 2_000, 3_000, 5_000]),
         };
         let (open_for, rest) = match (level, profile) {
-            (_, Profile::Limits | Profile::Rollouts | Profile::StaleIfError) => (220, 40),
+            (_, Profile::Limits | Profile::Rollouts | Profile::StaleIfError | Profile::Deploys) => {
+                (220, 40)
+            }
             (Level::L0, _) => (860, 40),
             (Level::L1, Profile::Recovery) => (90, 20),
             (Level::L1, Profile::Damage | Profile::Addresses) => (135, 20),
@@ -301,6 +304,7 @@ fn rate(profile: Profile, dice: &mut Dice) -> f64 {
         | Profile::Addresses
         | Profile::Management
         | Profile::StaleIfError
+        | Profile::Deploys
         | Profile::Keys => dice.within(900..=1_100) as f64 / 1_000.0,
     }
 }

@@ -72,7 +72,7 @@ pub(crate) async fn work(stage: Arc<Stage>, mut dice: Dice, until: Duration) {
             let own = stage.clone();
             stage.setting.clock.spawn(process.owner, async move {
                 let at = own.setting.now();
-                let response = edge::handle(&process.edge, request()).await;
+                let response = edge::handle(&process.edge, request(HOST, "/")).await;
                 let made = viewers::version_of(&response.headers.into_map());
                 let seen =
                     made.map(|made| Sighting { at, node, made: Duration::from_micros(made) });
@@ -84,15 +84,16 @@ pub(crate) async fn work(stage: Arc<Stage>, mut dice: Dice, until: Duration) {
     }
 }
 
-fn request() -> Request {
+/// A plain `GET`.
+pub(crate) fn request(host: &str, target: &str) -> Request {
     Request {
         version: Version::HTTP_11,
         method: Method::GET,
         scheme: Scheme::Http,
         channel: Default::default(),
         handshake: None,
-        host: HOST.into(),
-        target: "/".into(),
+        host: host.into(),
+        target: target.into(),
         headers: HeaderMap::new().into(),
         body: Body::Empty,
         websocket: None,

@@ -85,6 +85,11 @@ fn a_site_that_serves_without_a_lease_keeps_every_promise() {
 }
 
 #[test]
+fn a_site_with_versioned_files_keeps_every_promise() {
+    good("1 --level l0 --profile deploys");
+}
+
+#[test]
 fn a_mesh_that_orders_certificates_keeps_every_promise() {
     good("1 --level l0 --profile orders");
 }

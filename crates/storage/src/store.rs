@@ -52,6 +52,10 @@ impl Weigh for Entry {
         Entry::distribution(self)
     }
 
+    fn is_versioned(&self) -> bool {
+        self.copy().is_some_and(|copy| copy.object.tags.is_versioned())
+    }
+
     fn hits(&self) -> u8 {
         Entry::hits(self)
     }
@@ -256,8 +260,8 @@ impl ports::Store for Store {
         if let Some(disk) = self.disk_for(&key) {
             let is_known = disk.has(&key);
             disk.forget(&key);
-            if is_known || disk.has_room(entry.distribution()) || matches!(*entry, Entry::Varies(_))
-            {
+            let is_needed = matches!(*entry, Entry::Varies(_)) || entry.is_versioned();
+            if is_known || is_needed || disk.has_room(entry.distribution()) {
                 disk.offer(key, entry.clone(), Occasion::Fetch);
             }
         }

@@ -33,6 +33,11 @@ pub trait Weigh {
         None
     }
 
+    /// Whether it could not be fetched again after a deploy, so that others are evicted first.
+    fn is_versioned(&self) -> bool {
+        false
+    }
+
     /// How many requests it has answered.
     fn hits(&self) -> u8 {
         0

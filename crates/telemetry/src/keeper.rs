@@ -123,7 +123,7 @@ impl Shared {
             let (moment, wall) = now();
             self.rings.drain(|account| {
                 let ended = account.began.plus(account.took);
-                accounts.push((*account, wall.saturating_sub(moment.since(ended))));
+                accounts.push((account, wall.saturating_sub(moment.since(ended))));
             });
             self.traffic.add(&accounts);
             self.samples.add(&accounts);

@@ -6,6 +6,8 @@
 //! with their unit.
 
 mod functions;
+mod tunnels;
+mod versioned;
 mod labels;
 mod origins;
 mod readings;
@@ -46,6 +48,8 @@ pub struct Metrics {
     origin_fetches: [Counter; Tier::ALL.len()],
     origins: Arc<Origins>,
     functions: Functions,
+    tunnels: tunnels::Tunnels,
+    versioned: versioned::Versioned,
     rules: Rules,
     purges: [[Counter; Outcome::ALL.len()]; LEVELS.len()],
     time_to_fenced: Timings,
@@ -71,6 +75,8 @@ impl Metrics {
             responses: responses(&mut registry),
             origins,
             functions: Functions::register(&mut registry),
+            tunnels: tunnels::Tunnels::register(&mut registry),
+            versioned: versioned::Versioned::register(&mut registry),
             rules: Rules::register(&mut registry),
             origin_fetches: origin_fetches(&mut registry),
             purges: purges(&mut registry),
@@ -110,6 +116,16 @@ impl Metrics {
     /// Sets the values of all origins; those that are missing in `readings` are no longer shown.
     pub fn observe_origins(&self, readings: Vec<OriginReading>) {
         self.origins.set(readings);
+    }
+
+    /// Sets the connectors that this node holds, of the tunnels with these `names`.
+    pub fn observe_tunnels(&self, names: &[&str], connectors: &[wire::tunnel::Connected]) {
+        self.tunnels.set(names, connectors);
+    }
+
+    /// Sets the counts of the versioned files of `site`.
+    pub fn observe_versioned(&self, site: &str, counts: wire::versioned::Counts) {
+        self.versioned.set(site, counts);
     }
 
     /// Sets the numbers of all calls of `function`, and of those that failed.

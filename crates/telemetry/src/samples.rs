@@ -9,6 +9,7 @@
 mod popular;
 mod repeats;
 
+use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::atomic::AtomicU32;
 use std::sync::atomic::Ordering::Relaxed;
@@ -157,9 +158,10 @@ impl Samples {
     }
 
     /// Counts requests, each with the time at which it ended, and remembers those with a clue.
-    pub(crate) fn add(&self, accounts: &[(Account, Duration)]) {
+    pub(crate) fn add<A: Borrow<Account>>(&self, accounts: &[(A, Duration)]) {
         let mut inside = self.lock();
-        for (account, ended) in accounts.iter().filter(|(account, _)| account.viewer.is_some()) {
+        let accounts = accounts.iter().map(|(account, ended)| (account.borrow(), ended));
+        for (account, ended) in accounts.filter(|(account, _)| account.viewer.is_some()) {
             let (Some(host), Some(path)) = (&account.host, &account.path) else { continue };
             let Some(target) = &account.target else { continue };
             if account.is_hit() {

@@ -11,6 +11,7 @@ mod refusals;
 mod rules;
 mod watches;
 
+use std::borrow::Borrow;
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -132,23 +133,23 @@ impl Traffic {
 
     /// Counts requests, with the time at which each ended. Of many at once, not every URL is looked
     /// at; those that are weigh more.
-    pub(crate) fn add(&self, accounts: &[(Account, Duration)]) {
+    pub(crate) fn add<A: Borrow<Account>>(&self, accounts: &[(A, Duration)]) {
         let mut inside = self.lock();
         let every = (accounts.len() / URLS_AT_ONCE).clamp(1, SAMPLED_MAX);
         let mut weights = (0..every).map(|at| if at == 0 { every as u64 } else { 0 }).cycle();
         // The counts of a distribution and minute are summed up first, since they are long lists.
-        let is_alike = |(one, ended): &(Account, Duration),
-                        (other, later): &(Account, Duration)| {
-            one.distribution == other.distribution && ended.as_secs() / 60 == later.as_secs() / 60
+        let is_alike = |(one, ended): &(A, Duration), (other, later): &(A, Duration)| {
+            one.borrow().distribution == other.borrow().distribution
+                && ended.as_secs() / 60 == later.as_secs() / 60
         };
         for alike in accounts.chunk_by(is_alike) {
             let mut counts = Counts::default();
             for ((account, ended), weight) in alike.iter().zip(&mut weights) {
-                inside.add(account, *ended, weight, &mut counts);
+                inside.add(account.borrow(), *ended, weight, &mut counts);
             }
             let (first, ended) = &alike[0];
             inside.total.add(&counts);
-            inside.span(*ended).add_counts(first.distribution.as_ref(), &counts);
+            inside.span(*ended).add_counts(first.borrow().distribution.as_ref(), &counts);
         }
     }
 

@@ -299,8 +299,10 @@ mod tests {
         (near, far)
     }
 
+    /// Made by copying: a loop over megabytes would block the thread until the link times out.
     fn bytes(length: usize) -> Bytes {
-        (0..length).map(|at| (at % 251) as u8).collect::<Vec<_>>().into()
+        let period: Vec<u8> = (0..251).collect();
+        Bytes::from(period.repeat(length.div_ceil(period.len()))).slice(..length)
     }
 
     #[tokio::test]

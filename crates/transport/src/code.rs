@@ -13,6 +13,8 @@ pub(crate) const UNWELCOME: VarInt = VarInt::from_u32(1);
 pub(crate) const MALFORMED: VarInt = VarInt::from_u32(2);
 /// A stream was dropped before its end.
 pub(crate) const ABANDONED: VarInt = VarInt::from_u32(3);
+/// The token of a connector is not valid.
+pub(crate) const REVOKED: VarInt = VarInt::from_u32(4);
 
 /// If a connection ended because a certificate is not trusted: which side does not trust the other.
 /// Only an operator can fix that. TLS alerts are QUIC errors from 0x100 on (RFC 9001 §4.8).

@@ -15,6 +15,7 @@ use tokio::task::{JoinError, JoinSet};
 use tokio::time::timeout;
 use tracing::{debug, info, warn};
 use wire::hello::{Kind, Shape};
+use wire::tunnel::TUNNEL_ALPN;
 
 use crate::batch::Batch;
 use crate::channel::{Channel, Receiver, Verdict};
@@ -22,8 +23,10 @@ use crate::credit::{self, Inbox};
 use crate::enrol::{self, Porch};
 use crate::error::{LinkError, Refused};
 use crate::greet::{self, Acquaintance};
+use crate::join::message;
 use crate::presence::{Left, Presence};
 use crate::service::Service;
+use crate::tunnel::Applicant;
 use crate::window::Budget;
 use crate::{code, tls};
 
@@ -37,6 +40,8 @@ pub(crate) struct Host {
     /// For machines without a certificate.
     pub(crate) porch: Porch,
     pub(crate) send_windows: Arc<Budget>,
+    /// For what connectors send.
+    pub(crate) receive_windows: Arc<Budget>,
 }
 
 impl Host {
@@ -80,6 +85,13 @@ impl Host {
         };
         match timeout(HANDSHAKE, greeted).await.unwrap_or(Err(LinkError::Deadline)) {
             Ok((connection, Some(acquaintance))) => self.entertain(connection, acquaintance).await,
+            Ok((connector, None)) if message::alpn(&connector) == TUNNEL_ALPN => {
+                if let Some(applicant) =
+                    Applicant::read(connector, self.receive_windows.clone()).await
+                {
+                    self.service.connector(applicant).await;
+                }
+            }
             Ok((stranger, None)) => enrol::receive(&self.porch, &self.service, stranger).await,
             Err(LinkError::Unwelcome { text, .. }) => warn!(%address, "connection refused: {text}"),
             Err(LinkError::Lost(end)) => match code::distrust(&end) {

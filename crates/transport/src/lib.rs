@@ -4,8 +4,8 @@
 //! Every node has a certificate from the mesh's own authority with its name, region and tiers.
 //! There are two connections to each peer, one for control messages and one for bodies. Both begin
 //! with a hello, and each stream with its kind. Incoming messages go to a [`Service`]. A machine
-//! without a certificate can do nothing but ask for one ([`enrol()`]). This crate never decides
-//! about caching, membership or the log.
+//! without a certificate can do nothing but ask for one ([`enrol()`]), or offer a [`tunnel`].
+//! This crate never decides about caching, membership or the log.
 
 pub mod error;
 
@@ -38,11 +38,14 @@ mod window;
 mod credit;
 
 mod runtime;
+mod socket;
 mod dial;
 mod inbound;
 mod batch;
 
 pub mod channel;
+pub mod pipe;
+pub mod tunnel;
 mod code;
 
 pub use authority::Authority;

@@ -4,16 +4,14 @@
 //! are closed. [`Links::close`] also waits until the peers have been told.
 
 use std::fmt;
-use std::io;
-use std::net::{SocketAddr, UdpSocket};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use model::limits::{FAREWELL, GOSSIP_BYTES_MAX, LINK_WINDOW_BYTES};
+use model::limits::{FAREWELL, GOSSIP_BYTES_MAX};
 use model::{Instance, NodeName};
 use quinn::{Endpoint, EndpointConfig};
-use socket2::{Domain, Protocol, Socket, Type};
 use tokio::sync::broadcast;
 use tokio::time::timeout;
 use tracing::debug;
@@ -33,8 +31,8 @@ use crate::presence::Presence;
 use crate::runtime::Batching;
 use crate::service::{Directory, Service, WallClock};
 use crate::slot::Link;
-use crate::tls;
 use crate::window::Budget;
+use crate::{socket, tls};
 
 /// The settings of this node.
 pub struct Local {
@@ -95,7 +93,7 @@ impl Links {
         let dialling = tls::dialling(&credentials, protocols)?;
         let (mut config, runtime) = (EndpointConfig::default(), Arc::new(Batching));
         config.max_udp_payload_size(tls::DATAGRAM_BYTES_MAX).expect("a size that QUIC has");
-        let endpoint = socket(listen)
+        let endpoint = socket::bind(listen)
             .and_then(|socket| Endpoint::new(config, Some(accepting), socket, runtime))
             .map_err(cannot_listen)?;
         let address = endpoint.local_addr().map_err(cannot_listen)?;
@@ -106,7 +104,13 @@ impl Links {
         let porch = Porch::default();
         let (send_windows, receive_windows) =
             (Budget::new(window_bytes), Budget::new(window_bytes));
-        let host = Arc::new(Host { presence: Arc::clone(&presence), service, porch, send_windows });
+        let host = Arc::new(Host {
+            presence: Arc::clone(&presence),
+            service,
+            porch,
+            send_windows,
+            receive_windows: Arc::clone(&receive_windows),
+        });
         let dialler = Arc::new(Dialler::new(endpoint.clone(), dialling, presence, receive_windows));
         dialler.spawn(host.listen(endpoint));
         Ok(Links(Arc::new(Owner { dialler, address })))
@@ -226,18 +230,4 @@ impl Drop for Owner {
         self.dialler.endpoint.close(code::GOODBYE, b"stopping");
         self.dialler.abort();
     }
-}
-
-/// A UDP socket, for both families if the address is IPv6, with large buffers.
-fn socket(listen: SocketAddr) -> io::Result<UdpSocket> {
-    let socket = Socket::new(Domain::for_address(listen), Type::DGRAM, Some(Protocol::UDP))?;
-    if listen.is_ipv6() {
-        socket.set_only_v6(false)?;
-    }
-    // The system may grant less, which is good enough.
-    let room = LINK_WINDOW_BYTES as usize / 8;
-    let _ = socket.set_recv_buffer_size(room);
-    let _ = socket.set_send_buffer_size(room);
-    socket.bind(&listen.into())?;
-    Ok(socket.into())
 }

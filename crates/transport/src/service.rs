@@ -1,7 +1,7 @@
 //! The ports that a node provides: where peers are, and how to handle their messages.
 //!
 //! A [`Service`] is asked whether to admit a stream before its content is read, and then gets the
-//! content. Except for requests of new machines, it never gets anything from a peer whose
+//! content. Except for new machines and connectors, it never gets anything from a peer whose
 //! certificate and hello were not checked.
 
 use std::net::SocketAddr;
@@ -86,6 +86,12 @@ pub trait Service: Send + Sync + 'static {
     fn join(&self, request: JoinRequest) -> BoxFuture<'static, JoinResponse> {
         drop(request);
         async { JoinResponse::Refused(NO_ENROLMENT.into()) }.boxed()
+    }
+
+    /// Serves a connector for as long as it is connected. Anybody can connect as one.
+    fn connector(&self, applicant: crate::tunnel::Applicant) -> BoxFuture<'static, ()> {
+        applicant.link.close("this node takes no connectors");
+        async {}.boxed()
     }
 
     /// Handles one gossip message.

@@ -1,5 +1,5 @@
 //! The TLS and QUIC settings of connections: TLS 1.3 with certificates on both sides, and QUIC's
-//! limits. Only a new machine, which wants to join, has no certificate.
+//! limits. Only a new machine, which wants to join, and a connector have no certificate.
 //!
 //! The cryptography provider is always given explicitly, never the process default. Sessions are
 //! not resumed: every connection checks the certificates again, so an expired one cannot open new
@@ -8,6 +8,7 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use model::limits::tunnels::TUNNEL_UPLOAD_WINDOW_BYTES;
 use model::limits::{
     CASTS_MAX, GREETING_WINDOW_BYTES, KEEP_ALIVE, LINK_UNREAD_BYTES_MAX, LINK_WINDOW_BYTES,
     PULSE_BYTES_MAX, SILENCE, STREAM_WINDOW_BYTES, STREAMS_MAX,
@@ -25,6 +26,7 @@ use rustls::version::TLS13;
 use rustls::{DigitallySignedStruct, SignatureScheme};
 use wire::enrol::{JOIN_ALPN, Short};
 use wire::protocol::{Form, Protocols};
+use wire::tunnel::TUNNEL_ALPN;
 
 use crate::congestion::BbrFactory;
 use crate::credentials::Credentials;
@@ -56,7 +58,7 @@ pub(crate) fn accepting(
         .with_single_cert(credentials.with_issuer(), credentials.key.clone_key())
         .map_err(refused)?;
     tls.alpn_protocols = forms(protocols);
-    tls.alpn_protocols.extend([ENROL_ALPN.to_vec(), JOIN_ALPN.to_vec()]);
+    tls.alpn_protocols.extend([ENROL_ALPN, JOIN_ALPN, TUNNEL_ALPN].map(<[u8]>::to_vec));
     tls.session_storage = Arc::new(NoServerSessionStorage {});
     tls.send_tls13_tickets = 0;
     let quic = QuicServerConfig::try_from(tls).map_err(refused)?;
@@ -78,6 +80,22 @@ pub(crate) fn welcome(connection: &Connection) {
 /// The settings of a new machine, which only knows the fingerprint of the mesh's authority.
 /// Without one it accepts any certificate, and the caller must authenticate the node.
 pub(crate) fn joining(authority: Option<Short>) -> ClientConfig {
+    let names = [ENROL_ALPN].into_iter().chain(authority.map(|_| JOIN_ALPN));
+    pinned(authority, names.map(<[u8]>::to_vec).collect(), transport(0, 0))
+}
+
+/// The settings of a connector. The node opens the streams.
+pub(crate) fn connecting(authority: Short) -> ClientConfig {
+    let mut transport = transport(STREAMS_MAX, 1);
+    transport.stream_receive_window(TUNNEL_UPLOAD_WINDOW_BYTES.into());
+    pinned(Some(authority), vec![TUNNEL_ALPN.to_vec()], transport)
+}
+
+fn pinned(
+    authority: Option<Short>,
+    alpn: Vec<Vec<u8>>,
+    transport: TransportConfig,
+) -> ClientConfig {
     let expected = "the provider has all that TLS 1.3 needs";
     let mut tls = rustls::ClientConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&TLS13])
@@ -85,11 +103,10 @@ pub(crate) fn joining(authority: Option<Short>) -> ClientConfig {
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(Pinned(authority)))
         .with_no_client_auth();
-    tls.alpn_protocols = vec![ENROL_ALPN.to_vec()];
-    tls.alpn_protocols.extend(authority.map(|_| JOIN_ALPN.to_vec()));
+    tls.alpn_protocols = alpn;
     tls.resumption = rustls::client::Resumption::disabled();
     let mut config = ClientConfig::new(Arc::new(QuicClientConfig::try_from(tls).expect(expected)));
-    config.transport_config(Arc::new(transport(0, 0)));
+    config.transport_config(Arc::new(transport));
     config
 }
 

@@ -9,6 +9,7 @@ use std::time::Duration;
 use model::limits::origins::ORIGINS_FAILING_MAX;
 use model::limits::routing::{EDGE_ADDRESSES_MAX, UNREACHED_MAX};
 use model::limits::secrets::CERTIFICATES_LACKING_MAX;
+use model::limits::tunnels::TUNNELS_HELD_MAX;
 use model::{CertificateName, LogPosition, PriceClass, Tier};
 use serde::{Deserialize, Serialize};
 
@@ -185,6 +186,8 @@ pub struct Facts {
     pub name_server: Vec<IpAddr>,
     /// Why it does not write its log, if it does not.
     pub log_fault: Option<LogFault>,
+    /// The [marks](crate::tunnel::mark) of the tunnels whose connectors it holds.
+    pub tunnels: Vec<u32>,
 }
 
 impl Facts {
@@ -221,6 +224,7 @@ impl Facts {
             ("unreached", write_marks(&self.unreached)),
             ("dns", write_addresses(&self.name_server)),
             ("log", self.log_fault.map_or("", LogFault::as_str).to_owned()),
+            ("tunnels", write_tunnels(&self.tunnels)),
         ]
     }
 
@@ -249,6 +253,7 @@ impl Facts {
                 "unreached" => facts.unreached = read_marks(value),
                 "dns" => facts.name_server = read_addresses(value),
                 "log" => facts.log_fault = (!value.is_empty()).then(|| LogFault::named(value)),
+                "tunnels" => facts.tunnels = read_tunnels(value),
                 "certificate" => facts.certificate_expires = value.parse().ok(),
                 _ => {}
             }
@@ -278,6 +283,15 @@ fn write_marks(marks: &[u32]) -> String {
 fn read_marks(value: &str) -> Vec<u32> {
     let marks = value.split(' ').filter_map(|word| u32::from_str_radix(word, 16).ok());
     marks.take(UNREACHED_MAX).collect()
+}
+
+fn write_tunnels(marks: &[u32]) -> String {
+    marks.iter().take(TUNNELS_HELD_MAX).map(|mark| format!("{mark:06x}")).collect()
+}
+
+fn read_tunnels(value: &str) -> Vec<u32> {
+    let mark = |at: usize| u32::from_str_radix(value.get(6 * at..6 * at + 6)?, 16).ok();
+    (0..TUNNELS_HELD_MAX).map_while(mark).collect()
 }
 
 fn read_strain(value: &str) -> Strain {
@@ -334,6 +348,7 @@ mod tests {
             unreached: vec![1, u32::MAX],
             name_server: vec![[192, 0, 2, 53].into()],
             log_fault: Some(LogFault::Full),
+            tunnels: vec![1, 0xff_ffff],
         };
         let pairs = facts.pairs();
         assert_eq!(Facts::read(pairs.iter().map(|(key, value)| (*key, value.as_str()))), facts);

@@ -102,11 +102,13 @@ pub enum Kind {
     Routing,
     /// Any [`Query`](crate::query::Query), since protocol 4.
     Query,
+    /// A connection to an origin for another node, since protocol 5.
+    Dial,
 }
 
 impl Kind {
     /// All kinds, in the order of their bytes.
-    pub const ALL: [Kind; 13] = [
+    pub const ALL: [Kind; 14] = [
         Kind::Gossip,
         Kind::Raft,
         Kind::Submit,
@@ -120,6 +122,7 @@ impl Kind {
         Kind::Traffic,
         Kind::Routing,
         Kind::Query,
+        Kind::Dial,
     ];
 
     /// The byte that opens a stream of this kind.
@@ -138,6 +141,7 @@ impl Kind {
             Kind::Traffic => 12,
             Kind::Routing => 13,
             Kind::Query => 14,
+            Kind::Dial => 15,
         }
     }
 
@@ -162,7 +166,7 @@ impl Kind {
             | Kind::Traffic
             | Kind::Routing
             | Kind::Query => Lane::Control,
-            Kind::Exchange => Lane::Bulk,
+            Kind::Exchange | Kind::Dial => Lane::Bulk,
         }
     }
 
@@ -180,7 +184,7 @@ impl Kind {
             | Kind::Traffic
             | Kind::Routing
             | Kind::Query => Shape::Call,
-            Kind::Follow | Kind::Exchange => Shape::Channel,
+            Kind::Follow | Kind::Exchange | Kind::Dial => Shape::Channel,
         }
     }
 }
@@ -201,6 +205,7 @@ impl fmt::Display for Kind {
             Kind::Traffic => "traffic",
             Kind::Routing => "routing",
             Kind::Query => "query",
+            Kind::Dial => "dial",
         })
     }
 }
@@ -413,7 +418,11 @@ mod tests {
     #[test]
     fn only_bodies_travel_in_bulk() {
         for kind in Kind::ALL {
-            assert_eq!(kind.lane() == Lane::Bulk, kind == Kind::Exchange, "{kind}");
+            assert_eq!(
+                kind.lane() == Lane::Bulk,
+                matches!(kind, Kind::Exchange | Kind::Dial),
+                "{kind}"
+            );
         }
     }
 }

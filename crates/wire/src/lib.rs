@@ -20,6 +20,8 @@ pub mod protocol;
 pub mod log;
 pub mod query;
 pub mod origins;
+pub mod tunnel;
+pub mod versioned;
 pub mod backup;
 pub mod cloudfront;
 pub mod caches;

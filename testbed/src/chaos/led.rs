@@ -34,6 +34,7 @@ pub(super) fn is_deadly(fault: &Fault) -> bool {
         | Fault::Loss { .. }
         | Fault::Link { .. }
         | Fault::OriginError
+        | Fault::ConnectorKill
         | Fault::OriginSlow { .. }
         | Fault::Restart
         | Fault::Rolling

@@ -284,6 +284,7 @@ fn touched(stage: &Stage, step: &Step) -> Option<Vec<NodeName>> {
             | Fault::OriginError => true,
             // These are shorter than every timeout.
             Fault::OriginSlow { .. }
+            | Fault::ConnectorKill
             | Fault::Pause
             | Fault::Restart
             | Fault::Rolling

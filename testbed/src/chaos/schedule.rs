@@ -107,6 +107,9 @@ fn kinds(scene: &Scene) -> Vec<&'static str> {
         "origin-error",
         "origin-slow",
     ];
+    if scene.origins.first().is_some_and(|origin| origin.connectors > 1) {
+        kinds.extend(["connector-kill"; 6]);
+    }
     let offered = demanding(scene).into_iter().filter(|(_, lack)| lack.is_none());
     kinds.extend(offered.map(|(kind, _)| kind));
     kinds
@@ -182,6 +185,7 @@ fn aim(kind: &str, scene: &Scene, dice: &mut StdRng) -> (Fault, Vec<NodeName>) {
         }
         "clock" => (Fault::Clock { rate: dice.random_range(0.93..1.07) }, any(dice, false)),
         "origin-kill" => (Fault::Kill, origin()),
+        "connector-kill" => (Fault::ConnectorKill, origin()),
         "origin-error" => (Fault::OriginError, origin()),
         "origin-slow" => (Fault::OriginSlow { delay_ms: dice.random_range(100..2_000) }, origin()),
         _restart => (Fault::Restart, any(dice, false)),

@@ -55,6 +55,8 @@ enum Kind {
     OriginError,
     /// The origin is slow: --delay.
     OriginSlow,
+    /// SIGKILL for the oldest connector of the origin's tunnel, and a new one.
+    ConnectorKill,
     /// End all faults, or those with the given numbers from `testbed status`.
     Heal,
 }
@@ -150,6 +152,7 @@ impl Arguments {
                 );
                 Fault::Clock { rate }
             }
+            Kind::ConnectorKill => Fault::ConnectorKill,
             Kind::OriginError => Fault::OriginError,
             Kind::OriginSlow => Fault::OriginSlow { delay_ms: self.delay_ms() },
         };

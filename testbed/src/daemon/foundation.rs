@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 
-use super::{Daemon, Emulator, Orders};
+use super::{Connectors, Daemon, Emulator, Orders};
 use crate::engine::Engine;
 use crate::operator::Operator;
 use crate::plug::Plug;
@@ -72,6 +72,7 @@ pub(super) async fn lay(orders: &Orders<'_>, say: &dyn Fn(&str)) -> anyhow::Resu
         matrix,
         emulator,
         origins,
+        connectors: tokio::sync::Mutex::new(Connectors::new(&scene, orders.program)),
         processes: tokio::sync::Mutex::new(processes),
         active: Mutex::default(),
         next_id: AtomicU64::new(1),
@@ -83,6 +84,11 @@ pub(super) async fn lay(orders: &Orders<'_>, say: &dyn Fn(&str)) -> anyhow::Resu
     daemon.elect().await?;
     say("publishing a site");
     daemon.publish().await?;
+    for origin in daemon.scene.origins.iter().filter(|origin| origin.connectors > 0) {
+        say(&format!("starting the connectors of {}", origin.name));
+        let mut connectors = daemon.connectors.lock().await;
+        connectors.open(&daemon.operator, &daemon.scene.nodes[0], origin).await?;
+    }
     Ok(daemon)
 }
 
@@ -156,6 +162,9 @@ pub(crate) fn distribution(scene: &Scene) -> Value {
         .origins
         .iter()
         .map(|origin| {
+            if origin.connectors > 0 {
+                return json!({ "id": origin.name, "domain_name": format!("tunnel://{}", origin.name) });
+            }
             let (address, port) = (origin.address.ip().to_string(), origin.address.port());
             json!({ "id": origin.name, "domain_name": address, "http_port": port })
         })

@@ -170,6 +170,7 @@ impl Daemon {
                 processes.kill(name).await?;
                 processes.start(name).await
             }
+            Fault::ConnectorKill => self.connectors.lock().await.replace(name).await,
             Fault::OriginError => {
                 self.origin(name)?.ail(Some(StatusCode::SERVICE_UNAVAILABLE));
                 Ok(())
@@ -225,6 +226,7 @@ impl Daemon {
             Fault::Pause
             | Fault::DiskFull
             | Fault::SlowDisk { .. }
+            | Fault::ConnectorKill
             | Fault::Restart
             | Fault::Rolling
             | Fault::Upgrade { .. }

@@ -1,8 +1,10 @@
-//! gRPC from `grpcio` to `grpcio`, through a node that reaches its origin with and without TLS.
+//! gRPC from `grpcio` to `grpcio`, through a node that reaches its origin with and without TLS,
+//! and through a tunnel.
 
 use tokio::io::{AsyncBufReadExt, BufReader};
 
 use super::*;
+use crate::cluster::connector::{self, Connector};
 
 /// Both ends: an origin, and a viewer.
 const BOTH: &str = include_str!("grpc.py");
@@ -33,13 +35,17 @@ fn calls_of_all_kinds_pass_with_their_trailers() {
         let (plain, secured) = ports.trim().split_once(' ').context("two ports")?;
         let (plain, secured): (u16, u16) = (plain.parse()?, secured.parse()?);
         let roots = fs::read_to_string(file("both.pem"))?;
-        for (policy, authority) in [("http-only", None), ("https-only", Some(roots))] {
+        let token = connector::create(site.stage.anyone()?.admin, "shop").await?;
+        let connector = Connector::start(&token, &format!("127.0.0.1:{plain}"), directory)?;
+        connector.says("is connected to", 1).await?;
+        for keys in [
+            json!({ "http_port": plain }),
+            json!({ "https_port": secured, "protocol_policy": "https-only", "roots": roots }),
+            json!({ "domain_name": "tunnel://shop", "http_port": 80 }),
+        ] {
             let mut origins = site.stage.origin.distribution("shop")["origins"].take();
-            let ours = json!({
-                "http_port": plain, "https_port": secured, "protocol_policy": policy,
-                "http_version": "http2", "roots": authority,
-            });
-            for (key, value) in ours.as_object().into_iter().flatten() {
+            origins[0]["http_version"] = json!("http2");
+            for (key, value) in keys.as_object().into_iter().flatten() {
                 origins[0][key] = value.clone();
             }
             site.publish("shop", SHOP, json!({ "origins": origins })).await?;
@@ -48,7 +54,7 @@ fn calls_of_all_kinds_pass_with_their_trailers() {
             let output = run(&python, &arguments, directory).await?;
             let heard = String::from_utf8_lossy(&output.stdout);
             let error = String::from_utf8_lossy(&output.stderr);
-            ensure!(heard == HEARD, "{policy}: {heard}{error}");
+            ensure!(heard == HEARD, "{keys}: {heard}{error}");
         }
         site.stage.end().await
     });

@@ -58,7 +58,7 @@ pub(crate) async fn serve(
     let file = file.display().to_string();
     eventually("the site is written", async || {
         let said = shoal_at(admin, &["get", "distributions"]).await?.well()?;
-        ensure!(said.contains("127.0.0.1:9"), "{said}");
+        ensure!(said.contains("http_port = 9"), "{said}");
         shoal_at(admin, &["apply", "-f", &file]).await?.well()
     })
     .await?;

@@ -14,12 +14,13 @@ use wire::hello::{self, Hello};
 use wire::introduction::Introduction;
 use wire::protocol::{Form, PREFIX_BYTES, Prefix};
 use wire::query::{Query, QueryError, Request};
-use wire::{caches, log, origins, routing, tickets, traffic};
+use wire::{caches, log, origins, routing, tickets, traffic, tunnel};
 
 /// Reads `input` as every kind of message.
 pub fn check(input: &[u8]) {
     let input = &Bytes::copy_from_slice(input);
     check_enrolment(input);
+    check_tunnel(input);
     check_hello(input);
     check_exchange(input);
     check_log(input);
@@ -36,6 +37,16 @@ fn check_enrolment(input: &Bytes) {
     derived::<Certify>(input);
     derived::<Certified>(input);
     if let Ok(Ok(token)) = str::from_utf8(input).map(str::parse::<JoinToken>) {
+        assert_eq!(token.to_string().parse(), Ok(token));
+    }
+}
+
+fn check_tunnel(input: &Bytes) {
+    derived::<tunnel::ConnectorHello>(input);
+    derived::<tunnel::Welcome>(input);
+    derived::<tunnel::Dial>(input);
+    derived::<Vec<tunnel::Connected>>(input);
+    if let Ok(Ok(token)) = str::from_utf8(input).map(str::parse::<tunnel::TunnelToken>) {
         assert_eq!(token.to_string().parse(), Ok(token));
     }
 }

@@ -7,6 +7,7 @@ use axum::Json;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use manage::view::{
     AdviceQuery, AdviceReport, Handling, Requests, TraceRequest, Traced, Traffic, TrafficQuery,
+    VersionedReport,
 };
 use model::behavior::PathPattern;
 use model::{Invalid, Url};
@@ -20,7 +21,18 @@ use crate::problem::{Fault, Problem};
 use crate::routes::{Routes, routes};
 
 pub(super) fn routes() -> Routes {
-    routes!(read_traffic, watch_requests, trace, read_advice, read_handling)
+    routes!(read_traffic, watch_requests, trace, read_advice, read_handling, read_versioned_files)
+}
+
+/// Old files served, and bytes saved by deltas
+#[utoipa::path(
+    get,
+    path = "/v1/versioned-files",
+    tag = "traffic",
+    responses((status = 200, description = "By site", body = VersionedReport), ReadProblems)
+)]
+async fn read_versioned_files(session: Authorized) -> Json<VersionedReport> {
+    Json(session.versioned_files().await)
 }
 
 /// Traffic, top URLs and problems

@@ -26,7 +26,10 @@ const EVERYDAY: [(&str, &str); 12] = [
 /// The other commands, in groups, in the order in which people need them.
 const GROUPS: [(&str, &[&str]); 7] = [
     ("Run a mesh", &["demo", "node", "reload", "restart", "ca", "recover"]),
-    ("Serve sites", &["import", "renew", "delete", "function", "kv", "warm", "sign", "decrypt"]),
+    (
+        "Serve sites",
+        &["tunnel", "import", "renew", "delete", "function", "kv", "warm", "sign", "decrypt"],
+    ),
     ("Inspect caches", &["explain", "cache", "invalidations"]),
     ("Protect sites", &["unblock", "addresses"]),
     ("Work as a team", &["token", "rollout", "history", "diff", "audit", "backup", "restore"]),

@@ -69,7 +69,12 @@ fn worded(admin: &Admin, problem: &Problem) -> String {
             let fact = detail.split_once(", or ").map_or(detail.as_str(), |(fact, _)| fact);
             format!("{fact}, or add --force")
         }
-        ("which-distribution", _) => detail.replacen("distribution", "--site", 1),
+        ("which-distribution", _) => {
+            format!(
+                "{}; name one, since there are several",
+                detail.replacen("distribution", "--site", 1)
+            )
+        }
         ("no-such-distribution", _) => format!("{detail}; `shoal get sites` lists them"),
         ("unauthorized", None) => {
             format!("the node at {url} requires its admin token: add --admin-token-file FILE")

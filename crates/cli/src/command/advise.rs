@@ -9,7 +9,7 @@ use anyhow::{bail, ensure};
 use http::Method;
 use manage::view::{AdviceReport, Advised, Distributions, DistributionsRequest, Resources};
 use model::Distribution;
-use model::resource::{Document, Kind};
+use model::resource::Kind;
 use serde_json::json;
 use terminal::output::{BOLD, DIM, GOOD, paint};
 use terminal::units::grouped;
@@ -65,7 +65,7 @@ async fn resolved(
         let found: Resources =
             globals.admin.get_documents(&format!("/v1/resources/{kind}"), DEADLINE).await?;
         for one in found.resources {
-            policies.push(Document::deserialize_as(kind, one.document.unwrap_or_default())?);
+            policies.push(control::document_from_json(kind, one.document.unwrap_or_default())?);
         }
     }
     let find = |kind, name: &str| policies.iter().find(|it| (it.kind(), it.name()) == (kind, name));

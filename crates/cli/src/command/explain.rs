@@ -5,9 +5,11 @@ use std::fmt::{self, Display};
 use std::net::IpAddr;
 use std::time::Duration;
 
-use manage::view::{CachedEntries, CachedEntry, EvictedEntry, Handling};
+use manage::view::{
+    CachedEntries, CachedEntry, EvictedEntry, Handling, VersionedReport, VersionedSite,
+};
 use model::explanation::{Decision, ForwardedRequest, MatchedRule, NotCached, Step};
-use model::percent;
+use model::{percent, tag};
 use ports::HITS_MAX;
 use serde::Serialize;
 use terminal::output::{BAD, BOLD, DIM, GOOD, paint};
@@ -42,8 +44,22 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     target.extend(arguments.address.map(|address| format!("&address={address}")));
     let handling: Handling = globals.admin.get(&target, DEADLINE).await?;
     let found = ask(handling.rewritten_url.as_ref().unwrap_or(url), false, globals).await?;
-    let explained = Explained { handling: &handling, found: &found };
+    let versioned_files = versioned_files(&handling, &found, globals).await?;
+    let explained = Explained { handling: &handling, found: &found, versioned_files };
     globals.show(&explained, || &explained)
+}
+
+/// The site's counts, if the URL is a versioned file.
+async fn versioned_files(
+    handling: &Handling,
+    found: &CachedEntries,
+    globals: &Globals,
+) -> anyhow::Result<Option<VersionedSite>> {
+    if !found.entries.iter().flat_map(|entry| &entry.tag_names).any(|tag| tag == tag::VERSIONED) {
+        return Ok(None);
+    }
+    let report: VersionedReport = globals.admin.get("/v1/versioned-files", DEADLINE).await?;
+    Ok(report.sites.into_iter().find(|site| site.distribution == handling.distribution))
 }
 
 /// Asks for all entries of `url`, or of all URLs that begin with it.
@@ -62,6 +78,8 @@ struct Explained<'a> {
     handling: &'a Handling,
     #[serde(flatten)]
     found: &'a CachedEntries,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    versioned_files: Option<VersionedSite>,
 }
 
 impl Display for Explained<'_> {
@@ -104,8 +122,16 @@ impl Display for Explained<'_> {
             let hits = count(u64::from(*hits), "hit", "hits") + or_more;
             writeln!(f, "{}  evicted {seconds} s ago, after {hits}", paint(BOLD, node))?;
         }
+        self.versioned_files.iter().try_for_each(|site| write_versioned_files(f, site))?;
         write_gaps(f, self.found)
     }
+}
+
+fn write_versioned_files(f: &mut fmt::Formatter<'_>, site: &VersionedSite) -> fmt::Result {
+    let heading = paint(DIM, format!("versioned files of {}", site.distribution));
+    let kept = count(site.kept_responses, "old file", "old files");
+    let deltas = count(site.delta_responses, "delta", "deltas");
+    writeln!(f, "{heading}  {kept} and {deltas} served, {} saved", size(site.saved_bytes))
 }
 
 /// One line for each step.

@@ -8,8 +8,7 @@ use anyhow::bail;
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use manage::view::{Invalidations, Listed, Receipt};
-use model::Level;
-use model::percent;
+use model::{DistributionName, Level, percent};
 
 use crate::client::{Admin, Globals};
 use crate::command::patience::{Wait, patience};
@@ -56,6 +55,9 @@ pub(crate) struct Arguments {
         value_parser = clap::value_parser!(u16).range(1..=i64::from(LISTED_MAX))
     )]
     limit: u16,
+    /// List only the purges of this site.
+    #[arg(short = 'd', long, value_name = "NAME", conflicts_with = "id")]
+    site: Option<DistributionName>,
     /// Wait until the purge has reached this level.
     #[arg(long, value_enum, requires = "id")]
     wait: Option<Wait>,
@@ -73,10 +75,23 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
 }
 
 async fn list(arguments: &Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
-    let Arguments { limit, timeout, .. } = arguments;
-    let listed = last(globals, *limit, *timeout).await?;
-    globals
-        .show(&listed, || table(&listed.invalidations, Machine.since_1970()) + &rest(&listed))?;
+    let Arguments { limit, site, timeout, .. } = arguments;
+    let mut listed =
+        last(globals, if site.is_some() { LISTED_MAX } else { *limit }, *timeout).await?;
+    let is_log_full = listed.truncated && listed.invalidations.len() >= LISTED_MAX.into();
+    if let Some(site) = site {
+        listed.invalidations.retain(|purge| purge.summary.distribution == site.as_str());
+    }
+    let has_more = listed.invalidations.len() > usize::from(*limit);
+    listed.invalidations.truncate(usize::from(*limit));
+    listed.truncated |= has_more;
+    let rest = rest(&listed, is_log_full && !has_more);
+    globals.show(&listed, || match site {
+        Some(site) if listed.invalidations.is_empty() => {
+            format!("no purges of a site named {site}: `shoal get sites` lists the names\n{rest}")
+        }
+        _ => table(&listed.invalidations, Machine.since_1970()) + &rest,
+    })?;
     Ok(ExitCode::SUCCESS)
 }
 
@@ -159,13 +174,13 @@ fn table(listed: &[Listed], now: Duration) -> String {
 }
 
 /// Says that the list is cut short, if it is.
-fn rest(listed: &Invalidations) -> String {
-    match (listed.truncated, listed.invalidations.len() < LISTED_MAX.into()) {
+fn rest(listed: &Invalidations, is_end_of_log: bool) -> String {
+    match (listed.truncated, is_end_of_log) {
         (false, _) => String::new(),
-        (true, true) => {
+        (true, false) => {
             format!("earlier purges are not shown: raise --limit, up to {LISTED_MAX}\n")
         }
-        (true, false) => format!("the log keeps only the last {LISTED_MAX} purges\n"),
+        (true, true) => format!("the log keeps only the last {LISTED_MAX} purges\n"),
     }
 }
 

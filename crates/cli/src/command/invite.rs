@@ -1,6 +1,6 @@
 //! `shoal invite`: makes a token with which one more machine can join the mesh.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::ensure;
@@ -75,7 +75,7 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     output::note(format!("\n{}", advice(&invite.addresses)));
     // Only advice is missing if this fails.
     if let Ok(Distributions { distributions, .. }) =
-        globals.admin.get("/v1/distributions", DEADLINE).await
+        globals.admin.get_documents("/v1/distributions", DEADLINE).await
     {
         distributions.iter().filter_map(|site| stranded(site)).for_each(output::note);
     }
@@ -96,20 +96,13 @@ fn single_voter(status: &Status, invite: &Invite, tiers: Option<Tiers>) -> Optio
 
 /// Says so if a site's origin is an address that means another machine on every node.
 fn stranded(site: &Distribution) -> Option<String> {
-    let is_local = |name: &str| {
-        name == "localhost" || name.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
-    };
-    let origin = site.origins.iter().find(|origin| is_local(&origin.domain_name))?;
+    let origin =
+        site.origins.iter().find(|origin| origin.is_loopback() && origin.via.is_empty())?;
     Some(format!(
-        "The site `{}` has the origin {}:{}, a loopback address on every machine. Give it an \
-         address that all of them reach{}",
+        "The site `{}` has the origin {}, a loopback address on every machine. With `shoal apply`, \
+         give the origin via = \"NODE\", or an address that all of them reach",
         site.name,
-        origin.domain_name,
-        origin.http_port,
-        match site.name.as_str() {
-            "site" => ": shoal serve --origin http://ADDRESS:PORT",
-            _ => " with `shoal apply`",
-        }
+        origin.server(),
     ))
 }
 
@@ -148,7 +141,7 @@ mod tests {
     fn an_origin_that_only_this_machine_has_is_named() {
         let site = |url| Distribution::of_origin("site".parse().unwrap(), url).unwrap();
         for url in ["http://localhost:3000", "http://127.0.0.1:3000"] {
-            assert!(stranded(&site(url)).unwrap().contains("shoal serve --origin"), "{url}");
+            assert!(stranded(&site(url)).unwrap().contains("via = "), "{url}");
         }
         assert_eq!(stranded(&site("http://192.0.2.1:3000")), None);
     }

@@ -32,6 +32,7 @@ Examples:
   shoal purge --tag product-42 --tag home                 responses with these tags
   shoal purge --host shop.example                         everything on a host
   shoal purge --all --site shop                           everything in a site
+  shoal purge --pages                                     after a deploy: all but versioned files
   shoal purge -f paths.txt --optimize                     up to 3,000 items, as one purge
   shoal purge '/img/*' --dry-run                          only counts copies
   shoal purge /a.css --wait applied --timeout 2s --json
@@ -58,7 +59,7 @@ pub(crate) struct Arguments {
     #[arg(
         value_name = "PATH",
         value_parser = Item::parse,
-        required_unless_present_any = ["all", "tags", "hosts", "file"]
+        required_unless_present_any = ["all", "pages", "tags", "hosts", "file"]
     )]
     paths: Vec<Item>,
     /// The site.
@@ -73,6 +74,9 @@ pub(crate) struct Arguments {
     /// Everything in the site.
     #[arg(long, conflicts_with_all = ["paths", "tags", "hosts", "file"])]
     all: bool,
+    /// Everything in the site but its versioned_files: for after a deploy.
+    #[arg(long, conflicts_with_all = ["all", "paths", "tags", "hosts", "file"])]
+    pages: bool,
     /// A sitemap, or a file with a path or full URL in the first column of each line; - is standard
     /// input. Blank lines and lines that start with # are skipped.
     #[arg(short, long, value_name = "FILE")]
@@ -133,6 +137,7 @@ pub(crate) async fn completely(url: &str, key: &str, globals: &Globals) -> anyho
         tags: Vec::new(),
         hosts: Vec::new(),
         all: false,
+        pages: false,
         effect: Effect::Hard,
         wait: None,
         timeout_ms: None,
@@ -179,6 +184,7 @@ fn request(arguments: &Arguments) -> anyhow::Result<InvalidationRequest> {
         tags: arguments.tags.iter().map(Tag::to_string).collect(),
         hosts: arguments.hosts.iter().map(Host::to_string).collect(),
         all: arguments.all,
+        pages: arguments.pages,
         effect: if arguments.soft { Effect::Soft } else { Effect::Hard },
         wait: arguments.wait.map(Level::from),
         timeout_ms: None,

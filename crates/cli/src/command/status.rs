@@ -70,15 +70,16 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     }
 }
 
-/// What is wrong besides dead nodes, a line each. A mesh that is not ready cannot say it.
+/// What is wrong besides dead nodes, and the tunnels, a line each. A mesh that is not ready cannot say it.
 async fn troubles(globals: &Globals) -> String {
     let traffic = globals.admin.get("/v1/traffic?minutes=5&by=errors", DEADLINE);
-    let (traffic, disks) = tokio::join!(traffic, cache::failing_disks(globals));
+    let (traffic, disks, tunnels) =
+        tokio::join!(traffic, cache::failing_disks(globals), super::tunnel::summary(globals));
     let Ok(Traffic { troubles, .. }) = traffic else { return disks };
     troubles
         .iter()
         .map(|trouble| top::sentence(trouble, Machine.since_1970()))
-        .chain([disks])
+        .chain([disks, tunnels])
         .collect()
 }
 

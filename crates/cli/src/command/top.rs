@@ -87,16 +87,19 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
         let traffic: Traffic = globals.admin.get(&target, DEADLINE).await?;
         let terminal = terminal_size().filter(|_| is_live);
         let room = terminal.map(|(Width(columns), Height(lines))| (lines.into(), columns.into()));
+        let (lines, columns) = room.unwrap_or(ROOM);
+        let tunnels =
+            if globals.json { String::new() } else { super::tunnel::summary(globals).await };
         let screen = Screen {
             traffic: &traffic,
             by: arguments.by,
-            room: room.unwrap_or(ROOM),
+            room: (lines.saturating_sub(tunnels.lines().count()), columns),
             now: Machine.since_1970(),
         };
         if is_live {
             output::clear_screen();
         }
-        globals.show(&traffic, || &screen)?;
+        globals.show(&traffic, || format!("{tunnels}{screen}"))?;
         if !is_live {
             return Ok(());
         }

@@ -31,14 +31,36 @@ impl State {
     /// The token with this secret, at `date` in seconds since 1970. Only a state that is covered by
     /// a lease knows of every revocation that has returned.
     pub fn authenticate(&self, secret: TokenSecret, date: u64) -> Result<&Arc<Token>, TokenError> {
+        self.find_token(secret, date, false)
+    }
+
+    /// The same for a connector. The token of a tunnel is valid for nothing else.
+    pub fn authenticate_tunnel(&self, secret: TokenSecret, date: u64) -> Option<&Arc<Token>> {
+        self.find_token(secret, date, true).ok()
+    }
+
+    fn find_token(
+        &self,
+        secret: TokenSecret,
+        date: u64,
+        is_tunnel: bool,
+    ) -> Result<&Arc<Token>, TokenError> {
         // Digests are compared, so the time that it takes says nothing about a secret.
         let digest = Some(secret.digest());
-        let token =
-            self.tokens().find(|token| token.digest == digest).ok_or(TokenError::Unknown)?;
+        let token = self.tokens().find(|it| it.digest == digest && it.is_tunnel() == is_tunnel);
+        let token = token.ok_or(TokenError::Unknown)?;
         match token.is_expired_at(date) {
             true => Err(TokenError::Expired(token.name.clone())),
             false => Ok(token),
         }
+    }
+
+    /// Whether the site `name` may use `tunnel`.
+    pub fn has_tunnel(&self, name: &model::DistributionName, tunnel: &str) -> bool {
+        matches!(
+            self.document(Kind::Token, tunnel),
+            Some(Document::Token(token)) if token.is_tunnel() && token.covers(name.as_str())
+        )
     }
 
     /// The settings of the mesh.

@@ -299,3 +299,28 @@ fn owners_are_read_and_written_as_they_were() {
     check("owners-1", &commands);
     check("owners-1-snapshot", &state([all_commands(), commands].concat(), fingerprint));
 }
+
+#[test]
+fn pools_tunnels_and_versioned_files_are_read_and_written_as_they_were() {
+    let site = super::distribution(json!({
+        "name": "app",
+        "origin": ["10.0.0.5:3000 weight=2 via=eu", "10.0.0.6:3000 drain", "tunnel://home backup"],
+        "origin_groups": [{ "id": "origin", "balance": "cookie" }],
+        "versioned_files": ["/build/*"],
+        "keep_versioned_files_seconds": 60,
+    }));
+    let digest = model::TokenSecret::new([1, 2]).digest();
+    let token =
+        json!({ "name": "home", "can": ["tunnel"], "distributions": ["app"], "digest": digest });
+    let purge = model::Invalidation {
+        distribution: site.name.clone(),
+        scopes: vec![model::Scope::Pages],
+        effect: model::Effect::Hard,
+    };
+    let commands = vec![
+        envelope(991, vec![Change::put(site), Change::put(document(Kind::Token, token))]),
+        signed(992, Command::Invalidate(purge)),
+    ];
+    check("deploys-1", &commands);
+    check("deploys-1-snapshot", &state([all_commands(), commands].concat(), fingerprint));
+}

@@ -121,7 +121,7 @@ fn unstorable(reason: Unstorable) -> NotCached {
             "the response has Set-Cookie",
             Some(
                 "stop that at the origin; or, if the page is the same for everybody, set \
-                 cache_policy.set_cookie = \"strip\"",
+                 cache_policy.set_cookie = \"strip\" in its behavior",
             ),
         ),
         Unstorable::Cookie => (

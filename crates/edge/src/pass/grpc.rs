@@ -18,9 +18,9 @@ const MESSAGE: &str =
 
 /// Whether `request` is a gRPC call for an origin that gets HTTP/1.1.
 pub(super) fn needs_http2(request: &ViewerRequest) -> bool {
-    let mut origins = request.site().origins_of(request.behavior());
+    let origins = || request.site().origins_of(request.behavior());
     is_grpc(request.headers.get(CONTENT_TYPE))
-        && origins.any(|origin| origin.http_version != OriginHttpVersion::Http2)
+        && origins().any(|origin| origin.http_version != OriginHttpVersion::Http2)
 }
 
 /// Refuses such a call unless the origin has `answered` in gRPC, or refused it for another reason.

@@ -157,6 +157,24 @@ pub(super) fn origin(cx: &mut Context<'_>) -> Flow {
     check(access::origin(cx.request))
 }
 
+pub(super) fn pool(cx: &mut Context<'_>) -> Flow {
+    if !cx.request.site().origin_groups.is_empty()
+        && let Some(cookie) = crate::pool::choose(&cx.edge.world, cx.request)
+        && let Some(snapshot) = &mut cx.progress.snapshot
+    {
+        snapshot.pool_cookie = Some(Box::new(cookie));
+    }
+    NEXT
+}
+
+pub(super) fn dictionary(cx: &mut Context<'_>) -> Flow {
+    let crate::request::ViewerRequest { resolved, headers, dictionary, .. } = &mut *cx.request;
+    if resolved.distribution.versioned_files.is_on() {
+        *dictionary = serve::dictionary::take(&cx.edge.world, resolved, headers);
+    }
+    NEXT
+}
+
 pub(super) fn websocket(cx: &mut Context<'_>) -> Flow {
     if cx.request.websocket.is_none() {
         NEXT

@@ -20,6 +20,7 @@ fn lab() -> Lab {
             members: vec!["main".into(), "backup".into()],
             failover_status_codes: vec![404, 500, 503],
             always_try_primary: false,
+            balance: None,
         }];
         shop.default_cache_behavior = CacheBehavior::to_origin("both");
     });

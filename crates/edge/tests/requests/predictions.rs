@@ -380,6 +380,23 @@ fn trace_and_explain_name_why_a_response_is_not_stored() {
     assert_eq!(effects, expected.map(|effect| (effect.to_owned(), None)));
 }
 
+#[test]
+fn trace_shows_where_a_redirect_leads_and_names_a_loop() {
+    let is_loop = "redirects to its own URL: a redirect loop";
+    for (location, expected) in [
+        ("location:/b", "redirects to /b"),
+        ("location:http://shop.example/a", "redirects to http://shop.example/a"),
+        ("location:/a", is_loop),
+        ("location:https://shop.example/a", is_loop),
+    ] {
+        let lab = lab(&(json!({}), json!({})), "");
+        lab.origin.on("/a", Reply::status(302, location, ""));
+        let traced = trace(&lab);
+        assert_eq!(traced.steps.last().unwrap().effect, expected);
+        assert_eq!(traced.not_cached.is_none(), expected == is_loop);
+    }
+}
+
 fn trace(lab: &Lab) -> TracedSteps {
     let edge = lab.edge("e1").clone();
     let url = Url::parse("https://shop.example/a").unwrap();

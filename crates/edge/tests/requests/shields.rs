@@ -153,14 +153,14 @@ fn two_shields_check_an_origin_and_gossip_tells_the_others() {
     askers.dedup();
     assert_eq!(askers.len(), 2, "{askers:?}");
     let now = ports::Host::now(&*lab.world("e1").host);
-    let failing = lab.world(&askers[0]).standings.failing();
-    assert_eq!(failing.len(), 1, "404 is a failure for a check");
+    let failing = lab.world(&askers[0]).standings.failing(now);
+    assert_eq!(failing.len(), 2, "the breaker and the checks: 404 is a failure for a check");
     let other = lab.world("e1");
     other.standings.hear(now, failing.into_iter().collect());
     lab.origin.on("/a", Reply::failure(ports::OriginError::Unreachable("gone".into())));
     let post = || lab.ask("e1", Ask::with_method(Method::POST, "/a"));
     assert_eq!(post().status(), 502);
-    assert_eq!(other.standings.failing().len(), 1, "one failure confirms the hint");
+    assert_eq!(other.standings.failing(now).len(), 1, "one failure confirms the hint");
 }
 
 #[test]

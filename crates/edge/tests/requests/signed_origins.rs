@@ -29,6 +29,7 @@ fn signed_origin_allows_only_get_and_head_unless_methods_are_listed() {
             members,
             failover_status_codes: vec![503],
             always_try_primary: false,
+            balance: None,
         }];
     };
     for (target, methods, may_write) in [

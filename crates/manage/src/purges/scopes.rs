@@ -19,18 +19,30 @@ pub(crate) fn read(
     request: &InvalidationRequest,
 ) -> Result<Invalidation, Error> {
     let named = request.distribution.as_deref().map(str::parse).transpose()?;
-    let scopes = if request.all { everything(request)? } else { listed(request)? };
+    let mut scopes =
+        if request.all || request.pages { everything(request)? } else { listed(request)? };
     check_hosts_without_scheme(state, &request.paths)?;
     let distribution = whose(state, named, &scopes)?;
+    // All its files are pages then, and nodes of every version can purge those.
+    if request.pages
+        && !state.distribution(&distribution).is_some_and(|it| it.versioned_files.is_on())
+    {
+        scopes = vec![Scope::All];
+    }
     Ok(Invalidation { distribution, scopes, effect: request.effect })
 }
 
 fn everything(request: &InvalidationRequest) -> Result<Vec<Scope>, Error> {
-    let InvalidationRequest { paths, tags, hosts, .. } = request;
-    if paths.is_empty() && tags.is_empty() && hosts.is_empty() {
-        return Ok(vec![Scope::All]);
-    }
-    Err(Error::Invalid("all: true cannot be combined with paths, tags or hosts".into()))
+    let InvalidationRequest { paths, tags, hosts, all, pages, .. } = request;
+    let problem = match (all, pages) {
+        (true, true) => "pages: true cannot be combined with all",
+        _ if paths.is_empty() && tags.is_empty() && hosts.is_empty() => {
+            return Ok(vec![if *all { Scope::All } else { Scope::Pages }]);
+        }
+        (true, _) => "all: true cannot be combined with paths, tags or hosts",
+        (false, _) => "pages: true cannot be combined with paths, tags or hosts",
+    };
+    Err(Error::Invalid(problem.into()))
 }
 
 fn listed(request: &InvalidationRequest) -> Result<Vec<Scope>, Error> {

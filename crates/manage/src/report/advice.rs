@@ -26,7 +26,9 @@ impl Session {
         let state = session.state();
         let (report, room, silent) = session.replay().await;
         let Report { requests, hit_ratio, advice, is_truncated: truncated } = report;
-        let advice = advice.iter().filter_map(|advice| advised(&state, room, advice)).collect();
+        let advice = advice.iter().filter_map(|advice| advised(&state, room, advice));
+        let mut advice: Vec<_> = advice.collect();
+        advice.extend(session.advise_versioned_files().await);
         Ok(AdviceReport { requests, hit_ratio, advice, truncated, purges: purges(&state), silent })
     }
 

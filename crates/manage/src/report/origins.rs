@@ -15,10 +15,14 @@ impl Session {
         Origins::of(&responses, all, |seen| {
             let distribution = state.distribution(&seen.distribution.parse().ok()?)?;
             let origin = distribution.origin_called(&seen.origin)?;
+            let mut pools = distribution.origin_groups.iter().filter(|group| group.is_pool());
+            let pool = pools.find(|pool| pool.members.contains(&origin.id));
             Some(OriginStatus {
+                pool: pool.map(|pool| pool.id.clone()),
+                drained: origin.drain,
                 distribution: seen.distribution.clone(),
                 origin: seen.origin.clone(),
-                server: origin.server(),
+                server: origin.route(),
                 shield: self.process.shields_before(origin),
                 requests_max: origin.requests_max,
                 ..OriginStatus::default()

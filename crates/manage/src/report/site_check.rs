@@ -9,7 +9,9 @@ use wire::traffic::GetHealth;
 
 use crate::error::{Error, check_range};
 use crate::session::Session;
-use crate::view::{Capabilities, CheckResult, HashedPassword, SiteCheck, SiteCheckRequest};
+use crate::view::{
+    Capabilities, CheckResult, HashedPassword, SiteCheck, SiteCheckRequest, Tunnels,
+};
 
 const DOMAINS_MAX: u64 = 10;
 /// bcrypt ignores what is beyond.
@@ -41,6 +43,9 @@ impl Session {
         let all: Vec<_> = others.chain(sites.iter().cloned()).collect();
         let mut found = lint::unused_lists(definitions, &all);
         let mut sites = sites.iter().filter_map(Document::as_distribution);
+        for site in sites.clone() {
+            found.extend(Tunnels::missing(site, |tunnel| state.has_tunnel(&site.name, tunnel)));
+        }
         if sites.clone().any(|site| Capabilities::matter_to(site)) {
             let capabilities = self.capabilities().await;
             found.extend(sites.by_ref().flat_map(|site| capabilities.warnings(site)));
@@ -90,7 +95,7 @@ impl Session {
 
     async fn check_origin(&self, origin: &Origin, hosts: &[Host]) -> CheckResult {
         let named = hosts.iter().find(|host| !host.as_str().contains('*')).cloned();
-        let asked = named.or_else(|| Host::parse(&origin.domain_name).ok()).map(Authority::from);
+        let asked = named.or_else(|| origin.own_host()).map(Authority::from);
         let status = match asked {
             Some(asked) => self.process.probe_origin(origin, origin.host_for(&asked)).await,
             None => Err("its name is no host".to_owned()),

@@ -100,7 +100,14 @@ pub struct CachedEntry {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<String>,
     /// What it is.
-    #[schema(examples("object", "large object", "part", "compressed"))]
+    #[schema(examples(
+        "object",
+        "large object",
+        "part",
+        "compressed",
+        "delta",
+        "dictionary hash"
+    ))]
     pub kind: String,
     /// Its URL without the scheme.
     #[schema(examples("shop.example/style.css"))]

@@ -77,6 +77,9 @@ pub struct InvalidationRequest {
     /// Everything in the site. Cannot be combined with `paths`, `tags` and `hosts`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub all: bool,
+    /// Everything in the site but its `versioned_files`. Cannot be combined with the other scopes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub pages: bool,
     /// `hard` removes copies. `soft` marks them stale: they are revalidated, and may be served
     /// until then if stale copies are allowed.
     #[serde(default, skip_serializing_if = "is_hard")]
@@ -130,7 +133,7 @@ pub struct Receipt {
     pub applied_p50_ms: Option<u64>,
     /// Until the last of the nodes in `applied` had; null if none had.
     pub applied_last_ms: Option<u64>,
-    /// Until no node could serve the purged content; null if that was not reached.
+    /// Until no node could serve the purged content; null if that was not reached, or is unknown.
     pub fenced_ms: Option<u64>,
     /// Nodes that had applied it when the receipt was written.
     pub applied: Vec<Applied>,

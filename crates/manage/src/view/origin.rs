@@ -31,6 +31,12 @@ pub struct OriginStatus {
     pub origin: String,
     /// Its server.
     pub server: String,
+    /// The id of its pool, if it is in one. The first member has the pool's figures for the tiers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pool: Option<String>,
+    /// Whether it is drained.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub drained: bool,
     /// The shields that ask it: `all`, `off`, or a region. For `auto`, the region that is chosen.
     pub shield: String,
     /// Requests for its content, and how many of them reached it.
@@ -102,7 +108,13 @@ impl Origins {
             }
         }
         let mut origins: Vec<OriginStatus> = origins.into_values().flatten().collect();
-        origins.iter_mut().for_each(OriginStatus::finish);
+        let mut pools = BTreeMap::new();
+        for one in origins.iter().filter(|one| one.pool.is_some()) {
+            *pools.entry(one.pool_key()).or_default() += one.requests.origin;
+        }
+        for one in &mut origins {
+            one.finish(pools.get(&one.pool_key()).copied().unwrap_or(one.requests.origin));
+        }
         // Below the limit, only an origin that was added a moment ago can be missing.
         let unlisted =
             if all > ORIGINS_WATCHED_MAX { all.saturating_sub(origins.len()) } else { 0 };
@@ -134,9 +146,14 @@ impl OriginStatus {
         }
     }
 
-    fn finish(&mut self) {
-        let OriginRequests { viewers, origin, .. } = self.requests;
-        let reached = origin.min(viewers) as f64 / viewers.max(1) as f64;
+    fn pool_key(&self) -> (String, Option<String>) {
+        (self.distribution.clone(), self.pool.clone())
+    }
+
+    /// `sent` is the number of requests to it, or to its whole pool.
+    fn finish(&mut self, sent: u64) {
+        let viewers = self.requests.viewers;
+        let reached = sent.min(viewers) as f64 / viewers.max(1) as f64;
         self.requests.spared = (viewers > 0).then_some(1.0 - reached);
         self.avoided_by.sort();
     }
@@ -178,5 +195,19 @@ mod tests {
         assert_eq!((one.under_way, one.latency_ms), (4, Some(80.0)));
         let avoided = &one.avoided_by[0];
         assert_eq!((avoided.node.as_str(), avoided.state.as_str()), ("s1", "open"));
+    }
+
+    #[test]
+    fn requests_to_any_member_are_not_spared_its_pool() {
+        let seen = |origin: &str, viewers, sent| Seen {
+            origin: origin.into(),
+            asked: [viewers, 0, 0],
+            sent,
+            ..Seen::default()
+        };
+        let reports = [("e1".parse().unwrap(), Ok(vec![seen("a", 40, 10), seen("b", 0, 20)]))];
+        let member = OriginStatus { pool: Some("pool".into()), ..OriginStatus::default() };
+        let all = Origins::of(&reports.into(), 2, |_| Some(member.clone()));
+        assert_eq!(all.origins[0].requests.spared, Some(0.25));
     }
 }

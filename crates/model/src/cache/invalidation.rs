@@ -42,6 +42,8 @@ pub enum Scope {
     Host(Host),
     /// Everything of the site.
     All,
+    /// Everything of the site but its versioned files, since protocol 5.
+    Pages,
 }
 
 impl Scope {
@@ -91,7 +93,7 @@ impl Scope {
                 .flat_map(|pattern| pattern.with_any_query().into_iter().chain([pattern]))
                 .map(|pattern| Scope::pattern(host(), pattern))
                 .collect(),
-            Scope::Tag(_) | Scope::Host(_) | Scope::All => BTreeSet::new(),
+            Scope::Tag(_) | Scope::Host(_) | Scope::All | Scope::Pages => BTreeSet::new(),
         };
         implied.remove(self);
         implied
@@ -112,7 +114,7 @@ impl Scope {
             Scope::Url { path, .. } => *path = path.with_slashes_merged(),
             Scope::Prefix { directory, .. } => *directory = directory.with_slashes_merged(),
             Scope::Glob { pattern, .. } => *pattern = pattern.with_slashes_merged(),
-            Scope::Tag(_) | Scope::Host(_) | Scope::All => {}
+            Scope::Tag(_) | Scope::Host(_) | Scope::All | Scope::Pages => {}
         }
         merged
     }
@@ -125,7 +127,7 @@ impl Scope {
                 *host = None;
             }
             Scope::Host(_) => return Scope::All,
-            Scope::Tag(_) | Scope::All => {}
+            Scope::Tag(_) | Scope::All | Scope::Pages => {}
         }
         widened
     }
@@ -137,7 +139,7 @@ impl Scope {
                 host.as_ref()
             }
             Scope::Host(host) => Some(host),
-            Scope::Tag(_) | Scope::All => None,
+            Scope::Tag(_) | Scope::All | Scope::Pages => None,
         }
     }
 }
@@ -153,6 +155,7 @@ impl fmt::Display for Scope {
             Scope::Glob { pattern, .. } => write!(f, "{pattern}"),
             Scope::Tag(tag) => write!(f, "tag {tag}"),
             Scope::Host(_) | Scope::All => f.write_str("/*"),
+            Scope::Pages => f.write_str("all but versioned files"),
         }
     }
 }

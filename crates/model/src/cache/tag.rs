@@ -13,6 +13,17 @@ use crate::limits::TAG_BYTES_MAX;
 use crate::name::{Invalid, checked_text};
 use crate::secret::Secret;
 
+/// The tag of a versioned file. The node that asks the origin adds it, so all tiers agree.
+pub const VERSIONED: &str = "shoal:versioned";
+/// The tag of a versioned file that the origin has lost.
+pub const KEPT: &str = "shoal:kept";
+
+/// These marks need no secret, and come last in [`Tags`].
+const VERSIONED_MARK: u64 = u64::MAX;
+const KEPT_MARK: u64 = u64::MAX - 1;
+/// The mark under which a purge of all copies without [`VERSIONED`] is recorded.
+pub const PAGES_MARK: u64 = u64::MAX - 2;
+
 /// One tag: printable ASCII without space or comma, compared byte by byte.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
@@ -36,7 +47,15 @@ impl Tag {
 
     /// Its mark, as cached copies store it.
     pub fn mark(&self, secret: &Secret) -> u64 {
-        secret.mark(self.as_str())
+        mark(secret, self.as_str())
+    }
+}
+
+fn mark(secret: &Secret, tag: &str) -> u64 {
+    match tag {
+        VERSIONED => VERSIONED_MARK,
+        KEPT => KEPT_MARK,
+        tag => secret.mark(tag),
     }
 }
 
@@ -52,7 +71,7 @@ impl Tags {
 
     /// The marks of all `tags`.
     pub fn of<'a>(secret: &Secret, tags: impl Iterator<Item = &'a str>) -> Tags {
-        Tags::from_marks(tags.map(|tag| secret.mark(tag)).collect())
+        Tags::from_marks(tags.map(|tag| mark(secret, tag)).collect())
     }
 
     /// Tags that another node sent as marks.
@@ -65,6 +84,18 @@ impl Tags {
     /// The marks.
     pub fn marks(&self) -> &[u64] {
         self.0.as_deref().unwrap_or_default()
+    }
+
+    /// Whether they are those of a versioned file.
+    #[inline]
+    pub fn is_versioned(&self) -> bool {
+        self.marks().last() == Some(&VERSIONED_MARK)
+    }
+
+    /// Whether they are those of a versioned file that the origin has lost.
+    #[inline]
+    pub fn is_kept(&self) -> bool {
+        matches!(self.marks(), [.., KEPT_MARK, VERSIONED_MARK])
     }
 
     /// The tags of both (rule R3).

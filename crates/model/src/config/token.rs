@@ -40,6 +40,8 @@ pub enum Right {
     Write,
     /// Manage tokens and nodes, read the audit trail, back up and restore.
     Admin,
+    /// Serve as the tunnel of its name. A token with this right has no other.
+    Tunnel,
 }
 
 /// A token, as the log has it.
@@ -100,6 +102,7 @@ impl Right {
             Right::Purge => "purge",
             Right::Write => "write",
             Right::Admin => "admin",
+            Right::Tunnel => "tunnel",
         }
     }
 
@@ -112,6 +115,11 @@ impl Token {
     /// Whether it has `right`, or one that includes it.
     pub fn has(&self, right: Right) -> bool {
         self.can.iter().any(|own| own.includes(right))
+    }
+
+    /// Whether it is that of a tunnel.
+    pub fn is_tunnel(&self) -> bool {
+        self.can.contains(&Right::Tunnel)
     }
 
     /// Whether its rights apply to the site `name`.
@@ -139,6 +147,8 @@ impl Token {
             ("name", format!("\"{}\" is reserved for the audit trail: choose another", self.name))
         } else if self.can.is_empty() {
             ("can", "none given, expected some of read, purge, write and admin".to_owned())
+        } else if self.is_tunnel() && (self.can.len() > 1 || self.access_key_id.is_some()) {
+            ("can", "the token of a tunnel has no other right, and is no access key".to_owned())
         } else if !(1..=TOKEN_DISTRIBUTIONS_MAX).contains(&count) {
             ("distributions", format!("{count} given, expected 1 to {TOKEN_DISTRIBUTIONS_MAX}"))
         } else if self.digest.is_none() {

@@ -9,6 +9,15 @@ pub const ORIGINS_MAX: usize = 100;
 pub const ORIGINS_WATCHED_MAX: usize = 1_000;
 /// Origin groups of one distribution (CloudFront's quota).
 pub const ORIGIN_GROUPS_MAX: usize = 10;
+/// Members of one pool: each request looks at all of them.
+pub const POOL_MEMBERS_MAX: usize = 64;
+/// The largest weight of a member.
+pub const WEIGHT_MAX: u32 = 1_000;
+/// Members that one request is sent to, one after another, so that one that makes servers crash
+/// does not reach all of them.
+pub const POOL_ATTEMPTS_MAX: usize = 3;
+/// Nodes and regions in the `via` of one origin.
+pub const VIA_MAX: usize = 16;
 /// Custom headers of one origin (CloudFront's quota).
 pub const ORIGIN_HEADERS_MAX: usize = 30;
 /// Bytes of the CA certificates of one origin, in PEM. All nodes have them in memory.

@@ -185,9 +185,19 @@ pub(crate) fn fetches_alike(
             && old_site.origins.iter().map(|it| &it.id).eq(new_site.origins.iter().map(|it| &it.id))
             && origins_share_copies(old_site.origins.iter(), new_site.origins.iter())
     };
+    // The members of a pool have the same content, so one that stays speaks for all.
+    let is_same_pool = || {
+        let stays = |one| old_site.origins_of(old).any(|other| shares_copies((other, one), true));
+        old_site.pool_of(old).and(new_site.pool_of(new)).is_some()
+            && new_site.origins_of(new).any(stays)
+            && new_site
+                .origins_of(new)
+                .all(|one| old_site.origin_called(&one.id).is_none() || stays(one))
+    };
     shares_copies((old_site, new_site), has_protocol_5)
         && shares_copies((old, new), has_protocol_5)
-        && origins_share_copies(old_site.origins_of(old), new_site.origins_of(new))
+        && (origins_share_copies(old_site.origins_of(old), new_site.origins_of(new))
+            || is_same_pool())
         && old_failover == new_failover
         && (!chooses || has_same_choices())
 }

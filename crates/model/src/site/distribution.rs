@@ -25,6 +25,7 @@ use crate::rule::{
     Beyond, ChallengeSettings, Conditions, Crawler, Mode, OriginBudget, RuleList, Variable,
 };
 use crate::url::{Host, Path};
+use crate::versioned::VersionedFiles;
 use crate::viewer_certificate::{CertificateChoice, ClientRoots, HttpVersion, ViewerCertificate};
 
 mod check;
@@ -32,6 +33,7 @@ mod cookies;
 mod headers;
 mod hosts;
 mod methods;
+mod pools;
 mod protocol;
 mod secrets;
 
@@ -52,10 +54,10 @@ pub struct Distribution {
     #[cfg_attr(feature = "schema", schema(default = any_host))]
     pub aliases: Vec<Host>,
     /// Its origins. `origin = "http://127.0.0.1:3000"` is short for one origin with default
-    /// settings.
+    /// settings, and a list of URLs for a pool.
     #[serde(alias = "origin", deserialize_with = "origin::list_or_url")]
     pub origins: Vec<Origin>,
-    /// Pairs of origins for failover.
+    /// Pairs of origins for failover, and pools.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "schema", schema(max_items = 10))]
     pub origin_groups: Vec<OriginGroup>,
@@ -116,6 +118,14 @@ pub struct Distribution {
     /// How purges act on its content.
     #[serde(default)]
     pub purging: Purging,
+    /// The files that have another name in each release. `shoal purge --pages` spares them, they
+    /// outlast their removal from the origin, and browsers get their successors as deltas.
+    #[serde(default, skip_serializing_if = "VersionedFiles::is_off")]
+    pub versioned_files: VersionedFiles,
+    /// How long a versioned file is served after the origin has lost it. The default is a week.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schema(minimum = 0, maximum = 31_536_000))]
+    pub keep_versioned_files_seconds: Option<u32>,
     /// Certificates and TLS versions for viewers.
     #[serde(default)]
     pub viewer_certificate: Option<ViewerCertificate>,
@@ -233,6 +243,8 @@ impl Distribution {
             ignore_headers: headers::usual(),
             limits: RequestLimits::default(),
             purging: Purging::default(),
+            versioned_files: VersionedFiles::default(),
+            keep_versioned_files_seconds: None,
             viewer_certificate: None,
             client_roots: None,
             http_version: None,
@@ -311,7 +323,7 @@ impl Distribution {
         self.origin_called(group.unwrap_or(id))
     }
 
-    /// The origin that `behavior` targets, or both of its group.
+    /// The origin that `behavior` targets, or all of its group.
     pub fn origins_of<'a>(
         &'a self,
         behavior: &'a CacheBehavior,

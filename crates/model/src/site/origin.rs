@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::name::Invalid;
+use crate::name::{Invalid, NodeName};
 use crate::url::{Authority, Host, Url};
 
 mod protocol;
@@ -18,9 +18,10 @@ mod shield;
 mod group;
 mod reading;
 mod streams;
+mod tunnel;
 
 pub use access::{AccessKind, Credentials, OriginAccess, Plus};
-pub use group::{FAILOVER_CODES, OriginGroup};
+pub use group::{Balance, FAILOVER_CODES, OriginGroup};
 pub use header::{OriginHeader, SecretValue};
 pub use health_check::HealthCheck;
 pub use host_header::HostHeader;
@@ -28,6 +29,7 @@ pub use path::OriginPath;
 pub use protocol::{OriginHttpVersion, OriginProtocolPolicy};
 pub use shield::ShieldChoice;
 pub use streams::is_event_stream;
+pub use tunnel::tunnel_name;
 
 pub(crate) use reading::list_or_url;
 
@@ -48,8 +50,14 @@ pub struct Origin {
     #[serde(default = "origin_id")]
     #[cfg_attr(feature = "schema", schema(default = origin_id))]
     pub id: String,
-    /// Host name or IP address. A port after it is moved to `http_port` or `https_port`.
+    /// Host name, IP address, or `tunnel://NAME`. A port after it is moved to `http_port` or
+    /// `https_port`.
     pub domain_name: String,
+    /// The nodes and regions that connect to it; all other nodes reach it through them. By default,
+    /// every node connects to it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "schema", schema(value_type = Vec<String>, max_items = 16))]
+    pub via: Vec<NodeName>,
     /// TCP port for HTTP.
     #[serde(default = "http_port", deserialize_with = "reading::port")]
     #[cfg_attr(feature = "schema", schema(default = http_port, minimum = 1))]
@@ -142,6 +150,16 @@ pub struct Origin {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 1_000_000))]
     pub requests_max: Option<u32>,
+    /// In a pool: its share of requests, relative to the other members. The default is 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 1_000))]
+    pub weight: Option<u32>,
+    /// In a pool: whether it only gets requests while all other members fail.
+    #[serde(default, skip_serializing_if = "is_not")]
+    pub backup: bool,
+    /// In a pool: whether it only gets the requests of viewers whose cookie names it.
+    #[serde(default, skip_serializing_if = "is_not")]
+    pub drain: bool,
 }
 
 impl Origin {
@@ -151,6 +169,8 @@ impl Origin {
         let refuse = |expected| Invalid::new("origin", url, expected);
         if !url.contains("://") {
             return Err(refuse("a URL such as http://127.0.0.1:3000"));
+        } else if url.starts_with(tunnel::SCHEME) {
+            return Origin::behind_tunnel(url);
         }
         let Url { is_https, authority: Authority { host, port }, path, .. } = Url::parse(url)?;
         let protocol_policy = match is_https {
@@ -198,6 +218,7 @@ impl Origin {
         Origin {
             id: origin_id(),
             domain_name: host.to_owned(),
+            via: Vec::new(),
             http_port: http_port(),
             https_port: https_port(),
             protocol_policy: OriginProtocolPolicy::default(),
@@ -221,6 +242,9 @@ impl Origin {
             connections_max: connections_max(),
             hedge: false,
             requests_max: None,
+            weight: None,
+            backup: false,
+            drain: false,
         }
     }
 
@@ -230,7 +254,7 @@ impl Origin {
             None | Some(HostHeader::Viewer) => asked.clone(),
             Some(HostHeader::Named(host)) => host.clone(),
             Some(HostHeader::Origin) => {
-                Host::parse(&self.domain_name).map_or_else(|_| asked.clone(), Authority::from)
+                self.own_host().map_or_else(|| asked.clone(), Authority::from)
             }
         }
     }
@@ -238,6 +262,9 @@ impl Origin {
     /// Its server: the name and one port, even if it is reached with and without TLS. Limits and
     /// the choice of shields are per server.
     pub fn server(&self) -> String {
+        if self.tunnel().is_some() {
+            return self.domain_name.clone();
+        }
         let port = if self.uses_tls(false) { self.https_port } else { self.http_port };
         format!("{}:{port}", self.domain_name)
     }

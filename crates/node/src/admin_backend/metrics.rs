@@ -55,5 +55,11 @@ pub(super) fn encode(node: &Backend) -> String {
     }
     metrics.observe_rules(journal.access_logs.traffic().rules_total());
     metrics.observe_origins(journal.origins.readings(world, Machine.now()));
+    let state = follow.replica.state();
+    let tunnels = state.tokens().filter(|it| it.is_tunnel()).map(|it| it.name.as_str());
+    metrics.observe_tunnels(&Vec::from_iter(tunnels), &node.services.relay.connectors.describe());
+    for (site, counts) in world.fills.versioned.counts() {
+        metrics.observe_versioned(site.as_str(), counts);
+    }
     metrics.encode()
 }

@@ -136,7 +136,9 @@ fn counted(
     let (world, journal, canary) = (world.clone(), journal.clone(), canary.clone());
     let (follow, vault) = (services.follow.clone(), services.vault.clone());
     let certificate_wait = services.certificate_wait.clone();
+    let connectors = services.relay.connectors.clone();
     move |facts| {
+        facts.tunnels = connectors.marks();
         (facts.http, facts.admin, facts.protocol) = (Some(http), Some(admin), Some(protocol));
         facts.certificate_expires = Some(papers.expires());
         facts.certificates = delivery.load().as_deref().cloned();
@@ -144,7 +146,7 @@ fn counted(
         facts.served = journal.served();
         // Rounded to a power of two: precise enough to compare nodes, and it rarely changes.
         let code = |fault| Fault::ALL.iter().position(|one| *one == fault).unwrap_or(0) as u8;
-        let failing = world.standings.failing().into_iter();
+        let failing = world.standings.failing(Machine.now()).into_iter();
         facts.failing = failing.map(|(mark, fault)| (mark, code(fault))).collect();
         facts.load = (world.fills.running() as u64).next_power_of_two();
         let (samples, violations) = canary.counts();

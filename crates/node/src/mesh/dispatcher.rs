@@ -12,8 +12,10 @@ use futures_util::future::{BoxFuture, ready};
 use gateway::SessionKeys;
 use membership::Gossip;
 use model::{Instance, NodeName, Tier};
+use origins::Outbound;
 use serve::World;
 use tracing::Instrument;
+use transport::tunnel::Applicant;
 use transport::{Channel, JoinRequest, JoinResponse, JoinSecret, PeerIdentity, Refused, Service};
 use wire::backup::ExportKeys;
 use wire::codec;
@@ -23,6 +25,7 @@ use wire::limits::LimitMessage;
 use wire::query::{Query, Request};
 
 use crate::mesh::directory::Directory;
+use crate::mesh::relay::Relay;
 use crate::mesh::{commands, exchange};
 use crate::pki::certify::{Certifier, enrolment};
 
@@ -44,6 +47,8 @@ pub(crate) struct Parts {
     pub(crate) gossip: Arc<Gossip>,
     pub(crate) world: Arc<World>,
     pub(crate) certifier: Arc<Certifier>,
+    pub(crate) relay: Arc<Relay>,
+    pub(crate) origins: Outbound,
     pub(crate) handlers: Handlers,
 }
 
@@ -91,6 +96,7 @@ impl Service for Dispatcher {
             Kind::Raft
             | Kind::Ask
             | Kind::Exchange
+            | Kind::Dial
             | Kind::Certify
             | Kind::Origins
             | Kind::Caches
@@ -143,7 +149,7 @@ impl Service for Dispatcher {
                 response.map_err(|error| Refused(error.to_string()))
             }
             .boxed(),
-            Kind::Gossip | Kind::Follow | Kind::Exchange => {
+            Kind::Gossip | Kind::Follow | Kind::Exchange | Kind::Dial => {
                 async { Err(Refused("that is not a call".into())) }.boxed()
             }
         }
@@ -157,8 +163,23 @@ impl Service for Dispatcher {
             Some(parts) if kind == Kind::Follow => {
                 offload::run(commands::feed(parts.follow.clone(), from, channel).boxed()).boxed()
             }
+            Some(parts) if kind == Kind::Dial => {
+                let parts = parts.clone();
+                async move { parts.relay.answer(&parts.origins, channel).await }.boxed()
+            }
             Some(_) | None => async {}.boxed(),
         }
+    }
+
+    fn connector(&self, applicant: Applicant) -> BoxFuture<'static, ()> {
+        let parts = self.parts().cloned();
+        let serve = async move {
+            match parts {
+                Ok(parts) => parts.relay.connectors.serve(applicant).await,
+                Err(Refused(reason)) => applicant.link.close(&reason),
+            }
+        };
+        serve.boxed()
     }
 
     fn enrol(

@@ -10,6 +10,8 @@ use ports::Scheme;
 use serve::Sight;
 use telemetry::OriginReading;
 use wire::origins::{GetOrigins, Seen, TimeOrigin, Trouble, Warm, Warmed};
+use wire::tunnel::GetConnectors;
+use wire::versioned::GetVersioned;
 
 use super::Sources;
 use crate::system::host::Machine;
@@ -22,6 +24,8 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
     handlers.add(node, |node, TimeOrigin { distribution, origin }| async move {
         Ok(serve::time(&node.world, &distribution, &origin).await)
     });
+    handlers.add(node, |node, GetConnectors| async move { Ok(node.connectors.describe()) });
+    handlers.add(node, |node, GetVersioned| async move { Ok(node.world.fills.versioned.counts()) });
     handlers.add(node, |node, Warm(url)| async move { Ok(warm(&node.edge, url).await) });
 }
 

@@ -1,5 +1,6 @@
 //! The clock, randomness and tasks of the process, for `serve` and `follow`.
 
+mod background;
 pub(crate) mod precedence;
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -51,6 +52,10 @@ impl ports::Host for Machine {
 
     fn dice(&self) -> u128 {
         rand::random()
+    }
+
+    fn compute(&self, job: Box<dyn FnOnce() + Send>) {
+        background::run(job);
     }
 
     fn wall(&self) -> SystemTime {

@@ -20,7 +20,7 @@ use tokio::time::{self, Instant};
 use tokio_util::either::Either;
 
 use crate::pool::Lane;
-use crate::stream::Stream;
+use crate::stream::{Relayed, Stream};
 
 /// How long one address is tried alone (RFC 8305 §5).
 const STAGGER: Duration = Duration::from_millis(250);
@@ -32,17 +32,17 @@ pub(crate) async fn open(
     patience: Duration,
 ) -> Result<Stream, OriginError> {
     let due = Instant::now() + patience;
-    let (address, tcp) = reach(lane, due, patience).await?;
-    // Without TCP_NODELAY, the end of a request would wait for the origin's delayed
-    // acknowledgement.
-    let _ = tcp.set_nodelay(true);
-    // Otherwise the kernel buffers megabytes of an upload that the origin does not read.
-    let _ = SockRef::from(&tcp).set_tcp_notsent_lowat(UNSENT_BYTES_MAX);
-    lane.ways.congestion.apply(&tcp, address);
+    let (address, plain) = match relayed(lane, due, patience).await? {
+        Some(stream) => (None, Either::Right(stream)),
+        None => {
+            let (address, tcp) = direct(lane, due, patience).await?;
+            (Some(address), Either::Left(tcp))
+        }
+    };
     if !lane.to.tls {
-        return Ok(Either::Left(tcp));
+        return Ok(Either::Left(plain));
     }
-    match time::timeout_at(due, lane.ways.tls.secure(tcp, &lane.to, host)).await {
+    match time::timeout_at(due, lane.ways.tls.secure(plain, &lane.to, host)).await {
         Ok(Ok(tls)) => Ok(Either::Right(Box::new(tls))),
         Ok(Err(why)) => {
             let why = format!("{}: {why}", lane.address);
@@ -52,12 +52,50 @@ pub(crate) async fn open(
             })
         }
         Err(_) => {
-            lane.name.failed(address);
+            address.into_iter().for_each(|address| lane.name.failed(address));
             let seconds = patience.as_secs();
             let why = format!("no TLS handshake with {} within {seconds} s", lane.address);
             Err(OriginError::Unconnected(why))
         }
     }
+}
+
+/// A connection through another node or a connector, if the origin needs one.
+async fn relayed(
+    lane: &Lane,
+    due: Instant,
+    timeout: Duration,
+) -> Result<Option<Box<dyn Relayed>>, OriginError> {
+    let to = &lane.to;
+    let Some(relay) = lane.ways.relay.as_ref().filter(|_| to.is_tunnel() || !to.via.is_empty())
+    else {
+        return Ok(None);
+    };
+    match time::timeout_at(due, relay.open(&to.name, to.port, &to.via)).await {
+        Ok(opened) => {
+            opened.map_err(|why| OriginError::Unreachable(format!("{}: {why}", lane.address)))
+        }
+        Err(_) => {
+            let why = format!("no connection to {} within {} s", lane.address, timeout.as_secs());
+            Err(OriginError::Unconnected(why))
+        }
+    }
+}
+
+/// A TCP connection from this node, and the address that has accepted it.
+pub(crate) async fn direct(
+    lane: &Lane,
+    due: Instant,
+    timeout: Duration,
+) -> Result<(IpAddr, TcpStream), OriginError> {
+    let (address, tcp) = reach(lane, due, timeout).await?;
+    // Without TCP_NODELAY, the end of a request would wait for the origin's delayed
+    // acknowledgement.
+    let _ = tcp.set_nodelay(true);
+    // Otherwise the kernel buffers megabytes of an upload that the origin does not read.
+    let _ = SockRef::from(&tcp).set_tcp_notsent_lowat(UNSENT_BYTES_MAX);
+    lane.ways.congestion.apply(&tcp, address);
+    Ok((address, tcp))
 }
 
 /// The first connection to one of the addresses.

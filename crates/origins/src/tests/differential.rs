@@ -181,9 +181,7 @@ async fn scripted(script: Arc<Mutex<Vec<Vec<u8>>>>) -> Stage {
     })
     .await;
     stage.origin.keepalive_timeout_seconds = 0;
-    stage.origin.connection_timeout_seconds = 20;
-    stage.origin.response_timeout_seconds = 20;
-    stage
+    with_long_timeouts(stage)
 }
 
 async fn read_ours(outbound: &Outbound, stage: &Stage, method: Method) -> Reading {

@@ -156,6 +156,7 @@ async fn response_head_at_the_limits_is_taken_and_a_larger_one_is_named() {
     ] {
         let answer = format!("HTTP/1.1 204 No Content\r\n{fields}\r\n");
         let stage = stage(move |_, stream| repeat(stream, answer.clone().leak())).await;
+        let stage = with_long_timeouts(stage);
         let error = get(&Outbound::new(), &stage, "/").await.err();
         assert_eq!(error.is_none(), fits, "{} bytes: {error:?}", fields.len());
         assert!(matches!(error, None | Some(OriginError::LargeHead(_))), "{error:?}");

@@ -262,6 +262,7 @@ async fn response_head_at_the_limit_is_taken_and_a_larger_one_is_named() {
             respond.send_response(head.body(()).unwrap(), true).unwrap();
         })
         .await;
+        let stage = with_long_timeouts(stage);
         let error = ask(&Outbound::new(), &stage, Body::Empty).await.err();
         assert_eq!(error.is_none(), fits, "{bytes} bytes: {error:?}");
         assert!(matches!(error, None | Some(OriginError::LargeHead(_))), "{error:?}");

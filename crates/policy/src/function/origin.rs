@@ -164,9 +164,11 @@ impl Group {
 impl Changes {
     fn made_to(&self, site: &Distribution, behavior: &CacheBehavior) -> Result<Origin, Flaw> {
         let own = site.origin_of(behavior).ok_or_else(|| Flaw::Shape("no origin".into()))?;
-        let mut origin = Origin { id: OWN_ID.to_owned(), ..own.clone() };
+        let id = OWN_ID.to_owned();
+        let mut origin = Origin { id, weight: None, backup: false, drain: false, ..own.clone() };
         if let Some(name) = &self.domain_name {
             name.clone_into(&mut origin.domain_name);
+            origin.via.clear();
             // Who is asked by another name is told that name, unless the function says otherwise.
             origin.host = Some(read("host", json!("origin"))?);
         }

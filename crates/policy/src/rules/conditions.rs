@@ -101,6 +101,21 @@ pub fn holds_for_response(rule: &Rule, status: StatusCode, headers: &HeaderMap) 
     !finds(&rule.when, false) && rule.when.not.as_ref().is_none_or(|not| !finds(not, true))
 }
 
+/// Whether no rule of `site` can tell the two paths apart.
+pub fn treats_alike(site: &model::Distribution, one: &model::Path, other: &model::Path) -> bool {
+    let both = [one, other].map(|path| Readings::of(site, path));
+    let is_alike = |pattern: &dyn Pattern| {
+        let [one, other] =
+            both.each_ref().map(|it| (pattern.finds(it), pattern.exactly(it.canonical())));
+        one == other
+    };
+    site.conditions().all(|when| {
+        when.path.iter().all(|it| is_alike(it))
+            && when.path_regex.iter().all(|it| is_alike(it))
+            && (when.query.is_empty() || one.query() == other.query())
+    })
+}
+
 /// A pattern for paths.
 trait Pattern {
     /// Whether it matches a canonical path.

@@ -44,7 +44,7 @@ fn rewritten(scope: &Scope, when: &Conditions, to: &Target) -> Option<Scope> {
         }
         Scope::Prefix { host, directory } => (host, directory.to_string()),
         Scope::Glob { host, pattern } => (host, pattern.to_string()),
-        Scope::Tag(_) | Scope::Host(_) | Scope::All => return None,
+        Scope::Tag(_) | Scope::Host(_) | Scope::All | Scope::Pages => return None,
     };
     let start = pattern.split(['*', '?']).next()?;
     let overlaps = |own: &str| own.starts_with(start) || start.starts_with(own);

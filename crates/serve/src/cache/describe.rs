@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use control::Standing;
-use http::header::ETAG;
+use http::header::{CONTENT_LOCATION, ETAG};
 use model::{Attributes, Host, Object, Path};
 use ports::Entry;
 use ports::resolved::Resolved;
 use wire::caches::{Held, Tagged, Urls};
 
 use crate::cache::rewritten;
+use crate::offered::ORDINARY_BYTES;
 use crate::world::World;
 
 /// The number of entries read at a time.
@@ -88,6 +89,8 @@ pub fn describe(
     let kind = match entry {
         Entry::Manifest(_) => "large object",
         Entry::Slice(_) => "part",
+        Entry::Encoded(_) if head.headers.get(&ORDINARY_BYTES).is_some() => "delta",
+        Entry::Encoded(_) if head.headers.get(&CONTENT_LOCATION).is_some() => "dictionary hash",
         Entry::Encoded(_) => "compressed",
         Entry::Object(_) | Entry::Varies(_) => "object",
     };

@@ -10,6 +10,7 @@
 
 mod permit;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use control::Standing;
@@ -18,6 +19,7 @@ use model::limits::{CONFIRM, UNHEARD_MAX};
 use model::object::Head;
 use model::{Attributes, LogPosition, Moment, Tags, WhenFenced};
 use ports::entry::proof::Proof;
+use ports::resolved::Resolved;
 use ports::{CachedResponse, Knowledge};
 
 use crate::cache_request::{Asker, CacheBypass, CacheRequest, Consistency};
@@ -80,6 +82,19 @@ pub fn is_fresh(known: &Knowledge, now: Moment, consistency: Consistency) -> boo
         Consistency::Confirmed => true,
         Consistency::Unconfirmed | Consistency::Changed => false,
     }
+}
+
+/// Whether no purge at all covers the dictionary at `resolved`, and this node would know of one.
+pub(crate) fn vouches_for(world: &World, resolved: &Resolved, dictionary: &CachedResponse) -> bool {
+    let known = world.ledger.knowledge();
+    let CachedResponse { object, born_at, .. } = dictionary;
+    let is_good = |url: &Arc<Attributes>| {
+        let standing = known.state.standing(url, &object.tags, object.head.as_of);
+        let heard = known.unsettled().map(|it| it.standing(url, &object.tags, *born_at));
+        standing == Standing::Good && heard.is_none_or(|it| it == Standing::Good)
+    };
+    is_fresh(&known, world.host.now(), Consistency::Leased)
+        && resolved.other_urls().chain([&resolved.kept, &object.attributes]).all(is_good)
 }
 
 /// Judges responses for one request, by the purges known at one moment.
@@ -162,6 +177,12 @@ impl<'a> Judge<'a> {
         if standing == Standing::Old {
             return Gate::Old;
         }
+        // The origin cannot confirm a file that it has lost (R31).
+        if copy.object.tags.is_kept() && standing == Standing::Softened {
+            return Gate::Old;
+        } else if copy.object.tags.is_kept() && !self.is_vouched_for() {
+            return Gate::Unproven;
+        }
         let proof = Proof::of(&copy.object.head);
         if self.needs_proof()
             && (self.request.consistency == Consistency::Changed
@@ -202,7 +223,7 @@ impl<'a> Judge<'a> {
             unsettled.map_or(Standing::Good, |heard| heard.standing(attributes, tags, *born_at))
         };
         let of = |asked: &Attributes| {
-            self.known.state.standing(asked, &Tags::NONE, as_of).max(heard(asked, &Tags::NONE))
+            self.known.state.standing(asked, tags, as_of).max(heard(asked, tags))
         };
         standing.max(heard(attributes, tags)).max(self.request.asked_standing(of))
     }
@@ -274,6 +295,9 @@ impl<'a> Judge<'a> {
         let proof = Proof::of(head);
         if opening.is_private() {
             return Arrival::Admitted(ServePermit { is_private: true, ..self.exception(proof) });
+        }
+        if tags.is_kept() && !self.is_vouched_for() {
+            return Arrival::FromBefore;
         }
         let asked_anew = opening.bypass != CacheBypass::None;
         let is_anew = asked_anew && fill.began_at >= self.request.arrived_at;
@@ -368,7 +392,8 @@ impl<'a> Judge<'a> {
         !self.is_vouched_for() && !self.is_stale_ok()
     }
 
-    fn is_vouched_for(&self) -> bool {
+    /// Whether this node knows all purges that were acknowledged before the request.
+    pub(crate) fn is_vouched_for(&self) -> bool {
         is_fresh(&self.known, self.now, self.request.consistency)
     }
 

@@ -42,7 +42,8 @@ pub(crate) fn signpost(world: &World, request: &CacheRequest, fields: Vec<Header
 fn may_keep(world: &World, request: &CacheRequest, key: CacheKey, entry: &Entry) -> bool {
     let Some(copy) = entry.copy() else { return false };
     let object = &copy.object;
-    let is_worse = is_worse(world, request, key, object.head.status);
+    let is_worse = is_worse(world, request, key, object.head.status)
+        || matches!(entry, Entry::Object(_)) && lookup::awaits_lease(world, request, key, object);
     let judge = Judge::new(world, request);
     !is_worse && judge.lets_keep(object.head.as_of, &object.tags, copy.born_at)
 }

@@ -12,6 +12,7 @@ use futures_util::future::BoxFuture;
 use http::header::RANGE;
 use http::{HeaderName, StatusCode};
 use model::fields::Common;
+use model::object::Head;
 use model::policy::SetCookie;
 use model::{CacheKey, Moment};
 use ports::account::Verdict;
@@ -268,6 +269,29 @@ fn select(
 pub(crate) fn outlives_failures(world: &World, request: &CacheRequest, key: CacheKey) -> bool {
     let mut found = find(world, request);
     found.key == key && found.survives_failure(world, request)
+}
+
+/// Whether the copy under `key` is a versioned file that `response` says is missing, and that this
+/// node would go on serving if it had a lease.
+pub(crate) fn awaits_lease(
+    world: &World,
+    request: &CacheRequest,
+    key: CacheKey,
+    response: &model::Object,
+) -> bool {
+    let site = &request.resolved.distribution;
+    if !site.versioned_files.is_on() || Judge::new(world, request).is_vouched_for() {
+        return false;
+    }
+    let found = find(world, request);
+    let Head { status, headers, .. } = &response.head;
+    found.key == key
+        && found.copy().is_some_and(|copy| copy.object.tags.is_versioned())
+        && policy::versioned::is_missing(
+            *status,
+            &headers.unpack(),
+            site.origin_of(request.behavior()),
+        )
 }
 
 /// The request headers that select among the copies under `key`, as far as memory knows them.

@@ -47,6 +47,9 @@ impl Fetch<'_> {
         // The stored fields may depend on all headers that have selected the copy so far.
         let implicit = [&stored, &answer.head].map(|head| caching::implicit_vary(&head.headers));
         caching::set_implicit_vary(&mut head.headers, &implicit.concat());
+        if object.tags.is_versioned() {
+            caching::add_tag(&mut head.headers, model::tag::VERSIONED);
+        }
         let storability = self.request.storability(head.status, &head.headers);
         let terms = self.terms(&head, &storability, answer.privacy);
         if let Entry::Manifest(_) = entry.as_ref() {
@@ -83,7 +86,7 @@ impl Fetch<'_> {
             source: answer.source.clone(),
             sharing,
             is_stored: true,
-            revalidated: true,
+            revalidated: answer.head.status == http::StatusCode::NOT_MODIFIED,
             storability: None,
             brings: Brings::Whole,
         };

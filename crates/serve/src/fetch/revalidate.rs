@@ -53,6 +53,10 @@ pub(crate) fn question<'a>(
     request: &CacheRequest,
     copy: &'a CachedResponse,
 ) -> Option<Question<'a>> {
+    // If the origin has the file again, the copy must lose its tag.
+    if copy.object.tags.is_kept() {
+        return None;
+    }
     let headers = &copy.object.head.headers.unpack();
     let (validators, strength) = match Judge::new(world, request).copy(copy) {
         Gate::Serve(_) if request.has_origin_group() => {

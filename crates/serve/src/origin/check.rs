@@ -17,9 +17,7 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use http::Method;
 use model::limits::origins::CHECKS_MAX;
-use model::{
-    Attributes, CacheKey, Distribution, Host, Moment, Origin, Party, Path, RequestHeaders,
-};
+use model::{Attributes, CacheKey, Distribution, Moment, Origin, Party, Path, RequestHeaders};
 use placement::Shields;
 use policy::Scheme;
 use ports::resolved::Resolved;
@@ -67,7 +65,7 @@ pub fn tend(world: Arc<World>) -> BoxFuture<'static, ()> {
 fn due(world: &World, since: Moment, now: Moment) -> Vec<Place> {
     each_once(&world.ledger.state(), |distribution, origin| {
         let check = origin.health_check.as_ref()?;
-        let parts = [distribution.name.as_str(), &origin.server(), check.path.as_str()];
+        let parts = [distribution.name.as_str(), &origin.route(), check.path.as_str()];
         let key = CacheKey::of(&parts.map(str::as_bytes));
         let is_due = is_due(&key, check.interval(), since, now);
         (is_due && is_checker(world, origin)).then_some(key)
@@ -133,7 +131,7 @@ pub(super) async fn ask(
 ) -> Option<Duration> {
     let began = world.host.now();
     let named = distribution.aliases.iter().find(|alias| !alias.as_str().contains('*')).cloned();
-    let host = named.or_else(|| Host::parse(&origin.domain_name).ok())?;
+    let host = named.or_else(|| origin.own_host())?;
     let attributes = Attributes { distribution: distribution.name.clone(), host, path };
     let resolved = Resolved::of(distribution.clone(), Arc::new(attributes));
     // A check is no long poll.

@@ -4,6 +4,8 @@
 //! the first one fails, or takes longer than it usually does; or again to an only origin, if there
 //! was no connection, or if it allows that for late responses.
 
+pub(super) mod pool;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -72,11 +74,14 @@ async fn choose_and_send(world: &World, resolved: &Resolved, outgoing: Outgoing)
             .await?;
     }
     let line = Line { world, resolved };
+    let group = distribution.group_of(behavior);
+    if let Some(group) = group.filter(|group| group.is_pool()) {
+        return Box::pin(pool::send(&line, group, outgoing)).await;
+    }
     let Some(again) = outgoing.again() else {
         line.admitted(first, &outgoing)?;
         return line.once(first, outgoing).await;
     };
-    let group = distribution.group_of(behavior);
     let second = group.and_then(|group| distribution.origin_called(group.members.get(1)?));
     match group.zip(second) {
         Some((group, second)) => {
@@ -87,12 +92,9 @@ async fn choose_and_send(world: &World, resolved: &Resolved, outgoing: Outgoing)
 }
 
 /// How long a peer may take to begin its answer to a request with `headers`: longer than it waits
-/// for either origin, or the next peer would send the request again.
+/// for any origin, or the next peer would send the request again.
 pub(crate) fn peer_timeout(resolved: &Resolved, headers: &HeaderMap) -> Duration {
-    let (distribution, behavior) = (&resolved.distribution, resolved.behavior());
-    let group = distribution.group_of(behavior);
-    let second = group.and_then(|group| distribution.origin_called(group.members.get(1)?));
-    let origins = distribution.origin_of(behavior).into_iter().chain(second);
+    let origins = resolved.distribution.origins_of(resolved.behavior());
     origins.map(|origin| origin.head_timeout(headers) + PEER_MARGIN).fold(PEER_FIRST_BYTE, Ord::max)
 }
 
@@ -127,9 +129,18 @@ impl Line<'_> {
         let again = again.repeated();
         let mut answered = self.hedged(origin, outgoing).await;
         for repeated in 0..origin.connection_attempts.saturating_sub(1) {
-            // A connection that broke was tried again already.
-            let is_lost = matches!(answered, Err(OriginError::Unreachable(_)));
-            let allowed = (is_lost && standing.allows_extra()).then(|| again.again()).flatten();
+            let is_repeated = match answered {
+                // All requests through a connector or a node break with it, so no budget suffices.
+                Err(OriginError::Unreachable(_) | OriginError::Unusable(_))
+                    if origin.is_relayed() =>
+                {
+                    true
+                }
+                Err(OriginError::Unreachable(_)) => standing.allows_extra(),
+                // A connection that broke was tried again already.
+                _ => false,
+            };
+            let allowed = is_repeated.then(|| again.again()).flatten();
             let Some(next) = allowed else { break };
             self.world.host.sleep(backoff(repeated, self.world.host.dice() as u64)).await;
             answered = self.once(origin, next).await;

@@ -52,7 +52,7 @@ pub(crate) async fn with(
     let standing = world.standings.of(&resolved.distribution.name, origin, request.tls);
     let sent = standing.send(world.host.now(), occasion).ok_or(OriginError::Overloaded)?;
     let under_way = standing.begin();
-    let answered = match confined {
+    let answered = match confined.and_then(|()| check_tunnel(world, resolved, origin)) {
         Ok(()) => world.origins.fetch(origin, request).await,
         Err(error) => Err(error),
     };
@@ -68,6 +68,9 @@ pub(crate) async fn with(
         Err(error) => fault_of(error).map(Err),
     };
     if let Some(result) = result {
+        if let Some(check) = origin.health_check.as_ref().filter(|_| purpose == Purpose::Check) {
+            standing.note_check(world.host.now(), result.err(), check.interval());
+        }
         let change = sent.ended(world.host.now(), result, world.host.dice() as u64);
         tell(&*world.journal, &standing.server, change);
     }
@@ -83,6 +86,20 @@ pub(crate) async fn with(
         }
         answer
     })
+}
+
+/// Refuses a tunnel that was not created for the site.
+#[inline]
+fn check_tunnel(world: &World, resolved: &Resolved, origin: &Origin) -> Result<(), OriginError> {
+    let site = &resolved.distribution.name;
+    match origin.tunnel() {
+        Some(name) if !world.ledger.state().has_tunnel(site, name) => {
+            Err(OriginError::Unreachable(format!(
+                "the site has no tunnel {name}: run `shoal tunnel create {name} --site {site}`"
+            )))
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Whether a response with this status counts as a failure of the origin.

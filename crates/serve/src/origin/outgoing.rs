@@ -65,7 +65,13 @@ impl Outgoing {
     pub(crate) fn again(&self) -> Option<Outgoing> {
         let only_reads = [Method::GET, Method::HEAD, Method::OPTIONS].contains(&self.method);
         let may_repeat = only_reads && self.websocket.is_none() && matches!(self.body, Body::Empty);
-        may_repeat.then(|| Outgoing {
+        may_repeat.then(|| self.head())
+    }
+
+    /// The same request without content.
+    #[inline]
+    pub(super) fn head(&self) -> Outgoing {
+        Outgoing {
             method: self.method.clone(),
             headers: self.headers.clone(),
             body: Body::Empty,
@@ -76,7 +82,7 @@ impl Outgoing {
             behalf: self.behalf,
             occasion: self.occasion,
             original_head: self.original_head.clone(),
-        })
+        }
     }
 
     /// The same request as a repetition of another one to the same origin.
@@ -109,6 +115,9 @@ impl Outgoing {
         let is_packed = policy::rules::headers::is_packed(headers.base());
         headers.remove(&VIEWER_PORT);
         headers.remove(&RAW_QUERY);
+        if !distribution.origin_groups.is_empty() {
+            headers.remove(&policy::pool::MEMBER);
+        }
         if resolved.behavior().prefetch_segments {
             headers.remove(&policy::prefetch::PREFETCH);
         }

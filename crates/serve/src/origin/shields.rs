@@ -37,7 +37,7 @@ pub(crate) fn relays(world: &World, origin: &Origin, key: &CacheKey) -> Vec<Node
 }
 
 /// The living owners of `key` among `shields`, in their order. This node counts as alive.
-pub(super) fn living<'a>(
+pub(crate) fn living<'a>(
     world: &World,
     mesh: &'a Mesh,
     shields: Shields<'_>,

@@ -10,6 +10,7 @@ use http::{HeaderMap, StatusCode};
 use model::fields::{Common, Patched};
 use model::object::Head;
 use model::{Fields, RequestHeaders};
+use policy::dictionary::USE_AS_DICTIONARY;
 use ports::Account;
 use ports::entry::Preparation;
 
@@ -51,6 +52,11 @@ pub(super) fn head(
 ) -> Option<(StatusCode, Patched)> {
     let copy = representation.stored().filter(|_| is_plain(request))?;
     let (stored, bytes) = (&copy.object.head, copy.object.body_bytes);
+    if request.resolved.distribution.versioned_files.is_on()
+        && (copy.object.tags.is_versioned() || stored.headers.get(&USE_AS_DICTIONARY).is_some())
+    {
+        return None;
+    }
     let status = match has_same_tag(&request.headers, &stored.headers) {
         true => StatusCode::NOT_MODIFIED,
         false if request.speaks_of_a_copy() => return None,

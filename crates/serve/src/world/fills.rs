@@ -23,6 +23,7 @@ use crate::world::leftovers::Leftovers;
 use crate::world::load::Loads;
 use crate::world::marks::Marks;
 use crate::world::peer_limit::PeerLimits;
+use crate::world::versioned::Versioned;
 
 const SHARDS: usize = 16;
 
@@ -108,6 +109,8 @@ pub struct Fills {
     pub(crate) loads: Loads,
     /// The large objects that are arriving.
     pub(crate) downloads: Downloads,
+    /// The work on versioned files, and what it has brought.
+    pub versioned: Versioned,
     hedges: AtomicU64,
     /// Whether any origin was ever marked as relayed.
     has_relayed: AtomicBool,
@@ -127,6 +130,7 @@ impl Fills {
             leftovers: Leftovers::default(),
             loads: Loads::default(),
             downloads: Downloads::default(),
+            versioned: Versioned::default(),
             hedges: AtomicU64::new(0),
             has_relayed: AtomicBool::new(false),
         }

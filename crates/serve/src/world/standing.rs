@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use flow::{Admission, Breaker, Budget, Change, Fault, Latencies, Light, Pass};
+use flow::{Admission, Breaker, Budget, Change, Checks, Fault, Latencies, Light, Pass};
 use model::limits::origins::{ORIGINS_FAILING_MAX, STANDINGS_MAX};
 use model::{CacheKey, DistributionName, Moment, Origin};
 use ports::OriginError;
@@ -51,6 +51,7 @@ struct Record {
     latencies: Latencies,
     budget: Budget,
     under_way: u32,
+    checks: Checks,
 }
 
 /// What this node thinks of one origin.
@@ -87,11 +88,17 @@ impl Standings {
         if all.len() >= STANDINGS_MAX {
             make_room(&mut all);
         }
-        let server = format!("{}:{}", address.1, address.2);
-        let standing = Arc::new(Standing { server, record: Mutex::default() });
-        if let Some(fault) = lock(&self.hints).get(&mark_of(&address)) {
-            lock(&standing.record).breaker.warn(Moment::START, *fault);
+        let server = match origin.is_relayed() {
+            true => origin.route(),
+            false => format!("{}:{}", address.1, address.2),
+        };
+        let mut record = Record::default();
+        let hint = |mark| lock(&self.hints).get(&mark).copied();
+        if let Some(fault) = hint(mark_of(&address)) {
+            record.breaker.warn(Moment::START, fault);
         }
+        record.checks.hear(Moment::START, hint(!mark_of(&address)));
+        let standing = Arc::new(Standing { server, record: Mutex::new(record) });
         let (site, name, port, tls) = address;
         all.insert((site, name.into_owned().into(), port, tls), standing.clone());
         standing
@@ -113,6 +120,9 @@ impl Standings {
             if sight.light == Light::Closed && record.breaker.trip().is_some() {
                 sight.light = record.breaker.light();
             }
+            if let Some(fault) = record.checks.own_fault(now) {
+                sight.light = Light::Open(fault);
+            }
         }
         self.limits.look(origin, now, &mut sight);
         sight
@@ -120,19 +130,24 @@ impl Standings {
 
     /// The origins that fail at this node, for others. Distributions take turns, so that one with
     /// many does not keep the others' from being told.
-    pub fn failing(&self) -> Vec<(Mark, Fault)> {
-        let all = lock(&self.asked);
-        let trip = |standing: &Standing| lock(&standing.record).breaker.trip();
-        let failing = all.iter().filter_map(|(at, standing)| Some((at, trip(standing)?)));
+    /// One that fails its health checks is also named by the complement of its mark.
+    pub fn failing(&self, now: Moment) -> Vec<(Mark, Fault)> {
         let mut turns = BTreeMap::<_, usize>::new();
-        let mut failing: Vec<_> = failing
-            .map(|(at, fault)| {
-                (*turns.entry(&at.0).and_modify(|it| *it += 1).or_default(), at, fault)
-            })
-            .collect();
+        let mut failing = Vec::new();
+        for (address, standing) in &*lock(&self.asked) {
+            let record = lock(&standing.record);
+            let faults = [(record.checks.own_fault(now), Mark::MAX), (record.breaker.trip(), 0)];
+            for (fault, flipped) in faults.into_iter().filter_map(|(it, bits)| Some((it?, bits))) {
+                let turn = *turns.entry(address.0.clone()).and_modify(|it| *it += 1).or_default();
+                failing.push((turn, mark_of(address) ^ flipped, fault));
+            }
+        }
         failing.sort_by_key(|(turn, ..)| *turn);
-        let failing = failing.into_iter().take(ORIGINS_FAILING_MAX);
-        failing.map(|(_, address, fault)| (mark_of(address), fault)).collect()
+        failing
+            .into_iter()
+            .take(ORIGINS_FAILING_MAX)
+            .map(|(_, mark, fault)| (mark, fault))
+            .collect()
     }
 
     /// Takes the word of other nodes about all origins that fail there.
@@ -143,7 +158,8 @@ impl Standings {
         }
         for (address, standing) in &*lock(&self.asked) {
             let mark = mark_of(address);
-            let breaker = &mut lock(&standing.record).breaker;
+            let Record { breaker, checks, .. } = &mut *lock(&standing.record);
+            checks.hear(now, failing.get(&!mark).copied());
             match (before.contains_key(&mark), failing.get(&mark)) {
                 (false, Some(fault)) => breaker.warn(now, *fault),
                 (true, None) => breaker.reassure(),
@@ -168,7 +184,11 @@ fn find<'a>(all: &BTreeMap<Address<'a>, Arc<Standing>>, at: &Address<'a>) -> Opt
 
 fn address_of<'a>(site: &DistributionName, origin: &'a Origin, tls: bool) -> Address<'a> {
     let port = if tls { origin.https_port } else { origin.http_port };
-    (site.clone(), Cow::Borrowed(&origin.domain_name), port, tls)
+    let name = match origin.via.is_empty() {
+        true => Cow::Borrowed(origin.domain_name.as_str()),
+        false => Cow::Owned(origin.route()),
+    };
+    (site.clone(), name, port, tls)
 }
 
 fn mark_of((site, name, port, tls): &Address<'_>) -> Mark {
@@ -181,6 +201,19 @@ impl Standing {
     /// Whether the origin may get another request.
     pub(crate) fn admission(&self, now: Moment) -> Admission {
         lock(&self.record).breaker.admission(now)
+    }
+
+    /// As a member of a pool: its admission, its requests in progress, and how long ago it began to
+    /// pass its health checks again.
+    pub(crate) fn in_pool(&self, now: Moment) -> (Admission, u32, Option<Duration>) {
+        let Record { breaker, checks, under_way, .. } = &*lock(&self.record);
+        let admission = checks.fault(now).map_or_else(|| breaker.admission(now), Admission::Avoid);
+        (admission, *under_way, checks.recovered(now))
+    }
+
+    /// Notes the result of a health check that is sent once in each `interval`.
+    pub(crate) fn note_check(&self, now: Moment, fault: Option<Fault>, interval: Duration) {
+        lock(&self.record).checks.note(now, fault, interval);
     }
 
     /// How long to wait for a response before the request is sent a second time.

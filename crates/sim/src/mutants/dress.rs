@@ -138,11 +138,30 @@ impl Dress {
     pub(crate) fn store(&self, inner: Arc<dyn ports::Store>) -> Arc<dyn ports::Store> {
         let replica = self.replica.clone();
         if self.is(Mutant::StickyStore) {
-            Arc::new(memory::Altered { inner, alter: memory::sticky, replica })
+            Arc::new(memory::Altered { inner, applies: |_| true, alter: memory::sticky, replica })
+        } else if self.is(Mutant::AllVersioned) {
+            Arc::new(memory::Altered {
+                inner,
+                applies: |tags| !tags.is_versioned(),
+                alter: memory::versioned,
+                replica,
+            })
+        } else if self.is(Mutant::KeptAnew) {
+            Arc::new(memory::Altered {
+                inner,
+                applies: model::Tags::is_kept,
+                alter: memory::sticky,
+                replica,
+            })
         } else if self.is(Mutant::Revive) {
             Arc::new(memory::Reviver { inner, replica, revived: Mutex::default() })
         } else if self.is(Mutant::SweepAll) {
-            Arc::new(memory::Altered { inner, alter: memory::sweep_all, replica })
+            Arc::new(memory::Altered {
+                inner,
+                applies: |_| true,
+                alter: memory::sweep_all,
+                replica,
+            })
         } else if self.is(Mutant::EverProven) {
             Arc::new(memory::EverProven(inner))
         } else if self.is(Mutant::ForgetfulStore) {

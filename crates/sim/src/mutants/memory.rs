@@ -13,7 +13,7 @@ use control::Standing;
 use follow::{Replica, Shelf};
 use futures_util::future::BoxFuture;
 use model::limits::CAPACITY_MAX;
-use model::{CacheKey, LogPosition, Member, Moment, NodeName};
+use model::{CacheKey, LogPosition, Member, Moment, NodeName, Tags};
 use placement::View;
 use ports::{CachedResponse, Entry, Mesh};
 
@@ -23,6 +23,8 @@ use crate::dice::Dice;
 pub(super) struct Altered {
     /// The honest port.
     pub(super) inner: Arc<dyn ports::Store>,
+    /// Whether it changes the copies with these tags.
+    pub(super) applies: fn(&Tags) -> bool,
     /// Changes a copy.
     pub(super) alter: fn(&Replica, &CachedResponse) -> Option<CachedResponse>,
     /// What the node has applied.
@@ -32,6 +34,9 @@ pub(super) struct Altered {
 impl ports::Store for Altered {
     fn find(&self, key: &CacheKey) -> Option<Arc<Entry>> {
         let entry = self.inner.find(key)?;
+        if entry.copy().is_some_and(|copy| !(self.applies)(&copy.object.tags)) {
+            return Some(entry);
+        }
         let altered = |copy: &CachedResponse| (self.alter)(&self.replica, copy);
         match entry.as_ref() {
             Entry::Varies(_) => return Some(entry),
@@ -68,6 +73,14 @@ impl ports::Store for Altered {
 pub(super) fn sticky(replica: &Replica, copy: &CachedResponse) -> Option<CachedResponse> {
     let mut object = copy.object.clone();
     object.head.as_of = replica.applied();
+    Some(CachedResponse::new(object, copy.terms))
+}
+
+/// Returns a copy as a versioned file.
+pub(super) fn versioned(replica: &Replica, copy: &CachedResponse) -> Option<CachedResponse> {
+    let mut object = copy.object.clone();
+    let tag = Tags::of(replica.state().secret(), [model::tag::VERSIONED].into_iter());
+    object.tags = object.tags.union(&tag);
     Some(CachedResponse::new(object, copy.terms))
 }
 

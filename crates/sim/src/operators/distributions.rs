@@ -32,6 +32,7 @@ fn covered(site: Distribution) -> Distribution {
         members: vec![site.origins[0].id.clone(), backup.id.clone()],
         failover_status_codes: vec![500, 502, 503, 504],
         always_try_primary: false,
+        balance: None,
     };
     Distribution {
         origins: site.origins.into_iter().chain([backup]).collect(),

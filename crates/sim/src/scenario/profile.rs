@@ -47,6 +47,8 @@ pub enum Profile {
     Rollouts,
     /// Directed: a site with `stale-if-error` is purged while edges are alone and its origin fails.
     StaleIfError,
+    /// Directed: a site renames its script again and again, and is purged, among ordinary faults.
+    Deploys,
 }
 
 impl Profile {
@@ -54,7 +56,7 @@ impl Profile {
     pub const ALL: [Profile; 4] =
         [Profile::Calm, Profile::Ordinary, Profile::Heavy, Profile::Correlated];
     /// The profiles with one fixed course of events, which random faults would cause too rarely.
-    pub const DIRECTED: [Profile; 15] = [
+    pub const DIRECTED: [Profile; 16] = [
         Profile::Comeback,
         Profile::Recovery,
         Profile::Restarts,
@@ -70,6 +72,7 @@ impl Profile {
         Profile::Limits,
         Profile::Rollouts,
         Profile::StaleIfError,
+        Profile::Deploys,
     ];
 
     /// Whether nodes come back as other instances or at other addresses. That needs the real Raft
@@ -105,6 +108,7 @@ impl Profile {
             Profile::Limits => "limits",
             Profile::Rollouts => "rollouts",
             Profile::StaleIfError => "stale-if-error",
+            Profile::Deploys => "deploys",
         }
     }
 }

@@ -5,7 +5,8 @@
 //! ghost. Values that were requested, or whose ghost is still there, go to the main queue, and stay
 //! for as long as they are requested in each round. A hit changes no queue.
 //!
-//! The values of a site that has no more than its minimum share always get another round.
+//! The values of a site that has no more than its minimum share always get another round. A
+//! versioned file begins as if it were popular.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -86,10 +87,14 @@ impl Queues {
         let (print, serial, bytes) = (key.ring_point(), self.serial, weigh(&*value));
         let site = self.usage.find(value.distribution()).map(|(id, _)| *id);
         let has_ghost = *self.ghost(print) == print as u32;
-        let first = if has_ghost { Queue::Main } else { Queue::Small };
+        let first = match has_ghost {
+            _ if value.is_versioned() => (Queue::Main, USES_MAX),
+            true => (Queue::Main, 0),
+            false => (Queue::Small, 0),
+        };
         let (queue, old) = table.update(print, |slot| {
             let earned = slot.as_ref().map(|old| (old.queue, old.uses.load(Relaxed)));
-            let (queue, uses) = earned.unwrap_or((first, 0));
+            let (queue, uses) = earned.unwrap_or(first);
             (queue, slot.replace(Kept { key, value, uses: uses.into(), queue, site, serial }))
         });
         let replaced = old.map(|old| self.release(old));

@@ -27,7 +27,7 @@ pub struct Receiver {
     /// The round trip to the peer when the stream was opened.
     pub(super) rtt: Duration,
     /// Reports when the peer has been silent for too long.
-    pub(super) pulse: Option<Listener>,
+    pub(crate) pulse: Option<Listener>,
     /// The length of the frame that is being read.
     pub(super) length: Option<usize>,
     pub(super) partial: BytesMut,

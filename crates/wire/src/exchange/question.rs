@@ -67,6 +67,8 @@ pub enum Mode {
     /// Not at all: the owner of a run asks the object's owner in its own tier for a slice that it
     /// stores or is downloading.
     Cached,
+    /// By computing it: it is the delta between the object and an earlier release of it.
+    Delta,
 }
 
 impl Mode {
@@ -104,6 +106,7 @@ impl Question {
     pub fn encode_for(&self, protocol: u16) -> Option<Bytes> {
         match self.mode {
             _ if protocol >= REWRITES_SINCE => Some(self.encode()),
+            Mode::Delta => None,
             _ if protocol >= MODES_SINCE => Some(self.encode_as(self.mode, &[])),
             Mode::Legacy | Mode::Collapse | Mode::Alone | Mode::Run => {
                 Some(self.encode_as(Mode::Legacy, &[]))

@@ -102,12 +102,15 @@ fn elaborate() -> Value {
         ("requests_max", json!(100)),
         ("sni", json!("www.example")),
         ("connection_attempts", json!(1)),
+        ("via", json!(["eu"])),
+        ("weight", json!(2)),
+        ("backup", json!(true)),
+        ("drain", json!(true)),
     ] {
         origin[key] = value;
     }
     let members = [written["origins"][0]["id"].clone(), json!("backup")];
-    written["origin_groups"] =
-        json!([{ "id": "both", "members": members, "always_try_primary": true }]);
+    written["origin_groups"] = json!([{ "id": "both", "members": members, "always_try_primary": true, "balance": "cookie" }]);
     written["origins"].as_array_mut().unwrap().push(origin);
     written["geo_restriction"] = json!({ "type": "whitelist", "locations": ["CH"] });
     written["logging"] = json!({ "prefix": "shop/" });
@@ -117,6 +120,8 @@ fn elaborate() -> Value {
     written["default_cache_behavior"]["cache_policy"]["collapse_timeout_ms"] = json!(250);
     written["default_cache_behavior"]["cache_policy"]["viewer_cache_control"] = json!("ignore");
     written["client_roots"] = json!("-----BEGIN CERTIFICATE-----");
+    written["versioned_files"] = json!(true);
+    written["keep_versioned_files_seconds"] = json!(60);
     written["index_file"] = json!("index.html");
     written["origin_responses"] = json!([{ "max_ttl_seconds": 1 }]);
     written["default_cache_behavior"]["cache_policy"]["share_despite_cookie"] = json!("if-ttl");

@@ -113,11 +113,13 @@ async fn token_for_the_mesh_may_do_what_its_right_says_and_no_more() {
             let backend = mesh_with(right, None, None);
             let answer = send(&backend, &method, &path, SHOP).await;
             let route = format!("{method} {path}");
-            let is_for_admins = ADMIN_PATHS.iter().any(|start| path.starts_with(start));
+            let is_for_admins = ADMIN_PATHS.iter().any(|start| path.starts_with(start))
+                || route == "POST /v1/tunnels";
             let is_reading = method == "GET" || path == "/v1/trace";
             let is_purge = PURGES.contains(&route.as_str());
             let is_allowed = match right {
                 Right::Admin => true,
+                Right::Tunnel => unreachable!("it is no credential for the API"),
                 Right::Write => !is_for_admins && !is_purge,
                 Right::Read => !is_for_admins && is_reading,
                 Right::Purge => is_purge || ["none", "any"].contains(&documented.as_str()),

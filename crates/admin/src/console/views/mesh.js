@@ -8,6 +8,7 @@ import { badge, card, command, heading, loading, muted, silent, tile } from "../
 import { nodeLink } from "../parts/links.js";
 import { nodeState, originState } from "../parts/states.js";
 import { topology } from "../parts/topology.js";
+import { tunnelsCard } from "../parts/tunnels.js";
 
 const POLL_SECONDS = 3;
 const ORIGINS_POLL_SECONDS = 10;
@@ -127,5 +128,6 @@ export function mesh(page) {
     figures,
     card(["Traffic between tiers", muted("requests per second, last 30 s")], picture, hint),
     card(["Nodes", nodes.filter(page, "Filter nodes")], nodes.element),
+    tunnelsCard(page),
   ];
 }

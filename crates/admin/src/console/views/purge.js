@@ -24,7 +24,7 @@ import {
 import { followPurge, levelBadge, scope } from "../parts/receipt.js";
 
 const POLL_SECONDS = 10;
-const KINDS = { url: "URL", prefix: "Prefix", tag: "Tag", all: "Everything" };
+const KINDS = { url: "URL", prefix: "Prefix", tag: "Tag", pages: "Pages", all: "Everything" };
 const INPUTS = {
   url: ["URLs or paths, one on each line", "https://shop.example/style.css"],
   prefix: ["Prefixes, one on each line", "/img/"],
@@ -40,6 +40,7 @@ function requestOf({ kind, site, targets = "", soft }) {
     url: { paths: lines },
     prefix: { paths: lines.map((line) => (line.endsWith("*") ? line : `${line}*`)) },
     tag: { tags: lines },
+    pages: { pages: true },
     all: { all: true },
   };
   return {
@@ -144,7 +145,7 @@ export function purge(page) {
   );
   const targetsField = field("", targets);
   const choose = (kind) => {
-    targets.disabled = targetsField.hidden = kind === "all";
+    targets.disabled = targetsField.hidden = !INPUTS[kind];
     [targetsField.firstChild.textContent, targets.placeholder] = INPUTS[kind] ?? INPUTS.url;
   };
   choose("url");

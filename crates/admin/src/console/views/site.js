@@ -13,6 +13,7 @@ import { resourceHeading, resourcePath } from "../parts/resource.js";
 import { originState } from "../parts/states.js";
 import { trafficPanel } from "../parts/traffic.js";
 import { verdict } from "../parts/verdict.js";
+import { versionedCard } from "../parts/versioned.js";
 
 const actionOf = (rule) => Object.keys(rule).find((key) => !["name", "mode", "when"].includes(key));
 
@@ -130,6 +131,7 @@ export function site(page) {
     top,
     panel.charts,
     card(["Origins", muted("since the nodes started")], origins.element),
+    versionedCard(page, name),
     adviceCard(page, name),
     panel.lists,
     columns(card(["Rules", rulesNote], rules.element), card("Certificates", certificates.element)),

@@ -43,7 +43,7 @@ impl Known {
                 let target = format!("/v1/resources/{kind}?names={}", names.join(","));
                 for one in admin.get::<Resources>(&target, DEADLINE).await?.resources {
                     let document =
-                        Document::deserialize_as(kind, one.document.unwrap_or_default())?;
+                        control::document_from_json(kind, one.document.unwrap_or_default())?;
                     versions.insert(document.key(), one.version);
                     documents.insert(document.key(), document);
                 }

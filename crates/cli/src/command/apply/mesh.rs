@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use http::{Method, StatusCode};
-use manage::view::{Capabilities, Distributions};
+use manage::view::{Capabilities, Distributions, Tunnels};
 use model::Distribution;
 use model::resource::Document;
 
@@ -22,6 +22,14 @@ pub(super) async fn warnings(
     {
         capabilities.has_certificate_authority |= sets_authority;
         found.extend(sites.iter().flat_map(|site| capabilities.warnings(site)));
+    }
+    // A node without tunnels refuses the site itself.
+    if sites.iter().flat_map(|site| &site.origins).any(|origin| origin.tunnel().is_some())
+        && let Ok(tunnels) = globals.admin.get::<Tunnels>("/v1/tunnels", DEADLINE).await
+    {
+        for site in sites {
+            found.extend(Tunnels::missing(site, |name| tunnels.serves(&site.name, name)));
+        }
     }
     Ok(found)
 }

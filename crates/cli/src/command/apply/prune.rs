@@ -64,5 +64,5 @@ impl Pruned {
 
 async fn fetch(kind: Kind, name: &str, admin: &Admin) -> anyhow::Result<Document> {
     let found: Resource = admin.get(&format!("/v1/resources/{kind}/{name}"), DEADLINE).await?;
-    Ok(Document::deserialize_as(kind, found.document.unwrap_or_default())?)
+    Ok(control::document_from_json(kind, found.document.unwrap_or_default())?)
 }

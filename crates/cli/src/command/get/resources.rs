@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::ensure;
 use clap::{Args, Command};
 use manage::view::{Resource, Resources};
-use model::resource::{Document, Key, Kind};
+use model::resource::{Key, Kind};
 use sitefile::{brief, file};
 use terminal::output;
 use terminal::table::{Fit, Table};
@@ -72,7 +72,7 @@ pub(super) async fn of_kind(kind: Kind, filter: Filter, globals: &Globals) -> an
 
 fn as_toml(resource: &Resource) -> anyhow::Result<String> {
     let json = resource.document.clone().unwrap_or_default();
-    let document = Document::deserialize_as(resource.kind, json)?;
+    let document = control::document_from_json(resource.kind, json)?;
     let tables = file([(resource.kind, brief(&document)?)], sitefile::Spelling::Site)?;
     let owned = resource.owner.as_ref().map(|_| format!("# owner {}\n", owner(resource)));
     Ok(format!("# version {}\n{}{tables}", resource.version, owned.unwrap_or_default()))

@@ -14,7 +14,7 @@ use bytes::Bytes;
 use http::{Method, StatusCode};
 use http_client::problem;
 use model::origin::EARLIER_RESPONSE_TIMEOUT_SECONDS;
-use model::{Distribution, Host, HttpVersion, Origin};
+use model::{Distribution, Host, HttpVersion, NodeName, Origin};
 use terminal::output::{self, BOLD, DIM, paint};
 use terminal::table::{Fit, Table};
 
@@ -58,6 +58,7 @@ pub(super) struct Guide {
     https: Option<Https>,
     admin: SocketAddr,
     client: Admin,
+    node: NodeName,
     data_dir: PathBuf,
     setup: Setup,
     /// The `--origin` of this start.
@@ -77,7 +78,8 @@ impl Guide {
         let https = config.https.map(|listen| Https { listen, data_dir: data_dir.clone() });
         let admin = config.admin.listen;
         let client = Admin::at(admin, config.admin.token_file.clone());
-        Guide { http: config.http, https, admin, client, data_dir, setup, origin, authority }
+        let node = config.name.clone();
+        Guide { http: config.http, https, admin, client, node, data_dir, setup, origin, authority }
     }
 
     /// Returns when the node takes commands.
@@ -140,7 +142,20 @@ impl Guide {
             self.client.expect(Method::PUT, AUTHORITY_PATH, body, DEADLINE).await?;
         }
         let (wanted, present) = (read(&url)?, self.present().await?);
-        let site = updated(present.clone(), &wanted, &mut record)?;
+        let is_origin_new = record.is_origin_pending;
+        let mut site = updated(present.clone(), &wanted, &mut record)?;
+        if let Some(origin) = site.as_mut().and_then(|site| site.origins.first_mut())
+            && asked_at(origin) == asked_at(&wanted.origins[0])
+        {
+            let known = present.as_ref().and_then(|site| site.origins.first());
+            origin.via = match known.filter(|known| asked_at(known) == asked_at(origin)) {
+                Some(known) => known.via.clone(),
+                None if is_origin_new && origin.is_loopback() && self.mesh_has_via().await => {
+                    vec![self.node.clone()]
+                }
+                None => Vec::new(),
+            };
+        }
         if site != present {
             let body = serde_json::to_vec(&site)?.into();
             self.client.expect(Method::PUT, TARGET, body, DEADLINE).await?;
@@ -156,6 +171,14 @@ impl Guide {
             output::note(format!("--origin {url} has no effect: the site `{NAME}` {reason}"));
         }
         Ok(None)
+    }
+
+    /// Whether no node is too old for an origin with `via`.
+    async fn mesh_has_via(&self) -> bool {
+        let status = self.client.get::<manage::view::Status>("/v1/status", DEADLINE).await;
+        status.is_ok_and(|status| {
+            status.nodes.iter().all(|node| node.protocol.is_none_or(|it| it >= 5))
+        })
     }
 
     async fn present(&self) -> anyhow::Result<Option<Distribution>> {
@@ -266,6 +289,7 @@ fn is_untouched(known: &Distribution, wanted: &Distribution) -> bool {
         // What `--origin` says.
         *ours = Origin {
             domain_name: known.domain_name.clone(),
+            via: known.via.clone(),
             protocol_policy: known.protocol_policy,
             http_port: known.http_port,
             https_port: known.https_port,

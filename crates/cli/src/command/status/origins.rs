@@ -69,7 +69,12 @@ fn add_row(table: &mut Table<8>, one: &OriginStatus) {
         "off" => "asked by regional nodes".to_owned(),
         region => format!("asked by the shields in {region}"),
     };
-    table.line(paint(DIM, format!("  {}, {shields}", one.server)));
+    let role = match (&one.pool, one.drained) {
+        (Some(_), true) => ", drained",
+        (Some(_), false) => ", in a pool",
+        (None, _) => "",
+    };
+    table.line(paint(DIM, format!("  {}{role}, {shields}", one.server)));
     troubles(one).iter().for_each(|line| table.line(paint(BAD, format!("  {line}"))));
 }
 
@@ -119,6 +124,8 @@ mod tests {
             distribution: "shop".into(),
             origin: "web".into(),
             server: "origin.example:443".into(),
+            pool: None,
+            drained: false,
             shield: "eu".into(),
             requests: OriginRequests {
                 viewers: 120_000,

@@ -106,7 +106,7 @@ impl Patched {
     }
 
     /// Adds a field after all others. The `value` is our own text, and must be printable ASCII.
-    #[inline]
+    #[inline(always)]
     pub fn append(&mut self, name: Common, value: &str) {
         // No reader of the fields checks them again.
         assert!(is_printable(value.as_bytes()), "{value:?} is not a valid header value");
@@ -114,7 +114,7 @@ impl Patched {
     }
 
     /// Adds a field in place of the stored ones called `name`.
-    #[inline]
+    #[inline(always)]
     pub fn replace(&mut self, name: Common, value: &str) {
         self.hide(name);
         self.append(name, value);
@@ -165,7 +165,7 @@ impl Patched {
         self.stored.end() + self.added.len()
     }
 
-    #[inline]
+    #[inline(always)]
     fn push(&mut self, name: Common, value: &str) {
         self.added.push(name.0);
         put(&mut self.added, value.as_bytes());
@@ -183,8 +183,8 @@ impl Patched {
     }
 }
 
-/// Whether all of `text` is printable ASCII.
-#[inline]
+/// Whether all of `text` is printable ASCII. For a constant, the compiler works this out.
+#[inline(always)]
 fn is_printable(text: &[u8]) -> bool {
     const ONES: u64 = u64::from_le_bytes([1; 8]);
     // Eight bytes at once: one below a space borrows, and one above `~` is or becomes 128 or more.

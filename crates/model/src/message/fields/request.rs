@@ -125,8 +125,10 @@ impl RequestHeaders {
     /// Removes the headers that [`RequestHeaders::uncommon`] finds.
     #[inline]
     pub fn remove_uncommon(&mut self, is_removed: impl Fn(&HeaderName) -> bool) {
-        for name in self.uncommon(is_removed) {
-            self.remove(name);
+        if self.may_have_uncommon() {
+            for name in self.uncommon(is_removed) {
+                self.remove(name);
+            }
         }
     }
 

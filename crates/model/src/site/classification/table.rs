@@ -77,6 +77,8 @@ classify! {
     logging:                Shared,               Staged, Blind(Operations),  DeniedPart(PREFIX);
     cloudfront_headers:     Salted,               Staged, Blind(Responses),   Allowed;
     cloudfront_statuses:    Shared,               Staged, Shown,              Allowed;
+    versioned_files:        Shared,               Staged, Blind(Responses),   Allowed;
+    keep_versioned_files_seconds: Shared,         Staged, Blind(Responses),   Allowed;
 }
 
 classify! {
@@ -109,6 +111,7 @@ classify! {
     // key                               copies   rollout rehearsal       scoped token
     id:                                  Selects, Staged, Blind(Origins), Allowed;
     domain_name:                         Salted,  Staged, Blind(Origins), Signed;
+    via:                                 Salted,  Staged, Blind(Origins), Signed;
     http_port:                           Salted,  Staged, Blind(Origins), Signed;
     https_port:                          Salted,  Staged, Blind(Origins), Signed;
     protocol_policy:                     Salted,  Staged, Blind(Origins), Allowed;
@@ -132,6 +135,9 @@ classify! {
     connections_max:                     Shared,  Staged, Blind(Origins), Allowed;
     hedge:                               Shared,  Staged, Blind(Origins), Allowed;
     requests_max:                        Shared,  Staged, Blind(Origins), Allowed;
+    weight:                              Shared,  Staged, Blind(Origins), Allowed;
+    backup:                              Shared,  Staged, Blind(Origins), Allowed;
+    drain:                               Shared,  Staged, Blind(Origins), Allowed;
 }
 
 /// The prefix chooses the files of the log, which may be another site's.

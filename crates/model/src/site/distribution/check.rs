@@ -7,6 +7,7 @@ use crate::country::GeoRestriction;
 use crate::error_page::{CustomErrorResponse, ERROR_CODES};
 use crate::field::FieldName;
 use crate::limits::access::TRUSTED_GROUPS_MAX;
+use crate::limits::versioned::{KEEP_SECONDS_MAX, VERSIONED_PATTERNS_MAX};
 use crate::limits::{
     ALIASES_MAX, BEHAVIORS_MAX, FIXED_BODY_BYTES_MAX, HEADER_BYTES_MAX, HEADER_FIELDS_MAX,
     POLICY_NAMES_BYTES_MAX, POLICY_NAMES_MAX, REQUEST_BODY_BYTES_MAX,
@@ -16,6 +17,7 @@ use crate::policy::response_headers::ResponseHeadersPolicy;
 use crate::policy::{CachePolicy, DERIVED_HEADERS, KeyHeaders, Names};
 use crate::purging::UnsafeMethods;
 use crate::url::Host;
+use crate::versioned::VersionedFiles;
 
 mod applications;
 mod origins;
@@ -64,6 +66,7 @@ fn misfit(key: impl Into<String>, problem: impl Into<String>) -> Result<(), Misf
 pub(super) fn distribution(given: &Distribution) -> Result<(), Misfit> {
     aliases(&given.aliases)?;
     origins::all(given)?;
+    versioned_files(given)?;
     behavior("default_cache_behavior", given, &given.default_cache_behavior)?;
     if given.default_cache_behavior.path_pattern.is_some() {
         let problem = "the default behavior covers all other paths, expected no pattern";
@@ -115,6 +118,23 @@ pub(super) fn new(given: &Distribution) -> Result<(), Misfit> {
             misfit(format!("origins[{at}].http_port"), "expected a port from 1 to 65535, found 0")
         }
         None => Ok(()),
+    }
+}
+
+fn versioned_files(given: &Distribution) -> Result<(), Misfit> {
+    if let VersionedFiles::Paths(patterns) = &given.versioned_files {
+        if patterns.is_empty() {
+            return misfit(
+                "versioned_files",
+                "no pattern given: list some, or write true or false",
+            );
+        }
+        count("versioned_files", patterns.len(), VERSIONED_PATTERNS_MAX)?;
+    }
+    let key = "keep_versioned_files_seconds";
+    match given.keep_versioned_files_seconds {
+        Some(_) if !given.versioned_files.is_on() => misfit(key, "it needs versioned_files = true"),
+        seconds => within(key, seconds.unwrap_or_default(), 0, KEEP_SECONDS_MAX),
     }
 }
 

@@ -42,7 +42,7 @@ impl Serialize for Distribution {
 /// The derived function, and then: without a signed origin, no list means the same as all methods.
 impl<'de> Deserialize<'de> for Distribution {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Distribution, D::Error> {
-        let given = Distribution::deserialize(deserializer)?;
+        let given = Distribution::deserialize(deserializer)?.with_pools_listed();
         let signs = given.origins.iter().any(|origin| origin.access.is_some());
         Ok(if signs { given } else { given.with_methods_listed() })
     }

@@ -10,6 +10,10 @@ impl Distribution {
     pub fn key_of_protocol_5(&self) -> Option<&'static str> {
         let has = |key: fn(&Rule) -> bool| self.rules.iter().any(key);
         let keys = [
+            ("balance", self.origin_groups.iter().any(|group| group.is_pool())),
+            ("via", self.origins.iter().any(|origin| !origin.via.is_empty())),
+            ("tunnel://", self.origins.iter().any(|origin| origin.tunnel().is_some())),
+            ("versioned_files", self.versioned_files.is_on()),
             ("purge_tags", has(|it| !it.purge_tags.is_empty())),
             ("origin", has(|it| it.origin.is_some())),
             ("jwt", has(|it| it.jwt.as_ref().is_some_and(|jwt| jwt.needs_protocol_5()))),

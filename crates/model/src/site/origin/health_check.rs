@@ -20,6 +20,10 @@ pub struct HealthCheck {
 }
 
 impl HealthCheck {
+    pub(super) fn of(path: Path) -> HealthCheck {
+        HealthCheck { path, interval_seconds: interval() }
+    }
+
     /// The time between two requests.
     pub fn interval(&self) -> Duration {
         Duration::from_secs(self.interval_seconds.into())

@@ -1,5 +1,6 @@
 //! Counts the requests for the content of each origin and how it answers, and logs when one begins
-//! to fail and when it works again: two lines, however many requests fail.
+//! to fail and when it works again: two lines, however many requests fail, and one more
+//! whenever the cause has changed.
 //!
 //! `flow::health` decides that once a second. Every origin of every distribution is listed from
 //! the start, so that a monitoring system sees the first failure as an increase from zero.
@@ -7,6 +8,7 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use control::State;
@@ -21,6 +23,8 @@ use telemetry::{Answers, OriginReading};
 
 use crate::system::host::Machine;
 
+/// The shortest time between two lines about the cause of one outage.
+const CAUSES_APART: Duration = Duration::from_secs(10);
 /// Stands for all origins that are not counted separately. No distribution can have this name.
 const OTHERS: &str = "(others)";
 
@@ -53,6 +57,8 @@ struct Seen {
     health: Health,
     /// The first failure since the last review.
     problem: Option<String>,
+    /// The cause of the present outage that was logged last, and when.
+    logged: Option<(String, Moment)>,
 }
 
 impl Origins {
@@ -196,15 +202,28 @@ impl Origins {
             };
             let problem = seen.problem.take().unwrap_or_default();
             match seen.health.review(now, tally) {
-                Some(Change::Fails { requests, failed }) => tracing::warn!(
-                    %distribution, %origin, failed, requests,
-                    "an origin fails: {problem}"
-                ),
-                Some(Change::Works { requests, failed, lasted }) => tracing::info!(
-                    %distribution, %origin, failed, requests,
-                    "an origin works again after {}", model::duration::format_compact(lasted)
-                ),
-                None => {}
+                Some(Change::Fails { requests, failed }) => {
+                    tracing::warn!(
+                        %distribution, %origin, failed, requests, "an origin fails: {problem}"
+                    );
+                    seen.logged = Some((problem, now));
+                }
+                Some(Change::Works { requests, failed, lasted }) => {
+                    tracing::info!(
+                        %distribution, %origin, failed, requests,
+                        "an origin works again after {}", model::duration::format_compact(lasted)
+                    );
+                    seen.logged = None;
+                }
+                None => {
+                    let is_news = |(known, at): &(String, Moment)| {
+                        *known != problem && now.since(*at) >= CAUSES_APART
+                    };
+                    if !problem.is_empty() && seen.logged.as_ref().is_some_and(is_news) {
+                        tracing::warn!(%distribution, %origin, "an origin still fails: {problem}");
+                        seen.logged = Some((problem, now));
+                    }
+                }
             }
         });
     }

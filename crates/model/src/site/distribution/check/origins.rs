@@ -1,11 +1,12 @@
 //! Checks of the origins and their groups.
 
 use super::{count, misfit, within};
+use crate::definition_name::DefinitionName;
 use crate::distribution::Distribution;
 use crate::field::FieldName;
 use crate::limits::origins::{
     ORIGIN_GROUPS_MAX, ORIGIN_HEADERS_MAX, ORIGIN_REQUESTS_MAX, ORIGIN_ROOTS_BYTES_MAX,
-    ORIGINS_MAX, QUIET_SECONDS_MAX,
+    ORIGINS_MAX, POOL_MEMBERS_MAX, QUIET_SECONDS_MAX, VIA_MAX, WEIGHT_MAX,
 };
 use crate::misfit::Misfit;
 use crate::origin::{FAILOVER_CODES, HostHeader, Origin, OriginGroup};
@@ -50,6 +51,7 @@ pub(super) fn all(given: &Distribution) -> Result<(), Misfit> {
             return misfit(format!("origins[{at}].id"), format!("\"{}\" is used twice", one.id));
         }
         origin(&format!("origins[{at}]"), one)?;
+        membership(&format!("origins[{at}]"), one, &given.origin_groups)?;
     }
     count("origin_groups", given.origin_groups.len(), ORIGIN_GROUPS_MAX)?;
     for (at, one) in given.origin_groups.iter().enumerate() {
@@ -83,7 +85,10 @@ fn origin(at: &str, origin: &Origin) -> Result<(), Misfit> {
     for (key, value, low, high) in ranges {
         within(&format!("{at}.{key}"), value, low, high)?;
     }
-    if Host::parse(&origin.domain_name).is_err() || origin.domain_name.contains('*') {
+    count(&format!("{at}.via"), origin.via.len(), VIA_MAX)?;
+    if let Some(name) = origin.tunnel() {
+        tunnel(at, origin, name)?;
+    } else if Host::parse(&origin.domain_name).is_err() || origin.domain_name.contains('*') {
         let name = &origin.domain_name;
         let problem = format!("\"{name}\" is no host name or address; the port has its own key");
         return misfit(format!("{at}.domain_name"), problem);
@@ -113,6 +118,38 @@ fn origin(at: &str, origin: &Origin) -> Result<(), Misfit> {
     }
 }
 
+fn tunnel(at: &str, origin: &Origin, name: &str) -> Result<(), Misfit> {
+    if name.parse::<DefinitionName>().is_err() {
+        let problem = "expected tunnel://NAME, without a port or a path";
+        return misfit(format!("{at}.domain_name"), problem);
+    }
+    let keys = [
+        ("via", !origin.via.is_empty()),
+        ("http_port", origin.http_port != 80),
+        ("https_port", origin.https_port != 443),
+    ];
+    match keys.into_iter().find(|(_, is_set)| *is_set) {
+        Some((key, _)) => {
+            misfit(format!("{at}.{key}"), "a tunnel's connector chooses that: remove it")
+        }
+        None => Ok(()),
+    }
+}
+
+fn membership(at: &str, origin: &Origin, groups: &[OriginGroup]) -> Result<(), Misfit> {
+    if groups.iter().any(|group| group.is_pool() && group.members.contains(&origin.id)) {
+        return within(&format!("{at}.weight"), origin.weight.unwrap_or(1), 1, WEIGHT_MAX);
+    }
+    let keys =
+        [("weight", origin.weight.is_some()), ("backup", origin.backup), ("drain", origin.drain)];
+    let problem =
+        "only for a member of a pool: list several origins, or give its group a `balance`";
+    match keys.into_iter().find(|(_, is_set)| *is_set) {
+        Some((key, _)) => misfit(format!("{at}.{key}"), problem),
+        None => Ok(()),
+    }
+}
+
 fn timeouts(at: &str, origin: &Origin) -> Result<(), Misfit> {
     if let Some(check) = &origin.health_check {
         let key = format!("{at}.health_check.interval_seconds");
@@ -135,16 +172,26 @@ fn timeouts(at: &str, origin: &Origin) -> Result<(), Misfit> {
 
 fn group(at: &str, origins: &[Origin], group: &OriginGroup) -> Result<(), Misfit> {
     let key = format!("{at}.members");
-    let [first, second] = group.members.as_slice() else {
-        return misfit(key, format!("{} given, expected two origins", group.members.len()));
-    };
-    if first == second {
-        return misfit(key, format!("\"{first}\" is used twice"));
+    let members = &group.members;
+    let given = members.len();
+    if group.is_pool() && given > POOL_MEMBERS_MAX {
+        return misfit(key, format!("{given} given, expected 1 to {POOL_MEMBERS_MAX}"));
+    } else if !group.is_pool() && given != 2 {
+        return misfit(key, format!("{given} given, expected two origins"));
     }
-    if let Some(unknown) =
-        [first, second].into_iter().find(|id| !origins.iter().any(|origin| origin.id == **id))
+    if let Some((_, twice)) =
+        members.iter().enumerate().find(|(at, id)| members[..*at].contains(id))
     {
+        return misfit(key, format!("\"{twice}\" is used twice"));
+    }
+    let called = |id: &String| origins.iter().find(|origin| origin.id == *id);
+    if let Some(unknown) = members.iter().find(|id| called(id).is_none()) {
         return misfit(key, format!("\"{unknown}\" is no origin's id"));
+    }
+    if group.is_pool() && members.iter().filter_map(called).all(|origin| origin.drain) {
+        return misfit(key, "all are drained, expected at least one that takes requests");
+    } else if group.is_pool() && group.always_try_primary {
+        return misfit(format!("{at}.always_try_primary"), "a pool has no primary: remove it");
     }
     let key = format!("{at}.failover_status_codes");
     let codes = &group.failover_status_codes;

@@ -215,6 +215,7 @@ fn group(members: &[&str], codes: &[u16]) -> OriginGroup {
         members: members.iter().map(|id| (*id).to_owned()).collect(),
         failover_status_codes: codes.to_vec(),
         always_try_primary: false,
+        balance: None,
     }
 }
 

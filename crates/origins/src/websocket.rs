@@ -56,14 +56,14 @@ pub(super) async fn open(
     let mut headers = head.headers;
     headers.remove(SEC_WEBSOCKET_ACCEPT);
     let (stream, first) = link.connection.into_parts();
-    let tunnel = Arc::new(Tunnel::new(stream, slot));
-    let body = tunnel.receive(first, Arc::clone(&tunnel).begin_to_send(sent));
+    let duplex = Arc::new(Duplex::new(stream, slot));
+    let body = duplex.receive(first, Arc::clone(&duplex).begin_to_send(sent));
     let status = StatusCode::SWITCHING_PROTOCOLS;
     Ok(OriginAnswer { status, headers, body: Body::Stream { stream: body, bytes: None } })
 }
 
 /// Both directions share the connection; the last one closes it.
-struct Tunnel {
+struct Duplex {
     /// Only locked while it is polled.
     stream: Mutex<Stream>,
     opened: Instant,
@@ -76,9 +76,9 @@ struct Tunnel {
     _slot: Slot,
 }
 
-impl Tunnel {
-    fn new(stream: Stream, slot: Slot) -> Tunnel {
-        Tunnel {
+impl Duplex {
+    fn new(stream: Stream, slot: Slot) -> Duplex {
+        Duplex {
             stream: Mutex::new(stream),
             opened: Instant::now(),
             moved_at: AtomicU64::new(0),
@@ -122,15 +122,15 @@ impl Tunnel {
     fn receive(self: &Arc<Self>, first: Bytes, sending: AbortOnDropHandle<()>) -> BodyStream {
         let first = (!first.is_empty()).then_some(Ok(Chunk::Data(first)));
         let rest = stream::unfold(Some((Arc::clone(self), sending)), |state| async move {
-            let (tunnel, sending) = state?;
-            match tunnel.next().await {
+            let (duplex, sending) = state?;
+            match duplex.next().await {
                 Ok(data) if data.is_empty() => {
-                    tunnel.note_end();
+                    duplex.note_end();
                     // It may still have something to send, and ends soon if it has not.
                     drop(sending.detach());
                     None
                 }
-                Ok(data) => Some((Ok(Chunk::Data(data)), Some((tunnel, sending)))),
+                Ok(data) => Some((Ok(Chunk::Data(data)), Some((duplex, sending)))),
                 Err(error) => Some((Err(error), None)),
             }
         });
@@ -192,11 +192,13 @@ impl Tunnel {
     }
 }
 
-impl Drop for Tunnel {
+impl Drop for Duplex {
     fn drop(&mut self) {
-        if self.ended.load(Relaxed) < 2 {
+        if self.ended.load(Relaxed) < 2
+            && let Some(tcp) = tcp(&self.stream())
+        {
             // The origin gets a reset. Fails only if the connection is already gone.
-            let _ = tcp(&self.stream()).set_zero_linger();
+            let _ = tcp.set_zero_linger();
         }
     }
 }

@@ -1,0 +1,260 @@
+//! `shoal tunnel run`: keeps connections to the nearest nodes, and follows the mesh as it changes.
+//!
+//! While it has too few, it dials all other nodes that it knows at once, and keeps those that answer
+//! first. It stores nothing.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use anyhow::{Context, bail};
+use futures_util::future::{BoxFuture, join_all};
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
+use model::limits::tunnels::UPLINKS;
+use model::{NodeName, TokenSecret};
+use serde_json::json;
+use serve::lock;
+use terminal::{output, signals};
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep_until};
+use transport::tunnel::{Connect, TunnelError, Uplink};
+use wire::tunnel::{ConnectorHello, TunnelToken, Welcome};
+
+use super::target::Target;
+
+/// The pause between two rounds of dialling. It doubles while nodes are missing.
+const PAUSE_MIN: Duration = Duration::from_millis(500);
+const PAUSE_MAX: Duration = Duration::from_secs(30);
+/// The longest pause without any connection.
+const PAUSE_OFFLINE_MAX: Duration = Duration::from_secs(2);
+/// For how long nodes may refuse the token before that is final: one may be behind the log.
+const REFUSED_MAX: Duration = Duration::from_secs(3);
+const TOKEN_FILE_BYTES_MAX: usize = 4 * 1024;
+
+#[derive(clap::Args)]
+pub(super) struct Arguments {
+    /// The token that `shoal tunnel create` printed, a file that has it, or - for standard input.
+    #[arg(env = "SHOAL_TUNNEL_TOKEN", hide_env_values = true)]
+    token: String,
+    /// The origin: HOST:PORT, or unix:PATH. The mesh can reach nothing else from here.
+    #[arg(long, value_name = "ADDRESS", value_parser = Target::parse)]
+    to: Target,
+    /// The UDP address of a node, beside those in the token; may be repeated.
+    #[arg(long = "node", value_name = "HOST:PORT")]
+    nodes: Vec<String>,
+}
+
+type Dialled = (SocketAddr, Result<Uplink, TunnelError>);
+
+struct Connector {
+    token: TunnelToken,
+    hello: ConnectorHello,
+    named: Vec<String>,
+    connect: Connect,
+    log: Arc<Log>,
+    /// What the last node has told.
+    nodes: Vec<(NodeName, SocketAddr)>,
+    /// Who has answered at each address.
+    names: BTreeMap<SocketAddr, NodeName>,
+    uplinks: BTreeMap<NodeName, Arc<Uplink>>,
+    /// The nodes of `uplinks` that have accepted the token.
+    welcomed: BTreeSet<NodeName>,
+    sessions: JoinSet<(NodeName, TunnelError)>,
+    refused_since: Option<Instant>,
+}
+
+/// Prints what happens, but nothing twice in a row about the same thing.
+struct Log {
+    is_json: bool,
+    last: Mutex<BTreeMap<String, String>>,
+}
+
+/// Runs until it is told to stop, or its token is revoked.
+pub(super) async fn run(
+    Arguments { token, to, nodes }: Arguments,
+    is_json: bool,
+) -> anyhow::Result<()> {
+    let token = read_token(&token)?;
+    for name in &nodes {
+        let found = tokio::net::lookup_host(name).await.map(drop);
+        found.with_context(|| format!("--node {name}: expected HOST:PORT"))?;
+    }
+    let log = Arc::new(Log { is_json, last: Mutex::default() });
+    let hello = ConnectorHello { secret: token.secret, id: rand::random::<u32>().into() };
+    log.say(
+        "started",
+        "connector",
+        format!("connector {:08x} for {to}; Ctrl-C stops it", hello.id),
+    );
+    let connect = connect(to, log.clone());
+    // Says at once if nothing listens there.
+    drop(connect().await);
+    let mut connector = Connector {
+        token,
+        hello,
+        named: nodes,
+        connect,
+        log,
+        nodes: Vec::new(),
+        names: BTreeMap::new(),
+        uplinks: BTreeMap::new(),
+        welcomed: BTreeSet::new(),
+        sessions: JoinSet::new(),
+        refused_since: None,
+    };
+    let stop = signals::stop()?;
+    tokio::select! {
+        biased;
+        () = stop => {}
+        ended = connector.run() => ended?,
+    }
+    join_all(connector.uplinks.values().map(|uplink| uplink.close())).await;
+    Ok(())
+}
+
+fn read_token(given: &str) -> anyhow::Result<TunnelToken> {
+    if TokenSecret::resembles(given) || given.contains('@') {
+        return Ok(given.parse()?);
+    }
+    let text = text::read_or_stdin(Path::new(given), TOKEN_FILE_BYTES_MAX)?;
+    // The file may have the whole command.
+    Ok(text
+        .split_whitespace()
+        .find(|word| TokenSecret::resembles(word))
+        .unwrap_or_default()
+        .parse()?)
+}
+
+fn connect(target: Target, log: Arc<Log>) -> Connect {
+    let target = Arc::new(target);
+    Arc::new(move || {
+        let target = target.clone();
+        let log = log.clone();
+        Box::pin(async move {
+            let connected = target.connect().await;
+            match &connected {
+                Ok(_) => log.say("origin-up", "origin", format!("{target} accepts connections")),
+                Err(reason) => log.say("origin-down", "origin", reason.clone()),
+            }
+            connected
+        })
+    })
+}
+
+impl Connector {
+    async fn run(&mut self) -> anyhow::Result<()> {
+        let (sender, mut welcomes) = mpsc::channel(4 * UPLINKS);
+        let mut dials: FuturesUnordered<BoxFuture<'static, Dialled>> = FuturesUnordered::new();
+        let mut pause = PAUSE_MIN;
+        let mut due = Instant::now();
+        loop {
+            tokio::select! {
+                biased;
+                Some((node, welcome)) = welcomes.recv() => {
+                    if self.note_welcome(node, welcome) {
+                        due = Instant::now();
+                    }
+                }
+                Some(ended) = self.sessions.join_next() => {
+                    let (node, error) = ended?;
+                    if self.note_end(&node, &error)? {
+                        pause = PAUSE_MIN;
+                        due = Instant::now() + pause;
+                    }
+                }
+                Some(dialled) = dials.next() => self.note_dialled(dialled, &sender),
+                () = sleep_until(due), if dials.is_empty() && self.uplinks.len() < UPLINKS => {
+                    let authority = self.token.authority;
+                    let dial = |to| Uplink::dial(to, authority).map(move |it| (to, it)).boxed();
+                    dials.extend(self.candidates().await.into_iter().map(dial));
+                    pause = pause.min(if self.welcomed.is_empty() { PAUSE_OFFLINE_MAX } else { PAUSE_MAX });
+                    due = Instant::now() + pause;
+                    pause *= 2;
+                }
+            }
+        }
+    }
+
+    /// The addresses to dial. Those of the token count only while no node tells of better ones.
+    async fn candidates(&self) -> BTreeSet<SocketAddr> {
+        let is_new = |name: &NodeName| !self.uplinks.contains_key(name);
+        let told = self.nodes.iter().filter(|(name, _)| is_new(name));
+        let mut all: BTreeSet<_> = told.map(|(_, address)| *address).collect();
+        if self.welcomed.is_empty() {
+            all.extend(&self.token.addresses);
+        }
+        for name in &self.named {
+            all.extend(tokio::net::lookup_host(name).await.into_iter().flatten());
+        }
+        all.retain(|address| self.names.get(address).is_none_or(is_new));
+        all
+    }
+
+    fn note_dialled(
+        &mut self,
+        (address, dialled): Dialled,
+        welcomes: &mpsc::Sender<(NodeName, Welcome)>,
+    ) {
+        let uplink = match dialled {
+            Ok(uplink) => Arc::new(uplink),
+            Err(error) => {
+                let text = format!("cannot connect to {address}: {error}");
+                return self.log.say("unreachable", &address.to_string(), text);
+            }
+        };
+        let node = uplink.node.clone();
+        lock(&self.log.last).remove(&address.to_string());
+        self.names.insert(address, node.clone());
+        if self.uplinks.len() >= UPLINKS || self.uplinks.contains_key(&node) {
+            return;
+        }
+        self.uplinks.insert(node.clone(), uplink.clone());
+        let hello = self.hello.clone();
+        let connect = self.connect.clone();
+        let welcomes = welcomes.clone();
+        self.sessions.spawn(async move {
+            // If too many wait, another node has told the same.
+            let welcomed = |welcome| drop(welcomes.try_send((node.clone(), welcome)));
+            let error = uplink.serve(&hello, connect, &welcomed).await;
+            (node, error)
+        });
+    }
+
+    /// Returns whether the nodes have changed.
+    fn note_welcome(&mut self, node: NodeName, Welcome { tunnel, nodes }: Welcome) -> bool {
+        self.refused_since = None;
+        self.log.say("connected", node.as_str(), format!("tunnel {tunnel} is connected to {node}"));
+        self.welcomed.insert(node);
+        std::mem::replace(&mut self.nodes, nodes) != self.nodes
+    }
+
+    /// Returns whether the connection had worked.
+    fn note_end(&mut self, node: &NodeName, error: &TunnelError) -> anyhow::Result<bool> {
+        self.uplinks.remove(node);
+        let had_worked = self.welcomed.remove(node);
+        self.log.say("disconnected", node.as_str(), format!("not connected to {node}: {error}"));
+        if *error == TunnelError::Revoked
+            && self.welcomed.is_empty()
+            && self.refused_since.get_or_insert_with(Instant::now).elapsed() >= REFUSED_MAX
+        {
+            bail!("{error}: get another one with `shoal tunnel create`");
+        }
+        Ok(had_worked)
+    }
+}
+
+impl Log {
+    fn say(&self, event: &str, about: &str, message: String) {
+        if lock(&self.last).insert(about.to_owned(), message.clone()).as_ref() == Some(&message) {
+            return;
+        }
+        match self.is_json {
+            true => output::json(json!({ "event": event, "message": message })),
+            false => output::line(message),
+        }
+    }
+}

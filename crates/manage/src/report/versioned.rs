@@ -1,0 +1,71 @@
+//! Adds up what versioned files have brought on all nodes, and advises them where files go missing.
+
+use std::collections::BTreeMap;
+
+use control::State;
+use model::{Distribution, DistributionName, VersionedFiles};
+use wire::versioned::GetVersioned;
+
+use crate::difference;
+use crate::session::Session;
+use crate::view::{Advised, VersionedReport, VersionedSite, silent};
+
+/// Missing files from which `versioned_files` is advised: a single one may be a scanner's guess.
+const MISSING_MIN: u64 = 3;
+
+impl Session {
+    /// The counts of the caller's sites.
+    pub async fn versioned_files(&self) -> VersionedReport {
+        let responses = self.nodes.ask_all(&GetVersioned).await;
+        let state = self.state();
+        let new = |site: &Distribution| VersionedSite {
+            distribution: site.name.to_string(),
+            enabled: site.versioned_files.is_on(),
+            ..Default::default()
+        };
+        let with_setting = state.distributions().filter(|site| site.versioned_files.is_on());
+        let mut sites: BTreeMap<_, _> = with_setting.map(|it| (&it.name, new(it))).collect();
+        for (name, counts) in responses.values().flatten().flatten() {
+            let Some(known) = state.distribution(name) else { continue };
+            let site = sites.entry(&known.name).or_insert_with(|| new(known));
+            site.kept_responses += counts.kept;
+            site.delta_responses += counts.deltas;
+            site.saved_bytes += counts.saved_bytes;
+            site.deltas_computed += counts.computed;
+            site.missing_responses += counts.missing;
+        }
+        VersionedReport { sites: sites.into_values().collect(), silent: silent(&responses) }
+    }
+
+    /// The advice for each site that would gain by `versioned_files`.
+    pub(super) async fn advise_versioned_files(&self) -> Vec<Advised> {
+        let VersionedReport { sites, .. } = self.versioned_files().await;
+        let state = self.state();
+        sites.iter().filter_map(|site| advised(&state, site)).collect()
+    }
+}
+
+fn advised(state: &State, counts: &VersionedSite) -> Option<Advised> {
+    let name: DistributionName = counts.distribution.parse().ok()?;
+    let missing = Some(counts.missing_responses).filter(|count| *count >= MISSING_MIN)?;
+    let site = state.distribution(&name).filter(|site| !site.versioned_files.is_on())?;
+    let present = state.resource(&(&name).into())?;
+    let versioned_files = VersionedFiles::Hashed(true);
+    let changed = Distribution { versioned_files, ..site.without_secrets() };
+    Some(Advised {
+        gain: format!("up to {missing} fewer missing files"),
+        hit_ratio_points: 0.0,
+        distribution: Some(name.to_string()),
+        paths: "all".to_owned(),
+        change: "keep versioned files, and after a deploy run `shoal purge --pages`".to_owned(),
+        details: serde_json::json!({ "VersionedFiles": { "distribution": name } }),
+        reason: format!(
+            "Viewers asked {missing} times for a script, style or font with a hash in its name that \
+             the origin no longer had."
+        ),
+        differences: difference::between(&present.document, &changed.clone().into()),
+        settings: Some(changed),
+        version: Some(present.version),
+        node_settings: None,
+    })
+}

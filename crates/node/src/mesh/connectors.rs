@@ -1,0 +1,172 @@
+//! The connectors of tunnels that this node holds.
+//!
+//! A token is judged by the state that this node has, also without a lease: sites are served
+//! without a quorum.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use control::State;
+use follow::Replica;
+use model::limits::tunnels::{CONNECTORS_MAX, TUNNEL_NODES_MAX, TUNNELS_HELD_MAX};
+use model::{DefinitionName, Member, NodeName, Tier, TokenSecret};
+use serve::lock;
+use transport::Sender;
+use transport::pipe::Pipe;
+use transport::tunnel::{Applicant, Downlink};
+use wire::tunnel::{self, Connected, Welcome};
+
+use crate::system::host::Machine;
+
+/// How often the expiry of a token is checked, if the state does not change.
+const REVIEW: Duration = Duration::from_secs(1);
+
+pub(crate) struct Connectors {
+    me: NodeName,
+    replica: Arc<Replica>,
+    held: Mutex<Vec<Arc<Connector>>>,
+}
+
+struct Connector {
+    tunnel: DefinitionName,
+    id: u64,
+    link: Downlink,
+    since: u64,
+    /// Each open connection has a clone.
+    connections: Arc<()>,
+}
+
+/// Lists a connector until it is dropped.
+struct Listed<'a>(&'a Connectors, Arc<Connector>);
+
+impl Connectors {
+    pub(crate) fn new(me: NodeName, replica: Arc<Replica>) -> Connectors {
+        Connectors { me, replica, held: Mutex::default() }
+    }
+
+    /// Holds a connector until its connection ends, or its token does.
+    pub(crate) async fn serve(&self, Applicant { link, hello, updates }: Applicant) {
+        let Some(tunnel) = self.judge(&link, hello.secret) else {
+            return tracing::debug!(address = %link.address(), "a connector was refused");
+        };
+        let since = Machine.since_1970().as_secs();
+        let connector = Connector { tunnel, id: hello.id, link, since, connections: Arc::new(()) };
+        let Some(Listed(_, connector)) = &self.list(connector) else { return };
+        let Connector { tunnel, link, .. } = &**connector;
+        tracing::info!(%tunnel, address = %link.address(), "a connector has connected");
+        tokio::select! {
+            biased;
+            () = link.run() => {}
+            () = self.review(link, hello.secret, updates) => {}
+        }
+        tracing::info!(%tunnel, address = %link.address(), "a connector has disconnected");
+    }
+
+    /// A connection through the connector of `tunnel` that has the fewest; `None` if there is none.
+    pub(crate) async fn open(&self, tunnel: &str) -> Option<Pipe> {
+        loop {
+            let connector = {
+                let held = lock(&self.held);
+                let own =
+                    held.iter().filter(|it| it.tunnel.as_str() == tunnel && it.link.is_open());
+                own.min_by_key(|it| it.connections())?.clone()
+            };
+            let counted = connector.connections.clone();
+            if let Ok(pipe) = connector.link.open().await {
+                return Some(pipe.holding(counted));
+            }
+        }
+    }
+
+    /// The marks of the tunnels, for gossip.
+    pub(crate) fn marks(&self) -> Vec<u32> {
+        let state = self.replica.state();
+        let held = lock(&self.held);
+        let marks = held.iter().map(|it| tunnel::mark(state.secret(), it.tunnel.as_str()));
+        marks.collect::<BTreeSet<_>>().into_iter().collect()
+    }
+
+    pub(crate) fn describe(&self) -> Vec<Connected> {
+        let describe = |connector: &Arc<Connector>| Connected {
+            tunnel: connector.tunnel.clone(),
+            id: connector.id,
+            address: connector.link.address(),
+            rtt: connector.link.rtt(),
+            connections: connector.connections() as u32,
+            since: connector.since,
+        };
+        lock(&self.held).iter().map(describe).collect()
+    }
+
+    /// The tunnel that `secret` is for. Without one, the connection is closed.
+    fn judge(&self, link: &Downlink, secret: TokenSecret) -> Option<DefinitionName> {
+        let state = self.replica.state();
+        if state.member(&self.me).is_none() {
+            link.close("the node is not in the mesh");
+            return None;
+        }
+        let token = state.authenticate_tunnel(secret, Machine.since_1970().as_secs());
+        let name = token.map(|token| token.name.clone());
+        if name.is_none() {
+            link.revoke();
+        }
+        name
+    }
+
+    fn list(&self, new: Connector) -> Option<Listed<'_>> {
+        let mut held = lock(&self.held);
+        let own = held.iter().filter(|it| it.tunnel == new.tunnel).count();
+        let tunnels = held.iter().map(|it| &it.tunnel).collect::<BTreeSet<_>>().len();
+        if own >= CONNECTORS_MAX {
+            new.link.close(&format!("the node has {CONNECTORS_MAX} connectors of this tunnel"));
+        } else if own == 0 && tunnels >= TUNNELS_HELD_MAX {
+            new.link.close(&format!("the node has {TUNNELS_HELD_MAX} tunnels: add a node"));
+        } else {
+            held.push(Arc::new(new));
+            return held.last().map(|connector| Listed(self, connector.clone()));
+        }
+        None
+    }
+
+    /// Tells a connector of the nodes as they change, until its token is no longer valid.
+    async fn review(&self, link: &Downlink, secret: TokenSecret, mut updates: Sender) {
+        let mut told = None;
+        loop {
+            let applied = self.replica.applied();
+            let Some(tunnel) = self.judge(link, secret) else { return };
+            let welcome = Welcome { nodes: nodes_for(&self.replica.state(), &tunnel), tunnel };
+            if told.as_ref() != Some(&welcome) {
+                // A connector that does not read must not outlast its token.
+                let sent = tokio::time::timeout(REVIEW, updates.send(welcome.encode())).await;
+                if !matches!(sent, Ok(Ok(()))) {
+                    return link.close("the connector does not read");
+                }
+                told = Some(welcome);
+            }
+            let has_changed = || (self.replica.applied() != applied).then_some(());
+            drop(tokio::time::timeout(REVIEW, self.replica.changed().until(has_changed)).await);
+        }
+    }
+}
+
+/// Shields if there are two, since they ask origins most; else all nodes.
+fn nodes_for(state: &State, tunnel: &DefinitionName) -> Vec<(NodeName, std::net::SocketAddr)> {
+    let is_shield = |member: &&Member| member.tiers.contains(Tier::Shield);
+    let has_shields = state.roster().filter(is_shield).count() >= 2;
+    let mut nodes: Vec<_> = state.roster().filter(|it| !has_shields || is_shield(it)).collect();
+    nodes.sort_by_cached_key(|it| state.secret().mark(&format!("{tunnel} {}", it.name)));
+    nodes.into_iter().take(TUNNEL_NODES_MAX).map(|it| (it.name.clone(), it.address)).collect()
+}
+
+impl Connector {
+    fn connections(&self) -> usize {
+        Arc::strong_count(&self.connections) - 1
+    }
+}
+
+impl Drop for Listed<'_> {
+    fn drop(&mut self) {
+        lock(&self.0.held).retain(|other| !Arc::ptr_eq(other, &self.1));
+    }
+}

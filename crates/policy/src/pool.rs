@@ -1,0 +1,64 @@
+//! The cookie that keeps a viewer on one member of a pool.
+//!
+//! It is the edge's own: no cache and no origin sees it. Between tiers, [`MEMBER`] takes its place.
+
+use http::{HeaderName, HeaderValue};
+use model::origin::Balance;
+use model::{CacheBehavior, CacheKey, Distribution, Origin, RequestHeaders};
+
+use crate::cookies;
+use crate::verdict::Scheme;
+
+/// The mark of the member that a viewer has. Viewers cannot send it, and no origin gets it.
+pub const MEMBER: HeaderName = HeaderName::from_static("x-forwarded-shoal-member");
+
+/// Stands for a member in its cookie, which must not show its address.
+pub fn mark(member: &Origin) -> u64 {
+    CacheKey::of(&[b"member", member.id.as_bytes()]).ring_point()
+}
+
+/// The name of the cookie for the pool of `behavior`, if it has one.
+pub fn cookie_name(site: &Distribution, behavior: &CacheBehavior) -> Option<String> {
+    sticky(site).find(|(id, _)| *id == behavior.target_origin_id).map(|(_, name)| name)
+}
+
+/// Removes the cookies of all pools of `site`, and returns the mark in the one called `wanted`.
+pub fn take(
+    site: &Distribution,
+    wanted: Option<&str>,
+    headers: &mut RequestHeaders,
+) -> Option<u64> {
+    let mark = wanted.and_then(|name| cookies::values(headers, name).find_map(read));
+    sticky(site).for_each(|(_, name)| cookies::remove(headers, &name));
+    mark
+}
+
+/// The `Set-Cookie` for the member with this `mark`. It lasts until the browser is closed.
+pub fn set_cookie(name: &str, mark: u64, scheme: Scheme) -> HeaderValue {
+    let secure = if scheme == Scheme::Https { "; Secure" } else { "" };
+    let line = format!("{name}={mark:016x}; Path=/; HttpOnly; SameSite=Lax{secure}");
+    HeaderValue::try_from(line).expect("letters and digits")
+}
+
+/// Names the member with this `mark` for the node that asks the origin.
+pub fn tell(mark: u64, headers: &mut RequestHeaders) {
+    headers.insert(MEMBER, HeaderValue::try_from(format!("{mark:016x}")).expect("hex digits"));
+}
+
+/// The inverse of [`tell`].
+pub fn told(headers: &RequestHeaders) -> Option<u64> {
+    read(headers.get(MEMBER)?.as_bytes())
+}
+
+fn read(value: &[u8]) -> Option<u64> {
+    u64::from_str_radix(std::str::from_utf8(value).ok()?, 16).ok()
+}
+
+/// The ids of the pools that have a cookie, with its name.
+fn sticky(site: &Distribution) -> impl Iterator<Item = (&str, String)> {
+    let groups = site.origin_groups.iter().filter(|group| group.balance == Some(Balance::Cookie));
+    groups.map(|group| {
+        let hash = CacheKey::of(&[group.id.as_bytes()]).ring_point() >> 40;
+        (group.id.as_str(), format!("shoal_pool_{hash:06x}"))
+    })
+}

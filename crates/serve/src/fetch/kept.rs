@@ -1,0 +1,78 @@
+//! Goes on serving a versioned file that the origin has lost (rule R31).
+//!
+//! The copy is renewed as if by a 304, but keeps its log position and its proof: the origin's answer
+//! says nothing about purges. So every purge since the file was fetched ends this, on every tier.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use http::StatusCode;
+use model::limits::versioned::KEEP_SECONDS;
+use policy::versioned::{self, Hashed};
+use ports::Entry;
+use ports::account::Source;
+use wire::exchange::Privacy;
+
+use crate::cache::gate::{Gate, Judge};
+use crate::fetch::freshen::Freshened;
+use crate::fetch::task::Fetch;
+use crate::origin::Answered;
+
+impl Fetch<'_> {
+    /// The `stale` copy with a new lifetime, if it is served in place of `answer`. That then has the
+    /// fields that renew it.
+    #[inline]
+    pub(super) fn kept_instead(
+        &self,
+        stale: Option<&Arc<Entry>>,
+        answer: &mut Answered,
+    ) -> Option<Freshened> {
+        let site = &self.request.resolved.distribution;
+        if site.versioned_files.is_on() {
+            return self.renewed(stale?, answer);
+        }
+        let path = &self.request.resolved.kept.path;
+        if answer.source == Source::Origin && self.is_missing(answer) && Hashed::of(path).is_some()
+        {
+            self.world.fills.versioned.count(&site.name, |counts| counts.missing += 1);
+        }
+        None
+    }
+
+    fn renewed(&self, stale: &Arc<Entry>, answer: &mut Answered) -> Option<Freshened> {
+        let Entry::Object(copy) = &**stale else { return None };
+        let is_gone = answer.head.status == StatusCode::GONE;
+        if !copy.object.tags.is_versioned() || !is_gone && !self.is_missing(answer) {
+            return None;
+        }
+        let seconds = self.request.resolved.distribution.keep_versioned_files_seconds;
+        let keep = Duration::from_secs(seconds.unwrap_or(KEEP_SECONDS).into());
+        let stored = copy.object.head.headers.unpack();
+        let renewal = caching::kept::renewal(&stored, self.world.host.wall(), keep);
+        let Some(renewal) = renewal.filter(|_| !is_gone) else {
+            // The answer may not replace it, and a later 404 must not bring it back.
+            self.world.store.drop_if(&self.places.looked_at.0, stale);
+            return None;
+        };
+        let judge = Judge::new(self.world, self.request);
+        let (Gate::Serve(permit), true) = (judge.copy(copy), judge.is_vouched_for()) else {
+            return None;
+        };
+        answer.head.headers = renewal;
+        answer.head.initial_age = Duration::ZERO;
+        answer.privacy = Privacy::Shared;
+        let provenance = (copy.object.head.as_of, copy.born_at, Some(permit.proof()));
+        self.freshened(Some(stale), provenance, answer)
+    }
+
+    fn is_missing(&self, answer: &Answered) -> bool {
+        let resolved = &self.request.resolved;
+        let status = answer.head.status;
+        // Most answers are a 200 for something else than a script.
+        let may_be = status != StatusCode::OK
+            || resolved.distribution.versioned_files.is_on()
+            || resolved.kept.path.as_str().ends_with(".js");
+        let origin = || resolved.distribution.origin_of(resolved.behavior());
+        may_be && versioned::is_missing(status, &answer.head.headers, origin())
+    }
+}

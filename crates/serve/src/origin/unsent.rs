@@ -1,0 +1,67 @@
+//! Gets a request that must not be repeated back, if no origin has got any of it.
+
+use std::sync::{Arc, Mutex};
+
+use futures_util::{StreamExt, stream};
+use ports::{Body, BodyError, BodyStream, OriginError};
+
+use crate::origin::outgoing::Outgoing;
+use crate::world::standing::lock;
+
+/// A stream that belongs to whoever reads it first.
+type Unread = Arc<Mutex<Option<BodyStream>>>;
+
+/// A request without its streams, and where these are until they are read.
+pub(super) struct Spare {
+    outgoing: Outgoing,
+    body: Option<(Unread, Option<u64>)>,
+    websocket: Option<Unread>,
+}
+
+/// Whether the origin has not got the request after this error.
+pub(super) fn was_not_sent(error: &OriginError) -> bool {
+    matches!(
+        error,
+        OriginError::Unreachable(_)
+            | OriginError::Unconnected(_)
+            | OriginError::Avoided(_)
+            | OriginError::NotEntitled
+    )
+}
+
+/// Prepares `outgoing` for being taken back.
+pub(super) fn keep(outgoing: &mut Outgoing) -> Spare {
+    let mut spare = Spare { outgoing: outgoing.head(), body: None, websocket: None };
+    match &mut outgoing.body {
+        Body::Empty => {}
+        Body::Whole { chunks, bytes } => {
+            spare.outgoing.body = Body::Whole { chunks: chunks.clone(), bytes: *bytes };
+        }
+        Body::Stream { stream, bytes } => spare.body = Some((share(stream), *bytes)),
+    }
+    spare.websocket = outgoing.websocket.as_mut().map(share);
+    spare
+}
+
+fn share(stream: &mut BodyStream) -> Unread {
+    let unread = Arc::new(Mutex::new(Some(std::mem::replace(stream, stream::empty().boxed()))));
+    let shared = unread.clone();
+    let closed = || stream::iter([Err(BodyError::Closed)]).boxed();
+    *stream =
+        stream::once(async move { lock(&shared).take().unwrap_or_else(closed) }).flatten().boxed();
+    unread
+}
+
+impl Spare {
+    /// The request, if it has failed with `error` before any of it was sent.
+    pub(super) fn after(self, error: &OriginError) -> Option<Outgoing> {
+        let mut outgoing = was_not_sent(error).then_some(self.outgoing)?;
+        if let Some((unread, bytes)) = self.body {
+            outgoing.body = Body::Stream { stream: lock(&unread).take()?, bytes };
+        }
+        if let Some(unread) = self.websocket {
+            outgoing.websocket = Some(lock(&unread).take()?);
+        }
+        Some(outgoing)
+    }
+}
