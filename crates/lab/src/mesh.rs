@@ -271,6 +271,13 @@ impl Lab {
         self.desk.pass(Duration::from_secs(seconds));
     }
 
+    /// Runs `action`, and returns the computations that nodes have begun in it, without running them.
+    pub fn defer_jobs(&self, action: impl FnOnce()) -> Vec<Box<dyn FnOnce() + Send>> {
+        *self.desk.jobs.lock().unwrap() = Some(Vec::new());
+        action();
+        self.desk.jobs.lock().unwrap().take().unwrap_or_default()
+    }
+
     /// Makes every random draw give `number`, instead of 0.
     pub fn set_dice(&self, number: u128) {
         *self.desk.dice.lock().unwrap() = number;

@@ -26,6 +26,9 @@ use crate::origin::Gate;
 /// Waits up to this pass at once.
 const SHORT: Duration = Duration::from_millis(200);
 
+/// A computation in the background.
+pub(crate) type Job = Box<dyn FnOnce() + Send>;
+
 /// The clock, which the test moves, and the spawned tasks.
 #[derive(Default)]
 pub(crate) struct Desk {
@@ -35,6 +38,8 @@ pub(crate) struct Desk {
     /// Who sleeps, and until when.
     asleep: Mutex<Vec<(Duration, Gate)>>,
     pub(crate) spawned: Mutex<Vec<BoxFuture<'static, ()>>>,
+    /// The computations that wait for the test, if it defers them.
+    pub(crate) jobs: Mutex<Option<Vec<Job>>>,
 }
 
 impl Desk {
@@ -72,6 +77,13 @@ impl ports::Host for Desk {
 
     fn spawn(&self, task: BoxFuture<'static, ()>) {
         self.spawned.lock().unwrap().push(task);
+    }
+
+    fn compute(&self, job: Job) {
+        match &mut *self.jobs.lock().unwrap() {
+            Some(deferred) => deferred.push(job),
+            None => job(),
+        }
     }
 }
 

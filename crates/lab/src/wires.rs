@@ -51,6 +51,8 @@ pub enum Fault {
     Broken,
     /// The question waits until this gate is open.
     Late(Gate),
+    /// The node begins to answer, but the asker does not wait for it.
+    TimedOut,
     /// The body breaks off after this many bytes.
     BreaksAfter(usize),
     /// The node gives this answer instead.
@@ -124,6 +126,10 @@ impl ports::Peers for End {
                 Some(Fault::BreaksAfter(bytes)) => bytes,
                 Some(Fault::Unreachable) => return Err(PeerError::Unreachable("cut".into())),
                 Some(Fault::Broken) => return Err(PeerError::Broken("reset".into())),
+                Some(Fault::TimedOut) => {
+                    serve::peer::answer(&world, question, interim).now_or_never();
+                    return Err(PeerError::Broken("timed out".into()));
+                }
                 Some(Fault::Says(answer, content)) => {
                     let body = Body::from_bytes(content.into()).into_stream();
                     return Ok(PeerAnswer { answer, body });

@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use lab::{Ask, Lab, Reply, Viewer};
+use lab::{Ask, Fault, Lab, Reply, Viewer};
 use model::{Effect, Scope};
 use serde_json::{Value, json};
 
@@ -135,6 +135,32 @@ fn delta_that_is_no_smaller_is_computed_once_and_not_sent() {
     assert!(!gets_delta(&lab, NEW, ""));
     lab.wait(120);
     assert!(!gets_delta(&lab, NEW, ""));
+    assert_eq!(computed(&lab), 1);
+}
+
+#[test]
+fn delta_that_waits_longer_than_its_question_is_computed_once_and_kept() {
+    let lab = lab(json!({}), YEAR);
+    let jobs_of_the_shield = || {
+        let hashing = lab.defer_jobs(|| drop(ask(&lab, NEW, "")));
+        assert!(!hashing.is_empty());
+        hashing.into_iter().for_each(|job| job());
+        lab.defer_jobs(|| lab.run())
+    };
+    let wait = || {
+        lab.wait(120);
+        lab.run();
+    };
+    lab.ask("e1", Ask::get(NEW).with("accept-encoding:gzip, dcz"));
+    lab.wires.spoil("s1", Fault::TimedOut);
+    let waiting = jobs_of_the_shield();
+    assert_eq!(waiting.len(), 1);
+    wait();
+    assert_eq!(jobs_of_the_shield().len(), 0);
+    waiting.into_iter().for_each(|job| job());
+    wait();
+    assert_eq!(jobs_of_the_shield().len(), 0);
+    assert_eq!(ask(&lab, NEW, "").header("content-encoding"), "dcz");
     assert_eq!(computed(&lab), 1);
 }
 
