@@ -23,9 +23,8 @@ pub(crate) fn blocked(
     request: &ViewerRequest,
     account: &mut Account,
 ) -> Result<(), Refusal> {
-    let state = world.ledger.state();
-    let viewer = request.viewer.filter(|_| state.has_blocked());
-    let found = viewer.and_then(|it| state.find_address(BLOCKED, it.address(), world.date()));
+    let Some(viewer) = request.viewer.filter(|_| request.may_be_blocked) else { return Ok(()) };
+    let found = world.ledger.state().find_address(BLOCKED, viewer.address(), world.date());
     let Some(prefix) = found else { return Ok(()) };
     if let Some(record) = &mut account.record {
         record.blocked_by = Some(prefix.to_string());

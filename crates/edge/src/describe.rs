@@ -66,6 +66,8 @@ pub(crate) fn describe(
     Ok(Described::Request(Box::new(ViewerRequest {
         kind,
         allowed_io: Io::ALL,
+        may_meet_rollout: state.has_rollouts(),
+        may_be_blocked: state.has_blocked(),
         method: request.method,
         scheme: request.scheme,
         port: Authority::port_in(&request.host),

@@ -60,6 +60,10 @@ impl Io {
 pub(crate) struct ViewerRequest {
     pub(crate) kind: Kind,
     pub(crate) allowed_io: &'static [Io],
+    /// False if no site had a rollout when it arrived, which saves that step a look at the state.
+    pub(crate) may_meet_rollout: bool,
+    /// The same for blocked addresses.
+    pub(crate) may_be_blocked: bool,
     pub(crate) method: Method,
     pub(crate) scheme: Scheme,
     /// The port in its `Host`, if there is one.
@@ -130,6 +134,8 @@ impl ViewerRequest {
         ViewerRequest {
             kind,
             allowed_io: Io::ALL,
+            may_meet_rollout: true,
+            may_be_blocked: true,
             method: Method::GET,
             scheme,
             port: None,

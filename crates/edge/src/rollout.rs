@@ -27,10 +27,10 @@ pub(crate) use endings::{Waiting, count_end};
 
 /// Gives `request` the candidate, if its distribution is in a rollout that covers it.
 pub(crate) fn choose(world: &World, request: &mut ViewerRequest, account: &mut Account) {
-    let state = world.ledger.state();
-    if !state.has_rollouts() {
+    if !request.may_meet_rollout {
         return;
     }
+    let state = world.ledger.state();
     let Some((rollout, candidate)) = state.candidate(&request.site().name) else { return };
     // Hashes are compared, so that the time says nothing about the secret.
     let is_secret = |given: HeaderValue| {

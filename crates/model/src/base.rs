@@ -13,3 +13,4 @@ pub mod duration;
 pub mod size;
 pub mod listen;
 pub mod moment;
+pub mod memo;

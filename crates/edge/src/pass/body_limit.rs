@@ -8,34 +8,34 @@ use futures_util::StreamExt;
 use ports::{Body, BodyError, BodyStream, Chunk};
 
 /// Notes whether a body turned out to be too long.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Overrun(Arc<AtomicBool>);
+#[derive(Debug)]
+pub(crate) struct Overrun(Option<Arc<AtomicBool>>);
 
 impl Overrun {
     /// Whether the body has exceeded its limit by now.
     pub(crate) fn has_happened(&self) -> bool {
-        self.0.load(Ordering::Acquire)
+        self.0.as_ref().is_some_and(|overrun| overrun.load(Ordering::Acquire))
     }
 }
 
 /// Limits a `body` of unknown length to `bytes_max`.
 pub(crate) fn at_most(body: Body, bytes_max: u64) -> (Body, Overrun) {
-    let overrun = Overrun::default();
     if body.bytes().is_some() {
-        return (body, overrun);
+        return (body, Overrun(None));
     }
+    let overrun = Arc::<AtomicBool>::default();
     let stream = bounded(body.into_stream(), bytes_max, overrun.clone());
-    (Body::Stream { stream, bytes: None }, overrun)
+    (Body::Stream { stream, bytes: None }, Overrun(Some(overrun)))
 }
 
-fn bounded(stream: BodyStream, bytes_max: u64, overrun: Overrun) -> BodyStream {
+fn bounded(stream: BodyStream, bytes_max: u64, overrun: Arc<AtomicBool>) -> BodyStream {
     let mut left = bytes_max;
     let check = move |chunk: Result<Chunk, BodyError>| {
         let Ok(Chunk::Data(data)) = &chunk else { return chunk };
         match left.checked_sub(data.len() as u64) {
             Some(rest) => left = rest,
             None => {
-                overrun.0.store(true, Ordering::Release);
+                overrun.store(true, Ordering::Release);
                 return Err(BodyError::Broken("it is longer than is taken here".into()));
             }
         }

@@ -56,10 +56,10 @@ fn may_be_cached(resolved: &Resolved, scope: &Scope) -> bool {
     let Scope::Url { path, .. } = scope else { return true };
     // A function may have given the request another behavior than its URL has.
     let is_cached_here = *path == resolved.kept.path && caches(resolved.behavior());
-    let url = Attributes { path: path.clone(), ..resolved.kept.as_ref().clone() };
+    let url = || Arc::new(Attributes { path: path.clone(), ..resolved.kept.as_ref().clone() });
     is_cached_here
         || policy::rules::purges::may_be_rewritten(&resolved.distribution, path)
-        || caches(Resolved::of(resolved.distribution.clone(), Arc::new(url)).behavior())
+        || caches(Resolved::of(resolved.distribution.clone(), url()).behavior())
 }
 
 fn caches(behavior: &CacheBehavior) -> bool {
