@@ -8,6 +8,8 @@ FILE = Path(__file__).with_name("budget.json")
 MARGIN = 0.05
 # A row, the row that it is compared with, and by how much it may exceed that one.
 BOUNDS = [("twenty-rules", "hit", 0.10), ("large-lists", "small-lists", 0.10)]
+# The highest ratios to HAProxy for a build with the profile `release`.
+TARGETS = {"hit": 1.05, "304": 1.05, "private": 1.4, "post": 1.4, "http1": 0.85, "miss": 1.5}
 
 
 def record(ratios: dict[str, float]) -> None:
@@ -32,6 +34,14 @@ def violations(ratios: dict[str, float], counts: dict[str, float]) -> list[str]:
         if row in counts and (excess := counts[row] / counts[base] - 1) > bound:
             found.append(f"{row} takes {excess:.1%} more than {base}, and the limit is {bound:.0%}")
     return found
+
+
+def missed_targets(ratios: dict[str, float]) -> list[str]:
+    return [
+        f"{row} takes {ratio:.3f} times HAProxy's instructions, and its target is {TARGETS[row]}"
+        for row, ratio in ratios.items()
+        if row in TARGETS and ratio > TARGETS[row]
+    ]
 
 
 def with_bases(rows: list[str]) -> list[str]:
