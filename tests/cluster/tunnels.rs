@@ -163,6 +163,20 @@ async fn tunnel_carries_everything_for_its_site_alone_until_it_is_revoked() -> R
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_node_reaches_a_connector_as_soon_as_it_says_that_it_is_connected() -> Result<()> {
+    let (stage, operator) = mesh(|_| "'tunnel://home'".into()).await?;
+    let token = connector::create(operator.admin, "home").await?;
+    let connector = Connector::start(&token, &stage.origin.address.to_string(), stage.directory())?;
+    connector.says("is connected to", 1).await?;
+    // Enough keys that each shield owns one.
+    let targets = Vec::from_iter((0..24).map(|number| format!("/{number}")));
+    for answer in try_join_all(targets.iter().map(|it| get(stage.doors()[0], it))).await? {
+        ensure!(answer.status == 200, "{:?}", answer.headers);
+    }
+    stage.end().await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn killing_a_connector_or_its_node_fails_no_read() -> Result<()> {
     let (mut stage, operator) = mesh(|_| "'tunnel://home'".into()).await?;
     let edge = stage.doors()[0];

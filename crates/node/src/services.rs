@@ -129,12 +129,12 @@ impl Services {
         follow.set_purge_quota(config.purge_quota);
         let (metrics, (canary, picked)) = (Arc::new(telemetry::Metrics::new()), Canary::new());
         let canary = Arc::new(canary);
-        let relay = Arc::new(relay(foundation, &gossip, &neighbours));
+        let nodes = nodes(foundation, &neighbours);
+        let relay = Arc::new(relay(foundation, &gossip, &neighbours, nodes.clone()));
         let outbound = origins(config, admin, relay.clone())?;
         let origins: Arc<dyn ports::Origins> = Arc::new(outbound.clone());
         let journal = journal(config, &foundation.me, &metrics, &canary, origins.clone())?;
         let store = Arc::new(store(&config.cache, &foundation.replica)?);
-        let nodes = nodes(foundation, &neighbours);
         let world = Arc::new(World {
             name: foundation.me.name.clone(),
             region: foundation.me.region.clone(),
@@ -219,11 +219,16 @@ impl Services {
     }
 }
 
-fn relay(foundation: &Foundation, gossip: &Arc<Gossip>, neighbours: &Arc<Neighbours>) -> Relay {
+fn relay(
+    foundation: &Foundation,
+    gossip: &Arc<Gossip>,
+    neighbours: &Arc<Neighbours>,
+    nodes: Arc<dyn Nodes>,
+) -> Relay {
     let Foundation { me, replica, links, .. } = foundation;
     Relay {
         me: me.clone(),
-        connectors: Arc::new(Connectors::new(me.name.clone(), replica.clone())),
+        connectors: Arc::new(Connectors::new(me.name.clone(), replica.clone(), nodes)),
         replica: replica.clone(),
         gossip: gossip.clone(),
         neighbours: neighbours.clone(),

@@ -105,6 +105,20 @@ query!(
     Limits { request_bytes: 16, response_bytes: 256 * 1024, timeout: Duration::from_secs(2) }
 );
 
+/// Says that a node holds a new connector, which gossip takes a second or two to tell.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Announce {
+    /// The name of its tunnel.
+    pub tunnel: DefinitionName,
+    /// The node that holds it.
+    pub node: NodeName,
+}
+query!(
+    "tunnel.announce",
+    Announce => (),
+    Limits { request_bytes: 512, response_bytes: 16, timeout: Duration::from_secs(2) }
+);
+
 /// The connection of one connector to one node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Connected {

@@ -1,31 +1,38 @@
-//! The connectors of tunnels that this node holds.
+//! The connectors of tunnels that this node holds, and new ones that other nodes have announced.
 //!
 //! A token is judged by the state that this node has, also without a lease: sites are served
 //! without a quorum.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use control::State;
 use follow::Replica;
+use follow::nodes::Nodes;
+use futures_util::FutureExt;
 use model::limits::tunnels::{CONNECTORS_MAX, TUNNEL_NODES_MAX, TUNNELS_HELD_MAX};
-use model::{DefinitionName, Member, NodeName, Tier, TokenSecret};
+use model::{DefinitionName, Member, Moment, NodeName, Tier, TokenSecret};
 use serve::lock;
 use transport::Sender;
 use transport::pipe::Pipe;
 use transport::tunnel::{Applicant, Downlink};
-use wire::tunnel::{self, Connected, Welcome};
+use wire::tunnel::{self, Announce, Connected, Welcome};
 
 use crate::system::host::Machine;
 
 /// How often the expiry of a token is checked, if the state does not change.
 const REVIEW: Duration = Duration::from_secs(1);
+/// How long an announcement counts. By then gossip tells the same.
+const ANNOUNCED: Duration = Duration::from_secs(5);
 
 pub(crate) struct Connectors {
     me: NodeName,
     replica: Arc<Replica>,
+    nodes: Arc<dyn Nodes>,
     held: Mutex<Vec<Arc<Connector>>>,
+    /// Until when each counts.
+    announced: Mutex<BTreeMap<Announce, Moment>>,
 }
 
 struct Connector {
@@ -41,8 +48,8 @@ struct Connector {
 struct Listed<'a>(&'a Connectors, Arc<Connector>);
 
 impl Connectors {
-    pub(crate) fn new(me: NodeName, replica: Arc<Replica>) -> Connectors {
-        Connectors { me, replica, held: Mutex::default() }
+    pub(crate) fn new(me: NodeName, replica: Arc<Replica>, nodes: Arc<dyn Nodes>) -> Connectors {
+        Connectors { me, replica, nodes, held: Mutex::default(), announced: Mutex::default() }
     }
 
     /// Holds a connector until its connection ends, or its token does.
@@ -55,10 +62,13 @@ impl Connectors {
         let Some(Listed(_, connector)) = &self.list(connector) else { return };
         let Connector { tunnel, link, .. } = &**connector;
         tracing::info!(%tunnel, address = %link.address(), "a connector has connected");
+        // Once the connector is welcomed, and says so, requests to any node must find it.
+        let announce = Announce { tunnel: tunnel.clone(), node: self.me.clone() };
+        let announced = self.nodes.ask_all(&announce);
         tokio::select! {
             biased;
             () = link.run() => {}
-            () = self.review(link, hello.secret, updates) => {}
+            () = announced.then(|_| self.review(link, hello.secret, updates)) => {}
         }
         tracing::info!(%tunnel, address = %link.address(), "a connector has disconnected");
     }
@@ -77,6 +87,22 @@ impl Connectors {
                 return Some(pipe.holding(counted));
             }
         }
+    }
+
+    pub(crate) fn note(&self, announce: Announce) {
+        let now = Machine.now();
+        let mut announced = lock(&self.announced);
+        announced.retain(|_, until| now < *until);
+        announced.insert(announce, now.plus(ANNOUNCED));
+    }
+
+    /// The other nodes that have just announced a connector of `tunnel`.
+    pub(crate) fn announced(&self, tunnel: &str) -> BTreeSet<NodeName> {
+        let now = Machine.now();
+        let counts = |it: &Announce| it.tunnel.as_str() == tunnel && it.node != self.me;
+        let announced = lock(&self.announced);
+        let recent = announced.iter().filter(|(it, until)| now < **until && counts(it));
+        recent.map(|(it, _)| it.node.clone()).collect()
     }
 
     /// The marks of the tunnels, for gossip.

@@ -116,7 +116,9 @@ impl Relay {
         let heard = self.gossip.heard();
         let holders =
             heard.iter().filter(|(_, it)| it.sign.live && it.facts.tunnels.contains(&mark));
-        holders.filter_map(|(node, _)| state.member(node).cloned()).collect()
+        let mut nodes = self.connectors.announced(name);
+        nodes.extend(holders.map(|(node, _)| node.clone()));
+        nodes.iter().filter_map(|node| state.member(node).cloned()).collect()
     }
 
     fn among(&self, via: &[NodeName]) -> Vec<Member> {

@@ -10,7 +10,7 @@ use ports::Scheme;
 use serve::Sight;
 use telemetry::OriginReading;
 use wire::origins::{GetOrigins, Seen, TimeOrigin, Trouble, Warm, Warmed};
-use wire::tunnel::GetConnectors;
+use wire::tunnel::{Announce, GetConnectors};
 use wire::versioned::GetVersioned;
 
 use super::Sources;
@@ -25,6 +25,10 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
         Ok(serve::time(&node.world, &distribution, &origin).await)
     });
     handlers.add(node, |node, GetConnectors| async move { Ok(node.connectors.describe()) });
+    handlers.add(node, |node, announce: Announce| async move {
+        node.connectors.note(announce);
+        Ok(())
+    });
     handlers.add(node, |node, GetVersioned| async move { Ok(node.world.fills.versioned.counts()) });
     handlers.add(node, |node, Warm(url)| async move { Ok(warm(&node.edge, url).await) });
 }
