@@ -29,6 +29,10 @@ checks! {
     format_2_node_keeps_state_and_cache,
     protocol_4_node_keeps_state_and_cache,
     format_1_backup_is_restored,
+    protocol_5_node_keeps_state_and_cache,
+    format_2_backup_is_restored,
+    protocol_5_voters_keep_only_committed_entries,
+    protocol_5_joint_membership_is_completed,
 }
 
 checks! {

@@ -1,17 +1,22 @@
 """Checks today's program against what was recorded of releases: check.py PROGRAM TEST."""
 
 import base64
+import hashlib
 import json
 import math
 import shutil
+import ssl
 import subprocess
 import sys
 import time
 import tomllib
+from email.utils import parsedate_to_datetime
 
 import cloudfront
 import interface
-from kit import HERE, Mesh, content, eventually, request_with_lease
+import protocol_5
+from kit import ENVIRONMENT, HERE, Mesh, content, eventually, request, request_with_lease
+from protocol_5 import FRESH_FILE, KEPT_FILE, STALE_FILE
 from record import (
     KEPT,
     PASSWORD,
@@ -30,6 +35,12 @@ def unpack(mesh, release):
     archive = HERE / release / "data.tar.gz"
     subprocess.run(["tar", "-xzmf", archive, "--no-same-owner", "-C", mesh.directory], check=True)
     return read_state(release)
+
+
+def declare_moved(mesh, *names):
+    """Otherwise a node takes its unpacked log for a backup, which may lack votes and entries."""
+    for name in names:
+        mesh.shoal("recover", f"--data-dir={name}", "--moved")
 
 
 def read_state(release):
@@ -55,12 +66,12 @@ def assert_contains(found, recorded, at=""):
         assert found == recorded, f"{at}: {found}, recorded: {recorded}"
 
 
-def move_origin(node):
+def move_origin(node, name="demo"):
     """Points the recorded site at this test's origin, which has version 2 of everything."""
     node.mesh.origin.version = 2
-    demo = node.api("/v1/distributions/demo")
-    demo["origins"][0]["http_port"] = node.mesh.origin.server_port
-    node.api("/v1/distributions/demo?wait=applied", "PUT", demo)
+    site = node.api(f"/v1/distributions/{name}")
+    site["origins"][0]["http_port"] = node.mesh.origin.server_port
+    node.api(f"/v1/distributions/{name}?wait=applied", "PUT", site)
 
 
 def assert_key_is_remembered(node, recorded):
@@ -114,6 +125,131 @@ def assert_rules_and_tokens_work(node, place, client):
 
 def served_version(node, place, **headers):
     return node.get("/version", f"shop.{place}.example", **headers).headers["Location"]
+
+
+def open_and_check_management(mesh, release):
+    recorded = unpack(mesh, release)
+    node = mesh.add("lone", "--disk-gib=1").start().leased()
+    assert_contains(observe(node, release), recorded["lone"])
+    found = observe_management(node, recorded["clients"])
+    # The node has a certificate of a new CA, and its join follows the recorded events.
+    del found["audit"][len(recorded["management"]["audit"]) :]
+    assert_contains(found, recorded["management"])
+    assert_keeps_cache_and_definitions(node, recorded["lone"])
+    for place in PLACES:
+        client = recorded["clients"][place]
+        assert_rules_and_tokens_work(node, place, client)
+
+        api = cloudfront.Client(node, client["access_key"])
+        path, _, first = client["invalidation"].rpartition("/")
+        assert api.create(path, cloudfront.INVALIDATION) == first
+
+        shop = f"shop-{place}"
+        rollouts = recorded["management"]["rollouts"]
+        [running] = [one for one in rollouts if "header" in one and shop in one["distributions"]]
+        header = {"shoal-rollout": running["header"].split()[-1]}
+        assert served_version(node, place, **header) == "/version-4"
+        node.shoal("rollout", "promote", shop, "--all")
+        eventually("it is promoted", lambda p=place: served_version(node, p) == "/version-4")
+        node.shoal("rollback", "distribution", shop, "--to=1")
+        assert served_version(node, place) == "/version-1"
+    return node, recorded
+
+
+def restore_and_check_management(mesh, release):
+    recorded = read_state(release)
+    node = mesh.add("new", "--bootstrap").start().leased()
+    run_with_passphrase(
+        node, "restore", str(HERE.resolve() / release / "backup.age"), "--with-tokens"
+    )
+
+    # These describe the write, which is a new one.
+    expected = recorded["management"]["resources"]
+    for resource in expected.values():
+        for key in ("id", "version", "author", "time"):
+            del resource[key]
+    # The backup has no private keys.
+    del expected["certificate/films"]
+    found = observe_resources(node)
+    assert_contains(found["resources"], expected)
+    assert_contains(found["addresses"], recorded["management"]["addresses"])
+    assert node.get("/old", "films.example").headers["Location"] == "/new"
+
+    api = cloudfront.Client(node, create_access_key(node, "new"))
+    for place in PLACES:
+        client = recorded["clients"][place]
+        assert_rules_and_tokens_work(node, place, client)
+        for path in client["configs"]:
+            config = recorded["management"]["cloudfront"][path]
+            del config["ETag"]
+            assert_contains(api.read(path), config, path)
+    return node, recorded
+
+
+def assert_keeps_versioned_files(node, place, sunset):
+    host = f"app.{place}.example"
+    node.mesh.origin.always_valid = [FRESH_FILE]
+    node.mesh.origin.missing = [STALE_FILE, KEPT_FILE]
+    move_origin(node, f"app-{place}")
+    assert node.get("/page", host).body == content("/page", 2), "pages were purged"
+    for path in (FRESH_FILE, STALE_FILE):
+        assert node.leased().get(path, host).body == content(path, 1), f"{path} is not cached"
+    # A file is kept for a year at most.
+    kept = node.leased().get(KEPT_FILE, host)
+    if time.time() < parsedate_to_datetime(sunset).timestamp():
+        assert (kept.body, kept.headers["Sunset"]) == (content(KEPT_FILE, 1), sunset), kept
+    else:
+        assert kept.status == 404, kept
+
+
+def assert_protocol_5_works(node, place, client):
+    host = f"pool.{place}.example"
+    assert node.get("/hello", host).body == b"hello"
+    assert node.get("/blog/a?b", host).headers["Location"] == "/news/a"
+    for path, status in (("/withdrawn", 410), ("/staff", 403), ("/api/a", 401)):
+        assert node.get(path, host).status == status, path
+
+    # Only its owner can use a site's resource.
+    other = node.api(f"/v1/distributions/home-{place}")
+    other["rules"] = [{"when": {"address_set": f"tenant-{place}"}, "block": True}]
+    refused = request(node.admin, f"/v1/distributions/home-{place}", "PUT", other)
+    assert refused.status == 403 and b"another site owns" in refused.body, refused
+    assert_tunnel_connects(node, place, client["tunnel"])
+
+
+def assert_tunnel_connects(node, place, token):
+    # A token also names the CA and the nodes, which are new here.
+    secret = token.partition("-")[0]
+    ca = ssl.PEM_cert_to_DER_cert((node.mesh.directory / "tls/ca.pem").read_text())
+    token = f"{secret}-{hashlib.sha256(ca).hexdigest()[:32]}@{node.peers}"
+    origin = f"--to=127.0.0.1:{node.mesh.origin.server_port}"
+    command = [node.mesh.program, "tunnel", "run", token, origin]
+    with subprocess.Popen(command, env=ENVIRONMENT) as connector:
+        try:
+            host = f"home.{place}.example"
+            eventually("it is connected", lambda: node.get("/page", host).status == 200)
+        finally:
+            connector.kill()
+
+
+def assert_mesh_continues(mesh, recorded):
+    """All nodes have the recorded state from their own logs, and read what they add to these."""
+    first = mesh.nodes[0]
+    for node in mesh.nodes:
+        assert_contains(observe(node.leased(), "0.4"), recorded["state"])
+    eventually("all vote", lambda: first.voters() == 3)
+    assert first.term() >= recorded["term"]
+    assert_key_is_remembered(first, recorded["state"])
+    assert_serves_and_purges(first, mesh.nodes)
+
+    state = observe(first, "0.4")
+    for node in mesh.nodes:
+        node.kill()
+    for node in mesh.nodes:
+        node.start()
+    for node in mesh.nodes:
+        assert_contains(observe(node.leased(), "0.4"), state)
+        assert not (node.data / "lost").exists(), f"{node.name} has discarded its log"
 
 
 def files(directory):
@@ -215,63 +351,70 @@ def format_2_node_keeps_state_and_cache(program):
 
 def protocol_4_node_keeps_state_and_cache(program):
     with Mesh(program) as mesh:
-        recorded = unpack(mesh, "0.3")
-        node = mesh.add("lone", "--disk-gib=1").start().leased()
-        assert_contains(observe(node, "0.3"), recorded["lone"])
-        found = observe_management(node, recorded["clients"])
-        # The node has a certificate of a new CA, and its join follows the recorded events.
-        del found["audit"][len(recorded["management"]["audit"]) :]
-        assert_contains(found, recorded["management"])
-        assert_keeps_cache_and_definitions(node, recorded["lone"])
-        for place in PLACES:
-            client = recorded["clients"][place]
-            assert_rules_and_tokens_work(node, place, client)
-
-            api = cloudfront.Client(node, client["access_key"])
-            path, _, first = client["invalidation"].rpartition("/")
-            assert api.create(path, cloudfront.INVALIDATION) == first
-
-            shop = f"shop-{place}"
-            rollouts = recorded["management"]["rollouts"]
-            [running] = [
-                one for one in rollouts if "header" in one and shop in one["distributions"]
-            ]
-            header = {"shoal-rollout": running["header"].split()[-1]}
-            assert served_version(node, place, **header) == "/version-4"
-            node.shoal("rollout", "promote", shop, "--all")
-            eventually("it is promoted", lambda p=place: served_version(node, p) == "/version-4")
-            node.shoal("rollback", "distribution", shop, "--to=1")
-            assert served_version(node, place) == "/version-1"
+        open_and_check_management(mesh, "0.3")
 
 
 def format_1_backup_is_restored(program):
     with Mesh(program) as mesh:
-        recorded = read_state("0.3")
-        node = mesh.add("new", "--bootstrap").start().leased()
-        run_with_passphrase(
-            node, "restore", str(HERE.resolve() / "0.3/backup.age"), "--with-tokens"
-        )
+        restore_and_check_management(mesh, "0.3")
 
-        # These describe the write, which is a new one.
-        expected = recorded["management"]["resources"]
-        for resource in expected.values():
-            for key in ("id", "version", "author", "time"):
-                del resource[key]
-        # The backup has no private keys.
-        del expected["certificate/films"]
-        found = observe_resources(node)
-        assert_contains(found["resources"], expected)
-        assert_contains(found["addresses"], recorded["management"]["addresses"])
-        assert node.get("/old", "films.example").headers["Location"] == "/new"
 
-        api = cloudfront.Client(node, create_access_key(node, "new"))
+def protocol_5_node_keeps_state_and_cache(program):
+    with Mesh(program) as mesh:
+        node, recorded = open_and_check_management(mesh, "0.4")
         for place in PLACES:
-            client = recorded["clients"][place]
-            assert_rules_and_tokens_work(node, place, client)
-            for path in client["configs"]:
-                config = recorded["management"]["cloudfront"][path]
-                del config["ETag"]
-                assert_contains(api.read(path), config, path)
+            tenant = f"tenant-{place}"
+            client = recorded["clients"][tenant]
+            assert_keeps_versioned_files(node, place, client["sunset"])
+            assert_protocol_5_works(node, place, client)
+            assert protocol_5.purge_once(node, place, client["token"]) == client["purge"]
+            token = protocol_5.token_flag(node, client["token"])
+            node.shoal("rollout", "promote", tenant, "--all", token)
+            host = f"tenant.{place}.example"
+            eventually(
+                "it is promoted",
+                lambda h=host: node.get("/version", h).headers["Location"] == "/version-2",
+            )
+
+
+def format_2_backup_is_restored(program):
+    with Mesh(program) as mesh:
+        node, recorded = restore_and_check_management(mesh, "0.4")
+        for place in PLACES:
+            assert_protocol_5_works(node, place, recorded["clients"][f"tenant-{place}"])
+
+
+def protocol_5_voters_keep_only_committed_entries(program):
+    with Mesh(program) as mesh:
+        recorded = unpack(mesh, "0.4")["voters"]
+        declare_moved(mesh, "voter-1", "voter-2", "voter-3", "edge")
+        [name] = {"voter-1", "voter-2", "voter-3"} - {recorded["leader"], recorded["deposed"]}
+        follower = mesh.add(name)
+        seed = f"--seed={follower.peers}"
+        deposed = mesh.add(recorded["deposed"], seed)
+        leader = mesh.add(recorded["leader"], seed)
+        edge = mesh.add("edge", seed, tiers="edge").start()
+
+        # The edge has everything in its journal, before it hears from a voter.
+        found = eventually("the edge answers", lambda: observe(edge, "0.4"))
+        assert_contains(found, recorded["state"])
+
+        # These two are a quorum only if the deposed leader replaces the end of its log.
+        for node in (deposed.start(), follower.start()):
+            assert_contains(observe(node.leased(), "0.4"), recorded["state"])
+        assert follower.term() > recorded["term"]
+        leader.start()
+        assert_mesh_continues(mesh, recorded)
+
+
+def protocol_5_joint_membership_is_completed(program):
+    with Mesh(program) as mesh:
+        recorded = unpack(mesh, "0.4")["joint"]
+        declare_moved(mesh, "founder", "learner-1", "learner-2")
+        founder = mesh.add("founder").start()
+        for name in ("learner-1", "learner-2"):
+            mesh.add(name, f"--seed={founder.peers}").start()
+        assert_mesh_continues(mesh, recorded)
 
 
 if __name__ == "__main__":

@@ -22,6 +22,11 @@ DISTRIBUTION = """<DistributionConfig><CallerReference>{name}</CallerReference>
 <DefaultCacheBehavior><TargetOriginId>web</TargetOriginId><CachePolicyId>{policy}</CachePolicyId>
 <ViewerProtocolPolicy>allow-all</ViewerProtocolPolicy></DefaultCacheBehavior>
 </DistributionConfig>"""
+ACCESS_IDENTITY = """<CloudFrontOriginAccessIdentityConfig><CallerReference>{name}</CallerReference>
+<Comment>{name}</Comment></CloudFrontOriginAccessIdentityConfig>"""
+MONITORING = """<MonitoringSubscription><RealtimeMetricsSubscriptionConfig>
+<RealtimeMetricsSubscriptionStatus>Enabled</RealtimeMetricsSubscriptionStatus>
+</RealtimeMetricsSubscriptionConfig></MonitoringSubscription>"""
 INVALIDATION = """<InvalidationBatch><CallerReference>once</CallerReference>
 <Paths><Quantity>1</Quantity><Items><Path>/img/*</Path></Items></Paths></InvalidationBatch>"""
 

@@ -95,6 +95,7 @@ class Origin(ScriptedOrigin):
         self.version = 1
         # Paths whose copies get a 304, whatever their version.
         self.always_valid: list[str] = []
+        self.missing: list[str] = []
         self.start()
 
     def distribution(self, name: str = "demo", host: str = HOST) -> str:
@@ -112,6 +113,8 @@ cache_policy = {{ max_ttl_seconds = 2000000000 }}
     def reply(self, request: Request) -> Reply:
         if request.method == "DELETE":
             return Reply(204)
+        if request.target in self.missing:
+            return Reply(404)
         version = version_of(request.target, self.version)
         body = content(request.target, version)
         etag = f'"{version}"'
@@ -239,6 +242,10 @@ class Node:
     def voters(self) -> int:
         nodes = self.api("/v1/status")["nodes"]
         return sum(node["alive"] and node["role"] != "follower" for node in nodes)
+
+    def term(self) -> int:
+        page = request(self.admin, "/metrics").body.decode()
+        return int(re.findall(r"^shoal_raft_term (\d+)", page, re.MULTILINE)[0])
 
     def stop(self) -> None:
         """Sends SIGTERM, and expects exit code 0."""

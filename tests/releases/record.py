@@ -3,6 +3,7 @@
 import base64
 import hashlib
 import json
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -10,6 +11,7 @@ from typing import Any
 
 import cloudfront
 import interface
+import protocol_5
 from kit import HERE, HOST, Mesh, Node, eventually, request
 
 # What is cached and then purged, by the arguments that purge it.
@@ -49,6 +51,8 @@ def observe(node: Node, release: str) -> dict[str, Any]:
         seen["certificates"] = [one["name"] for one in certificates]
         seen["keys"] = json.loads(node.shoal("get", "keys", "--json"))
         seen["draining"] = [one["draining"] for one in status["nodes"]]
+    if release not in ("0.1", "0.2", "0.3"):
+        seen["tunnels"] = node.api("/v1/tunnels")["tunnels"]
     return seen
 
 
@@ -154,39 +158,123 @@ def record_format_2(mesh: Mesh) -> dict[str, Any]:
     return seen
 
 
-def record_protocol_4(mesh: Mesh) -> dict[str, Any]:
-    """The same, and what protocol 4 adds: in the snapshot, in later entries and in a backup."""
-    lone = start_with_definitions(mesh)
+def record_management(mesh: Mesh, release: str) -> dict[str, Any]:
+    """The same, and what protocols 4 and 5 add: in the snapshot, in later entries and a backup."""
+    lone = start_with_definitions(mesh, CONFIG.replace("100", "150"))
     digest = base64.b64encode(hashlib.sha1(PASSWORD.encode()).digest()).decode()
     (mesh.directory / "staff.htpasswd").write_text(f"alice:{{SHA}}{digest}\n")
     (mesh.directory / "moved.csv").write_text("/old.html,/new/\n/item?id=7,/lamp,302\n")
     store_sites_and_purges(lone)
-    clients = {"snapshot": store_management(lone, "snapshot")}
+    clients = store_clients(lone, "snapshot", release)
     lone.shoal("token", "require")
 
     snapshot = lone.data / "raft/raft.snapshot"
     assert not snapshot.exists(), "the snapshot came too early"
+    # With `stale-if-error`, the snapshot lists the purges that a member may not have applied.
+    site = "everything" if release == "0.3" else "pool-snapshot"
     while not snapshot.exists():
-        lone.shoal("purge", "/filler", "--distribution=everything", "--wait=committed")
+        lone.shoal("purge", "/filler", f"--distribution={site}", "--wait=committed")
     first_snapshot = snapshot.read_bytes()
 
-    clients["log"] = store_management(lone, "log")
-    run_with_passphrase(lone, "backup", str(HERE.resolve() / "0.3/backup.age"), "--without-keys")
+    clients |= store_clients(lone, "log", release)
+    backup = HERE.resolve() / release / "backup.age"
+    backup.unlink(missing_ok=True)
+    run_with_passphrase(lone, "backup", str(backup), "--without-keys")
     store_late_purges_and_drain(lone)
     eventually(
         "both have expired",
         lambda: sum(one["expired"] for one in lone.api("/v1/tokens")["tokens"]) == 2,
     )
     management = observe_management(lone, clients)
-    seen = {"lone": observe(lone, "0.3"), "clients": clients, "management": management}
+    seen = {"lone": observe(lone, release), "clients": clients, "management": management}
     stop_and_shrink(lone)
     assert snapshot.read_bytes() == first_snapshot, "a second snapshot has the later entries"
     return seen
 
 
-def start_with_definitions(mesh: Mesh) -> Node:
+def record_protocol_5(mesh: Mesh) -> dict[str, Any]:
+    """A lone node, and two meshes with what only the Raft library writes."""
+    seen = record_management(mesh, "0.4")
+    (mesh.directory / "node.toml").write_text(CONFIG)
+    return seen | {"voters": record_voters(mesh), "joint": record_joint_membership(mesh)}
+
+
+def record_voters(mesh: Mesh) -> dict[str, Any]:
+    """Three voters and an edge, with new voters and terms before and after the snapshot."""
+    first = mesh.add("voter-1", *FIRST).start().leased()
+    second = join(mesh, "voter-2", first)
+    left = join(mesh, "left", first)
+    eventually("all vote", lambda: first.voters() == 3)
+    store_sites_and_purges(first)
+    replace_leader([first, second, left])
+    fill_until_snapshot(first)
+
+    third = join(mesh, "voter-3", first)
+    edge = join(mesh, "edge", first, "edge")
+    left.stop()
+    first.shoal("delete", "node", "left", "--force")
+    voters = [first, second, third]
+    eventually("the voter is replaced", lambda: all(node.voters() == 3 for node in voters))
+    purge(first, "/replaced")
+    replace_leader(voters)
+
+    # The leader's log ends with an entry that no other has, at an index that they then use.
+    deposed, others = split_leader(voters)
+    for node in others:
+        node.kill()
+    lost = {"distribution": "demo", "paths": ["/uncommitted"], "timeout_ms": 1000}
+    request(deposed.admin, "/v1/invalidations", "POST", lost)
+    deposed.kill()
+    assert b"/uncommitted" in (deposed.data / "raft/sled/db").read_bytes()
+    for node in others:
+        node.start()
+    leader, _ = split_leader(others)
+    leader.leased().apply(mesh.origin.distribution("late", "late.example"))
+    purge(leader, "/late")
+    state = observe(leader, "0.4")
+    eventually("the edge has it all", lambda: observe(edge, "0.4") == state)
+    seen = {"state": state, "term": leader.term(), "leader": leader.name, "deposed": deposed.name}
+    edge.stop()
+    for node in others:
+        node.kill()
+    return seen
+
+
+def record_joint_membership(mesh: Mesh) -> dict[str, Any]:
+    """A voter whose log ends in a joint membership, which its two learners have not received."""
+    founder = mesh.add("founder", *FIRST).start().leased()
+    store_sites_and_purges(founder)
+    learners = [mesh.add(f"learner-{n}", f"--seed={founder.peers}").start() for n in (1, 2)]
+    eventually("both are learners", lambda: founder.log().count("gets the log") == 2)
+    for node in learners:
+        node.kill()
+    eventually("the promotion is stuck", lambda: re.search("not yet: .* votes from", founder.log()))
+    seen = {"state": observe(founder, "0.4"), "term": founder.term()}
+    founder.kill()
+    return seen
+
+
+def split_leader(voters: list[Node]) -> tuple[Node, list[Node]]:
+    """Waits until one of them leads, and returns it and the others."""
+
+    def find() -> Node | None:
+        return next((one for one in voters if one.api("/v1/status")["leader"] == one.name), None)
+
+    leader = eventually("there is a leader", find)
+    return leader, [node for node in voters if node is not leader]
+
+
+def replace_leader(voters: list[Node]) -> None:
+    leader, others = split_leader(voters)
+    leader.kill()
+    successor, _ = split_leader(others)
+    purge(successor, f"/term-{successor.term()}")
+    leader.start().leased()
+
+
+def start_with_definitions(mesh: Mesh, config: str = CONFIG) -> Node:
     dns = '[dns]\nlisten = "127.0.0.1:0"\nzone = "cdn.example"\nnameservers = ["ns.example"]\n'
-    (mesh.directory / "node.toml").write_text(CONFIG + dns + '[https]\nlisten = "127.0.0.1:0"\n')
+    (mesh.directory / "node.toml").write_text(config + dns + '[https]\nlisten = "127.0.0.1:0"\n')
     subprocess.run(
         """
         openssl req -x509 -newkey rsa:2048 -nodes -keyout site.key -out site.pem -days 36500 \
@@ -229,6 +317,13 @@ def store_late_purges_and_drain(lone: Node) -> None:
 def stop_and_shrink(lone: Node) -> None:
     lone.stop()
     subprocess.run(["fallocate", "--dig-holes", lone.data / "cache/objects"], check=True)
+
+
+def store_clients(node: Node, place: str, release: str) -> dict[str, Any]:
+    clients = {place: store_management(node, place)}
+    if release != "0.3":
+        clients[f"tenant-{place}"] = protocol_5.store(node, place)
+    return clients
 
 
 def store_management(node: Node, place: str) -> dict[str, Any]:
@@ -290,7 +385,12 @@ def run_with_passphrase(node: Node, *arguments: str) -> None:
 
 
 def main(release: str, program: str) -> None:
-    record = {"0.1": record_format_1, "0.2": record_format_2, "0.3": record_protocol_4}[release]
+    record = {
+        "0.1": record_format_1,
+        "0.2": record_format_2,
+        "0.3": lambda mesh: record_management(mesh, "0.3"),
+        "0.4": record_protocol_5,
+    }[release]
     with Mesh(program) as mesh:
         (mesh.directory / "node.toml").write_text(CONFIG)
         seen = record(mesh)
