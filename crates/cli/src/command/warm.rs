@@ -1,6 +1,6 @@
-//! `shoal warm`: fills the caches of a region ahead of viewers.
+//! `shoal warm`: fills the caches ahead of viewers.
 //!
-//! An edge there requests each URL as a viewer would, so the regional nodes and the shields have
+//! An edge of each region requests each URL as a viewer would, so the regionals and shields have
 //! the content too, and the limits of the origin hold.
 
 use std::collections::BTreeMap;
@@ -9,10 +9,10 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use futures_util::{StreamExt, stream};
 use http::Method;
-use manage::view::{WarmRequest, Warmed};
+use manage::view::{Status, WarmRequest, Warmed};
 use model::{Invalid, Region, Url};
 use serde::Serialize;
 use terminal::output::{self, BAD, paint};
@@ -32,10 +32,10 @@ const SHOWN_MAX: usize = 5;
 /// Bytes of a list: about a million URLs.
 const FILE_BYTES_MAX: usize = 128 * 1024 * 1024;
 
-/// Fill the caches of a region ahead of viewers.
+/// Fill the caches ahead of viewers.
 ///
-/// One edge of the region requests each URL as a browser would. The exit status is 0 if all of them
-/// are cached then.
+/// One edge of each region requests each URL as a browser would. The exit status is 0 if all of
+/// them are cached then.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     /// The site: `https://shop.example/`. Paths in the file are relative to it.
@@ -45,7 +45,7 @@ pub(crate) struct Arguments {
     /// input. Lines that start with # are skipped. Without a file, only the URL itself is requested.
     #[arg(short, long, value_name = "FILE")]
     file: Option<PathBuf>,
-    /// The region whose caches are filled. Needed if edges are in several.
+    /// The region whose caches are filled [default: all that have edges].
     #[arg(long)]
     region: Option<Region>,
     /// Concurrent requests.
@@ -56,26 +56,35 @@ pub(crate) struct Arguments {
 /// Runs the command.
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<ExitCode> {
     let urls = urls(&arguments)?;
-    let region = &match arguments.region.clone() {
-        Some(region) => region,
-        None => only_region(globals).await?,
+    let regions = match arguments.region {
+        Some(region) => [(region, true)].into(),
+        None => edge_regions(globals).await?,
     };
-    let mut report = Report::of(region.clone());
-    let total = urls.len() as u64;
-    let warmed = urls.into_iter().map(|url| async move {
-        let warmed = warm(&url, region, globals).await;
-        (url, warmed)
-    });
-    let mut warmed = stream::iter(warmed).buffer_unordered(arguments.at_once.into());
-    while let Some((url, warmed)) = warmed.next().await {
-        report.add(url, warmed?);
-        let done = report.cached + report.failed;
-        let bytes = mebibytes(report.bytes);
-        output::progress(format!("{done} of {total} URLs  {bytes}  {} failed", report.failed));
+    let only = regions.keys().next().filter(|_| regions.len() == 1);
+    let mut summary = Summary { total: Report::of(only.cloned()), regions: Vec::new() };
+    for (region, &has_live_edge) in &regions {
+        let mut report = Report::of(Some(region.clone()));
+        let warmed = urls.iter().map(|url| async move {
+            if !has_live_edge {
+                let problem = Some(format!("no edge is alive in {region}"));
+                return (url, Ok(Warmed { problem, ..Warmed::default() }));
+            }
+            (url, warm(url, region, globals).await)
+        });
+        let mut warmed = stream::iter(warmed).buffer_unordered(arguments.at_once.into());
+        while let Some((url, warmed)) = warmed.next().await {
+            let warmed = warmed?;
+            summary.total.add(url.clone(), warmed.clone());
+            report.add(url.clone(), warmed);
+            let Report { cached, failed, bytes, .. } = report;
+            let done = format!("{} of {} URLs", cached + failed, urls.len());
+            output::progress(format!("{region}: {done}  {}  {failed} failed", mebibytes(bytes)));
+        }
+        summary.regions.push(report);
     }
     output::clear_progress();
-    globals.show(&report, || &report)?;
-    Ok(if report.failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    globals.show(&summary, || summary.regions.iter().map(Report::to_string).collect::<String>())?;
+    Ok(if summary.total.failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 async fn warm(url: &str, region: &Region, globals: &Globals) -> anyhow::Result<Warmed> {
@@ -93,14 +102,15 @@ async fn warm(url: &str, region: &Region, globals: &Globals) -> anyhow::Result<W
     }
 }
 
-async fn only_region(globals: &Globals) -> anyhow::Result<Region> {
-    let status: manage::view::Status = globals.admin.get("/v1/status", DEADLINE).await?;
-    let edges = status.nodes.iter().filter(|node| node.tiers.iter().any(|tier| tier == "edge"));
-    let regions: std::collections::BTreeSet<_> = edges.map(|node| node.region.as_str()).collect();
-    match Vec::from_iter(regions)[..] {
-        [only] => Ok(only.parse()?),
-        ref all => bail!("--region: expected one of: {}", all.join(", ")),
+/// The regions with edges, and whether one of these is alive.
+async fn edge_regions(globals: &Globals) -> anyhow::Result<BTreeMap<Region, bool>> {
+    let status: Status = globals.admin.get("/v1/status", DEADLINE).await?;
+    let mut regions = BTreeMap::new();
+    for edge in status.nodes.iter().filter(|node| node.tiers.iter().any(|tier| tier == "edge")) {
+        *regions.entry(edge.region.parse()?).or_default() |= edge.alive;
     }
+    ensure!(!regions.is_empty(), "the mesh has no edge: add one with `shoal invite`");
+    Ok(regions)
 }
 
 /// The URLs to request.
@@ -138,10 +148,19 @@ fn resolve(site: &Url, line: &str) -> Result<Url, Invalid> {
     Ok(url)
 }
 
+/// The reports of all regions, and their sum.
+#[derive(Debug, Serialize)]
+struct Summary {
+    #[serde(flatten)]
+    total: Report,
+    regions: Vec<Report>,
+}
+
 /// What became of the URLs.
 #[derive(Debug, Serialize)]
 struct Report {
-    region: Region,
+    /// None for the sum of several.
+    region: Option<Region>,
     /// URLs whose content is cached now.
     cached: u64,
     /// Of these, how many were cached before.
@@ -155,7 +174,7 @@ struct Report {
 }
 
 impl Report {
-    fn of(region: Region) -> Report {
+    fn of(region: Option<Region>) -> Report {
         let problems = BTreeMap::new();
         Report { region, cached: 0, were_cached: 0, bytes: 0, failed: 0, problems }
     }
@@ -178,6 +197,7 @@ impl Report {
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Report { region, cached, were_cached, bytes, failed, problems } = self;
+        let region = region.as_ref().map_or("all regions", Region::as_str);
         let urls = count(*cached, "URL is", "URLs are");
         let (new, before) = (grouped(cached - were_cached), grouped(*were_cached));
         let bytes = mebibytes(*bytes);
@@ -238,7 +258,7 @@ mod tests {
 
     #[test]
     fn failures_are_listed_by_their_reason() {
-        let mut report = Report::of("eu".parse().unwrap());
+        let mut report = Report::of("eu".parse().ok());
         let warmed = |status, problem: Option<&str>| Warmed {
             status,
             bytes: 1 << 20,
