@@ -29,6 +29,7 @@ mod deaths;
 mod silence;
 mod quorum;
 mod recovery;
+mod regions;
 mod lost_logs;
 mod copied_logs;
 mod log_space;

@@ -1,14 +1,16 @@
-//! Nodes with a join secret that must neither join nor form a mesh, and say why.
+//! Nodes with a join secret find their region, or say why they neither join nor form a mesh.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use local::CheckedChild;
+use local::{CheckedChild, Wires};
 use tokio::process::Command;
 
-use crate::cluster::stage::{eventually, turn};
+use crate::cluster::serve_process::free_address;
+use crate::cluster::stage::{eventually, name, turn};
 
 struct Node {
     data: PathBuf,
@@ -77,4 +79,22 @@ async fn two_nodes_with_bootstrap_form_no_mesh() -> Result<()> {
     let (a, b) = (start("--name=a", ports.0, ports.1)?, start("--name=b", ports.1, ports.0)?);
     a.waits_because("b has --bootstrap too").await?;
     b.waits_because("a has --bootstrap too").await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn node_without_a_region_finds_one() -> Result<()> {
+    let (_turn, home) = (turn().await?, tempfile::tempdir()?);
+    fs::write(home.path().join("secret"), "a".repeat(32))?;
+    let start = |port, flags: &[&str]| Node::start(home.path(), port, "secret", flags);
+    let [listen, relay] = [free_address()?, free_address()?];
+    let wires = Wires::default();
+    wires.front(&name("a"), listen, relay)?;
+    wires.delay_all(Duration::from_millis(30));
+    let first =
+        start(listen.port(), &["--name=a", "--bootstrap", &format!("--advertise={relay}")])?;
+    first.logs("formed a new mesh").await?;
+    let seed = format!("--seed={relay}");
+    let far = start(local::free_port()?, &["--name=b", &seed])?;
+    far.logs("in the new region region-b").await?;
+    start(local::free_port()?, &["--name=c", &seed])?.logs("in the region region-b").await
 }

@@ -89,7 +89,7 @@ impl Reader {
             printed.split(' ').nth(1) == Some("200") && printed.contains("cache-status");
         ensure!(is_served || !line.starts_with("curl"), "{printed}");
         if let Some(token) = printed.strip_prefix("shoal serve --join ") {
-            self.token = Some(token.trim().to_owned());
+            self.token = token.split_whitespace().next().map(str::to_owned);
         }
         Ok(())
     }

@@ -40,6 +40,7 @@ fn the_tutorial_leads_to_three_nodes_with_https() {
             let status = reader.machines[2].run("status --json").await?.well()?;
             let nodes = serde_json::from_str::<Status>(&status)?.nodes;
             ensure!(nodes.iter().filter(|node| node.alive && votes(node)).count() == 3, "{status}");
+            ensure!(nodes.iter().all(|node| node.region == "home"), "{status}");
             Ok(())
         })
         .await?;
@@ -89,8 +90,10 @@ impl Reader {
         } else {
             output(&self.machines[at], line).await?
         };
-        if let Some(token) = printed.strip_prefix("shoal serve --join ") {
-            self.token = Some(token.trim().to_owned());
+        if let Some(rest) = printed.strip_prefix("shoal serve --join ") {
+            // The ports are on loopback here, so the command does not have them.
+            let (token, _) = rest.split_once(" --disk-gib ").context("expected a disk cache")?;
+            self.token = Some(token.to_owned());
         }
         self.printed += &printed;
         Ok(())
@@ -101,6 +104,8 @@ impl Reader {
         let machine = &mut self.machines[at];
         let mut line = format!("{} {}", line.replace(PUBLIC_PORTS, ""), machine.ports());
         line = line.replace(ORIGIN, &self.origin.address.to_string());
+        // The machines share one disk.
+        line = line.replace("--disk-gib 10", "--disk-gib 1");
         if line.contains("TOKEN") {
             line = line.replace("TOKEN", &self.token.take().context("no unused token")?);
         }

@@ -54,6 +54,7 @@ const FILES: &[(&str, &str)] = &files![
     "/parts/https.js",
     "/parts/links.js",
     "/parts/receipt.js",
+    "/parts/regions.js",
     "/parts/rehearsal.js",
     "/parts/resource.js",
     "/parts/review.js",

@@ -361,6 +361,10 @@ impl manage::Process for FakeBackend {
         "# EOF\n".into()
     }
 
+    fn setup(&self) -> manage::NodeSetup {
+        manage::NodeSetup::default()
+    }
+
     fn describe(&self) -> view::Process {
         view::Process::default()
     }

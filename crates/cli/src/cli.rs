@@ -12,9 +12,9 @@ use serde_json::json;
 use crate::client::{Globals, Refused, Unfinished};
 use crate::command::{
     addresses, advise, announce, apply, audit, backup, ca, cache, completions, decrypt, delete,
-    drain, explain, function, get, history, import, invalidations, invite, kv, man, purge, recover,
-    reload, renew, restart, restore, rollout, route, run_node, serve, sign, status, tail, token,
-    top, trace, tunnel, warm,
+    drain, explain, function, get, history, import, invalidations, invite, kv, man, move_node,
+    purge, recover, reload, renew, restart, restore, rollout, route, run_node, serve, sign, status,
+    tail, token, top, trace, tunnel, warm,
 };
 use local::demo;
 use model::redact;
@@ -36,6 +36,7 @@ enum Command {
     Demo(demo::Arguments),
     Serve(serve::Arguments),
     Invite(invite::Arguments),
+    Move(move_node::Arguments),
     Node(Box<run_node::Arguments>),
     Reload(reload::Arguments),
     Restart(restart::Arguments),
@@ -163,6 +164,7 @@ fn run(command: Command, globals: &Globals) -> Running<'_> {
         Command::Route(arguments) => Box::pin(route::run(arguments, globals)),
         Command::Serve(arguments) => done(serve::run(arguments, globals)),
         Command::Invite(arguments) => done(invite::run(arguments, globals)),
+        Command::Move(arguments) => done(move_node::run(arguments, globals)),
         Command::Node(arguments) => done(run_node::run(*arguments, globals)),
         Command::Reload(reload::Arguments {}) => done(reload::run(globals)),
         Command::Ca(arguments) => done(async move { ca::run(&arguments, globals).await }),

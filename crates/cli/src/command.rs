@@ -23,6 +23,7 @@ pub(crate) mod import;
 pub(crate) mod invalidations;
 pub(crate) mod invite;
 pub(crate) mod man;
+pub(crate) mod move_node;
 pub(crate) mod patience;
 mod per_kind;
 pub(crate) mod progress;

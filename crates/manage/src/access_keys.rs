@@ -49,7 +49,7 @@ impl Manager {
 
     /// Has a voter verify and answer a signed request.
     pub async fn forward(&self, request: &SignedRequest) -> Result<SignedResponse, Error> {
-        let me = &self.0.me;
+        let me = self.0.log.state().member(&self.0.me.name).unwrap_or(&self.0.me).clone();
         let mut others: Vec<_> = voters(self.0.members.peers()).collect();
         others.retain(|peer| peer.name != me.name);
         others.sort_by_key(|peer| (peer.leads.is_none(), peer.region != me.region));

@@ -1,14 +1,17 @@
 //! Makes join tokens for new nodes.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
-use control::{Command, CommandId, Digest, Invitation, Refusal};
+use control::{Command, CommandId, Digest, Invitation, Invited, Refusal};
 use follow::SubmitError;
 use model::limits::{IDEMPOTENCY_KEY_CHARS_MAX, INVITE, INVITE_MAX, SUBMIT};
-use model::{Level, Secret, Tiers};
+use model::{Level, Secret, Tiers, size};
 use wire::enrol::{JoinToken, Short};
+use wire::regions::REGIONS_PROTOCOL;
 
 use crate::error::{Error, check_range};
+use crate::ports::NodeSetup;
 use crate::session::Session;
 use crate::view::{Invite, InviteRequest};
 
@@ -22,6 +25,25 @@ impl Session {
         wanted: InviteRequest,
         key: Option<String>,
     ) -> Result<Invite, Error> {
+        let (token, invited) = self.create_join_token(wanted, key).await?;
+        let Invited { name, region, tiers, expires, used_by: _ } = invited;
+        Ok(Invite {
+            token: token.to_string(),
+            command: format!("shoal serve --join {token}{}", flags(self.process.setup())),
+            name,
+            region,
+            finds_region: token.secret.is_for_any_region(),
+            tiers,
+            expires,
+            addresses: token.addresses,
+        })
+    }
+
+    pub(crate) async fn create_join_token(
+        &self,
+        wanted: InviteRequest,
+        key: Option<String>,
+    ) -> Result<(JoinToken, Invited), Error> {
         let lasts_seconds = wanted.lasts_seconds.unwrap_or(INVITE.as_secs());
         check_range("lasts_seconds", lasts_seconds, INVITE_MAX.as_secs())?;
         let key = key.unwrap_or_else(|| CommandId(self.host.dice()).to_string());
@@ -36,25 +58,32 @@ impl Session {
             Error::Unacceptable(reason.into())
         })?;
         let (secret, id) = derive(self.state().secret(), &key, &wanted);
-        let (digest, made) = (Digest::of(&secret.0), self.process.date().as_secs());
+        let peers = self.members.peers();
+        let member = peers.iter().find(|peer| Some(&peer.name) == wanted.name.as_ref());
+        let region = wanted.region.or_else(|| member.map(|member| member.region.clone()));
+        let finds_region = region.is_none()
+            && peers.iter().filter_map(|peer| peer.protocol).all(|it| it >= REGIONS_PROTOCOL);
+        let digest = Digest::of(&if finds_region { secret.for_any_region() } else { secret }.0);
+        let made = self.process.date().as_secs();
         let invitation = Invitation {
             secret: digest,
             name: wanted.name,
-            region: wanted.region.unwrap_or_else(|| self.me.region.clone()),
+            region: region.unwrap_or_else(|| self.region()),
             tiers: wanted.tiers.unwrap_or(Tiers::ALL),
             made,
             expires: made + lasts_seconds,
         };
         self.submit_invitation(id, invitation).await.map_err(|it| Error::of(it, Some(key)))?;
-        let invited = self.state().invited(&digest).cloned();
-        let invited = invited.filter(|invited| invited.expires > made).ok_or_else(|| {
+        // The first attempt with this key may have decided otherwise.
+        let find =
+            |secret: Short| Some((secret, self.state().invited(&Digest::of(&secret.0))?.clone()));
+        let found = find(secret).or_else(|| find(secret.for_any_region()));
+        let (secret, invited) = found.filter(|(_, it)| it.expires > made).ok_or_else(|| {
             let reason =
                 "the invitation has expired or was revoked: make another one with a new key";
             Error::Unacceptable(reason.into())
         })?;
-        let control::Invited { name, region, tiers, expires, used_by: _ } = invited;
-        let token = JoinToken { authority, secret, addresses: addresses.clone() }.to_string();
-        Ok(Invite { token, name, region, tiers, expires, addresses })
+        Ok((JoinToken { authority, secret, addresses }, invited))
     }
 
     /// Returns once this node has applied the invitation, or an earlier attempt at it.
@@ -80,6 +109,23 @@ impl Session {
     }
 }
 
+/// The flags of `shoal serve` for a node like this one. Its IP addresses mean nothing elsewhere.
+fn flags(NodeSetup { http, https, disk_bytes }: NodeSetup) -> String {
+    let mut flags = String::new();
+    for (flag, address) in [("--http", http), ("--https", https)] {
+        let Some(address) = address else { continue };
+        match address.ip().to_canonical() {
+            ip if ip.is_loopback() => {}
+            IpAddr::V4(_) => flags += &format!(" {flag} {}", address.port()),
+            IpAddr::V6(_) => flags += &format!(" {flag} '[::]:{}'", address.port()),
+        }
+    }
+    if disk_bytes > 0 {
+        flags += &format!(" --disk-gib {}", disk_bytes.div_ceil(size::GIB));
+    }
+    flags
+}
+
 /// The secret of the token and the id of the command. The log has the id, which tells nothing about
 /// the secret or the key.
 fn derive(mesh: &Secret, key: &str, wanted: &InviteRequest) -> (Short, CommandId) {
@@ -89,4 +135,22 @@ fn derive(mesh: &Secret, key: &str, wanted: &InviteRequest) -> (Short, CommandId
     output.fill(&mut secret);
     output.fill(&mut id);
     (Short(secret), CommandId(u128::from_be_bytes(id)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn command_has_only_public_ports_and_an_existing_disk() {
+        for (http, https, disk_bytes, expect) in [
+            ("127.0.0.1:8080", "[::1]:8443", 0, ""),
+            ("0.0.0.0:80", "192.0.2.1:443", 10 * size::GIB, " --http 80 --https 443 --disk-gib 10"),
+            ("[::]:8080", "", 1, " --http '[::]:8080' --disk-gib 1"),
+        ] {
+            let setup =
+                NodeSetup { http: http.parse().ok(), https: https.parse().ok(), disk_bytes };
+            assert_eq!(flags(setup), expect);
+        }
+    }
 }

@@ -109,6 +109,8 @@ pub trait Process: Send + Sync {
     fn metrics(&self) -> String;
     /// Version, pid and start time.
     fn describe(&self) -> view::Process;
+    /// What a machine that this node invites should have too.
+    fn setup(&self) -> NodeSetup;
     /// Reads the settings again. After an error, nothing has changed.
     fn reload(&self) -> BoxFuture<'_, Result<Reloaded, Error>>;
     /// Begins a restart. After an error, the node goes on as before.
@@ -133,6 +135,17 @@ pub trait Process: Send + Sync {
     fn try_function(&self, trial: FunctionTrial) -> BoxFuture<'_, FunctionTried>;
     /// [`advice::advise`], off the threads that serve viewers.
     fn advise(&self, evidence: Vec<Evidence>) -> BoxFuture<'_, advice::Report>;
+}
+
+/// A node's ports for viewers, and its disk cache.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct NodeSetup {
+    /// Where it listens for HTTP.
+    pub http: Option<SocketAddr>,
+    /// Where it listens for HTTPS.
+    pub https: Option<SocketAddr>,
+    /// The size of the cache on its largest disk; 0 without any.
+    pub disk_bytes: u64,
 }
 
 /// Whether viewers should be sent to a node.

@@ -17,7 +17,7 @@ use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
 use gateway::Pair;
 use manage::view::{self, CertificateRequest, FunctionTrial, FunctionTried, Reloaded, Verified};
-use manage::{Error, Manager, Ports, Readiness};
+use manage::{Error, Manager, NodeSetup, Ports, Readiness};
 use model::evidence::Evidence;
 use model::{
     Certificate, CertificateOrigin, Host, Level, LogPosition, Member, NodeName, Origin, Path,
@@ -207,6 +207,10 @@ impl manage::Process for Backend {
 
     fn describe(&self) -> view::Process {
         self.control.process()
+    }
+
+    fn setup(&self) -> NodeSetup {
+        self.control.setup()
     }
 
     fn reload(&self) -> BoxFuture<'_, Result<Reloaded, Error>> {

@@ -5,5 +5,6 @@ pub(crate) mod seeds;
 pub(crate) mod join;
 pub(crate) mod belonging;
 pub(crate) mod ways;
+pub(crate) mod rtts;
 pub(crate) mod news;
 pub(crate) mod leaving;

@@ -53,7 +53,7 @@ pub struct Config {
     /// Its name.
     pub name: NodeName,
     /// Its region, if configured; the certificate has it, too.
-    pub(crate) region: Option<Region>,
+    pub region: Option<Region>,
     /// Its tiers, if configured; the certificate has them, too.
     pub(crate) tiers: Option<Tiers>,
     /// Nodes to join through, `HOST:PORT`.

@@ -21,7 +21,7 @@ mod system;
 
 pub use data::{directory, lost_log, member_file, migration, shelf};
 pub use lifecycle::{check, restart};
-pub use pki::{certify, enrol};
+pub use pki::{certify, enrol, region_search};
 pub use run::run;
 pub use serving::{countries, trial};
 pub use system::{advertise, host, logging};

@@ -1,8 +1,10 @@
 //! Certificates and keys: those of nodes, and those for viewers.
 
+pub mod region_search;
 pub mod enrol;
 pub mod certify;
 pub(crate) mod renewal;
+pub(crate) mod relocation;
 pub(crate) mod vault;
 pub(crate) mod certificates;
 pub(crate) mod certificate_wait;

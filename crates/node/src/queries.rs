@@ -4,6 +4,7 @@ pub(crate) mod caches;
 mod explain;
 mod keys;
 mod origins;
+mod regions;
 mod rollouts;
 mod traffic;
 
@@ -25,6 +26,8 @@ use wire::traffic::GetKeyErrors;
 
 use crate::data::access_keys::AccessKeys;
 use crate::mesh::connectors::Connectors;
+use crate::pki::certify::Certifier;
+use crate::pki::renewal::Papers;
 use crate::pki::vault::Vault;
 use crate::routing::Routing;
 use crate::serving::journal::Journal;
@@ -41,6 +44,8 @@ pub(crate) struct Sources {
     pub(crate) exportable: Option<Arc<Vault>>,
     /// Held while the disks are read for a purge, so that only one count reads them.
     pub(crate) counting: Arc<Mutex<()>>,
+    pub(crate) certifier: Arc<Certifier>,
+    pub(crate) papers: Arc<Papers>,
     pub(crate) access_keys: Arc<AccessKeys>,
     pub(crate) manager: Arc<OnceLock<Manager>>,
     pub(crate) connectors: Arc<Connectors>,
@@ -52,6 +57,7 @@ pub(crate) fn handlers(sources: Sources) -> Handlers {
     explain::register(&mut handlers, &node);
     keys::register(&mut handlers, &node);
     origins::register(&mut handlers, &node);
+    regions::register(&mut handlers, &node);
     rollouts::register(&mut handlers, &node);
     traffic::register(&mut handlers, &node.journal);
     handlers.add(&node, |node, KeepSecrets(secrets)| async move {

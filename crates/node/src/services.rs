@@ -188,11 +188,14 @@ impl Services {
             certificate_wait: Arc::default(),
             viewer_settings: watch::Sender::new(viewers),
         };
-        foundation.dispatcher.parts.get_or_init(|| Arc::new(services.for_peers(config, outbound)));
+        foundation
+            .dispatcher
+            .parts
+            .get_or_init(|| Arc::new(services.for_peers(config, foundation, outbound)));
         Ok(services)
     }
 
-    fn for_peers(&self, config: &Config, origins: Outbound) -> Parts {
+    fn for_peers(&self, config: &Config, foundation: &Foundation, origins: Outbound) -> Parts {
         let sources = Sources {
             edge: self.edge.clone(),
             world: self.world.clone(),
@@ -203,6 +206,8 @@ impl Services {
             exportable: (config.admin.allows_key_export && self.vault.is_for_edge())
                 .then(|| self.vault.clone()),
             counting: Arc::default(),
+            certifier: self.certifier.clone(),
+            papers: foundation.papers.clone(),
             access_keys: self.access_keys.clone(),
             manager: self.manager.clone(),
             connectors: self.relay.connectors.clone(),
@@ -384,6 +389,7 @@ fn certifier(
         mesh: foundation.mesh.clone(),
         me: foundation.me.clone(),
         keyring: Keyring::open(&config.data_dir)?,
+        nodes: nodes(foundation, neighbours),
         trusted: config.tls_dir.join("ca.pem"),
         secret_enrolment: SecretEnrolment::of(config, foundation.member.is_none()),
         follow: follow.clone(),

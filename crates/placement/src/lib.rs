@@ -13,6 +13,7 @@ pub mod view;
 pub mod walk;
 mod run;
 pub mod routing;
+pub mod regions;
 
 pub use owner::Shields;
 pub use run::{RUN_SLICES, is_spread, run_key};

@@ -71,6 +71,11 @@ impl View {
         let index = self.members.binary_search_by(|member| member.name.cmp(name)).ok()?;
         u16::try_from(index).ok().map(Seat)
     }
+
+    /// The region of the member with this name, which may change while it runs.
+    pub fn region_of(&self, name: &NodeName) -> Option<&Region> {
+        self.seat_of(name).map(|seat| &self.member(seat).region)
+    }
 }
 
 #[cfg(test)]

@@ -53,7 +53,8 @@ impl Route {
         let able = |seat, tier| {
             (Some(seat) == me || mesh.is_alive(seat)) && (tier != Tier::Shield || may_ask(seat))
         };
-        let (region, shields) = (&world.region, shields.as_shields());
+        let region = me.map_or(&world.region, |seat| &mesh.view.member(seat).region);
+        let shields = shields.as_shields();
         let hops = placement::walk(&mesh.view, me, region, tier, key, shields, able);
         Route {
             hops,

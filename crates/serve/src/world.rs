@@ -34,7 +34,7 @@ type AskSelf = fn(Arc<World>, Question, Option<Interim>) -> BoxFuture<'static, (
 pub struct World {
     /// This node's name, as in its certificate.
     pub name: NodeName,
-    /// The region it is in.
+    /// The region in which it started. It may have moved since: see `View::region_of`.
     pub region: Region,
     /// The tiers it serves.
     pub tiers: Tiers,

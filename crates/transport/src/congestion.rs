@@ -6,16 +6,30 @@
 
 mod bbr;
 mod path;
+mod recent_rtt;
 mod round;
 
 use std::any::Any;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use quinn::congestion::{Controller, ControllerFactory};
 use quinn_proto::RttEstimator;
 
 use bbr::Bbr;
+use recent_rtt::RecentRtt;
+
+/// What a peer's delayed acknowledgement and its timer may add to a sample.
+const ACK_DELAY_ALLOWANCE: Duration = Duration::from_millis(10);
+
+/// The RTT of the path of `connection`, without queues.
+pub(crate) fn path_rtt(connection: &quinn::Connection) -> Option<Duration> {
+    let controller = connection.congestion_state().into_any().downcast::<BbrController>().ok()?;
+    let recent = controller.recent_rtt.lowest()?;
+    let lowest = connection.stats().path.min_rtt;
+    // The lowest of all is more exact and does not vary, but may be that of an earlier route.
+    Some(if recent > lowest + ACK_DELAY_ALLOWANCE { recent } else { lowest })
+}
 
 /// Gives each connection a BBR controller.
 #[derive(Clone, Copy, Debug)]
@@ -23,13 +37,18 @@ pub struct BbrFactory;
 
 impl ControllerFactory for BbrFactory {
     fn build(self: Arc<Self>, now: Instant, current_mtu: u16) -> Box<dyn Controller> {
-        Box::new(BbrController { bbr: Bbr::new(now, current_mtu), acked: None })
+        Box::new(BbrController {
+            bbr: Bbr::new(now, current_mtu),
+            recent_rtt: RecentRtt::new(now),
+            acked: None,
+        })
     }
 }
 
 #[derive(Clone)]
 struct BbrController {
     bbr: Bbr,
+    recent_rtt: RecentRtt,
     /// Of the acknowledgement that is being processed: when its last packet left, and its bytes.
     acked: Option<(Instant, u64)>,
 }
@@ -42,6 +61,7 @@ impl Controller for BbrController {
     fn on_end_acks(&mut self, now: Instant, in_flight: u64, _: bool, _: Option<u64>) {
         if let Some((sent, bytes)) = self.acked.take() {
             self.bbr.on_ack(now, sent, bytes, in_flight);
+            self.recent_rtt.record(now, now.saturating_duration_since(sent));
         }
     }
 

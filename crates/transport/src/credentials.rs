@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use model::{Invalid, NodeName};
+use model::{Invalid, NodeName, Region};
 use rcgen::{KeyPair, PKCS_ED25519, PublicKeyData};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -63,6 +63,13 @@ impl Credentials {
     ) -> Result<Credentials, TransportError> {
         let [certificate, key, authority] = places(directory, name);
         Credentials::load(&certificate, &key, &authority, now)
+    }
+
+    /// The region that `NAME.pem` in `directory` names, even if it has expired.
+    pub fn stored_region(directory: &Path, name: &NodeName) -> Option<Region> {
+        let [file, ..] = places(directory, name);
+        let chain = certificates(&file, &files::read_pem(&file).ok()?).ok()?;
+        Some(Identity::from_certificate(chain.first()?).ok()?.region)
     }
 
     /// Stores a certificate that the mesh issued for `key`, in the files of its node.

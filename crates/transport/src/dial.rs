@@ -75,6 +75,13 @@ impl Dialler {
         Box::pin(slot.outcome()).await
     }
 
+    /// The open connections for control messages.
+    pub(crate) fn control_links(&self) -> Vec<Arc<Link>> {
+        let slots = self.slots.read().expect("nothing panics while it is held");
+        let control = slots.iter().filter(|((_, lane), _)| *lane == Lane::Control);
+        control.filter_map(|(_, slot)| slot.open()).collect()
+    }
+
     /// Queues a gossip message to `address`; drops it when the queue is full.
     pub(crate) fn cast(self: &Arc<Self>, address: SocketAddr, message: Bytes) {
         let address = canonical(address);

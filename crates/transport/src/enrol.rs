@@ -11,13 +11,14 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use message::Request;
-use model::limits::{ENROLMENT, ENROLMENT_PAUSE, ENROLMENTS_MAX};
-use model::{NodeName, Viewer};
+use model::limits::{CERTIFY_BYTES_MAX, ENROLMENT, ENROLMENT_PAUSE, ENROLMENTS_MAX};
+use model::{NodeName, Region, Viewer};
 use quinn::Connection;
 use tokio::time::{sleep, timeout};
 use tracing::{debug, info};
 use wire::codec;
 use wire::enrol::{Enrolled, Enrolment, Issued, JOIN_ALPN, JoinToken};
+use wire::regions::{Location, RegionsDigest};
 
 use crate::code;
 use crate::credentials::NewKey;
@@ -29,16 +30,20 @@ use crate::tls::{self, ENROL_ALPN};
 /// Asks the node at `address` for a certificate. With the same key it is safe to ask again.
 ///
 /// If the machine has a `name` already, a token for another node is refused and stays unused.
+/// Only nodes of protocol 6 accept a `region`.
 pub async fn enrol(
     address: SocketAddr,
     token: &JoinToken,
     key: &NewKey,
     name: Option<&NodeName>,
+    region: Option<Region>,
 ) -> Result<Issued, LinkError> {
     let enrolment = Enrolment { secret: token.secret, key: key.public().into() };
-    let request = |connection: &Connection| match message::alpn(connection) == ENROL_ALPN {
-        true => codec::encode(&Request::Token { enrolment, name: name.cloned() }),
-        false => enrolment.encode(),
+    let name = name.cloned();
+    let request = |connection: &Connection| match region {
+        _ if message::alpn(connection) != ENROL_ALPN => enrolment.encode(),
+        Some(region) => codec::encode(&Request::TokenIn { enrolment, name, region }),
+        None => codec::encode(&Request::Token { enrolment, name }),
     };
     let (response, _) =
         message::call(address, tls::joining(Some(token.authority)), request).await?;
@@ -46,6 +51,19 @@ pub async fn enrol(
         Enrolled::Issued(issued) => Ok(issued),
         Enrolled::Refused(reason) => Err(LinkError::Refused(reason)),
     }
+}
+
+/// Asks the node at `address` for this machine's region. The token stays unused.
+pub async fn locate(
+    address: SocketAddr,
+    token: &JoinToken,
+    far_from: Option<RegionsDigest>,
+) -> Result<Location, LinkError> {
+    let request = codec::encode(&Request::Locate { secret: token.secret, far_from });
+    let (response, _) =
+        message::call(address, tls::joining(Some(token.authority)), |_| request).await?;
+    let response = codec::decode::<Result<Location, String>>(&response, CERTIFY_BYTES_MAX);
+    response.map_err(|_| LinkError::Malformed)?.map_err(LinkError::Refused)
 }
 
 /// The addresses from which new machines are asking.
@@ -112,11 +130,19 @@ async fn answer(
     peer: &Connection,
 ) -> Result<Option<Refused>, LinkError> {
     let (request, mut send) = message::accept(peer).await?;
+    let enrolled = |outcome: Result<Issued, Refused>| match outcome {
+        Ok(issued) => (Enrolled::Issued(issued).encode(), None),
+        Err(refusal) => (Enrolled::Refused(refusal.0.clone()).encode(), Some(refusal)),
+    };
     let (response, refusal) = match request {
-        Request::Token { enrolment, name } => match service.enrol(enrolment, name).await {
-            Ok(issued) => (Enrolled::Issued(issued).encode(), None),
-            Err(refusal) => (Enrolled::Refused(refusal.0.clone()).encode(), Some(refusal)),
-        },
+        Request::Token { enrolment, name } => enrolled(service.enrol(enrolment, name, None).await),
+        Request::TokenIn { enrolment, name, region } => {
+            enrolled(service.enrol(enrolment, name, Some(region)).await)
+        }
+        Request::Locate { secret, far_from } => {
+            let located = service.locate(secret, far_from).await;
+            (codec::encode(&located.as_ref().map_err(|refusal| &refusal.0)), located.err())
+        }
         Request::Secret { proof, request } => {
             match secret::authenticate(service.join_secret(), peer, proof) {
                 Ok(proof) => (secret::encode(Ok((proof, service.join(request).await))), None),

@@ -29,6 +29,7 @@ mod presence;
 
 mod greet;
 mod enrol;
+pub mod ping;
 
 mod pulse;
 mod slot;
@@ -53,8 +54,8 @@ pub use batch::spawn;
 pub use channel::{Channel, Receiver, Sender};
 pub use congestion::BbrFactory;
 pub use credentials::{Credentials, NewKey};
-pub use enrol::enrol;
 pub use enrol::listener::JoinListener;
+pub use enrol::{enrol, locate};
 pub use error::{LinkError, Refused, TransportError};
 pub use identity::{COMMON_NAME, Identity, PeerIdentity};
 #[doc(hidden)]

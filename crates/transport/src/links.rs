@@ -3,6 +3,7 @@
 //! [`Links`] is cheap to clone. When the last clone is dropped, all tasks end and all connections
 //! are closed. [`Links::close`] also waits until the peers have been told.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -20,6 +21,7 @@ use wire::protocol::Protocols;
 
 use crate::channel::Channel;
 use crate::code;
+use crate::congestion::path_rtt;
 use crate::credentials::Credentials;
 use crate::dial::Dialler;
 use crate::enrol::Porch;
@@ -130,6 +132,20 @@ impl Links {
         dialler.endpoint.set_server_config(Some(accepting));
         dialler.renew(dialling);
         Ok(())
+    }
+
+    /// Closes the connections that this node has opened for control messages, so that the next
+    /// ones show its present certificate. Bodies are not interrupted.
+    pub fn reconnect(&self) {
+        for link in self.0.dialler.control_links() {
+            link.connection.close(code::GOODBYE, b"reconnecting");
+        }
+    }
+
+    /// The RTT to each peer that this node has connected to.
+    pub fn rtts(&self) -> BTreeMap<NodeName, Duration> {
+        let links = self.0.dialler.control_links().into_iter();
+        links.filter_map(|it| Some((it.peer.name.clone(), path_rtt(&it.connection)?))).collect()
     }
 
     /// The identity of a peer, and the protocol version used with it.

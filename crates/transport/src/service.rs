@@ -11,10 +11,11 @@ use std::time::SystemTime;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use model::NodeName;
-use wire::enrol::{Enrolment, Issued};
+use model::{NodeName, Region};
+use wire::enrol::{Enrolment, Issued, Short};
 use wire::hello::Kind;
 use wire::introduction::Introduction;
+use wire::regions::{Location, RegionsDigest};
 
 use crate::channel::Channel;
 use crate::error::Refused;
@@ -67,13 +68,25 @@ pub trait Service: Send + Sync + 'static {
     fn channel(&self, from: PeerIdentity, kind: Kind, channel: Channel) -> BoxFuture<'static, ()>;
 
     /// Issues a certificate to a new machine, which has none yet. Anybody can send such a request.
-    /// With a `name`, a token for any other node must be refused.
+    /// With a `name`, a token for any other node must be refused. `region` only counts if the token
+    /// names none.
     fn enrol(
         &self,
         request: Enrolment,
         name: Option<NodeName>,
+        region: Option<Region>,
     ) -> BoxFuture<'static, Result<Issued, Refused>> {
-        drop((request, name));
+        drop((request, name, region));
+        async { Err(Refused(NO_ENROLMENT.into())) }.boxed()
+    }
+
+    /// Helps the holder of a token's `secret` to find its region. Anybody can send such a request.
+    fn locate(
+        &self,
+        secret: Short,
+        far_from: Option<RegionsDigest>,
+    ) -> BoxFuture<'static, Result<Location, Refused>> {
+        let _ = (secret, far_from);
         async { Err(Refused(NO_ENROLMENT.into())) }.boxed()
     }
 

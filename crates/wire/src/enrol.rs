@@ -10,8 +10,8 @@ use std::net::SocketAddr;
 use std::str::FromStr;
 
 use bytes::Bytes;
-use model::Invalid;
 use model::limits::{CERTIFY_BYTES_MAX, ENROLMENT_BYTES_MAX, TOKEN_ADDRESSES_MAX};
+use model::{Invalid, Region};
 use serde::{Deserialize, Serialize};
 
 use crate::codec::message;
@@ -20,6 +20,9 @@ use crate::codec::message;
 pub const JOIN_ALPN: &[u8] = b"shoal-join";
 
 const SCHEME: &str = "shoal1-";
+/// The end of the secret of a token that names no region. The log has the secret's digest, so the
+/// holder cannot add it, and older programs use such a token like any other. 96 random bits remain.
+const ANY_REGION: [u8; 4] = *b"auto";
 const TOKEN_FORM: &str = "the token that `shoal invite` printed, whole: shoal1-â€¦@HOST:PORT";
 
 /// 16 random or hashed bytes, as 32 hex digits in text. Not printed by `Debug`, since it may be a
@@ -27,6 +30,19 @@ const TOKEN_FORM: &str = "the token that `shoal invite` printed, whole: shoal1-â
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Short(pub [u8; 16]);
+
+impl Short {
+    /// The secret of a token that lets the new machine choose its region.
+    pub fn for_any_region(mut self) -> Short {
+        self.0[16 - ANY_REGION.len()..].copy_from_slice(&ANY_REGION);
+        self
+    }
+
+    /// Whether it is such a secret.
+    pub fn is_for_any_region(self) -> bool {
+        self.0.ends_with(&ANY_REGION)
+    }
+}
 
 impl fmt::Debug for Short {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -108,6 +124,8 @@ pub enum Certify {
     Authority,
     /// Whether the other node has the authority's key.
     Presence,
+    /// For a new machine that has chosen its region: a certificate. Since protocol 6.
+    EnrolIn(Enrolment, Region),
 }
 
 /// The answer to it.

@@ -13,6 +13,8 @@ use model::limits::tunnels::TUNNELS_HELD_MAX;
 use model::{CertificateName, LogPosition, PriceClass, Tier};
 use serde::{Deserialize, Serialize};
 
+use crate::regions::PeerRtt;
+
 /// Requests answered by one tier of one node, and how many of them from its own cache.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Served {
@@ -162,6 +164,8 @@ pub struct Facts {
     pub https_port: Option<u16>,
     /// The address for operators.
     pub admin: Option<SocketAddr>,
+    /// Its RTTs to some of its peers.
+    pub rtts: Vec<PeerRtt>,
     /// Served requests for each tier, in rank order.
     pub served: [Served; 3],
     /// How old its lease is, if it holds one.
@@ -212,6 +216,7 @@ impl Facts {
             ("http", address(self.http)),
             ("https", number(self.https_port.map(u64::from))),
             ("admin", address(self.admin)),
+            ("peer-rtts", PeerRtt::write_all(&self.rtts)),
             ("served", served.join(" ")),
             ("lease", self.lease.map(lease).unwrap_or_default()),
             ("canary", format!("{violations}/{samples}")),
@@ -242,6 +247,7 @@ impl Facts {
                 "http" => facts.http = value.parse().ok(),
                 "https" => facts.https_port = value.parse().ok(),
                 "admin" => facts.admin = value.parse().ok(),
+                "peer-rtts" => facts.rtts = PeerRtt::read_all(value),
                 "served" => facts.served = read_served(value),
                 "lease" => facts.lease = value.parse().ok().map(Duration::from_millis),
                 "canary" => facts.canary = read_canary(value),
@@ -332,6 +338,7 @@ mod tests {
             http: "127.0.0.1:80".parse().ok(),
             https_port: Some(443),
             admin: None,
+            rtts: vec![PeerRtt { peer: 7, rtt: Duration::from_millis(90) }],
             served: [Served { requests: 10, hits: 7 }, Served::default(), Served::default()],
             lease: Some(Duration::from_millis(1500)),
             canary: Canary { samples: 12, violations: 1 },

@@ -16,6 +16,7 @@ pub mod routing;
 pub mod hello;
 pub mod introduction;
 pub mod enrol;
+pub mod regions;
 pub mod protocol;
 pub mod log;
 pub mod query;

@@ -3,7 +3,8 @@
 use axum::Json;
 use http::StatusCode;
 use manage::view::{
-    Invite, InviteRequest, Process, Receipt, Reloaded, Route, RouteQuery, Status, WaitQuery,
+    Invite, InviteRequest, MoveRequest, Moved, Process, Receipt, Reloaded, Route, RouteQuery,
+    Status, WaitQuery,
 };
 use model::{Level, NodeName};
 use serde::Deserialize;
@@ -19,6 +20,7 @@ pub(super) fn routes() -> Routes {
         read_status,
         invite_node,
         remove_node,
+        move_node,
         route,
         drain_node,
         undrain_node,
@@ -121,6 +123,37 @@ async fn remove_node(
         true => session.revoke_node(name, query).await?,
         false => session.remove_node(name, force, query).await?,
     }))
+}
+
+/// How a node is moved.
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct MoveQuery {
+    /// A retry with the same key continues with the same invitation: 32 to 64 random characters, to
+    /// be kept secret.
+    idempotency_key: Option<String>,
+}
+
+/// Move a node to another region
+///
+/// The node gets a certificate for that region while it runs, and keeps its cache. The request is
+/// safe to repeat.
+#[utoipa::path(
+    put,
+    path = "/v1/nodes/{name}/region",
+    tag = "mesh",
+    params(("name" = String, Path, description = "The node's name"), MoveQuery),
+    request_body = MoveRequest,
+    responses((status = 200, description = "It is in that region", body = Moved), WriteProblems)
+)]
+async fn move_node(
+    session: Authorized,
+    Named(name): Named<NodeName>,
+    Asked(query): Asked<MoveQuery>,
+    Given(request): Given<MoveRequest>,
+) -> Reply<Moved> {
+    Ok(Json(session.move_node(name, request, query.idempotency_key).await?))
 }
 
 /// Where a viewer is sent, and why

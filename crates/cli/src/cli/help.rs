@@ -20,12 +20,12 @@ const EVERYDAY: [(&str, &str); 12] = [
     ("advise", ""),
     ("block", "203.0.113.7 --for 1d"),
     ("rollback", "site shop"),
-    ("invite", "--region eu"),
+    ("invite", ""),
 ];
 
 /// The other commands, in groups, in the order in which people need them.
 const GROUPS: [(&str, &[&str]); 7] = [
-    ("Run a mesh", &["demo", "node", "reload", "restart", "ca", "recover"]),
+    ("Run a mesh", &["demo", "node", "reload", "restart", "move", "ca", "recover"]),
     (
         "Serve sites",
         &["tunnel", "import", "renew", "delete", "function", "kv", "warm", "sign", "decrypt"],

@@ -19,14 +19,15 @@ const HOUR: u64 = 60 * 60;
 /// Let one more machine join: prints a token for `shoal serve --join`.
 ///
 /// The token is good for one machine and one hour. Whoever has it can join the mesh, so send it
-/// like a password. The new machine must be able to reach this node's UDP port.
+/// like a password. The new machine must be able to reach this node's UDP port. The printed command
+/// has this node's public ports and the size of its disk cache.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     /// Name of the new node [default: node-2, node-3 and so on]. Name an existing node if its
     /// certificate has expired.
     #[arg(long)]
     name: Option<NodeName>,
-    /// Region of the new node [default: that of the asked node].
+    /// Region of the new node [default: that of the nodes near it, by RTT, or else a new one].
     #[arg(long)]
     region: Option<Region>,
     /// Tiers of the new node: edge, regional, shield, or several with commas [default: all].
@@ -65,14 +66,22 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     );
     let change = Change::new(Method::POST, "/v1/invites").json(&wanted)?;
     let written = retry.writer(&globals.admin).send_repeatable(&change).await?;
-    let invite: Invite = serde_json::from_value(written.answer)?;
+    let mut invite: Invite = serde_json::from_value(written.answer)?;
+    // Nodes before 0.5 send none.
+    if invite.command.is_empty() {
+        invite.command = format!("shoal serve --join {}", invite.token);
+    }
     if globals.json {
         output::json(serde_json::to_string(&invite)?);
         return Ok(());
     }
     output::note(format!("On the new machine, which becomes {}, within {time}:\n", invite.name));
-    output::line(format!("shoal serve --join {}", invite.token));
-    output::note(format!("\n{}", advice(&invite.addresses)));
+    output::line(&invite.command);
+    output::note(match invite.finds_region {
+        true => "\nIt enters the region of the nodes near it, or begins a new one.".to_owned(),
+        false => format!("\nIt enters the region {}.", invite.region),
+    });
+    output::note(advice(&invite.addresses));
     // Only advice is missing if this fails.
     if let Ok(Distributions { distributions, .. }) =
         globals.admin.get_documents("/v1/distributions", DEADLINE).await

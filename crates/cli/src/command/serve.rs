@@ -27,6 +27,7 @@ use crate::command::certificate_orders::DefaultAuthority;
 use crate::command::run_node;
 use node::advertise::Advertise;
 use node::config::Config;
+use node::enrol::DEFAULT_REGION;
 use node::logging::{self, LogLevel};
 use node::restart;
 
@@ -84,9 +85,10 @@ pub(crate) struct Arguments {
     /// What is logged; each level includes those before it [default: warn].
     #[arg(long, env = "SHOAL_LOG_LEVEL", value_enum)]
     log_level: Option<LogLevel>,
-    /// Region of the first node; `shoal invite --region` names that of others.
-    #[arg(long, default_value = "home")]
-    region: Region,
+    /// Region of a new node, unless its token names one [default: home for the first; with --join,
+    /// that of the nodes near it, or else a new one].
+    #[arg(long)]
+    region: Option<Region>,
     /// Directory for certificates and the log.
     #[arg(long, value_name = "DIR", default_value = "shoal-data/node")]
     data_dir: PathBuf,
@@ -97,7 +99,7 @@ Examples:
   shoal serve --origin localhost:3000                   caches the site, for this machine
   shoal serve --domain shop.example                     the same node, for everybody, with HTTPS
   shoal serve --preset drupal --purge-from 127.0.0.1    the same, for Drupal on this machine
-  shoal invite                                          on any node: prints a token
+  shoal invite                                          on any node: prints the next command
   shoal serve --join TOKEN --http 80 --https 443        on another machine: joins the mesh
 A second node on the same machine needs ports and a directory of its own:
   shoal serve --join TOKEN --data-dir b --http 127.0.0.1:8081 --https 127.0.0.1:8444 \\
@@ -120,8 +122,10 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
     };
     let saved = save().or_else(|error| last.restore(&data_dir).and(Err(error)))?;
     let mut is_ready = false;
-    let guide =
-        |config: &Config| site::Guide::of(config, setup, arguments.origin, arguments.authority);
+    let guide = |config: &Config| {
+        setup::check_region(config, arguments.region.as_ref());
+        site::Guide::of(config, setup, arguments.origin, arguments.authority)
+    };
     let ended = run_guided(saved.arguments.clone(), guide, &mut is_ready).await;
     // A port that is taken, say, must not break the next start.
     if ended.as_ref().is_err_and(|error| !is_ready && !restart::is_asked(error))
@@ -176,7 +180,7 @@ async fn prepare(arguments: &Arguments, globals: &Globals) -> anyhow::Result<set
     let Arguments { origin, join, region, data_dir, .. } = arguments;
     if let Some(token) = join.as_ref().filter(|_| !restart::has_happened()) {
         let config = || preflight::config(node_arguments(arguments, globals));
-        return setup::join(data_dir, &setup::read_token(token)?, config).await;
+        return setup::join(data_dir, &setup::read_token(token)?, region.clone(), config).await;
     }
     if setup::known(data_dir)?.is_some() {
         return Ok(setup::Setup::Known);
@@ -187,6 +191,6 @@ async fn prepare(arguments: &Arguments, globals: &Globals) -> anyhow::Result<set
              with --join TOKEN (`shoal invite` on one of its nodes prints the token)"
         );
     }
-    setup::form(data_dir, region)?;
+    setup::form(data_dir, &region.clone().map_or_else(|| DEFAULT_REGION.parse(), Ok)?)?;
     Ok(setup::Setup::Formed)
 }

@@ -1,6 +1,7 @@
 //! `shoal status`: shows the state of the mesh, as the asked node knows it.
 
 mod origins;
+mod regions;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -101,11 +102,17 @@ fn table(status: &Status) -> String {
          LAG: log entries behind   EDGE, REGIONAL, SHIELD: hit ratio in the node's tiers",
         status.lease_ms as f64 / 1000.0
     );
+    let mut regions = regions::rtts(&status.region_rtts, WIDTH);
+    regions.extend(status.region_warnings.iter().map(regions::warning));
     let expiry = expiry(nodes, Machine.since_1970());
     let canary = self::canary(*canary);
     let quorum = status.quorum_warning.iter().flat_map(|warning| warning.split_inclusive(". "));
     let quorum: String = quorum.map(|sentence| format!("{}\n", sentence.trim_end())).collect();
-    format!("{summary}{}\n{quorum}{canary}\n{expiry}{}\n", node_table(nodes), paint(DIM, legend))
+    format!(
+        "{summary}{}\n{regions}{quorum}{canary}\n{expiry}{}\n",
+        node_table(nodes),
+        paint(DIM, legend)
+    )
 }
 
 /// Says which certificate expires first, if any node reports that.
@@ -271,6 +278,8 @@ mod tests {
             leader: Some(nodes[0].name.clone()),
             log,
             nodes,
+            region_rtts: Vec::new(),
+            region_warnings: Vec::new(),
             distributions: 1,
             lease_ms: 10_000,
             canary: Canary::default(),

@@ -5,6 +5,7 @@ use std::time::Duration;
 use model::Member;
 use wire::gossip::Facts;
 
+use super::regions;
 use crate::ports::{Readiness, leader};
 use crate::session::Session;
 use crate::view::{Canary, LogStatus, NodeRole, NodeStatus, Served, ServedByTier, Status};
@@ -26,6 +27,7 @@ impl Session {
             Some(NodeStatus { draining: state.draining_since(&peer.name).is_some(), ..node })
         });
         let nodes: Vec<NodeStatus> = nodes.collect();
+        let (region_rtts, region_warnings) = regions::report(&state, &peers, &facts);
         let leader = leader(&peers).map(|name| name.to_string());
         let judged = nodes.iter().filter(|node| node.alive).map(|node| node.canary);
         let canary = judged.fold(Canary::default(), |all, one| Canary {
@@ -52,6 +54,8 @@ impl Session {
                 head_index: head.index(),
             },
             nodes,
+            region_rtts,
+            region_warnings,
             distributions: state.distributions().count() as u64,
             dns_ttl_seconds: state.zone().map(|zone| zone.ttl_seconds),
         }

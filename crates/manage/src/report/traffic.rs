@@ -134,7 +134,8 @@ impl Session {
     pub(super) fn nearest_edges(&self) -> Vec<NodeName> {
         let mut peers = self.members.peers();
         peers.retain(|it| it.alive && it.tiers.contains(Tier::Edge) && it.name != self.me.name);
-        peers.sort_by_key(|edge| edge.region != self.me.region);
+        let region = self.region();
+        peers.sort_by_key(|edge| edge.region != region);
         let own = self.me.tiers.contains(Tier::Edge).then(|| self.me.name.clone());
         own.into_iter().chain(peers.into_iter().map(|edge| edge.name)).collect()
     }

@@ -15,7 +15,7 @@ pub struct InviteRequest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub name: Option<NodeName>,
-    /// Its region: by default that of the asked node.
+    /// Its region: by default that of the nodes near it, or else a new one. A member keeps its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub region: Option<Region>,
@@ -34,12 +34,18 @@ pub struct InviteRequest {
 pub struct Invite {
     /// For `shoal serve --join`. It is shown only once.
     pub token: String,
+    /// The command for the new machine, with the public ports and disk cache of the asked node.
+    #[serde(default)]
+    pub command: String,
     /// The name of the new node.
     #[schema(value_type = String)]
     pub name: NodeName,
-    /// Its region.
+    /// Its region, unless it finds another.
     #[schema(value_type = String)]
     pub region: Region,
+    /// Whether the new machine finds its region by RTT.
+    #[serde(default)]
+    pub finds_region: bool,
     /// Its tiers.
     #[schema(value_type = Vec<String>)]
     pub tiers: Tiers,

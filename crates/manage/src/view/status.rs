@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::Canary;
+use super::{Canary, RegionRtt, RegionWarning};
 
 /// The mesh as this node sees it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -25,6 +25,12 @@ pub struct Status {
     pub log: LogStatus,
     /// All nodes of the mesh, sorted by name.
     pub nodes: Vec<NodeStatus>,
+    /// The RTT between each two regions, as far as it is measured.
+    #[serde(default)]
+    pub region_rtts: Vec<RegionRtt>,
+    /// The regions whose nodes are far apart.
+    #[serde(default)]
+    pub region_warnings: Vec<RegionWarning>,
     /// How many sites there are.
     pub distributions: u64,
     /// How long a node may serve from its cache after it has lost contact with the mesh, in

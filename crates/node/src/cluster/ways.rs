@@ -33,8 +33,9 @@ pub(crate) async fn keep(links: Links, neighbours: Arc<Neighbours>, me: Member) 
 
 /// The nodes that `me` may send a request to: the regionals of its region and all shields.
 fn ways(mesh: &Mesh, me: &Member) -> Vec<NodeName> {
+    let region = mesh.view.region_of(&me.name).unwrap_or(&me.region);
     let asked = |other: &&Member| {
-        let is_regional = other.tiers.contains(Tier::Regional) && other.region == me.region;
+        let is_regional = other.tiers.contains(Tier::Regional) && other.region == *region;
         other.name != me.name && (is_regional || other.tiers.contains(Tier::Shield))
     };
     let seat = |other: &&Member| mesh.view.seat_of(&other.name);

@@ -35,7 +35,8 @@ pub(super) struct File {
     /// Name of the node, here or as `--name`. Its certificate is `NAME.pem` in `tls_dir`.
     #[schema(value_type = Option<String>)]
     pub(super) name: Option<NodeName>,
-    /// Region of the node. Default: that of its certificate, with which it must agree.
+    /// Region of the node. Default: that of its certificate, with which it must agree. A new node
+    /// finds one by RTT.
     #[schema(value_type = Option<String>)]
     pub(super) region: Option<Region>,
     /// Any of `edge`, `regional` and `shield`. Default: those of its certificate, with which they

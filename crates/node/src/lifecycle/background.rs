@@ -6,6 +6,7 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use adapters::Node;
+use arc_swap::ArcSwap;
 use consensus::autopilot::Rules;
 use edge::Edge;
 use flow::Fault;
@@ -22,12 +23,13 @@ use tokio::sync::broadcast::error::RecvError;
 use tokio::task::{JoinSet, spawn_blocking};
 use transport::Links;
 use wire::gossip::Facts;
+use wire::regions::PeerRtt;
 
 use crate::cluster::foundation::Foundation;
-use crate::cluster::{belonging, news, ways};
+use crate::cluster::{belonging, news, rtts, ways};
 use crate::config::Config;
 use crate::pki::certify::keyring;
-use crate::pki::{orders, renewal, vault};
+use crate::pki::{orders, relocation, renewal, vault};
 use crate::routing::measurements::{self, Bounds};
 use crate::routing::{paths, watch};
 use crate::services::Services;
@@ -58,6 +60,8 @@ pub(crate) fn start(
     let mut endless = |task: BoxFuture<'static, ()>| {
         tasks.spawn(task.map(Ok));
     };
+    let rtts = Arc::new(ArcSwap::default());
+    endless(rtts::collect(links.clone(), replica.clone(), me.name.clone(), rtts.clone()).boxed());
     let node = Node {
         group: raft.group.clone(),
         gossip: gossip.clone(),
@@ -65,7 +69,7 @@ pub(crate) fn start(
         follow: follow.clone(),
     };
     let rules = Rules { gone_after: config.gone_after, ..Rules::default() };
-    let upkeep = adapters::upkeep(&node, rules, counted(config, foundation, services, doors));
+    let upkeep = adapters::upkeep(&node, rules, counted(config, foundation, services, doors, rtts));
     upkeep.into_iter().for_each(&mut endless);
     endless(news::tell(follow.clone(), neighbours.clone(), me.name.clone()).boxed());
     endless(hear_failures(links.clone(), neighbours.clone()).boxed());
@@ -85,6 +89,7 @@ pub(crate) fn start(
     );
     endless(keyring::keep(certifier.clone()).boxed());
     endless(renewal::keep(papers.clone(), links.clone(), certifier.clone()).boxed());
+    endless(relocation::update_roster(papers.clone(), certifier.clone()).boxed());
     if services.vault.is_for_edge() {
         endless(vault::keep(services.vault.clone()).boxed());
         let hook = config.dns_hook.clone();
@@ -128,6 +133,7 @@ fn counted(
     foundation: &Foundation,
     services: &Services,
     [http, admin]: [SocketAddr; 2],
+    rtts: Arc<ArcSwap<Vec<PeerRtt>>>,
 ) -> impl Fn(&mut Facts) + Send + use<> {
     let (protocol, papers) = (config.protocols.newest(), foundation.papers.clone());
     let Services { world, journal, canary, delivery, routing, .. } = services;
@@ -140,6 +146,7 @@ fn counted(
     move |facts| {
         facts.tunnels = connectors.marks();
         (facts.http, facts.admin, facts.protocol) = (Some(http), Some(admin), Some(protocol));
+        facts.rtts = rtts.load().to_vec();
         facts.certificate_expires = Some(papers.expires());
         facts.certificates = delivery.load().as_deref().cloned();
         facts.https_port = facts.certificates.is_some().then_some(world.https_port);

@@ -3,6 +3,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use manage::NodeSetup;
 use manage::view::{Process, Reloaded};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::task::spawn_blocking;
@@ -102,6 +103,12 @@ impl Control {
             started_at_ms: self.started_at_ms,
             drain_seconds: self.reloader.viewers.borrow().limits.drain.as_secs(),
         }
+    }
+
+    pub(crate) fn setup(&self) -> NodeSetup {
+        let config = &self.reloader.started;
+        let disk_bytes = config.cache.disks.iter().map(|disk| disk.bytes).max().unwrap_or(0);
+        NodeSetup { http: Some(config.http), https: config.https, disk_bytes }
     }
 
     /// Reads the settings again, and logs the outcome.

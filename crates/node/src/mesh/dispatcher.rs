@@ -11,7 +11,7 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use gateway::SessionKeys;
 use membership::Gossip;
-use model::{Instance, NodeName, Tier};
+use model::{Instance, NodeName, Region, Tier};
 use origins::Outbound;
 use serve::World;
 use tracing::Instrument;
@@ -19,10 +19,11 @@ use transport::tunnel::Applicant;
 use transport::{Channel, JoinRequest, JoinResponse, JoinSecret, PeerIdentity, Refused, Service};
 use wire::backup::ExportKeys;
 use wire::codec;
-use wire::enrol::{Enrolment, Issued};
+use wire::enrol::{Enrolment, Issued, Short};
 use wire::hello::Kind;
 use wire::limits::LimitMessage;
 use wire::query::{Query, Request};
+use wire::regions::{Locate, Location, RegionsDigest};
 
 use crate::mesh::directory::Directory;
 use crate::mesh::relay::Relay;
@@ -186,9 +187,23 @@ impl Service for Dispatcher {
         &self,
         request: Enrolment,
         name: Option<NodeName>,
+        region: Option<Region>,
     ) -> BoxFuture<'static, Result<Issued, Refused>> {
         let parts = self.parts().cloned();
-        async move { parts?.certifier.enrol(request, name).await }.boxed()
+        async move { parts?.certifier.enrol(request, name, region).await }.boxed()
+    }
+
+    fn locate(
+        &self,
+        secret: Short,
+        far_from: Option<RegionsDigest>,
+    ) -> BoxFuture<'static, Result<Location, Refused>> {
+        let parts = self.parts().cloned();
+        Box::pin(async move {
+            let certifier = &parts?.certifier;
+            let name = certifier.still_invited(secret)?.name;
+            certifier.locate(Locate { name, far_from }).await
+        })
     }
 
     fn join_secret(&self) -> Result<JoinSecret, Refused> {

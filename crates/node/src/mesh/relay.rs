@@ -131,14 +131,10 @@ impl Relay {
         let mut avoided = lock(&self.avoided);
         let now = Machine.now();
         avoided.retain(|_, until| now < *until);
+        let region = mesh.view.region_of(&self.me.name).unwrap_or(&self.me.region);
         nodes.sort_by_cached_key(|node| {
             let is_avoided = avoided.contains_key(&(node.name.clone(), domain_name.to_owned()));
-            (
-                !mesh.lives(&node.name),
-                is_avoided,
-                node.region != self.me.region,
-                rand::random::<u32>(),
-            )
+            (!mesh.lives(&node.name), is_avoided, node.region != *region, rand::random::<u32>())
         });
         nodes.into_iter().map(|node| node.name).collect()
     }

@@ -15,13 +15,15 @@ use std::time::{Duration, UNIX_EPOCH};
 use bytes::Bytes;
 use consensus::Group;
 use control::{Command, Digest};
+use follow::nodes::Nodes;
 use follow::{Follow, Members};
 use membership::Neighbours;
 use model::limits::{SUBMIT, TOKEN_ADDRESSES_MAX};
-use model::{Member, NodeName};
-use transport::{Authority, Identity, Links, PeerIdentity, Refused, Target, Validity};
-use wire::enrol::{Certified, Certify, Enrolment, Issued};
+use model::{Member, NodeName, Region};
+use transport::{Authority, Credentials, Identity, Links, PeerIdentity, Refused, Target, Validity};
+use wire::enrol::{Certified, Certify, Enrolment, Issued, Short};
 use wire::hello::{Kind, Mesh};
+use wire::regions::{Locate, Location, REGIONS_PROTOCOL};
 
 use crate::commit::commit;
 use crate::pki::certify::enrolment::SecretEnrolment;
@@ -48,6 +50,8 @@ pub(crate) struct Certifier {
     pub(crate) neighbours: Arc<Neighbours>,
     /// The connections to them.
     pub(crate) links: Links,
+    /// Queries to them.
+    pub(crate) nodes: Arc<dyn Nodes>,
 }
 
 fn refused(reason: impl ToString) -> Refused {
@@ -64,29 +68,57 @@ pub fn other_name(invited: &NodeName, name: &NodeName) -> String {
 
 impl Certifier {
     /// Issues a certificate to a new machine. If that has a `name`, the token must be for it.
+    /// `region` only counts if the token names none.
     pub(crate) async fn enrol(
         &self,
         request: Enrolment,
         name: Option<NodeName>,
+        region: Option<Region>,
     ) -> Result<Issued, Refused> {
         if let Some(name) = name {
-            let state = self.follow.replica.state();
-            let invited = state.invited(&Digest::of(&request.secret.0));
-            let invited = &invited.ok_or_else(|| refused(control::Refusal::NoSuchInvite))?.name;
-            if *invited != name {
-                return Err(Refused(other_name(invited, &name)));
+            let invited = self.invited(request.secret)?.name;
+            if invited != name {
+                return Err(Refused(other_name(&invited, &name)));
             }
         }
-        match self.keyring.authority() {
-            Some(authority) => self.admit(&authority, &request).await,
-            None => issued(self.ask(Certify::Enrol(request)).await),
+        match (self.keyring.authority(), region) {
+            (Some(authority), region) => self.admit(&authority, &request, region).await,
+            (None, Some(region)) => issued(self.ask(Certify::EnrolIn(request, region)).await),
+            (None, None) => issued(self.ask(Certify::Enrol(request)).await),
         }
     }
 
-    /// Gets another certificate for this node's key. `lasts` is how long the present one does.
-    pub(crate) async fn renew(&self, key: Bytes, lasts: Duration) -> Result<Issued, Refused> {
+    /// The invitation with this secret.
+    pub(crate) fn invited(&self, secret: Short) -> Result<control::Invited, Refused> {
+        let invited = self.follow.replica.state().invited(&Digest::of(&secret.0)).cloned();
+        invited.ok_or_else(|| refused(control::Refusal::NoSuchInvite))
+    }
+
+    /// The same if it has not expired.
+    pub(crate) fn still_invited(&self, secret: Short) -> Result<control::Invited, Refused> {
+        let invited = Some(self.invited(secret)?).filter(|invited| now() < invited.expires);
+        invited.ok_or_else(|| refused(control::Refusal::NoSuchInvite))
+    }
+
+    /// Asks the leader for the region of a new machine.
+    pub(crate) async fn locate(&self, request: Locate) -> Result<Location, Refused> {
+        let peers = self.neighbours.peers();
+        if let Some(member) = peers.iter().find(|peer| peer.name == request.name) {
+            return Ok(Location::Listed(member.region.clone()));
+        }
+        if peers.iter().filter_map(|peer| peer.protocol).any(|it| it < REGIONS_PROTOCOL) {
+            return Ok(Location::Unsupported);
+        }
+        let leader = manage::leader(&peers).ok_or_else(|| refused("the mesh has no leader"))?;
+        self.nodes.ask(&leader, &request).await.map_err(refused)
+    }
+
+    /// Gets this node another certificate like `old`.
+    pub(crate) async fn renew(&self, old: &Credentials) -> Result<Issued, Refused> {
+        let key = Bytes::from(old.key().public());
+        let me = Member { region: old.identity().region.clone(), ..self.me.clone() };
         match self.keyring.authority() {
-            Some(authority) => self.prolong(&authority, &self.me, &key, lasts).await,
+            Some(authority) => self.prolong(&authority, &me, &key, old.validity().lasts).await,
             None => issued(self.ask(Certify::Renew(key)).await),
         }
     }
@@ -109,7 +141,12 @@ impl Certifier {
         };
         let role = self.group.role();
         let answer = match asked {
-            Certify::Enrol(request) => Certified::Issued(self.admit(&authority, &request).await?),
+            Certify::Enrol(request) => {
+                Certified::Issued(self.admit(&authority, &request, None).await?)
+            }
+            Certify::EnrolIn(request, region) => {
+                Certified::Issued(self.admit(&authority, &request, Some(region)).await?)
+            }
             Certify::Renew(key) => {
                 let PeerIdentity { name, instance, region, tiers, address, validity, .. } = from;
                 let peer = Member { name, instance, region, tiers, capacity: 0, address };
@@ -147,15 +184,18 @@ impl Certifier {
         None
     }
 
-    async fn admit(&self, authority: &Authority, from: &Enrolment) -> Result<Issued, Refused> {
+    async fn admit(
+        &self,
+        authority: &Authority,
+        from: &Enrolment,
+        chosen: Option<Region>,
+    ) -> Result<Issued, Refused> {
         let (secret, key) = (Digest::of(&from.secret.0), Digest::of(&from.key));
         // Strangers who guess must not fill the log.
-        let known = self.follow.replica.state().invited(&secret).cloned();
-        known.ok_or_else(|| refused(control::Refusal::NoSuchInvite))?;
+        self.invited(from.secret)?;
         commit(&self.follow, Command::Enrol { secret, key, now: now() }).await?;
-        let invited = self.follow.replica.state().invited(&secret).cloned();
-        let invited = invited.ok_or_else(|| refused(control::Refusal::NoSuchInvite))?;
-        let control::Invited { name, region, tiers, .. } = invited;
+        let control::Invited { name, region, tiers, .. } = self.invited(from.secret)?;
+        let region = chosen.filter(|_| from.secret.is_for_any_region()).unwrap_or(region);
         let identity = Identity { mesh: self.mesh.clone(), name, region, tiers };
         let lasts = Validity::of_node(UNIX_EPOCH).lasts;
         tracing::info!(name = %identity.name, "a new node gets its certificate");

@@ -15,21 +15,23 @@ use futures_util::future::join_all;
 use model::{NodeName, Region, Tiers};
 use rand::seq::SliceRandom;
 use transport::{
-    Applicant, Authority, Credentials, JoinListener, JoinRequest, JoinResponse, JoinSecret, NewKey,
-    TransportError, Validity,
+    Applicant, Authority, Credentials, JoinListener, JoinRequest, JoinResponse, JoinSecret,
+    LinkError, NewKey, TransportError, Validity,
 };
+use wire::regions::Locate;
 
 use crate::config::Config;
 use crate::data::directory;
 use crate::data::member_file::MemberFile;
 use crate::pki::certify::enrolment::response_without_log;
 use crate::pki::certify::keyring::Keyring;
+use crate::pki::region_search::RegionSearch;
 use crate::pki::renewal;
 use crate::system::host::Machine;
 
 /// The name of a mesh that created its own CA.
 const MESH: &str = "shoal";
-/// The region of a node that is given none.
+/// The region of a node that is given none, and finds none.
 pub const DEFAULT_REGION: &str = "home";
 /// The private key until it has a certificate, in the data directory.
 pub const KEY_FILE: &str = "new.key";
@@ -74,7 +76,9 @@ pub(crate) async fn run(config: &Config) -> anyhow::Result<()> {
     }
     let response = response_without_log(config, is_new);
     let listener = JoinListener::bind(config.listen, Machine.wall())?;
-    let enrolment = Enrolment { config, secret_file, may_form, has_certificate };
+    let region = config.region.clone().or_else(|| Credentials::stored_region(tls_dir, name));
+    let search = RegionSearch::new(config.listen, region);
+    let mut enrolment = Enrolment { config, secret_file, may_form, has_certificate, search };
     listener.serve_during(secret_file, &response, enrolment.retry()).await
 }
 
@@ -121,10 +125,11 @@ struct Enrolment<'a> {
     secret_file: &'a Path,
     may_form: bool,
     has_certificate: bool,
+    search: RegionSearch,
 }
 
 impl Enrolment<'_> {
-    async fn retry(&self) -> anyhow::Result<()> {
+    async fn retry(&mut self) -> anyhow::Result<()> {
         let (mut logged, mut since) = (BTreeSet::new(), Machine.now());
         loop {
             let reasons = self.attempt().await?;
@@ -143,7 +148,7 @@ impl Enrolment<'_> {
     }
 
     /// Returns the reasons to try again; none if the node can start.
-    async fn attempt(&self) -> anyhow::Result<BTreeSet<String>> {
+    async fn attempt(&mut self) -> anyhow::Result<BTreeSet<String>> {
         let secret = JoinSecret::read(self.secret_file)?;
         let may_form = self.may_form && MemberFile::read(&self.config.data_dir)?.is_none();
         let mut reasons = BTreeSet::new();
@@ -161,7 +166,7 @@ impl Enrolment<'_> {
         if reasons.is_empty() && !self.has_certificate {
             ensure!(may_form, "no seed has an address");
             let Config { data_dir, tls_dir, name, .. } = self.config;
-            let (region, tiers) = self.role()?;
+            let (region, tiers) = self.role(self.config.region.clone())?;
             create_mesh([data_dir, tls_dir], name, &region, tiers)?;
             tracing::info!("no seed is in a mesh: created the CA of a new one");
         }
@@ -201,7 +206,7 @@ impl Enrolment<'_> {
 
     /// Prepares the node to join through the member at `address`, or returns why that refuses.
     async fn join(
-        &self,
+        &mut self,
         secret: &JoinSecret,
         address: SocketAddr,
     ) -> anyhow::Result<Option<String>> {
@@ -213,8 +218,20 @@ impl Enrolment<'_> {
         if self.has_certificate {
             return Ok(None);
         }
+        let locate = async |far_from| {
+            let request = JoinRequest::Locate(Locate { name: name.clone(), far_from });
+            match secret.ask(address, request).await? {
+                JoinResponse::Location(location) => Ok(location),
+                other => Err(LinkError::Refused(failure(Ok(other)))),
+            }
+        };
+        let (region, tiers) = match self.search.run(locate).await {
+            Ok(region) => self.role(region)?,
+            Err(error) => return Ok(Some(failure(Err(error)))),
+        };
+        let place = self.search.describe(&region);
         let key_file = data_dir.join(KEY_FILE);
-        let (key, (region, tiers)) = (NewKey::at(&key_file)?, self.role()?);
+        let key = NewKey::at(&key_file)?;
         let applicant = Applicant { name: name.clone(), region, tiers, key: key.public().into() };
         let issued = match secret.ask(address, JoinRequest::Enrol(applicant)).await {
             Ok(JoinResponse::Issued(issued)) => issued,
@@ -222,22 +239,24 @@ impl Enrolment<'_> {
         };
         Credentials::install(tls_dir, &key, &issued, Machine.wall())?;
         std::fs::remove_file(&key_file).with_context(|| key_file.display().to_string())?;
-        tracing::info!(seed = %address, "got a certificate from the mesh");
+        tracing::info!(seed = %address, "got a certificate from the mesh, {place}");
         Ok(None)
     }
 
-    fn role(&self) -> anyhow::Result<(Region, Tiers)> {
-        let region = self.config.region.clone().map_or_else(|| DEFAULT_REGION.parse(), Ok)?;
+    fn role(&self, region: Option<Region>) -> anyhow::Result<(Region, Tiers)> {
+        let region = region.map_or_else(|| DEFAULT_REGION.parse(), Ok)?;
         Ok((region, self.config.tiers.unwrap_or(Tiers::ALL)))
     }
 }
 
 /// Why `response` is not the one that was wanted.
-pub fn failure(response: Result<JoinResponse, transport::LinkError>) -> String {
+pub fn failure(response: Result<JoinResponse, LinkError>) -> String {
     match response {
         Ok(JoinResponse::Refused(reason)) => reason,
         Ok(JoinResponse::NoMesh { .. }) => "it is in no mesh yet".into(),
-        Ok(JoinResponse::Member { .. } | JoinResponse::Issued(_)) => "unexpected response".into(),
+        Ok(JoinResponse::Member { .. } | JoinResponse::Issued(_) | JoinResponse::Location(_)) => {
+            "unexpected response".into()
+        }
         Err(error) => format!("{:#}", anyhow!(error)),
     }
 }

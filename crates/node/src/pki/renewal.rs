@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use arc_swap::ArcSwap;
-use model::NodeName;
+use model::{NodeName, Region};
 use transport::{Credentials, Links, Refused, TransportError, Validity};
 use wire::enrol::Short;
 
@@ -24,7 +24,9 @@ const RETRY_MAX: Duration = Duration::from_secs(60 * 60);
 /// The certificate that this node uses.
 pub(crate) struct Papers {
     data_dir: PathBuf,
-    directory: PathBuf,
+    pub(crate) directory: PathBuf,
+    /// The region in the settings; the node would not start with a certificate for another.
+    pub(crate) configured_region: Option<Region>,
     name: NodeName,
     current: ArcSwap<Credentials>,
 }
@@ -35,6 +37,7 @@ impl Papers {
         Papers {
             data_dir: config.data_dir.clone(),
             directory: config.tls_dir.clone(),
+            configured_region: config.region.clone(),
             name: credentials.identity().name.clone(),
             current: ArcSwap::new(credentials),
         }
@@ -138,7 +141,7 @@ fn adopt(papers: &Papers, links: &Links, credentials: &Arc<Credentials>) {
 
 async fn renew(papers: &Papers, certifier: &Certifier, old: &Credentials) {
     let key = old.key();
-    let issued = certifier.renew(key.public().into(), old.validity().lasts).await;
+    let issued = certifier.renew(old).await;
     let installed = issued.and_then(|issued| {
         let new = Credentials::install(&papers.directory, &key, &issued, Machine.wall());
         new.map_err(|error| Refused(error.to_string()))

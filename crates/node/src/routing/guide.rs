@@ -120,7 +120,10 @@ impl Guide {
             false => before.apart.clone(),
         };
         drop(numbers);
-        let (weights, here) = (before.weights, before.here.clone());
+        let weights = before.weights;
+        let region =
+            self.follow.replica.state().member(&self.me.name).unwrap_or(&self.me).region.clone();
+        let here = Here { region, place: before.here.place };
         self.learned.fleet.store(Arc::new(Fleet { edges, weights, here, apart }));
     }
 

@@ -25,7 +25,8 @@ pub(crate) fn relays(world: &World, origin: &Origin, key: &CacheKey) -> Vec<Node
     let chosen = Chosen::before(origin, &world.ledger.state(), &mesh.view);
     let is_here = match &chosen {
         Chosen::Of(region) => {
-            mesh.view.shields_near(region).is_none_or(|near| *near == world.region)
+            let own = mesh.view.region_of(&world.name).unwrap_or(&world.region);
+            mesh.view.shields_near(region).is_none_or(|near| near == own)
         }
         Chosen::All | Chosen::Nobody => true,
     };

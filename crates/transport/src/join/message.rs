@@ -10,7 +10,8 @@ use quinn::{ClientConfig, Connection, Endpoint, ReadToEndError, SendStream};
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 use wire::codec;
-use wire::enrol::{Enrolment, Issued};
+use wire::enrol::{Enrolment, Issued, Short};
+use wire::regions::{Locate, Location, RegionsDigest};
 
 use crate::code;
 use crate::error::LinkError;
@@ -25,6 +26,10 @@ pub enum Request {
     Token { enrolment: Enrolment, name: Option<NodeName> },
     /// A request from somebody who knows the join secret.
     Secret { proof: Proof, request: JoinRequest },
+    /// The holder of a join token asks for its region. Since protocol 6.
+    Locate { secret: Short, far_from: Option<RegionsDigest> },
+    /// Like `Token`, with the region that the machine has chosen. Since protocol 6.
+    TokenIn { enrolment: Enrolment, name: Option<NodeName>, region: Region },
 }
 
 /// Connects to `address`, sends what `request` makes for that connection, and returns the response
@@ -96,6 +101,8 @@ pub enum JoinRequest {
     Probe,
     /// A certificate.
     Enrol(Applicant),
+    /// Its region. Since protocol 6.
+    Locate(Locate),
 }
 
 /// A node that wants a certificate.
@@ -128,4 +135,6 @@ pub enum JoinResponse {
     Issued(Issued),
     /// The node cannot do that, at least not now.
     Refused(String),
+    /// The region, or how to find it.
+    Location(Location),
 }

@@ -51,6 +51,7 @@ impl Service for Issuer {
         &self,
         request: Enrolment,
         _: Option<NodeName>,
+        _: Option<model::Region>,
     ) -> BoxFuture<'static, Result<Issued, Refused>> {
         let authority = Arc::clone(&self.0);
         async move {
@@ -95,12 +96,12 @@ async fn a_new_machine_gets_a_certificate_with_which_it_is_accepted() {
     let home = tempfile::tempdir().unwrap();
     let key = NewKey::at(&home.path().join("new.key")).unwrap();
     let stranger = JoinToken { secret: Short([8; 16]), ..token.clone() };
-    let refused = enrol(one.local_addr(), &stranger, &key, None).await;
+    let refused = enrol(one.local_addr(), &stranger, &key, None, None).await;
     assert!(matches!(&refused, Err(LinkError::Refused(why)) if why == "unknown token"));
 
     // The same address may only ask again after a pause.
     let issued = loop {
-        match enrol(one.local_addr(), &token, &key, None).await {
+        match enrol(one.local_addr(), &token, &key, None, None).await {
             Err(LinkError::Lost(_)) => tokio::time::sleep(ENROLMENT_PAUSE / 4).await,
             other => break other.unwrap(),
         }
@@ -120,7 +121,7 @@ async fn a_token_of_another_mesh_never_shows_its_secret() {
     let token = JoinToken { authority: Short([0; 16]), secret: SECRET, addresses };
     let home = tempfile::tempdir().unwrap();
     let key = NewKey::at(&home.path().join("new.key")).unwrap();
-    let refused = enrol(one.local_addr(), &token, &key, None).await.unwrap_err();
+    let refused = enrol(one.local_addr(), &token, &key, None, None).await.unwrap_err();
     let LinkError::Unreachable(_, end) = &refused else { panic!("{refused}") };
     assert!(end.to_string().contains("does not belong to the mesh of this token"), "{end}");
 }

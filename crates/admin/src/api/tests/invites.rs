@@ -34,3 +34,12 @@ async fn wrong_wishes_are_refused_by_name() {
         caller.send("POST", "/v1/invites", body).await.is_problem(400, "malformed", words);
     }
 }
+
+#[tokio::test]
+async fn region_that_was_asked_for_is_fixed_in_the_token() {
+    let caller = Caller::of(&FakeBackend::new());
+    let answer = caller.send("POST", "/v1/invites", json!({ "region": "ap" })).await;
+    let invite: Invite = serde_json::from_str(&answer.text).unwrap();
+    assert_eq!((invite.region.as_str(), invite.finds_region), ("ap", false));
+    assert_eq!(invite.command, format!("shoal serve --join {}", invite.token));
+}

@@ -6,6 +6,7 @@ import * as format from "../lib/format.js";
 import { numeric, Table, text } from "../lib/table.js";
 import { badge, card, command, heading, loading, muted, silent, tile } from "../lib/widgets.js";
 import { nodeLink } from "../parts/links.js";
+import { regionsCard } from "../parts/regions.js";
 import { nodeState, originState } from "../parts/states.js";
 import { topology } from "../parts/topology.js";
 import { tunnelsCard } from "../parts/tunnels.js";
@@ -63,6 +64,7 @@ export function mesh(page) {
     loading(),
   );
   const hint = h("div");
+  const regions = regionsCard();
   let details = { sites: [], failing: new Set(), cpu: new Map() };
   const nodes = new Table({
     label: "Nodes",
@@ -102,6 +104,7 @@ export function mesh(page) {
       (received.get(node.name) ?? []).reduce((sum, link) => sum + link.requests_per_second, 0);
     patch(figures, tiles(status, links));
     patch(picture, topology(status, links, details.sites, details.failing));
+    regions.update(status);
     const isAlive = (name) => status.nodes.some((node) => node.name === name && node.alive);
     patch(hint, silent(unanswered.filter(isAlive)), nextStep(status, links));
     const isWell = (node) => nodeState(node)[0] === "good";
@@ -127,6 +130,7 @@ export function mesh(page) {
     heading("Mesh", "A request goes from left to right, until a cache has the response."),
     figures,
     card(["Traffic between tiers", muted("requests per second, last 30 s")], picture, hint),
+    regions.element,
     card(["Nodes", nodes.filter(page, "Filter nodes")], nodes.element),
     tunnelsCard(page),
   ];

@@ -1,8 +1,7 @@
 //! Finds what would keep a node from starting, before its join token is used up.
 
+use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
-
-use anyhow::Context;
 
 use crate::command::run_node;
 use node::config::Config;
@@ -32,20 +31,30 @@ pub(super) async fn check(config: &Config) -> anyhow::Result<()> {
     let token = config.admin.token_file.as_deref().map(admin::Token::read).transpose()?;
     let access = admin::Access::at(config.admin.listen, token)?;
     // All are held at once, since two flags may name one port.
-    let _mesh = UdpSocket::bind(config.listen).with_context(|| taken(config.listen, "--listen"))?;
+    let _mesh = UdpSocket::bind(config.listen).map_err(unavailable(config.listen, "--listen"))?;
     // systemd has bound the other ports already.
     if std::env::var_os("LISTEN_FDS").is_some() {
         return Ok(());
     }
     let _admin = admin::Door::open(config.admin.listen, None, access).await?;
-    let _http = TcpListener::bind(config.http).with_context(|| taken(config.http, "--http"))?;
+    let _http = TcpListener::bind(config.http).map_err(unavailable(config.http, "--http"))?;
     if let Some(https) = config.https {
-        TcpListener::bind(https).with_context(|| taken(https, "--https"))?;
-        UdpSocket::bind(https).with_context(|| taken(https, "--https"))?;
+        TcpListener::bind(https).map_err(unavailable(https, "--https"))?;
+        UdpSocket::bind(https).map_err(unavailable(https, "--https"))?;
     }
     Ok(())
 }
 
-fn taken(address: SocketAddr, flag: &str) -> String {
-    format!("cannot listen on {address}: free the port, or choose another one with {flag}")
+fn unavailable(address: SocketAddr, flag: &str) -> impl FnOnce(io::Error) -> anyhow::Error {
+    move |error| {
+        let remedy = match error.kind() == ErrorKind::PermissionDenied {
+            true => {
+                "allow the port with `sudo setcap cap_net_bind_service=+ep \"$(command -v shoal)\"`"
+            }
+            false => "free the port",
+        };
+        let text =
+            format!("cannot listen on {address}: {remedy}, or choose another one with {flag}");
+        anyhow::Error::new(error).context(text)
+    }
 }

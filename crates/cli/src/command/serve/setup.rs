@@ -17,6 +17,7 @@ use super::{node_file, preflight};
 use node::certify::other_name;
 use node::config::Config;
 use node::host::Machine;
+use node::region_search::RegionSearch;
 use node::{directory, enrol};
 use terminal::output;
 
@@ -55,6 +56,7 @@ pub(super) fn form(data_dir: &Path, region: &Region) -> anyhow::Result<()> {
 pub(super) async fn join(
     data_dir: &Path,
     token: &JoinToken,
+    region: Option<Region>,
     config: impl FnOnce() -> anyhow::Result<Config>,
 ) -> anyhow::Result<Setup> {
     directory::create(data_dir)?;
@@ -66,14 +68,20 @@ pub(super) async fn join(
     preflight::check(&config).await?;
     let (tls, key_file) = (config.tls_dir, data_dir.join(enrol::KEY_FILE));
     let (key, known) = (NewKey::at(&key_file)?, known(data_dir)?);
-    let issued = request(token, &key, known.as_ref()).await.context("cannot join the mesh")?;
+    let stored = || Credentials::stored_region(&tls, known.as_ref()?);
+    let mut search = match token.secret.is_for_any_region() {
+        true => RegionSearch::new(config.listen, region.or(config.region).or_else(stored)),
+        false => RegionSearch::skipped(config.listen),
+    };
+    let issued =
+        request(token, &key, known.as_ref(), &mut search).await.context("cannot join the mesh")?;
     let name = Credentials::named(&issued)?;
     // Older nodes do not check the name.
     if let Some(known) = known {
         ensure!(known == name, other_name(&name, &known));
     }
     let credentials = Credentials::install(&tls, &key, &issued, Machine.wall())?;
-    output::note(format!("joined as {}", credentials.identity().name));
+    output::note(format!("joined as {name} {}", search.describe(&credentials.identity().region)));
     let seeds: Vec<String> = issued.seeds.iter().map(|seed| format!("\"{seed}\"")).collect();
     node_file::create(data_dir, &name, &format!("seeds = [{}]", seeds.join(", ")))?;
     directory::write(data_dir, USED, &token_text)?;
@@ -81,15 +89,33 @@ pub(super) async fn join(
     Ok(Setup::Joined)
 }
 
+/// Says so if `--region` is not the region of the node's certificate.
+pub(super) fn check_region(config: &Config, wanted: Option<&Region>) {
+    let name = &config.name;
+    if let Some(wanted) = wanted
+        && let Some(region) = Credentials::stored_region(&config.tls_dir, name)
+        && region != *wanted
+    {
+        output::note(format!(
+            "--region {wanted} has no effect: {name} is in {region}. Remove the flag, or run \
+             `shoal move {name} --region {wanted}`"
+        ));
+    }
+}
+
 /// Asks the nodes of `token` in turn, until one issues the certificate or refuses the token.
 async fn request(
     token: &JoinToken,
     key: &NewKey,
     name: Option<&NodeName>,
+    search: &mut RegionSearch,
 ) -> anyhow::Result<Issued> {
     let (start, mut unanswered) = (Machine.now(), 0);
     for (attempt, address) in token.addresses.iter().cycle().enumerate() {
-        let error = match transport::enrol(*address, token, key, name).await {
+        let locate = async |far_from| transport::locate(*address, token, far_from).await;
+        let enrol =
+            async { transport::enrol(*address, token, key, name, search.run(locate).await?).await };
+        let error = match enrol.await {
             Ok(issued) => return Ok(issued),
             Err(error) => error,
         };
@@ -144,6 +170,14 @@ pub(super) fn read_token(given: &str) -> anyhow::Result<JoinToken> {
         _ => bail!("--join: no such file, expected a token from `shoal invite` or a file with one"),
     };
     let word = text.split_whitespace().find(|word| word.starts_with("shoal1-"));
+    if text
+        .split_whitespace()
+        .skip_while(|it| Some(*it) != word)
+        .nth(1)
+        .is_some_and(|it| it.starts_with("--"))
+    {
+        output::note("--join reads only the token: give the flags after it to `shoal serve` too");
+    }
     Ok(word.unwrap_or(&text).parse()?)
 }
 
@@ -174,7 +208,8 @@ mod tests {
         let home = tempfile::tempdir().unwrap();
         let token = format!("shoal1-{}-{}@192.0.2.1:7400", "a".repeat(32), "b".repeat(32));
         fs::write(home.path().join(USED), &token).unwrap();
-        let setup = join(home.path(), &token.parse().unwrap(), || unreachable!()).await.unwrap();
+        let setup =
+            join(home.path(), &token.parse().unwrap(), None, || unreachable!()).await.unwrap();
         assert_eq!(setup, Setup::Known);
     }
 

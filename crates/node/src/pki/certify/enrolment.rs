@@ -60,6 +60,7 @@ pub(crate) async fn answer(certifier: Arc<Certifier>, request: JoinRequest) -> J
         JoinRequest::Probe => {
             certifier.authorities().map(|authorities| JoinResponse::Member { authorities })
         }
+        JoinRequest::Locate(request) => certifier.locate(request).await.map(JoinResponse::Location),
         JoinRequest::Enrol(applicant) => {
             enrol(&certifier, applicant).await.map(JoinResponse::Issued)
         }
@@ -90,7 +91,7 @@ async fn enrol(certifier: &Certifier, applicant: Applicant) -> Result<Issued, Re
         expires: (made + ENROLMENT + CLOCK_SKEW_MAX).as_secs(),
     };
     commit(&certifier.follow, Command::Invite(invitation)).await?;
-    certifier.enrol(Enrolment { secret, key }, None).await
+    certifier.enrol(Enrolment { secret, key }, None, None).await
 }
 
 /// A node that lost its disk may have its name back. Another node with the same name may not.
