@@ -25,6 +25,7 @@ pub(crate) mod json;
 pub(crate) mod outline;
 mod distribution;
 mod methods;
+mod redirects;
 
 /// Characters of a parser's message that an error quotes; peers choose part of the text.
 const COMPLAINT_CHARS_MAX: usize = 120;
@@ -109,6 +110,15 @@ pub(crate) fn canonical(
     let mut value = serde_json::to_value(value)?;
     value.as_object_mut().into_iter().for_each(store);
     serde_json::to_string(&Said::of(value))
+}
+
+/// The same for the document of a resource.
+pub(crate) fn text(document: &model::resource::Document, store: fn(&mut Table)) -> String {
+    let text = match document {
+        model::resource::Document::RedirectList(list) => redirects::canonical(list),
+        _ => canonical(document, store),
+    };
+    text.expect("the keys of documents are strings")
 }
 
 /// The inverse of `serialize`; the bytes may come from a peer.

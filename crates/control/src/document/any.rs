@@ -8,7 +8,7 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_path_to_error::Track;
 
-use super::{Unreadable, canonical, json, newest, read};
+use super::{Unreadable, json, newest, read, text};
 
 /// The version of all kinds but distributions, which have steps between theirs.
 const VERSION: u16 = 1;
@@ -34,8 +34,7 @@ impl VersionedDocument {
             }
             _ => (VERSION, |_| {}),
         };
-        let text = canonical(document, store).expect("the keys of documents are strings");
-        VersionedDocument { kind, version, text }
+        VersionedDocument { kind, version, text: text(document, store) }
     }
 
     /// Parses it. That fails for a version or a key that this program does not know.

@@ -158,11 +158,14 @@ impl State {
         let metadata = self.table.metadata.get(&document.key()).cloned().unwrap_or_default();
         let Metadata { created, tags, author, time, record, .. } = Arc::unwrap_or_clone(metadata);
         let id = format!("{:016X}", self.secret.mark(&format!("id {kind} {name} {created}")));
-        let text = match &record {
-            None => document::canonical(&(comparable(document), &tags), |_| {}),
-            Some(record) => document::canonical(&(comparable(document), &tags, record), |_| {}),
+        let rest = match &record {
+            None => document::canonical(&(&tags,), |_| {}),
+            Some(record) => document::canonical(&(&tags, record), |_| {}),
         };
-        let version = Version(self.secret.mark(&text.expect("the keys of documents are strings")));
+        let rest = rest.expect("the keys of tags are strings");
+        // One JSON array, which begins with the document.
+        let text = format!("[{},{}", document::text(&comparable(document), |_| {}), &rest[1..]);
+        let version = Version(self.secret.mark(&text));
         let document = document.clone();
         Resource { kind, id, name, version, tags, author, time, document, record }
     }
