@@ -12,6 +12,9 @@ pub(crate) const HOPS_MAX: u8 = 2;
 /// The pause between two tries to find a leader.
 pub(crate) const RETRY: Duration = Duration::from_millis(50);
 
+/// How much longer than a peer a node waits, so that the answer of a distant one can arrive.
+pub(crate) const ANSWER_GRACE: Duration = Duration::from_millis(500);
+
 /// The nodes to send a command to: first the supposed leader, then voters, then the seeds.
 pub(crate) fn toward_leader(node: &Follow) -> Vec<NodeName> {
     let role = node.group.role();

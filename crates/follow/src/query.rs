@@ -12,7 +12,7 @@ use wire::log::{Ask, Progressed, Told};
 
 use crate::early_purge::Origin;
 use crate::encoding::decode_envelope;
-use crate::leader::{HOPS_MAX, RETRY, toward_leader};
+use crate::leader::{ANSWER_GRACE, HOPS_MAX, RETRY, toward_leader};
 use crate::search::{Purpose, search};
 use crate::{Follow, confirm, early_purge, receipt};
 
@@ -104,8 +104,8 @@ async fn reach_once(
         let left = node.left_until(deadline);
         let patience_ms = u64::try_from(left.as_millis()).unwrap_or(u64::MAX);
         let ask = Ask::Reach { position, level, patience_ms, hops };
-        // Slightly longer than the peer waits, so that its answer can arrive.
-        if let Ok(told @ Told::Reached(_)) = node.peers.ask(&target, ask, left + RETRY * 4).await {
+        if let Ok(told @ Told::Reached(_)) = node.peers.ask(&target, ask, left + ANSWER_GRACE).await
+        {
             return told;
         }
     }

@@ -15,7 +15,7 @@ use wire::log::{Fate, Progressed, Submission};
 use crate::apply::read_outcome;
 use crate::early_purge::Origin;
 use crate::error::SubmitError;
-use crate::leader::{HOPS_MAX, RETRY, toward_leader};
+use crate::leader::{ANSWER_GRACE, HOPS_MAX, RETRY, toward_leader};
 use crate::ports::ProposeError;
 use crate::receipt::Began;
 use crate::{Follow, batch, downgrade, early_purge, receipt, staging};
@@ -206,8 +206,7 @@ pub(crate) async fn carry_once(
         let submission =
             Submission { command: command.clone(), level, patience_ms, hops, token: shown };
         let answer = node.peers.submit(&target, submission);
-        // Slightly longer than the peer waits, so that its answer can arrive.
-        let timeout = node.host.sleep(left + RETRY * 4);
+        let timeout = node.host.sleep(left + ANSWER_GRACE);
         match select(answer, timeout).await {
             Either::Left((Ok(Fate::NoLeader), _)) => {}
             Either::Left((Ok(fate), _)) => return fate,
