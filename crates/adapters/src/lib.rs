@@ -7,12 +7,15 @@ mod ledger;
 mod cache_port;
 mod raft;
 mod voters;
+pub mod secrets;
+mod hand_over;
 pub mod succession;
 pub mod outdated;
 mod flushes;
 mod upkeep;
 
 pub use cache_port::CachePort;
+pub use hand_over::hand_over;
 pub use ledger::Ledger;
 pub use raft::{Applied, RaftGroup};
 pub use upkeep::{Node, upkeep};

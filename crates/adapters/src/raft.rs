@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use consensus::{ConsensusError, Group, Machine};
+use consensus::{ConsensusError, Group, Install, Machine};
 use follow::{ProposeError, Replica, Role};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -39,8 +39,9 @@ impl Machine for Applied {
         (position.packed(), snapshot)
     }
 
-    fn install(&self, _index: u64, snapshot: Bytes) -> Result<(), String> {
-        self.0.install(&snapshot).map_err(|error| error.to_string())
+    fn decode(&self, snapshot: &[u8]) -> Result<Install<'_>, String> {
+        let state = self.0.decode(snapshot).map_err(|error| error.to_string())?;
+        Ok(Box::new(|| self.0.replace(state)))
     }
 
     fn applied(&self) -> u64 {

@@ -9,6 +9,9 @@ use follow::{Host, Members, Peer};
 use membership::Gossip;
 use model::{Instance, Moment};
 
+/// The first protocol whose nodes wait for distant voters, and know transfers of leadership.
+pub(crate) const PRE_VOTE_PROTOCOL: u16 = 6;
+
 /// Adjusts the set of voters whenever this node leads, for as long as it runs.
 pub(crate) async fn look_after(
     group: Group,
@@ -36,6 +39,7 @@ impl autopilot::Roster for Roster {
         let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
         seen.retain(|instance, _| peers.iter().any(|peer| peer.instance == *instance));
         let heard = self.gossip.heard();
+        let own_has_lan_timings = self.gossip.said().has_lan_timings;
         let candidate = |mut peer: Peer| {
             // A node that cannot write its log is as useless to the group as a dead one.
             peer.alive &= heard.get(&peer.name).is_none_or(|heard| heard.facts.log_fault.is_none());
@@ -43,7 +47,12 @@ impl autopilot::Roster for Roster {
             if entry.0 != peer.alive {
                 *entry = (peer.alive, now);
             }
+            let has_lan_timings = match heard.get(&peer.name) {
+                Some(heard) => heard.facts.has_lan_timings,
+                None => own_has_lan_timings,
+            };
             Candidate {
+                tolerates_distance: peer.protocol >= Some(PRE_VOTE_PROTOCOL) && !has_lan_timings,
                 instance: peer.instance,
                 region: peer.region,
                 may_vote: peer.tiers.may_vote(),

@@ -5,10 +5,11 @@
 //! failure of either would stop the group. Failures never shrink the group below three, only a
 //! shorter roster does.
 //!
-//! A new voter is promoted once it has the log, and before the one it replaces is removed, unless
-//! that one has left the roster. The group grows by two voters at a time, so that it has an even
-//! number only briefly. Voters are spread over the regions. No voter is removed if that would leave
-//! fewer living voters than a quorum.
+//! A new voter is promoted once it has acknowledged the log, and before the one it replaces is
+//! removed, unless that one has left the roster. The group grows by two voters at a time, so that it
+//! has an even number only briefly. While one region has two voters more than another that could
+//! have one, a vote moves there. No voter is removed if that would leave fewer living voters than a
+//! quorum.
 
 mod decide;
 mod run;
@@ -33,6 +34,8 @@ pub struct Candidate {
     pub alive: bool,
     /// Since when that has been so.
     pub since: Moment,
+    /// Whether its Raft is known to work at any distance.
+    pub tolerates_distance: bool,
 }
 
 /// A member of the group that has no vote.
@@ -40,8 +43,8 @@ pub struct Candidate {
 pub struct Learner {
     /// Its Raft id.
     pub instance: Instance,
-    /// The index up to which it holds the log, 0 if unknown.
-    pub matched: u64,
+    /// The index up to which it has acknowledged the log; none unless it has answered lately.
+    pub matched: Option<u64>,
 }
 
 /// How long the autopilot waits.
@@ -89,6 +92,13 @@ pub enum Step {
     AddLearner(Instance),
     /// Give this learner a vote.
     Promote(Instance),
+    /// Move a vote to another region.
+    Swap {
+        /// The node that loses its vote.
+        voter: Instance,
+        /// The node that gets it.
+        learner: Instance,
+    },
     /// Remove this node's vote, or stop replicating to it.
     Remove(Instance),
 }

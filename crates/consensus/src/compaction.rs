@@ -8,9 +8,10 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use openraft::{LogIdOptionExt, Raft};
+use openraft::LogIdOptionExt;
+use openraft::async_runtime::WatchReceiver;
 
-use crate::raft::TypeConfig;
+use crate::machine::Raft;
 
 /// Bytes of entries below which a snapshot is not worth its sync.
 const COMPACT_BYTES_MIN: u64 = 4 * 1024 * 1024;
@@ -69,7 +70,7 @@ impl Sizes {
 }
 
 /// Compacts the log of `raft` for as long as it runs.
-pub(crate) async fn run(raft: Raft<TypeConfig>, sizes: Sizes, snapshot_bytes: Arc<AtomicU64>) {
+pub(crate) async fn run(raft: Raft, sizes: Sizes, snapshot_bytes: Arc<AtomicU64>) {
     let (mut metrics, mut trimmed_at) = (raft.metrics(), 0);
     loop {
         let (snapshot, applied) = {

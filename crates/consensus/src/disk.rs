@@ -290,7 +290,10 @@ async fn keep_durable(medium: Medium, files: Arc<Files>, mut requests: mpsc::Rec
         }
         if failure.is_none() {
             let files = files.clone();
-            let outcome = medium.blocking(move || files.sync()).await;
+            let outcome = match &medium {
+                Medium::Directory(..) => medium.blocking(move || files.sync()).await,
+                Medium::Memory(_, memory) => memory.sync().await,
+            };
             failure = outcome.err().map(|error| (error.kind(), error.to_string()));
             if let Some((_, reason)) = &failure {
                 tracing::error!(reason, "the log could not be written");

@@ -139,7 +139,7 @@ pub enum ChangeError {
     NoQuorum,
     /// The change does not fit the present membership.
     #[error("the membership cannot change like that now")]
-    Refused(#[source] openraft::error::ChangeMembershipError<u64>),
+    Refused(#[source] Box<dyn std::error::Error + Send + Sync>),
     /// The group has stopped.
     #[error("the raft group has stopped")]
     Stopped,

@@ -53,7 +53,7 @@ impl Export {
     /// The entries of both that hold commands, committed or not.
     pub fn entries(&mut self) -> impl Iterator<Item = &mut Bytes> {
         let of_raft = self.entries.iter_mut().filter_map(|entry| match &mut entry.payload {
-            EntryPayload::Normal(commands) => Some(commands),
+            EntryPayload::Normal(commands) => Some(&mut commands.0),
             EntryPayload::Blank | EntryPayload::Membership(_) => None,
         });
         let of_journal = self.journal.entries.iter_mut().map(|(_, commands)| commands);

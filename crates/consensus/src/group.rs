@@ -9,6 +9,7 @@
 
 mod hand_over;
 mod inbound;
+mod membership;
 mod session;
 mod supervise;
 
@@ -22,20 +23,21 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use model::Instance;
 use model::limits::COMMAND_BYTES_MAX;
-use openraft::error::{CheckIsLeaderError, ClientWriteError, InitializeError, RaftError};
-use openraft::{ChangeMembers, EmptyNode, LogIdOptionExt, Raft};
+use openraft::async_runtime::WatchReceiver;
+use openraft::errors::{ClientWriteError, InitializeError, LinearizableReadError, RaftError};
+use openraft::{LogIdOptionExt, ReadPolicy};
 use session::Session;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
 
 use crate::disk::identity::Claim;
 use crate::disk::{self, Disk};
-use crate::error::{ChangeError, ConsensusError, ProposeError};
+use crate::error::{ConsensusError, ProposeError};
 use crate::journal::Journal;
-use crate::machine::Machine;
+use crate::machine::{Machine, Raft};
 use crate::memory::MemoryDisk;
 use crate::network::Network;
-use crate::raft::TypeConfig;
+use crate::raft::Command;
 use crate::role::{self, Role};
 use crate::timings::Timings;
 use crate::transfer::Assembly;
@@ -52,7 +54,7 @@ pub struct Options {
     pub me: Instance,
     /// Whether that id was used before.
     pub claim: Claim,
-    /// Heartbeat and election times; the same on every node.
+    /// Heartbeat and election times.
     pub timings: Timings,
 }
 
@@ -148,12 +150,10 @@ impl Group {
         match self.raft().initialize(BTreeSet::from([me.0])).await {
             Ok(()) => {}
             Err(RaftError::APIError(InitializeError::NotAllowed(_))) => return Err(already()),
-            Err(RaftError::APIError(InitializeError::NotInMembers(_)) | RaftError::Fatal(_)) => {
-                return Err(ConsensusError::Stopped);
-            }
+            Err(_) => return Err(ConsensusError::Stopped),
         }
         let wait = self.raft().wait(Some(timings.election_max * 10));
-        let led = wait.metrics(|metrics| metrics.state.is_leader(), "the founder leads").await;
+        let led = wait.metrics(|now| now.last_applied.index() > Some(0), "the founder leads").await;
         led.map(drop).map_err(|_| ConsensusError::Stopped)
     }
 
@@ -176,7 +176,7 @@ impl Group {
             return Role { stopped: true, ..Role::default() };
         }
         let committed = session.committed.load(Ordering::Acquire);
-        Role::of(&session.raft.metrics().borrow(), committed, self.patience())
+        Role::of(&session.raft.metrics().borrow_watched(), committed, self.patience())
     }
 
     /// Reports every change of the role, except for log positions, which change with every command.
@@ -187,48 +187,18 @@ impl Group {
     /// Confirms by a round to a quorum that this node leads. Returns an index that includes
     /// everything committed before the call; this node has applied it.
     pub async fn confirm_leadership(&self, deadline: Duration) -> Result<u64, ProposeError> {
-        let confirmed = timeout(deadline, self.raft().ensure_linearizable()).await;
+        let confirmed =
+            timeout(deadline, self.raft().ensure_linearizable(ReadPolicy::ReadIndex)).await;
         match confirmed.map_err(|_| ProposeError::NoQuorum)? {
-            Ok(log_id) => Ok(log_id.index().unwrap_or(0)),
-            Err(RaftError::APIError(CheckIsLeaderError::ForwardToLeader(forward))) => {
+            Ok(read) => Ok(read.log_id().index),
+            Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(forward))) => {
                 Err(ProposeError::NotLeader { leader: self.other(forward.leader_id) })
             }
-            Err(RaftError::APIError(CheckIsLeaderError::QuorumNotEnough(_))) => {
+            Err(RaftError::APIError(LinearizableReadError::QuorumNotEnough(_))) => {
                 Err(ProposeError::NoQuorum)
             }
             Err(RaftError::Fatal(_)) => Err(ProposeError::Stopped),
         }
-    }
-
-    /// The index up to which `peer` is known to have the log; none unless this node leads.
-    pub fn matched(&self, peer: Instance) -> Option<u64> {
-        let metrics = self.raft().metrics();
-        let metrics = metrics.borrow();
-        metrics.replication.as_ref()?.get(&peer.0)?.as_ref().map(|log_id| log_id.index)
-    }
-
-    /// Starts to replicate the log to `peer`, without a vote.
-    pub async fn add_learner(&self, peer: Instance, deadline: Duration) -> Result<(), ChangeError> {
-        self.change(ChangeMembers::AddNodes([(peer.0, EmptyNode::new())].into()), deadline).await
-    }
-
-    /// Gives a learner a vote. The caller must check that it has the log.
-    pub async fn promote(&self, peer: Instance, deadline: Duration) -> Result<(), ChangeError> {
-        self.change(ChangeMembers::AddVoterIds([peer.0].into()), deadline).await
-    }
-
-    /// Removes a voter's vote, or stops replicating to a learner.
-    pub async fn remove(&self, peer: Instance, deadline: Duration) -> Result<(), ChangeError> {
-        let gone = [peer.0].into();
-        match self.role().voters.contains(&peer) {
-            true => self.change(ChangeMembers::RemoveVoters(gone), deadline).await,
-            false => self.change(ChangeMembers::RemoveNodes(gone), deadline).await,
-        }
-    }
-
-    /// Completes a change of voters that an earlier leader left incomplete.
-    pub async fn settle(&self, deadline: Duration) -> Result<(), ChangeError> {
-        self.change(ChangeMembers::AddVoterIds([].into()), deadline).await
     }
 
     /// The journal in the same directory, for a node that is not in the Raft group.
@@ -238,7 +208,7 @@ impl Group {
 
     /// The index of the last entry in the Raft log; none on a node that never got any.
     pub fn log_end(&self) -> Option<u64> {
-        self.raft().metrics().borrow().last_log_index
+        self.raft().metrics().borrow_watched().last_log_index
     }
 
     /// Keeps voting, but never becomes a candidate again while the process runs.
@@ -267,26 +237,28 @@ impl Group {
         self.inner.options.me
     }
 
+    fn stands_aside(&self) -> bool {
+        self.inner.stands_aside.load(Ordering::Acquire)
+    }
+
     fn session(&self) -> Arc<Session> {
         self.inner.session.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    fn raft(&self) -> Raft<TypeConfig> {
+    fn raft(&self) -> Raft {
         self.session().raft.clone()
     }
 
     async fn agree(&self, command: Bytes) -> Result<(u64, Bytes), ProposeError> {
         let _place = self.inner.places.acquire().await.map_err(|_| ProposeError::Stopped)?;
         self.await_quorum().await?;
-        match self.raft().client_write(command).await {
+        match self.raft().client_write(Command(command)).await {
             Ok(written) => Ok((written.log_id.index, written.data)),
-            Err(RaftError::APIError(ClientWriteError::ForwardToLeader(forward))) => {
-                Err(ProposeError::NotLeader { leader: self.other(forward.leader_id) })
-            }
-            Err(
-                RaftError::APIError(ClientWriteError::ChangeMembershipError(_))
-                | RaftError::Fatal(_),
-            ) => Err(ProposeError::Stopped),
+            Err(RaftError::APIError(
+                ClientWriteError::ForwardToLeader(forward)
+                | ClientWriteError::LogEntryDiscarded(forward),
+            )) => Err(ProposeError::NotLeader { leader: self.other(forward.leader_id) }),
+            Err(_) => Err(ProposeError::Stopped),
         }
     }
 
@@ -310,25 +282,6 @@ impl Group {
         }
     }
 
-    async fn change(
-        &self,
-        change: ChangeMembers<u64, EmptyNode>,
-        deadline: Duration,
-    ) -> Result<(), ChangeError> {
-        // A voter that loses its vote stays as a learner, so that it learns of the change.
-        let changed = timeout(deadline, self.raft().change_membership(change, true)).await;
-        match changed.map_err(|_| ChangeError::NoQuorum)? {
-            Ok(_) => Ok(()),
-            Err(RaftError::APIError(ClientWriteError::ForwardToLeader(forward))) => {
-                Err(ChangeError::NotLeader { leader: self.other(forward.leader_id) })
-            }
-            Err(RaftError::APIError(ClientWriteError::ChangeMembershipError(error))) => {
-                Err(ChangeError::Refused(error))
-            }
-            Err(RaftError::Fatal(_)) => Err(ChangeError::Stopped),
-        }
-    }
-
     /// The leader to ask instead of this node.
     fn other(&self, leader: Option<u64>) -> Option<Instance> {
         leader.map(Instance).filter(|leader| *leader != self.inner.options.me)
@@ -339,6 +292,8 @@ impl Group {
     }
 }
 
+#[cfg(test)]
+mod distance_tests;
 #[cfg(test)]
 mod loss_tests;
 #[cfg(test)]

@@ -97,6 +97,11 @@ impl Journal {
         inner.disk.durable().await.map_err(|error| inner.met(error))
     }
 
+    /// The index of the last entry, which may be in the snapshot; none after a fault.
+    pub fn last(&self) -> Option<u64> {
+        self.inner().ok()?.ends().last
+    }
+
     /// Whether the journal never had any content.
     pub fn is_empty(&self) -> bool {
         self.inner().is_ok_and(|inner| inner.ends().last.is_none())

@@ -46,7 +46,7 @@ pub use export::Export;
 pub use fault::is_full;
 pub use group::{Group, Options};
 pub use journal::{Journal, Kept};
-pub use machine::Machine;
+pub use machine::{Install, Machine};
 pub use memory::MemoryDisk;
 pub use network::{Network, Unreachable};
 pub use recovery::Remains;

@@ -2,8 +2,7 @@
 //!
 //! A vote is durable when the call returns. An append returns once the entries can be read, and
 //! reports later when they are durable, so that it shares its sync with other requests. The
-//! committed position is written but not synced: after a crash, an older one only means that
-//! entries are applied again.
+//! committed position is synced by `machine`, before it applies the entries.
 //!
 //! A damaged log is never repaired: an unreadable entry stops the node, and so does a log with less
 //! content than its `mark` requires.
@@ -14,9 +13,8 @@ use std::ops::{Bound, RangeBounds};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
 
-use model::Instance;
-use openraft::storage::{LogFlushed, RaftLogStorage};
-use openraft::{AnyError, LogIdOptionExt, LogState, OptionalSend, RaftLogReader, StorageIOError};
+use openraft::storage::{IOFlushed, RaftLogStorage};
+use openraft::{LogIdOptionExt, LogState, OptionalSend, RaftLogReader};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use wire::codec;
@@ -24,7 +22,7 @@ use wire::codec;
 use crate::compaction::Sizes;
 use crate::disk::Disk;
 use crate::mark::Height;
-use crate::raft::{Entry, LogId, StorageError, TypeConfig, Vote};
+use crate::raft::{Entry, LogId, NO_VOTE, TypeConfig, Vote};
 use crate::records::{self, RECORD_BYTES_MAX};
 use crate::tree::Tree;
 
@@ -45,8 +43,6 @@ pub(crate) struct LogStore {
     sizes: Sizes,
     /// A record is written and removed part by part, while openraft reads on other tasks.
     entries_lock: Arc<RwLock<()>>,
-    /// The id that must be elected again before it leads.
-    follower: Option<Instance>,
 }
 
 impl LogStore {
@@ -57,7 +53,6 @@ impl LogStore {
             committed: Arc::default(),
             sizes: Sizes::default(),
             entries_lock: Arc::default(),
-            follower: None,
         };
         if let Some(index) = records::drop_torn_end(&log.disk.entries)? {
             tracing::warn!(index, "dropped a log entry that a crash cut short");
@@ -65,7 +60,7 @@ impl LogStore {
         if let Some(purged) = log.fact::<LogId>(PURGED)? {
             records::remove_through(&log.disk.entries, purged.index)?;
         }
-        let vote = log.fact(VOTE)?.unwrap_or_default();
+        let vote = log.fact(VOTE)?.unwrap_or(NO_VOTE);
         let next = log.log_state()?.last_log_id.next_index();
         log.disk.mark().check(Height { vote, next })?;
         for record in records::scan(&log.disk.entries, 0) {
@@ -75,12 +70,6 @@ impl LogStore {
         let committed = log.fact::<LogId>(COMMITTED)?;
         log.committed.store(committed.map_or(0, |id| id.index), Ordering::Release);
         Ok(log)
-    }
-
-    /// Makes `me` win an election before it leads again. openraft would let a former leader go on
-    /// in its term: with an older copy of its log, it would give other entries the same ids.
-    pub(crate) fn with_reelection_of(self, me: Instance) -> LogStore {
-        LogStore { follower: Some(me), ..self }
     }
 
     /// Whether there never was a vote or an entry.
@@ -202,7 +191,7 @@ impl RaftLogReader<TypeConfig> for LogStore {
     async fn try_get_log_entries<R: RangeBounds<u64> + Clone + Debug + OptionalSend>(
         &mut self,
         range: R,
-    ) -> Result<Vec<Entry>, StorageError> {
+    ) -> io::Result<Vec<Entry>> {
         let from = match range.start_bound() {
             Bound::Included(index) => *index,
             Bound::Excluded(index) => index + 1,
@@ -213,83 +202,69 @@ impl RaftLogReader<TypeConfig> for LogStore {
             Bound::Excluded(index) => *index,
             Bound::Unbounded => u64::MAX,
         };
-        self.read(from, end, usize::MAX).map_err(unread)
+        self.read(from, end, usize::MAX)
     }
 
-    async fn limited_get_log_entries(
-        &mut self,
-        start: u64,
-        end: u64,
-    ) -> Result<Vec<Entry>, StorageError> {
-        self.read_to_send(start, end).map_err(unread)
+    async fn read_vote(&mut self) -> io::Result<Option<Vote>> {
+        self.fact(VOTE)
+    }
+
+    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
+        self.read_to_send(start, end)
     }
 }
 
 impl RaftLogStorage<TypeConfig> for LogStore {
     type LogReader = LogStore;
 
-    async fn get_log_state(&mut self) -> Result<LogState<TypeConfig>, StorageError> {
-        self.log_state().map_err(unread)
+    async fn get_log_state(&mut self) -> io::Result<LogState<TypeConfig>> {
+        self.log_state()
     }
 
     async fn get_log_reader(&mut self) -> LogStore {
         self.clone()
     }
 
-    async fn save_vote(&mut self, vote: &Vote) -> Result<(), StorageError> {
-        self.state(VOTE, vote).map_err(unvoted)?;
+    async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
+        self.state(VOTE, vote)?;
         self.disk.mark().voted(*vote);
-        self.disk.durable().await.map_err(unvoted)
+        self.disk.durable().await
     }
 
-    async fn read_vote(&mut self) -> Result<Option<Vote>, StorageError> {
-        let vote = self.fact::<Vote>(VOTE);
-        let vote = vote.map_err(|error| StorageIOError::read_vote(AnyError::new(&error)))?;
-        Ok(vote.map(|vote| match self.follower {
-            Some(me) if vote.leader_id().voted_for() == Some(me.0) => {
-                Vote::new(vote.leader_id().term, me.0)
-            }
-            Some(_) | None => vote,
-        }))
-    }
-
-    async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), StorageError> {
+    async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
         let Some(committed) = committed else { return Ok(()) };
-        self.state(COMMITTED, &committed).map_err(unwritten)?;
+        self.state(COMMITTED, &committed)?;
         self.committed.store(committed.index, Ordering::Release);
         Ok(())
     }
 
-    async fn read_committed(&mut self) -> Result<Option<LogId>, StorageError> {
-        self.fact(COMMITTED).map_err(unread)
+    async fn read_committed(&mut self) -> io::Result<Option<LogId>> {
+        self.fact(COMMITTED)
     }
 
-    async fn append<I>(
-        &mut self,
-        entries: I,
-        callback: LogFlushed<TypeConfig>,
-    ) -> Result<(), StorageError>
+    async fn append<I>(&mut self, entries: I, callback: IOFlushed<TypeConfig>) -> io::Result<()>
     where
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
-        self.write(entries).map_err(unwritten)?;
-        self.disk.report_durable(|outcome| callback.log_io_completed(outcome)).await;
+        self.write(entries)?;
+        self.disk.report_durable(|outcome| callback.io_completed(outcome)).await;
         Ok(())
     }
 
-    async fn truncate(&mut self, log_id: LogId) -> Result<(), StorageError> {
-        self.sizes.remove_from(log_id.index);
+    async fn truncate_after(&mut self, last: Option<LogId>) -> io::Result<()> {
+        let next = last.next_index();
+        self.sizes.remove_from(next);
         let log = self.clone();
         let remove = move || {
-            let remove = || log.change(|entries| records::remove_from(entries, log_id.index));
-            log.disk.mark().lower(log_id.index, remove)
+            let remove = || log.change(|entries| records::remove_from(entries, next));
+            log.disk.mark().lower(next, remove)
         };
-        self.disk.medium().blocking(remove).await.map_err(unwritten)
+        self.disk.medium().blocking(remove).await
     }
 
-    async fn purge(&mut self, log_id: LogId) -> Result<(), StorageError> {
-        self.forget_through(log_id).map_err(unwritten)
+    async fn purge(&mut self, log_id: LogId) -> io::Result<()> {
+        self.forget_through(log_id)
     }
 }
 
@@ -301,18 +276,6 @@ fn entry(record: &[u8]) -> io::Result<Entry> {
 fn hole(index: u64) -> io::Error {
     let what = format!("entry {index} is missing from the log");
     io::Error::new(io::ErrorKind::InvalidData, what)
-}
-
-fn unread(error: io::Error) -> StorageError {
-    StorageIOError::read_logs(AnyError::new(&error)).into()
-}
-
-fn unwritten(error: io::Error) -> StorageError {
-    StorageIOError::write_logs(AnyError::new(&error)).into()
-}
-
-fn unvoted(error: io::Error) -> StorageError {
-    StorageIOError::write_vote(AnyError::new(&error)).into()
 }
 
 #[cfg(test)]

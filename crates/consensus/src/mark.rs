@@ -17,17 +17,23 @@ use serde::{Deserialize, Serialize};
 use wire::codec;
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::raft::Vote;
+use crate::raft::{NO_VOTE, Vote};
 
 /// Bytes of the file: a version, the content, a checksum. It is smaller than a sector, so a write
 /// is rarely torn.
 const MARK_BYTES_MAX: usize = 256;
 
 /// What is in the database: the vote, and the index after the last entry.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Height {
     pub(crate) vote: Vote,
     pub(crate) next: u64,
+}
+
+impl Default for Height {
+    fn default() -> Height {
+        Height { vote: NO_VOTE, next: 0 }
+    }
 }
 
 /// The mark of one log.

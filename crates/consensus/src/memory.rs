@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use bytes::Bytes;
 
@@ -22,6 +23,25 @@ pub(crate) struct Content {
     user: u64,
     pub(crate) trees: BTreeMap<&'static str, BTreeMap<Vec<u8>, Bytes>>,
     pub(crate) files: BTreeMap<&'static str, Bytes>,
+    /// The writes to trees since the last sync, oldest first: tree, key and former value.
+    unsynced: Vec<(&'static str, Vec<u8>, Option<Bytes>)>,
+    sync_time: Duration,
+}
+
+impl Content {
+    /// Sets or removes the value of `key`.
+    pub(crate) fn write(&mut self, tree: &'static str, key: &[u8], value: Option<Bytes>) {
+        let former = self.set(tree, key.to_vec(), value);
+        self.unsynced.push((tree, key.to_vec(), former));
+    }
+
+    fn set(&mut self, tree: &'static str, key: Vec<u8>, value: Option<Bytes>) -> Option<Bytes> {
+        let tree = self.trees.entry(tree).or_default();
+        match value {
+            Some(value) => tree.insert(key, value),
+            None => tree.remove(&key),
+        }
+    }
 }
 
 impl From<Content> for MemoryDisk {
@@ -31,9 +51,20 @@ impl From<Content> for MemoryDisk {
 }
 
 impl MemoryDisk {
-    /// Takes the disk away from the process that uses it: later access by that process fails.
-    pub fn detach(&self) {
-        self.lock().user += 1;
+    /// Takes the disk away from the process that uses it, whose later access fails. As in sled, its
+    /// unsynced writes survive up to some point: the first `kept` of them.
+    pub fn crash(&self, kept: usize) {
+        let mut content = self.lock();
+        content.user += 1;
+        let unsynced = std::mem::take(&mut content.unsynced);
+        for (tree, key, former) in unsynced.into_iter().skip(kept).rev() {
+            content.set(tree, key, former);
+        }
+    }
+
+    /// Sets how long a sync takes.
+    pub fn set_sync_time(&self, time: Duration) {
+        self.lock().sync_time = time;
     }
 
     /// An independent disk with the same content.
@@ -71,9 +102,18 @@ pub(crate) struct Memory {
 impl Memory {
     /// Takes `disk` away from its previous user.
     pub(crate) fn open(disk: &MemoryDisk) -> Memory {
-        disk.detach();
+        disk.crash(usize::MAX);
         let user = disk.lock().user;
         Memory { disk: disk.clone(), user, fault: Fault::default() }
+    }
+
+    /// Makes all earlier writes durable.
+    pub(crate) async fn sync(&self) -> io::Result<()> {
+        let (writes, time) = self.access(|content| (content.unsynced.len(), content.sync_time))?;
+        if !time.is_zero() {
+            tokio::time::sleep(time).await;
+        }
+        self.access(|content| drop(content.unsynced.drain(..writes)))
     }
 
     /// The content, unless another process has taken it over.

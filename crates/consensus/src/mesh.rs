@@ -13,10 +13,12 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use model::Instance;
 use tempfile::TempDir;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use wire::codec;
 
-use crate::{Claim, Group, Machine, Network, Options, Role, Timings, Unreachable};
+use crate::{
+    Claim, Group, Install, Machine, MemoryDisk, Network, Options, Role, Timings, Unreachable,
+};
 
 /// The longest that a test waits for anything.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
@@ -53,10 +55,9 @@ impl Machine for Tape {
         (lines.last().map_or(0, |(index, _)| *index), codec::encode(&*lines))
     }
 
-    fn install(&self, _index: u64, snapshot: Bytes) -> Result<(), String> {
-        let lines = codec::decode(&snapshot, usize::MAX).map_err(|error| error.to_string())?;
-        *self.lines.lock().unwrap() = lines;
-        Ok(())
+    fn decode(&self, snapshot: &[u8]) -> Result<Install<'_>, String> {
+        let lines = codec::decode(snapshot, usize::MAX).map_err(|error| error.to_string())?;
+        Ok(Box::new(|| *self.lines.lock().unwrap() = lines))
     }
 
     fn applied(&self) -> u64 {
@@ -75,6 +76,8 @@ struct Ends {
     groups: RwLock<Vec<(Instance, Group)>>,
     cut: RwLock<BTreeSet<Instance>>,
     sent: Mutex<Vec<Instance>>,
+    /// The time that a message takes in each direction.
+    delay: Duration,
 }
 
 /// The end of the links at one node.
@@ -92,6 +95,28 @@ pub(crate) struct Node {
 }
 
 impl Links {
+    /// Links with this RTT.
+    pub(crate) fn with_rtt(rtt: Duration) -> Links {
+        Links { inner: Arc::new(Ends { delay: rtt / 2, ..Ends::default() }) }
+    }
+
+    /// Opens a node with the default timings on `disk`.
+    pub(crate) async fn in_memory(&self, number: u64, disk: &MemoryDisk) -> Node {
+        let me = Instance(number);
+        let tape = Arc::new(Tape::default());
+        let home = Arc::new(tempfile::tempdir().unwrap());
+        let options = options(&home, me, Timings::wan());
+        let group = Group::open_in_memory(disk, options, tape.clone(), self.end(number));
+        let group = group.await.unwrap();
+        self.inner.groups.write().unwrap().push((me, group.clone()));
+        Node { me, home, tape, group }
+    }
+
+    /// Ends [`Links::cut`].
+    pub(crate) fn heal(&self, node: Instance) {
+        self.inner.cut.write().unwrap().remove(&node);
+    }
+
     /// Opens a node with a new directory.
     pub(crate) async fn node(&self, number: u64) -> Node {
         self.open(number, Arc::new(tempfile::tempdir().unwrap()), quick()).await
@@ -147,7 +172,12 @@ impl Network for End {
             let Some((_, group)) = group else {
                 return Err(Unreachable::new(to, "the link is cut"));
             };
-            let answer = tokio::spawn(async move { group.receive(me, message).await });
+            let answer = tokio::spawn(async move {
+                sleep(ends.delay).await;
+                let answer = group.receive(me, message).await;
+                sleep(ends.delay).await;
+                answer
+            });
             match timeout(deadline, answer).await {
                 Ok(Ok(answer)) => Ok(answer),
                 Ok(Err(panic)) => Err(Unreachable::new(to, panic)),
@@ -209,7 +239,11 @@ pub(crate) fn data(home: &TempDir) -> std::path::PathBuf {
 
 /// Three voters; the first leads.
 pub(crate) async fn three(links: &Links) -> [Node; 3] {
-    let nodes = [links.node(1).await, links.node(2).await, links.node(3).await];
+    form([links.node(1).await, links.node(2).await, links.node(3).await]).await
+}
+
+/// Makes `nodes` the voters of a new group; the first leads.
+pub(crate) async fn form(nodes: [Node; 3]) -> [Node; 3] {
     nodes[0].group.bootstrap().await.unwrap();
     for node in &nodes[1..] {
         nodes[0].group.add_learner(node.me, PATIENCE).await.unwrap();

@@ -1,12 +1,10 @@
 //! The client side of Raft messages: sends them to other members over the [`Network`] port.
 //!
-//! openraft creates a client for every vote, every linearizable read and every replication session,
-//! so a client here is cheap and opens no connection; connections belong to the [`Network`].
+//! openraft creates a client for every vote and every replication session, so a client here is
+//! cheap and opens no connection; connections belong to the [`Network`].
 //!
-//! openraft repeats an append that is not answered within one heartbeat. On a slow link, a large
-//! command would never arrive that way. So a large append is sent as a transfer of its own: a
-//! repeated append sends a heartbeat, so that the follower calls no election, and then waits for
-//! the same transfer.
+//! openraft suggests the heartbeat interval as a timeout, which a distant peer could never meet.
+//! It waits for late answers, so the timeouts here come from [`Timings`].
 
 use std::error::Error;
 use std::future::Future;
@@ -17,21 +15,21 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use model::Instance;
-use openraft::error::{Fatal, RPCError, RaftError, ReplicationClosed, StreamingError};
+use openraft::errors::{RPCError, ReplicationClosed, StreamingError};
 use openraft::network::{Backoff, RPCOption};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendError, AppendResult, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
 };
-use openraft::{EmptyNode, EntryPayload, OptionalSend, RaftNetwork, RaftNetworkFactory};
-use tokio::task::JoinSet;
+use openraft::{EmptyNode, EntryPayload, OptionalSend, RaftNetworkFactory, RaftNetworkV2};
 
-use crate::raft::{LogId, Snapshot, TypeConfig, Vote};
+use crate::raft::{Snapshot, State, TypeConfig, Vote};
 use crate::rollback::Confirmed;
-use crate::rpc::{Answer, Message, Refusal};
+use crate::rpc::{Answer, Appended, Message, Refusal};
 use crate::timings::Timings;
 use crate::transfer;
 
-/// Command bytes above which an append is a transfer of its own.
+/// Command bytes above which an append may take as long as a part of a snapshot.
 const LARGE_APPEND_BYTES: usize = 64 * 1024;
 /// Factor of time for the last part of a snapshot, which is answered only after the installation.
 const INSTALL_PATIENCE: u32 = 4;
@@ -67,6 +65,7 @@ impl Unreachable {
 }
 
 /// Creates the clients.
+#[derive(Clone)]
 pub(crate) struct Wires {
     network: Arc<dyn Network>,
     timings: Timings,
@@ -76,30 +75,19 @@ pub(crate) struct Wires {
 
 /// A client for one peer and one session.
 pub(crate) struct Wire {
-    link: Link,
-    timings: Timings,
-    transfers: Arc<AtomicU64>,
-    large: Option<LargeAppend>,
-    confirmed: Confirmed,
-}
-
-#[derive(Clone)]
-struct Link {
     to: Instance,
-    network: Arc<dyn Network>,
-}
-
-/// A large append in progress; dropping it cancels the transfer.
-struct LargeAppend {
-    vote: Vote,
-    previous: Option<LogId>,
-    last: Option<LogId>,
-    answer: JoinSet<Result<AppendEntriesResponse<u64>, Unreachable>>,
+    shared: Wires,
 }
 
 type Append = AppendEntriesRequest<TypeConfig>;
-type RpcError = RPCError<u64, EmptyNode, RaftError<u64>>;
-type SnapshotError = StreamingError<TypeConfig, Fatal<u64>>;
+type RpcError = RPCError<TypeConfig>;
+
+/// Every failure counts as unreachable: openraft then waits before it tries again.
+impl From<Unreachable> for RpcError {
+    fn from(error: Unreachable) -> RpcError {
+        RPCError::Unreachable(openraft::errors::Unreachable::new(&error))
+    }
+}
 
 impl Wires {
     pub(crate) fn new(network: Arc<dyn Network>, timings: Timings) -> Wires {
@@ -111,43 +99,76 @@ impl RaftNetworkFactory<TypeConfig> for Wires {
     type Network = Wire;
 
     async fn new_client(&mut self, target: u64, _node: &EmptyNode) -> Wire {
-        Wire {
-            link: Link { to: Instance(target), network: self.network.clone() },
-            timings: self.timings,
-            transfers: self.transfers.clone(),
-            large: None,
-            confirmed: self.confirmed.clone(),
-        }
+        Wire { to: Instance(target), shared: self.clone() }
     }
 }
 
-impl RaftNetwork<TypeConfig> for Wire {
+impl RaftNetworkV2<TypeConfig> for Wire {
+    type SnapshotData = State;
+
     async fn append_entries(
         &mut self,
         append: Append,
-        option: RPCOption,
-    ) -> Result<AppendEntriesResponse<u64>, RpcError> {
-        let sent = self.confirmed.send(self.link.to, &append);
-        let answered = match command_bytes(&append) > LARGE_APPEND_BYTES {
-            false => self.link.append(append, option.hard_ttl()).await,
-            true => self.append_large(append, option.hard_ttl()).await,
-        };
-        let answer = answered.map_err(unreachable_rpc)?;
-        if self.confirmed.is_contradicted(sent, &answer) {
-            self.report_rollback(sent.vote, option.hard_ttl()).await.map_err(unreachable_rpc)?;
+        _option: RPCOption,
+    ) -> Result<AppendResult<TypeConfig>, RpcError> {
+        let Wires { timings, confirmed, .. } = &self.shared;
+        let sent = confirmed.send(self.to, &append);
+        let previous = append.prev_log_id;
+        let last = append.last_log_id();
+        let is_large = command_bytes(&append) > LARGE_APPEND_BYTES;
+        let timeout = if is_large { timings.part } else { timings.rpc_timeout() };
+        let answer = self.ask_within(&Message::Append(append), timeout).await?;
+        let Answer::Append(appended) = answer else { return Err(self.unexpected(&answer).into()) };
+        if confirmed.is_contradicted(sent, &appended) {
+            self.report_rollback(sent.vote).await?;
         }
-        Ok(answer)
+        Ok(match appended {
+            Appended::Success => Ok(last),
+            Appended::PartialSuccess(matched) => Ok(matched),
+            Appended::HigherVote(vote) => Err(AppendError::HigherVote(vote)),
+            Appended::Conflict => {
+                let log_id = previous.ok_or_else(|| self.unexpected(&answer))?;
+                Err(AppendError::Conflict { log_id, hint: None })
+            }
+        })
+    }
+
+    async fn pre_vote(
+        &mut self,
+        request: VoteRequest<TypeConfig>,
+        _option: RPCOption,
+    ) -> Result<VoteResponse<TypeConfig>, RpcError> {
+        match self.ask(&Message::PreVote(request.vote, request.last_log_id)).await? {
+            Answer::Vote(response) => Ok(response),
+            // A voter before protocol 6 can only be asked for its real vote.
+            Answer::Refused(Refusal::Malformed) => Ok(VoteResponse::new(request.vote, None, true)),
+            other => Err(self.unexpected(&other).into()),
+        }
     }
 
     async fn vote(
         &mut self,
-        request: VoteRequest<u64>,
-        option: RPCOption,
-    ) -> Result<VoteResponse<u64>, RpcError> {
-        let answer = self.link.ask(&Message::Vote(request), option.hard_ttl()).await;
-        match answer.map_err(unreachable_rpc)? {
-            Answer::Vote(vote) => Ok(vote),
-            other => Err(unreachable_rpc(self.link.unexpected(&other))),
+        request: VoteRequest<TypeConfig>,
+        _option: RPCOption,
+    ) -> Result<VoteResponse<TypeConfig>, RpcError> {
+        let message = match request.leadership_transfer_from {
+            Some(_) => Message::TransferVote(request),
+            None => Message::Vote(request.vote, request.last_log_id),
+        };
+        match self.ask(&message).await? {
+            Answer::Vote(response) => Ok(response),
+            other => Err(self.unexpected(&other).into()),
+        }
+    }
+
+    async fn transfer_leader(
+        &mut self,
+        request: TransferLeaderRequest<TypeConfig>,
+        _option: RPCOption,
+    ) -> Result<TransferLeaderResponse<TypeConfig>, RpcError> {
+        match self.ask(&Message::TransferLeader(request)).await? {
+            Answer::Transferred(response) => Ok(response),
+            other => Err(self.unexpected(&other).into()),
         }
     }
 
@@ -157,159 +178,86 @@ impl RaftNetwork<TypeConfig> for Wire {
         snapshot: Snapshot,
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _option: RPCOption,
-    ) -> Result<SnapshotResponse<u64>, SnapshotError> {
+    ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
         tokio::select! {
             biased;
-            closed = cancel => Err(SnapshotError::Closed(closed)),
-            ended = self.send_snapshot(vote, snapshot) => match ended {
-                Ok(vote) => Ok(SnapshotResponse::new(vote)),
-                Err(error) => {
-                    Err(SnapshotError::Unreachable(openraft::error::Unreachable::new(&error)))
-                }
-            },
+            closed = cancel => Err(StreamingError::Closed(closed)),
+            ended = self.send_snapshot(vote, snapshot) => {
+                Ok(SnapshotResponse::new(ended.map_err(RpcError::from)?))
+            }
         }
     }
 
-    fn backoff(&self) -> Backoff {
-        Backoff::new(std::iter::repeat(self.timings.heartbeat))
+    fn backoff(&self) -> Option<Backoff> {
+        Some(Backoff::new(std::iter::repeat(self.shared.timings.heartbeat)))
     }
 }
 
 impl Wire {
     /// Tells the follower to give up its id, and makes it count as unreachable. An older release
     /// does not know the message, and is sent the entries again.
-    async fn report_rollback(&self, vote: Vote, timeout: Duration) -> Result<(), Unreachable> {
-        tracing::error!(peer = %self.link.to, "a follower has lost entries that it acknowledged");
-        match self.link.ask(&Message::RolledBack(vote), timeout).await? {
+    async fn report_rollback(&self, vote: Vote) -> Result<(), Unreachable> {
+        tracing::error!(peer = %self.to, "a follower has lost entries that it acknowledged");
+        match self.ask(&Message::RolledBack(vote)).await? {
             Answer::Refused(Refusal::Malformed) => {
-                self.confirmed.forget(self.link.to);
+                self.shared.confirmed.forget(self.to);
                 Ok(())
             }
-            other => Err(self.link.unexpected(&other)),
-        }
-    }
-
-    async fn append_large(
-        &mut self,
-        append: Append,
-        ttl: Duration,
-    ) -> Result<AppendEntriesResponse<u64>, Unreachable> {
-        let last = append.entries.last().map(|entry| entry.log_id);
-        let under_way = self.large.take().filter(|large| large.leads_to(&append));
-        let large = match under_way {
-            Some(large) => {
-                let large = self.large.insert(large);
-                let heartbeat = Append { entries: Vec::new(), ..append };
-                match self.link.append(heartbeat, ttl).await? {
-                    AppendEntriesResponse::Success => large,
-                    other => return Ok(other),
-                }
-            }
-            None => self.large.insert(LargeAppend::start(&self.link, append, self.timings.part)),
-        };
-        let answered = large.answer.join_next().await;
-        let sent = large.last;
-        self.large = None;
-        let answer = match answered {
-            Some(Ok(answer)) => answer?,
-            Some(Err(lost)) => return Err(Unreachable::new(self.link.to, lost)),
-            None => return Err(Unreachable::new(self.link.to, "the transfer was lost")),
-        };
-        match answer {
-            AppendEntriesResponse::Success if sent < last => {
-                Ok(AppendEntriesResponse::PartialSuccess(sent))
-            }
-            other => Ok(other),
-        }
-    }
-
-    async fn send_snapshot(&self, vote: Vote, snapshot: Snapshot) -> Result<Vote, Unreachable> {
-        let transfer = self.transfers.fetch_add(1, Ordering::Relaxed);
-        for part in transfer::cut(vote, snapshot, transfer) {
-            let sent = part.offset + part.bytes.len() as u64;
-            let patience = if sent < part.total_bytes { 1 } else { INSTALL_PATIENCE };
-            let message = Message::Snapshot(part);
-            match self.link.ask(&message, self.timings.part * patience).await? {
-                Answer::Held(held) if held == sent => {}
-                Answer::Ended(vote) => return Ok(vote),
-                other => return Err(self.link.unexpected(&other)),
-            }
-        }
-        Err(Unreachable::new(self.link.to, "it did not install the snapshot"))
-    }
-}
-
-impl Link {
-    async fn append(
-        &self,
-        append: Append,
-        deadline: Duration,
-    ) -> Result<AppendEntriesResponse<u64>, Unreachable> {
-        match self.ask(&Message::Append(append), deadline).await? {
-            Answer::Append(answer) => Ok(answer),
             other => Err(self.unexpected(&other)),
         }
     }
 
-    async fn ask(&self, message: &Message, deadline: Duration) -> Result<Answer, Unreachable> {
-        let answer = self.network.send(self.to, message.encode(), deadline).await?;
+    async fn send_snapshot(&self, vote: Vote, snapshot: Snapshot) -> Result<Vote, Unreachable> {
+        let transfer = self.shared.transfers.fetch_add(1, Ordering::Relaxed);
+        for part in transfer::cut(vote, snapshot, transfer) {
+            let sent = part.offset + part.bytes.len() as u64;
+            let patience = if sent < part.total_bytes { 1 } else { INSTALL_PATIENCE };
+            let message = Message::Snapshot(part);
+            match self.ask_within(&message, self.shared.timings.part * patience).await? {
+                Answer::Held(held) if held == sent => {}
+                Answer::Ended(vote) => return Ok(vote),
+                other => return Err(self.unexpected(&other)),
+            }
+        }
+        Err(Unreachable::new(self.to, "it did not install the snapshot"))
+    }
+
+    async fn ask(&self, message: &Message) -> Result<Answer, Unreachable> {
+        self.ask_within(message, self.shared.timings.rpc_timeout()).await
+    }
+
+    async fn ask_within(
+        &self,
+        message: &Message,
+        timeout: Duration,
+    ) -> Result<Answer, Unreachable> {
+        let answer = self.shared.network.send(self.to, message.encode(), timeout).await?;
         Answer::decode(&answer).map_err(|malformed| Unreachable::new(self.to, malformed))
     }
 
     fn unexpected(&self, answer: &Answer) -> Unreachable {
         match answer {
             Answer::Refused(refusal) => Unreachable::new(self.to, *refusal),
-            Answer::Append(_) | Answer::Vote(_) | Answer::Held(_) | Answer::Ended(_) => {
-                Unreachable::new(self.to, Refusal::Malformed)
-            }
+            _ => Unreachable::new(self.to, Refusal::Malformed),
         }
-    }
-}
-
-impl LargeAppend {
-    fn start(link: &Link, append: Append, deadline: Duration) -> LargeAppend {
-        let (vote, previous) = (append.vote, append.prev_log_id);
-        let last = append.entries.last().map(|entry| entry.log_id);
-        let link = link.clone();
-        let mut answer = JoinSet::new();
-        answer.spawn(async move { link.append(append, deadline).await });
-        LargeAppend { vote, previous, last, answer }
-    }
-
-    /// Whether `append` repeats this transfer, so that its success counts for both.
-    fn leads_to(&self, append: &Append) -> bool {
-        (self.vote, self.previous) == (append.vote, append.prev_log_id)
     }
 }
 
 fn command_bytes(append: &Append) -> usize {
     let bytes = append.entries.iter().map(|entry| match &entry.payload {
-        EntryPayload::Normal(command) => command.len(),
+        EntryPayload::Normal(command) => command.0.len(),
         EntryPayload::Blank | EntryPayload::Membership(_) => 0,
     });
     bytes.sum()
 }
 
-/// Every failure counts as unreachable: openraft then waits before it tries again.
-fn unreachable_rpc(error: Unreachable) -> RpcError {
-    RPCError::Unreachable(openraft::error::Unreachable::new(&error))
-}
-
 #[cfg(test)]
 mod tests {
-    use std::sync::Mutex;
-
-    use openraft::CommittedLeaderId;
-
     use super::*;
-    use crate::raft::Entry;
+    use crate::raft::{Command, Entry, log_id};
 
-    /// Answers small messages at once and large ones after a second.
-    #[derive(Default)]
-    struct SlowLink {
-        large: AtomicU64,
-        heartbeats: Mutex<u32>,
-    }
+    /// A peer of protocol 5, to which a large message takes five seconds.
+    struct SlowLink;
 
     impl Network for SlowLink {
         fn send(
@@ -318,63 +266,50 @@ mod tests {
             message: Bytes,
             deadline: Duration,
         ) -> BoxFuture<'static, Result<Bytes, Unreachable>> {
-            let large = message.len() > LARGE_APPEND_BYTES;
-            match large {
-                true => drop(self.large.fetch_add(1, Ordering::Relaxed)),
-                false => *self.heartbeats.lock().unwrap() += 1,
-            }
             Box::pin(async move {
-                let journey = Duration::from_millis(if large { 1_000 } else { 1 });
+                let large = message.len() > LARGE_APPEND_BYTES;
+                let journey = Duration::from_millis(if large { 5_000 } else { 400 });
                 let arrived = tokio::time::timeout(deadline, tokio::time::sleep(journey)).await;
                 arrived.map_err(|late| Unreachable::new(to, late))?;
-                Ok(Answer::Append(AppendEntriesResponse::Success).encode())
+                Ok(match Message::decode(&message).unwrap() {
+                    Message::Append(_) => Answer::Append(Appended::Success).encode(),
+                    _ => Answer::Refused(Refusal::Malformed).encode(),
+                })
             })
         }
     }
 
-    fn large_append(entries: u64) -> Append {
-        let entries = (1..=entries).map(|index| Entry {
-            log_id: LogId::new(CommittedLeaderId::new(1, 1), index),
-            payload: EntryPayload::Normal(Bytes::from(vec![0; LARGE_APPEND_BYTES + 1])),
-        });
-        Append {
-            vote: Vote::new_committed(1, 1),
-            prev_log_id: None,
-            entries: entries.collect(),
-            leader_commit: None,
+    fn client() -> (Wire, RPCOption) {
+        let shared = Wires::new(Arc::new(SlowLink), Timings::lan());
+        (Wire { to: Instance(2), shared }, RPCOption::new(Timings::lan().heartbeat))
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn appends_arrive_over_a_link_slower_than_the_heartbeat() {
+        for bytes in [1, LARGE_APPEND_BYTES + 1] {
+            let payload = EntryPayload::Normal(Command(vec![0; bytes].into()));
+            let append = Append {
+                vote: Vote::new_committed(1, 1),
+                prev_log_id: None,
+                entries: vec![Entry { log_id: log_id(1, 1, 0), payload }],
+                leader_commit: None,
+            };
+            let (mut wire, option) = client();
+            let answer = wire.append_entries(append, option).await.unwrap();
+            assert_eq!(answer, Ok(Some(log_id(1, 1, 0))));
         }
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_large_append_arrives_over_a_link_slower_than_the_heartbeat() {
-        let link = Arc::new(SlowLink::default());
-        let mut wires = Wires::new(link.clone(), Timings::lan());
-        let mut wire = wires.new_client(2, &EmptyNode::new()).await;
-        let ttl = Timings::lan().heartbeat;
-        let mut tries = 0;
-        let answer = loop {
-            tries += 1;
-            let append = large_append(if tries == 1 { 1 } else { 2 });
-            let answer = wire.append_entries(append, RPCOption::new(ttl));
-            if let Ok(answer) = tokio::time::timeout(ttl, answer).await {
-                break answer.unwrap();
-            }
-        };
-        let first = LogId::new(CommittedLeaderId::new(1, 1), 1);
-        assert_eq!(answer, AppendEntriesResponse::PartialSuccess(Some(first)));
-        assert_eq!(
-            link.large.load(Ordering::Relaxed),
-            1,
-            "it is sent once, and every repetition waits for it"
-        );
-        assert_eq!(*link.heartbeats.lock().unwrap(), tries - 1);
-        assert!(tries >= 9, "{tries}");
+    async fn a_voter_without_pre_votes_does_not_prevent_an_election() {
+        let (mut wire, option) = client();
+        let answer = wire.pre_vote(VoteRequest::new(Vote::new(2, 1), None), option).await;
+        assert!(answer.unwrap().vote_granted);
     }
 
     #[test]
     fn creating_a_client_sends_no_message() {
-        let link = Arc::new(SlowLink::default());
-        let mut wires = Wires::new(link.clone(), Timings::lan());
+        let mut wires = Wires::new(Arc::new(SlowLink), Timings::lan());
         let nowhere = EmptyNode::new();
         let client = wires.new_client(2, &nowhere);
         let waker = futures_util::task::noop_waker();

@@ -3,27 +3,50 @@
 //! Members have no address here. Addresses come from the roster and gossip, so that a node can move
 //! without a change of the membership.
 
+use std::fmt;
+
 use bytes::Bytes;
 use openraft::EmptyNode;
+use openraft::type_config::alias;
+use serde::{Deserialize, Serialize};
 
 openraft::declare_raft_types!(
     /// The type parameters for openraft.
     pub(crate) TypeConfig:
-        D = Bytes,
+        D = Command,
         R = Bytes,
         NodeId = u64,
         Node = EmptyNode,
-        SnapshotData = State,
 );
 
-pub(crate) type Entry = openraft::Entry<TypeConfig>;
-pub(crate) type LogId = openraft::LogId<u64>;
-pub(crate) type Vote = openraft::Vote<u64>;
-pub(crate) type SnapshotMeta = openraft::SnapshotMeta<u64, EmptyNode>;
-pub(crate) type Snapshot = openraft::Snapshot<TypeConfig>;
-pub(crate) type StoredMembership = openraft::StoredMembership<u64, EmptyNode>;
-pub(crate) type StorageError = openraft::StorageError<u64>;
-pub(crate) type Metrics = openraft::RaftMetrics<u64, EmptyNode>;
+pub(crate) type Entry = alias::EntryOf<TypeConfig>;
+pub(crate) type LeaderId = alias::CommittedLeaderIdOf<TypeConfig>;
+pub(crate) type LogId = alias::LogIdOf<TypeConfig>;
+pub(crate) type Vote = alias::VoteOf<TypeConfig>;
+pub(crate) type SnapshotMeta = alias::SnapshotMetaOf<TypeConfig>;
+pub(crate) type Snapshot = alias::SnapshotOf<TypeConfig, State>;
+pub(crate) type StoredMembership = alias::StoredMembershipOf<TypeConfig>;
+pub(crate) type Metrics = openraft::RaftMetrics<TypeConfig>;
+pub(crate) type MetricsReceiver = alias::WatchReceiverOf<TypeConfig, Metrics>;
+
+/// The vote of a node that has never voted.
+pub(crate) const NO_VOTE: Vote =
+    Vote { leader_id: LeaderId { term: 0, node_id: 0 }, committed: false };
+
+/// The id of the entry that `leader` has appended at `index` in `term`.
+pub(crate) fn log_id(term: u64, leader: u64, index: u64) -> LogId {
+    LogId::new(LeaderId { term, node_id: leader }, index)
+}
+
+/// The content of a log entry.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Command(pub(crate) Bytes);
+
+impl fmt::Display for Command {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} bytes", self.0.len())
+    }
+}
 
 /// A machine's state in a snapshot: its bytes, and the index up to which it contains the log. That
 /// index may be higher than the snapshot's log id.

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use model::Instance;
 use openraft::storage::{RaftLogStorage, RaftStateMachine};
-use openraft::{CommittedLeaderId, LogIdOptionExt, Membership};
+use openraft::{LogIdOptionExt, Membership, RaftLogReader};
 
 use crate::disk::identity::{Claim, Stamp};
 use crate::disk::{self, Disk};
@@ -23,7 +23,7 @@ use crate::journal::Journal;
 use crate::log_store::LogStore;
 use crate::machine::{Machine, Replica};
 use crate::memory::MemoryDisk;
-use crate::raft::{LogId, StorageError, StoredMembership, Vote};
+use crate::raft::{LogId, NO_VOTE, StoredMembership, Vote, log_id};
 
 /// Bytes of entries applied at once.
 const APPLY_BYTES: usize = 16 * 1024 * 1024;
@@ -65,11 +65,11 @@ impl Remains {
         machine: Arc<dyn Machine>,
     ) -> Result<Remains, ConsensusError> {
         let mut log = LogStore::open(disk.clone()).map_err(|e| met(directory, e))?;
-        let mut replica = Replica::open(disk.medium(), machine).await?;
+        let mut replica = Replica::open(disk.clone(), machine).await?;
         let journal = Journal::open(disk.clone()).await?;
         apply_all(&log, &mut replica).await.map_err(|error| met(directory, error))?;
-        let vote = log.read_vote().await.map_err(|error| met(directory, unread(error)))?;
-        let state = replica.applied_state().await.map_err(|error| met(directory, unread(error)));
+        let vote = log.read_vote().await.map_err(|error| met(directory, error))?;
+        let state = replica.applied_state().await.map_err(|error| met(directory, error));
         let (applied, membership) = state?;
         Ok(Remains {
             directory: directory.to_owned(),
@@ -77,7 +77,7 @@ impl Remains {
             log,
             replica,
             journal,
-            vote: vote.unwrap_or_default(),
+            vote: vote.unwrap_or(NO_VOTE),
             applied,
             voters: membership.voter_ids().map(Instance).collect(),
         })
@@ -86,7 +86,7 @@ impl Remains {
     /// The highest term that this node knows.
     pub fn term(&self) -> u64 {
         let applied = self.applied.map_or(0, |id| id.leader_id.term);
-        self.vote.leader_id().term.max(applied)
+        self.vote.leader_id.term.max(applied)
     }
 
     /// The last known voters.
@@ -116,21 +116,20 @@ impl Remains {
         state: Bytes,
     ) -> Result<(), ConsensusError> {
         let last = self.log.get_log_state().await;
-        let last = last.map_err(|error| met(&self.directory, unread(error)))?;
+        let last = last.map_err(|error| met(&self.directory, error))?;
         let last = last.last_log_id.max(self.applied);
         assert!(last.index() < Some(index), "the log reaches {last:?}, so {index} is no new start");
         let vote = Vote::new(self.term() + 1, me.0);
-        let log_id = LogId::new(CommittedLeaderId::new(vote.leader_id().term, me.0), index);
+        let log_id = log_id(vote.leader_id.term, me.0, index);
         let founded = async {
             self.log.save_vote(&vote).await?;
-            let alone = Membership::new(vec![BTreeSet::from([me.0])], None);
+            let alone = Membership::from(BTreeSet::from([me.0]));
             let membership = StoredMembership::new(Some(log_id), alone);
             self.replica.begin_at(log_id, membership, state.clone()).await?;
             self.log.purge(log_id).await?;
             self.log.save_committed(Some(log_id)).await
         };
-        let unwritten = |error: StorageError| io::Error::other(error);
-        founded.await.map_err(|error| met(&self.directory, unwritten(error)))?;
+        founded.await.map_err(|error| met(&self.directory, error))?;
         self.journal.replace(index, state).await?;
         self.confirm(me).await
     }
@@ -159,21 +158,17 @@ impl Remains {
 
 async fn apply_all(log: &LogStore, replica: &mut Replica) -> io::Result<()> {
     loop {
-        let (applied, _) = replica.applied_state().await.map_err(unread)?;
+        let (applied, _) = replica.applied_state().await?;
         let entries = log.read_from(applied.next_index(), APPLY_BYTES)?;
         if entries.is_empty() {
             return Ok(());
         }
-        replica.apply(entries).await.map_err(unread)?;
+        replica.apply_entries(entries).await?;
     }
 }
 
 fn met(directory: &Path, error: io::Error) -> ConsensusError {
     ConsensusError::met(directory, error)
-}
-
-fn unread(error: StorageError) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, error)
 }
 
 #[cfg(test)]
@@ -267,8 +262,8 @@ mod tests {
         let (me, home) = (first.me, links.stop(first).await);
         let (mut remains, tape) = remains(&home).await;
         let index = NEXT_EPOCH + 50;
-        let log_id = LogId::new(CommittedLeaderId::new(remains.term() + 1, me.0), index);
-        let alone = Membership::new(vec![BTreeSet::from([me.0])], None);
+        let log_id = log_id(remains.term() + 1, me.0, index);
+        let alone = Membership::from(BTreeSet::from([me.0]));
         let membership = StoredMembership::new(Some(log_id), alone);
         let state = moved_on(&tape, index);
         remains.log.save_vote(&Vote::new(remains.term() + 1, me.0)).await.unwrap();

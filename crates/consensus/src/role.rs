@@ -8,11 +8,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use model::Instance;
-use openraft::ServerState;
-use openraft::error::Fatal;
+use openraft::async_runtime::WatchReceiver;
+use openraft::errors::Fatal;
+use openraft::{Instant, ServerState};
 use tokio::sync::watch;
 
-use crate::raft::Metrics;
+use crate::raft::{Metrics, MetricsReceiver};
 
 /// A node's role in the group.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
@@ -48,13 +49,15 @@ impl Role {
     pub(crate) fn of(metrics: &Metrics, committed: u64, patience: Duration) -> Role {
         let membership = metrics.membership_config.membership();
         let voters: Vec<Instance> = membership.voter_ids().map(Instance).collect();
+        let members = membership.nodes().map(|(id, _)| Instance(*id));
+        let learners = members.filter(|member| !voters.contains(member)).collect();
         Role {
             voter: voters.contains(&Instance(metrics.id)),
             leader: metrics.current_leader.map(Instance),
             leads: metrics.state == ServerState::Leader,
             term: metrics.current_term,
             voters,
-            learners: membership.learner_ids().map(Instance).collect(),
+            learners,
             joint: membership.get_joint_config().len() > 1,
             membership_index: metrics.membership_config.log_id().map_or(0, |id| id.index),
             committed,
@@ -73,13 +76,15 @@ impl Role {
 
 /// Whether the node leads and a quorum answered it within `patience`.
 pub(crate) fn quorum_acked(metrics: &Metrics, patience: Duration) -> bool {
-    let acked = metrics.millis_since_quorum_ack.map(Duration::from_millis);
-    metrics.state == ServerState::Leader && acked.is_some_and(|since| since <= patience)
+    let acked = metrics.last_quorum_acked.map(|at| at.elapsed());
+    let is_alone = metrics.membership_config.voter_ids().eq([metrics.id]);
+    metrics.state == ServerState::Leader
+        && (is_alone || acked.is_some_and(|since| since <= patience))
 }
 
 /// Publishes the role whenever it changes, for as long as openraft runs.
 pub(crate) async fn publish(
-    mut metrics: watch::Receiver<Metrics>,
+    mut metrics: MetricsReceiver,
     seats: watch::Sender<Role>,
     committed: Arc<AtomicU64>,
     patience: Duration,

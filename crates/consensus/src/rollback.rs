@@ -8,13 +8,14 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use model::Instance;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
+use openraft::raft::AppendEntriesRequest;
 
 use crate::raft::{TypeConfig, Vote};
+use crate::rpc::Appended;
 
 /// The last entry that each follower has confirmed in this leader's term. Clones share it.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Confirmed(Arc<Mutex<(Vote, BTreeMap<Instance, u64>)>>);
+pub(crate) struct Confirmed(Arc<Mutex<(Option<Vote>, BTreeMap<Instance, u64>)>>);
 
 /// An append that waits for its answer.
 #[derive(Clone, Copy, Debug)]
@@ -31,25 +32,25 @@ impl Confirmed {
     /// Called before `append` is sent.
     pub(crate) fn send(&self, to: Instance, append: &AppendEntriesRequest<TypeConfig>) -> Sent {
         let (vote, indexes) = &mut *self.lock();
-        if *vote != append.vote {
-            (*vote, *indexes) = (append.vote, BTreeMap::new());
+        if *vote != Some(append.vote) {
+            (*vote, *indexes) = (Some(append.vote), BTreeMap::new());
         }
         let previous = append.prev_log_id.map(|id| id.index);
         let last = append.entries.last().map(|entry| entry.log_id.index).or(previous);
         let follows_confirmed = previous.is_some() && previous <= indexes.get(&to).copied();
-        Sent { to, vote: *vote, last, follows_confirmed }
+        Sent { to, vote: append.vote, last, follows_confirmed }
     }
 
     /// Records the `answer`. Returns whether it shows that confirmed entries are gone.
-    pub(crate) fn is_contradicted(&self, sent: Sent, answer: &AppendEntriesResponse<u64>) -> bool {
+    pub(crate) fn is_contradicted(&self, sent: Sent, answer: &Appended) -> bool {
         let confirmed = match answer {
-            AppendEntriesResponse::Success => sent.last,
-            AppendEntriesResponse::PartialSuccess(matched) => matched.map(|id| id.index),
-            AppendEntriesResponse::Conflict => return sent.follows_confirmed,
-            AppendEntriesResponse::HigherVote(_) => None,
+            Appended::Success => sent.last,
+            Appended::PartialSuccess(matched) => matched.map(|id| id.index),
+            Appended::Conflict => return sent.follows_confirmed,
+            Appended::HigherVote(_) => None,
         };
         let (vote, indexes) = &mut *self.lock();
-        if let Some(index) = confirmed.filter(|_| *vote == sent.vote) {
+        if let Some(index) = confirmed.filter(|_| *vote == Some(sent.vote)) {
             let known = indexes.entry(sent.to).or_default();
             *known = index.max(*known);
         }
@@ -61,18 +62,17 @@ impl Confirmed {
         self.lock().1.remove(&follower);
     }
 
-    fn lock(&self) -> MutexGuard<'_, (Vote, BTreeMap<Instance, u64>)> {
+    fn lock(&self) -> MutexGuard<'_, (Option<Vote>, BTreeMap<Instance, u64>)> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use AppendEntriesResponse::{Conflict, Success};
-    use openraft::CommittedLeaderId;
+    use Appended::{Conflict, Success};
 
     use super::*;
-    use crate::raft::LogId;
+    use crate::raft::log_id;
 
     #[test]
     fn only_a_conflict_at_an_entry_confirmed_before_and_in_this_term_is_a_rollback() {
@@ -80,7 +80,7 @@ mod tests {
         let send = |term, previous| {
             let append = AppendEntriesRequest {
                 vote: Vote::new_committed(term, 1),
-                prev_log_id: Some(LogId::new(CommittedLeaderId::new(1, 1), previous)),
+                prev_log_id: Some(log_id(1, 1, previous)),
                 entries: Vec::new(),
                 leader_commit: None,
             };

@@ -7,32 +7,64 @@
 use bytes::Bytes;
 use model::Instance;
 use model::limits::FRAME_BYTES_MAX;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, VoteResponse};
+use openraft::raft::{
+    AppendEntriesRequest, AppendError, AppendResult, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
+};
 use serde::{Deserialize, Serialize};
 use wire::codec::{self, Malformed};
 
-use crate::raft::{SnapshotMeta, TypeConfig, Vote};
+use crate::raft::{LogId, SnapshotMeta, TypeConfig, Vote};
 
-/// A request to a peer.
+/// A request to a peer. One that does not know the kind answers [`Refusal::Malformed`].
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Message {
     Append(AppendEntriesRequest<TypeConfig>),
-    Vote(VoteRequest<u64>),
+    /// A candidate's vote, and its last entry.
+    Vote(Vote, Option<LogId>),
     Snapshot(Part),
     /// The leader with this vote has seen the receiver lose entries that it had acknowledged.
     RolledBack(Vote),
+    /// Asks whether the receiver would grant this vote. Since protocol 6, like the next two.
+    PreVote(Vote, Option<LogId>),
+    /// The leader names its successor.
+    TransferLeader(TransferLeaderRequest<TypeConfig>),
+    /// That successor asks for a vote.
+    TransferVote(VoteRequest<TypeConfig>),
 }
 
 /// What a peer answers.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) enum Answer {
-    Append(AppendEntriesResponse<u64>),
-    Vote(VoteResponse<u64>),
+    Append(Appended),
+    Vote(VoteResponse<TypeConfig>),
     /// The receiver has this many bytes of the snapshot.
     Held(u64),
     /// The snapshot is installed, or refused because of a higher vote.
     Ended(Vote),
     Refused(Refusal),
+    Transferred(TransferLeaderResponse<TypeConfig>),
+}
+
+/// The answer to an append.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) enum Appended {
+    Success,
+    /// The entries up to this one were stored.
+    PartialSuccess(Option<LogId>),
+    /// The receiver lacks the entry before the new ones.
+    Conflict,
+    HigherVote(Vote),
+}
+
+impl From<AppendResult<TypeConfig>> for Appended {
+    fn from(result: AppendResult<TypeConfig>) -> Appended {
+        match result {
+            Ok(_) => Appended::Success,
+            Err(AppendError::Conflict { .. }) => Appended::Conflict,
+            Err(AppendError::HigherVote(vote)) => Appended::HigherVote(vote),
+        }
+    }
 }
 
 /// A part of a snapshot. Parts of one transfer arrive in order.
@@ -77,14 +109,16 @@ impl Message {
     pub(crate) fn refusal(&self, from: Instance) -> Option<Refusal> {
         let (vote, leads) = match self {
             Message::Append(append) => (&append.vote, true),
-            Message::Vote(request) => (&request.vote, false),
+            Message::Vote(vote, _) | Message::PreVote(vote, _) => (vote, false),
+            Message::TransferLeader(request) => (request.from_leader(), true),
+            Message::TransferVote(request) => (&request.vote, false),
             Message::Snapshot(part) => (&part.vote, true),
             Message::RolledBack(vote) => (vote, true),
         };
-        if vote.leader_id().voted_for() != Some(from.0) {
+        if vote.leader_id.node_id != from.0 {
             return Some(Refusal::NotTheSender);
         }
-        (vote.is_committed() != leads).then_some(Refusal::WrongVote)
+        (vote.committed != leads).then_some(Refusal::WrongVote)
     }
 }
 
@@ -100,20 +134,20 @@ impl Answer {
 
 #[cfg(test)]
 mod tests {
-    use openraft::{CommittedLeaderId, EntryPayload, Membership};
+    use openraft::{EntryPayload, Membership};
 
     use super::*;
-    use crate::raft::{Entry, LogId};
+    use crate::raft::{Command, Entry};
 
     fn log_id(index: u64) -> LogId {
-        LogId::new(CommittedLeaderId::new(2, 7), index)
+        crate::raft::log_id(2, 7, index)
     }
 
     fn append(vote: Vote) -> Message {
-        let members = Membership::new(vec![[7, 8].into()], None);
+        let members = Membership::new_with_defaults(vec![[7, 8].into()], []);
         let payloads = [
             EntryPayload::Blank,
-            EntryPayload::Normal(Bytes::from_static(b"command")),
+            EntryPayload::Normal(Command(Bytes::from_static(b"command"))),
             EntryPayload::Membership(members),
         ];
         let entries = (5..).zip(payloads);
@@ -137,7 +171,7 @@ mod tests {
         };
         assert!(matches!(sent, Message::Append(sent) if sent.entries == got.entries));
         for answer in [
-            Answer::Append(AppendEntriesResponse::Conflict),
+            Answer::Append(Appended::Conflict),
             Answer::Held(9),
             Answer::Ended(vote),
             Answer::Refused(Refusal::WrongVote),
@@ -148,7 +182,7 @@ mod tests {
 
     #[test]
     fn the_bytes_of_a_vote_request_are_pinned() {
-        let request = VoteRequest::new(Vote::new(2, 7), Some(log_id(4)));
+        let request = Message::Vote(Vote::new(2, 7), Some(log_id(4)));
         let expect = [
             &[1u8][..],
             &[1, 0, 0, 0],
@@ -160,16 +194,32 @@ mod tests {
             &7u64.to_le_bytes(),
             &4u64.to_le_bytes(),
         ];
-        assert_eq!(Message::Vote(request).encode().as_ref(), expect.concat());
+        assert_eq!(request.encode().as_ref(), expect.concat());
+    }
+
+    #[test]
+    fn the_bytes_of_appends_and_answers_are_pinned() {
+        let vote = Vote::new_committed(2, 7);
+        let fields = (2_u64, 7_u64, true);
+        let id = |index: u64| (2_u64, 7_u64, index);
+        let members = (vec![vec![7_u64, 8]], vec![7_u64, 8]);
+        let entries = (3_u64, (id(5), 0_u32), (id(6), 1_u32, "command"), (id(7), 2_u32, members));
+        let expected = (0_u32, fields, Some(id(4)), entries, None::<u8>);
+        assert_eq!(append(vote).encode(), codec::encode(&expected));
+        let refusal = Answer::Append(Appended::HigherVote(vote));
+        assert_eq!(refusal.encode(), codec::encode(&(0_u32, 3_u32, fields)));
+        let grant = Answer::Vote(VoteResponse::new(vote, Some(log_id(4)), true));
+        assert_eq!(grant.encode(), codec::encode(&(1_u32, fields, true, Some(id(4)))));
     }
 
     #[test]
     fn a_sender_speaks_for_itself_and_only_a_leader_appends() {
-        let vote_for = |vote| Message::Vote(VoteRequest::new(vote, None));
+        let vote_for = |vote| Message::Vote(vote, None);
         let cases = [
             (append(Vote::new_committed(2, 7)), 7, None),
             (append(Vote::new_committed(2, 7)), 8, Some(Refusal::NotTheSender)),
             (append(Vote::new(2, 7)), 7, Some(Refusal::WrongVote)),
+            (Message::PreVote(Vote::new(2, 7), None), 8, Some(Refusal::NotTheSender)),
             (vote_for(Vote::new(2, 7)), 7, None),
             (vote_for(Vote::new(2, 7)), 8, Some(Refusal::NotTheSender)),
             (vote_for(Vote::new_committed(2, 7)), 7, Some(Refusal::WrongVote)),

@@ -1,11 +1,9 @@
 //! Times of a Raft group: heartbeats, elections, snapshots.
 //!
 //! openraft's defaults suit one rack (elections after 150 to 300 ms), and would cause endless
-//! elections across regions. Every voter of a mesh should use the same timings. A failed leader is
-//! replaced within about twice `election_max`: a follower first waits until the leader's lease has
-//! expired, then for its own timeout.
+//! elections across regions. A failed leader is replaced within about twice `election_max`: a
+//! follower first waits until the leader's lease has expired, then for its own timeout.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::{Config, SnapshotPolicy};
@@ -13,13 +11,12 @@ use openraft::{Config, SnapshotPolicy};
 use crate::error::ConsensusError;
 
 /// Entries in one append message; the log store limits its bytes.
-const APPEND_ENTRIES_MAX: u64 = 300;
+const APPEND_ENTRIES_MAX: u64 = 2_048;
 
 /// The times of a group, and how often it takes snapshots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timings {
-    /// Time between two heartbeats of the leader, and how long an append may take before it is
-    /// repeated.
+    /// Time between two heartbeats of the leader.
     pub heartbeat: Duration,
     /// The shortest time without a leader after which a follower calls an election.
     pub election_min: Duration,
@@ -44,12 +41,11 @@ impl Timings {
         }
     }
 
-    /// For voters in different regions. A heartbeat must be longer than the longest round trip and
-    /// a disk write, and the timeouts of two candidates should differ by more than a vote needs to
-    /// arrive.
+    /// For any distance up to an RTT of 400 ms. A heartbeat waits for the answer to the last one,
+    /// so `election_max` has room for two round trips and a retransmission.
     pub const fn wan() -> Timings {
         Timings {
-            heartbeat: Duration::from_millis(500),
+            heartbeat: Duration::from_millis(250),
             election_min: Duration::from_millis(700),
             election_max: Duration::from_millis(1_500),
             part: Duration::from_secs(30),
@@ -57,10 +53,13 @@ impl Timings {
         }
     }
 
-    /// The timings as openraft's configuration. The lag threshold must exceed the distance between
-    /// two snapshots, or a follower that is further behind would be sent the same snapshot for
-    /// ever.
-    pub(crate) fn config(&self) -> Result<Arc<Config>, ConsensusError> {
+    /// The timeout of a small message. A late answer still shows what its sender has.
+    pub(crate) fn rpc_timeout(&self) -> Duration {
+        self.election_max * 2
+    }
+
+    /// The timings as openraft's configuration.
+    pub(crate) fn config(&self) -> Result<Config, ConsensusError> {
         let every = self.snapshot_every_entries;
         let config = Config {
             cluster_name: "shoal".into(),
@@ -70,12 +69,16 @@ impl Timings {
             install_snapshot_timeout: millis(self.part),
             max_payload_entries: APPEND_ENTRIES_MAX,
             snapshot_policy: SnapshotPolicy::LogsSinceLast(every),
-            replication_lag_threshold: every + every / 10 + 1,
             max_in_snapshot_log_to_keep: every / 5,
+            enable_pre_vote: Some(true),
+            // A former leader would skip the pre-vote at its start, and unseat its successor.
+            enable_leader_restore: Some(false),
+            // `rollback` handles a follower that has lost entries.
+            allow_log_reversion: Some(true),
             ..Config::default()
         };
         let contradiction = |error| ConsensusError::Timings(Box::new(error));
-        config.validate().map(Arc::new).map_err(contradiction)
+        config.validate().map_err(contradiction)
     }
 }
 
@@ -92,11 +95,5 @@ mod tests {
         assert!(Timings::lan().config().is_ok() && Timings::wan().config().is_ok());
         let hasty = Timings { election_min: Duration::from_millis(50), ..Timings::lan() };
         assert!(matches!(hasty.config(), Err(ConsensusError::Timings(_))));
-    }
-
-    #[test]
-    fn a_follower_is_called_lagging_only_beyond_the_next_snapshot() {
-        let config = Timings::lan().config().unwrap();
-        assert!(config.replication_lag_threshold > Timings::lan().snapshot_every_entries);
     }
 }

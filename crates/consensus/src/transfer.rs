@@ -21,7 +21,7 @@ const STALE_AFTER: Duration = Duration::from_secs(60);
 
 /// Splits a snapshot into parts, at least one.
 pub(crate) fn cut(vote: Vote, snapshot: Snapshot, transfer: u64) -> impl Iterator<Item = Part> {
-    let State { index, bytes } = *snapshot.snapshot;
+    let State { index, bytes } = snapshot.snapshot;
     let meta = snapshot.meta;
     (0..bytes.len().max(1)).step_by(PART_BYTES).map(move |offset| Part {
         vote,
@@ -88,7 +88,7 @@ impl Assembly {
         }
         let bytes = self.current.take().map(|done| done.bytes.freeze()).unwrap_or_default();
         let state = State { index: part.index, bytes };
-        Ok(Progress::Whole(Snapshot { meta: part.meta, snapshot: Box::new(state) }))
+        Ok(Progress::Whole(Snapshot { meta: part.meta, snapshot: state }))
     }
 
     /// Drops an incomplete snapshot that got no part for too long.
@@ -109,7 +109,7 @@ mod tests {
     fn parts(bytes: usize, transfer: u64) -> Vec<Part> {
         let bytes = Bytes::from((0..bytes).map(|at| at as u8).collect::<Vec<_>>());
         let state = State { index: 9, bytes };
-        let snapshot = Snapshot { meta: SnapshotMeta::default(), snapshot: Box::new(state) };
+        let snapshot = Snapshot { meta: SnapshotMeta::default(), snapshot: state };
         cut(Vote::new_committed(3, LEADER.0), snapshot, transfer).collect()
     }
 

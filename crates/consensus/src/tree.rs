@@ -54,8 +54,7 @@ impl Tree {
         match self {
             Tree::Sled(tree) => drop(tree.insert(key, value)?),
             Tree::Memory(memory, name) => memory.access(|content| {
-                let tree = content.trees.entry(name).or_default();
-                tree.insert(key.to_vec(), Bytes::copy_from_slice(value));
+                content.write(name, key, Some(Bytes::copy_from_slice(value)));
             })?,
         }
         Ok(())
@@ -66,7 +65,7 @@ impl Tree {
         match self {
             Tree::Sled(tree) => drop(tree.remove(key)?),
             Tree::Memory(memory, name) => memory.access(|content| {
-                content.trees.entry(name).or_default().remove(key);
+                content.write(name, key, None);
             })?,
         }
         Ok(())

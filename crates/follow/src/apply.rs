@@ -19,9 +19,9 @@ use model::LogPosition;
 use model::limits::{COMMAND_BYTES_MAX, SNAPSHOT_BYTES_MAX};
 use model::position::Watermark;
 use wire::codec::{self, Malformed};
-use wire::log::Entry;
 
-use crate::encoding::{decode_envelope, decode_state, encode_state};
+use crate::decoded::Decoded;
+use crate::encoding::{decode_state, encode_state};
 use crate::flushes::Flushes;
 use crate::signal::Signal;
 
@@ -114,7 +114,7 @@ pub struct Setting {
     pub what: String,
 }
 
-fn after(position: LogPosition) -> LogPosition {
+pub(crate) fn after(position: LogPosition) -> LogPosition {
     LogPosition::new(position.epoch(), position.index() + 1)
 }
 
@@ -196,43 +196,44 @@ impl Replica {
     /// Applies consecutive entries, the first of them at `first`, and skips those already applied.
     /// An empty entry holds no command. Returns the encoded outcomes of each entry's commands.
     pub fn apply(&self, first: LogPosition, entries: &[Bytes]) -> Result<Vec<Bytes>, ApplyError> {
-        let mut tail = self.lock();
+        self.apply_decoded(Decoded::of(first, entries))
+    }
+
+    /// Checks that entries from `first` on continue this replica.
+    pub(crate) fn check_next(&self, first: LogPosition) -> Result<(), ApplyError> {
         if self.is_halted() {
             return Err(ApplyError::Halted);
         }
-        let mut state = State::clone(&self.state.load());
-        let applied = state.applied();
         if first.epoch() < self.epoch() {
             return Err(ApplyError::Outranked { given: first.epoch(), present: self.epoch() });
         }
         // An epoch begins with a snapshot, so entries of a later epoch are a gap, too.
+        let applied = self.applied();
         if first > after(applied) {
             return Err(ApplyError::Gap { first, applied });
         }
-        let mut outcomes = Vec::with_capacity(entries.len());
-        for (offset, entry) in (0..).zip(entries) {
-            let position = LogPosition::new(first.epoch(), first.index() + offset);
-            match apply_one(&mut state, position, entry) {
-                Ok((commands, outcome)) => {
-                    if position > applied {
-                        self.note_settings(&commands, &outcome);
-                    }
-                    state.take_flushes().into_iter().for_each(|flush| self.flushes.note(flush));
-                    outcomes.push(codec::encode(&outcome));
-                }
-                Err(malformed) => {
-                    let error = self.halt(malformed);
-                    self.publish(state);
-                    return Err(error);
-                }
+        Ok(())
+    }
+
+    pub(crate) fn apply_decoded(&self, decoded: Decoded<'_>) -> Result<Vec<Bytes>, ApplyError> {
+        let mut tail = self.lock();
+        self.check_next(decoded.first)?;
+        let mut state = State::clone(&self.state.load());
+        let applied = state.applied();
+        let mut outcomes = Vec::with_capacity(decoded.entries.len());
+        for ((position, commands), entry) in decoded.commands.iter().zip(decoded.entries) {
+            let outcome = state.apply(*position, commands);
+            if *position > applied {
+                self.note_settings(commands, &outcome);
+                tail.push(*position, entry.clone());
             }
-            if position > applied {
-                tail.push(position, entry.clone());
-            }
+            state.take_flushes().into_iter().for_each(|flush| self.flushes.note(flush));
+            outcomes.push(codec::encode(&outcome));
         }
+        let error = decoded.unreadable.map(|malformed| self.halt(malformed));
         self.publish(state);
         drop(tail);
-        Ok(outcomes)
+        error.map_or(Ok(outcomes), Err)
     }
 
     /// The last changes of settings that this node has seen, oldest first. It forgets them when it
@@ -279,17 +280,23 @@ impl Replica {
     /// Replaces the whole state by a snapshot, in one step (rule R15). An older snapshot changes
     /// nothing.
     pub fn install(&self, snapshot: &[u8]) -> Result<(), ApplyError> {
+        self.decode(snapshot).map(|state| self.replace(state))
+    }
+
+    /// The first half of [`Replica::install`].
+    pub fn decode(&self, snapshot: &[u8]) -> Result<State, ApplyError> {
         let state = decode_state(snapshot).map_err(|malformed| self.halt(malformed))?;
+        if self.is_halted() { Err(ApplyError::Halted) } else { Ok(state) }
+    }
+
+    /// The second half.
+    pub fn replace(&self, state: State) {
         let mut tail = self.lock();
-        if self.is_halted() {
-            return Err(ApplyError::Halted);
-        }
-        if state.applied() > self.applied() && state.applied().epoch() >= self.epoch() {
+        let is_newer = state.applied() > self.applied() && state.applied().epoch() >= self.epoch();
+        if is_newer && !self.is_halted() {
             *tail = Tail { before: state.applied(), ..Tail::default() };
             self.publish(state);
         }
-        drop(tail);
-        Ok(())
     }
 
     /// The whole state, and the position that it reflects.
@@ -306,28 +313,6 @@ impl Replica {
         }
         self.lock().after(position).unwrap_or(Needs::Snapshot)
     }
-}
-
-type Applied = (Vec<(Envelope, Fingerprint)>, Vec<Outcome>);
-
-fn apply_one(
-    state: &mut State,
-    position: LogPosition,
-    entry: &Bytes,
-) -> Result<Applied, Malformed> {
-    if entry.is_empty() {
-        state.skip(position);
-        return Ok(Applied::default());
-    }
-    let commands = Entry::decode(entry)?.0;
-    let read = |command: Bytes| {
-        let envelope = decode_envelope(&command)?;
-        let fingerprint = fingerprint(&envelope, &command);
-        Ok((envelope, fingerprint))
-    };
-    let commands: Vec<_> = commands.into_iter().map(read).collect::<Result<_, Malformed>>()?;
-    let outcomes = state.apply(position, &commands);
-    Ok((commands, outcomes))
 }
 
 /// That of the same envelope without its actor, in which a retry differs.
@@ -393,6 +378,7 @@ impl Tail {
 mod tests {
     use std::collections::BTreeMap;
     use std::error::Error;
+    use wire::log::Entry;
 
     use control::{Command, CommandId, Times};
     use futures_util::FutureExt;

@@ -20,18 +20,18 @@ use crate::apply::ApplyError;
 use crate::early_purge::Origin;
 use crate::ports::{Channel, Disconnected};
 use crate::run_while::run_while;
-use crate::{Follow, early_purge, parents};
+use crate::{Follow, early_purge, parents, persist};
 
 /// A parent that has sent nothing for this long is given up.
 const SILENCE: Duration = Duration::from_millis(1_750);
+/// The same while it is known to have more: a large frame may be on its way.
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(30);
 /// The pause between two tries when no parent is available.
 const RETRY: Duration = Duration::from_millis(100);
 /// How often the choice of parent is checked while following one.
 const RECONSIDER: Duration = Duration::from_secs(2);
 /// How many checks in a row must find a better parent before the present one is left.
 const SECOND_BEST_MAX: u32 = 5;
-/// The number of entries on disk before a snapshot replaces them.
-const SHELF_ENTRIES_MAX: u64 = 8_192;
 /// The number of former parents that are acknowledged to at the same time.
 const FORMER_MAX: usize = 4;
 
@@ -123,19 +123,22 @@ async fn reconsider(node: &Follow, parent: &NodeName) {
 /// Handles the parent's messages until it falls silent or sends something invalid.
 async fn take(node: &Follow, parent: &NodeName, incoming: &mut Incoming) {
     let mut snapshot: Vec<u8> = Vec::new();
+    let mut timeout = SILENCE;
     loop {
-        let frame = match select(incoming.next(), node.host.sleep(SILENCE)).await {
+        let frame = match select(incoming.next(), node.host.sleep(timeout)).await {
             Either::Left((Some(Ok(frame)), _)) => frame,
             Either::Left((Some(Err(_)) | None, _)) | Either::Right(_) => return,
         };
         let Ok(down) = Down::decode(&frame) else { return };
-        if take_one(node, parent, down, &mut snapshot).is_err() {
+        let head = spoken_of(&down);
+        if take_one(node, parent, down, &mut snapshot).await.is_err() {
             return;
         }
+        timeout = if head > Some(node.replica.applied()) { TRANSFER_TIMEOUT } else { SILENCE };
     }
 }
 
-fn take_one(
+async fn take_one(
     node: &Follow,
     parent: &NodeName,
     down: Down,
@@ -156,8 +159,7 @@ fn take_one(
         }
         Down::Tentative(entry) => early_purge::hear(node, &entry, Origin::Above),
         Down::Entries { first, entries } => {
-            node.replica.apply(first, &entries)?;
-            shelve(node, first, &entries);
+            persist::entries(node, first, &entries).await?;
             let last = first.index() + entries.len() as u64;
             node.confirm.hear(LogPosition::new(first.epoch(), last.saturating_sub(1)));
         }
@@ -167,8 +169,7 @@ fn take_one(
             }
             snapshot.extend_from_slice(&part);
             if last {
-                node.replica.install(snapshot)?;
-                node.shelf.replace(position, std::mem::take(snapshot).into());
+                persist::snapshot(node, std::mem::take(snapshot).into()).await?;
                 node.confirm.hear(position);
             }
         }
@@ -184,19 +185,5 @@ fn spoken_of(down: &Down) -> Option<LogPosition> {
         | Down::Snapshot { position, .. } => Some(*position),
         Down::Grant(grant) => Some(grant.through),
         Down::Tentative(_) => None,
-    }
-}
-
-/// Stores applied entries on disk. If entries are missing there, or there are too many, a snapshot
-/// replaces them.
-fn shelve(node: &Follow, first: LogPosition, entries: &[Bytes]) {
-    let last = node.shelf.last();
-    let next = LogPosition::new(last.epoch(), last.index() + 1);
-    let has_room = node.shelf.entries() < SHELF_ENTRIES_MAX && !node.shelf.needs_snapshot();
-    if next == first && has_room {
-        node.shelf.append(first, entries);
-    } else if first.index() + entries.len() as u64 > next.index() || first.epoch() > next.epoch() {
-        let (position, snapshot) = node.replica.snapshot();
-        node.shelf.replace(position, snapshot);
     }
 }

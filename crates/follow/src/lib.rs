@@ -28,6 +28,8 @@ mod early_purge;
 mod spread;
 mod child;
 mod parents;
+mod decoded;
+mod persist;
 mod apply;
 mod flushes;
 mod mint;

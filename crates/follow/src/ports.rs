@@ -153,7 +153,7 @@ pub trait Cache: Send + Sync {
 }
 
 /// The part of the log that a node outside the Raft group stores on disk, to continue from there
-/// after a restart. Losing the last entries only costs time.
+/// after a restart. A crash may lose what was stored since the last sync.
 pub trait Shelf: Send + Sync {
     /// The last position stored.
     fn last(&self) -> LogPosition;
@@ -167,6 +167,8 @@ pub trait Shelf: Send + Sync {
     fn append(&self, first: LogPosition, entries: &[Bytes]);
     /// Stores a snapshot in place of everything before it.
     fn replace(&self, position: LogPosition, snapshot: Bytes);
+    /// Waits until no later process can serve with a state from before `position` (R32).
+    fn sync(&self, position: LogPosition) -> BoxFuture<'_, ()>;
     /// The last position given to [`Shelf::raise_floor`] by any process, if that is known.
     fn floor(&self) -> Option<LogPosition> {
         None

@@ -24,6 +24,8 @@ use crate::{Follow, early_purge};
 pub(crate) const BEAT: Duration = Duration::from_millis(500);
 /// The number of snapshot bytes in one frame.
 const PART_BYTES: usize = 1024 * 1024;
+/// A heartbeat announces a frame of more bytes, so that the child waits for it on a slow link.
+const ANNOUNCED_BYTES: usize = 16 * 1024;
 
 type Outgoing = std::pin::Pin<Box<dyn futures_util::Sink<Bytes, Error = Disconnected> + Send>>;
 
@@ -90,6 +92,7 @@ async fn send_down(
             told = next;
             outgoing.send(Down::Tentative(entry).encode()).await?;
         }
+        let applied = node.replica.applied();
         match node.replica.needs(sent) {
             Needs::Snapshot => {
                 sent = send_snapshot(node, &mut outgoing).await?;
@@ -97,8 +100,17 @@ async fn send_down(
             }
             Needs::Entries { first, entries } => {
                 let last = first.index() + entries.len() as u64 - 1;
+                // A child that has lost its log must not serve with the configurations of the past.
+                if sent == LogPosition::ZERO && last < applied.index() {
+                    sent = send_snapshot(node, &mut outgoing).await?;
+                    continue;
+                }
                 sent = LogPosition::new(first.epoch(), last);
-                outgoing.send(Down::Entries { first, entries }.encode()).await?;
+                let frame = Down::Entries { first, entries }.encode();
+                if frame.len() > ANNOUNCED_BYTES {
+                    outgoing.send(Down::Beat(node.replica.applied()).encode()).await?;
+                }
+                outgoing.send(frame).await?;
                 continue;
             }
             Needs::Nothing => {}
@@ -121,6 +133,7 @@ async fn send_snapshot(
     node: &Follow,
     outgoing: &mut Outgoing,
 ) -> Result<LogPosition, Disconnected> {
+    outgoing.send(Down::Beat(node.replica.applied()).encode()).await?;
     let (position, snapshot) = node.replica.snapshot();
     let parts = snapshot.len().div_ceil(PART_BYTES);
     for at in 0..parts {

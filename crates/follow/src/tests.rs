@@ -149,6 +149,10 @@ impl Shelf for Quiet {
     fn append(&self, _: LogPosition, _: &[Bytes]) {}
 
     fn replace(&self, _: LogPosition, _: Bytes) {}
+
+    fn sync(&self, _: LogPosition) -> BoxFuture<'_, ()> {
+        async {}.boxed()
+    }
 }
 
 impl Cache for Quiet {

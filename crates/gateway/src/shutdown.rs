@@ -29,6 +29,11 @@ impl Shutdown {
         self.handover.cancel();
     }
 
+    /// Waits until either kind of stop has begun.
+    pub async fn requested(&self) {
+        self.handover.run_until_cancelled(self.all.cancelled()).await;
+    }
+
     /// Ends the connections that there are now. New ones are accepted.
     pub fn part(&self) {
         let next = self.all.child_token();

@@ -40,6 +40,6 @@ pub use access_keys::offer_secrets;
 pub use error::Error;
 pub use functions::check_code_size;
 pub use options::KnownId;
-pub use ports::{Keys, Log, NodeSetup, Ports, Process, Readiness, leader, voters};
+pub use ports::{Keys, Log, NodeSetup, Ports, Process, Readiness, leader};
 pub use screening::RequestOutline;
 pub use session::{Caller, Manager, Session};

@@ -166,6 +166,6 @@ pub fn leader(peers: &[Peer]) -> Option<NodeName> {
 }
 
 /// The live nodes that say they vote, and whose certificates allow that.
-pub fn voters(peers: Vec<Peer>) -> impl Iterator<Item = Peer> {
+pub(crate) fn voters(peers: Vec<Peer>) -> impl Iterator<Item = Peer> {
     peers.into_iter().filter(|peer| peer.alive && peer.votes && peer.tiers.may_vote())
 }

@@ -4,7 +4,6 @@
 pub mod check;
 pub(crate) mod background;
 pub(crate) mod control;
-mod hand_over;
 pub(crate) mod reload;
 pub mod restart;
 pub(crate) mod stopping;

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::Context;
 use futures_util::FutureExt;
-use futures_util::future::LocalBoxFuture;
+use futures_util::future::{BoxFuture, LocalBoxFuture};
 use gateway::{CertificateFiles, Shutdown, WatchedCertificate};
 use model::Tier;
 use tokio::task::{JoinSet, spawn_blocking};
@@ -105,8 +105,8 @@ async fn start(
     let operators =
         tokio::spawn(door.serve(manager, protection, closing.clone().cancelled_owned().boxed()));
     let (visit, settings) = (Arc::new(services.edge.clone()), services.viewer_settings.subscribe());
-    let viewers =
-        tokio::spawn(gateway::serve(doors.listeners, visit, settings, connections.clone()));
+    let serving = gateway::serve(doors.listeners, visit, settings, connections.clone());
+    let viewers = tokio::spawn(once_configured(&foundation, connections.clone(), serving.boxed()));
     tracing::info!(
         name = %me.name, region = %me.region, tiers = %me.tiers, peers = %me.address, %http,
         https = https.map(tracing::field::display), dns = dns.map(tracing::field::display), %admin,
@@ -115,6 +115,29 @@ async fn start(
     systemd::ready();
     let servers = stopping::Servers { viewers, operators, connections, closing };
     Ok(Running { config, foundation, services, tasks, control, servers })
+}
+
+/// Begins `serving` once this node has the last configuration that it ever applied (R32).
+fn once_configured(
+    foundation: &Foundation,
+    shutdown: Shutdown,
+    serving: BoxFuture<'static, ()>,
+) -> impl Future<Output = ()> + use<> {
+    let position = foundation.shelf.unstored();
+    let replica = foundation.replica.clone();
+    if replica.applied() < position {
+        tracing::warn!(
+            "the disk could not store the last change of the configuration: viewers are served \
+             once another node has sent it again"
+        );
+    }
+    async move {
+        tokio::select! {
+            biased;
+            () = replica.reach(position) => serving.await,
+            () = shutdown.requested() => {}
+        }
+    }
 }
 
 /// Starts the tasks that make this node a member, and keep it one when its log or address changes.

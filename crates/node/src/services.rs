@@ -29,7 +29,7 @@ use wire::gossip::Delivery;
 use crate::cluster::foundation::Foundation;
 use crate::cluster::seeds;
 use crate::config::{CacheSettings, Config, OriginSettings};
-use crate::data::access_keys::AccessKeys;
+use crate::data::access_keys::{AccessKeys, SharedKeys};
 use crate::mesh::commands::Commands;
 use crate::mesh::connectors::Connectors;
 use crate::mesh::dispatcher::Parts;
@@ -112,6 +112,22 @@ pub(crate) struct Services {
 }
 
 impl Services {
+    /// The parts that keep this node in its mesh.
+    pub(crate) fn node(&self) -> adapters::Node {
+        adapters::Node {
+            group: self.certifier.group.clone(),
+            gossip: self.gossip.clone(),
+            neighbours: self.neighbours.clone(),
+            follow: self.follow.clone(),
+        }
+    }
+
+    /// All that only voters hold.
+    pub(crate) fn voter_secrets(&self) -> [Arc<dyn adapters::secrets::VoterSecret>; 2] {
+        let access_keys = SharedKeys { keys: self.access_keys.clone(), nodes: self.nodes.clone() };
+        [self.certifier.clone(), Arc::new(access_keys)]
+    }
+
     /// Creates the services with their ports, and lets them answer peers.
     pub(crate) async fn begin(
         config: &Config,

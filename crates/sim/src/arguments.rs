@@ -29,7 +29,8 @@ network and disks are simulated, and everything follows from one seed.
   --profile P               how many faults: calm, ordinary, heavy, correlated or all; or one of the
                             special cases comeback, recovery, restarts, orders, outages, keys,
                             moves, writes, sites, damage, addresses, management, limits, rollouts,
-                            stale-if-error, deploys (default: ordinary for one seed, all for many)
+                            distance, hand-overs, stale-if-error, deploys
+                            (default: ordinary for one seed, all for many)
   --from A                  the first seed of many (default: 0)
   --mutant M                breaks this rule; --mutants lists the names
 
@@ -75,6 +76,8 @@ cases are for situations that are rare with random faults:
   damage     logs are deleted or corrupted, also while only one other voter has the last purges
              (only l1)
   addresses  some nodes, or all voters, come back at new addresses (only l1)
+  distance   RTTs of up to 400 ms, loss, slow disks, and a follower that stalls (only l1)
+  hand-overs two such nodes stop and crash, and lose their unsynced writes (only l1)
   moves      nodes leave and others join, while an origin takes only so many requests (only l0)
   writes     viewers change pages with POST, and read them again through the same edge
   management tokens are revoked while they are in use, and conditional writes race each other
@@ -219,8 +222,11 @@ impl Said {
                 return Err(Misread::Value(flag, "--level l0".into()));
             }
         }
-        if level == Level::L0 && profiles.iter().any(|profile| profile.changes_members()) {
-            return Err(Misread::Value("--profile damage or addresses", "--level l1".into()));
+        if level == Level::L0 && profiles.iter().any(|profile| profile.needs_real_raft()) {
+            return Err(Misread::Value(
+                "--profile damage, addresses, distance or hand-overs",
+                "--level l1".into(),
+            ));
         }
         Ok(Arguments { wish, profiles, mutant: self.mutant, level })
     }

@@ -4,6 +4,8 @@
 //! Faults end when the viewers stop. Then everything is repaired, so that the final state can be
 //! checked.
 
+mod distance;
+mod hand_overs;
 mod holdouts;
 mod moves;
 mod recovery;
@@ -43,6 +45,8 @@ pub(crate) async fn reign(stage: Arc<Stage>, mut dice: Dice, until: Duration) {
             let until = stage.setting.now() + crate::limits::PARTITIONED;
             return strikes(stage.clone(), dice, until, (2_000..=12_000, partition)).await;
         }
+        Profile::Distance => return distance::reign(&stage, &mut dice, until).await,
+        Profile::HandOvers => return hand_overs::reign(&stage, &mut dice, until).await,
         Profile::StaleIfError => return holdouts::reign(&stage, &mut dice, until).await,
         Profile::Restarts => return restarts::reign(&stage, &mut dice, until).await,
         Profile::Ordinary

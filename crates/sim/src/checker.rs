@@ -27,6 +27,9 @@ pub(crate) mod rate_limit;
 pub(crate) mod one_version;
 pub(crate) mod stale_if_error;
 pub(crate) mod versioned;
+pub(crate) mod stable_leader;
+pub(crate) mod secrets;
+pub(crate) mod durable;
 mod places;
 
 use std::fmt;
@@ -94,11 +97,17 @@ pub enum Promise {
     StaleIfError,
     /// A purge of pages spares only versioned files, and every other purge ends their keeping.
     Versioned,
+    /// While only one follower fails, the leader stays, and all other nodes keep their leases.
+    StableLeader,
+    /// What only voters hold moves with the votes.
+    Secrets,
+    /// No process starts with an older configuration than its node has applied.
+    Durable,
 }
 
 impl Promise {
     /// All promises.
-    pub const ALL: [Promise; 26] = [
+    pub const ALL: [Promise; 29] = [
         Promise::Fenced,
         Promise::Stops,
         Promise::Monotonic,
@@ -125,6 +134,9 @@ impl Promise {
         Promise::OneVersion,
         Promise::StaleIfError,
         Promise::Versioned,
+        Promise::StableLeader,
+        Promise::Secrets,
+        Promise::Durable,
     ];
 
     /// The checker's name.
@@ -156,6 +168,9 @@ impl Promise {
             Promise::OneVersion => "one_version",
             Promise::StaleIfError => "stale_if_error",
             Promise::Versioned => "versioned",
+            Promise::StableLeader => "stable_leader",
+            Promise::Secrets => "secrets",
+            Promise::Durable => "durable",
         }
     }
 
@@ -187,6 +202,9 @@ impl Promise {
             Promise::OneVersion => one_version::check(case),
             Promise::StaleIfError => stale_if_error::check(case),
             Promise::Versioned => versioned::check(case),
+            Promise::StableLeader => stable_leader::check(case),
+            Promise::Secrets => secrets::check(case),
+            Promise::Durable => durable::check(case),
         }
     }
 }

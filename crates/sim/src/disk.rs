@@ -1,12 +1,13 @@
 //! The simulated disk of a node: a snapshot and the entries after it, which survive its process.
 //!
-//! It replaces the log on the disk of a real node outside the Raft group. It may lose the last
-//! entries, which only costs time.
+//! It replaces the log on the disk of a real node outside the Raft group. It may lose the entries
+//! since its last sync.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use follow::{ApplyError, Replica, Shelf};
+use futures_util::future::BoxFuture;
 use model::LogPosition;
 
 /// One node's disk.
@@ -17,6 +18,8 @@ pub(crate) struct Disk(Mutex<Content>);
 struct Content {
     snapshot: Option<(LogPosition, Bytes)>,
     entries: Vec<Bytes>,
+    /// How many of them are synced.
+    synced: usize,
     floor: Option<LogPosition>,
 }
 
@@ -54,10 +57,10 @@ impl Disk {
         *self.lock() = Content::default();
     }
 
-    /// Loses the last entries, as if they had not been synced.
+    /// Loses the last entries, unless they are synced.
     pub(crate) fn tear(&self, entries: usize) {
         let mut content = self.lock();
-        let kept = content.entries.len().saturating_sub(entries);
+        let kept = content.entries.len().saturating_sub(entries).max(content.synced);
         content.entries.truncate(kept);
     }
 }
@@ -81,6 +84,13 @@ impl Shelf for Disk {
         let mut content = self.lock();
         content.snapshot = Some((position, snapshot));
         content.entries.clear();
+        content.synced = 0;
+    }
+
+    fn sync(&self, _position: LogPosition) -> BoxFuture<'_, ()> {
+        let mut content = self.lock();
+        content.synced = content.entries.len();
+        Box::pin(async {})
     }
 
     fn floor(&self) -> Option<LogPosition> {

@@ -31,9 +31,9 @@ pub(crate) fn start(station: &Station) -> Arc<Gossip> {
     Arc::new(Gossip::start(options, Arc::new(Datagrams(station.clone())), replica.clone()))
 }
 
-/// The protocol that nodes announce. Only batches need it, and only one profile sends those.
+/// The protocol that nodes announce. Only batches and changes of the leader need it.
 pub(crate) fn protocol(profile: Profile) -> Option<u16> {
-    (profile == Profile::Management).then(|| Protocols::ALL.newest())
+    (profile == Profile::Management || profile.is_worldwide()).then(|| Protocols::ALL.newest())
 }
 
 /// The simulated network for chitchat.

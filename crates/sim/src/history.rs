@@ -8,6 +8,7 @@ mod crowd;
 pub(crate) mod limited;
 pub(crate) mod management;
 pub(crate) mod staged;
+pub(crate) mod voters;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -326,6 +327,8 @@ pub(crate) struct Records {
     pub(crate) limited: Vec<limited::Limited>,
     /// The site that rollouts change.
     pub(crate) staged: staged::Staged,
+    /// Terms, restarts and the secrets of voters, with the real Raft group.
+    pub(crate) voters: voters::Voters,
     /// Tokens and conditional writes.
     pub(crate) management: management::Management,
     /// The requests in progress at the preferred origin.

@@ -231,6 +231,9 @@ async fn play(stage: Arc<Stage>, mut dice: Dice) {
     stage.setting.clock.spawn(Owner::WORLD, heal(stage.clone(), last, until));
     operators::work(stage.clone(), work, until).await;
     stage.setting.clock.sleep(stage.setting.scenario.rest).await;
+    if stage.setting.scenario.profile.is_worldwide() {
+        (0..nodes).for_each(|node| stage.check_secret(node));
+    }
     let last = samples(&stage);
     let members = (0..nodes).map(|node| stage.network.member(node)).collect();
     let mut records = stage.setting.history.write();

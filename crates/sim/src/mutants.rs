@@ -10,6 +10,7 @@ mod knowledge;
 mod leaders;
 mod origins;
 mod limits;
+pub(crate) mod raft;
 pub(crate) mod rollouts;
 mod dress;
 pub(crate) mod management;
@@ -133,6 +134,16 @@ pub enum Mutant {
     AllVersioned,
     /// A file that the origin has lost counts as just fetched, whatever was purged since.
     KeptAnew,
+    /// Every pre-vote counts as granted.
+    NoPreVote,
+    /// A voter stops being a candidate before its demotion is committed.
+    EarlyDemotion,
+    /// A node takes for granted that the voters have its secrets.
+    UnsentSecrets,
+    /// A node applies a change of the configuration before its disk has it.
+    NoSync,
+    /// A new process serves nothing before it has heard of a quorum.
+    NeedsQuorum,
 }
 
 /// The description of a mutant.
@@ -156,7 +167,7 @@ const fn about(
 
 impl Mutant {
     /// All mutants.
-    pub const ALL: [Mutant; 53] = [
+    pub const ALL: [Mutant; 58] = [
         Mutant::EarlyAnswer,
         Mutant::Restamp,
         Mutant::JoinAny,
@@ -210,13 +221,18 @@ impl Mutant {
         Mutant::NoFloor,
         Mutant::AllVersioned,
         Mutant::KeptAnew,
+        Mutant::NoPreVote,
+        Mutant::EarlyDemotion,
+        Mutant::UnsentSecrets,
+        Mutant::NoSync,
+        Mutant::NeedsQuorum,
     ];
 
     const fn about(self) -> About {
         use Level::{L0, L1};
         use Profile::{
-            Calm, Comeback, Heavy, Keys, Limits, Management, Orders, Ordinary, Outages, Recovery,
-            Restarts, Rollouts, Sites, Writes,
+            Calm, Comeback, Distance, HandOvers, Heavy, Keys, Limits, Management, Orders, Ordinary,
+            Outages, Recovery, Restarts, Rollouts, Sites, Writes,
         };
         match self {
             Mutant::EarlyAnswer => about("early-answer", "R1", Promise::Fenced, (L0, Ordinary)),
@@ -285,6 +301,11 @@ impl Mutant {
             Mutant::KeptAnew => {
                 about("kept-anew", "R31", Promise::Versioned, (L0, Profile::Deploys))
             }
+            Mutant::NoPreVote => about("no-pre-vote", "", Promise::StableLeader, (L1, Distance)),
+            Mutant::EarlyDemotion => about("early-demotion", "", Promise::Heals, (L1, HandOvers)),
+            Mutant::UnsentSecrets => about("unsent-secrets", "", Promise::Secrets, (L1, HandOvers)),
+            Mutant::NoSync => about("no-sync", "R32", Promise::Durable, (L1, HandOvers)),
+            Mutant::NeedsQuorum => about("needs-quorum", "R32", Promise::Alive, (L1, HandOvers)),
             Mutant::Versionless => about("versionless", "", Promise::OneVersion, (L0, Rollouts)),
             Mutant::OverwrittenUrl => {
                 about("overwritten-url", "R16", Promise::Fenced, (L0, Rollouts))

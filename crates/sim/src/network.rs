@@ -280,6 +280,11 @@ impl Network {
         state.slow.insert(way.back(), spell);
     }
 
+    /// The process of `node`, if one runs.
+    pub(crate) fn listener(&self, node: usize) -> Option<Listener> {
+        self.lock().listeners.get(&node).cloned()
+    }
+
     /// Whether `node` runs that process.
     pub(crate) fn is_run_by(&self, node: usize, owner: Owner) -> bool {
         self.lock().listeners.get(&node).is_some_and(|listener| listener.owner == owner)
@@ -315,7 +320,10 @@ impl Network {
             Some(cut) => cut.until,
             None => now,
         };
-        let fresh = leaves + state.latency(way, base, now);
+        // A lost packet is sent again after about one and a half round trips.
+        let is_lost = self.setting.scenario.profile.is_worldwide() && state.dice.chance(1);
+        let retransmission = if is_lost { base * 3 } else { Duration::ZERO };
+        let fresh = leaves + retransmission + state.latency(way, base, now);
         let last = state.last.entry(way).or_default();
         *last = fresh.max(*last + Duration::from_nanos(1));
         Some(*last)

@@ -10,13 +10,14 @@ use std::time::Duration;
 
 use adapters::Applied;
 use bytes::Bytes;
-use consensus::{Claim, ConsensusError, Group, Machine, MemoryDisk, Options, Unreachable};
+use consensus::{Claim, ConsensusError, Group, Install, Machine, MemoryDisk, Options, Unreachable};
 use follow::Replica;
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either, select};
 use model::{Instance, LogPosition, Member};
 
 use crate::executor::Owner;
+use crate::mutants;
 use crate::network::{Network, Unreached, Way};
 use crate::setting::Setting;
 
@@ -48,6 +49,7 @@ pub(crate) async fn open(
         setting.history.write().agree(setting.now(), node, (first, entries));
     };
     let machine = Arc::new(Witnessed { applied: Applied(replica), witness });
+    disk.set_sync_time(station.setting.scenario.sync_time);
     Group::open_in_memory(disk, options, machine, Arc::new(Wires(station.clone()))).await
 }
 
@@ -72,8 +74,8 @@ impl<W: Fn(LogPosition, &[Bytes]) + Send + Sync + 'static> Machine for Witnessed
         self.applied.snapshot()
     }
 
-    fn install(&self, index: u64, snapshot: Bytes) -> Result<(), String> {
-        self.applied.install(index, snapshot)
+    fn decode(&self, snapshot: &[u8]) -> Result<Install<'_>, String> {
+        self.applied.decode(snapshot)
     }
 
     fn applied(&self) -> u64 {
@@ -102,6 +104,10 @@ impl consensus::Network for Wires {
             if !network.is_run_by(node, owner) {
                 return Err(Unreachable::new(to, Unreached::Refused));
             }
+            let sender = network.listener(node);
+            let Some(message) = sender.and_then(|it| mutants::raft::outgoing(&it, message)) else {
+                return Err(Unreachable::new(to, Unreached::Refused));
+            };
             let call = network.raft((Way { from: node, to: place }, to), message).boxed();
             let answer = match select(call, setting.clock.sleep(deadline)).await {
                 Either::Left((answer, _)) => answer.map_err(|why| Unreachable::new(to, why)),

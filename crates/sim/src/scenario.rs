@@ -86,6 +86,8 @@ pub(crate) struct Scenario {
     pub(crate) outages: Vec<Outage>,
     /// The Raft timings.
     pub(crate) timings: Timings,
+    /// How long a sync of the real Raft log takes.
+    pub(crate) sync_time: Duration,
     /// The lease and recheck times.
     pub(crate) times: Times,
     /// Whether purges that are sent ahead of the log arrive.
@@ -127,12 +129,15 @@ pub(crate) const VOTERS: usize = 3;
 impl Scenario {
     /// Generates a random scenario for `profile`.
     pub(crate) fn draw(level: Level, profile: Profile, dice: &mut Dice) -> Scenario {
-        let regions = dice.within(1..=REGIONS.len());
+        let fewest = if profile.is_worldwide() { 2 } else { 1 };
+        let regions = dice.within(fewest..=REGIONS.len());
         let stumbles = match profile {
             Profile::Calm
             | Profile::Sites
             | Profile::Limits
             | Profile::Outages
+            | Profile::Distance
+            | Profile::HandOvers
             | Profile::Moves => Stumbles { refused: 0, cut: 0 },
             Profile::Ordinary
             | Profile::Correlated
@@ -153,10 +158,14 @@ impl Scenario {
         let roomy = profile.is_calm() || dice.chance(50);
         let members = match level {
             Level::L0 => tree(regions, profile, dice),
+            Level::L1 if profile == Profile::HandOvers => pair(dice),
             Level::L1 => members(regions, dice),
         };
         let lease_ms = match level {
             Level::L0 => *dice.pick(&[1_000, 2_000, 5_000, 10_000]),
+            Level::L1 if profile.is_worldwide() => globe::TIMES.lease_ms,
+            // A token may be five round trips old when a distant node uses it.
+            Level::L1 if regions > 1 => *dice.pick(&[2_000, 3_000, 5_000]),
             Level::L1 => *dice.pick(&[1_000, 2_000, 3_000, 5_000]),
         };
         let (open_for, rest) = match (level, profile) {
@@ -166,6 +175,8 @@ impl Scenario {
             (Level::L0, _) => (860, 40),
             (Level::L1, Profile::Recovery) => (90, 20),
             (Level::L1, Profile::Damage | Profile::Addresses) => (135, 20),
+            (Level::L1, Profile::Distance) => (50, 25),
+            (Level::L1, Profile::HandOvers) => (100, 25),
             (Level::L1, Profile::Management) => (20, 20),
             (Level::L1, _) => (12, 20),
         };
@@ -176,7 +187,7 @@ impl Scenario {
             rates: members.iter().map(|_| rate(profile, dice)).collect(),
             places: members.iter().map(place).collect(),
             members,
-            delays: delays(dice),
+            delays: delays(profile, dice),
             caches: match dice.chance(50)
                 && !matches!(profile, Profile::Comeback | Profile::StaleIfError)
             {
@@ -192,8 +203,12 @@ impl Scenario {
             rest: Duration::from_secs(rest),
             store_entries_max: if roomy { 1_000 } else { dice.within(3..=12) },
             stumbles,
-            timings: timings(regions, dice),
-            times: Times { lease_ms, recheck_ms: recheck_ms(lease_ms) },
+            timings: timings(dice),
+            sync_time: if level == Level::L1 { dice.millis(0..=50) } else { Duration::ZERO },
+            times: match profile.is_worldwide() {
+                true => globe::TIMES,
+                false => Times { lease_ms, recheck_ms: recheck_ms(lease_ms) },
+            },
             early_purges: if dice.chance(50) { EarlyPurges::Heard } else { EarlyPurges::Lost },
             outages: match profile {
                 Profile::Outages => outages::draw(Duration::from_secs(open_for), dice),
@@ -254,10 +269,11 @@ fn place(member: &Member) -> usize {
     REGIONS.iter().position(|name| *name == member.region.as_str()).unwrap_or(0)
 }
 
-/// Random latencies: one to five milliseconds within a region, 20 to 120 between two.
-fn delays(dice: &mut Dice) -> Vec<Vec<Duration>> {
+/// Random latencies: one to five milliseconds within a region, 20 to 120 or 200 between two.
+fn delays(profile: Profile, dice: &mut Dice) -> Vec<Vec<Duration>> {
+    let farthest = if profile.is_worldwide() { 200 } else { 120 };
     let near: [Duration; REGIONS.len()] = std::array::from_fn(|_| dice.millis(1..=5));
-    let far: [Duration; REGIONS.len()] = std::array::from_fn(|_| dice.millis(20..=120));
+    let far: [Duration; REGIONS.len()] = std::array::from_fn(|_| dice.millis(20..=farthest));
     let delay = |one: usize, other: usize| match one == other {
         true => near[one],
         false => far[one + other - 1],
@@ -305,22 +321,24 @@ fn rate(profile: Profile, dice: &mut Dice) -> f64 {
         | Profile::Management
         | Profile::StaleIfError
         | Profile::Deploys
+        | Profile::Distance
+        | Profile::HandOvers
         | Profile::Keys => dice.within(900..=1_100) as f64 / 1_000.0,
     }
 }
 
-/// Voters in several regions tolerate the longest round trip. Half of all groups take a snapshot
-/// every few entries, so that nodes that were away get one.
-fn timings(regions: usize, dice: &mut Dice) -> Timings {
-    let near = Timings::lan();
-    let far = Timings {
-        heartbeat: Duration::from_millis(300),
-        election_min: Duration::from_millis(900),
-        election_max: Duration::from_millis(1_800),
-        ..near
-    };
-    let snapshot_every_entries = *dice.pick(&[20, near.snapshot_every_entries]);
-    Timings { snapshot_every_entries, ..if regions == 1 { near } else { far } }
+/// The default timings. Half of all groups take a snapshot every few entries, so that nodes that
+/// were away get one.
+fn timings(dice: &mut Dice) -> Timings {
+    let default = Timings::wan();
+    Timings { snapshot_every_entries: *dice.pick(&[20, default.snapshot_every_entries]), ..default }
+}
+
+/// Two nodes that may vote, and an edge, each in a region of its own.
+fn pair(dice: &mut Dice) -> Vec<Member> {
+    let kinds = [("node", Tiers::ALL), ("node", Tiers::ALL), ("edge", Tiers::only(Tier::Edge))];
+    let kinds = kinds.into_iter().enumerate();
+    kinds.map(|(at, (kind, tiers))| member(at, REGIONS[at], kind, tiers, dice)).collect()
 }
 
 /// In half of all meshes, all nodes have every tier; in the others, each tier has its own nodes.

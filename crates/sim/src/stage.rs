@@ -8,6 +8,7 @@ mod disks;
 mod farewells;
 mod losses;
 mod rejoining;
+mod secret;
 mod sweep;
 mod under;
 mod voters;
@@ -30,6 +31,7 @@ use serve::World;
 use crate::content::DISTRIBUTIONS;
 use crate::dice::Dice;
 use crate::executor::Owner;
+use crate::history::Sample;
 use crate::host::{self, Counts, Host, Machine};
 use crate::mutants::{Dress, Mutant, without_map};
 use crate::network::{Caller, Listener, Network, Real};
@@ -80,6 +82,12 @@ impl Process {
         self.is_open.store(is_open, Ordering::Relaxed);
     }
 
+    /// Its real Raft group and gossip, with what uses them.
+    fn node(&self) -> Option<Node> {
+        let Real { raft, gossip, neighbours } = self.real.clone()?;
+        Some(Node { group: raft.group.clone(), gossip, neighbours, follow: self.follow.clone() })
+    }
+
     /// Whether it knows all distributions.
     pub(crate) fn has_something_to_serve(&self) -> bool {
         self.follow.replica.state().distributions().count() >= DISTRIBUTIONS.len()
@@ -106,6 +114,8 @@ pub(crate) struct Stage {
     /// The mutant, if this run has one.
     pub(crate) mutant: Option<Mutant>,
     disks: Vec<Disks>,
+    /// Whether the disk of each node has the voters' secret.
+    has_secret: Arc<[AtomicBool]>,
     fakes: Option<Fakes>,
     processes: Mutex<Vec<Option<Process>>>,
     owners: AtomicU32,
@@ -134,6 +144,7 @@ impl Stage {
             mutant,
             fakes,
             disks: (0..nodes).map(|_| Disks::new(entries_max)).collect(),
+            has_secret: (0..nodes).map(|node| AtomicBool::new(node == 0)).collect(),
             processes: Mutex::new(vec![None; nodes]),
             owners: AtomicU32::new(1),
             dice: Arc::new(Mutex::new(dice.fork())),
@@ -182,6 +193,11 @@ impl Stage {
         };
         let recovered = self.disks[node].shelf.recover(&station.replica);
         debug_assert!(recovered.is_ok(), "a disk holds what this build wrote: {recovered:?}");
+        if let Some(before) = self.disks[node].last_state().take() {
+            let state = station.replica.state().clone();
+            let start = Sample { at: self.setting.now(), node, state };
+            self.setting.history.write().voters.restarts.push((before, start));
+        }
         self.run(station, under);
         self.setting.note(format_args!("{} starts", self.setting.name(node)));
     }
@@ -223,12 +239,13 @@ impl Stage {
             follow: follow.clone(),
             mutant: self.mutant,
             members,
-            real: real.clone(),
+            real,
         };
         self.network.listen(node, listener);
-        match real {
-            Some(Real { raft, gossip, neighbours }) => {
-                let node = Node { group: raft.group.clone(), gossip, neighbours, follow };
+        let secret = self.secret(node);
+        match process.node() {
+            Some(node) => {
+                clock.spawn(owner, adapters::secrets::keep(node.clone(), secret));
                 let protocol = gossip::protocol(scenario.profile);
                 let upkeep =
                     adapters::upkeep(&node, Rules::default(), move |it| it.protocol = protocol);
@@ -320,7 +337,10 @@ impl Stage {
         self.network.hang_up(node);
         let disks = &self.disks[node];
         let mut raft = disks.raft();
-        raft.detach();
+        if process.real.is_some() {
+            raft.crash(self.dice.lock().unwrap_or_else(PoisonError::into_inner).below(3));
+            *disks.last_state() = Some(process.follow.replica.state().clone());
+        }
         if let Some(older) = disks.relapse().take() {
             *raft = older;
         }

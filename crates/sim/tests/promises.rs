@@ -75,6 +75,16 @@ fn a_mesh_whose_nodes_come_back_at_new_addresses_keeps_every_promise() {
 }
 
 #[test]
+fn distant_nodes_with_the_defaults_keep_their_leader_and_their_leases() {
+    good("--seeds 3 --profile distance");
+}
+
+#[test]
+fn two_nodes_survive_stops_and_crashes_at_any_moment() {
+    good("--seeds 4 --profile hand-overs");
+}
+
+#[test]
 fn a_node_that_is_back_behind_its_own_word_keeps_every_promise() {
     good("1 --level l0 --profile restarts");
 }

@@ -154,6 +154,8 @@ pub struct Facts {
     pub applied: LogPosition,
     /// Whether it votes in the Raft group.
     pub votes: bool,
+    /// Whether it has `raft.distance = "lan"`; published since protocol 6.
+    pub has_lan_timings: bool,
     /// The term in which it leads, if it does.
     pub leads: Option<u64>,
     /// Requests in flight, in coarse steps.
@@ -211,6 +213,7 @@ impl Facts {
         vec![
             ("applied", self.applied.packed().to_string()),
             ("votes", u8::from(self.votes).to_string()),
+            ("lan", number(self.has_lan_timings.then_some(1))),
             ("leads", number(self.leads)),
             ("load", self.load.to_string()),
             ("http", address(self.http)),
@@ -242,6 +245,7 @@ impl Facts {
                     facts.applied = LogPosition::from_packed(value.parse().unwrap_or_default());
                 }
                 "votes" => facts.votes = value == "1",
+                "lan" => facts.has_lan_timings = value == "1",
                 "leads" => facts.leads = value.parse().ok(),
                 "load" => facts.load = value.parse().unwrap_or_default(),
                 "http" => facts.http = value.parse().ok(),
@@ -333,6 +337,7 @@ mod tests {
         let facts = Facts {
             applied: LogPosition::new(2, 40),
             votes: true,
+            has_lan_timings: true,
             leads: Some(3),
             load: 10,
             http: "127.0.0.1:80".parse().ok(),

@@ -3,12 +3,17 @@
 //!
 //! A node is *fit* while it is in the roster, its tiers allow it to vote, and it has not been dead
 //! for too long. It is *able* if it is also alive now. If there are fewer fit voters than wanted,
-//! an able node is added; otherwise unfit or surplus voters are removed. Every step is decided from
-//! scratch.
+//! an able node is added; otherwise unfit or surplus voters are removed, and last a vote moves to
+//! another region. Every step is decided from scratch.
+
+use std::time::Duration;
 
 use model::{Instance, Moment, Region};
 
 use super::{Candidate, Learner, Seats, Step};
+
+/// How long a node must have been alive before it takes the vote of a healthy voter.
+const STABLE_AFTER: Duration = Duration::from_secs(10);
 
 /// The next change worth making at `now`, if any.
 pub fn next_step(now: Moment, view: &Seats) -> Option<Step> {
@@ -35,7 +40,16 @@ pub fn next_step(now: Moment, view: &Seats) -> Option<Step> {
         let leaver = || view.out_of_even(now, &fit).map(Step::Remove);
         return view.newcomer(&fit, wanted).or_else(leaver);
     }
-    view.leaver(now, &fit, wanted).or_else(|| view.idle()).map(Step::Remove)
+    if let Some(leaver) = view.leaver(now, &fit, wanted) {
+        return Some(Step::Remove(leaver));
+    }
+    let Some((voter, learner)) = view.better_spread(now, &fit) else {
+        return view.idle().map(Step::Remove);
+    };
+    match view.learners.iter().find(|one| one.instance == learner) {
+        None => Some(Step::AddLearner(learner)),
+        Some(progress) => view.has_the_log(progress).then_some(Step::Swap { voter, learner }),
+    }
 }
 
 const fn quorum(voters: usize) -> usize {
@@ -104,6 +118,20 @@ impl Seats {
         outsiders.min_by_key(|candidate| rank(regions, candidate))
     }
 
+    /// A voter, and a node in a region with at least two voters less. None unless all voters work.
+    fn better_spread(&self, now: Moment, fit: &[&Candidate]) -> Option<(Instance, Instance)> {
+        let works = |one: &Candidate| self.is_able(one) && one.tolerates_distance;
+        if fit.iter().filter(|voter| works(voter)).count() < self.voters.len() {
+            return None;
+        }
+        let regions: Vec<&Region> = fit.iter().map(|voter| &voter.region).collect();
+        let others = self.candidates.iter().filter(|one| !self.voters.contains(&one.instance));
+        let stable = others.filter(|one| works(one) && now.since(one.since) >= STABLE_AFTER);
+        let (fewest, successor) = stable.map(|one| rank(&regions, one)).min()?;
+        let (most, voter) = rank(&regions, self.candidate(self.most_crowded(fit)?)?);
+        (most >= fewest + 2).then_some((voter, successor))
+    }
+
     /// The next voter to remove: an unfit one first, then a surplus one; this leader last.
     fn leaver(&self, now: Moment, fit: &[&Candidate], wanted: usize) -> Option<Instance> {
         let unfit = self.voters.iter().copied().filter(|voter| !self.is_fit(now, *voter));
@@ -146,13 +174,13 @@ impl Seats {
     /// has learned that from the log; otherwise it would call elections for ever after its return.
     fn idle(&self) -> Option<Instance> {
         let told = |learner: &&Learner| {
-            self.is_alive(learner.instance) && learner.matched >= self.membership_index
+            self.is_alive(learner.instance) && learner.matched >= Some(self.membership_index)
         };
         self.learners.iter().filter(told).map(|learner| learner.instance).max()
     }
 
     fn has_the_log(&self, learner: &Learner) -> bool {
-        learner.matched.saturating_add(self.rules.lag_max) >= self.committed
+        learner.matched >= Some(self.committed.saturating_sub(self.rules.lag_max))
     }
 
     fn fit_voters(&self, now: Moment) -> Vec<&Candidate> {
@@ -190,8 +218,6 @@ fn rank(regions: &[&Region], candidate: &Candidate) -> (usize, Instance) {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
     use crate::autopilot::Rules;
 
@@ -203,23 +229,25 @@ mod tests {
     type Case<'a> = (&'a str, &'a [u64], &'a [(u64, u64)], &'a str, Option<Step>);
 
     /// `roster` has one word per node: its number and region, then `!` if it has been dead for
-    /// long, `?` if for a moment, `-` if it may not vote.
+    /// long, `?` if for a moment, `-` if it may not vote, `+` if it has just started, `<` if it
+    /// needs its peers to be near.
     fn seats(voters: &[u64], learners: &[(u64, u64)], roster: &str) -> Seats {
         let candidates = roster.split_whitespace().map(|word| {
-            let plain = word.trim_end_matches(['!', '?', '-']);
+            let plain = word.trim_end_matches(['!', '?', '-', '+', '<']);
             let (number, region) = plain.split_at(plain.find(char::is_alphabetic).unwrap());
-            let since = if word.contains('!') { 900 } else { 990 };
+            let since = if word.contains('!') { 900 } else { 990 + u64::from(word.contains('+')) };
             Candidate {
                 instance: Instance(number.parse().unwrap()),
                 region: region.parse().unwrap(),
                 may_vote: !word.contains('-'),
                 alive: !word.contains(['!', '?']),
                 since: Moment::at(Duration::from_secs(since)),
+                tolerates_distance: !word.contains('<'),
             }
         });
         let learner = |(number, behind): &(u64, u64)| Learner {
             instance: Instance(*number),
-            matched: COMMITTED - behind,
+            matched: Some(COMMITTED - behind),
         };
         Seats {
             me: Instance(1),
@@ -239,6 +267,10 @@ mod tests {
 
     fn promote(number: u64) -> Option<Step> {
         Some(Step::Promote(Instance(number)))
+    }
+
+    fn swap(voter: u64, learner: u64) -> Option<Step> {
+        Some(Step::Swap { voter: Instance(voter), learner: Instance(learner) })
     }
 
     fn remove(number: u64) -> Option<Step> {
@@ -289,11 +321,27 @@ mod tests {
             ("a learner dead for a moment", &[1], &[(2, 0), (3, 0)], "1a 2a? 3b 4a", add(4)),
             ("this leader left the roster", &[1, 2, 3], &[], "2b 3c 4a", add(4)),
             ("and goes last", &[1, 2, 3, 4, 5], &[], "2b 3c 4a 6a", remove(5)),
+            ("a second region gets the log", &[1, 2, 3], &[], "1a 2a 3a 4b", add(4)),
+            ("catches up", &[1, 2, 3], &[(4, 65)], "1a 2a 3a 4b", None),
+            ("and gets a vote", &[1, 2, 3], &[(4, 0)], "1a 2a 3a 4b", swap(3, 4)),
+            ("but not two of three", &[1, 2, 4], &[], "1a 2a 3a 4b 5b", None),
+            ("no swap with a new process", &[1, 2, 3], &[], "1a 2a 3a 4b+", None),
+            ("nor with an edge", &[1, 2, 3], &[], "1a 2a 3a 4b-", None),
+            ("nor while a voter is down", &[1, 2, 3], &[(4, 9)], "1a 2a? 3a 4b", None),
+            ("nor with a node that must be near", &[1, 2, 3], &[], "1a 2a 3a 4b<", None),
+            ("nor beside such a voter", &[1, 2, 3], &[], "1a 2a< 3a 4b", None),
         ];
         for (what, voters, learners, roster, expect) in cases {
             let view = seats(voters, learners, roster);
             assert_eq!(next_step(NOW, &view), *expect, "{what}");
         }
+    }
+
+    #[test]
+    fn a_silent_learner_gets_no_vote_however_short_the_log_is() {
+        let mut view = Seats { committed: 9, ..seats(&[1], &[(2, 0), (3, 0)], "1a 2a 3b") };
+        view.learners[1].matched = None;
+        assert_eq!(next_step(NOW, &view), None);
     }
 
     #[test]
@@ -311,17 +359,23 @@ mod tests {
             match step {
                 Step::Settle => view.joint = false,
                 Step::AddLearner(instance) => {
-                    view.learners.push(Learner { instance, matched: COMMITTED });
+                    view.learners.push(Learner { instance, matched: Some(COMMITTED) });
                 }
                 Step::Promote(instance) => {
                     view.learners.retain(|learner| learner.instance != instance);
                     view.voters.push(instance);
                 }
+                Step::Swap { voter, learner } => {
+                    view.learners.retain(|one| one.instance != learner);
+                    view.learners.push(Learner { instance: voter, matched: Some(COMMITTED) });
+                    view.voters.retain(|one| *one != voter);
+                    view.voters.push(learner);
+                }
                 Step::Remove(instance) => {
                     view.learners.retain(|learner| learner.instance != instance);
                     if view.voters.contains(&instance) {
                         view.voters.retain(|voter| *voter != instance);
-                        view.learners.push(Learner { instance, matched: COMMITTED });
+                        view.learners.push(Learner { instance, matched: Some(COMMITTED) });
                     }
                 }
             }
@@ -338,6 +392,8 @@ mod tests {
             (&[1, 2, 3, 4, 5], "1a 2a! 3b! 4a 5c", &[1, 4, 5]),
             (&[1, 2, 3], "1a", &[1, 2, 3]),
             (&[1, 2], "1a 2b 3c!", &[1]),
+            (&[1, 2, 3], "1a 2a 3a 4b 5b 6c", &[1, 4, 6]),
+            (&[1, 2, 3, 4, 5], "1a 2a 3a 4a 5a 6b 7b 8c", &[1, 2, 6, 8, 7]),
         ];
         for (voters, roster, expect) in cases {
             assert_eq!(settle(seats(voters, &[], roster)), *expect, "{roster}");

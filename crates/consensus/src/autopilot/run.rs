@@ -58,6 +58,10 @@ fn describe(step: Step, roster: &dyn Roster) -> String {
         Step::Settle => "completed the change of voters that an earlier leader began".to_owned(),
         Step::AddLearner(peer) => format!("{} gets the log, and may vote later", roster.name(peer)),
         Step::Promote(peer) => format!("{} votes from now on", roster.name(peer)),
+        Step::Swap { voter, learner } => {
+            let [voter, learner] = [voter, learner].map(|peer| roster.name(peer));
+            format!("{learner} votes in place of {voter}, to spread the voters over the regions")
+        }
         Step::Remove(peer) => format!("{} no longer votes", roster.name(peer)),
     }
 }
@@ -69,7 +73,7 @@ fn look(group: &Group, roster: &dyn Roster, rules: Rules) -> Option<Seats> {
     if !role.quorum_acked_recently || group.hands_over() || candidates.is_empty() {
         return None;
     }
-    let learner = |instance| Learner { instance, matched: group.matched(instance).unwrap_or(0) };
+    let learner = |instance| Learner { instance, matched: group.matched(instance) };
     Some(Seats {
         me: group.me(),
         voters: role.voters,
@@ -87,6 +91,7 @@ async fn obey(group: &Group, step: Step) -> Result<(), ChangeError> {
         Step::Settle => group.settle(CHANGE_DEADLINE).await,
         Step::AddLearner(peer) => group.add_learner(peer, CHANGE_DEADLINE).await,
         Step::Promote(peer) => group.promote(peer, CHANGE_DEADLINE).await,
+        Step::Swap { voter, learner } => group.swap(voter, learner, CHANGE_DEADLINE).await,
         Step::Remove(peer) => group.remove(peer, CHANGE_DEADLINE).await,
     }
 }
@@ -119,6 +124,7 @@ mod tests {
                 may_vote: true,
                 alive: !dead.contains(instance),
                 since: *self.since.read().unwrap(),
+                tolerates_distance: true,
             };
             self.everybody.iter().map(candidate).collect()
         }

@@ -4,6 +4,7 @@ use std::sync::{MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use model::Instance;
+use openraft::raft::VoteRequest;
 use tokio::time::Instant;
 use wire::gossip::LogFault;
 
@@ -27,18 +28,32 @@ impl Group {
         match &answer {
             Answer::Refused(Refusal::Stopped) => {}
             Answer::Refused(refusal) => tracing::warn!(%refusal, "refused a raft message"),
-            Answer::Append(_) | Answer::Vote(_) | Answer::Held(_) | Answer::Ended(_) => {}
+            _ => {}
         }
         answer.encode()
     }
 
     async fn hear(&self, from: Instance, message: Message) -> Answer {
         let stopped = Answer::Refused(Refusal::Stopped);
+        let raft = self.raft();
         match message {
             Message::Append(append) => {
-                self.raft().append_entries(append).await.map_or(stopped, Answer::Append)
+                raft.append_entries(append).await.map_or(stopped, |it| Answer::Append(it.into()))
             }
-            Message::Vote(request) => self.raft().vote(request).await.map_or(stopped, Answer::Vote),
+            Message::PreVote(vote, last) => {
+                raft.pre_vote(VoteRequest::new(vote, last)).await.map_or(stopped, Answer::Vote)
+            }
+            Message::Vote(vote, last) => {
+                raft.vote(VoteRequest::new(vote, last)).await.map_or(stopped, Answer::Vote)
+            }
+            // openraft would let it lead, whatever `stand_aside` has set.
+            Message::TransferLeader(_) if self.stands_aside() => stopped,
+            Message::TransferLeader(request) => {
+                raft.handle_transfer_leader(request).await.map_or(stopped, Answer::Transferred)
+            }
+            Message::TransferVote(request) => {
+                raft.vote(request).await.map_or(stopped, Answer::Vote)
+            }
             Message::Snapshot(part) => self.hear_part(from, part).await.unwrap_or(stopped),
             Message::RolledBack(leader) => {
                 // On a task of its own, since it must be finished even if the leader gives up.

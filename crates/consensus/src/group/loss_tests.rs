@@ -98,6 +98,6 @@ async fn large_entries_are_compacted_long_before_their_number_asks_for_it() {
         node.say(vec![7; 512 * 1024]).await;
     }
     let mut metrics = node.group.raft().metrics();
-    let purged = metrics.wait_for(|now| now.purged.index() >= Some(6));
+    let purged = metrics.wait_until(|now| now.purged.index() >= Some(6));
     timeout(PATIENCE, purged).await.unwrap().unwrap();
 }

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Weak};
 
-use openraft::Raft;
+use openraft::async_runtime::WatchReceiver;
 use openraft::storage::RaftStateMachine;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -17,14 +17,13 @@ use crate::error::ConsensusError;
 use crate::fault::Fault;
 use crate::journal::Journal;
 use crate::log_store::LogStore;
-use crate::machine::Replica;
+use crate::machine::{Raft, Replica};
 use crate::network::Wires;
-use crate::raft::TypeConfig;
 use crate::role::{self, Role};
 
 /// The running parts. Nothing here keeps the directory open once `raft` is shut down.
 pub(super) struct Session {
-    pub(super) raft: Raft<TypeConfig>,
+    pub(super) raft: Raft,
     pub(super) committed: Arc<AtomicU64>,
     pub(super) fault: Fault,
     pub(super) disk: Weak<Disk>,
@@ -42,19 +41,22 @@ impl Session {
         roles: &watch::Sender<Role>,
     ) -> Result<(Session, Journal), ConsensusError> {
         let Options { directory, me, timings, .. } = options;
-        let config = timings.config()?;
+        let mut config = timings.config()?;
         let met = |error| ConsensusError::met(directory, error);
-        let log = LogStore::open(disk.clone()).map_err(met)?.with_reelection_of(*me);
+        let log = LogStore::open(disk.clone()).map_err(met)?;
         let journal = Journal::open(disk.clone()).await?;
         let is_empty = log.is_empty().map_err(met)? && journal.is_empty();
         claim(&disk, options, is_empty || disk.is_new()).await?;
-        let mut replica = Replica::open(disk.medium(), ports.machine.clone()).await?;
+        let mut replica = Replica::open(disk.clone(), ports.machine.clone()).await?;
         let snapshot = replica.applied_state().await.ok().and_then(|(applied, _)| applied);
         log.check_snapshot(snapshot).map_err(met)?;
         let (committed, sizes) = (log.committed(), log.sizes());
         let (fault, snapshot_bytes) = (disk.medium().fault(), replica.snapshot_bytes());
         let wires = Wires::new(ports.network.clone(), *timings);
-        let raft = Raft::new(me.0, config, wires, log, replica).await.map_err(|fatal| {
+        let index = committed.load(std::sync::atomic::Ordering::Acquire);
+        let replica = replica.with_committed(index);
+        config.enable_elect = fault.get().is_none();
+        let raft = Raft::new(me.0, config.into(), wires, log, replica).await.map_err(|fatal| {
             // Unless the disk is full, reading the log is what failed.
             let kind = fault.get().map_or(io::ErrorKind::InvalidData, |_| io::ErrorKind::Other);
             met(io::Error::new(kind, fatal))
@@ -62,13 +64,10 @@ impl Session {
         // openraft answers this after its first metrics, so no role is read before them.
         raft.with_raft_state(|_| ()).await.map_err(|_| ConsensusError::Stopped)?;
         let timeout = timings.election_max;
-        let index = committed.load(std::sync::atomic::Ordering::Acquire);
-        let now = Role::of(&raft.metrics().borrow(), index, timeout);
+        let now = Role::of(&raft.metrics().borrow_watched(), index, timeout);
         if fault.get().is_some() {
             // It is a copy, in which a vote or an entry would be forgotten.
             drop(raft.shutdown().await);
-        } else if now.voters == [*me] {
-            raft.trigger().elect().await.map_err(|_| ConsensusError::Stopped)?;
         }
         roles.send_replace(now);
         let mut tasks = JoinSet::new();

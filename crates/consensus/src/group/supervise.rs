@@ -9,7 +9,8 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
-use openraft::error::Fatal;
+use openraft::async_runtime::WatchReceiver;
+use openraft::errors::Fatal;
 use wire::gossip::LogFault;
 
 use super::session::Session;
@@ -102,7 +103,7 @@ impl Group {
         let session = Arc::new(session);
         *inner.session.write().unwrap_or_else(PoisonError::into_inner) = session.clone();
         inner.journal.continue_with(&journal);
-        session.raft.runtime_config().elect(!inner.stands_aside.load(Ordering::Acquire));
+        session.raft.runtime_config().elect(!self.stands_aside());
         if inner.retired.load(Ordering::Acquire) {
             session.stop().await;
         }
@@ -114,8 +115,8 @@ impl Group {
 async fn failure(session: &Session) -> LogFault {
     let crashed = async {
         let mut metrics = session.raft.metrics();
-        drop(metrics.wait_for(|now| now.running_state.is_err()).await);
-        if metrics.borrow().running_state == Err(Fatal::Stopped) {
+        drop(metrics.wait_until(|now| now.running_state.is_err()).await);
+        if metrics.borrow_watched().running_state == Err(Fatal::Stopped) {
             std::future::pending::<()>().await;
         }
         // openraft keeps only the text of an error; a sync finds its cause.

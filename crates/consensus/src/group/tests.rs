@@ -172,7 +172,7 @@ async fn a_node_joins_by_snapshot_once_the_log_is_purged() {
     let newcomer = links.open(2, home(), timings).await;
     founder.group.add_learner(newcomer.me, PATIENCE).await.unwrap();
     assert_eq!(newcomer.hears(commands.len()).await.len(), commands.len());
-    assert!(newcomer.group.raft().metrics().borrow().snapshot.is_some());
+    assert!(newcomer.group.raft().metrics().borrow_watched().snapshot.is_some());
     founder.group.promote(newcomer.me, PATIENCE).await.unwrap();
     founder.say("and on").await;
     let all = newcomer.hears(commands.len() + 1).await;
@@ -188,7 +188,7 @@ async fn a_message_in_the_name_of_another_node_is_refused() {
     let node = links.node(2).await;
     let before = node.group.role();
     let (impostor, leader) = (Instance(6), Instance(5));
-    let usurping = Message::Vote(VoteRequest::new(Vote::new(99, leader.0), None));
+    let usurping = Message::Vote(Vote::new(99, leader.0), None);
     let append = Message::Append(AppendEntriesRequest {
         vote: Vote::new_committed(99, leader.0),
         prev_log_id: None,
@@ -236,17 +236,17 @@ async fn a_voter_whose_disk_fails_stops() {
     let home = tempfile::tempdir().unwrap();
     let disk = Disk::open(home.path()).await.unwrap();
     let log = LogStore::open(disk.clone()).unwrap();
-    let replica = Replica::open(&home.path().into(), Arc::new(Tape::default())).await.unwrap();
+    let replica = Replica::open(disk.clone(), Arc::new(Tape::default())).await.unwrap();
     let timings = mesh::quick();
     let wires = Wires::new(links.end(1), timings);
-    let raft = Raft::new(1, timings.config().unwrap(), wires, log, replica).await.unwrap();
+    let raft = Raft::new(1, timings.config().unwrap().into(), wires, log, replica).await.unwrap();
     raft.initialize(BTreeSet::from([1])).await.unwrap();
     let wait = raft.wait(Some(PATIENCE));
     wait.metrics(|now| now.state.is_leader(), "lead").await.unwrap();
-    raft.client_write(Bytes::from_static(b"kept")).await.unwrap();
+    raft.client_write(Command(Bytes::from_static(b"kept"))).await.unwrap();
 
     disk.break_now();
-    assert!(raft.client_write(Bytes::from_static(b"lost")).await.is_err());
+    assert!(raft.client_write(Command(Bytes::from_static(b"lost"))).await.is_err());
     wait.metrics(|now| now.running_state.is_err(), "stop").await.unwrap();
     let vote = raft.vote(VoteRequest::new(Vote::new(99, 2), None)).await;
     assert!(matches!(vote, Err(RaftError::Fatal(_))), "it still votes");

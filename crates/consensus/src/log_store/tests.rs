@@ -4,21 +4,24 @@ use std::path::Path;
 
 use bytes::Bytes;
 use openraft::storage::RaftLogStorageExt;
-use openraft::testing::{StoreBuilder, Suite};
-use openraft::{CommittedLeaderId, EntryPayload};
+use openraft::testing::log::{StoreBuilder, Suite};
+use openraft::{EntryPayload, StorageError};
 
 use super::*;
 use crate::machine::Replica;
 use crate::memory::MemoryDisk;
 use crate::mesh::Tape;
+use crate::raft::{Command, log_id};
 
 struct Builder;
 
 impl StoreBuilder<TypeConfig, LogStore, Replica, tempfile::TempDir> for Builder {
-    async fn build(&self) -> Result<(tempfile::TempDir, LogStore, Replica), StorageError> {
+    async fn build(
+        &self,
+    ) -> Result<(tempfile::TempDir, LogStore, Replica), StorageError<TypeConfig>> {
         let home = tempfile::tempdir().unwrap();
         let disk = Disk::open(home.path()).await.unwrap();
-        let replica = Replica::open(disk.medium(), Arc::new(Tape::default())).await.unwrap();
+        let replica = Replica::open(disk.clone(), Arc::new(Tape::default())).await.unwrap();
         Ok((home, LogStore::open(disk).unwrap(), replica))
     }
 }
@@ -26,16 +29,16 @@ impl StoreBuilder<TypeConfig, LogStore, Replica, tempfile::TempDir> for Builder 
 struct InMemory;
 
 impl StoreBuilder<TypeConfig, LogStore, Replica, ()> for InMemory {
-    async fn build(&self) -> Result<((), LogStore, Replica), StorageError> {
+    async fn build(&self) -> Result<((), LogStore, Replica), StorageError<TypeConfig>> {
         let disk = Disk::in_memory(Path::new("here"), &MemoryDisk::default());
-        let replica = Replica::open(disk.medium(), Arc::new(Tape::default())).await.unwrap();
+        let replica = Replica::open(disk.clone(), Arc::new(Tape::default())).await.unwrap();
         Ok(((), LogStore::open(disk).unwrap(), replica))
     }
 }
 
 fn entry_at(index: u64, bytes: usize) -> Entry {
-    let payload = EntryPayload::Normal(Bytes::from(vec![7; bytes]));
-    Entry { log_id: LogId::new(CommittedLeaderId::new(1, 1), index), payload }
+    let payload = EntryPayload::Normal(Command(Bytes::from(vec![7; bytes])));
+    Entry { log_id: log_id(1, 1, index), payload }
 }
 
 async fn reopened(home: &tempfile::TempDir, log: LogStore) -> LogStore {
@@ -55,10 +58,10 @@ fn the_bytes_of_an_entry_on_disk_are_pinned() {
     assert!(codec::decode::<Entry>(&normal, 1_024).unwrap() == entry_at(5, 2));
 }
 
-#[test]
-fn it_passes_openrafts_own_storage_tests() {
-    Suite::test_all(Builder).unwrap();
-    Suite::test_all(InMemory).unwrap();
+#[tokio::test]
+async fn it_passes_openrafts_own_storage_tests() {
+    Suite::test_all(Builder).await.unwrap();
+    Suite::test_all(InMemory).await.unwrap();
 }
 
 #[tokio::test]
@@ -69,7 +72,7 @@ async fn vote_log_and_marks_survive_reopening() {
     log.save_vote(&vote).await.unwrap();
     log.blocking_append((1..=9).map(|index| entry_at(index, 10))).await.unwrap();
     log.save_committed(Some(entry_at(7, 0).log_id)).await.unwrap();
-    log.truncate(entry_at(9, 0).log_id).await.unwrap();
+    log.truncate_after(Some(entry_at(8, 0).log_id)).await.unwrap();
     log.purge(entry_at(2, 0).log_id).await.unwrap();
 
     let mut log = reopened(&home, log).await;
@@ -100,7 +103,7 @@ async fn a_log_that_silently_lost_its_end_is_damaged() {
     let home = tempfile::tempdir().unwrap();
     let mut log = LogStore::open(Disk::open(home.path()).await.unwrap()).unwrap();
     log.blocking_append((1..=9).map(|index| entry_at(index, 10))).await.unwrap();
-    log.truncate(entry_at(8, 0).log_id).await.unwrap();
+    log.truncate_after(Some(entry_at(7, 0).log_id)).await.unwrap();
     let mut log = reopened(&home, log).await;
     log.blocking_append([entry_at(8, 10)]).await.unwrap();
     records::remove_from(&log.disk.entries, 8).unwrap();

@@ -90,7 +90,7 @@ pub struct Flags {
     /// Disk space for the cache, in GiB, in DATA_DIR/cache [default: none].
     #[arg(long, visible_alias = "disk", env = "SHOAL_DISK_GIB", value_name = "GIB")]
     pub disk_gib: Option<u64>,
-    /// Distance between voters; must be the same on every node [default: lan].
+    /// Distance between voters [default: wan].
     #[arg(long, env = "SHOAL_RAFT_DISTANCE", value_enum)]
     pub raft_distance: Option<Distance>,
     /// Format of the log [default: text].

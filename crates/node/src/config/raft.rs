@@ -4,22 +4,23 @@ use anyhow::bail;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
-/// The timeouts of the Raft group; the same on every node of a mesh.
+/// The timeouts of the Raft group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, clap::ValueEnum, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Distance {
-    /// Voters within a few milliseconds of each other.
-    #[default]
+    /// Voters within a few milliseconds of each other: a dead leader is replaced sooner.
     Lan,
-    /// Voters in different regions.
+    /// Voters at any distance.
+    #[default]
     Wan,
 }
 
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct RaftTable {
-    /// Raft timeouts: `wan` if voters are in different regions. Must be the same on all nodes.
-    #[schema(default = "lan")]
+    /// Raft timeouts: `wan` suits any distance. `lan` replaces a dead leader about a second sooner,
+    /// and suits only voters within a few milliseconds of each other.
+    #[schema(default = "wan")]
     pub(super) distance: Option<Distance>,
     /// How long a voter must be dead before it is replaced.
     #[schema(default = 30)]

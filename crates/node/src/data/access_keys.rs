@@ -4,17 +4,18 @@
 //! gives it to the voters. A node that no longer votes does that once more, and deletes its file.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 
+use adapters::secrets::VoterSecret;
 use anyhow::Context;
 use consensus::Group;
 use control::State;
-use follow::Follow;
 use follow::nodes::Nodes;
-use futures_util::future::join_all;
+use follow::{Follow, Peer};
+use futures_util::future::BoxFuture;
 use model::TokenSecret;
 use model::purging::Digest;
 use model::token::SigningSecret;
@@ -23,7 +24,6 @@ use tokio::task::spawn_blocking;
 use crate::data::directory;
 
 const FILE: &str = "access-keys";
-const LOOK_EVERY: Duration = Duration::from_secs(2);
 
 /// By their digests.
 type Secrets = BTreeMap<[u8; 32], SigningSecret>;
@@ -89,40 +89,49 @@ impl AccessKeys {
     }
 }
 
-/// Drops the secrets of revoked tokens, and gives the others to every voter that may lack them.
-pub(crate) async fn keep(keys: Arc<AccessKeys>, nodes: Arc<dyn Nodes>) {
-    let mut delivered = (Vec::new(), Vec::new());
-    loop {
-        tokio::time::sleep(LOOK_EVERY).await;
-        if keys.held().is_empty() {
-            continue;
-        }
-        // Without a lease, a token may only seem to be gone.
-        let own = keys.clone();
-        let retain = move |held: &mut Secrets| {
-            if let Some(known) = own.follow.leased_state().map(|state| digests(&state)) {
+/// The keys, and the way to the other voters.
+pub(crate) struct SharedKeys {
+    pub(crate) keys: Arc<AccessKeys>,
+    pub(crate) nodes: Arc<dyn Nodes>,
+}
+
+impl VoterSecret for SharedKeys {
+    fn name(&self) -> &'static str {
+        "the access keys"
+    }
+
+    fn refresh(&self) -> BoxFuture<'_, ()> {
+        let follow = self.keys.follow.clone();
+        Box::pin(change(&self.keys, move |held| {
+            // Without a lease, a token may only seem to be gone.
+            if let Some(state) = follow.leased_state().filter(|_| !held.is_empty()) {
+                let known = digests(&state);
                 held.retain(|digest, _| known.contains(digest));
             }
-        };
-        change(&keys, retain).await;
-        let others = manage::voters(keys.follow.members.peers());
+        }))
+    }
+
+    fn version(&self) -> Option<u64> {
+        let held = self.keys.held();
+        let mut hasher = DefaultHasher::new();
+        held.values().for_each(|secret| line(secret).hash(&mut hasher));
+        (!held.is_empty()).then(|| hasher.finish())
+    }
+
+    fn deliver<'a>(&'a self, peer: &'a Peer) -> BoxFuture<'a, bool> {
+        let known = digests(&self.keys.follow.replica.state());
+        let mut secrets: Vec<_> = self.keys.held().values().cloned().collect();
+        // One revoked key would make the voter report a failure.
+        secrets.retain(|secret| known.contains(&secret.token.digest().0));
         // Gossip is only what a node says of itself.
-        let voters = keys.group.role().voters;
-        let others =
-            others.filter(|it| it.name != keys.follow.name && voters.contains(&it.instance));
-        let others: Vec<_> = others.map(|peer| (peer.name, peer.instance)).collect();
-        let due = (others, keys.held().values().cloned().collect::<Vec<_>>());
-        if due != delivered {
-            let offers = due.0.iter().map(|(name, _)| manage::offer_secrets(&*nodes, name, &due.1));
-            if join_all(offers).await.contains(&false) {
-                continue;
-            }
-            delivered = due;
-        }
-        if !delivered.0.is_empty() && !keys.group.role().voter {
-            let handed_on = std::mem::take(&mut delivered).1;
-            change(&keys, move |held| held.retain(|_, secret| !handed_on.contains(secret))).await;
-        }
+        let is_voter = self.keys.group.role().voters.contains(&peer.instance);
+        Box::pin(async move {
+            is_voter && manage::offer_secrets(&*self.nodes, &peer.name, &secrets).await
+        })
+    }
+
+    fn delete(&self) -> BoxFuture<'_, ()> {
+        Box::pin(change(&self.keys, Secrets::clear))
     }
 }
 

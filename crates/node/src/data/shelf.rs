@@ -14,9 +14,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use consensus::{ConsensusError, Journal, compaction};
 use follow::Replica;
+use futures_util::future::BoxFuture;
 use model::LogPosition;
 use model::position::Watermark;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 use tokio::time::MissedTickBehavior;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -30,6 +31,8 @@ const QUEUE: usize = 256;
 enum Work {
     Append(LogPosition, Vec<Bytes>),
     Replace(LogPosition, Bytes),
+    /// Answered with the last index on disk.
+    Sync(oneshot::Sender<Option<u64>>),
 }
 
 /// The journal of this node, written through a queue.
@@ -41,7 +44,10 @@ pub struct Shelf {
     snapshot_bytes: AtomicU64,
     /// Whether the journal lacks entries that were queued, since its disk was full.
     has_gap: Arc<AtomicBool>,
+    /// For `stale-if-error` (R23). Without it, a process waits until the mesh has listed it.
     floor: Floor,
+    /// The last change of the configuration that the journal could not store (R32).
+    unstored: Floor,
     queue: mpsc::Sender<Work>,
     _writer: AbortOnDropHandle<()>,
 }
@@ -82,10 +88,16 @@ impl Shelf {
             bytes,
             snapshot_bytes: snapshot_bytes.into(),
             has_gap,
-            floor: Floor::open(directory),
+            floor: Floor::open(directory.join("floor")),
+            unstored: Floor::reserve(directory.join("unstored")),
             queue,
             _writer: writer,
         })
+    }
+
+    /// The last change of the configuration that any process has applied without storing it.
+    pub(crate) fn unstored(&self) -> LogPosition {
+        self.unstored.get().unwrap_or_default()
     }
 }
 
@@ -115,6 +127,16 @@ impl follow::Shelf for Shelf {
         self.floor.raise(position);
     }
 
+    fn sync(&self, position: LogPosition) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let (answer, synced) = oneshot::channel();
+            drop(self.queue.send(Work::Sync(answer)).await);
+            if synced.await.ok().flatten() < Some(position.packed()) && position > self.unstored() {
+                self.unstored.raise(position);
+            }
+        })
+    }
+
     fn append(&self, first: LogPosition, entries: &[Bytes]) {
         let count = entries.len() as u64;
         if self.queue.try_send(Work::Append(first, entries.to_vec())).is_ok() {
@@ -137,8 +159,7 @@ impl follow::Shelf for Shelf {
     }
 }
 
-/// Writes the journal, and syncs it only now and then: losing the last entries costs time only,
-/// since the voters have the log on their disks.
+/// Writes the journal, and syncs it on request, and now and then.
 async fn write(journal: Journal, mut work: mpsc::Receiver<Work>, has_gap: Arc<AtomicBool>) {
     let mut flushes = tokio::time::interval(FLUSH);
     flushes.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -172,5 +193,6 @@ async fn keep(journal: &Journal, work: Work) -> Result<(), ConsensusError> {
             journal.append(&entries)
         }
         Work::Replace(position, snapshot) => journal.replace(position.packed(), snapshot).await,
+        Work::Sync(answer) => journal.flush().await.map(|()| _ = answer.send(journal.last())),
     }
 }

@@ -5,7 +5,6 @@ use std::net::SocketAddr;
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
-use adapters::Node;
 use arc_swap::ArcSwap;
 use consensus::autopilot::Rules;
 use edge::Edge;
@@ -27,8 +26,7 @@ use wire::regions::PeerRtt;
 
 use crate::cluster::foundation::Foundation;
 use crate::cluster::{belonging, news, rtts, ways};
-use crate::config::Config;
-use crate::pki::certify::keyring;
+use crate::config::{Config, Distance};
 use crate::pki::{orders, relocation, renewal, vault};
 use crate::routing::measurements::{self, Bounds};
 use crate::routing::{paths, watch};
@@ -55,19 +53,14 @@ pub(crate) fn start(
     services: &Services,
     doors: [SocketAddr; 2],
 ) {
-    let Foundation { me, links, papers, replica, raft, .. } = foundation;
+    let Foundation { me, links, papers, replica, .. } = foundation;
     let Services { gossip, neighbours, follow, world, canary, certifier, .. } = services;
     let mut endless = |task: BoxFuture<'static, ()>| {
         tasks.spawn(task.map(Ok));
     };
     let rtts = Arc::new(ArcSwap::default());
     endless(rtts::collect(links.clone(), replica.clone(), me.name.clone(), rtts.clone()).boxed());
-    let node = Node {
-        group: raft.group.clone(),
-        gossip: gossip.clone(),
-        neighbours: neighbours.clone(),
-        follow: follow.clone(),
-    };
+    let node = services.node();
     let rules = Rules { gone_after: config.gone_after, ..Rules::default() };
     let upkeep = adapters::upkeep(&node, rules, counted(config, foundation, services, doors, rtts));
     upkeep.into_iter().for_each(&mut endless);
@@ -83,11 +76,9 @@ pub(crate) fn start(
     endless(cache_shares::keep(services.store.clone(), replica.clone()).boxed());
     endless(sweep(services.edge.clone()).boxed());
     endless(sweep_disks(world.clone(), services.store.clone()).boxed());
-    endless(
-        crate::data::access_keys::keep(services.access_keys.clone(), services.nodes.clone())
-            .boxed(),
-    );
-    endless(keyring::keep(certifier.clone()).boxed());
+    for secret in services.voter_secrets() {
+        endless(adapters::secrets::keep(node.clone(), secret).boxed());
+    }
     endless(renewal::keep(papers.clone(), links.clone(), certifier.clone()).boxed());
     endless(relocation::update_roster(papers.clone(), certifier.clone()).boxed());
     if services.vault.is_for_edge() {
@@ -136,6 +127,7 @@ fn counted(
     rtts: Arc<ArcSwap<Vec<PeerRtt>>>,
 ) -> impl Fn(&mut Facts) + Send + use<> {
     let (protocol, papers) = (config.protocols.newest(), foundation.papers.clone());
+    let has_lan_timings = config.distance == Distance::Lan;
     let Services { world, journal, canary, delivery, routing, .. } = services;
     let measurements = routing.measurements.clone();
     let delivery = delivery.clone();
@@ -147,6 +139,7 @@ fn counted(
         facts.tunnels = connectors.marks();
         (facts.http, facts.admin, facts.protocol) = (Some(http), Some(admin), Some(protocol));
         facts.rtts = rtts.load().to_vec();
+        facts.has_lan_timings = has_lan_timings;
         facts.certificate_expires = Some(papers.expires());
         facts.certificates = delivery.load().as_deref().cloned();
         facts.https_port = facts.certificates.is_some().then_some(world.https_port);

@@ -14,7 +14,6 @@ use crate::cluster::foundation::Foundation;
 use crate::config::Config;
 use crate::data::lost_log;
 use crate::lifecycle::control::{Control, Signals, Stop};
-use crate::lifecycle::hand_over;
 use crate::lifecycle::restart::Upgrade;
 use crate::services::Services;
 use crate::system::exit::Restart;
@@ -80,7 +79,7 @@ impl Running {
         }
         tokio::time::sleep(FAREWELL).await;
         if stop == Stop::Close {
-            hand_over::run(&foundation, &services).await;
+            adapters::hand_over(&services.node(), &services.voter_secrets()).await;
         }
         tasks.shutdown().await;
         finish_writing(&services).await;

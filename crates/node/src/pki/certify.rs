@@ -125,12 +125,7 @@ impl Certifier {
 
     /// Whether the mesh can issue certificates: the authority's key may also be offline.
     pub(crate) async fn can_issue(&self) -> bool {
-        self.keyring.authority().is_some() || self.has_other_issuer().await
-    }
-
-    /// Whether another voter has the authority's key.
-    pub(crate) async fn has_other_issuer(&self) -> bool {
-        is_present(&self.ask(Certify::Presence).await)
+        self.keyring.authority().is_some() || is_present(&self.ask(Certify::Presence).await)
     }
 
     /// Answers another node.
@@ -167,21 +162,34 @@ impl Certifier {
     pub(crate) async fn ask(&self, asked: Certify) -> Option<Result<Certified, Refused>> {
         let mut peers = self.neighbours.peers();
         peers.retain(|peer| peer.tiers.may_vote() && peer.name != self.me.name);
-        // Of two, either may have it: the vote changes hands when one stops.
-        let is_pair = peers.len() == 1;
-        for voter in peers.into_iter().filter(|peer| peer.alive && (peer.votes || is_pair)) {
-            let target = Target::Node(voter.name);
-            match self.links.call(&target, Kind::Certify, asked.encode(), SUBMIT).await {
-                Ok(answer) => match Certified::decode(&answer) {
-                    Ok(Certified::Absent) => {}
-                    Ok(answer) => return Some(Ok(answer)),
-                    Err(error) => return Some(Err(refused(error))),
-                },
-                Err(transport::LinkError::Refused(reason)) => return Some(Err(Refused(reason))),
-                Err(error) => tracing::debug!(%target, %error, "no answer about certificates"),
+        // A single vote changes hands when its node stops, and the key may have stayed behind.
+        let asks_all = peers.len() == 1 || self.group.is_only_voter(self.me.instance);
+        for voter in peers.iter().filter(|peer| peer.alive && (peer.votes || asks_all)) {
+            if let Some(answer) = self.ask_node(&voter.name, &asked).await {
+                return Some(answer);
             }
         }
         None
+    }
+
+    /// None if that node lacks the key, or does not answer.
+    async fn ask_node(
+        &self,
+        name: &NodeName,
+        asked: &Certify,
+    ) -> Option<Result<Certified, Refused>> {
+        let target = Target::Node(name.clone());
+        match self.links.call(&target, Kind::Certify, asked.encode(), SUBMIT).await {
+            Ok(answer) => match Certified::decode(&answer) {
+                Ok(Certified::Absent) => None,
+                decoded => Some(decoded.map_err(refused)),
+            },
+            Err(transport::LinkError::Refused(reason)) => Some(Err(Refused(reason))),
+            Err(error) => {
+                tracing::debug!(%target, %error, "no answer about certificates");
+                None
+            }
+        }
     }
 
     async fn admit(

@@ -126,7 +126,12 @@ async fn strand(stage: &Arc<Stage>, dice: &mut Dice, node: usize, time: Duration
 }
 
 /// Sends requests to each of `edges` in turn, for `time`.
-async fn keep_knocking(stage: &Arc<Stage>, dice: &mut Dice, edges: &[usize], time: Duration) {
+pub(super) async fn keep_knocking(
+    stage: &Arc<Stage>,
+    dice: &mut Dice,
+    edges: &[usize],
+    time: Duration,
+) {
     let until = stage.setting.now() + time;
     for edge in edges.iter().cycle().take_while(|_| stage.setting.now() < until) {
         viewers::knock(stage, dice, *edge);

@@ -122,6 +122,7 @@ impl Dress {
         let belief = match inherited.map(knowledge::inherited) {
             Some(inherited) => inherited,
             None if self.is(Mutant::Unlisted) => Box::new(knowledge::listed),
+            None if self.is(Mutant::NeedsQuorum) => Box::new(knowledge::empty_without_lease),
             None if self.is(Mutant::OldKeys) => knowledge::old_keys(),
             None if self.is(Mutant::NoFloor)
                 || self.is(Mutant::NoPending)
@@ -179,6 +180,11 @@ impl Dress {
 
     /// The log on the disk of a node outside the Raft group.
     pub(crate) fn shelf(&self, inner: Arc<dyn Shelf>) -> Arc<dyn Shelf> {
-        if self.is(Mutant::Stutter) { Arc::new(memory::Stutterer(inner)) } else { inner }
+        match self.mutant {
+            Some(mutant @ (Mutant::Stutter | Mutant::NoSync)) => {
+                Arc::new(memory::FaultyShelf(inner, mutant))
+            }
+            Some(_) | None => inner,
+        }
     }
 }

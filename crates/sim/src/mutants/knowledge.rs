@@ -78,6 +78,14 @@ pub(super) fn listed(follow: &Follow, known: Knowledge) -> Knowledge {
     Knowledge { valid_until: known.valid_until.or_else(before), ..known }
 }
 
+/// Uses nothing from its disk before its first lease.
+pub(super) fn empty_without_lease(_: &Follow, known: Knowledge) -> Knowledge {
+    match known.valid_until {
+        Some(_) => known,
+        None => Knowledge { state: Guard::from_inner(Arc::default()), ..known },
+    }
+}
+
 /// Goes on with the first state in which it knows a public key.
 pub(super) fn old_keys() -> Belief {
     let first = OnceLock::new();
@@ -96,7 +104,10 @@ impl ports::Ledger for Believer {
     }
 
     fn state(&self) -> Guard<Arc<State>> {
-        self.honest.state()
+        match self.mutant {
+            Some(Mutant::NeedsQuorum) => self.knowledge().state,
+            Some(_) | None => self.honest.state(),
+        }
     }
 
     fn reach(&self, position: LogPosition, patience: Duration) -> BoxFuture<'static, bool> {

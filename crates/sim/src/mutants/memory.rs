@@ -248,10 +248,10 @@ impl ports::Members for Shuffled {
     }
 }
 
-/// Stores every entry twice.
-pub(super) struct Stutterer(pub(super) Arc<dyn Shelf>);
+/// A disk that stores every entry twice, or never syncs.
+pub(super) struct FaultyShelf(pub(super) Arc<dyn Shelf>, pub(super) super::Mutant);
 
-impl Shelf for Stutterer {
+impl Shelf for FaultyShelf {
     fn last(&self) -> LogPosition {
         self.0.last()
     }
@@ -261,8 +261,13 @@ impl Shelf for Stutterer {
     }
 
     fn append(&self, first: LogPosition, commands: &[Bytes]) {
-        let twice = commands.iter().flat_map(|command| [command.clone(), command.clone()]);
-        self.0.append(first, &twice.collect::<Vec<_>>());
+        let times = if self.1 == super::Mutant::Stutter { 2 } else { 1 };
+        let stored = commands.iter().flat_map(|command| vec![command.clone(); times]);
+        self.0.append(first, &stored.collect::<Vec<_>>());
+    }
+
+    fn sync(&self, position: LogPosition) -> futures_util::future::BoxFuture<'_, ()> {
+        if self.1 == super::Mutant::NoSync { Box::pin(async {}) } else { self.0.sync(position) }
     }
 
     fn replace(&self, position: LogPosition, snapshot: Bytes) {

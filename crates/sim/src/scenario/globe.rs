@@ -16,7 +16,7 @@ const WITHIN_MS: u64 = 3;
 /// The latency to the next region and to the farthest, in milliseconds.
 const BETWEEN_MS: [u64; 2] = [20, 120];
 /// The default times.
-const TIMES: Times = Times { lease_ms: 10_000, recheck_ms: 1_000 };
+pub(super) const TIMES: Times = Times { lease_ms: 10_000, recheck_ms: 1_000 };
 
 /// A mesh of equal regions.
 #[derive(Clone, Copy, Debug)]
@@ -87,6 +87,7 @@ impl Scenario {
             pace: Pace::of(globe.level, Profile::Calm, TIMES.lease_ms),
             times: TIMES,
             timings: Timings::wan(),
+            sync_time: Duration::ZERO,
             early_purges: EarlyPurges::Heard,
             ..calm
         }

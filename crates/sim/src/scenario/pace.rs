@@ -46,7 +46,7 @@ impl Pace {
                 patience: wait_for(lease) + Duration::from_secs(3),
             },
         };
-        match profile.changes_members() {
+        match profile.needs_real_raft() {
             // These runs are ten times as long as other short ones.
             true => Pace { viewers_ms: 700, looks: Duration::from_secs(5), ..pace },
             // Viewers cost CPU time, and matter little to tokens, limits and rollouts.

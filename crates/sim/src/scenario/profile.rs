@@ -49,6 +49,10 @@ pub enum Profile {
     StaleIfError,
     /// Directed: a site renames its script again and again, and is purged, among ordinary faults.
     Deploys,
+    /// Directed: nodes with the default lease are far apart, and one follower stalls or restarts.
+    Distance,
+    /// Directed: two such nodes stop and crash during hand-overs and after changes of a site.
+    HandOvers,
 }
 
 impl Profile {
@@ -56,7 +60,7 @@ impl Profile {
     pub const ALL: [Profile; 4] =
         [Profile::Calm, Profile::Ordinary, Profile::Heavy, Profile::Correlated];
     /// The profiles with one fixed course of events, which random faults would cause too rarely.
-    pub const DIRECTED: [Profile; 16] = [
+    pub const DIRECTED: [Profile; 18] = [
         Profile::Comeback,
         Profile::Recovery,
         Profile::Restarts,
@@ -73,12 +77,23 @@ impl Profile {
         Profile::Rollouts,
         Profile::StaleIfError,
         Profile::Deploys,
+        Profile::Distance,
+        Profile::HandOvers,
     ];
 
-    /// Whether nodes come back as other instances or at other addresses. That needs the real Raft
-    /// group and gossip.
-    pub const fn changes_members(self) -> bool {
+    /// Whether nodes come back as other instances or at other addresses.
+    pub(crate) const fn changes_members(self) -> bool {
         matches!(self, Profile::Damage | Profile::Addresses)
+    }
+
+    /// Whether it needs the real Raft group and gossip.
+    pub const fn needs_real_raft(self) -> bool {
+        self.changes_members() || self.is_worldwide()
+    }
+
+    /// Whether nodes have all defaults, RTTs of up to 400 ms, and links that lose packets.
+    pub(crate) const fn is_worldwide(self) -> bool {
+        matches!(self, Profile::Distance | Profile::HandOvers)
     }
 
     /// Whether its runs have no faults.
@@ -109,6 +124,8 @@ impl Profile {
             Profile::Rollouts => "rollouts",
             Profile::StaleIfError => "stale-if-error",
             Profile::Deploys => "deploys",
+            Profile::Distance => "distance",
+            Profile::HandOvers => "hand-overs",
         }
     }
 }

@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use consensus::MemoryDisk;
+use control::State;
 use lab::MemoryStore;
 
 use crate::disk::Disk;
@@ -23,6 +24,8 @@ pub(super) struct Disks {
     last_lease: Mutex<Option<Duration>>,
     /// The cache, if it survives its process.
     pub(super) cache: Arc<MemoryStore>,
+    /// What the last process had applied when it ended.
+    last_state: Mutex<Option<Arc<State>>>,
     /// Whether they came in place of lost ones, after the mesh was formed.
     pub(super) are_new: AtomicBool,
     /// Whether the node's instance has been used with a log.
@@ -37,6 +40,7 @@ impl Disks {
             relapse: Mutex::default(),
             shelf: Arc::default(),
             last_lease: Mutex::default(),
+            last_state: Mutex::default(),
             cache: Arc::new(MemoryStore::bounded(entries_max)),
             are_new: AtomicBool::new(false),
             is_instance_used: AtomicBool::new(false),
@@ -55,12 +59,17 @@ impl Disks {
     pub(super) fn give_up_log(&self) {
         *self.raft() = MemoryDisk::default();
         *self.relapse() = None;
+        *self.last_state() = None;
         self.shelf.wipe();
         self.is_instance_used.store(false, Ordering::Relaxed);
     }
 
     pub(super) fn last_lease(&self) -> MutexGuard<'_, Option<Duration>> {
         self.last_lease.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn last_state(&self) -> MutexGuard<'_, Option<Arc<State>>> {
+        self.last_state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn raft(&self) -> MutexGuard<'_, MemoryDisk> {

@@ -1,5 +1,5 @@
 //! Normal stops of a process, as after SIGTERM: it accepts no new viewers, finishes running
-//! responses, removes itself from the list in the log, and then ends.
+//! responses, removes itself from the list in the log, lets another node lead, and ends.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,6 +11,8 @@ use super::Stage;
 const DRAIN: Duration = Duration::from_secs(8);
 /// How long to wait until the log has recorded the stop.
 const GOODBYE: Duration = Duration::from_secs(2);
+/// How long a hand-over may take.
+const HAND_OVER: Duration = Duration::from_secs(12);
 /// The pause between two checks.
 const LOOK: Duration = Duration::from_millis(20);
 /// The number of simultaneous requests of viewers at one node.
@@ -32,12 +34,18 @@ impl Stage {
         if !self.serves_viewers(node) {
             let (follow, has_left) = (process.follow.clone(), Arc::new(AtomicBool::new(false)));
             let left = has_left.clone();
+            let real = process.node();
+            let secrets = [self.secret(node)];
+            let timeout = GOODBYE * 2 + if real.is_some() { HAND_OVER } else { Duration::ZERO };
             self.setting.clock.spawn(process.owner, async move {
                 follow::leave(&follow, GOODBYE).await;
+                if let Some(node) = real {
+                    adapters::hand_over(&node, &secrets).await;
+                }
                 left.store(true, Ordering::Relaxed);
             });
             // A paused process is killed, too.
-            let until = self.setting.now() + GOODBYE * 2;
+            let until = self.setting.now() + timeout;
             while !has_left.load(Ordering::Relaxed) && self.setting.now() < until {
                 self.setting.clock.sleep(LOOK).await;
             }

@@ -4,7 +4,7 @@ use follow::Role;
 
 use super::Stage;
 use crate::network::Real;
-use crate::scenario::VOTERS;
+use crate::scenario::{Profile, VOTERS};
 
 impl Stage {
     /// The leader. If several nodes believe to lead, the one with the latest term.
@@ -46,7 +46,8 @@ impl Stage {
         process.is_some_and(|process| match process.real {
             Some(Real { raft, .. }) => {
                 let role = raft.group.role();
-                role.voters.len() >= VOTERS && !role.joint
+                let is_pair = self.setting.scenario.profile == Profile::HandOvers;
+                (is_pair || role.voters.len() >= VOTERS) && !role.joint
             }
             None => true,
         })

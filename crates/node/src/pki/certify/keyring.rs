@@ -4,16 +4,21 @@
 //! connections, never through the log. A node that no longer votes deletes its copy, once a voter
 //! has one. If no voter has the key, it is offline, and operators issue all certificates.
 
+use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, RwLock};
-use std::time::Duration;
 
+use adapters::secrets::VoterSecret;
+use follow::Peer;
+use futures_util::future::BoxFuture;
 use transport::{Authority, TransportError};
-use wire::enrol::{Certified, Certify};
+use wire::enrol::{Certified, Certify, SigningKey};
 
-use crate::pki::certify::Certifier;
+use crate::pki::certify::{Certifier, is_present};
 
-const LOOK_EVERY: Duration = Duration::from_secs(5);
+/// The extension of the directory while it is written or deleted: with only some of its files, the
+/// node would not start after a crash.
+const PARTIAL: &str = "partial";
 
 /// The authority, if this node has its key.
 pub(crate) struct Keyring {
@@ -30,6 +35,7 @@ impl Keyring {
     /// Reads the key, if there is one.
     pub(crate) fn open(data_dir: &Path) -> Result<Keyring, TransportError> {
         let directory = Keyring::place(data_dir);
+        drop(fs::remove_dir_all(directory.with_extension(PARTIAL)));
         let held = match directory.exists() {
             true => Some(Arc::new(Authority::load(&directory)?)),
             false => None,
@@ -42,15 +48,23 @@ impl Keyring {
         self.held.read().expect("nothing panics while it is held").clone()
     }
 
-    fn keep(&self, authority: Authority) -> Result<(), TransportError> {
-        authority.save(&self.directory)?;
+    fn keep(&self, sent: SigningKey) -> anyhow::Result<()> {
+        let authority = Authority::received(sent)?;
+        let partial = self.directory.with_extension(PARTIAL);
+        drop(fs::remove_dir_all(&partial));
+        authority.save(&partial)?;
+        File::open(&partial)?.sync_all()?;
+        fs::rename(&partial, &self.directory)?;
+        File::open(self.directory.join(".."))?.sync_all()?;
         self.replace(Some(Arc::new(authority)));
         Ok(())
     }
 
     fn forget(&self) -> std::io::Result<()> {
+        let partial = self.directory.with_extension(PARTIAL);
+        fs::rename(&self.directory, &partial)?;
         self.replace(None);
-        std::fs::remove_dir_all(&self.directory)
+        fs::remove_dir_all(partial)
     }
 
     fn replace(&self, authority: Option<Arc<Authority>>) {
@@ -58,34 +72,39 @@ impl Keyring {
     }
 }
 
-/// Fetches the key when this node becomes a voter, and deletes it when it no longer is one.
-pub(crate) async fn keep(certifier: Arc<Certifier>) {
-    let mut roles = certifier.group.changes();
-    loop {
-        // A voter that hands its vote over waits only briefly for its successor to ask.
-        let voted = certifier.group.role().voter;
-        drop(tokio::time::timeout(LOOK_EVERY, roles.wait_for(|role| role.voter && !voted)).await);
-        let keyring = &certifier.keyring;
-        match (certifier.group.role().voter, keyring.authority()) {
-            (true, None) => {
-                if let Some(Ok(Certified::Authority(sent))) =
-                    certifier.ask(Certify::Authority).await
-                {
-                    let kept = Authority::received(sent).and_then(|sent| keyring.keep(sent));
-                    match kept {
-                        Ok(()) => tracing::info!("this voter can issue certificates now"),
-                        Err(error) => tracing::warn!(%error, "cannot keep the CA's key"),
-                    }
+impl VoterSecret for Certifier {
+    fn name(&self) -> &'static str {
+        "the CA's key"
+    }
+
+    fn refresh(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {
+            if self.group.role().voter
+                && self.keyring.authority().is_none()
+                && let Some(Ok(Certified::Authority(sent))) = self.ask(Certify::Authority).await
+            {
+                match self.keyring.keep(sent) {
+                    Ok(()) => tracing::info!("this voter can issue certificates now"),
+                    Err(error) => tracing::warn!(%error, "cannot keep the CA's key"),
                 }
             }
-            (false, Some(_)) => {
-                if let Some(Ok(Certified::Present)) = certifier.ask(Certify::Presence).await
-                    && let Err(error) = keyring.forget()
-                {
-                    tracing::warn!(%error, "cannot delete the CA's key");
-                }
+        })
+    }
+
+    fn version(&self) -> Option<u64> {
+        self.keyring.authority().map(|_| 0)
+    }
+
+    /// A voter fetches the key itself.
+    fn deliver<'a>(&'a self, peer: &'a Peer) -> BoxFuture<'a, bool> {
+        Box::pin(async { is_present(&self.ask_node(&peer.name, &Certify::Presence).await) })
+    }
+
+    fn delete(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {
+            if let Err(error) = self.keyring.forget() {
+                tracing::warn!(%error, "cannot delete the CA's key");
             }
-            (true, Some(_)) | (false, None) => {}
-        }
+        })
     }
 }

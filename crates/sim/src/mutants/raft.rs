@@ -1,0 +1,19 @@
+//! Mutants that change or drop Raft messages.
+
+use bytes::Bytes;
+
+use super::Mutant;
+use crate::network::Listener;
+
+/// The second byte of a pre-vote: its kind, after the codec's version.
+const PRE_VOTE: u8 = 4;
+
+/// What `sender` sends in place of `message`, if anything.
+pub(crate) fn outgoing(sender: &Listener, message: Bytes) -> Option<Bytes> {
+    match sender.mutant.filter(|_| message.get(1) == Some(&PRE_VOTE)) {
+        // The receiver answers like an earlier release, which does not know the message.
+        Some(Mutant::NoPreVote) => Some(message.slice(..1)),
+        Some(Mutant::EarlyDemotion) if !sender.follow.group.role().votes => None,
+        Some(_) | None => Some(message),
+    }
+}
