@@ -42,6 +42,7 @@ mod service;
 mod disks;
 mod shares;
 mod counts;
+mod crashes;
 mod succession;
 mod purges;
 mod pasted_urls;

@@ -38,7 +38,7 @@ fn bytes_in(path: &Path) -> u64 {
 }
 
 /// Fills the disk of `node` until it says so.
-async fn fill(stage: &Stage, node: &Process, through: &Process) -> Result<()> {
+pub(super) async fn fill(stage: &Stage, node: &Process, through: &Process) -> Result<()> {
     limit_files(node, Some(600_000))?;
     eventually("the node says that its disk is full", async || {
         purge_many(through).await?;

@@ -11,7 +11,7 @@ use crate::cluster::lost_logs::{data_dir, mesh, purge, readyz};
 use crate::cluster::operator::{Operator, site};
 use crate::cluster::stage::{DEADLINE, Stage, eventually, field, get, name};
 
-async fn stop(stage: &mut Stage, node: &NodeName) -> Result<()> {
+pub(super) async fn stop(stage: &mut Stage, node: &NodeName) -> Result<()> {
     stage.mesh.node(node).signal(Signal::TERM)?;
     ensure!(stage.mesh.node_mut(node).ended().await?);
     Ok(())
