@@ -158,3 +158,17 @@ async fn printed_command_gives_a_disk_and_takes_a_region() -> Result<()> {
     ensure!(second.run("invite").await?.trim_end().ends_with(" --disk-gib 1"));
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn status_names_a_distant_node_with_lan_timings() -> Result<()> {
+    let _turn = turn().await?;
+    let (network, [first, mut far]) = Network::start("").await?;
+    network.separate(0, 1);
+    let file = network.home.path().join("node.toml");
+    std::fs::write(&file, "raft.distance = 'lan'")?;
+    far.start(&format!("{} --config={}", first.invite("").await?, file.display())).await?;
+    let advice = "Remove that setting and restart: node-2";
+    first.status_when(|it| it.quorum_warning.iter().any(|text| text.ends_with(advice))).await?;
+    ensure!(first.run("status").await?.contains(advice));
+    Ok(())
+}

@@ -27,7 +27,9 @@ impl Session {
             Some(NodeStatus { draining: state.draining_since(&peer.name).is_some(), ..node })
         });
         let nodes: Vec<NodeStatus> = nodes.collect();
-        let (region_rtts, region_warnings) = regions::report(&state, &peers, &facts);
+        let distances = regions::distances(&state, &peers, &facts);
+        let (region_rtts, region_warnings) = regions::report(&state, &distances);
+        let risks = [Status::quorum_warning(&nodes), regions::timing_warning(&distances, &facts)];
         let leader = leader(&peers).map(|name| name.to_string());
         let judged = nodes.iter().filter(|node| node.alive).map(|node| node.canary);
         let canary = judged.fold(Canary::default(), |all, one| Canary {
@@ -38,7 +40,10 @@ impl Session {
         // `None` if any of the nodes does not report its protocol, since `None` is the minimum.
         let protocol = alive.map(|node| node.protocol).min().flatten();
         Status {
-            quorum_warning: Status::quorum_warning(&nodes),
+            quorum_warning: risks
+                .into_iter()
+                .flatten()
+                .reduce(|one, next| format!("{one}. {next}")),
             protocol,
             canary,
             lease_ms: u64::try_from(state.lease().as_millis()).unwrap_or(u64::MAX),

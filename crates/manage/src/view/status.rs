@@ -45,8 +45,8 @@ pub struct Status {
     /// queries.
     #[serde(default)]
     pub dns_ttl_seconds: Option<u32>,
-    /// Which node's failure would cost the quorum, and what to do about it; null if there is none,
-    /// or no other node.
+    /// Which node's failure or which setting would cost the quorum, and what to do about it; null
+    /// if there is none, or no other node.
     #[serde(default)]
     pub quorum_warning: Option<String>,
 }
