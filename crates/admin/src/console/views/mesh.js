@@ -130,8 +130,8 @@ export function mesh(page) {
     heading("Mesh", "A request goes from left to right, until a cache has the response."),
     figures,
     card(["Traffic between tiers", muted("requests per second, last 30 s")], picture, hint),
-    regions.element,
     card(["Nodes", nodes.filter(page, "Filter nodes")], nodes.element),
+    regions.element,
     tunnelsCard(page),
   ];
 }
