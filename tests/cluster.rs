@@ -75,6 +75,7 @@ mod routing;
 mod websockets;
 pub(crate) mod connector;
 mod tunnels;
+mod shields;
 mod commands;
 mod mistakes;
 mod saved_files;

@@ -10,11 +10,9 @@ use control::{Actor, Command, CommandId, State};
 use follow::{Credentials, Follow, Queued, SubmitError};
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, Either, select};
-use model::limits::SUBMIT;
 use model::token::VIEWER;
 use model::{
-    Attributes, DistributionName, Guessed, Invalidation, Level, LogPosition, Moment, Region, Tags,
-    Viewer,
+    Attributes, DistributionName, Guessed, Invalidation, Level, LogPosition, Moment, Tags, Viewer,
 };
 use ports::{Knowledge, Noted, Purged, Purger};
 
@@ -113,18 +111,6 @@ impl ports::Ledger for Ledger {
 
     fn may_serve_unproven(&self, state: &State) -> bool {
         self.0.may_serve_unproven(state)
-    }
-
-    fn place_shields(&self, server: String, region: Region) -> BoxFuture<'static, ()> {
-        let follow = self.0.clone();
-        async move {
-            let id = CommandId(follow.host.dice());
-            let command = Command::PlaceShields { server, region };
-            // If it does not succeed, the next measurement tries again.
-            let placed = follow::submit(&follow, id, command, Level::Committed, SUBMIT).await;
-            drop(placed);
-        }
-        .boxed()
     }
 
     fn applied_at(&self, moment: Moment) -> LogPosition {

@@ -164,9 +164,9 @@ pub enum Command {
     DeleteCertificate(CertificateName),
     /// Something about the certificates that the mesh orders itself changes.
     Acme(acme::Change),
-    /// The shields of a region ask an origin with `shield = "auto"`, since they reach it fastest.
+    /// The shields of a region ask an origin, since they reach it fastest.
     PlaceShields {
-        /// The origin's server.
+        /// One of the keys of [`crate::shields`].
         server: String,
         /// The region.
         region: Region,

@@ -28,6 +28,7 @@ pub mod owners;
 pub mod audit;
 pub mod invalidation_batches;
 pub mod rollouts;
+pub mod shields;
 pub mod state;
 pub mod orders;
 pub mod tentative;

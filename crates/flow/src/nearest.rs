@@ -1,5 +1,4 @@
-//! Which region's shields stand before an origin with `shield = "auto"`: those that reach it
-//! fastest.
+//! Which region's shields stand before an origin that names none: those that reach it fastest.
 //!
 //! The mesh stores the choice in its log, since nodes that disagree would fetch everything twice.
 //! So it should hardly ever change: another region must be much faster, and twice in a row.
@@ -11,7 +10,7 @@ use model::Region;
 /// How much less than the present region another one must take: a quarter.
 const FASTER: f64 = 0.75;
 /// Regions that differ by less are equally near.
-const NOTICEABLE: Duration = Duration::from_millis(5);
+pub const NOTICEABLE: Duration = Duration::from_millis(10);
 /// How often in a row another region must be much faster.
 const IN_A_ROW: u32 = 2;
 
@@ -21,7 +20,18 @@ pub struct Nearest {
     rival: Option<(Region, u32)>,
 }
 
+/// Whether TCP handshakes that take these `times` from two places, which are `rtt` apart, cannot
+/// have reached the same server. Then a proxy near each answers, as with anycast.
+pub fn is_proxied(times: [Duration; 2], rtt: Duration) -> bool {
+    times[0] + times[1] + NOTICEABLE < rtt / 2
+}
+
 impl Nearest {
+    /// Whether the next measurement may change the region.
+    pub fn has_rival(&self) -> bool {
+        self.rival.is_some()
+    }
+
     /// Takes the time that a request to the origin took from each region that reaches it. Returns
     /// the region to use from now on, if it is another one than `present`.
     pub fn review(
@@ -56,6 +66,16 @@ mod tests {
 
     fn region(name: &str) -> Region {
         name.parse().unwrap()
+    }
+
+    #[test]
+    fn handshakes_that_are_fast_from_distant_places_end_at_proxies() {
+        for (times, rtt, expect) in
+            [([1, 2], 90, true), ([1, 88], 90, false), ([30, 35], 90, false), ([0, 0], 15, false)]
+        {
+            let found = is_proxied(times.map(Duration::from_millis), Duration::from_millis(rtt));
+            assert_eq!(found, expect, "{times:?} {rtt}");
+        }
     }
 
     #[test]

@@ -7,10 +7,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use control::rollouts::Step;
+use control::shields::SHIELDS_PROTOCOL;
 use control::{
     Actor, Batch, Change, Command, CommandId, DowngradeError, Envelope, Fingerprint, State,
 };
 use model::Moment;
+use model::origin::ShieldChoice;
 use model::resource::Document;
 
 use crate::Follow;
@@ -109,6 +111,11 @@ fn encode_for(
     {
         return Err(unsupported(5, &format!("the key {key}"), member.name.as_str()));
     }
+    if documents(command).any(uses_all_shields)
+        && let Some(member) = behind(&members(), SHIELDS_PROTOCOL)
+    {
+        return Err(unsupported(SHIELDS_PROTOCOL, "shield = \"*\"", member));
+    }
     if state.has_batches() || (actor.is_none() && !matches!(command, Command::Apply(_))) {
         return Ok(current());
     }
@@ -131,18 +138,28 @@ fn key_of_protocol_5(command: &Command) -> Option<&'static str> {
     {
         return Some("pages");
     }
-    let (Command::Apply(Batch { changes, .. })
-    | Command::Stage { part: Batch { changes, .. }, .. }
-    | Command::Rollout(Step::Start { changes, .. })) = command
-    else {
-        return None;
-    };
-    changes.iter().filter_map(Change::document).find_map(|document| match document {
+    documents(command).find_map(|document| match document {
         Document::Distribution(site) => site.key_of_protocol_5(),
         Document::RedirectList(list) => list.key_of_protocol_5(),
         Document::Token(token) => token.is_tunnel().then_some("tunnel"),
         _ => None,
     })
+}
+
+fn uses_all_shields(document: &Document) -> bool {
+    let Document::Distribution(site) = document else { return false };
+    site.origins.iter().any(|origin| origin.shield == Some(ShieldChoice::All))
+}
+
+/// The documents that `command` writes.
+fn documents(command: &Command) -> impl Iterator<Item = &Document> {
+    let changes = match command {
+        Command::Apply(Batch { changes, .. })
+        | Command::Stage { part: Batch { changes, .. }, .. }
+        | Command::Rollout(Step::Start { changes, .. }) => &changes[..],
+        _ => &[],
+    };
+    changes.iter().filter_map(Change::document)
 }
 
 /// A member that is not known to speak `protocol`.

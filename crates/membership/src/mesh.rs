@@ -5,6 +5,7 @@
 //! load one pointer. Writers hold the lock on [`Liveness`], so no change is lost. Nothing here
 //! decides where a request or command goes.
 
+use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use arc_swap::{ArcSwap, Guard};
@@ -31,6 +32,8 @@ pub struct Neighbours {
     replica: Arc<Replica>,
     liveness: Mutex<Liveness>,
     mesh: ArcSwap<Mesh>,
+    /// The oldest protocol of any member; 0 if none is known.
+    protocol: AtomicU16,
     changed: watch::Sender<()>,
 }
 
@@ -45,7 +48,14 @@ impl Neighbours {
         let alive = alive(&liveness, &view, &gossip.heard());
         let mesh = ArcSwap::from_pointee(Mesh { view, alive });
         let changed = watch::Sender::new(());
-        Neighbours { gossip, replica, liveness: Mutex::new(liveness), mesh, changed }
+        Neighbours {
+            gossip,
+            replica,
+            liveness: Mutex::new(liveness),
+            mesh,
+            protocol: AtomicU16::new(0),
+            changed,
+        }
     }
 
     /// Follows the roster and gossip until the future is dropped.
@@ -77,6 +87,10 @@ impl Neighbours {
         // Another call may have stored a newer view meanwhile.
         let view = fresh.filter(|fresh| fresh.version() > held.version()).unwrap_or(held);
         liveness.set_echo(echo(view.members().len(), Gossip::INTERVAL));
+        let heard = self.gossip.heard();
+        let protocols = heard.values().filter_map(|heard| heard.facts.protocol);
+        let oldest = protocols.chain(self.gossip.said().protocol).min();
+        self.protocol.store(oldest.unwrap_or(0), Ordering::Relaxed);
         liveness.retain(|name| view.seat_of(name).is_some());
         self.refresh(&liveness, view);
     }
@@ -121,6 +135,10 @@ impl ports::Members for Neighbours {
         let heard = self.gossip.heard();
         let others = heard.values().filter(|heard| heard.sign.live);
         others.filter_map(|heard| heard.facts.protocol).chain(self.gossip.said().protocol).min()
+    }
+
+    fn oldest_member_protocol(&self) -> Option<u16> {
+        Some(self.protocol.load(Ordering::Relaxed)).filter(|protocol| *protocol > 0)
     }
 
     fn doubt(&self, node: &NodeName) {

@@ -25,7 +25,7 @@ use wire::routing::{GetDistances, GetRoute};
 use wire::traffic::GetKeyErrors;
 
 use crate::data::access_keys::AccessKeys;
-use crate::mesh::connectors::Connectors;
+use crate::mesh::relay::Relay;
 use crate::pki::certify::Certifier;
 use crate::pki::renewal::Papers;
 use crate::pki::vault::Vault;
@@ -48,7 +48,8 @@ pub(crate) struct Sources {
     pub(crate) papers: Arc<Papers>,
     pub(crate) access_keys: Arc<AccessKeys>,
     pub(crate) manager: Arc<OnceLock<Manager>>,
-    pub(crate) connectors: Arc<Connectors>,
+    pub(crate) relay: Arc<Relay>,
+    pub(crate) origins: ::origins::Outbound,
 }
 
 pub(crate) fn handlers(sources: Sources) -> Handlers {

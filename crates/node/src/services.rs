@@ -226,7 +226,8 @@ impl Services {
             papers: foundation.papers.clone(),
             access_keys: self.access_keys.clone(),
             manager: self.manager.clone(),
-            connectors: self.relay.connectors.clone(),
+            relay: self.relay.clone(),
+            origins: origins.clone(),
         };
         Parts {
             follow: self.follow.clone(),
@@ -249,7 +250,8 @@ fn relay(
     let Foundation { me, replica, links, .. } = foundation;
     Relay {
         me: me.clone(),
-        connectors: Arc::new(Connectors::new(me.name.clone(), replica.clone(), nodes)),
+        connectors: Arc::new(Connectors::new(me.name.clone(), replica.clone(), nodes.clone())),
+        nodes,
         replica: replica.clone(),
         gossip: gossip.clone(),
         neighbours: neighbours.clone(),

@@ -2,6 +2,7 @@
 
 use model::origin::OriginHttpVersion;
 use model::{NodeName, Origin};
+use wire::origins::Endpoint;
 
 /// What a lane's connections are for. The two are counted apart: WebSockets stay open for long, and
 /// must not keep fetches waiting.
@@ -36,6 +37,10 @@ impl Destination {
             version: Destination::version(origin, purpose),
             roots: origin.roots.clone().filter(|_| tls),
         }
+    }
+
+    pub(crate) fn endpoint(&self) -> Endpoint {
+        Endpoint { domain_name: self.name.clone(), port: self.port, via: self.via.clone() }
     }
 
     pub(crate) fn is_tunnel(&self) -> bool {

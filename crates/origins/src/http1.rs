@@ -66,10 +66,11 @@ pub(super) async fn connect(
     host: &Host,
     timeouts: Timeouts,
 ) -> Result<Box<Link>, OriginError> {
-    let stream = dial::open(lane, host, timeouts.connection).await?;
+    let (stream, is_fallback) = dial::open(lane, host, timeouts.connection).await?;
     Ok(Box::new(Link {
         host: lane.to.tls.then(|| host.clone()),
         owner: Owner::Shared,
+        is_fallback,
         connection: Connection::new(stream),
         deadline: Deadline::default(),
     }))

@@ -29,7 +29,7 @@ mod tests;
 use std::error::Error;
 use std::future::ready;
 use std::sync::Arc;
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use futures_util::future::BoxFuture;
 use http::header::HOST;
@@ -42,11 +42,12 @@ use ports::{Interim, OriginAnswer, OriginError, OriginRequest, Origins};
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
+use wire::origins::Fallback;
 
 use crate::affinity::Affinity;
 use crate::destination::Purpose;
 use crate::message::{Request, X_FORWARDED_HOST};
-use crate::pool::{Lane, Pool};
+use crate::pool::{Lane, Pool, fallback};
 use crate::replay::Replay;
 use crate::wait::Timeouts;
 use crate::ways::Ways;
@@ -83,7 +84,36 @@ impl Outbound {
     pub async fn connect(&self, origin: &Origin, tls: bool) -> Result<TcpStream, OriginError> {
         let lane = self.pool.lane(origin, tls, Purpose::Fetches);
         let timeout = origin.connection_timeout();
-        Ok(pool::dial::direct(&lane, Instant::now() + timeout, timeout).await?.1)
+        Ok(fallback::direct(&lane, Instant::now() + timeout, timeout).await?.1)
+    }
+
+    /// The same, or a connection through this node's fallback.
+    ///
+    /// # Errors
+    /// Why there is neither.
+    pub async fn connect_with_fallback(
+        &self,
+        origin: &Origin,
+        tls: bool,
+    ) -> Result<Box<dyn Relayed>, OriginError> {
+        let lane = self.pool.lane(origin, tls, Purpose::Fetches);
+        let timeout = origin.connection_timeout();
+        Ok(Box::new(fallback::connect(&lane, Instant::now() + timeout, timeout).await?.1))
+    }
+
+    /// Whether this node can connect to `origin` by itself.
+    pub async fn probe(&self, origin: &Origin, tls: bool) -> bool {
+        fallback::probe(&self.pool.lane(origin, tls, Purpose::Fetches)).await.is_some()
+    }
+
+    /// The time of a TCP handshake from this node; `None` if there is none.
+    pub async fn rtt(&self, origin: &Origin, tls: bool) -> Option<Duration> {
+        fallback::rtt(&self.pool.lane(origin, tls, Purpose::Fetches)).await
+    }
+
+    /// The origins that this node reaches through another one, since it cannot connect.
+    pub fn fallbacks(&self) -> Vec<Fallback> {
+        self.pool.fallbacks()
     }
 
     /// Does what needs no waiting, and returns the rest.

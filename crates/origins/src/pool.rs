@@ -13,6 +13,7 @@
 
 pub(crate) mod shared;
 pub(crate) mod dial;
+pub(crate) mod fallback;
 mod slots;
 
 use std::collections::BTreeMap;
@@ -23,12 +24,15 @@ use http_core::lock;
 use model::{Host, Origin, Party};
 use ports::OriginError;
 use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
 use tokio::time::{self, Instant};
+use wire::origins::Fallback;
 
 use crate::affinity::{Affinity, Owner};
 use crate::connection::Connection;
 use crate::destination::{Destination, Purpose};
 use crate::names::Name;
+use crate::pool::fallback::History;
 use crate::pool::shared::SharedLinks;
 use crate::pool::slots::{Permit, Slots};
 use crate::wait::Deadline;
@@ -85,18 +89,35 @@ impl Pool {
             connections_max: slots,
             slots: Slots::new(slots, by_viewer_max),
             streams: Slots::new(slots, usize::MAX),
+            history: Arc::new(History::new()),
             idle: Mutex::default(),
             shared: SharedLinks::default(),
         }
     }
 
-    /// Regularly closes connections that were idle for too long. Never returns.
+    pub(crate) fn fallbacks(&self) -> Vec<Fallback> {
+        let of = |lane: &Arc<Lane>| {
+            let through = lane.history.known().fallback()?.clone();
+            Some(Fallback { endpoint: lane.to.endpoint(), through })
+        };
+        lock(&self.lanes).values().flatten().filter_map(of).collect()
+    }
+
+    /// Regularly closes connections that were idle for too long, and rechecks lanes that have a
+    /// fallback. Never returns.
     pub(crate) async fn sweep(self: Arc<Self>) {
         let mut ticks = time::interval(SWEEP);
+        let mut rechecks = JoinSet::new();
         loop {
             let now = ticks.tick().await;
+            while rechecks.try_join_next().is_some() {}
             lock(&self.lanes).retain(|_, lanes| {
                 lanes.retain(|lane| lane.is_needed_at(now));
+                for lane in
+                    lanes.iter().filter(|it| it.history.known().take_recheck(it.history.now()))
+                {
+                    rechecks.spawn(fallback::recheck(lane.clone()));
+                }
                 !lanes.is_empty()
             });
         }
@@ -121,6 +142,7 @@ pub(crate) struct Lane {
     pub(crate) ways: Arc<Ways>,
     /// Those with HTTP/2.
     pub(crate) shared: SharedLinks,
+    history: Arc<History>,
     purpose: Purpose,
     pub(crate) connections_max: usize,
     slots: Slots,
@@ -146,9 +168,13 @@ impl Lane {
         self.streams.sweep();
         let mut idle = lock(&self.idle);
         idle.retain(|kept| kept.is_usable_at(now));
+        if self.history.known().fallback().is_none() {
+            self.shared.retire_fallbacks();
+        }
+        let has_history = self.history.known().is_needed(self.history.now());
         let has_shared = self.shared.close_idle(now);
         // This cannot race: lanes are only handed out under the lock that the caller holds.
-        Arc::strong_count(self) > 1 || !idle.is_empty() || has_shared
+        Arc::strong_count(self) > 1 || !idle.is_empty() || has_shared || has_history
     }
 
     /// Waits for the right to hold a connection.
@@ -169,7 +195,8 @@ impl Lane {
     pub(crate) fn reuse(&self, host: &Host, affinity: Affinity) -> Option<Box<Link>> {
         loop {
             let kept = self.take_idle(host, affinity)?;
-            if kept.is_usable_at(Instant::now()) {
+            let is_retired = kept.link.is_fallback && self.history.known().fallback().is_none();
+            if !is_retired && kept.is_usable_at(Instant::now()) {
                 return Some(kept.link);
             }
         }
@@ -221,6 +248,7 @@ pub(crate) struct Link {
     /// The host whose requests it is for; with TLS, other hosts may need another certificate.
     pub(crate) host: Option<Host>,
     pub(crate) owner: Owner,
+    pub(crate) is_fallback: bool,
     pub(crate) connection: Connection,
     pub(crate) deadline: Deadline,
 }

@@ -18,6 +18,7 @@ use self::support::*;
 
 mod differential;
 mod exchanges;
+mod fallbacks;
 mod fetches;
 mod origins;
 mod origins_http2;

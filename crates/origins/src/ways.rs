@@ -9,6 +9,7 @@ use http_core::TcpCongestion;
 use model::NodeName;
 use rustls::client::ResolvesClientCert;
 use text::aws::AwsCredentials;
+use wire::origins::Endpoint;
 
 use crate::names::Names;
 use crate::stream::Relayed;
@@ -24,6 +25,16 @@ pub trait Relay: std::fmt::Debug + Send + Sync {
         port: u16,
         via: &'a [NodeName],
     ) -> BoxFuture<'a, Result<Option<Box<dyn Relayed>>, String>>;
+
+    /// Another node that may connect to this origin, and has just done so.
+    fn find_fallback(&self, to: Endpoint) -> BoxFuture<'_, Option<NodeName>>;
+
+    /// A connection through such a `node`; `None` if that has failed since it was found.
+    fn open_fallback(
+        &self,
+        node: NodeName,
+        to: Endpoint,
+    ) -> BoxFuture<'_, Option<Box<dyn Relayed>>>;
 }
 
 /// How a node reaches origins, by its own settings.

@@ -22,7 +22,7 @@ use futures_util::future::BoxFuture;
 use http::StatusCode;
 use model::{
     Attributes, CacheKey, Country, DistributionName, FieldLevelEncryption, Guessed, Invalidation,
-    Level, LogPosition, Moment, NodeName, Region, SiteKey, Tags,
+    Level, LogPosition, Moment, NodeName, SiteKey, Tags,
 };
 use placement::{Seat, View};
 use policy::access::Claim;
@@ -109,15 +109,6 @@ pub trait Peers: Send + Sync {
         patience: Duration,
         interim: Option<Interim>,
     ) -> BoxFuture<'static, Result<PeerAnswer, PeerError>>;
-    /// Asks `to` how long a small request to an origin takes there; `None` if nobody can say.
-    fn time(
-        &self,
-        _to: &NodeName,
-        _distribution: &DistributionName,
-        _origin: &str,
-    ) -> BoxFuture<'static, Option<Duration>> {
-        Box::pin(std::future::ready(None))
-    }
     /// Sends `message` to `to`, which passes it to [`crate::receive_limits`]. `None` if no answer
     /// arrives within a second.
     fn send_limits(
@@ -192,6 +183,10 @@ pub trait Members: Send + Sync {
     /// The protocol of the oldest live node, if any is known.
     fn oldest_protocol(&self) -> Option<u16> {
         None
+    }
+    /// The same among all members, also those that are down.
+    fn oldest_member_protocol(&self) -> Option<u16> {
+        self.oldest_protocol()
     }
     /// Notes that a connection to `node` failed: it counts as dead until it is heard of again.
     fn doubt(&self, node: &NodeName);
@@ -294,10 +289,6 @@ pub trait Ledger: Send + Sync {
     /// by it under `when_fenced = "stale-if-error"` (R23).
     fn may_serve_unproven(&self, _state: &State) -> bool {
         false
-    }
-    /// Puts into the log that the shields of `region` ask the origins at `server`.
-    fn place_shields(&self, _server: String, _region: Region) -> BoxFuture<'static, ()> {
-        Box::pin(std::future::ready(()))
     }
     /// The log position applied on this node at `moment`; the start of the log if that is no longer
     /// known (R13).

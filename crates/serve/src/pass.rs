@@ -18,6 +18,7 @@ use crate::cache_request::CacheRequest;
 use crate::fetch::route;
 use crate::origin::{self, Answered, Outgoing, shields};
 use crate::refusal::Refusal;
+use crate::shields::Chosen;
 use crate::world::World;
 
 pub use crate::fetch::share::take as take_share;
@@ -61,8 +62,13 @@ async fn ask(
     origin: &Origin,
     outgoing: Outgoing,
 ) -> Result<Box<Answered>, Failure> {
-    let prefers_shield = matches!(origin.shield, Some(ShieldChoice::In(_) | ShieldChoice::Auto))
-        || world.fills.needs_relay(origin, world.host.now());
+    let prefers_shield = match origin.shield {
+        Some(ShieldChoice::In(_) | ShieldChoice::Auto) => true,
+        // The nearest shields have most of the limit.
+        None => origin.requests_max.is_some() && world.shields(origin) != Chosen::All,
+        Some(ShieldChoice::Off | ShieldChoice::All) => false,
+    };
+    let prefers_shield = prefers_shield || world.fills.needs_relay(origin, world.host.now());
     if prefers_shield && let Some(answered) = through_shield(world, request, origin).await {
         return answered;
     }
@@ -74,6 +80,8 @@ async fn ask(
     // try again, and one that a firewall drops costs a timeout.
     let memory = match error {
         _ if prefers_shield || origin.is_relayed() => return Err(origin::failure_of(error)),
+        // A second shield would double the attempts at an origin that is down.
+        _ if world.tiers.contains(Tier::Shield) => return Err(origin::failure_of(error)),
         OriginError::Unconnected(_) => Some(RELAY_MEMORY),
         OriginError::Unreachable(_) => Some(HIT_FOR_MISS),
         OriginError::Avoided(_) | OriginError::NotEntitled => None,

@@ -46,7 +46,7 @@ impl Route {
         let me = mesh.view.seat_of(&world.name);
         let origin = request.resolved.distribution.origin_of(request.behavior());
         let shields = origin.map_or(Chosen::All, |origin| {
-            Chosen::before(origin, &world.ledger.state(), &mesh.view)
+            world.shields(origin).or_standby(origin, &world.ledger.state(), &mesh)
         });
         let shares = origin.and_then(|origin| Some(world.limit(origin)?.shares()));
         let may_ask = |seat| shares.as_ref().is_none_or(|shares| shares.entitle(seat));

@@ -3,9 +3,11 @@
 //! All nodes reach the same result from the distribution, the roster and the log.
 
 use control::State;
+use control::shields::{DEFAULT_KEY, SHIELDS_PROTOCOL, nearest_key, standby_key};
 use model::origin::ShieldChoice;
-use model::{CacheKey, Origin, Region};
+use model::{CacheKey, Member, Origin, Region, Tier};
 use placement::{Shields, View};
+use ports::Mesh;
 
 /// The shields before one origin.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,18 +21,35 @@ pub(crate) enum Chosen {
 }
 
 impl Chosen {
-    /// The shields before `origin`.
-    pub(crate) fn before(origin: &Origin, state: &State, view: &View) -> Chosen {
-        match &origin.shield {
-            None => Chosen::All,
-            Some(ShieldChoice::Off) => Chosen::Nobody,
-            Some(ShieldChoice::In(region)) => Chosen::Of(region.clone()),
-            Some(ShieldChoice::Auto) => {
-                let server = origin.server();
-                let region = state.nearest(&server).or_else(|| any_region(&server, view));
-                region.cloned().map_or(Chosen::All, Chosen::Of)
-            }
+    /// The shields before `origin`, in a mesh whose oldest member speaks `protocol`.
+    pub(crate) fn before(
+        origin: &Origin,
+        state: &State,
+        view: &View,
+        protocol: Option<u16>,
+    ) -> Chosen {
+        let is_mixed = protocol.is_some_and(|oldest| oldest < SHIELDS_PROTOCOL);
+        let measured = || state.nearest(&nearest_key(origin)?);
+        let region = match &origin.shield {
+            Some(ShieldChoice::Off) => return Chosen::Nobody,
+            Some(ShieldChoice::All) => None,
+            Some(ShieldChoice::In(region)) => Some(region),
+            Some(ShieldChoice::Auto) => measured().or_else(|| any_region(&origin.server(), view)),
+            None if is_mixed || view.shield_regions().nth(1).is_none() => None,
+            None => measured().or_else(|| via_region(origin, view)).or(state.nearest(DEFAULT_KEY)),
+        };
+        region.cloned().map_or(Chosen::All, Chosen::Of)
+    }
+
+    /// The same, or the second nearest region while the chosen one has no live shield.
+    pub(crate) fn or_standby(self, origin: &Origin, state: &State, mesh: &Mesh) -> Chosen {
+        let Chosen::Of(region) = &self else { return self };
+        let is_there = |it: &Member| it.tiers.contains(Tier::Shield) && it.region == *region;
+        let mut members = mesh.view.members().iter().zip(&mesh.alive);
+        if members.any(|(member, is_alive)| *is_alive && is_there(member)) {
+            return self;
         }
+        standby_key(origin).and_then(|key| state.nearest(&key).cloned()).map_or(self, Chosen::Of)
     }
 
     /// The same for a walk.
@@ -49,4 +68,12 @@ fn any_region<'a>(server: &str, view: &'a View) -> Option<&'a Region> {
         CacheKey::of(&[server.as_bytes(), region.as_str().as_bytes()]).ring_point()
     };
     view.shield_regions().max_by_key(point)
+}
+
+/// The region of the first entry of `via` that has shields beside it.
+fn via_region<'a>(origin: &Origin, view: &'a View) -> Option<&'a Region> {
+    origin.via.iter().find_map(|name| {
+        let of_node = view.seat_of(name).map(|seat| &view.member(seat).region);
+        view.shield_regions().find(|it| Some(*it) == of_node || it.as_str() == name.as_str())
+    })
 }

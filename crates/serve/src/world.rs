@@ -20,6 +20,7 @@ use ports::{Body, Encoders, Host, Interim, Journal, Ledger, Members, Origins, Pe
 use wire::exchange::{Answer, Question};
 
 use crate::manifest::Manifest;
+use crate::shields::Chosen;
 use crate::world::fills::Fills;
 use crate::world::flights::Flights;
 use crate::world::limiter::Limiter;
@@ -86,10 +87,23 @@ impl World {
         Some(self.fills.loads.begin(&*self.host, key, (outline.load)(number, key)))
     }
 
+    /// The shields before `origin`.
+    pub(crate) fn shields(&self, origin: &Origin) -> Chosen {
+        let protocol = self.members.oldest_member_protocol();
+        Chosen::before(origin, &self.ledger.state(), &self.members.mesh().view, protocol)
+    }
+
     /// The limit on requests to `origin`, if it has one.
     pub(crate) fn limit(&self, origin: &Origin) -> Option<Arc<Limit>> {
         origin.requests_max?;
         let (mesh, state) = (self.members.mesh(), self.ledger.state());
-        self.standings.limits.of(origin, &self.name, &mesh, &state, self.host.now())
+        self.standings.limits.of(
+            origin,
+            self.shields(origin),
+            &self.name,
+            &mesh,
+            &state,
+            self.host.now(),
+        )
     }
 }

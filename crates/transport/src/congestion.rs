@@ -37,11 +37,16 @@ pub struct BbrFactory;
 
 impl ControllerFactory for BbrFactory {
     fn build(self: Arc<Self>, now: Instant, current_mtu: u16) -> Box<dyn Controller> {
-        Box::new(BbrController {
-            bbr: Bbr::new(now, current_mtu),
-            recent_rtt: RecentRtt::new(now),
-            acked: None,
-        })
+        Box::new(BbrController::new(now, current_mtu))
+    }
+}
+
+/// The same between servers, whose links take a page at once: see [`Bbr::burst_window`].
+pub(crate) struct LinkFactory;
+
+impl ControllerFactory for LinkFactory {
+    fn build(self: Arc<Self>, now: Instant, current_mtu: u16) -> Box<dyn Controller> {
+        Box::new(BbrController { in_flight: Some(0), ..BbrController::new(now, current_mtu) })
     }
 }
 
@@ -51,14 +56,32 @@ struct BbrController {
     recent_rtt: RecentRtt,
     /// Of the acknowledgement that is being processed: when its last packet left, and its bytes.
     acked: Option<(Instant, u64)>,
+    /// The bytes in flight, if bursts are allowed.
+    in_flight: Option<u64>,
+}
+
+impl BbrController {
+    fn new(now: Instant, mtu: u16) -> BbrController {
+        BbrController {
+            bbr: Bbr::new(now, mtu),
+            recent_rtt: RecentRtt::new(now),
+            acked: None,
+            in_flight: None,
+        }
+    }
 }
 
 impl Controller for BbrController {
+    fn on_sent(&mut self, _: Instant, bytes: u64, _: u64) {
+        self.in_flight = self.in_flight.map(|before| before + bytes);
+    }
+
     fn on_ack(&mut self, _: Instant, sent: Instant, bytes: u64, _: bool, _: &RttEstimator) {
         self.acked = Some((sent, bytes + self.acked.map_or(0, |(_, before)| before)));
     }
 
     fn on_end_acks(&mut self, now: Instant, in_flight: u64, _: bool, _: Option<u64>) {
+        self.in_flight = self.in_flight.and(Some(in_flight));
         if let Some((sent, bytes)) = self.acked.take() {
             self.bbr.on_ack(now, sent, bytes, in_flight);
             self.recent_rtt.record(now, now.saturating_duration_since(sent));
@@ -78,7 +101,7 @@ impl Controller for BbrController {
     }
 
     fn window(&self) -> u64 {
-        self.bbr.window()
+        self.in_flight.map_or(self.bbr.window(), |bytes| self.bbr.burst_window(bytes))
     }
 
     fn initial_window(&self) -> u64 {

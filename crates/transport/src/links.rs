@@ -188,6 +188,11 @@ impl Links {
         self.link(to, Lane::Bulk).await.map(drop)
     }
 
+    /// The RTT to one peer, which is connected to if necessary.
+    pub async fn rtt(&self, to: &NodeName) -> Option<Duration> {
+        path_rtt(&self.link_to_node(to, Lane::Control).await.ok()?.connection)
+    }
+
     /// Sends one gossip message to the node at `to`. Never waits; the message may be dropped.
     pub fn cast(&self, to: SocketAddr, message: Bytes) {
         if message.len() > GOSSIP_BYTES_MAX {

@@ -67,6 +67,16 @@ impl Pipe {
         Pipe { frames: self.frames.inspect_err(move |_| see()).boxed(), ..self }
     }
 
+    /// Tells `see` whether the peer has connected, with each frame and with its refusal.
+    pub fn inspect_connected(self, mut see: impl FnMut(bool) + Send + 'static) -> Pipe {
+        let frames = self.frames.inspect(move |frame| match frame {
+            Ok(_) => see(true),
+            Err(error) if error.kind() == ErrorKind::ConnectionRefused => see(false),
+            Err(_) => {}
+        });
+        Pipe { frames: frames.boxed(), ..self }
+    }
+
     fn poll_idle(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         if let Writer::Busy(sending) = &mut self.writer {
             self.writer = match ready!(sending.poll_unpin(cx)) {

@@ -28,7 +28,7 @@ use wire::enrol::{JOIN_ALPN, Short};
 use wire::protocol::{Form, Protocols};
 use wire::tunnel::TUNNEL_ALPN;
 
-use crate::congestion::BbrFactory;
+use crate::congestion::LinkFactory;
 use crate::credentials::Credentials;
 use crate::error::TransportError;
 use crate::trust::{fingerprint, provider, roots, verify};
@@ -190,7 +190,7 @@ fn transport(streams: usize, casts: usize) -> TransportConfig {
         .max_idle_timeout(Some(silence))
         .keep_alive_interval(Some(KEEP_ALIVE))
         .initial_rtt(FIRST_RTT)
-        .congestion_controller_factory(Arc::new(BbrFactory))
+        .congestion_controller_factory(Arc::new(LinkFactory))
         .mtu_discovery_config(Some(discovery))
         .ack_frequency_config(Some(acks))
         .stream_receive_window(STREAM_WINDOW_BYTES.into())

@@ -138,6 +138,11 @@ impl Downlink {
         self.connection.rtt()
     }
 
+    /// The lowest RTT that the connection has had.
+    pub fn lowest_rtt(&self) -> Duration {
+        self.connection.min_rtt()
+    }
+
     /// Ends the connection for a `reason` that may pass.
     pub fn close(&self, reason: &str) {
         self.connection.close(code::UNWELCOME, reason.as_bytes());

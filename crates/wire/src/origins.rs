@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use model::DistributionName;
 use model::limits::URL_BYTES_MAX;
 use model::limits::origins::ORIGINS_REPORT_BYTES_MAX;
+use model::{DistributionName, NodeName, Origin};
 use serde::{Deserialize, Serialize};
 
 use crate::query::{Limits, query};
@@ -29,6 +29,61 @@ pub struct TimeOrigin {
     pub origin: String,
 }
 query!("origin.time", TimeOrigin => Option<Duration>, LIMITS.with_timeout(Duration::from_secs(40)));
+
+/// Where connections to an origin lead.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Endpoint {
+    /// The origin's `domain_name`.
+    pub domain_name: String,
+    /// One of its ports.
+    pub port: u16,
+    /// Its `via`.
+    pub via: Vec<NodeName>,
+}
+
+impl Endpoint {
+    /// That of `origin` for viewers with HTTPS.
+    pub fn of(origin: &Origin) -> Endpoint {
+        let port = if origin.uses_tls(true) { origin.https_port } else { origin.http_port };
+        Endpoint { domain_name: origin.domain_name.clone(), port, via: origin.via.clone() }
+    }
+
+    /// Whether connections to `origin` may lead here.
+    pub fn is_of(&self, origin: &Origin) -> bool {
+        self.via == origin.via && uses_tls_at(origin, &self.domain_name, self.port).is_some()
+    }
+}
+
+/// Whether `origin` speaks TLS at this address; `None` if it is not asked there.
+pub fn uses_tls_at(origin: &Origin, domain_name: &str, port: u16) -> Option<bool> {
+    let port_of = |tls| if tls { origin.https_port } else { origin.http_port };
+    let mut schemes = [origin.uses_tls(false), origin.uses_tls(true)].into_iter();
+    schemes.find(|tls| port_of(*tls) == port && origin.domain_name == domain_name)
+}
+
+/// Whether the node can connect to an origin by itself.
+#[derive(Serialize, Deserialize)]
+pub struct ProbeOrigin(pub Endpoint);
+query!("origin.probe", ProbeOrigin => bool, LIMITS);
+
+/// The RTT from the node to an origin, or to where that is reached; none if it is not.
+#[derive(Serialize, Deserialize)]
+pub struct GetOriginRtt(pub Endpoint);
+query!("origin.rtt", GetOriginRtt => Option<Duration>, LIMITS);
+
+/// The origins to which the node cannot connect, although another one can.
+#[derive(Serialize, Deserialize)]
+pub struct GetFallbacks;
+query!("origin.fallbacks", GetFallbacks => Vec<Fallback>, LIMITS.with_timeout(Duration::from_millis(900)));
+
+/// An origin that a node reaches only through another one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Fallback {
+    /// The origin.
+    pub endpoint: Endpoint,
+    /// The node that connects to it.
+    pub through: NodeName,
+}
 
 /// Has an edge fill its cache, and those above it, with the content of this URL.
 #[derive(Serialize, Deserialize)]

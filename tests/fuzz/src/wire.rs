@@ -109,6 +109,9 @@ fn check_queries(input: &Bytes) {
     query::<caches::CountPurge>(input);
     query::<origins::GetOrigins>(input);
     query::<origins::TimeOrigin>(input);
+    query::<origins::ProbeOrigin>(input);
+    query::<origins::GetOriginRtt>(input);
+    query::<origins::GetFallbacks>(input);
     query::<origins::Warm>(input);
     query::<routing::GetDistances>(input);
     query::<routing::GetRoute>(input);

@@ -99,7 +99,7 @@ fn origin(native: &model::Origin, earlier: Origin) -> Origin {
         Some(ShieldChoice::Auto) => {
             earlier.origin_shield.origin_shield_region.or(Some("auto".into()))
         }
-        Some(ShieldChoice::Off) | None => None,
+        Some(ShieldChoice::Off | ShieldChoice::All) | None => None,
     };
     Origin {
         id: native.id.clone(),

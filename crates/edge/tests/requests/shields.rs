@@ -1,6 +1,7 @@
 //! Which shields ask an origin, how many requests it gets at once, and who checks it.
 
 use control::Command;
+use control::shields::DEFAULT_KEY;
 use http::Method;
 use lab::{Ask, Gate, Lab, Reply};
 use model::Path;
@@ -59,6 +60,60 @@ fn an_automatic_choice_is_one_region_and_then_what_the_log_says() {
         lab.log(Command::PlaceShields { server: server.clone(), region });
         lab.catch_up_all();
         assert_eq!(askers(&lab), expect);
+    }
+}
+
+const ALL: &str = "s-ap s-eu s-us";
+
+fn place(lab: &Lab, key: &str, region: &str) {
+    lab.log(Command::PlaceShields { server: key.into(), region: region.parse().unwrap() });
+    lab.catch_up_all();
+}
+
+#[test]
+fn origin_without_shield_uses_the_logged_regions_once_all_members_do() {
+    let lab = lab(ShieldChoice::All);
+    place(&lab, DEFAULT_KEY, "eu");
+    assert_eq!(askers(&lab), ALL);
+    lab.configure(|shop| shop.origins[0].shield = None);
+    assert_eq!(askers(&lab), "s-eu");
+    place(&lab, "origin.example:80 nearest", "us");
+    place(&lab, "origin.example:80 standby", "eu");
+    assert_eq!(askers(&lab), "s-us");
+    lab.bury("s-us");
+    assert_eq!(askers(&lab), "s-eu", "the standby, not the next by name");
+    lab.revive("s-us");
+    lab.set_oldest_protocol(5);
+    assert_eq!(askers(&lab), ALL);
+    lab.set_oldest_protocol(6);
+    place(&lab, DEFAULT_KEY, "ap");
+    assert_eq!(askers(&lab), "s-ap", "what the older member has skipped is discarded");
+}
+
+#[test]
+fn origin_with_via_uses_the_shields_there_without_a_measurement() {
+    for (via, expect) in [("e1", "s-eu"), ("us", "s-us"), ("s-ap", "s-ap")] {
+        let lab = lab(ShieldChoice::All);
+        lab.configure(|shop| {
+            shop.origins[0].shield = None;
+            shop.origins[0].via = vec![via.parse().unwrap()];
+        });
+        assert_eq!(askers(&lab), expect, "{via}");
+    }
+}
+
+#[test]
+fn far_shield_passes_directly_and_once_unless_the_origin_has_a_limit() {
+    for (requests_max, expect) in [(None, "far"), (Some(10), "near")] {
+        let lab = Lab::of(&["near eu edge,regional,shield", "far us edge,regional,shield"]);
+        place(&lab, DEFAULT_KEY, "eu");
+        lab.configure(|shop| {
+            shop.default_cache_behavior.cache_policy.max_ttl_seconds = 0;
+            shop.origins[0].requests_max = requests_max;
+        });
+        lab.origin.on("/a", Reply::failure(ports::OriginError::Unreachable("down".into())));
+        assert_eq!(lab.get("far", "/a").status(), 502);
+        assert_eq!(lab.origin.askers(), [expect]);
     }
 }
 

@@ -158,3 +158,14 @@ fn owners_are_recorded_only_when_every_member_is_known_to_record_them() {
     let start = Command::Rollout(Step::Start { changes: vec![put()], plan });
     assert!(begins_owners(&state, || peers(&[Some(5)]), &[Envelope::new(CommandId(5), start)]));
 }
+
+#[test]
+fn all_shields_can_be_named_once_every_member_reads_that() {
+    let Some(Document::Distribution(site)) = put().document().cloned() else { panic!("a site") };
+    let mut site = model::Distribution::clone(&site);
+    site.origins[0].shield = Some("*".to_owned().try_into().unwrap());
+    for (other, expect) in [(Some(6), true), (Some(5), false), (None, false)] {
+        let encoded = encode_with(&formed(), &[Some(6), other], (2, 0), Change::put(site.clone()));
+        assert_eq!(encoded.is_ok(), expect, "{other:?}");
+    }
+}

@@ -1,11 +1,16 @@
 //! What all nodes have seen of origins, and filling caches from them.
 
+use std::collections::BTreeMap;
+
 use model::{CacheKey, NodeName, Region, Tier, Url};
-use wire::origins::{self, GetOrigins, Warm};
+use wire::origins::{self, Fallback, GetFallbacks, GetOrigins, Warm};
 
 use crate::error::Error;
 use crate::session::Session;
-use crate::view::{OriginStatus, Origins, WarmRequest, Warmed};
+use crate::view::{OriginStatus, Origins, Trouble, WarmRequest, Warmed};
+
+/// Nodes with a fallback that are named among the troubles, once for each origin.
+const FALLBACKS_MAX: usize = 5;
 
 impl Session {
     /// The origins of all distributions.
@@ -28,6 +33,34 @@ impl Session {
                 ..OriginStatus::default()
             })
         })
+    }
+
+    /// The nodes that cannot connect to an origin, although others can.
+    pub(super) async fn fallbacks(&self) -> Vec<Trouble> {
+        let responses = self.nodes.ask_all(&GetFallbacks).await;
+        let state = self.state();
+        let mut lines = BTreeMap::new();
+        for (node, response) in responses {
+            for Fallback { endpoint, through } in response.unwrap_or_default() {
+                let mut sites =
+                    state.distributions().filter(|it| self.token.covers(it.name.as_str()));
+                let Some(site) = sites.find(|it| it.origins.iter().any(|it| endpoint.is_of(it)))
+                else {
+                    continue;
+                };
+                let line = format!(
+                    "node {node} cannot connect to the origin of {} ({}:{}), and goes through \
+                     {through}: check the origin's firewall and the node's DNS",
+                    site.name, endpoint.domain_name, endpoint.port
+                );
+                lines.insert((endpoint, node.clone()), line);
+            }
+        }
+        let more = lines.len().saturating_sub(FALLBACKS_MAX);
+        let more = (more > 0)
+            .then(|| format!("and {more} more cases of a node that cannot connect to an origin"));
+        let named = lines.into_values().take(FALLBACKS_MAX).chain(more);
+        named.map(|what| Trouble { what, since: None }).collect()
     }
 
     /// Has an edge of the region request a URL.

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures_util::future::join3;
+use futures_util::future::join4;
 use model::traffic::{Rank, RuleCounts};
 use model::{CertificateOrigin, DistributionName, NodeName, Tier, Url};
 use wire::explain::{TraceSteps, TracedSteps};
@@ -43,9 +43,13 @@ impl Session {
         distribution: Option<DistributionName>,
     ) -> Result<Traffic, Error> {
         let (figures, health) = (GetFigures { minutes, by }, GetHealth { minutes });
-        let (mut figures, mut health, rules) =
-            join3(self.nodes.ask_all(&figures), self.nodes.ask_all(&health), self.rules(minutes))
-                .await;
+        let (mut figures, mut health, rules, fallbacks) = join4(
+            self.nodes.ask_all(&figures),
+            self.nodes.ask_all(&health),
+            self.rules(minutes),
+            self.fallbacks(),
+        )
+        .await;
         if self.is_scoped() {
             let state = self.state();
             figures.values_mut().flatten().for_each(|it| self.restrict_figures(it, &state));
@@ -74,6 +78,7 @@ impl Session {
         let now = self.process.date();
         let mut traffic = Traffic::of(figures.collect(), (&health, &setup), minutes, now);
         traffic.rules = rules;
+        traffic.troubles.extend(fallbacks);
         let key_errors = self.key_errors().await;
         traffic.troubles.splice(0..0, self.log_faults().into_iter().chain(key_errors));
         if self.is_scoped() {

@@ -104,8 +104,8 @@ pub struct Origin {
     /// An active health check. By default, there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub health_check: Option<HealthCheck>,
-    /// The shields that fetch from it for the whole mesh: `auto`, a region, or `off`. By default,
-    /// all shields share its content.
+    /// The shields that fetch from it for the whole mesh: a region, `auto`, `*` for all, or `off`.
+    /// By default, those nearest to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schema(value_type = Option<String>))]
     pub shield: Option<ShieldChoice>,

@@ -88,7 +88,7 @@ pub(crate) fn start(
     }
     endless(supervise_rollouts(follow.clone(), services.nodes.clone()).boxed());
     endless(serve::tend(world.clone()).boxed());
-    endless(serve::keep_nearest(world.clone()).boxed());
+    endless(crate::serving::shields::keep(follow.clone(), services.relay.clone()).boxed());
     endless(hear_of_origins(world.clone(), gossip.clone()).boxed());
     endless(services.journal.origins.clone().watch(replica.clone()).boxed());
     route_viewers(&mut endless, config, foundation, services, doors[0]);

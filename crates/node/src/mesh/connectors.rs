@@ -4,16 +4,20 @@
 //! without a quorum.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::ErrorKind;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use control::State;
+use flow::nearest::NOTICEABLE;
 use follow::Replica;
 use follow::nodes::Nodes;
 use futures_util::FutureExt;
 use model::limits::tunnels::{CONNECTORS_MAX, TUNNEL_NODES_MAX, TUNNELS_HELD_MAX};
 use model::{DefinitionName, Member, Moment, NodeName, Tier, TokenSecret};
 use serve::lock;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use transport::Sender;
 use transport::pipe::Pipe;
 use transport::tunnel::{Applicant, Downlink};
@@ -25,6 +29,11 @@ use crate::system::host::Machine;
 const REVIEW: Duration = Duration::from_secs(1);
 /// How long an announcement counts. By then gossip tells the same.
 const ANNOUNCED: Duration = Duration::from_secs(5);
+/// How often a connector that cannot reach its origin is probed: at first, and at least.
+const PROBE_INTERVAL: Duration = Duration::from_secs(3);
+const PROBE_INTERVAL_MAX: Duration = Duration::from_secs(30);
+/// Longer than a connector tries to connect. Without a refusal by then, it has connected.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(12);
 
 pub(crate) struct Connectors {
     me: NodeName,
@@ -42,6 +51,8 @@ struct Connector {
     since: u64,
     /// Each open connection has a clone.
     connections: Arc<()>,
+    /// Whether it has refused its last connection, or has joined others and not connected yet.
+    is_failing: Arc<AtomicBool>,
 }
 
 /// Lists a connector until it is dropped.
@@ -58,7 +69,9 @@ impl Connectors {
             return tracing::debug!(address = %link.address(), "a connector was refused");
         };
         let since = Machine.since_1970().as_secs();
-        let connector = Connector { tunnel, id: hello.id, link, since, connections: Arc::new(()) };
+        let is_failing = Arc::new(AtomicBool::new(self.rtt(tunnel.as_str()).is_some()));
+        let connector =
+            Connector { tunnel, id: hello.id, link, since, is_failing, connections: Arc::new(()) };
         let Some(Listed(_, connector)) = &self.list(connector) else { return };
         let Connector { tunnel, link, .. } = &**connector;
         tracing::info!(%tunnel, address = %link.address(), "a connector has connected");
@@ -68,25 +81,48 @@ impl Connectors {
         tokio::select! {
             biased;
             () = link.run() => {}
+            () = connector.probe_while_failing() => {}
             () = announced.then(|_| self.review(link, hello.secret, updates)) => {}
         }
         tracing::info!(%tunnel, address = %link.address(), "a connector has disconnected");
     }
 
-    /// A connection through the connector of `tunnel` that has the fewest; `None` if there is none.
+    /// A connection through a connector of `tunnel`: of the nearest that work, the one that has the
+    /// fewest. `None` if there is none.
     pub(crate) async fn open(&self, tunnel: &str) -> Option<Pipe> {
         loop {
+            let near = self.rtt(tunnel).unwrap_or_default() * 2 + NOTICEABLE;
             let connector = {
                 let held = lock(&self.held);
                 let own =
                     held.iter().filter(|it| it.tunnel.as_str() == tunnel && it.link.is_open());
-                own.min_by_key(|it| it.connections())?.clone()
+                own.min_by_key(|it| {
+                    (it.is_failing(), it.link.lowest_rtt() > near, it.connections())
+                })?
+                .clone()
             };
             let counted = connector.connections.clone();
             if let Ok(pipe) = connector.link.open().await {
-                return Some(pipe.holding(counted));
+                let is_failing = connector.is_failing.clone();
+                let note =
+                    move |has_connected: bool| is_failing.store(!has_connected, Ordering::Relaxed);
+                return Some(pipe.holding(counted).inspect_connected(note));
             }
         }
+    }
+
+    /// The RTT to the nearest connector of `tunnel` that works.
+    pub(crate) fn rtt(&self, tunnel: &str) -> Option<Duration> {
+        let held = lock(&self.held);
+        let working = held.iter().filter(|it| it.tunnel.as_str() == tunnel && !it.is_failing());
+        working.map(|it| it.link.lowest_rtt()).min()
+    }
+
+    /// The ids of the connectors of `tunnel`; none if one of them works.
+    pub(crate) fn all_failing(&self, tunnel: &str) -> Vec<u64> {
+        let held = lock(&self.held);
+        let own = held.iter().filter(|it| it.tunnel.as_str() == tunnel);
+        own.map(|it| it.is_failing().then_some(it.id)).collect::<Option<_>>().unwrap_or_default()
     }
 
     pub(crate) fn note(&self, announce: Announce) {
@@ -186,6 +222,31 @@ fn nodes_for(state: &State, tunnel: &DefinitionName) -> Vec<(NodeName, std::net:
 }
 
 impl Connector {
+    fn is_failing(&self) -> bool {
+        self.is_failing.load(Ordering::Relaxed)
+    }
+
+    /// Finds out with empty connections when it works, so that no request has to. Never returns.
+    async fn probe_while_failing(&self) {
+        let mut pause = PROBE_INTERVAL;
+        loop {
+            if self.is_failing()
+                && let Ok(mut pipe) = self.link.open().await
+            {
+                drop(pipe.shutdown().await);
+                let read = tokio::time::timeout(PROBE_TIMEOUT, pipe.read_u8()).await;
+                let is_refused =
+                    matches!(read, Ok(Err(it)) if it.kind() == ErrorKind::ConnectionRefused);
+                self.is_failing.store(is_refused, Ordering::Relaxed);
+            }
+            tokio::time::sleep(pause).await;
+            pause = match self.is_failing() {
+                true => PROBE_INTERVAL_MAX.min(pause * 2),
+                false => PROBE_INTERVAL,
+            };
+        }
+    }
+
     fn connections(&self) -> usize {
         Arc::strong_count(&self.connections) - 1
     }

@@ -166,7 +166,7 @@ impl Service for Dispatcher {
             }
             Some(parts) if kind == Kind::Dial => {
                 let parts = parts.clone();
-                async move { parts.relay.answer(&parts.origins, channel).await }.boxed()
+                async move { parts.relay.answer(&parts.origins, &from.name, channel).await }.boxed()
             }
             Some(_) | None => async {}.boxed(),
         }

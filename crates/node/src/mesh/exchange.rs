@@ -11,8 +11,8 @@ use follow::nodes::Nodes;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt, poll};
 use gateway::Interims;
+use model::NodeName;
 use model::limits::{ADMISSION_DELAY, CONNECT_PATIENCE, HINTS_MAX, SLICE_BYTES};
-use model::{DistributionName, NodeName};
 use ports::{Body, BodyError, BodyStream, Chunk, Interim, PeerAnswer, PeerError};
 use serve::World;
 use tokio::time::{Instant, sleep_until, timeout_at};
@@ -20,7 +20,6 @@ use transport::{Channel, LinkError, Links, Receiver, Sender, Target};
 use wire::exchange::{Answer, Hint, Opening, Question};
 use wire::hello::Kind;
 use wire::limits::{Grant, LimitMessage};
-use wire::origins::TimeOrigin;
 
 /// How long a peer may take to send its question after opening a stream.
 const QUESTION: Duration = Duration::from_secs(5);
@@ -42,17 +41,6 @@ impl ports::Peers for Exchange {
     ) -> BoxFuture<'static, Result<PeerAnswer, PeerError>> {
         let (links, target) = (self.links.clone(), Target::Node(to.clone()));
         ask(links, target, question, patience, interim).boxed()
-    }
-
-    fn time(
-        &self,
-        to: &NodeName,
-        distribution: &DistributionName,
-        origin: &str,
-    ) -> BoxFuture<'static, Option<Duration>> {
-        let (nodes, to) = (self.nodes.clone(), to.clone());
-        let query = TimeOrigin { distribution: distribution.clone(), origin: origin.to_owned() };
-        async move { nodes.ask(&to, &query).await.ok()? }.boxed()
     }
 
     fn send_limits(

@@ -1,5 +1,8 @@
-//! Connections to origins that not every node reaches: through a connector, or through a node that
-//! the origin's `via` names. Only bytes are relayed. HTTP and TLS stay at the node that asks.
+//! Connections to origins that not every node reaches: through a connector, through a node that
+//! the origin's `via` names, or through a fallback. Only bytes are relayed. HTTP and TLS stay at the
+//! node that asks.
+
+mod probes;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -8,6 +11,7 @@ use std::time::Duration;
 
 use control::State;
 use follow::Replica;
+use follow::nodes::Nodes;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use membership::{Gossip, Neighbours};
@@ -21,6 +25,7 @@ use serve::{Quota, lock};
 use transport::pipe::{self, Duplex, Pipe};
 use transport::{Channel, Links, Target};
 use wire::hello::Kind;
+use wire::origins::{Endpoint, uses_tls_at};
 use wire::tunnel::{self, Dial};
 
 use crate::mesh::connectors::Connectors;
@@ -42,6 +47,7 @@ pub(crate) struct Relay {
     pub(crate) gossip: Arc<Gossip>,
     pub(crate) neighbours: Arc<Neighbours>,
     pub(crate) links: Links,
+    pub(crate) nodes: Arc<dyn Nodes>,
     pub(crate) avoided: Arc<Avoided>,
     /// The connections through each node, by `domain_name`.
     pub(crate) open: Mutex<BTreeMap<NodeName, Arc<Quota<String>>>>,
@@ -61,15 +67,15 @@ impl origins::Relay for Relay {
         via: &'a [NodeName],
     ) -> BoxFuture<'a, Result<Option<Box<dyn Relayed>>, String>> {
         let open = async move {
+            let dial = Dial { domain_name: domain_name.to_owned(), port };
             let (nodes, mut failure) = match tunnel_name(domain_name) {
-                Some(name) => match self.connectors.open(name).await {
+                Some(name) => match self.through_connector(name, &dial).await {
                     Some(pipe) => return Ok(Some(pipe)),
                     None => (self.holders(name), NO_CONNECTOR.to_owned()),
                 },
-                None if self.me.is_among(via) => return Ok(None),
+                None if self.member().is_among(via) => return Ok(None),
                 None => (self.among(via), format!("no node or region in its via exists: {via:?}")),
             };
-            let dial = Dial { domain_name: domain_name.to_owned(), port };
             for node in self.in_order(nodes, domain_name).into_iter().take(ATTEMPTS_MAX) {
                 match self.through(&node, &dial).await {
                     Ok(pipe) => return Ok(Some(pipe)),
@@ -80,37 +86,84 @@ impl origins::Relay for Relay {
         };
         open.map(|opened| Ok(opened?.map(|pipe| Box::new(pipe) as _))).boxed()
     }
+
+    fn find_fallback(&self, to: Endpoint) -> BoxFuture<'_, Option<NodeName>> {
+        Box::pin(async move {
+            let node = self.find_connecting(&to).await?;
+            lock(&self.avoided).remove(&(node.clone(), to.domain_name));
+            Some(node)
+        })
+    }
+
+    fn open_fallback(
+        &self,
+        node: NodeName,
+        to: Endpoint,
+    ) -> BoxFuture<'_, Option<Box<dyn Relayed>>> {
+        Box::pin(async move {
+            if !self.neighbours.mesh().lives(&node) || self.is_avoided(&node, &to.domain_name) {
+                return None;
+            }
+            let dial = Dial { domain_name: to.domain_name, port: to.port };
+            Some(Box::new(self.through(&node, &dial).await.ok()?) as _)
+        })
+    }
 }
 
 const NO_CONNECTOR: &str = "no connector is running: start `shoal tunnel run` beside the origin";
 
 impl Relay {
     /// Connects to an origin for another node, and moves the bytes.
-    pub(crate) async fn answer(&self, origins: &Outbound, mut channel: Channel) {
+    pub(crate) async fn answer(&self, origins: &Outbound, from: &NodeName, mut channel: Channel) {
         let Ok(Ok(Some(frame))) = tokio::time::timeout(HANDSHAKE, channel.receiver.next()).await
         else {
             return;
         };
         let Ok(dial) = Dial::decode(&frame) else { return };
-        pipe::splice(channel, self.connect(origins, &dial).await).await;
+        pipe::splice(channel, self.connect(origins, from, &dial).await).await;
     }
 
-    async fn connect(&self, origins: &Outbound, dial: &Dial) -> Result<Box<dyn Duplex>, String> {
+    async fn connect(
+        &self,
+        origins: &Outbound,
+        from: &NodeName,
+        dial: &Dial,
+    ) -> Result<Box<dyn Duplex>, String> {
         let me = &self.me.name;
         if let Some(name) = tunnel_name(&dial.domain_name) {
             let pipe = self.connectors.open(name).await;
             return Ok(Box::new(pipe.ok_or_else(|| format!("{me} has lost its connector"))?));
         }
         // A peer reaches nothing through this node that no site names.
-        let found = configured(&self.replica.state(), &self.me, dial);
-        let (origin, tls) = found.ok_or_else(|| format!("no site reaches it via {me}"))?;
-        let tcp =
-            origins.connect(&origin, tls).await.map_err(|error| format!("at {me}, {error}"))?;
-        Ok(Box::new(tcp))
+        let found = configured(&self.replica.state(), &self.member(), dial);
+        let (origin, tls) = found.first().ok_or_else(|| format!("no site reaches it via {me}"))?;
+        let explain = |error| format!("at {me}, {error}");
+        // A peer that may connect by itself has chosen this node as its fallback: that cannot loop.
+        // A dial has no `via`, so all origins that it may mean must have the same.
+        let may_fall_back = !origin.via.is_empty()
+            && found.iter().all(|(other, _)| other.via == origin.via)
+            && self.replica.state().member(from).is_some_and(|it| !it.is_among(&origin.via));
+        Ok(match may_fall_back {
+            true => Box::new(origins.connect_with_fallback(origin, *tls).await.map_err(explain)?),
+            false => Box::new(origins.connect(origin, *tls).await.map_err(explain)?),
+        })
+    }
+
+    /// A connection through a connector of this node. While all of these fail, it leads through a
+    /// node that holds another one, if there is any.
+    async fn through_connector(&self, tunnel: &str, dial: &Dial) -> Option<Pipe> {
+        let failing = self.connectors.all_failing(tunnel);
+        if !failing.is_empty()
+            && let Some(node) = self.find_other_connector(tunnel, &failing).await
+            && let Ok(pipe) = self.through(&node, dial).await
+        {
+            return Some(pipe);
+        }
+        self.connectors.open(tunnel).await
     }
 
     /// The nodes that say that they hold a connector of the tunnel `name`.
-    fn holders(&self, name: &str) -> Vec<Member> {
+    pub(crate) fn holders(&self, name: &str) -> Vec<Member> {
         let state = self.replica.state();
         let mark = tunnel::mark(state.secret(), name);
         let heard = self.gossip.heard();
@@ -121,22 +174,44 @@ impl Relay {
         nodes.iter().filter_map(|node| state.member(node).cloned()).collect()
     }
 
+    /// This node, in the region that it is in now.
+    pub(crate) fn member(&self) -> Member {
+        self.replica.state().member(&self.me.name).unwrap_or(&self.me).clone()
+    }
+
     fn among(&self, via: &[NodeName]) -> Vec<Member> {
         self.replica.state().roster().filter(|member| member.is_among(via)).cloned().collect()
     }
 
-    /// Those that work first, and of these those of this region, in random order.
+    /// Those that work first. Of these, those of this region in random order, and then the nearest.
     fn in_order(&self, mut nodes: Vec<Member>, domain_name: &str) -> Vec<NodeName> {
         let mesh = self.neighbours.mesh();
+        let region = self.member().region;
+        nodes.sort_by_cached_key(|node| {
+            let is_far = node.region != region;
+            (
+                !mesh.lives(&node.name),
+                self.is_avoided(&node.name, domain_name),
+                is_far.then(|| self.rtt_to(&node.name).unwrap_or(Duration::MAX)),
+                rand::random::<u32>(),
+            )
+        });
+        nodes.into_iter().map(|node| node.name).collect()
+    }
+
+    fn is_avoided(&self, node: &NodeName, domain_name: &str) -> bool {
         let mut avoided = lock(&self.avoided);
         let now = Machine.now();
         avoided.retain(|_, until| now < *until);
-        let region = mesh.view.region_of(&self.me.name).unwrap_or(&self.me.region);
-        nodes.sort_by_cached_key(|node| {
-            let is_avoided = avoided.contains_key(&(node.name.clone(), domain_name.to_owned()));
-            (!mesh.lives(&node.name), is_avoided, node.region != *region, rand::random::<u32>())
-        });
-        nodes.into_iter().map(|node| node.name).collect()
+        avoided.contains_key(&(node.clone(), domain_name.to_owned()))
+    }
+
+    /// The RTT to `node`, if a connection to it is open.
+    pub(crate) fn rtt_to(&self, node: &NodeName) -> Option<Duration> {
+        if *node == self.me.name {
+            return Some(Duration::ZERO);
+        }
+        self.links.rtt(node).now_or_never()?
     }
 
     async fn through(&self, node: &NodeName, dial: &Dial) -> Result<Pipe, String> {
@@ -162,14 +237,10 @@ impl Relay {
     }
 }
 
-/// The origin that `dial` names, and whether its port is that for TLS, if `me` is to connect to it.
-fn configured(state: &State, me: &Member, dial: &Dial) -> Option<(Origin, bool)> {
-    let candidates = state.distributions().filter_map(|site| Some(state.candidate(&site.name)?.1));
-    let origins = state.distributions().chain(candidates).flat_map(|site| &site.origins);
-    let mut own = origins.filter(|it| it.domain_name == dial.domain_name && me.is_among(&it.via));
-    own.find_map(|origin| {
-        let port = |tls: &bool| if *tls { origin.https_port } else { origin.http_port };
-        let mut ways = [origin.uses_tls(false), origin.uses_tls(true)].into_iter();
-        Some((origin.clone(), ways.find(|tls| port(tls) == dial.port)?))
-    })
+/// The origins at this address that `me` may connect to, and whether each speaks TLS there.
+fn configured(state: &State, me: &Member, dial: &Dial) -> Vec<(Origin, bool)> {
+    let origins = state.served_distributions().flat_map(|site| &site.origins);
+    let own = origins.filter(|it| it.via.is_empty() || me.is_among(&it.via));
+    own.filter_map(|it| uses_tls_at(it, &dial.domain_name, dial.port).map(|tls| (it.clone(), tls)))
+        .collect()
 }

@@ -9,12 +9,17 @@ use model::Url;
 use ports::Scheme;
 use serve::Sight;
 use telemetry::OriginReading;
-use wire::origins::{GetOrigins, Seen, TimeOrigin, Trouble, Warm, Warmed};
+use wire::origins::{
+    GetFallbacks, GetOriginRtt, GetOrigins, ProbeOrigin, Seen, TimeOrigin, Trouble, Warm, Warmed,
+};
 use wire::tunnel::{Announce, GetConnectors};
 use wire::versioned::GetVersioned;
 
 use super::Sources;
 use crate::system::host::Machine;
+
+/// The fallbacks that a node reports: so many fit into a response.
+const FALLBACKS_MAX: usize = 100;
 
 pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
     handlers.add(node, |node, GetOrigins| async move {
@@ -24,9 +29,18 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
     handlers.add(node, |node, TimeOrigin { distribution, origin }| async move {
         Ok(serve::time(&node.world, &distribution, &origin).await)
     });
-    handlers.add(node, |node, GetConnectors| async move { Ok(node.connectors.describe()) });
+    handlers.add(node, |node, GetOriginRtt(endpoint)| async move {
+        node.relay.origin_rtt(&node.origins, &endpoint).await
+    });
+    handlers.add(node, |node, ProbeOrigin(endpoint)| async move {
+        Ok(node.relay.probe(&node.origins, &endpoint).await)
+    });
+    handlers.add(node, |node, GetFallbacks| async move {
+        Ok(node.origins.fallbacks().into_iter().take(FALLBACKS_MAX).collect())
+    });
+    handlers.add(node, |node, GetConnectors| async move { Ok(node.relay.connectors.describe()) });
     handlers.add(node, |node, announce: Announce| async move {
-        node.connectors.note(announce);
+        node.relay.connectors.note(announce);
         Ok(())
     });
     handlers.add(node, |node, GetVersioned| async move { Ok(node.world.fills.versioned.counts()) });

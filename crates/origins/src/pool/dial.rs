@@ -7,6 +7,7 @@
 //! between.
 
 use std::net::{IpAddr, SocketAddr};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::StreamExt;
@@ -19,26 +20,39 @@ use tokio::net::TcpStream;
 use tokio::time::{self, Instant};
 use tokio_util::either::Either;
 
-use crate::pool::Lane;
-use crate::stream::{Relayed, Stream};
+use crate::pool::{Lane, fallback};
+use crate::stream::{Plain, Relayed, Stream};
 
 /// How long one address is tried alone (RFC 8305 §5).
 const STAGGER: Duration = Duration::from_millis(250);
 
-/// Connects to the origin of `lane` within `patience`, for requests to `host`.
+/// Connects to the origin of `lane` within `patience`, for requests to `host`. Also returns whether
+/// the connection leads through a fallback.
 pub(crate) async fn open(
     lane: &Lane,
     host: &Host,
     patience: Duration,
-) -> Result<Stream, OriginError> {
+) -> Result<(Stream, bool), OriginError> {
     let due = Instant::now() + patience;
-    let (address, plain) = match relayed(lane, due, patience).await? {
-        Some(stream) => (None, Either::Right(stream)),
-        None => {
-            let (address, tcp) = direct(lane, due, patience).await?;
-            (Some(address), Either::Left(tcp))
-        }
-    };
+    if let Some(stream) = relayed(lane, due, patience).await? {
+        return Ok((
+            secure(lane, host, (None, Either::Right(stream)), due, patience).await?,
+            false,
+        ));
+    }
+    let opened = fallback::connect(lane, due, patience).await?;
+    let is_fallback = opened.0.is_none();
+    Ok((secure(lane, host, opened, due, patience).await?, is_fallback))
+}
+
+/// Shakes hands if the origin uses TLS.
+async fn secure(
+    lane: &Lane,
+    host: &Host,
+    (address, plain): (Option<IpAddr>, Plain),
+    due: Instant,
+    patience: Duration,
+) -> Result<Stream, OriginError> {
     if !lane.to.tls {
         return Ok(Either::Left(plain));
     }
@@ -153,7 +167,10 @@ async fn reach(
 async fn attempt(lane: &Lane, ip: IpAddr) -> (IpAddr, Result<TcpStream, String>) {
     let to = SocketAddr::new(ip, lane.to.port);
     let bounds = &lane.ways.bounds;
-    let forbidden = |why| Err(format!("{} must not be asked: {why}", named(lane, to)));
+    let forbidden = |why| {
+        lane.history.is_forbidden.store(true, Ordering::Relaxed);
+        Err(format!("{} must not be asked: {why}", named(lane, to)))
+    };
     if let Some(why) = bounds.forbid(to) {
         return (ip, forbidden(why));
     }

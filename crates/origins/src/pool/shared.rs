@@ -43,6 +43,7 @@ struct SharedLink {
     /// The host whose requests it is for, if it uses TLS.
     host: Option<Host>,
     owner: Owner,
+    is_fallback: bool,
     sender: SendRequest<Bytes>,
     /// Requests in progress.
     seats: AtomicUsize,
@@ -112,6 +113,11 @@ impl SharedLinks {
         }
     }
 
+    /// Lets no further requests use the connections through a fallback.
+    pub(crate) fn retire_fallbacks(&self) {
+        lock(&self.open).retain(|link| !link.is_fallback);
+    }
+
     /// Closes connections that were unused for too long, and returns whether there are others.
     pub(crate) fn close_idle(&self, now: Instant) -> bool {
         let mut open = lock(&self.open);
@@ -159,7 +165,7 @@ async fn open(
     owner: Owner,
     timeouts: Timeouts,
 ) -> Result<SharedLink, OriginError> {
-    let stream = dial::open(lane, host, timeouts.connection).await?;
+    let (stream, is_fallback) = dial::open(lane, host, timeouts.connection).await?;
     let (sender, connection) = h2::client::Builder::new()
         .enable_push(false)
         .initial_window_size(ORIGIN_STREAM_WINDOW)
@@ -178,6 +184,7 @@ async fn open(
     Ok(SharedLink {
         host: lane.to.tls.then(|| host.clone()),
         owner,
+        is_fallback,
         sender,
         seats: AtomicUsize::new(0),
         keep_until: Mutex::new(Instant::now() + timeouts.keepalive),

@@ -26,7 +26,6 @@ use crate::origin::exchange::{self, Purpose};
 use crate::origin::outgoing::Outgoing;
 use crate::origin::shields::living;
 use crate::quota::Quota;
-use crate::shields::Chosen;
 use crate::world::World;
 
 /// How often this node looks which checks are due.
@@ -73,10 +72,10 @@ fn due(world: &World, since: Moment, now: Moment) -> Vec<Place> {
 }
 
 /// An origin: its distribution, and its place in the list there.
-pub(super) type Place = (Arc<Distribution>, usize);
+type Place = (Arc<Distribution>, usize);
 
 /// The origins for which `key_of` returns a key: one for each key.
-pub(super) fn each_once(
+fn each_once(
     state: &State,
     key_of: impl Fn(&Distribution, &Origin) -> Option<CacheKey>,
 ) -> Vec<Place> {
@@ -94,7 +93,7 @@ pub(super) fn each_once(
 
 /// Whether something that happens once in each `interval`, at a time that follows from `key`,
 /// happens between two moments.
-pub(super) fn is_due(key: &CacheKey, interval: Duration, since: Moment, now: Moment) -> bool {
+fn is_due(key: &CacheKey, interval: Duration, since: Moment, now: Moment) -> bool {
     let interval = interval.as_millis().max(1);
     let phase = u128::from(key.ring_point()) % interval;
     let round = |moment: Moment| (moment.since_start().as_millis() + phase) / interval;
@@ -104,7 +103,7 @@ pub(super) fn is_due(key: &CacheKey, interval: Duration, since: Moment, now: Mom
 fn is_checker(world: &World, origin: &Origin) -> bool {
     let mesh = world.members.mesh();
     let Some(me) = mesh.view.seat_of(&world.name) else { return false };
-    let chosen = Chosen::before(origin, &world.ledger.state(), &mesh.view);
+    let chosen = world.shields(origin);
     let shields = match chosen.as_shields() {
         Shields::Nobody => Shields::All,
         shields => shields,

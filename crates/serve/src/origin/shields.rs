@@ -1,20 +1,28 @@
 //! Finds the living shields before an origin.
 
+use control::State;
 use model::limits::TIER_ATTEMPTS_MAX;
-use model::{CacheKey, NodeName, Origin, Tier};
+use model::{CacheKey, NodeName, Origin, Region, Tier};
 use placement::{Seat, Shields};
-use ports::Mesh;
+use ports::{Members, Mesh};
 
 use crate::shields::Chosen;
 use crate::world::World;
 
 /// The shields before `origin` in a word: `all`, `off`, or the region.
 pub fn shields_before(world: &World, origin: &Origin) -> String {
-    let mesh = world.members.mesh();
-    match Chosen::before(origin, &world.ledger.state(), &mesh.view) {
+    match world.shields(origin) {
         Chosen::All => "all".to_owned(),
         Chosen::Of(region) => region.to_string(),
         Chosen::Nobody => "off".to_owned(),
+    }
+}
+
+/// The region of the shields before `origin`, if they are those of one.
+pub fn shield_region(origin: &Origin, state: &State, members: &dyn Members) -> Option<Region> {
+    match Chosen::before(origin, state, &members.mesh().view, members.oldest_member_protocol()) {
+        Chosen::Of(region) => Some(region),
+        Chosen::All | Chosen::Nobody => None,
     }
 }
 
@@ -22,7 +30,7 @@ pub fn shields_before(world: &World, origin: &Origin) -> String {
 /// node is such a shield itself.
 pub(crate) fn relays(world: &World, origin: &Origin, key: &CacheKey) -> Vec<NodeName> {
     let mesh = world.members.mesh();
-    let chosen = Chosen::before(origin, &world.ledger.state(), &mesh.view);
+    let chosen = world.shields(origin).or_standby(origin, &world.ledger.state(), &mesh);
     let is_here = match &chosen {
         Chosen::Of(region) => {
             let own = mesh.view.region_of(&world.name).unwrap_or(&world.region);

@@ -34,6 +34,10 @@ const CRUISE_MAX: Duration = Duration::from_secs(3);
 const CEILING_ROUNDS: u32 = 5;
 /// A probe that has found more bandwidth and no queue for so many rounds goes on as a startup.
 const PROBE_ROUNDS_MAX: u32 = 6;
+/// The bytes of a burst: a large page.
+const BURST_BYTES: u64 = 256 * 1024;
+/// Its bytes per second, to which quinn adds a quarter: 100 Mbit/s.
+const BURST_RATE: f64 = 10e6;
 
 /// The congestion state of one connection.
 #[derive(Clone, Debug)]
@@ -93,6 +97,17 @@ impl Bbr {
     /// The bytes that may be in flight.
     pub(super) fn window(&self) -> u64 {
         self.window.max(MIN_PACKETS * self.packet_bytes)
+    }
+
+    /// The window with bursts. quinn spreads a window over an RTT, and pages alone never make it
+    /// much larger than a page, so each would take half an RTT longer. Until a limit of the path is
+    /// found, the first bytes in flight leave at a fixed rate instead.
+    pub(super) fn burst_window(&self, in_flight: u64) -> u64 {
+        let is_open = self.phase == Phase::Startup && self.path.min_rtt != Duration::MAX;
+        match is_open && in_flight < BURST_BYTES {
+            true => self.window().max((BURST_RATE * self.path.min_rtt.as_secs_f64()) as u64),
+            false => self.window(),
+        }
     }
 
     pub(super) fn initial_window(&self) -> u64 {

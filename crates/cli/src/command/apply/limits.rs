@@ -40,7 +40,7 @@ pub(super) async fn warnings(
 fn region(origin: &Origin) -> Option<&str> {
     match &origin.shield {
         Some(ShieldChoice::In(region)) => Some(region.as_str()),
-        Some(ShieldChoice::Auto | ShieldChoice::Off) | None => None,
+        Some(ShieldChoice::Auto | ShieldChoice::Off | ShieldChoice::All) | None => None,
     }
 }
 

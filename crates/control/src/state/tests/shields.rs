@@ -23,7 +23,7 @@ fn a_region_is_remembered_as_long_as_an_origin_needs_it() {
     log.say(place("blog.internal:80", "us")).unwrap();
     let region = |log: &Log, server| log.state.nearest(server).map(ToString::to_string);
     assert_eq!(region(&log, "shop.internal:80"), Some("eu".into()));
-    assert_eq!(region(&log, "blog.internal:80"), None, "it uses all shields");
+    assert_eq!(region(&log, "blog.internal:80"), None, "that key is for `auto`");
     log.say(put("shop", None)).unwrap();
     log.say(put("blog", Some(ShieldChoice::Auto))).unwrap();
     log.say(place("blog.internal:80", "us")).unwrap();

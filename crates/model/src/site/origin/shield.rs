@@ -16,6 +16,8 @@ pub enum ShieldChoice {
     Off,
     /// Those of this region.
     In(Region),
+    /// All shields, each for its share of the URLs: `*`, which is no name of a region.
+    All,
 }
 
 impl ShieldChoice {
@@ -23,6 +25,7 @@ impl ShieldChoice {
         match self {
             ShieldChoice::Auto => "auto",
             ShieldChoice::Off => "off",
+            ShieldChoice::All => "*",
             ShieldChoice::In(region) => region.as_str(),
         }
     }
@@ -31,10 +34,11 @@ impl ShieldChoice {
 impl TryFrom<String> for ShieldChoice {
     type Error = Invalid;
     fn try_from(given: String) -> Result<Self, Invalid> {
-        let expected = "\"auto\", \"off\" or the name of a region";
+        let expected = "\"auto\", \"off\", \"*\" or the name of a region";
         match given.as_str() {
             "auto" => Ok(ShieldChoice::Auto),
             "off" => Ok(ShieldChoice::Off),
+            "*" => Ok(ShieldChoice::All),
             region => region
                 .parse()
                 .map(ShieldChoice::In)

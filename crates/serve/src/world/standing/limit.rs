@@ -89,6 +89,7 @@ impl Limits {
     pub(crate) fn of(
         &self,
         origin: &Origin,
+        shields: Chosen,
         node: &NodeName,
         mesh: &Mesh,
         state: &State,
@@ -101,7 +102,6 @@ impl Limits {
         }
         let limit = known.entry(origin.server()).or_default().clone();
         drop(known);
-        let shields = Chosen::before(origin, state, &mesh.view);
         let basis = Basis { roster: mesh.view.version(), requests_max, shields };
         let mut record = limit.lock();
         let seat = mesh.view.seat_of(node);

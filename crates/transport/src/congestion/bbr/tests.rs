@@ -143,3 +143,16 @@ fn flooding_of_a_link_that_became_slower_ends_within_two_seconds() {
     let outcome = bottleneck.run(5).remove(0);
     assert!(outcome.mbit > 25.0 && outcome.loss < 0.03, "{outcome:?}");
 }
+
+#[test]
+fn page_leaves_as_a_burst_until_the_path_shows_congestion() {
+    let start = Bottleneck::new(OCEAN).now;
+    let at = |ms| start + Duration::from_millis(ms);
+    let mut bbr = Bbr::new(start, 1_200);
+    assert_eq!(bbr.burst_window(0), bbr.window(), "the RTT is unknown");
+    bbr.on_ack(at(200), at(0), 2_400, 0);
+    assert_eq!(bbr.burst_window(super::BURST_BYTES - 1), 2_000_000);
+    assert_eq!(bbr.burst_window(super::BURST_BYTES), bbr.window());
+    bbr.on_loss(at(500), at(300), 60_000);
+    assert_eq!(bbr.burst_window(0), bbr.window());
+}

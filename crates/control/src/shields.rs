@@ -1,0 +1,28 @@
+//! The keys under which the log holds the regions of origins' shields.
+//!
+//! Nodes before protocol 6 read every `PlaceShields` command, and keep only those for
+//! `shield = "auto"`. So they can still join a mesh that has placed shields.
+
+use model::Origin;
+use model::origin::ShieldChoice;
+
+/// The first protocol in which an origin without `shield` gets the nearest shields.
+pub const SHIELDS_PROTOCOL: u16 = 6;
+
+/// The key of the region for origins that have none of their own. Logging it discards the regions
+/// of all origins without `shield`, so that nodes which have skipped some agree again.
+pub const DEFAULT_KEY: &str = "default";
+
+/// The key of the region nearest to `origin`, unless it names its shields.
+pub fn nearest_key(origin: &Origin) -> Option<String> {
+    match origin.shield {
+        None => Some(origin.route() + " nearest"),
+        Some(ShieldChoice::Auto) => Some(origin.server()),
+        Some(ShieldChoice::In(_) | ShieldChoice::Off | ShieldChoice::All) => None,
+    }
+}
+
+/// The key of the region that takes over while the nearest one has no live shield.
+pub fn standby_key(origin: &Origin) -> Option<String> {
+    origin.shield.is_none().then(|| origin.route() + " standby")
+}

@@ -1,0 +1,121 @@
+//! Which nodes reach an origin, and how far they are from it.
+
+use std::future::ready;
+use std::time::Duration;
+
+use control::shields::SHIELDS_PROTOCOL;
+use futures_util::StreamExt;
+use futures_util::future::join_all;
+use futures_util::stream::FuturesUnordered;
+use model::{Member, NodeName, Origin, Tier};
+use origins::Outbound;
+use ports::Members;
+use wire::origins::{Endpoint, ProbeOrigin, uses_tls_at};
+use wire::query::{Query, QueryError};
+use wire::tunnel::GetConnectors;
+
+use super::{ATTEMPTS_MAX, Relay};
+
+/// The nodes that one search asks in this region, and in the others.
+const ASKED_MAX: usize = 2;
+
+impl Relay {
+    /// Whether this node may connect to `endpoint` by itself, and can.
+    pub(crate) async fn probe(&self, origins: &Outbound, endpoint: &Endpoint) -> bool {
+        match self.origin_at(endpoint) {
+            Some((origin, tls)) if may_connect(&self.member(), &origin) => {
+                origins.probe(&origin, tls).await
+            }
+            Some(_) | None => false,
+        }
+    }
+
+    /// The RTT to `endpoint`, or to the nearest of its connectors or named nodes.
+    pub(crate) async fn origin_rtt(
+        &self,
+        origins: &Outbound,
+        endpoint: &Endpoint,
+    ) -> Result<Option<Duration>, QueryError> {
+        // This node is behind in the log, which says nothing about the origin.
+        let (origin, tls) = self.origin_at(endpoint).ok_or(QueryError::Busy)?;
+        if let Some(tunnel) = origin.tunnel() {
+            return Ok(self.connectors.rtt(tunnel));
+        }
+        if may_connect(&self.member(), &origin) {
+            return Ok(origins.rtt(&origin, tls).await);
+        }
+        let named = self.in_order(self.among(&origin.via), &origin.domain_name);
+        let rtts = named.iter().take(ATTEMPTS_MAX).map(|node| self.links.rtt(node));
+        Ok(join_all(rtts).await.into_iter().flatten().min())
+    }
+
+    /// Another node that connects to `endpoint`. The first to say so is on the shortest path.
+    pub(super) async fn find_connecting(&self, endpoint: &Endpoint) -> Option<NodeName> {
+        let (origin, _) = self.origin_at(endpoint)?;
+        self.first(self.candidates(&origin), &ProbeOrigin(endpoint.clone()), |it| it).await
+    }
+
+    /// A node that holds a connector of `tunnel` other than those that are `failing`.
+    pub(super) async fn find_other_connector(
+        &self,
+        tunnel: &str,
+        failing: &[u64],
+    ) -> Option<NodeName> {
+        let holders = self.holders(tunnel).into_iter().map(|it| it.name).collect();
+        self.first(holders, &GetConnectors, |held| {
+            held.iter().any(|it| it.tunnel.as_str() == tunnel && !failing.contains(&it.id))
+        })
+        .await
+    }
+
+    /// The first of `nodes` whose response `is_good`.
+    async fn first<Q: Query>(
+        &self,
+        nodes: Vec<NodeName>,
+        query: &Q,
+        is_good: impl Fn(Q::Response) -> bool + Copy,
+    ) -> Option<NodeName> {
+        let ask = |node| async move {
+            self.nodes.ask(&node, query).await.is_ok_and(is_good).then_some(node)
+        };
+        let responses: FuturesUnordered<_> = nodes.into_iter().map(ask).collect();
+        responses.filter_map(ready).next().await
+    }
+
+    /// A few live nodes that may connect to `origin`. A firewall most likely admits the shields that
+    /// fetch from it. Among equals, each search takes others.
+    fn candidates(&self, origin: &Origin) -> Vec<NodeName> {
+        let state = self.replica.state();
+        let mesh = self.neighbours.mesh();
+        let heard = self.gossip.heard();
+        let relays = |it: &Member| {
+            heard.get(&it.name).is_some_and(|it| it.facts.protocol >= Some(SHIELDS_PROTOCOL))
+        };
+        let able = state
+            .roster()
+            .filter(|it| mesh.lives(&it.name) && relays(it) && may_connect(it, origin));
+        let mut able: Vec<&Member> = able.collect();
+        able.sort_by_cached_key(|it| (!it.tiers.contains(Tier::Shield), rand::random::<u32>()));
+        let region = self.member().region;
+        let (near, mut far): (Vec<_>, Vec<_>) =
+            able.into_iter().partition(|it| it.region == region);
+        let nearest = serve::shield_region(origin, &state, &*self.neighbours);
+        if let Some(at) = far.iter().position(|it| Some(&it.region) == nearest.as_ref()) {
+            far.swap(0, at);
+        }
+        let asked = near.iter().take(ASKED_MAX).chain(far.iter().take(ASKED_MAX));
+        asked.map(|it| it.name.clone()).collect()
+    }
+
+    /// An origin at `endpoint`, and whether it speaks TLS there. No other address is probed.
+    fn origin_at(&self, endpoint: &Endpoint) -> Option<(Origin, bool)> {
+        let state = self.replica.state();
+        let mut origins = state.served_distributions().flat_map(|site| &site.origins);
+        let origin = origins.find(|origin| endpoint.is_of(origin))?;
+        Some((origin.clone(), uses_tls_at(origin, &endpoint.domain_name, endpoint.port)?))
+    }
+}
+
+fn may_connect(member: &Member, origin: &Origin) -> bool {
+    !origin.is_relayed() || member.is_among(&origin.via)
+}

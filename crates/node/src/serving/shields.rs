@@ -1,0 +1,153 @@
+//! The leader places the shields of origins that name none, and logs it, so that all nodes agree.
+//!
+//! While all shields are near each other, nothing is measured or logged. Once one is far, the
+//! leader's region becomes the default, and an origin gets another if [`survey`] finds it nearer.
+
+mod survey;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use control::shields::{DEFAULT_KEY, SHIELDS_PROTOCOL};
+use flow::nearest::NOTICEABLE;
+use follow::Follow;
+use model::{Distribution, Member, NodeName, Origin, Region, Tier};
+use ports::Members;
+use tokio::sync::Semaphore;
+use tokio::time::sleep;
+use tokio_util::task::AbortOnDropHandle;
+use wire::origins::{Endpoint, GetFallbacks};
+
+use crate::mesh::relay::Relay;
+use survey::{Subject, Surveyor};
+
+const TICK: Duration = Duration::from_millis(200);
+/// Ticks for which a shield must be far, since the first RTTs of a connection include its setup.
+const FAR_TICKS: u32 = 5;
+/// Ticks between two queries for the origins that nodes cannot connect to.
+const FALLBACK_TICKS: u64 = 25;
+/// Origins that are measured at once.
+const SURVEYS_MAX: usize = 32;
+
+/// Places shields whenever this node leads, until the future is dropped.
+pub(crate) async fn keep(follow: Arc<Follow>, relay: Arc<Relay>) {
+    let surveyor = Arc::new(Surveyor { follow, relay, turns: Semaphore::new(SURVEYS_MAX) });
+    let mut leader = Leader::default();
+    loop {
+        sleep(TICK).await;
+        let is_mixed = surveyor
+            .relay
+            .neighbours
+            .oldest_member_protocol()
+            .is_some_and(|it| it < SHIELDS_PROTOCOL);
+        if !surveyor.follow.group.role().leads {
+            leader = Leader { was_mixed: is_mixed, ..Leader::default() };
+            continue;
+        }
+        leader.was_mixed |= is_mixed;
+        let has_default = !is_mixed && leader.place_default(&surveyor).await;
+        leader.observe(&surveyor.relay, has_default).await;
+        leader.start_surveys(&surveyor, has_default);
+    }
+}
+
+/// What a node remembers while it leads.
+#[derive(Default)]
+struct Leader {
+    /// Whether an older member may have skipped regions in the log.
+    was_mixed: bool,
+    ticks: u64,
+    far_ticks: u32,
+    /// The shields that have been alive, and where. A restart is no reason to measure.
+    shields: BTreeMap<NodeName, Region>,
+    /// The nodes that cannot connect to an origin.
+    fallbacks: BTreeMap<NodeName, Vec<Endpoint>>,
+    /// What `subjects` were made from.
+    sites: Vec<Arc<Distribution>>,
+    subjects: BTreeMap<String, Subject>,
+    /// Each survey begins anew when the nodes that [`Leader::special_nodes`] lists change.
+    surveys: BTreeMap<String, (Vec<NodeName>, AbortOnDropHandle<()>)>,
+}
+
+impl Leader {
+    /// Logs the default region if that is due. Returns whether the mesh has a valid one.
+    async fn place_default(&mut self, surveyor: &Surveyor) -> bool {
+        let relay = &surveyor.relay;
+        let view = relay.neighbours.mesh().view.clone();
+        if view.shield_regions().nth(1).is_none() {
+            return false;
+        }
+        let present = relay.replica.state().nearest(DEFAULT_KEY).cloned();
+        let valid = present.as_ref().filter(|it| view.shields_near(it) == Some(it));
+        if valid.is_some() && !self.was_mixed {
+            return true;
+        }
+        let is_far = live_shields(relay).iter().any(|it| relay.rtt_to(&it.name) > Some(NOTICEABLE));
+        self.far_ticks = if is_far { self.far_ticks.saturating_add(1) } else { 0 };
+        let peers = follow::Members::peers(&*relay.neighbours);
+        if (present.is_some() || self.far_ticks >= FAR_TICKS)
+            && peers.iter().all(|peer| peer.protocol >= Some(SHIELDS_PROTOCOL))
+            && let Some(region) = valid.or(view.shields_near(&relay.member().region))
+            && surveyor.place(DEFAULT_KEY.to_owned(), region.clone()).await
+        {
+            self.was_mixed = false;
+        }
+        false
+    }
+
+    /// Notes what has changed, and ends the surveys that are outdated by it.
+    async fn observe(&mut self, relay: &Relay, has_default: bool) {
+        let state = Arc::clone(&relay.replica.state());
+        if !state.served_distributions().map(Arc::as_ptr).eq(self.sites.iter().map(Arc::as_ptr)) {
+            self.sites = state.served_distributions().cloned().collect();
+            let before = std::mem::replace(&mut self.subjects, Subject::all(&state));
+            self.surveys.retain(|key, _| self.subjects.get(key) == before.get(key));
+        }
+        let mut shields = self.shields.clone();
+        shields.retain(|name, _| state.member(name).is_some());
+        shields.extend(live_shields(relay).into_iter().map(|it| (it.name, it.region)));
+        if shields != self.shields {
+            self.shields = shields;
+            self.surveys.clear();
+        }
+        self.ticks += 1;
+        if has_default && self.ticks.is_multiple_of(FALLBACK_TICKS) {
+            for (node, response) in relay.nodes.ask_all(&GetFallbacks).await {
+                let Ok(fallbacks) = response else { continue };
+                self.fallbacks.insert(node, fallbacks.into_iter().map(|it| it.endpoint).collect());
+            }
+            self.fallbacks.retain(|node, all| !all.is_empty() && state.member(node).is_some());
+        }
+    }
+
+    fn start_surveys(&mut self, surveyor: &Arc<Surveyor>, has_default: bool) {
+        for (key, subject) in &self.subjects {
+            if subject.origin.shield.is_none() && !has_default {
+                self.surveys.remove(key);
+                continue;
+            }
+            let nodes = self.special_nodes(&surveyor.relay, &subject.origin);
+            if self.surveys.get(key).is_none_or(|(before, _)| *before != nodes) {
+                let task = tokio::spawn(surveyor.clone().run(subject.clone()));
+                self.surveys.insert(key.clone(), (nodes, AbortOnDropHandle::new(task)));
+            }
+        }
+    }
+
+    /// The nodes that hold a connector of `origin`, or that cannot connect to it.
+    fn special_nodes(&self, relay: &Relay, origin: &Origin) -> Vec<NodeName> {
+        if let Some(tunnel) = origin.tunnel() {
+            let own = relay.connectors.rtt(tunnel).map(|_| relay.me.name.clone());
+            return relay.holders(tunnel).into_iter().map(|it| it.name).chain(own).collect();
+        }
+        let unable = self.fallbacks.iter().filter(|(_, all)| all.iter().any(|it| it.is_of(origin)));
+        unable.map(|(node, _)| node.clone()).collect()
+    }
+}
+
+fn live_shields(relay: &Relay) -> Vec<Member> {
+    let mesh = relay.neighbours.mesh();
+    let shields = mesh.view.members().iter().filter(|it| it.tiers.contains(Tier::Shield));
+    shields.filter(|it| mesh.lives(&it.name)).cloned().collect()
+}
