@@ -164,9 +164,10 @@ async fn status_names_a_distant_node_with_lan_timings() -> Result<()> {
     let _turn = turn().await?;
     let (network, [first, mut far]) = Network::start("").await?;
     network.separate(0, 1);
-    let file = network.home.path().join("node.toml");
-    std::fs::write(&file, "raft.distance = 'lan'")?;
-    far.start(&format!("{} --config={}", first.invite("").await?, file.display())).await?;
+    far.start(&first.invite("").await?).await?;
+    let file = far.process.data.join("node.toml");
+    std::fs::write(&file, std::fs::read_to_string(&file)? + "\n[raft]\ndistance = 'lan'\n")?;
+    far.start("").await?;
     let advice = "Remove that setting and restart: node-2";
     first.status_when(|it| it.quorum_warning.iter().any(|text| text.ends_with(advice))).await?;
     ensure!(first.run("status").await?.contains(advice));
