@@ -157,7 +157,8 @@ impl Group {
         led.map(drop).map_err(|_| ConsensusError::Stopped)
     }
 
-    /// Commits and applies `command`; returns its index and the machine's outcome.
+    /// Commits and applies `command`; returns its index and the machine's outcome. It fails after
+    /// `deadline` only without a quorum: a retry would give a slow link or machine the work twice.
     pub async fn propose(
         &self,
         command: Bytes,
@@ -166,7 +167,14 @@ impl Group {
         if command.len() > COMMAND_BYTES_MAX {
             return Err(ProposeError::TooLarge);
         }
-        timeout(deadline, self.agree(command)).await.unwrap_or(Err(ProposeError::NoQuorum))
+        let mut agreed = std::pin::pin!(self.agree(command));
+        loop {
+            match timeout(deadline, &mut agreed).await {
+                Ok(outcome) => return outcome,
+                Err(_) if self.role().quorum_acked_recently => {}
+                Err(_) => return Err(ProposeError::NoQuorum),
+            }
+        }
     }
 
     /// The present role of this node.

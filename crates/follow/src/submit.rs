@@ -18,7 +18,7 @@ use crate::error::SubmitError;
 use crate::leader::{ANSWER_GRACE, HOPS_MAX, RETRY, toward_leader};
 use crate::ports::ProposeError;
 use crate::receipt::Began;
-use crate::{Follow, batch, downgrade, early_purge, receipt, staging};
+use crate::{Follow, batch, downgrade, early_purge, query, receipt, staging};
 
 /// The result of a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,7 +78,11 @@ pub async fn submit_as(
             let (of_part, stage) = (id.of_part(number), Command::Stage { batch: id, part });
             match submit_one(node, (of_part, Some(caller)), stage, Level::Committed, timeout).await
             {
-                Ok(_) => {}
+                // A lease is only granted after all entries (R7), so parts must not queue up.
+                Ok(Receipt { progressed, .. }) => {
+                    let lease = node.replica.state().lease();
+                    query::reach(node, progressed.position, Level::Applied, lease).await;
+                }
                 Err(SubmitError::Unknown { reason, .. }) => {
                     return Err(SubmitError::Unknown { id, reason });
                 }

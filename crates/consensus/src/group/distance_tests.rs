@@ -69,6 +69,13 @@ async fn a_killed_leader_keeps_what_it_applied_and_follows_its_successor() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_slow_proposal_does_not_fail_while_a_quorum_answers() {
+    let links = Links::with_rtt(RTT);
+    let [first, _second, _third] = three(&links, &disks()).await;
+    first.group.propose("one".into(), RTT / 4).await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
 async fn leadership_is_transferred_before_any_timeout() {
     let links = Links::with_rtt(RTT);
     let [first, second, third] = three(&links, &disks()).await;

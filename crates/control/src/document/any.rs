@@ -44,6 +44,10 @@ impl VersionedDocument {
             (Kind::Distribution, version) => {
                 read::<Arc<Distribution>>(version, &self.text).map(Document::Distribution)
             }
+            // Without a tree of values, as it is written.
+            (Kind::RedirectList, VERSION) => serde_json::from_str(&self.text)
+                .map(Document::RedirectList)
+                .map_err(|source| Unreadable::Content { noun, source }),
             (_, VERSION) => serde_json::from_str::<serde_json::Value>(&self.text)
                 .and_then(|value| json::read(kind, value, &mut Track::new()))
                 .map_err(|source| Unreadable::Content { noun, source }),
