@@ -59,6 +59,16 @@ pub(crate) async fn form(stage: &Arc<Stage>) {
     for distribution in distributions(&stage.setting.scenario) {
         settle(stage, members.len() - 1, Command::PutDistribution(distribution)).await;
     }
+    if let Some(command) = place_shields(&stage.setting.scenario) {
+        settle(stage, 0, command).await;
+    }
+}
+
+/// What the leader of a mesh with distant regions logs. Half of the meshes keep all shields.
+fn place_shields(scenario: &Scenario) -> Option<Command> {
+    let server = control::shields::DEFAULT_KEY.to_owned();
+    let region = scenario.members[0].region.clone();
+    scenario.members.len().is_multiple_of(2).then_some(Command::PlaceShields { server, region })
 }
 
 /// Removes a node from the mesh through `sponsor`.
@@ -105,6 +115,7 @@ pub(crate) fn founding(scenario: &Scenario) -> Vec<Bytes> {
     let app = (scenario.profile == Profile::Deploys).then(crate::deploys::founding);
     let commands = commands.chain(sites.map(Command::PutDistribution));
     let commands = commands.chain(ordering).chain(keys).chain(news).chain(app);
+    let commands = commands.chain(place_shields(scenario));
     let envelopes = (1..)
         .zip(commands)
         .map(|(id, command)| codec::encode(&Envelope::new(CommandId(id), command)));
