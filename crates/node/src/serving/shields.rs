@@ -10,9 +10,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use control::shields::{DEFAULT_KEY, SHIELDS_PROTOCOL};
-use flow::nearest::NOTICEABLE;
 use follow::Follow;
 use model::{Distribution, Member, NodeName, Origin, Region, Tier};
+use placement::regions::NEAR;
 use ports::Members;
 use tokio::sync::Semaphore;
 use tokio::time::sleep;
@@ -23,8 +23,9 @@ use crate::mesh::relay::Relay;
 use survey::{Subject, Surveyor};
 
 const TICK: Duration = Duration::from_millis(200);
-/// Ticks for which a shield must be far, since the first RTTs of a connection include its setup.
-const FAR_TICKS: u32 = 5;
+/// Round trips after which a shield is believed to be far. The first RTTs of a connection include
+/// the time that a starting or busy node takes.
+const FAR_ROUND_TRIPS: u32 = 12;
 /// Ticks between two queries for the origins that nodes cannot connect to.
 const FALLBACK_TICKS: u64 = 25;
 /// Origins that are measured at once.
@@ -58,7 +59,6 @@ struct Leader {
     /// Whether an older member may have skipped regions in the log.
     was_mixed: bool,
     ticks: u64,
-    far_ticks: u32,
     /// The shields that have been alive, and where. A restart is no reason to measure.
     shields: BTreeMap<NodeName, Region>,
     /// The nodes that cannot connect to an origin.
@@ -83,11 +83,9 @@ impl Leader {
         if valid.is_some() && !self.was_mixed {
             return true;
         }
-        let is_far = live_shields(relay).iter().any(|it| relay.rtt_to(&it.name) > Some(NOTICEABLE));
-        self.far_ticks = if is_far { self.far_ticks.saturating_add(1) } else { 0 };
         let peers = follow::Members::peers(&*relay.neighbours);
-        if (present.is_some() || self.far_ticks >= FAR_TICKS)
-            && peers.iter().all(|peer| peer.protocol >= Some(SHIELDS_PROTOCOL))
+        if peers.iter().all(|peer| peer.protocol >= Some(SHIELDS_PROTOCOL))
+            && (present.is_some() || has_far_shield(relay).await)
             && let Some(region) = valid.or(view.shields_near(&relay.member().region))
             && surveyor.place(DEFAULT_KEY.to_owned(), region.clone()).await
         {
@@ -144,6 +142,19 @@ impl Leader {
         let unable = self.fallbacks.iter().filter(|(_, all)| all.iter().any(|it| it.is_of(origin)));
         unable.map(|(node, _)| node.clone()).collect()
     }
+}
+
+async fn has_far_shield(relay: &Relay) -> bool {
+    let far_rtt = |node: &NodeName| relay.rtt_to(node).filter(|rtt| *rtt > NEAR);
+    let far = live_shields(relay).into_iter().filter_map(|it| Some((far_rtt(&it.name)?, it.name)));
+    let Some((_, node)) = far.min() else { return false };
+    for _ in 0..FAR_ROUND_TRIPS {
+        // Any query gives the connection another sample.
+        if relay.nodes.ask(&node, &GetFallbacks).await.is_err() || far_rtt(&node).is_none() {
+            return false;
+        }
+    }
+    true
 }
 
 fn live_shields(relay: &Relay) -> Vec<Member> {
