@@ -8,11 +8,10 @@ use control::rollouts::{Rollout, Step, Target, Verdict, judge};
 use control::{Command, Refusal, State};
 use follow::nodes::Responses;
 use model::resource::Key;
-use model::rollout::{HEADER, Plan, RolloutId, Stage};
-use model::traffic::Rank;
-use model::{NodeName, Right, Tier};
+use model::rollout::{Comparison, HEADER, Plan, RolloutId, Stage};
+use model::{DistributionName, Right, Tier};
 use wire::rollouts::StageCounts;
-use wire::timeline::GetUrls;
+use wire::timeline::{GetTimeline, RESOLUTIONS};
 
 use crate::candidates::Checked;
 use crate::error::Error;
@@ -22,10 +21,8 @@ use crate::view::{
     self, PromotionRequest, RolloutFigures, RolloutPlan, RolloutReceipt, RolloutRequest, Rollouts,
     WaitQuery,
 };
-use stages::Edge;
+use stages::{Edges, Requests};
 
-/// The period in which the edge of a first stage should have had viewers of the changed sites.
-const RECENT_MINUTES: u32 = 5;
 /// The sites of one rollout whose viewers are looked up.
 const SITES_ASKED_MAX: usize = 8;
 
@@ -50,7 +47,7 @@ impl Session {
         let (state, options) = (self.log.state(), WriteOptions::of(query)?);
         let Checked { batch, warnings, .. } = self.check_candidate(&state, candidate).await?;
         let keys: Vec<_> = batch.changes.iter().map(control::Change::key).collect();
-        let plan = self.plan(plan, &self.recent_requests(&state, &keys).await)?;
+        let plan = self.plan(&state, plan, &keys).await?;
         let step = Step::Start { changes: batch.changes, plan };
         let receipt = self.submit(Command::Rollout(step), &options).await?;
         let is_it = |it: &&Rollout| it.resources.iter().all(|key| keys.contains(key));
@@ -111,38 +108,49 @@ impl Session {
         Ok(RolloutReceipt { rollout, warnings: Vec::new(), receipt })
     }
 
-    /// The recent requests at each edge that had any for the sites which use `changed`.
-    async fn recent_requests(&self, state: &State, changed: &[Key]) -> BTreeMap<NodeName, u64> {
+    fn serving_edges(&self, state: &State) -> Edges {
+        let facts = self.process.facts();
+        let edges = state.roster().filter(|member| {
+            member.tiers.contains(Tier::Edge)
+                && facts.get(&member.name).is_some_and(|(_, is_alive)| *is_alive)
+                && state.draining_since(&member.name).is_none()
+        });
+        edges.map(|member| (member.name.clone(), member.region.clone())).collect()
+    }
+
+    /// Those of the last five minutes.
+    async fn recent_requests(&self, site: DistributionName, edges: &Edges) -> Requests {
+        let [finest, ..] = RESOLUTIONS;
+        let period = u64::from(finest.seconds * finest.steps);
+        let since = self.process.date().as_secs().saturating_sub(period);
+        let query =
+            GetTimeline { step_seconds: finest.seconds, distributions: Some([site].into()) };
+        let responses = self.nodes.ask_all(&query).await.into_iter();
+        let requests = responses.filter_map(|(edge, response)| {
+            let recent = response.ok()?.steps.into_iter().filter(|step| step.began >= since);
+            let count: u64 = recent.flat_map(|step| step.outcomes).map(u64::from).sum();
+            (count > 0 && edges.contains_key(&edge)).then_some((edge, count))
+        });
+        requests.collect()
+    }
+
+    async fn plan(
+        &self,
+        state: &State,
+        given: RolloutPlan,
+        changed: &[Key],
+    ) -> Result<Plan, Error> {
+        let RolloutPlan { edges: named, header_first, manual, stage_seconds, .. } = given;
+        let edges = self.serving_edges(state);
         let changed = changed.iter().cloned().collect();
         let sites =
             state.users_of(&changed).filter_map(|it| Some(it.as_distribution()?.name.clone()));
         let sites: Vec<_> = sites.take(SITES_ASKED_MAX).collect();
-        let mut requests = BTreeMap::new();
-        for distribution in sites {
-            let query = GetUrls { distribution, minutes: RECENT_MINUTES, by: Rank::Requests };
-            for (edge, urls) in self.nodes.ask_all(&query).await {
-                for (_, count) in urls.unwrap_or_default() {
-                    *requests.entry(edge.clone()).or_default() += count;
-                }
-            }
+        let mut requests = Vec::new();
+        for site in sites {
+            requests.push(self.recent_requests(site, &edges).await);
         }
-        requests
-    }
-
-    fn plan(&self, given: RolloutPlan, recent: &BTreeMap<NodeName, u64>) -> Result<Plan, Error> {
-        let RolloutPlan { edges: first, header_first, manual, stage_seconds, .. } = given;
-        let (state, facts) = (self.log.state(), self.process.facts());
-        let edges = state.roster().filter(|member| member.tiers.contains(Tier::Edge));
-        let edges = edges.filter_map(|member| {
-            let (said, _) = facts.get(&member.name).filter(|(_, is_alive)| *is_alive)?;
-            let requests = match recent.is_empty() {
-                true => said.served[Tier::Edge as usize].requests,
-                false => recent.get(&member.name).copied().unwrap_or(0),
-            };
-            let is_draining = state.draining_since(&member.name).is_some();
-            (!is_draining).then_some(Edge { member, requests })
-        });
-        let stages = stages::of(edges.collect(), first).map_err(Error::Invalid)?;
+        let stages = stages::of(&edges, &requests, named).map_err(Error::Invalid)?;
         let plan = Plan {
             stages: header_first.then_some(Stage::Header).into_iter().chain(stages).collect(),
             stage_seconds,
@@ -169,6 +177,10 @@ impl Session {
         shown.reason = match judge(&rollout.plan, &counts) {
             _ if *rollout.audience() == Stage::Header => "waits for `shoal rollout promote`".into(),
             Verdict::Worse(reason) => format!("is being rolled back: {reason}"),
+            Verdict::Undecided(reason) if is_one_sided(rollout, &counts) => format!(
+                "{reason}. The edges of this stage have all viewers or none: run `shoal rollout \
+                 abort` and start again without --edges, or `shoal rollout promote`"
+            ),
             Verdict::Undecided(reason) => reason,
             Verdict::Good if is_manual => {
                 "no worse so far; waits for `shoal rollout promote`".into()
@@ -181,4 +193,14 @@ impl Session {
             counts.iter().map(|(name, it)| (name.to_string(), RolloutFigures::of(it))).collect();
         shown
     }
+}
+
+/// Whether the edges of the stage give one version enough requests, and the other none.
+fn is_one_sided(rollout: &Rollout, counts: &BTreeMap<DistributionName, Comparison>) -> bool {
+    let mut all = Comparison::default();
+    counts.values().for_each(|comparison| all.add(comparison));
+    let [current, candidate] = [all.current, all.candidate].map(|it| it.requests);
+    matches!(rollout.audience(), Stage::Edges(_))
+        && current.min(candidate) == 0
+        && current.max(candidate) >= u64::from(rollout.plan.requests_min)
 }

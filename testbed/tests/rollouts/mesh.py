@@ -198,10 +198,11 @@ class Site(contextlib.ExitStack):
 class Viewer(contextlib.AbstractContextManager):
     """Keeps one connection to each edge."""
 
-    def __init__(self, mesh, host):
+    def __init__(self, mesh, host, source="127.0.0.1"):
         self.host = host
+        options = {"timeout": TIMEOUT_SECONDS, "source_address": (source, 0)}
         self.connections = {
-            edge: http.client.HTTPConnection(address, timeout=TIMEOUT_SECONDS)
+            edge: http.client.HTTPConnection(address, **options)
             for edge, address in mesh.edges.items()
         }
 

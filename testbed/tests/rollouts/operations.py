@@ -8,6 +8,8 @@ from mesh import (
     SECRET,
     STILL_RUNNING,
     TOO_LITTLE_TRAFFIC,
+    Request,
+    Viewer,
     wait,
 )
 
@@ -150,6 +152,30 @@ def promote_goes_from_one_edge_to_a_quarter_to_all(site):
     assert site.rollout_end(code=0)["state"] == "promoted"
 
 
+def one_busy_edge_begins_with_a_share_of_its_viewers_and_ends(site):
+    def visit(number):
+        with Viewer(site.mesh, site.host, source=f"127.0.0.{number}") as viewer:
+            return viewer.get(Request(site.edges[0], "/static/a.css")).headers["X-Version"]
+
+    def share():
+        return [visit(number) for number in range(1, 251)].count("new") / 250
+
+    site.create()
+    assert share() == 0
+    site.roll_out(marked(site), "--edges", site.edges[0])
+    wait("status names the cause", lambda: share() and "--edges" in site.rollout()["reason"])
+    site.shoal("rollout", "abort", site.name)
+    wait_for_edges(site, [])
+
+    stages = site.roll_out(marked(site), "--stage-time", "1s", "--min-requests", "60")["stages"]
+    assert stages == ["5 % of the viewers", "25 % of the viewers"], stages
+    first = wait("some viewers get the candidate", share)
+    assert first < 0.2, first
+    wait("all viewers get the candidate", lambda: share() == 1)
+    assert site.rollout_end(code=0)["state"] == "promoted"
+    return f"{first:.0%} of the viewers in the first stage"
+
+
 def abort_keeps_the_current_version(site):
     site.create()
     chosen = site.edges[-2:]
@@ -189,6 +215,7 @@ CHECKS = {
     "operation.shared-copies": versions_share_copies_if_only_response_headers_differ,
     "operation.kept-copies": promoted_candidate_keeps_its_copies,
     "operation.promote": promote_goes_from_one_edge_to_a_quarter_to_all,
+    "operation.one-busy-edge": one_busy_edge_begins_with_a_share_of_its_viewers_and_ends,
     "operation.abort": abort_keeps_the_current_version,
     "operation.plain-apply": plain_apply_ends_a_rollout,
     "operation.unstageable": unstageable_change_is_refused_with_the_next_step,

@@ -31,8 +31,8 @@ pub(super) struct Staged {
     /// Kinds of findings that are intended, and do not fail the rehearsal, such as other-origin.
     #[arg(long, value_name = "KINDS", value_delimiter = ',', requires = "rehearse")]
     allow: Vec<FindingKind>,
-    /// Roll the change out in stages: one edge, a quarter, then all. The mesh rolls it back if it
-    /// is clearly worse. With --rehearse, only if that passes.
+    /// Roll the change out in stages: a few viewers, a quarter, then all. The mesh rolls it back if
+    /// it is clearly worse. With --rehearse, only if that passes.
     #[arg(long)]
     rollout: bool,
     /// The edges of the first stage.

@@ -31,11 +31,11 @@ pub struct RolloutRequest {
     pub plan: RolloutPlan,
 }
 
-/// The stages of a rollout. By default: one edge, a quarter of the edges, then all.
+/// The stages of a rollout. By default: a few of the edges or viewers, a quarter, then all.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RolloutPlan {
-    /// The edges that get the candidate first. By default, one with average traffic.
+    /// The edges that get the candidate first. By default, the recent traffic decides.
     #[schema(value_type = Vec<String>)]
     pub edges: BTreeSet<NodeName>,
     /// Whether a stage for requests with the secret header comes first. An operator ends it.

@@ -268,7 +268,7 @@ class Editing {
         describe(planned),
         h(
           "p",
-          "It goes to one edge, then to a quarter, then to all. If it is clearly worse, the mesh rolls it back.",
+          "It goes to a few viewers, then to a quarter, then to all. If it is clearly worse, the mesh rolls it back.",
         ),
         field("Begin the next stage", select({ name: "stage" }, STAGE_TIMES)),
       ],

@@ -122,7 +122,7 @@ export function rollouts(page) {
     const runs = (one) => one.state === "running";
     const none = empty(
       "No rollouts yet",
-      "A rollout gives a change to one edge first, and undoes it if it is clearly worse. Edit a ",
+      "A rollout gives a change to a few viewers first, and undoes it if it is clearly worse. Edit a ",
       link("#/sites", "site"),
       " and choose Roll out, or run:",
       command("shoal apply -f site.toml --rollout"),
