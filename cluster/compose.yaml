@@ -16,7 +16,6 @@ services:
       - --data-dir=/data
       - --http=0.0.0.0:8080
       - --memory-mib=64
-      - --raft-distance=wan
       - --bootstrap
       - --seed=mid-us-1:7400
       - --seed=mid-ap-1:7400
@@ -36,7 +35,6 @@ services:
       - --data-dir=/data
       - --http=0.0.0.0:8080
       - --memory-mib=64
-      - --raft-distance=wan
       - --seed=mid-eu-1:7400
       - --seed=mid-us-1:7400
       - --seed=mid-ap-1:7400
@@ -57,7 +55,6 @@ services:
       - --data-dir=/data
       - --http=0.0.0.0:8080
       - --memory-mib=64
-      - --raft-distance=wan
       - --seed=mid-eu-1:7400
       - --seed=mid-us-1:7400
       - --seed=mid-ap-1:7400
@@ -78,7 +75,6 @@ services:
       - --data-dir=/data
       - --http=0.0.0.0:8080
       - --memory-mib=64
-      - --raft-distance=wan
       - --seed=mid-eu-1:7400
       - --seed=mid-ap-1:7400
     healthcheck: {test: [CMD, shoal, status], start_period: 60s}
@@ -97,7 +93,6 @@ services:
       - --data-dir=/data
       - --http=0.0.0.0:8080
       - --memory-mib=64
-      - --raft-distance=wan
       - --seed=mid-eu-1:7400
       - --seed=mid-us-1:7400
       - --seed=mid-ap-1:7400
@@ -118,7 +113,6 @@ services:
       - --data-dir=/data
       - --http=0.0.0.0:8080
       - --memory-mib=64
-      - --raft-distance=wan
       - --seed=mid-eu-1:7400
       - --seed=mid-us-1:7400
       - --seed=mid-ap-1:7400
@@ -139,7 +133,6 @@ services:
       - --data-dir=/data
       - --http=0.0.0.0:8080
       - --memory-mib=64
-      - --raft-distance=wan
       - --seed=mid-eu-1:7400
       - --seed=mid-us-1:7400
     healthcheck: {test: [CMD, shoal, status], start_period: 60s}
@@ -158,7 +151,6 @@ services:
       - --data-dir=/data
       - --http=0.0.0.0:8080
       - --memory-mib=64
-      - --raft-distance=wan
       - --seed=mid-eu-1:7400
       - --seed=mid-us-1:7400
       - --seed=mid-ap-1:7400
@@ -179,7 +171,6 @@ services:
       - --data-dir=/data
       - --http=0.0.0.0:8080
       - --memory-mib=64
-      - --raft-distance=wan
       - --seed=mid-eu-1:7400
       - --seed=mid-us-1:7400
       - --seed=mid-ap-1:7400

@@ -13,8 +13,8 @@ tiers: []                    # of edge, regional, shield; empty: all; cannot be 
 # `joinSecret`.
 bootstrap: true
 seeds: []                    # HOST:PORT of nodes in other regions
-leaseSeconds: 10
-raftDistance: lan            # wan if voters are in several regions
+leaseSeconds: ""             # 1 to 60, for a new mesh; empty: the nodes' default
+raftDistance: ""             # lan or wan; empty: the nodes' default, which suits any distance
 
 # Names of existing Secrets. The chart generates the first two if they are empty; with
 # `helm template` or Argo CD, create them yourself.

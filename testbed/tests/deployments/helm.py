@@ -129,6 +129,10 @@ def values_are_checked():
     }
     api("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", "POST", definition)
     run("helm", "lint", "--strict", CHART)
+    plain = run("helm", "template", "eu", CHART)
+    assert "raft.distance" not in plain and "--lease" not in plain, plain
+    timed = run("helm", "template", "eu", CHART, "--set", "raftDistance=wan,leaseSeconds=5")
+    assert "raft.distance" in timed and "--bootstrap --lease=5" in timed, timed
     rest = {
         "serviceMonitor": {"enabled": True, "labels": {"release": "prometheus"}},
         "hostNetwork": True,

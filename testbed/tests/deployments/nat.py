@@ -25,7 +25,7 @@ SHOAL = HOME / "shoal"
 TOPOLOGY = """
 name = "home"
 regions = { ap = {}, dsl = {}, eu = {}, fiber = {} }
-mesh = { raft_distance = "wan", memory_mib = 64 }
+mesh = { memory_mib = 64 }
 node = [
     { name = "mid-eu-1", region = "eu", tiers = ["regional", "shield"] },
     { name = "edge-ap-1", region = "ap", tiers = ["edge"] },

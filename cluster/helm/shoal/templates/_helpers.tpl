@@ -139,7 +139,9 @@ region = {{ .Values.region | default .Release.Name | quote }}
 {{- with .Values.tiers }}
 tiers = {{ toJson . }}
 {{- end }}
-raft.distance = {{ quote .Values.raftDistance }}
+{{- with .Values.raftDistance }}
+raft.distance = {{ quote . }}
+{{- end }}
 cache.memory_mib = {{ int .Values.memoryMiB }}
 {{- with .Values.diskGiB }}
 cache.disk = [{ size_gib = {{ int . }} }]

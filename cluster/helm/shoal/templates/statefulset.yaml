@@ -57,7 +57,7 @@ spec:
               {{- end }}
               {{- if .Values.bootstrap }}
               if [ "$SHOAL_NAME" = {{ .Release.Name }}-0 ]; then
-                set -- "$@" --bootstrap --lease={{ .Values.leaseSeconds }}
+                set -- "$@" --bootstrap{{ with .Values.leaseSeconds }} --lease={{ . }}{{ end }}
               fi
               {{- end }}
               exec shoal node "$@"
