@@ -61,9 +61,21 @@ impl Dialer {
         let count = host.addresses.len();
         let address = host.addresses.get(number);
         let address = address.with_context(|| format!("expected at most {count} viewers"))?;
-        let path = format!("/run/netns/{}", scene.cell(&host.name));
+        Dialer::in_namespace(&scene.cell(&host.name), (*address).into())
+    }
+
+    /// Where the admin port of a node can be reached.
+    pub(crate) fn for_admin(place: &Place) -> anyhow::Result<Dialer> {
+        match &place.admin_namespace {
+            Some(name) => Dialer::in_namespace(name, place.admin.ip()),
+            None => Ok(Dialer::local()),
+        }
+    }
+
+    fn in_namespace(name: &str, address: IpAddr) -> anyhow::Result<Dialer> {
+        let path = format!("/run/netns/{name}");
         let namespace = File::open(&path).context(path)?;
-        Ok(Dialer { namespace: Some(Arc::new(namespace)), address: (*address).into() })
+        Ok(Dialer { namespace: Some(Arc::new(namespace)), address })
     }
 
     /// Opens a connection to `address`.

@@ -24,6 +24,7 @@ mod scene;
 mod tool;
 mod topology;
 mod tunnel;
+mod tutorial;
 mod viewer_host;
 
 use std::process::ExitCode;

@@ -10,6 +10,7 @@ use manage::view::{Receipt, Status};
 use serde::Serialize;
 use serde_json::Value;
 
+use crate::dialer::Dialer;
 use crate::scene::{Place, Scene};
 
 /// The timeout for status requests.
@@ -20,12 +21,12 @@ const SLACK: Duration = Duration::from_secs(5);
 /// A client with the admin token.
 #[derive(Clone)]
 pub(crate) struct Operator {
-    authorization: String,
+    authorization: Option<String>,
 }
 
 impl Operator {
     pub(crate) fn of(scene: &Scene) -> anyhow::Result<Operator> {
-        Ok(Operator { authorization: format!("Bearer {}", scene.token()?) })
+        Ok(Operator { authorization: scene.token()?.map(|token| format!("Bearer {token}")) })
     }
 
     /// Sends a request to a node's admin port.
@@ -37,14 +38,14 @@ impl Operator {
         body: &impl Serialize,
         patience: Duration,
     ) -> anyhow::Result<Answer> {
-        let headers =
-            &[("content-type", "application/json"), ("authorization", &*self.authorization)];
+        let mut headers = vec![("content-type", "application/json")];
+        headers.extend(self.authorization.as_deref().map(|value| ("authorization", value)));
         let body = match method {
             Method::GET => Bytes::new(),
             _ => Bytes::from(serde_json::to_vec(body)?),
         };
-        let call = Call { method, host: "localhost", target, headers, body };
-        Ok(client::send(place.admin, call, patience).await?)
+        let call = Call { method, host: "localhost", target, headers: &headers, body };
+        send(place, call, patience).await
     }
 
     pub(crate) async fn status(&self, place: &Place) -> anyhow::Result<Status> {
@@ -82,6 +83,12 @@ impl Operator {
 
 /// Whether a node is ready for viewers. This needs no token.
 pub(crate) async fn is_ready(place: &Place) -> bool {
-    let answer = client::send(place.admin, Call::get("localhost", "/readyz"), PROBE).await;
+    let answer = send(place, Call::get("localhost", "/readyz"), PROBE).await;
     answer.is_ok_and(|answer| answer.status.is_success())
+}
+
+async fn send(place: &Place, call: Call<'_>, timeout: Duration) -> anyhow::Result<Answer> {
+    let dialer = Dialer::for_admin(place)?;
+    let connect = async { dialer.connect(place.admin).await.map_err(client::Error::Connect) };
+    Ok(client::send_over(connect, call, timeout).await?)
 }

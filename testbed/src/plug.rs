@@ -10,6 +10,7 @@ use crate::dialer::Dialer;
 use crate::disk;
 use crate::scene::{Backend, Place, Scene};
 use crate::tool;
+use crate::topology::Setup;
 use crate::tunnel::{MTU, Tunnels, UNDER_WAY_MAX};
 use crate::viewer_host::ViewerHost;
 
@@ -93,11 +94,12 @@ impl Plug {
         let target = id.map_or_else(|| self.scene.cell(&place.name), |id| id.to_string());
         tool::run("ip", &["link", "set", &device, "netns", &target]).await?;
         add_address(&namespace, &device, address).await?;
+        tool::run("nsenter", &[&namespace, "ip", "link", "set", "lo", "up"]).await?;
+        up(Some(&namespace), &device).await?;
         if place.listen.ip() != place.http.ip() {
             self.add_peer_address(place, id).await?;
         }
-        tool::run("nsenter", &[&namespace, "ip", "link", "set", "lo", "up"]).await?;
-        up(Some(&namespace), &device).await
+        Ok(())
     }
 
     /// Gives a connected node the address for peers to which it has moved.
@@ -108,7 +110,12 @@ impl Plug {
     ) -> anyhow::Result<()> {
         let address = v4(place.listen.ip())?;
         self.tunnels.alias(v4(place.http.ip())?, address)?;
-        add_address(&self.namespace(place, id), &self.device(place)?, address).await
+        let namespace = self.namespace(place, id);
+        let device = self.device(place)?;
+        match self.scene.setup {
+            Setup::Certificates => add_address(&namespace, &device, address).await,
+            Setup::Tutorial => replace_addresses(&namespace, &device, place).await,
+        }
     }
 
     fn device(&self, place: &Place) -> anyhow::Result<String> {
@@ -128,6 +135,21 @@ impl Plug {
 async fn add_address(namespace: &str, device: &str, address: Ipv4Addr) -> anyhow::Result<()> {
     let address = format!("{address}/16");
     tool::run("nsenter", &[namespace, "ip", "address", "replace", &address, "dev", device]).await?;
+    Ok(())
+}
+
+/// Leaves a host only the addresses of `place`. A node detects its own by the default route, which
+/// ends in the emulator.
+async fn replace_addresses(namespace: &str, device: &str, place: &Place) -> anyhow::Result<()> {
+    for command in [
+        "address flush".to_owned(),
+        format!("address add {}/32", place.listen.ip()),
+        format!("address add {}/32", place.http.ip()),
+        format!("route replace default src {}", place.listen.ip()),
+    ] {
+        let words = [namespace, "ip"].into_iter().chain(command.split(' ')).chain(["dev", device]);
+        tool::run("nsenter", &words.collect::<Vec<_>>()).await?;
+    }
     Ok(())
 }
 

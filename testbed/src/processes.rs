@@ -6,20 +6,20 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use model::NodeName;
 use rustix::process::{Pid, Signal};
-use tokio::process::{Child, Command};
+use tokio::process::Child;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::disk::{self, Pace};
 use crate::engine::{Engine, Order};
 use crate::plug::Plug;
 use crate::scene::{Backend, Place, Scene};
-use crate::topology::Mesh;
+use crate::topology::{Mesh, Setup};
+use crate::tutorial;
 
 /// The paths of libfaketime on Debian, which changes the rate of clocks.
 const CLOCK_LIBRARIES: [&str; 2] = [
@@ -44,6 +44,8 @@ pub(crate) struct Processes {
 struct Member {
     place: Place,
     program: PathBuf,
+    /// The arguments that `shoal invite` has printed for it.
+    invitation: Option<Vec<String>>,
     clock_rate: Option<f64>,
     disk: Option<Pace>,
     run: Option<Run>,
@@ -85,6 +87,7 @@ impl Processes {
         let member = |place: &Place| Member {
             place: place.clone(),
             program: program.to_owned(),
+            invitation: None,
             clock_rate: None,
             disk: None,
             run: None,
@@ -100,8 +103,14 @@ impl Processes {
     pub(crate) async fn prepare(&self) -> anyhow::Result<()> {
         std::fs::create_dir_all(self.scene.state.join("logs"))?;
         for (name, member) in &self.members {
-            disk::make(&self.scene.home(name)).await?;
-            std::fs::write(self.scene.home(name).join("node.toml"), member.place.settings())?;
+            let home = self.scene.home(name);
+            disk::make(&home).await?;
+            match self.scene.setup {
+                Setup::Certificates => {
+                    std::fs::write(home.join("node.toml"), member.place.settings())?
+                }
+                Setup::Tutorial => tutorial::link_data_directory(&home)?,
+            }
         }
         Ok(())
     }
@@ -110,8 +119,23 @@ impl Processes {
         self.members.get_mut(name).with_context(|| format!("no node is called {name}"))
     }
 
-    /// The flags of a node.
-    fn arguments(&self, place: &Place) -> Vec<String> {
+    /// The arguments of `shoal serve`. Before its first start, a node is invited by the first one.
+    async fn serve_arguments(&mut self, name: &NodeName) -> anyhow::Result<Vec<String>> {
+        let first = self.scene.nodes.first().context("a scene without nodes")?.name.clone();
+        if *name == first {
+            return tutorial::first_arguments(&self.scene);
+        }
+        if let Some(arguments) = &self.member(name)?.invitation {
+            return Ok(arguments.clone());
+        }
+        let arguments =
+            tutorial::invite(&self.scene, &first, &self.members[&first].program).await?;
+        self.member(name)?.invitation = Some(arguments.clone());
+        Ok(arguments)
+    }
+
+    /// The arguments of `shoal node`.
+    fn node_arguments(&self, place: &Place) -> Vec<String> {
         let state = &self.scene.state;
         let first = self.scene.nodes.first().is_some_and(|first| first.name == place.name);
         let mut arguments = vec![
@@ -124,9 +148,11 @@ impl Processes {
             format!("--advertise={}", place.mesh),
             format!("--http={}", place.http),
             format!("--admin-listen={}", place.admin),
-            format!("--admin-token-file={}", self.scene.token_file().display()),
             format!("--memory-mib={}", self.mesh.memory_mib.unwrap_or(64)),
         ];
+        if let Some(file) = self.scene.token_file() {
+            arguments.push(format!("--admin-token-file={}", file.display()));
+        }
         if let Some(distance) = &self.mesh.raft_distance {
             arguments.push(format!("--raft-distance={distance}"));
         }
@@ -153,7 +179,10 @@ impl Processes {
             None => Vec::new(),
             Some(rate) => clock(rate)?,
         };
-        let arguments = self.arguments(&place);
+        let arguments = match self.scene.setup {
+            Setup::Certificates => self.node_arguments(&place),
+            Setup::Tutorial => self.serve_arguments(name).await?,
+        };
         let order =
             Order { name, program: &program, arguments: &arguments, environment: &environment };
         let run = match &self.engine {
@@ -358,19 +387,10 @@ fn clock(rate: f64) -> anyhow::Result<Vec<(String, String)>> {
 fn spawn(scene: &Scene, order: Order<'_>) -> anyhow::Result<Run> {
     let log = scene.log_file(order.name);
     let log = File::options().create(true).append(true).open(log)?;
-    let mut command = match scene.backend {
-        Backend::Netns => {
-            let mut command = Command::new("ip");
-            command.args(["netns", "exec", &scene.cell(order.name)]).arg(order.program);
-            command
-        }
-        Backend::Process | Backend::Docker => Command::new(order.program),
-    };
-    command.args(order.arguments).stdin(Stdio::null()).kill_on_drop(true);
-    command.stdout(log.try_clone()?).stderr(log);
-    for (variable, _) in std::env::vars().filter(|(name, _)| name.starts_with("SHOAL_")) {
-        command.env_remove(variable);
-    }
+    let mut command = scene.command(order.name, order.program);
+    command.args(order.arguments).stdout(log.try_clone()?).stderr(log);
+    // `shoal serve` logs less by default, too little to explain a failed run.
+    command.env("SHOAL_LOG_LEVEL", "info");
     command.envs(order.environment.iter().cloned());
     let child = command.spawn().with_context(|| order.program.display().to_string())?;
     let id = child.id().context("it ended at once")?;

@@ -8,13 +8,15 @@
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
+use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::Context;
 use model::NodeName;
 use serde::{Deserialize, Serialize};
+use tokio::process::Command;
 
-use crate::topology::Topology;
+use crate::topology::{Setup, Topology};
 
 /// The port of a node's relay, on its own loopback address.
 const MESH_PORT: u16 = 27_400;
@@ -59,6 +61,9 @@ pub(crate) struct Place {
     pub(crate) mesh: SocketAddr,
     pub(crate) http: SocketAddr,
     pub(crate) admin: SocketAddr,
+    /// The network namespace on whose loopback `admin` is, if not this machine's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) admin_namespace: Option<String>,
 }
 
 /// The address of an origin.
@@ -78,6 +83,8 @@ pub(crate) struct Scene {
     pub(crate) topology: String,
     pub(crate) topology_file: PathBuf,
     pub(crate) backend: Backend,
+    #[serde(default)]
+    pub(crate) setup: Setup,
     /// The prefix of all names outside of the state directory.
     pub(crate) tag: String,
     pub(crate) state: PathBuf,
@@ -156,6 +163,7 @@ impl Scene {
                 mesh: (front, mesh).into(),
                 http: (own, http).into(),
                 admin: (own, admin).into(),
+                admin_namespace: None,
             }
         });
         let origins = topology.origins.iter().enumerate().map(|(index, origin)| OriginPlace {
@@ -164,7 +172,8 @@ impl Scene {
             address: (at(0, 10 + index), 28_000).into(),
             connectors: origin.connectors,
         });
-        Scene {
+        let scene = Scene {
+            setup: topology.mesh.setup,
             topology: topology.name.clone(),
             topology_file: topology.file.clone(),
             backend,
@@ -174,7 +183,23 @@ impl Scene {
             lease_ms: topology.mesh.lease_seconds.unwrap_or(10) * 1_000,
             nodes: nodes.collect(),
             origins: origins.collect(),
+        };
+        match scene.setup {
+            Setup::Certificates => scene,
+            Setup::Tutorial => scene.with_tutorial_addresses(),
         }
+    }
+
+    /// The ports of `shoal serve`. It listens on all addresses, so the one for peers is not that
+    /// for viewers: a move can then take it away.
+    fn with_tutorial_addresses(self) -> Scene {
+        let nodes = self.nodes.iter().map(|place| Place {
+            http: (place.http.ip(), 80).into(),
+            admin: (Ipv4Addr::LOCALHOST, place.admin.port()).into(),
+            admin_namespace: Some(self.cell(&place.name)),
+            ..place.moved()
+        });
+        Scene { nodes: nodes.collect(), ..self }
     }
 
     /// Reads the scene in a state directory.
@@ -251,20 +276,38 @@ impl Scene {
         format!("{}-{name}", self.label())
     }
 
+    /// `program` in the directory of a node, and in its namespace if it has one, without the
+    /// caller's settings for Shoal.
+    pub(crate) fn command(&self, name: &NodeName, program: &Path) -> Command {
+        let mut command = match self.backend {
+            Backend::Netns => {
+                let mut command = Command::new("ip");
+                command.args(["netns", "exec", &self.cell(name)]).arg(program);
+                command
+            }
+            Backend::Process | Backend::Docker => Command::new(program),
+        };
+        command.current_dir(self.home(name)).stdin(Stdio::null()).kill_on_drop(true);
+        for (variable, _) in std::env::vars().filter(|(name, _)| name.starts_with("SHOAL_")) {
+            command.env_remove(variable);
+        }
+        command
+    }
+
     /// The label of this testbed's namespaces and containers.
     pub(crate) fn label(&self) -> String {
         format!("{}-{}", self.tag, self.daemon)
     }
 
-    /// The file with the admin token.
-    pub(crate) fn token_file(&self) -> PathBuf {
-        self.state.join("admin.token")
+    /// The file with the admin token, if the nodes have one.
+    pub(crate) fn token_file(&self) -> Option<PathBuf> {
+        (self.setup == Setup::Certificates).then(|| self.state.join("admin.token"))
     }
 
-    pub(crate) fn token(&self) -> anyhow::Result<String> {
-        let file = self.token_file();
+    pub(crate) fn token(&self) -> anyhow::Result<Option<String>> {
+        let Some(file) = self.token_file() else { return Ok(None) };
         let text = std::fs::read_to_string(&file).with_context(|| file.display().to_string())?;
-        Ok(text.trim().to_owned())
+        Ok(Some(text.trim().to_owned()))
     }
 }
 

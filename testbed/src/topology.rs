@@ -11,7 +11,7 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use local::{Bottleneck, Link, Matrix, Shape, Spec};
 use model::{NodeName, Region, Tiers};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use crate::viewer_host::{MOBILE_DOWNLINK, MOBILE_UPLINK, ViewerHost};
 
@@ -24,9 +24,10 @@ pub(crate) const BUFFER: Duration = Duration::from_millis(100);
 pub(crate) const BYTES_PER_MEGABIT: u64 = 125_000;
 
 /// The topologies that are part of the program.
-const SHIPPED: [(&str, &str); 4] = [
+const SHIPPED: [(&str, &str); 5] = [
     ("one-node", include_str!("../../cluster/one-node.toml")),
     ("three-regions", include_str!("../../cluster/three-regions.toml")),
+    ("three-continents", include_str!("../../cluster/three-continents.toml")),
     ("twenty-nodes", include_str!("../../cluster/twenty-nodes.toml")),
     ("two-regions", include_str!("../../cluster/two-regions.toml")),
 ];
@@ -48,12 +49,25 @@ pub(crate) struct Topology {
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Mesh {
-    /// `lan` or `wan`; the default is `lan`.
+    #[serde(default)]
+    pub(crate) setup: Setup,
+    /// The nodes' `raft.distance`.
     pub(crate) raft_distance: Option<String>,
     /// The lease of the new mesh.
     pub(crate) lease_seconds: Option<u64>,
     /// The size of each node's cache.
     pub(crate) memory_mib: Option<u64>,
+}
+
+/// How the nodes become a mesh.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Setup {
+    /// `shoal node`, with certificates that name regions and tiers.
+    #[default]
+    Certificates,
+    /// `shoal serve` and `shoal invite`, without any setting.
+    Tutorial,
 }
 
 /// An origin and its region.
@@ -92,7 +106,7 @@ struct RegionTable {}
 struct NodeTable {
     name: NodeName,
     region: Region,
-    tiers: Tiers,
+    tiers: Option<Tiers>,
 }
 
 #[derive(Deserialize, Default)]
@@ -170,12 +184,15 @@ impl Topology {
             ensure!(seen.insert(name.clone()), "{name} is there twice");
             ensure!(file.regions.contains_key(region), "{name}: {region} is no region");
         }
+        if file.mesh.setup == Setup::Tutorial {
+            file.check_tutorial().context("setup = \"tutorial\"")?;
+        }
         let nodes = file.node.into_iter();
         let nodes = nodes.map(|NodeTable { name, region, tiers }| Spec {
             workers: None,
             name,
             region,
-            tiers,
+            tiers: tiers.unwrap_or(Tiers::ALL),
             flags: Vec::new(),
             environment: Vec::new(),
             address: std::net::Ipv4Addr::LOCALHOST,
@@ -209,6 +226,23 @@ impl Topology {
             }
         }
         Matrix { ways, regions, links: links.collect(), ..Matrix::default() }
+    }
+}
+
+impl File {
+    /// Refuses what the tutorial's commands would ignore.
+    fn check_tutorial(&self) -> anyhow::Result<()> {
+        let Mesh { setup: _, raft_distance: None, lease_seconds: None, memory_mib: None } =
+            self.mesh
+        else {
+            bail!("nodes have their defaults: remove the other keys of [mesh]");
+        };
+        for (number, NodeTable { name, region: _, tiers }) in (1..).zip(&self.node) {
+            let given = format!("node-{number}");
+            ensure!(name.as_str() == given, "the mesh names its nodes: rename {name} to {given}");
+            ensure!(tiers.is_none(), "every node has all tiers: remove those of {name}");
+        }
+        Ok(())
     }
 }
 
@@ -249,11 +283,13 @@ mod tests {
         for (name, nodes, regions) in [
             ("one-node", 1, 1),
             ("three-regions", 9, 3),
+            ("three-continents", 3, 3),
             ("twenty-nodes", 20, 5),
             ("two-regions", 2, 2),
         ] {
             let topology = Topology::load(Path::new(name)).unwrap();
             assert_eq!(topology.nodes.len(), nodes);
+            assert!(topology.mesh.raft_distance.is_none() && topology.mesh.lease_seconds.is_none());
             let links = regions * (regions - 1);
             assert_eq!(topology.between.len(), links, "{}", topology.name);
             let matrix = topology.matrix(&[]);
@@ -275,7 +311,12 @@ mod tests {
         let node = "[[node]]\nname = \"a\"\nregion = \"eu\"\ntiers = [\"edge\"]\n";
         let origin = "[[origin]]\nname = \"o\"\nregion = \"eu\"\n";
         let two = "[regions.eu]\n[regions.us]\n";
+        let tutorial = "[regions.eu]\n[mesh]\nsetup = \"tutorial\"\n";
+        let first = node.replace("\"a\"", "\"node-1\"");
         for (body, names) in [
+            (format!("{tutorial}lease_seconds = 3\n{node}{origin}"), "remove the other keys"),
+            (format!("{tutorial}{node}{origin}"), "rename a to node-1"),
+            (format!("{tutorial}{first}{origin}"), "remove those of node-1"),
             (format!("[regions.eu]\n{node}{node}{origin}"), "a is there twice"),
             (format!("[regions.us]\n{node}{origin}"), "eu is no region"),
             (format!("{two}{node}{origin}"), "no link between eu and us"),

@@ -4,6 +4,8 @@
 //! Chaos lasts eight seconds on plain processes; under `CI` half a minute on each backend.
 //! `TESTBED_CHAOS=5m TESTBED_BACKENDS=process,netns` chooses otherwise.
 
+#[path = "smoke/continents.rs"]
+mod continents;
 #[path = "smoke/far_link.rs"]
 mod far_link;
 #[path = "../../tests/skip.rs"]
@@ -362,6 +364,7 @@ fn mistakes_are_said_in_words() {
     for (arguments, words) in [
         (&["status"][..], "no mesh is running"),
         (&["up", "--topology", "nowhere"][..], "one of one-node, three-regions"),
+        (&["up", "--topology", "three-continents"][..], "add `--backend netns`"),
         (&["launch", "--for", "1s"][..], "from 6s to 1h"),
         (&["fault", "kill", "a", "--for", "soon"][..], "such as 30s"),
     ] {

@@ -45,7 +45,7 @@ def program(name):
     return shutil.which(name, path=os.environ["PATH"] + ":/usr/sbin")
 
 
-def php(port, root):
+def php(port, root, address="127.0.0.1"):
     """Runs PHP behind nginx. Paths that are no files in `root` go to its `index.php`."""
     here = Path.cwd()
     workers = os.environ | {"PHP_FCGI_CHILDREN": "4", "PHP_FCGI_MAX_REQUESTS": "0"}
@@ -68,6 +68,7 @@ def php(port, root):
             fastcgi_pass unix:{here}/php.sock;
         }}
     """,
+        address=address,
     )
 
 
@@ -80,12 +81,12 @@ def free_port():
         return address[1]
 
 
-def is_listening(port):
+def is_listening(port, address="127.0.0.1"):
     with socket.socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0
+        return probe.connect_ex((address, port)) == 0
 
 
-def nginx(port, server, main="", http=""):
+def nginx(port, server, main="", http="", address="127.0.0.1"):
     """Runs nginx with these directives in its first `server` block, at the top, and in `http`."""
     here = Path.cwd()
     kinds = ["client_body", "fastcgi", "proxy", "scgi", "uwsgi"]
@@ -102,7 +103,7 @@ def nginx(port, server, main="", http=""):
             log_format sent '$body_bytes_sent $status $request_method $request_uri $http_range';
             access_log {here}/access.log sent;
             server {{
-                listen 127.0.0.1:{port};
+                listen {address}:{port};
                 {server}
             }}
             {http}

@@ -55,7 +55,7 @@ CHROMIUM = [
 ]
 
 
-def serve(port):
+def serve(port, address="127.0.0.1"):
     here = Path.cwd()
     # Debian's wp-config.php reads /etc, so the copy gets its own.
     subprocess.run(["cp", "-RL", "--preserve=timestamps", "/usr/share/wordpress", "."], check=True)
@@ -69,7 +69,7 @@ def serve(port):
         "--skip-grant-tables", "--innodb-log-file-size=8M", "--innodb-flush-log-at-trx-commit=0",
     ])
     kit.until("mariadb.sock", Path("mariadb.sock").exists)
-    kit.php(port, here / "wordpress")
+    kit.php(port, here / "wordpress", address)
 
 
 class Browser:

@@ -29,9 +29,9 @@ pub(crate) async fn run(context: &Context, arguments: &Arguments) -> anyhow::Res
         "shoal" => scene.state.join("bin").join("shoal").display().to_string(),
         other => other.to_owned(),
     };
-    let admin = format!("http://{}", place.admin);
-    let token = scene.token_file().display().to_string();
-    let variables = [("SHOAL_ADMIN", &admin), ("SHOAL_ADMIN_TOKEN_FILE", &token)];
+    let mut variables = vec![("SHOAL_ADMIN", format!("http://{}", place.admin))];
+    let token = scene.token_file().map(|file| file.display().to_string());
+    variables.extend(token.map(|file| ("SHOAL_ADMIN_TOKEN_FILE", file)));
     let mut command = match scene.backend {
         Backend::Process => Command::new(&program),
         Backend::Netns => {
@@ -42,7 +42,7 @@ pub(crate) async fn run(context: &Context, arguments: &Arguments) -> anyhow::Res
         Backend::Docker => {
             let mut command = Command::new("docker");
             command.arg("exec");
-            for (name, value) in variables {
+            for (name, value) in &variables {
                 command.arg("--env").arg(format!("{name}={value}"));
             }
             command.arg("-i").arg(&cell).arg(&program);

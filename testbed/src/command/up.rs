@@ -23,7 +23,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// Start a mesh in the background.
 #[derive(clap::Args, Clone)]
 pub(crate) struct Setting {
-    /// File with nodes, regions and links; or one-node, two-regions, three-regions, twenty-nodes.
+    /// File with nodes, regions and links; or one-node, two-regions, three-regions,
+    /// three-continents, twenty-nodes.
     #[arg(long, default_value = "three-regions", value_name = "FILE")]
     pub(crate) topology: PathBuf,
     /// How the nodes run.

@@ -22,7 +22,7 @@ use crate::plug::Plug;
 use crate::processes::{self, Processes};
 use crate::scene::{Backend, Scene};
 use crate::tool;
-use crate::topology::Topology;
+use crate::topology::{Setup, Topology};
 use crate::tunnel::Tunnels;
 use crate::viewer_host::ViewerHost;
 
@@ -39,14 +39,21 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// Sets everything up.
 pub(super) async fn lay(orders: &Orders<'_>, say: &dyn Fn(&str)) -> anyhow::Result<Daemon> {
     let topology = Topology::load(orders.topology)?;
+    ensure!(
+        topology.mesh.setup != Setup::Tutorial || orders.backend == Backend::Netns,
+        "the nodes of {} all have the same ports: add `--backend netns`, which needs root",
+        topology.name
+    );
     let scene = Scene::plan(&topology, orders.backend, orders.state);
     if scene.is_tunnelled() {
         ensure!(tool::is_root(), "this backend needs root; `--backend process` does not");
         ensure!(Path::new("/dev/net/tun").exists(), "there is no /dev/net/tun on this machine");
     }
     scene.save()?;
-    say("making certificates");
-    credentials(&scene, orders.program).await?;
+    if let Some(token_file) = scene.token_file() {
+        say("making certificates");
+        credentials(&scene, orders.program, &token_file).await?;
+    }
     let usual = topology.matrix(&ViewerHost::all(&scene)?);
     let matrix = Arc::new(RwLock::new(usual.clone()));
     let engine = match scene.backend {
@@ -100,7 +107,7 @@ impl Daemon {
         for (index, place) in nodes.iter().enumerate() {
             say(&format!("starting {} ({} of {})", place.name, index + 1, nodes.len()));
             processes.start(&place.name).await?;
-            if index == 0 {
+            if index == 0 || self.scene.setup == Setup::Tutorial {
                 processes::ready(&self.scene, place).await?;
             }
         }
@@ -178,7 +185,7 @@ pub(crate) fn distribution(scene: &Scene) -> Value {
 }
 
 /// Creates the certificate authority of the mesh, a certificate for each node, and the admin token.
-async fn credentials(scene: &Scene, program: &Path) -> anyhow::Result<()> {
+async fn credentials(scene: &Scene, program: &Path, token_file: &Path) -> anyhow::Result<()> {
     let (program, tls) = (program.display().to_string(), scene.state.join("tls"));
     let tls = tls.display().to_string();
     tool::run(&program, &["ca", "init", &tls, "--mesh", "testbed"]).await?;
@@ -190,7 +197,7 @@ async fn credentials(scene: &Scene, program: &Path) -> anyhow::Result<()> {
     }
     let token: u128 = rand::random();
     let mut options = std::fs::File::options();
-    let mut file = options.write(true).create(true).mode(0o600).open(scene.token_file())?;
+    let mut file = options.write(true).create(true).mode(0o600).open(token_file)?;
     writeln!(file, "{token:032x}")?;
     Ok(())
 }

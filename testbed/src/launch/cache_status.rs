@@ -49,6 +49,7 @@ mod tests {
             mesh: address,
             http: address,
             admin: address,
+            admin_namespace: None,
         });
         for (field, tier, within_region, collapsed) in [
             (r#""e"; hit; ttl=3"#, Source::Edge, true, false),
