@@ -7,9 +7,11 @@ use std::collections::BTreeMap;
 use control::rollouts::{Rollout, Step, Target, Verdict, judge};
 use control::{Command, Refusal, State};
 use follow::nodes::Responses;
+use futures_util::future::join_all;
 use model::resource::Key;
 use model::rollout::{Comparison, HEADER, Plan, RolloutId, Stage};
 use model::{DistributionName, Right, Tier};
+use wire::query::QueryError;
 use wire::rollouts::StageCounts;
 use wire::timeline::{GetTimeline, RESOLUTIONS};
 
@@ -125,7 +127,15 @@ impl Session {
         let since = self.process.date().as_secs().saturating_sub(period);
         let query =
             GetTimeline { step_seconds: finest.seconds, distributions: Some([site].into()) };
-        let responses = self.nodes.ask_all(&query).await.into_iter();
+        let query = &query;
+        // The query's timeout is short, and a far or busy edge must not count as idle.
+        let ask = |node| async move {
+            match self.nodes.ask(&node, query).await {
+                Err(QueryError::Timeout) => self.nodes.ask(&node, query).await,
+                response => response,
+            }
+        };
+        let responses = self.nodes.for_each(ask).await.into_iter();
         let requests = responses.filter_map(|(edge, response)| {
             let recent = response.ok()?.steps.into_iter().filter(|step| step.began >= since);
             let count: u64 = recent.flat_map(|step| step.outcomes).map(u64::from).sum();
@@ -146,10 +156,7 @@ impl Session {
         let sites =
             state.users_of(&changed).filter_map(|it| Some(it.as_distribution()?.name.clone()));
         let sites: Vec<_> = sites.take(SITES_ASKED_MAX).collect();
-        let mut requests = Vec::new();
-        for site in sites {
-            requests.push(self.recent_requests(site, &edges).await);
-        }
+        let requests = join_all(sites.into_iter().map(|it| self.recent_requests(it, &edges))).await;
         let stages = stages::of(&edges, &requests, named).map_err(Error::Invalid)?;
         let plan = Plan {
             stages: header_first.then_some(Stage::Header).into_iter().chain(stages).collect(),
