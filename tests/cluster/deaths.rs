@@ -5,7 +5,7 @@ use anyhow::{Context, Result, bail, ensure};
 use model::NodeName;
 use tokio::time::Instant;
 
-use crate::cluster::stage::{Stage, eventually, field, get, seven, votes};
+use crate::cluster::stage::{Stage, command, eventually, field, get, seven, votes};
 use crate::cluster::viewers::Viewers;
 
 /// Requests that viewers make before a death and after the path is steady.
@@ -13,7 +13,13 @@ const WARM_UP: u64 = 30;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn no_viewer_notices_that_a_node_dies() -> Result<()> {
-    let mut stage = Stage::serving(&seven(), 3).await?;
+    let mut stage = Stage::set(&seven(), 3).await?;
+    let mut site = stage.origin.distribution("demo");
+    // Within one region, a key has the same owner in both tiers.
+    site["origins"][0]["shield"] = "*".into();
+    let target = "/v1/distributions/demo?wait=applied";
+    let answer = command(stage.anyone()?.admin, http::Method::PUT, target, &site).await?;
+    ensure!(answer.status.is_success(), "{}", local::client::problem(&answer));
     let (regional, shield) = owners(&stage).await?;
     dies(&mut stage, "the regional owner", &regional).await?;
     dies(&mut stage, "the shield owner", &shield).await?;

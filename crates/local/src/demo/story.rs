@@ -150,6 +150,8 @@ async fn publish(mesh: &LocalMesh, origin: &Origin) -> anyhow::Result<String> {
     let through = anyone(mesh)?;
     let mut body = origin.distribution("demo");
     body["http_version"] = "http2and3".into();
+    // The story needs a shield outside the viewer's region.
+    body["origins"][0]["shield"] = "*".into();
     command(through, Method::PUT, "/v1/distributions/demo", body).await?;
     let began = now();
     for edge in mesh.edges() {
