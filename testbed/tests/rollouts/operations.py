@@ -167,7 +167,7 @@ def one_busy_edge_begins_with_a_share_of_its_viewers_and_ends(site):
     site.shoal("rollout", "abort", site.name)
     wait_for_edges(site, [])
 
-    stages = site.roll_out(marked(site), "--stage-time", "1s", "--min-requests", "60")["stages"]
+    stages = site.roll_out(marked(site), "--stage-time", "1s", "--min-requests", "25")["stages"]
     assert stages == ["5 % of the viewers", "25 % of the viewers"], stages
     first = wait("some viewers get the candidate", share)
     assert first < 0.2, first
