@@ -17,6 +17,7 @@ use crate::fault::{Direction, Fault};
 use crate::processes;
 use crate::scene::{Backend, Scene};
 use crate::tool;
+use crate::topology::Setup;
 
 /// The time between the starts of two faults.
 const APART_MS: std::ops::Range<u64> = 4_000..12_000;
@@ -173,6 +174,11 @@ fn aim(kind: &str, scene: &Scene, dice: &mut StdRng) -> (Fault, Vec<NodeName>) {
         "slow" => (Fault::Slow { delay_ms: dice.random_range(50..400) }, any(dice, false)),
         "loss" => (Fault::Loss { percent: dice.random_range(1.0..15.0) }, any(dice, false)),
         "move" => (Fault::Move, any(dice, false)),
+        // These nodes get no new seeds, so they find each other only if one keeps its address.
+        "move-voters" if scene.setup == Setup::Tutorial => {
+            let stays = any(dice, true);
+            (Fault::Move, voters(scene).into_iter().filter(|it| !stays.contains(it)).collect())
+        }
         "move-voters" => (Fault::Move, voters(scene)),
         "damage-log" => (Fault::DamageLog { delete: dice.random_bool(0.5) }, any(dice, true)),
         "disk-full" => {
