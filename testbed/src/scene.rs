@@ -246,6 +246,14 @@ impl Scene {
         self.nodes.iter().filter(|place| place.is_edge())
     }
 
+    /// A shield that is no edge, preferably one that is in use: in the region of the first origin.
+    pub(crate) fn shield(&self) -> Option<&Place> {
+        let region = self.origins.first().map(|origin| &origin.region);
+        let shields =
+            self.nodes.iter().filter(|node| node.tiers.contains("shield") && !node.is_edge());
+        shields.max_by_key(|node| Some(&node.region) == region)
+    }
+
     /// The address from which viewers send requests if there is a link emulator.
     pub(crate) fn viewers(&self) -> Option<IpAddr> {
         let IpAddr::V4(any) = self.nodes.first()?.http.ip() else { return None };

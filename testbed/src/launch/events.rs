@@ -56,7 +56,7 @@ impl<'a> Events<'a> {
         };
         let regional = last(&|tiers| tiers == "regional")
             .or_else(|| last(&|tiers| tiers.contains("regional")));
-        let shield = last(&|tiers| tiers.contains("shield"));
+        let shield = scene.shield();
         Ok(Events { scene, control, operator: Operator::of(scene)?, regional, shield })
     }
 

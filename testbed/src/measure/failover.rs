@@ -81,7 +81,7 @@ fn victims(scene: &Scene) -> Vec<(&'static str, String)> {
         found.map(|place| place.name.to_string())
     };
     let regional = last(&|place| place.tiers == "regional");
-    let shield = last(&|place| place.tiers.contains("shield") && !place.is_edge());
+    let shield = scene.shield().map(|place| place.name.to_string());
     let region = scene.nodes.last().map(|place| format!("region:{}", place.region));
     let regions: std::collections::BTreeSet<&str> =
         scene.nodes.iter().map(|place| &*place.region).collect();
