@@ -39,10 +39,11 @@ pub(super) fn of(
     let mut order = in_order(edges, &sites).into_iter();
     let mut chosen = named;
     if chosen.is_empty() {
-        chosen.extend(order.next());
-        if sites.is_empty() || !sites.iter().all(|site| is_sample(site, &chosen, count)) {
+        let is_fair = |edge: &NodeName| sites.iter().all(|site| is_sample(site, edge, edges));
+        let Some(first) = order.next().filter(|edge| !sites.is_empty() && is_fair(edge)) else {
             return Ok(VIEWERS.map(Stage::Viewers).into());
-        }
+        };
+        chosen.insert(first);
     }
     let mut stages = vec![Stage::Edges(chosen.clone())];
     for edge in order {
@@ -56,9 +57,13 @@ pub(super) fn of(
     Ok(stages)
 }
 
-/// Whether `chosen`, of `count` edges, leave enough of a site's viewers to both versions.
-fn is_sample(site: &Requests, chosen: &BTreeSet<NodeName>, count: usize) -> bool {
-    (OF_AVERAGE_MIN / count as f64..=STAGE_SHARE_MAX).contains(&share(site, chosen))
+/// Whether `chosen` leaves enough of a site's viewers to both versions, also in its own region:
+/// latencies are only compared there.
+fn is_sample(site: &Requests, chosen: &NodeName, edges: &Edges) -> bool {
+    let share_min = OF_AVERAGE_MIN / edges.len() as f64;
+    let neighbours = edges.keys().filter(|edge| *edge != chosen && edges[*edge] == edges[chosen]);
+    (share_min..=STAGE_SHARE_MAX).contains(&share(site, [chosen]))
+        && share(site, neighbours) >= share_min
         && site.keys().all(|edge| share(site, [edge]) <= EDGE_SHARE_MAX)
 }
 
@@ -129,17 +134,22 @@ mod tests {
                 assert_eq!(stages(regions, &[site], &[]), BY_VIEWERS, "{site:?} in {regions}");
             }
         }
-        assert_eq!(stages(3, &[&[51, 25, 24]], &[]), BY_VIEWERS);
+    }
+
+    #[test]
+    fn edge_without_a_busy_neighbour_is_no_sample() {
+        assert_eq!(stages(3, &[&[10, 10, 10]], &[]), BY_VIEWERS);
+        assert_eq!(stages(3, &[&[10, 10, 10, 0, 0, 0]], &[]), BY_VIEWERS);
     }
 
     #[test]
     fn small_site_on_one_edge_is_not_hidden_by_a_large_one() {
-        assert_eq!(stages(3, &[&[900, 900, 900], &[9, 0, 0]], &[]), BY_VIEWERS);
+        assert_eq!(stages(1, &[&[900, 900, 900], &[9, 0, 0]], &[]), BY_VIEWERS);
     }
 
     #[test]
     fn second_stage_leaves_out_the_edge_with_most_viewers() {
-        assert_eq!(stages(5, &[&[10, 60, 10, 10, 10]], &[]), ["e0", "e0, e2"]);
+        assert_eq!(stages(5, &[&[10, 60, 10, 10, 10]], &[0]), ["e0", "e0, e2"]);
         assert_eq!(stages(5, &[&[100, 0, 0, 0, 1]], &[4]), ["e4", "e1, e4"]);
     }
 
