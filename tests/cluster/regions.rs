@@ -144,6 +144,15 @@ async fn named_region_stays_until_the_node_moves_with_its_cache() -> Result<()> 
 
     first.start("").await?;
     first.status_when(has_moved).await?;
+
+    let site = network.home.path().join("site.toml");
+    let origin = format!("origin = '{} via=eu'", network.origin.address);
+    std::fs::write(
+        &site,
+        format!("[[site]]\nname = 'shop'\ndomains = ['shop.example']\n{origin}"),
+    )?;
+    first.run(&format!("apply {}", site.display())).await?;
+    first.process.run("move node-1 --region us").await?.refuses(&["shop", "via eu"])?;
     first.process.run("move node-9 --region eu").await?.refuses(&["node-9"])
 }
 

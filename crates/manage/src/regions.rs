@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use control::CommandId;
+use control::{CommandId, State};
 use model::limits::{CLOCK_SKEW_MAX, ENROLMENT};
-use model::{Member, NodeName, Region};
+use model::{DistributionName, Member, NodeName, Region};
 use wire::query::QueryError;
 use wire::regions::{REGIONS_PROTOCOL, Relocate};
 
@@ -54,6 +54,13 @@ impl Session {
             }
             Some(_) => {}
         }
+        if let Some(site) = site_losing_via(&self.state(), member, region) {
+            return refuse(&format!(
+                "the site {site} reaches an origin via {}, which would have no node. Add {name} to \
+                 that `via` first",
+                member.region
+            ));
+        }
         if self.keys.enrolment().await.is_none() {
             return refuse(&format!(
                 "no voter that can be reached has the CA's key. If the CA is offline, replace the \
@@ -92,4 +99,16 @@ impl Session {
         let reason = format!("{name} is not in {region} yet: see its log");
         Err(Error::OutcomeUnknown { key, reason })
     }
+}
+
+/// A site with an origin that no node may connect to once `member` is in `region`.
+fn site_losing_via(state: &State, member: &Member, region: &Region) -> Option<DistributionName> {
+    let moved = Member { region: region.clone(), ..member.clone() };
+    let is_lost = |via: &[NodeName]| {
+        let others = state.roster().filter(|it| it.name != member.name);
+        member.is_among(via) && !others.chain([&moved]).any(|it| it.is_among(via))
+    };
+    let mut sites = state.served_distributions();
+    let site = sites.find(|site| site.origins.iter().any(|origin| is_lost(&origin.via)))?;
+    Some(site.name.clone())
 }
