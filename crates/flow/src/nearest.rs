@@ -26,6 +26,11 @@ pub fn is_proxied(times: [Duration; 2], rtt: Duration) -> bool {
     times[0] + times[1] + NOTICEABLE < rtt / 2
 }
 
+/// Whether `time` is so much shorter than `present` that a change pays.
+pub fn is_much_faster(time: Duration, present: Duration) -> bool {
+    time.as_secs_f64() <= present.as_secs_f64() * FASTER && time + NOTICEABLE <= present
+}
+
 impl Nearest {
     /// Whether the next measurement may change the region.
     pub fn has_rival(&self) -> bool {
@@ -43,10 +48,8 @@ impl Nearest {
             measured.iter().min_by_key(|(region, took)| (*took, region.clone()))?;
         let Some(present) = present else { return Some(best.clone()) };
         let now = measured.iter().find(|(region, _)| region == present).map(|(_, took)| *took);
-        let is_much_faster = now.is_none_or(|now| {
-            fastest.as_secs_f64() <= now.as_secs_f64() * FASTER && *fastest + NOTICEABLE <= now
-        });
-        if best == present || !is_much_faster {
+        let is_better = now.is_none_or(|now| is_much_faster(*fastest, now));
+        if best == present || !is_better {
             self.rival = None;
             return None;
         }

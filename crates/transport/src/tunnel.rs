@@ -209,6 +209,11 @@ impl Uplink {
         self.connection.close_reason().map_or_else(malformed, Into::into)
     }
 
+    /// The lowest RTT that the connection has had.
+    pub fn lowest_rtt(&self) -> Duration {
+        self.connection.min_rtt()
+    }
+
     /// Closes the connection, and waits a moment until the node has been told.
     pub async fn close(&self) {
         self.connection.close(code::GOODBYE, b"stopping");

@@ -1,7 +1,8 @@
 //! `shoal tunnel run`: keeps connections to the nearest nodes, and follows the mesh as it changes.
 //!
 //! While it has too few, it dials all other nodes that it knows at once, and keeps those that answer
-//! first. It stores nothing.
+//! first. With enough, it dials each new node once, and keeps it too if it is much nearer than all
+//! of them. It stores nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -10,6 +11,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use flow::nearest::is_much_faster;
 use futures_util::future::{BoxFuture, join_all};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
@@ -26,7 +28,7 @@ use wire::tunnel::{ConnectorHello, TunnelToken, Welcome};
 
 use super::target::Target;
 
-/// The pause between two rounds of dialling. It doubles while nodes are missing.
+/// The pause between two rounds of dialling. It doubles until the nodes change.
 const PAUSE_MIN: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
 /// The longest pause without any connection.
@@ -60,6 +62,8 @@ struct Connector {
     nodes: Vec<(NodeName, SocketAddr)>,
     /// Who has answered at each address.
     names: BTreeMap<SocketAddr, NodeName>,
+    /// The RTT of the last handshake with each node.
+    rtts: BTreeMap<NodeName, Duration>,
     uplinks: BTreeMap<NodeName, Arc<Uplink>>,
     /// The nodes of `uplinks` that have accepted the token.
     welcomed: BTreeSet<NodeName>,
@@ -101,6 +105,7 @@ pub(super) async fn run(
         log,
         nodes: Vec::new(),
         names: BTreeMap::new(),
+        rtts: BTreeMap::new(),
         uplinks: BTreeMap::new(),
         welcomed: BTreeSet::new(),
         sessions: JoinSet::new(),
@@ -156,6 +161,7 @@ impl Connector {
                 biased;
                 Some((node, welcome)) = welcomes.recv() => {
                     if self.note_welcome(node, welcome) {
+                        pause = PAUSE_MIN;
                         due = Instant::now();
                     }
                 }
@@ -167,7 +173,7 @@ impl Connector {
                     }
                 }
                 Some(dialled) = dials.next() => self.note_dialled(dialled, &sender),
-                () = sleep_until(due), if dials.is_empty() && self.uplinks.len() < UPLINKS => {
+                () = sleep_until(due), if dials.is_empty() => {
                     let authority = self.token.authority;
                     let dial = |to| Uplink::dial(to, authority).map(move |it| (to, it)).boxed();
                     dials.extend(self.candidates().await.into_iter().map(dial));
@@ -181,8 +187,7 @@ impl Connector {
 
     /// The addresses to dial. Those of the token count only while no node tells of better ones.
     async fn candidates(&self) -> BTreeSet<SocketAddr> {
-        let is_new = |name: &NodeName| !self.uplinks.contains_key(name);
-        let told = self.nodes.iter().filter(|(name, _)| is_new(name));
+        let told = self.nodes.iter().filter(|(name, _)| self.wants(name));
         let mut all: BTreeSet<_> = told.map(|(_, address)| *address).collect();
         if self.welcomed.is_empty() {
             all.extend(&self.token.addresses);
@@ -190,8 +195,15 @@ impl Connector {
         for name in &self.named {
             all.extend(tokio::net::lookup_host(name).await.into_iter().flatten());
         }
-        all.retain(|address| self.names.get(address).is_none_or(is_new));
+        all.retain(|address| self.names.get(address).is_none_or(|name| self.wants(name)));
         all
+    }
+
+    /// Whether a connection to `node` is missing, or may be much shorter than all present ones.
+    fn wants(&self, node: &NodeName) -> bool {
+        let rtt = self.rtts.get(node).copied().unwrap_or_default();
+        let is_nearer = self.uplinks.values().all(|it| is_much_faster(rtt, it.lowest_rtt()));
+        !self.uplinks.contains_key(node) && (self.uplinks.len() < UPLINKS || is_nearer)
     }
 
     fn note_dialled(
@@ -209,7 +221,8 @@ impl Connector {
         let node = uplink.node.clone();
         lock(&self.log.last).remove(&address.to_string());
         self.names.insert(address, node.clone());
-        if self.uplinks.len() >= UPLINKS || self.uplinks.contains_key(&node) {
+        self.rtts.insert(node.clone(), uplink.lowest_rtt());
+        if !self.wants(&node) {
             return;
         }
         self.uplinks.insert(node.clone(), uplink.clone());
