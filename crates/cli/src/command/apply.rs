@@ -150,7 +150,7 @@ async fn apply(
         .for_each(|one| report.add_definition(one, defined.documents.get(&one.key())));
     report.add_pruned(&pruned);
     let of_mesh = mesh::warnings(&sites, &definitions, sets_authority, globals).await?;
-    report.warnings = [files.warnings, limits::warnings(&sites, globals).await?, of_mesh].concat();
+    report.warnings = [files.warnings, limits::warnings(&sites, globals).await, of_mesh].concat();
     arguments.strict.check(&report.warnings)?;
     if !globals.json {
         warnings::print(&report.warnings);

@@ -12,17 +12,17 @@ use crate::client::Globals;
 
 /// The origins of `sites` whose `requests_max` leaves some edges without a share, whose `shield`
 /// is a region without shields, or whose address differs from machine to machine.
-pub(super) async fn warnings(
-    sites: &[Distribution],
-    globals: &Globals,
-) -> anyhow::Result<Vec<String>> {
+pub(super) async fn warnings(sites: &[Distribution], globals: &Globals) -> Vec<String> {
     let fits_any_mesh = |origin: &Origin| {
         origin.requests_max.is_none() && region(origin).is_none() && !is_local(origin)
     };
     if sites.iter().flat_map(|site| &site.origins).all(fits_any_mesh) {
-        return Ok(Vec::new());
+        return Vec::new();
     }
-    let status: Status = globals.admin.get("/v1/status", DEADLINE).await?;
+    // A change must not fail for want of a warning.
+    let Ok(status) = globals.admin.get::<Status>("/v1/status", DEADLINE).await else {
+        return Vec::new();
+    };
     let shields = status.nodes.iter().filter(|node| node.tiers.iter().any(|it| it == "shield"));
     let regions = shields.map(|node| node.region.as_str()).collect();
     let machines: BTreeSet<_> = status.nodes.iter().map(|node| node.address.ip()).collect();
@@ -34,7 +34,7 @@ pub(super) async fn warnings(
         ]
         .concat()
     };
-    Ok(sites.iter().flat_map(of_site).collect())
+    sites.iter().flat_map(of_site).collect()
 }
 
 fn region(origin: &Origin) -> Option<&str> {
