@@ -129,6 +129,11 @@ async fn distant_regions_agree_on_shields_that_reach_the_origin() -> Result<()> 
         ensure!(!field(&answer, "cache-status").contains(','), "{:?}", answer.headers);
     }
     all_edges_work(&stage, "far").await?;
+    let origin = "{ id = 'origin', domain_name = 'localhost', http_port = 1, requests_max = 30 }";
+    let site = format!("[[site]]\nname = 'demo'\ndomains = ['{HOST}']\norigins = [{origin}]\n");
+    operator.write("site.toml", site)?;
+    operator.ok("apply site.toml").await?;
+    uses_shields(&stage, "all").await?;
     stage.end().await
 }
 

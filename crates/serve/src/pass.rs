@@ -18,7 +18,6 @@ use crate::cache_request::CacheRequest;
 use crate::fetch::route;
 use crate::origin::{self, Answered, Outgoing, shields};
 use crate::refusal::Refusal;
-use crate::shields::Chosen;
 use crate::world::World;
 
 pub use crate::fetch::share::take as take_share;
@@ -62,13 +61,8 @@ async fn ask(
     origin: &Origin,
     outgoing: Outgoing,
 ) -> Result<Box<Answered>, Failure> {
-    let prefers_shield = match origin.shield {
-        Some(ShieldChoice::In(_) | ShieldChoice::Auto) => true,
-        // The nearest shields have most of the limit.
-        None => origin.requests_max.is_some() && world.shields(origin) != Chosen::All,
-        Some(ShieldChoice::Off | ShieldChoice::All) => false,
-    };
-    let prefers_shield = prefers_shield || world.fills.needs_relay(origin, world.host.now());
+    let prefers_shield = matches!(origin.shield, Some(ShieldChoice::In(_) | ShieldChoice::Auto))
+        || world.fills.needs_relay(origin, world.host.now());
     if prefers_shield && let Some(answered) = through_shield(world, request, origin).await {
         return answered;
     }

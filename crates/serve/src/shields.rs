@@ -35,6 +35,9 @@ impl Chosen {
             Some(ShieldChoice::All) => None,
             Some(ShieldChoice::In(region)) => Some(region),
             Some(ShieldChoice::Auto) => measured().or_else(|| any_region(&origin.server(), view)),
+            // Shares of a limit are fixed. With most of it in one region, the others would have too
+            // little for their writes, and for all misses while that region is down.
+            None if origin.requests_max.is_some() => None,
             None if is_mixed || view.shield_regions().nth(1).is_none() => None,
             None => measured().or_else(|| via_region(origin, view)).or(state.nearest(DEFAULT_KEY)),
         };

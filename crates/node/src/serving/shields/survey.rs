@@ -35,7 +35,7 @@ const ASKED_MAX: usize = 4;
 pub(super) struct Subject {
     site: DistributionName,
     pub(super) origin: Origin,
-    /// The later members of its groups. Its shields fetch from them, and so need their limits.
+    /// The later members of its groups. Its shields fetch from them too.
     members: Vec<Origin>,
 }
 
@@ -47,7 +47,11 @@ impl Subject {
         for site in state.served_distributions() {
             let is_candidate =
                 state.distribution(&site.name).is_none_or(|it| !Arc::ptr_eq(it, site));
-            for origin in site.origins.iter().filter(|it| it.shield.is_none() || !is_candidate) {
+            let is_placed = |origin: &&Origin| match origin.shield {
+                None => origin.requests_max.is_none(),
+                Some(_) => !is_candidate,
+            };
+            for origin in site.origins.iter().filter(is_placed) {
                 let Some(key) = nearest_key(origin) else { continue };
                 let is_first = site.behaviors().any(|(_, it)| site.origin_of(it) == Some(origin));
                 let group = site.origin_groups.iter().find(|it| it.members.contains(&origin.id));
