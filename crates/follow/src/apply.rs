@@ -315,15 +315,6 @@ impl Replica {
     }
 }
 
-/// That of the same envelope without its actor, in which a retry differs.
-pub(crate) fn fingerprint(envelope: &Envelope, encoded: &[u8]) -> Fingerprint {
-    let Some(actor) = &envelope.actor else { return Fingerprint::of(encoded) };
-    let id = codec::encode(&envelope.id);
-    // A variant index of four bytes precedes the actor.
-    let command_at = codec::encode(&(envelope.id, 0_u32, actor)).len();
-    Fingerprint::of(&[&id, encoded.get(command_at..).unwrap_or_default()].concat())
-}
-
 /// Splits the encoded outcomes of one entry into one for each command.
 pub(crate) fn split_outcomes(outcomes: &[u8]) -> Result<Vec<Bytes>, Malformed> {
     let outcomes: Vec<Outcome> = codec::decode(outcomes, SNAPSHOT_BYTES_MAX)?;

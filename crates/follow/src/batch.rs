@@ -16,7 +16,8 @@ use wire::codec;
 use wire::log::Entry;
 
 use crate::Follow;
-use crate::apply::{fingerprint, split_outcomes};
+use crate::apply::split_outcomes;
+use crate::decoded::fingerprint;
 use crate::denials::Denied;
 use crate::downgrade::begins_owners;
 use crate::encoding::{decode_envelope, encode_envelope};

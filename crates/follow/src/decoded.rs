@@ -3,10 +3,9 @@
 use bytes::Bytes;
 use control::{Command, Envelope, Fingerprint};
 use model::LogPosition;
-use wire::codec::Malformed;
+use wire::codec::{self, Malformed};
 use wire::log::Entry;
 
-use crate::apply::fingerprint;
 use crate::encoding::decode_envelope;
 
 type Commands = Vec<(Envelope, Fingerprint)>;
@@ -49,6 +48,15 @@ fn decode(entry: &Bytes) -> Result<Commands, Malformed> {
         Ok((envelope, fingerprint))
     };
     Entry::decode(entry)?.0.into_iter().map(read).collect()
+}
+
+/// That of the same envelope without its actor, in which a retry differs.
+pub(crate) fn fingerprint(envelope: &Envelope, encoded: &[u8]) -> Fingerprint {
+    let Some(actor) = &envelope.actor else { return Fingerprint::of(encoded) };
+    let id = codec::encode(&envelope.id);
+    // A variant index of four bytes precedes the actor.
+    let command_at = codec::encode(&(envelope.id, 0_u32, actor)).len();
+    Fingerprint::of(&[&id, encoded.get(command_at..).unwrap_or_default()].concat())
 }
 
 /// A crash may take purges back, since a new process is fenced until it has them again (R10).
