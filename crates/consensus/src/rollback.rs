@@ -15,7 +15,10 @@ use crate::rpc::Appended;
 
 /// The last entry that each follower has confirmed in this leader's term. Clones share it.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Confirmed(Arc<Mutex<(Option<Vote>, BTreeMap<Instance, u64>)>>);
+pub(crate) struct Confirmed(Arc<Mutex<InTerm>>);
+
+/// The leader's vote, and the index that each follower has confirmed under it.
+type InTerm = (Option<Vote>, BTreeMap<Instance, u64>);
 
 /// An append that waits for its answer.
 #[derive(Clone, Copy, Debug)]
@@ -62,7 +65,7 @@ impl Confirmed {
         self.lock().1.remove(&follower);
     }
 
-    fn lock(&self) -> MutexGuard<'_, (Option<Vote>, BTreeMap<Instance, u64>)> {
+    fn lock(&self) -> MutexGuard<'_, InTerm> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
