@@ -158,6 +158,8 @@ fn story(backend: &'static str) {
 
 /// The only voter writes every command to its disk before it counts.
 fn a_slow_disk_is_waited_for(testbed: &Testbed) {
+    // While the voter starts, a purge may be repeated, and has only the time of its last attempt.
+    commit_ms(testbed);
     let slow = testbed.run(&["fault", "slow-disk", "mid-eu-1", "--delay", "200ms"]);
     if !slow.status.success() {
         let why = text(&slow.stderr);
@@ -165,8 +167,8 @@ fn a_slow_disk_is_waited_for(testbed: &Testbed) {
         return skip::missing(&format!("a disk that can be throttled: {}", why.trim()));
     }
     // Load on the machine only adds time, so the fastest commit counts.
-    let slow = (0..3).map(|_| commit_ms(testbed)).min().unwrap_or_default();
-    assert!(slow >= 100, "{}: a commit to the slow disk took {slow} ms", testbed.backend);
+    let slow = [(); 3].map(|()| commit_ms(testbed));
+    assert!(slow.iter().all(|ms| *ms >= 100), "{}: commits took {slow:?} ms", testbed.backend);
     testbed.well(&["fault", "heal"]);
     let is_healed = (0..LOOKS_MAX).any(|_| commit_ms(testbed) < 100);
     assert!(is_healed, "{}: the disk stays slow", testbed.backend);
