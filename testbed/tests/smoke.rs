@@ -158,8 +158,6 @@ fn story(backend: &'static str) {
 
 /// The only voter writes every command to its disk before it counts.
 fn a_slow_disk_is_waited_for(testbed: &Testbed) {
-    // While the voter starts, a purge may be repeated, and has only the time of its last attempt.
-    commit_ms(testbed);
     let slow = testbed.run(&["fault", "slow-disk", "mid-eu-1", "--delay", "200ms"]);
     if !slow.status.success() {
         let why = text(&slow.stderr);
