@@ -103,8 +103,19 @@ fn origin_with_via_uses_the_shields_there_without_a_measurement() {
 }
 
 #[test]
-fn far_shield_passes_directly_and_once_unless_the_origin_has_a_limit() {
-    for (requests_max, expect) in [(None, "far"), (Some(10), "near")] {
+fn origin_with_a_limit_keeps_all_shields() {
+    let lab = lab(ShieldChoice::All);
+    place(&lab, DEFAULT_KEY, "eu");
+    lab.configure(|shop| {
+        shop.origins[0].shield = None;
+        shop.origins[0].requests_max = Some(30);
+    });
+    assert_eq!(askers(&lab), ALL);
+}
+
+#[test]
+fn far_shield_passes_directly_and_once() {
+    for requests_max in [None, Some(10)] {
         let lab = Lab::of(&["near eu edge,regional,shield", "far us edge,regional,shield"]);
         place(&lab, DEFAULT_KEY, "eu");
         lab.configure(|shop| {
@@ -113,7 +124,7 @@ fn far_shield_passes_directly_and_once_unless_the_origin_has_a_limit() {
         });
         lab.origin.on("/a", Reply::failure(ports::OriginError::Unreachable("down".into())));
         assert_eq!(lab.get("far", "/a").status(), 502);
-        assert_eq!(lab.origin.askers(), [expect]);
+        assert_eq!(lab.origin.askers(), ["far"]);
     }
 }
 
