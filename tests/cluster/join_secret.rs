@@ -83,7 +83,8 @@ async fn two_nodes_with_bootstrap_form_no_mesh() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_without_a_region_finds_one() -> Result<()> {
-    let (_turn, home) = (turn().await?, tempfile::tempdir()?);
+    let _turn = turn().await?;
+    let home = tempfile::tempdir()?;
     fs::write(home.path().join("secret"), "a".repeat(32))?;
     let start = |port, flags: &[&str]| Node::start(home.path(), port, "secret", flags);
     let [listen, relay] = [free_address()?, free_address()?];
