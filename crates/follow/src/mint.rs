@@ -47,3 +47,43 @@ async fn round(node: &Follow, term: u64, patience: Duration) {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+    use futures_util::future::{pending, ready};
+    use model::LogPosition;
+
+    use super::*;
+    use crate::tests::{Still, in_group};
+    use crate::{Group, ProposeError, Role};
+
+    /// A leader whose quorum answers at once.
+    struct Leader;
+
+    impl Group for Leader {
+        fn role(&self) -> Role {
+            Role { leads: true, term: 1, ..Role::default() }
+        }
+
+        fn propose(
+            &self,
+            _: Bytes,
+            _: Duration,
+        ) -> BoxFuture<'static, Result<(LogPosition, Bytes), ProposeError>> {
+            pending().boxed()
+        }
+
+        fn confirm(&self, _: Duration) -> BoxFuture<'static, Result<LogPosition, ProposeError>> {
+            ready(Ok(LogPosition::ZERO)).boxed()
+        }
+    }
+
+    /// Such a token would have the default lifetime, which may be longer than the mesh's.
+    #[test]
+    fn no_token_is_minted_before_the_mesh_is_formed() {
+        let node = in_group(Still { is_busy: false }, Leader);
+        round(&node, 1, Duration::from_secs(1)).now_or_never().expect("the quorum has answered");
+        assert_eq!(node.fence.valid_until(), None);
+    }
+}

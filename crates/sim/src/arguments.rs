@@ -4,7 +4,7 @@
 
 use std::io::{self, Write};
 
-use sim::{Keep, Level, Mutant, Profile, Size};
+use sim::{Keep, Level, Mutant, Profile, Setup, Size};
 
 const HELP: &str = "\
 Runs a whole mesh in one process and in virtual time. The code of the nodes is real; their clocks,
@@ -13,8 +13,10 @@ network and disks are simulated, and everything follows from one seed.
   sim SEED                  runs one seed and reports the result; fails if a guarantee was violated
   sim SEED --trace          also prints every event
   sim --seeds N             runs N seeds and prints a table
-  sim --mutants             tests the checks: breaks one rule at a time, and shows after how many
-                            seeds that was noticed; with --level, only rules tested at that level
+  sim --mutants             tests the checkers: breaks one rule at a time, and shows a seed with
+                            which that is noticed; --level and --mutant select some
+  sim --situations          runs a seed for each rare situation in which a guarantee once broke
+                            Both begin with the seeds in seeds.txt, and --record updates those.
 
   sim --replay N            runs N seeds twice, in two processes, and compares their traces
   sim --tree                measures how long purges take in a tree of 450 nodes, as Markdown, and
@@ -32,10 +34,11 @@ network and disks are simulated, and everything follows from one seed.
                             distance, hand-overs, stale-if-error, deploys
                             (default: ordinary for one seed, all for many)
   --from A                  the first seed of many (default: 0)
+  --length P                shortens the run of one seed to P percent
   --mutant M                breaks this rule; --mutants lists the names
 
 A seed always has the same result: two runs with the same hash took the same steps. To examine a
-failure, run its seed with --trace. To keep it from coming back, add it to the regression tests.
+failure, run its seed with --trace. To keep it from coming back, add its situation or a test.
 
 Guarantees:
   fenced     I1: no node serves content that a fenced purge covers
@@ -88,7 +91,6 @@ The full runs (cargo test runs a part of them):
   cargo run --release -p sim -- --level l0 --seeds 2000     500 simulated hours
   cargo run --release -p sim -- --level l0 --profile recovery --seeds 200
   cargo run --release -p sim -- --seeds 200
-  cargo run --release -p sim -- --mutants
   cargo run --release -p sim -- --replay 50
   cargo run --release -p sim -- --tree
   cargo run --release -p sim -- --bandwidth
@@ -102,8 +104,8 @@ const TREE_SEEDS: u64 = 5;
 pub(crate) enum Wish {
     /// Print the help.
     Help,
-    /// Run one seed.
-    One(u64, Keep),
+    /// Run one seed, for this percentage of the usual time.
+    One(u64, u32, Keep),
     /// Run many seeds.
     Many {
         /// The first seed.
@@ -120,7 +122,9 @@ pub(crate) enum Wish {
     /// Check that this many seeds give the same trace in two processes.
     Replay(u64),
     /// Run all mutants, or those of one level.
-    Mutants(Option<Level>),
+    Mutants { level: Option<Level>, record: bool },
+    /// Run a seed for each situation.
+    Situations { record: bool },
 }
 
 /// The command line.
@@ -157,6 +161,7 @@ struct Said {
     replay: Option<u64>,
     from: Option<u64>,
     nodes: Option<u64>,
+    length: Option<u64>,
     profiles: Option<Vec<Profile>>,
     mutant: Option<Mutant>,
     level: Option<Level>,
@@ -172,12 +177,13 @@ impl Arguments {
                 "--seeds" => said.seeds = Some(number("--seeds", words.next())?),
                 "--replay" => said.replay = Some(number("--replay", words.next())?),
                 "--from" => said.from = Some(number("--from", words.next())?),
+                "--length" => said.length = Some(number("--length", words.next())?),
                 "--nodes" => said.nodes = Some(number("--nodes", words.next())?),
                 "--profile" => said.profiles = Some(profiles(words.next())?),
                 "--level" => said.level = Some(level(words.next())?),
                 "--mutant" => said.mutant = Some(mutant(words.next())?),
-                "--trace" | "--tree" | "--bandwidth" | "--routing" | "--mutants" | "--help"
-                | "-h" => {
+                "--trace" | "--tree" | "--bandwidth" | "--routing" | "--mutants"
+                | "--situations" | "--record" | "--help" | "-h" => {
                     said.flags.push(word);
                 }
                 _ => said.seed = Some(word.parse().map_err(|_| Misread::Unknown(word))?),
@@ -191,13 +197,23 @@ impl Said {
     fn mean(self) -> Result<Arguments, Misread> {
         let has = |flag: &str| self.flags.iter().any(|said| said == flag);
         let keep = if has("--trace") { Keep::Lines } else { Keep::Hash };
+        let record = has("--record");
+        let length = match self.length {
+            None => Setup::FULL_LENGTH,
+            Some(percent @ 1..=100) if self.seed.is_some() => percent as u32,
+            Some(_) => return Err(Misread::Value("--length", "1 to 100, and one seed".into())),
+        };
         let (wish, usual) = match (self.seed, self.seeds.or(self.replay)) {
             _ if has("--help") || has("-h") => (Wish::Help, vec![]),
             _ if has("--tree") => (Wish::Tree(self.seeds.unwrap_or(TREE_SEEDS)), vec![]),
             _ if has("--routing") => (Wish::Routing(self.seeds.unwrap_or(TREE_SEEDS)), vec![]),
             _ if has("--bandwidth") => (Wish::Bandwidth(sizes(self.nodes)?), vec![]),
-            _ if has("--mutants") => (Wish::Mutants(self.level), vec![]),
-            (Some(seed), None) => (Wish::One(seed, keep), vec![Profile::Ordinary]),
+            _ if has("--mutants") => (Wish::Mutants { level: self.level, record }, vec![]),
+            _ if has("--situations") => (Wish::Situations { record }, vec![]),
+            _ if record => {
+                return Err(Misread::Value("--record", "--mutants or --situations".into()));
+            }
+            (Some(seed), None) => (Wish::One(seed, length, keep), vec![Profile::Ordinary]),
             (None, Some(count)) if self.seeds.is_none() => {
                 (Wish::Replay(count), vec![Profile::Ordinary, Profile::Heavy])
             }
@@ -293,20 +309,20 @@ mod tests {
         let ordinary = vec![Profile::Ordinary];
         let all = Profile::ALL.to_vec();
         for (line, wish, profiles, mutant) in [
-            ("7", Wish::One(7, Keep::Hash), ordinary.clone(), None),
-            ("--trace 7", Wish::One(7, Keep::Lines), ordinary, None),
-            ("7 --profile all", Wish::One(7, Keep::Hash), all.clone(), None),
+            ("7", Wish::One(7, 100, Keep::Hash), ordinary.clone(), None),
+            ("--trace 7", Wish::One(7, 100, Keep::Lines), ordinary, None),
+            ("7 --profile all", Wish::One(7, 100, Keep::Hash), all.clone(), None),
             ("--seeds 9 --from 4 --level l0", Wish::Many { from: 4, count: 9 }, all, None),
             (
                 "1 --mutant deaf --profile calm",
-                Wish::One(1, Keep::Hash),
+                Wish::One(1, 100, Keep::Hash),
                 vec![Profile::Calm],
                 Some(Mutant::Deaf),
             ),
             ("--tree", Wish::Tree(TREE_SEEDS), vec![], None),
             ("--tree --seeds 2", Wish::Tree(2), vec![], None),
             ("--bandwidth --nodes 50", Wish::Bandwidth(vec![Size::ALL[2]]), vec![], None),
-            ("--mutants", Wish::Mutants(None), vec![], None),
+            ("--mutants", Wish::Mutants { level: None, record: false }, vec![], None),
             ("7 --help", Wish::Help, vec![], None),
         ] {
             let level = if line.contains("l0") { Level::L0 } else { Level::L1 };
@@ -325,6 +341,9 @@ mod tests {
             "7 --profile mild",
             "7 --profile restarts",
             "7 --seeds 3",
+            "7 --length 0",
+            "7 --record",
+            "--seeds 3 --length 50",
             "--bandwidth --nodes 7",
         ] {
             assert!(parse(line).is_err(), "{line}");

@@ -173,9 +173,7 @@ fn strike_edge(stage: &Arc<Stage>, dice: &mut Dice, left: Duration) {
         }
         1 => {
             let how = if dice.chance(50) { Halt::Stopped } else { Halt::Sleeps };
-            if stage.halt(node, how, time) {
-                stage.setting.history.write().halts += 1;
-            }
+            stage.halt(node, how, time);
         }
         _ => strike(stage, dice, left),
     }
@@ -202,9 +200,7 @@ fn strike_region(stage: &Arc<Stage>, dice: &mut Dice, left: Duration) {
 fn halt(stage: &Arc<Stage>, dice: &mut Dice, node: usize, left: Duration) {
     let time = dice.millis(50..=longest(stage)).min(left);
     let how = if dice.chance(50) { Halt::Stopped } else { Halt::Sleeps };
-    if stage.halt(node, how, time) {
-        stage.setting.history.write().halts += 1;
-    }
+    stage.halt(node, how, time);
 }
 
 /// Kills or stops a node, unless it is the last one that serves viewers, and starts it again later.

@@ -10,12 +10,12 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::thread;
 
-use sim::{Level, Mutant, Profile, Promise, SEEDS_MAX};
+use sim::{Level, Mutant, Profile, Promise, Setup};
 
 use crate::progress::Progress;
 
 /// A run for a child process.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Errand {
     /// The seed.
     pub(crate) seed: u64,
@@ -25,6 +25,8 @@ pub(crate) struct Errand {
     pub(crate) profile: Profile,
     /// The mutant, if any.
     pub(crate) mutant: Option<Mutant>,
+    /// See [`Setup::length`].
+    pub(crate) length: u32,
 }
 
 /// How much happened in a run.
@@ -61,6 +63,8 @@ pub(crate) struct News {
     pub(crate) trace: Option<String>,
     /// How much happened.
     pub(crate) counts: Counts,
+    /// The names of the situations that have occurred.
+    pub(crate) situations: Vec<String>,
     /// The broken promises with explanations, ordered by time.
     pub(crate) violations: Vec<(Promise, String)>,
 }
@@ -68,10 +72,13 @@ pub(crate) struct News {
 impl Errand {
     /// The command-line arguments for this run.
     pub(crate) fn arguments(&self) -> Vec<String> {
-        let Errand { seed, level, profile, mutant } = self;
+        let Errand { seed, level, profile, mutant, length } = self;
         let mut words = vec![seed.to_string(), "--level".into(), level.to_string()];
         words.extend(["--profile".into(), profile.to_string()]);
         words.extend(mutant.iter().flat_map(|one| ["--mutant".into(), one.as_str().into()]));
+        if *length != Setup::FULL_LENGTH {
+            words.extend(["--length".into(), length.to_string()]);
+        }
         words
     }
 
@@ -83,7 +90,7 @@ impl Errand {
     }
 }
 
-fn read(good: bool, report: &str) -> News {
+pub(crate) fn read(good: bool, report: &str) -> News {
     let mut lines = report.lines();
     let verdict = lines.next().and_then(|line| line.split_once(": "));
     let verdict = verdict.map_or("the run crashed", |(_, verdict)| verdict).to_owned();
@@ -111,7 +118,16 @@ fn read(good: bool, report: &str) -> News {
         fenced: first(numbers("purges "), 1),
     };
     let trace = after("trace ");
-    News { verdict, good, trace, counts, violations: lines.filter_map(violation).collect() }
+    let occurred = after("occurred ").unwrap_or_default();
+    let situations = occurred.split_whitespace().map(str::to_owned).collect();
+    News {
+        verdict,
+        good,
+        trace,
+        counts,
+        situations,
+        violations: lines.filter_map(violation).collect(),
+    }
 }
 
 /// Executes runs, and shows the progress.
@@ -128,7 +144,7 @@ pub(crate) fn run_all(errands: &[Errand]) -> io::Result<Vec<News>> {
 }
 
 /// Does `work` for every item, several at once. The results are in the order of the items.
-fn each<T: Sync, R: Send>(
+pub(crate) fn each<T: Sync, R: Send>(
     items: &[T],
     work: impl Fn(&T) -> io::Result<R> + Sync,
 ) -> io::Result<Vec<R>> {
@@ -145,27 +161,6 @@ fn each<T: Sync, R: Send>(
     thread::scope(|scope| (0..workers).for_each(|_| drop(scope.spawn(worker))));
     let done = done.into_inner().unwrap_or_else(PoisonError::into_inner);
     done.into_values().collect()
-}
-
-/// Returns how many seeds it took until the checker detected a mutant, where the correct mesh keeps
-/// the promise. `None` if it was not detected within [`SEEDS_MAX`] seeds. Several seeds run at
-/// once.
-pub(crate) fn hunt(hunted: Mutant) -> io::Result<Option<u64>> {
-    let breaks = |seed, mutant| -> io::Result<bool> {
-        let news =
-            Errand { seed, level: hunted.level(), profile: hunted.profile(), mutant }.run()?;
-        Ok(news.violations.iter().any(|(promise, _)| *promise == hunted.breaks()))
-    };
-    let seeds: Vec<u64> = (0..SEEDS_MAX).collect();
-    for some in seeds.chunks(thread::available_parallelism().map_or(1, usize::from)) {
-        let broken = each(some, |seed| breaks(*seed, Some(hunted)))?;
-        for seed in some.iter().zip(broken).filter(|(_, broken)| *broken).map(|(seed, _)| *seed) {
-            if !breaks(seed, None)? {
-                return Ok(Some(seed + 1));
-            }
-        }
-    }
-    Ok(None)
 }
 
 #[cfg(test)]

@@ -11,6 +11,7 @@ pub(crate) mod staged;
 pub(crate) mod voters;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -280,6 +281,12 @@ pub(crate) struct Sighting {
     pub(crate) made: Duration,
 }
 
+/// A node does not run for a while.
+pub(crate) struct Pause {
+    pub(crate) node: usize,
+    pub(crate) time: Range<Duration>,
+}
+
 /// Everything that the checkers read.
 #[derive(Default)]
 pub(crate) struct Records {
@@ -343,8 +350,16 @@ pub(crate) struct Records {
     pub(crate) kills: usize,
     /// The number of cut links.
     pub(crate) cuts: usize,
-    /// The number of paused nodes.
-    pub(crate) halts: usize,
+    /// The pauses of nodes.
+    pub(crate) pauses: Vec<Pause>,
+    /// The leader at the time of the first viewers.
+    pub(crate) first_leader: Option<usize>,
+    /// Responses whose head a 304 had replaced by that of another version with the same date.
+    pub(crate) heads_of_other_versions: usize,
+    /// Processes that were listed only after the survivor of a recovery was cut off.
+    pub(crate) forgotten_processes: usize,
+    /// Nodes that have left, and have joined again with empty disks.
+    pub(crate) moves: usize,
 }
 
 impl Records {

@@ -38,6 +38,7 @@ mod limits;
 mod rollouts;
 mod chaos;
 mod checker;
+mod situations;
 mod tree;
 mod bandwidth;
 mod routing;
@@ -50,10 +51,11 @@ pub use checker::{Promise, Violation};
 pub use executor::Stuck;
 pub use history::management::ManagementTally;
 pub use history::staged::RolloutTally;
-pub use mutants::{Mutant, SEEDS_MAX};
+pub use mutants::Mutant;
 pub use network::{Flow, Traffic, Volume};
 pub use routing::{Guidance, Misled, guide};
 pub use scenario::{Level, Profile};
+pub use situations::Situation;
 pub use trace::Keep;
 pub use tree::{CutOff, Figures, Measured, ScopeKind, Voters, measure, percentile};
 
@@ -85,8 +87,20 @@ pub struct Setup {
     pub profile: Profile,
     /// The mutant, if any.
     pub mutant: Option<Mutant>,
+    /// The percentage of the usual time for which viewers and faults go on.
+    pub length: u32,
     /// Whether to keep events as text.
     pub keep: Keep,
+}
+
+impl Setup {
+    /// The usual `length`.
+    pub const FULL_LENGTH: u32 = 100;
+
+    /// A full run without a mutant.
+    pub fn new(seed: u64, level: Level, profile: Profile) -> Setup {
+        Setup { seed, level, profile, mutant: None, length: Setup::FULL_LENGTH, keep: Keep::Hash }
+    }
 }
 
 /// The result of a run.
@@ -102,6 +116,8 @@ pub struct Report {
     pub stuck: Option<Stuck>,
     /// The broken promises, ordered by time.
     pub violations: Vec<Violation>,
+    /// The names of the [`Situation`]s that have occurred.
+    pub situations: Vec<&'static str>,
     /// How much happened.
     pub tally: Tally,
 }
@@ -159,26 +175,30 @@ pub fn perform(setup: Setup) -> Report {
 }
 
 fn perform_here(setup: Setup) -> Report {
-    let Setup { seed, level, profile, mutant, keep } = setup;
+    let Setup { seed, level, profile, mutant, length, keep } = setup;
     let trace = Arc::new(Trace::new(keep));
     let mut dice = Dice::new(seed ^ (profile as u64) << 60 ^ (level as u64) << 58);
     let order = if dice.chance(50) { Order::Fifo } else { Order::Shuffled(dice.fork()) };
+    let mut scenario = Scenario::draw(level, profile, &mut dice);
+    scenario.open_for = scenario.open_for * length / Setup::FULL_LENGTH;
     let setting = Arc::new(Setting {
         clock: Clock::new(trace.clone()),
         trace: trace.clone(),
-        scenario: Scenario::draw(level, profile, &mut dice),
+        scenario,
         history: History::default(),
     });
     let stage = Stage::set(setting.clone(), mutant, &mut dice);
     let stuck = setting.clock.run(play(stage, dice), order, budget(level)).err();
     let records = setting.history.close();
+    let case = Case::of(&setting.scenario, &records);
+    let situations = situations::find(&case);
     let violations = match stuck {
         Some(_) => Vec::new(),
-        None => checker::judge(&Case::of(&setting.scenario, &records)),
+        None => checker::judge(&case),
     };
     let (hash, lines) = trace.close();
     let tally = Tally::of(&records, setting.scenario.members.len(), setting.trace.last());
-    Report { setup, hash, lines, stuck, violations, tally }
+    Report { setup, hash, lines, stuck, violations, situations, tally }
 }
 
 /// The course of a run: forms the mesh, runs viewers, operators and faults, ends all faults, and
@@ -198,6 +218,7 @@ async fn play(stage: Arc<Stage>, mut dice: Dice) {
     // Time for all nodes to find each other.
     stage.setting.clock.sleep(Duration::from_millis(1_500)).await;
     stage.setting.history.write().opened = stage.setting.now();
+    stage.setting.history.write().first_leader = stage.leader();
     let until = stage.setting.now() + stage.setting.scenario.open_for;
     stage.setting.clock.spawn(Owner::WORLD, look_around(stage.clone()));
     stage.setting.clock.spawn(Owner::WORLD, viewers::come(stage.clone(), dice.fork(), until));
@@ -291,7 +312,7 @@ impl Tally {
             lasted,
             kills: records.kills,
             cuts: records.cuts,
-            halts: records.halts,
+            halts: records.pauses.len(),
             admitted_max: checker::rate_limit::most_while_whole(records, 0).0,
             management: ManagementTally::of(records),
             rollouts: records.staged.tally,
@@ -308,8 +329,7 @@ mod tests {
     use super::*;
 
     fn tally(profile: Profile) -> Tally {
-        let report =
-            perform(Setup { seed: 1, level: Level::L1, profile, mutant: None, keep: Keep::Hash });
+        let report = perform(Setup::new(1, Level::L1, profile));
         assert!(report.is_good(), "{:?} {:?}", report.stuck, report.violations);
         report.tally
     }

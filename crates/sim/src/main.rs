@@ -8,16 +8,18 @@ mod arguments;
 mod children;
 mod progress;
 mod printing;
+mod seeds;
 
 use std::io::{self, Write};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use sim::{Figures, Keep, Level, Misled, Mutant, Profile, SEEDS_MAX, Setup, Size, Voters};
+use sim::{Figures, Keep, Level, Misled, Mutant, Profile, Setup, Situation, Size, Voters};
 
 use arguments::{Arguments, Wish};
 use children::{Counts, Errand};
 use printing::Row;
+use seeds::Goal;
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse(std::env::args().skip(1));
@@ -26,8 +28,8 @@ fn main() -> ExitCode {
         Ok(Arguments { wish: Wish::Help, .. }) => {
             arguments::help(&mut out).map(|()| ExitCode::SUCCESS)
         }
-        Ok(Arguments { wish: Wish::One(seed, keep), profiles, mutant, level }) => {
-            one(&mut out, (seed, level, keep), &profiles, mutant)
+        Ok(Arguments { wish: Wish::One(seed, length, keep), profiles, mutant, level }) => {
+            one(&mut out, (seed, level, length, keep), &profiles, mutant)
         }
         Ok(Arguments { wish: Wish::Many { from, count }, profiles, mutant, level }) => {
             many(&mut out, (from, count, level), &profiles, mutant)
@@ -38,11 +40,25 @@ fn main() -> ExitCode {
         Ok(Arguments { wish: Wish::Tree(seeds), .. }) => tree(&mut out, seeds),
         Ok(Arguments { wish: Wish::Bandwidth(sizes), .. }) => bandwidth(&mut out, &sizes),
         Ok(Arguments { wish: Wish::Routing(seeds), .. }) => routing(&mut out, seeds),
-        Ok(Arguments { wish: Wish::Mutants(level), .. }) => mutants(&mut out, level),
+        Ok(Arguments { wish: Wish::Mutants { level, record }, mutant, .. }) => {
+            let all = Mutant::ALL.into_iter().filter(|it| mutant.is_none_or(|one| one == *it));
+            let wanted = all.filter(|it| level.is_none_or(|level| level == it.level()));
+            goals(&mut out, &wanted.map(Goal::Mutant).collect::<Vec<_>>(), record)
+        }
+        Ok(Arguments { wish: Wish::Situations { record }, .. }) => {
+            goals(&mut out, &Situation::ALL.map(Goal::Situation), record)
+        }
         Err(error) => writeln!(io::stderr(), "{error}\ntry --help").map(|()| ExitCode::from(2)),
     };
-    // It is no error if the reader has closed the pipe, as `head` does.
-    done.unwrap_or(ExitCode::SUCCESS)
+    match done {
+        Ok(code) => code,
+        // The reader has closed the pipe, as `head` does.
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => ExitCode::SUCCESS,
+        Err(error) => {
+            _ = writeln!(io::stderr(), "{error}");
+            ExitCode::FAILURE
+        }
+    }
 }
 
 fn exit(good: usize, all: usize) -> ExitCode {
@@ -52,13 +68,13 @@ fn exit(good: usize, all: usize) -> ExitCode {
 /// Runs one seed and reports what happened.
 fn one(
     out: &mut impl Write,
-    (seed, level, keep): (u64, Level, Keep),
+    (seed, level, length, keep): (u64, Level, u32, Keep),
     profiles: &[Profile],
     mutant: Option<Mutant>,
 ) -> io::Result<ExitCode> {
     let mut good = 0;
     for profile in profiles {
-        let report = sim::perform(Setup { seed, level, profile: *profile, mutant, keep });
+        let report = sim::perform(Setup { seed, level, profile: *profile, mutant, length, keep });
         good += usize::from(report.is_good());
         printing::report(out, &report)?;
     }
@@ -83,8 +99,15 @@ fn many(
             Level::L1 => (0, 1),
         };
         let seeds = seeds.clone().skip(share.0).step_by(share.1);
-        let errands: Vec<Errand> =
-            seeds.map(|seed| Errand { seed, level, profile: *profile, mutant }).collect();
+        let errands: Vec<Errand> = seeds
+            .map(|seed| Errand {
+                seed,
+                level,
+                profile: *profile,
+                mutant,
+                length: Setup::FULL_LENGTH,
+            })
+            .collect();
         for (errand, news) in errands.iter().zip(children::run_all(&errands)?) {
             row.add(errand, news);
         }
@@ -105,7 +128,13 @@ fn replay(
 ) -> io::Result<ExitCode> {
     let (mut same, mut all) = (0, 0);
     for profile in profiles {
-        let errand = |seed| Errand { seed, level, profile: *profile, mutant: None };
+        let errand = |seed| Errand {
+            seed,
+            level,
+            profile: *profile,
+            mutant: None,
+            length: Setup::FULL_LENGTH,
+        };
         let errands: Vec<Errand> = (0..count).map(errand).collect();
         let one = children::run_all(&errands)?;
         let other = children::run_all(&errands)?;
@@ -122,26 +151,14 @@ fn replay(
     Ok(exit(same, all))
 }
 
-/// Runs every mutant, and reports how many seeds it took to detect it.
-fn mutants(out: &mut impl Write, level: Option<Level>) -> io::Result<ExitCode> {
-    let mut caught = 0;
-    let (mutant, rule, breaks) = ("mutant", "rule", "breaks");
-    writeln!(out, "{mutant:<16} {rule:<4} {breaks:<10} level {:<10} {:>5}", "profile", "seeds")?;
-    let wanted = |mutant: &Mutant| level.is_none_or(|level| mutant.level() == level);
-    let hunted: Vec<Mutant> = Mutant::ALL.into_iter().filter(wanted).collect();
-    for mutant in &hunted {
-        let seeds = children::hunt(*mutant)?;
-        caught += usize::from(seeds.is_some());
-        let told = match seeds {
-            Some(seeds) => seeds.to_string(),
-            None => format!("not in {SEEDS_MAX}"),
-        };
-        let (name, rule, promise) = (mutant.as_str(), mutant.rule(), mutant.breaks());
-        let (level, profile) = (mutant.level(), mutant.profile());
-        writeln!(out, "{name:<16} {rule:<4} {promise:<10} {level:<5} {profile:<10} {told:>5}")?;
-        out.flush()?;
+/// Finds a seed for each goal.
+fn goals(out: &mut impl Write, goals: &[Goal], record: bool) -> io::Result<ExitCode> {
+    if goals.is_empty() {
+        return Err(io::Error::other(
+            "that mutant is tested at the other level: leave out --level",
+        ));
     }
-    Ok(exit(caught, hunted.len()))
+    Ok(exit(seeds::check(out, goals, record)?, goals.len()))
 }
 
 /// Measures the large tree, with voters near each other and far apart.

@@ -2,7 +2,7 @@
 //!
 //! A mutant only replaces ports: a peer connection that changes messages, a store that returns
 //! wrong values, a log that loses entries. The code of the nodes is the real one. Each mutant names
-//! the promise whose checker must detect it within [`SEEDS_MAX`] seeds.
+//! the promise whose checker must detect it, and `seeds.txt` has a seed with which it does.
 
 mod peers;
 mod memory;
@@ -22,128 +22,154 @@ pub(crate) use dress::Dress;
 pub(crate) use knowledge::without_map;
 pub(crate) use peers::forget_the_dead;
 
-/// The number of seeds within which every mutant must be detected.
-pub const SEEDS_MAX: u64 = 60;
+/// Defines each mutant in one row, so that none can be missing from those that tests run.
+macro_rules! mutants {
+    ($(
+        #[$doc:meta]
+        $mutant:ident: $name:literal, $rule:literal, $breaks:ident, $level:ident, $profile:ident;
+    )+) => {
+        /// One broken rule.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum Mutant {
+            $(#[$doc] $mutant,)+
+        }
 
-/// One broken rule.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Mutant {
+        impl Mutant {
+            /// All mutants.
+            pub const ALL: [Mutant; [$($name),+].len()] = [$(Mutant::$mutant),+];
+
+            const fn about(self) -> About {
+                match self {
+                    $(Mutant::$mutant => About {
+                        name: $name,
+                        rule: $rule,
+                        breaks: Promise::$breaks,
+                        level: Level::$level,
+                        profile: Profile::$profile,
+                    },)+
+                }
+            }
+        }
+    };
+}
+
+mutants! {
     /// A request to the origin gets a response from before its `as_of` position was read.
-    EarlyAnswer,
+    EarlyAnswer: "early-answer", "R1", Fenced, L0, Ordinary;
     /// An answer from a peer is considered as fresh as the asking node's own knowledge.
-    Restamp,
+    Restamp: "restamp", "R2", Earliest, L1, Ordinary;
     /// A request joins any running fetch of its page.
-    JoinAny,
+    JoinAny: "join-any", "R4", Fenced, L0, Ordinary;
     /// A leader mints tokens without asking a quorum.
-    LeaseRead,
+    LeaseRead: "lease-read", "R6", Fenced, L0, Heavy;
     /// Tokens are used before the entries that were sent before them.
-    EarlyGrant,
+    EarlyGrant: "early-grant", "R7", Fenced, L0, Heavy;
     /// Every node counts a token's age from zero.
-    YoungToken,
+    YoungToken: "young-token", "R8", Staleness, L0, Heavy;
     /// The clock of leases stops while the machine sleeps.
-    StoppedClock,
+    StoppedClock: "stopped-clock", "R9", Staleness, L0, Heavy;
     /// A new process continues the lease of the last one, without counting the time between them.
-    KeptToken,
+    KeptToken: "kept-token", "R10", Fenced, L0, Comeback;
     /// The leases of a child are forgotten when its connection breaks.
-    ForgetTheDead,
+    ForgetTheDead: "forget-the-dead", "R11", Fenced, L0, Heavy;
     /// A parent acknowledges what it has applied itself, whatever its children have applied.
-    OwnAck,
+    OwnAck: "own-ack", "R12", Fenced, L0, Heavy;
     /// The `Age` of the origin's responses is ignored.
-    Ageless,
+    Ageless: "ageless", "R13", Fenced, L0, Ordinary;
     /// A purged copy is treated as stale: its old validators are used, and a 304 renews it.
-    Revive,
+    Revive: "revive", "R14", Fenced, L0, Ordinary;
     /// A snapshot has the log position, but not the invalidation map.
-    TornSnapshot,
+    TornSnapshot: "torn-snapshot", "R15", Monotonic, L0, Heavy;
     /// Copies from the store are considered as fresh as the node's own knowledge.
-    StickyStore,
+    StickyStore: "sticky-store", "R5", Monotonic, L1, Ordinary;
     /// A child claims to have applied more than it has.
-    Deaf,
+    Deaf: "deaf", "R12", Fenced, L1, Ordinary;
     /// Unfinished responses are not checked again.
-    NoStop,
+    NoStop: "no-stop", "R21", Stops, L0, Ordinary;
     /// Acknowledgements are not sent to the parent.
-    Mute,
+    Mute: "mute", "R24", Waiting, L0, Calm;
     /// Every log entry empties the cache.
-    SweepAll,
+    SweepAll: "sweep-all", "R16", Isolation, L1, Calm;
     /// The site with the most purge records is flushed in place of the one that purges.
-    FlushLargest,
+    FlushLargest: "flush-largest", "R30", Isolation, L1, Sites;
     /// Every node has different rings.
-    ShuffledRings,
+    ShuffledRings: "shuffled-rings", "", OneFetch, L1, Calm;
     /// The store keeps nothing.
-    ForgetfulStore,
+    ForgetfulStore: "forgetful-store", "", OneFetch, L1, Calm;
     /// A body that broke off between peers seems to be complete.
-    CleanCut,
+    CleanCut: "clean-cut", "", Whole, L1, Heavy;
     /// An unreachable peer is reported as an unreachable origin.
-    BlameOrigin,
+    BlameOrigin: "blame-origin", "", Alive, L1, Heavy;
     /// A disk loses what the Raft group has written since its process started.
-    Amnesia,
+    Amnesia: "amnesia", "", Receipts, L1, Heavy;
     /// The disk stores every entry twice.
-    Stutter,
+    Stutter: "stutter", "", Receipts, L1, Heavy;
     /// A child never requests a lease again after a connection to a parent broke.
-    Sulk,
+    Sulk: "sulk", "R24", Heals, L0, Heavy;
     /// After a forced recovery, the mesh stays in the same epoch.
-    SameEpoch,
+    SameEpoch: "same-epoch", "R17", Fenced, L0, Recovery;
     /// A process serves copies validated for others before the log lists it.
-    Unlisted,
+    Unlisted: "unlisted", "R25", Fenced, L0, Restarts;
     /// The goodbye of a process removes whichever process of the node is listed.
-    StrikeAny,
+    StrikeAny: "strike-any", "R25", Fenced, L0, Restarts;
     /// An answer from a peer counts as validated when it arrives.
-    YoungProof,
+    YoungProof: "young-proof", "R25", Fenced, L0, Restarts;
     /// A copy that was validated once counts as validated forever.
-    EverProven,
+    EverProven: "ever-proven", "R25", Fenced, L0, Heavy;
     /// A new leader assumes that it knows all leases granted under its predecessor.
-    BoldLeader,
+    BoldLeader: "bold-leader", "R25", Fenced, L0, Restarts;
     /// An edge works on an order after its claim has expired.
-    Stubborn,
+    Stubborn: "stubborn", "", Claims, L0, Orders;
     /// A request that fails at an origin is sent three times more.
-    Insistent,
+    Insistent: "insistent", "", Extra, L0, Outages;
     /// What is meant for the second origin of a group goes to the first one.
-    OneOrigin,
+    OneOrigin: "one-origin", "", Alive, L0, Outages;
     /// Every request to an origin is sent twice at once.
-    Twofold,
+    Twofold: "twofold", "", Limit, L0, Outages;
     /// A node goes on with the public keys that it had at its start.
-    OldKeys,
+    OldKeys: "old-keys", "", Revoked, L0, Keys;
     /// One record in eight is lost, and nobody counts it.
-    LostRecords,
+    LostRecords: "lost-records", "", Recorded, L0, Calm;
     /// An edge serves copies although its viewers' changes of them are not in the log yet.
-    NoPending,
+    NoPending: "no-pending", "R26", OwnWrites, L1, Writes;
     /// A request that has waited in vain for such a change goes on as if it were applied.
-    TimeoutApplied,
+    TimeoutApplied: "timeout-applied", "R26", OwnWrites, L1, Writes;
     /// A node that has lost its log continues under its instance.
-    KeptInstance,
+    KeptInstance: "kept-instance", "R29", Fenced, L1, Damage;
     /// Raft messages go to whichever instance has the name.
-    RaftByName,
+    RaftByName: "raft-by-name", "R29", Identity, L1, Damage;
     /// Nodes are only ever dialled at their address in the roster.
-    RosterAddress,
+    RosterAddress: "roster-address", "", Roster, L1, Addresses;
     /// A node authenticates tokens against its replica although it has no lease.
-    UnleasedAuth,
+    UnleasedAuth: "unleased-auth", "", Tokens, L0, Management;
     /// A command does not name the token that it was sent with.
-    TokenlessActor,
+    TokenlessActor: "tokenless-actor", "", Tokens, L0, Management;
     /// Only the node that receives a write checks its condition.
-    LocalCondition,
+    LocalCondition: "local-condition", "", Conditions, L0, Management;
     /// A node does not tell the next tier which version of a distribution a request has.
-    Versionless,
+    Versionless: "versionless", "", OneVersion, L0, Rollouts;
     /// A copy is only checked against the purges of the URL after a rewrite.
-    OverwrittenUrl,
+    OverwrittenUrl: "overwritten-url", "R16", Fenced, L0, Rollouts;
     /// The owner of a rate limit's key tells no edge that it is refused.
-    LostRefusals,
+    LostRefusals: "lost-refusals", "", RateLimit, L0, Limits;
     /// An edge reports each request to that owner twice.
-    DoubleCounts,
+    DoubleCounts: "double-counts", "", RateLimit, L0, Limits;
     /// With `stale-if-error`, a node serves by a log that a crash has left behind its promises.
-    NoFloor,
+    NoFloor: "no-floor", "R23", StaleIfError, L0, StaleIfError;
     /// A cache takes every copy for a versioned file.
-    AllVersioned,
+    AllVersioned: "all-versioned", "R31", Versioned, L0, Deploys;
     /// A file that the origin has lost counts as just fetched, whatever was purged since.
-    KeptAnew,
+    KeptAnew: "kept-anew", "R31", Versioned, L0, Deploys;
     /// Every pre-vote counts as granted.
-    NoPreVote,
+    NoPreVote: "no-pre-vote", "", StableLeader, L1, Distance;
     /// A voter stops being a candidate before its demotion is committed.
-    EarlyDemotion,
+    EarlyDemotion: "early-demotion", "", Heals, L1, HandOvers;
     /// A node takes for granted that the voters have its secrets.
-    UnsentSecrets,
+    UnsentSecrets: "unsent-secrets", "", Secrets, L1, HandOvers;
     /// A node applies a change of the configuration before its disk has it.
-    NoSync,
+    NoSync: "no-sync", "R32", Durable, L1, HandOvers;
     /// A new process serves nothing before it has heard of a quorum.
-    NeedsQuorum,
+    NeedsQuorum: "needs-quorum", "R32", Alive, L1, HandOvers;
 }
 
 /// The description of a mutant.
@@ -156,166 +182,7 @@ struct About {
     profile: Profile,
 }
 
-const fn about(
-    name: &'static str,
-    rule: &'static str,
-    breaks: Promise,
-    (level, profile): (Level, Profile),
-) -> About {
-    About { name, rule, breaks, level, profile }
-}
-
 impl Mutant {
-    /// All mutants.
-    pub const ALL: [Mutant; 58] = [
-        Mutant::EarlyAnswer,
-        Mutant::Restamp,
-        Mutant::JoinAny,
-        Mutant::LeaseRead,
-        Mutant::EarlyGrant,
-        Mutant::YoungToken,
-        Mutant::StoppedClock,
-        Mutant::KeptToken,
-        Mutant::ForgetTheDead,
-        Mutant::OwnAck,
-        Mutant::Ageless,
-        Mutant::Revive,
-        Mutant::TornSnapshot,
-        Mutant::StickyStore,
-        Mutant::Deaf,
-        Mutant::NoStop,
-        Mutant::Mute,
-        Mutant::SweepAll,
-        Mutant::FlushLargest,
-        Mutant::ShuffledRings,
-        Mutant::ForgetfulStore,
-        Mutant::CleanCut,
-        Mutant::BlameOrigin,
-        Mutant::Amnesia,
-        Mutant::Stutter,
-        Mutant::Sulk,
-        Mutant::SameEpoch,
-        Mutant::Unlisted,
-        Mutant::StrikeAny,
-        Mutant::YoungProof,
-        Mutant::EverProven,
-        Mutant::BoldLeader,
-        Mutant::Stubborn,
-        Mutant::Insistent,
-        Mutant::OneOrigin,
-        Mutant::Twofold,
-        Mutant::OldKeys,
-        Mutant::LostRecords,
-        Mutant::NoPending,
-        Mutant::TimeoutApplied,
-        Mutant::KeptInstance,
-        Mutant::RaftByName,
-        Mutant::RosterAddress,
-        Mutant::UnleasedAuth,
-        Mutant::TokenlessActor,
-        Mutant::LocalCondition,
-        Mutant::Versionless,
-        Mutant::OverwrittenUrl,
-        Mutant::LostRefusals,
-        Mutant::DoubleCounts,
-        Mutant::NoFloor,
-        Mutant::AllVersioned,
-        Mutant::KeptAnew,
-        Mutant::NoPreVote,
-        Mutant::EarlyDemotion,
-        Mutant::UnsentSecrets,
-        Mutant::NoSync,
-        Mutant::NeedsQuorum,
-    ];
-
-    const fn about(self) -> About {
-        use Level::{L0, L1};
-        use Profile::{
-            Calm, Comeback, Distance, HandOvers, Heavy, Keys, Limits, Management, Orders, Ordinary,
-            Outages, Recovery, Restarts, Rollouts, Sites, Writes,
-        };
-        match self {
-            Mutant::EarlyAnswer => about("early-answer", "R1", Promise::Fenced, (L0, Ordinary)),
-            Mutant::Restamp => about("restamp", "R2", Promise::Earliest, (L1, Ordinary)),
-            Mutant::JoinAny => about("join-any", "R4", Promise::Fenced, (L0, Ordinary)),
-            Mutant::LeaseRead => about("lease-read", "R6", Promise::Fenced, (L0, Heavy)),
-            Mutant::EarlyGrant => about("early-grant", "R7", Promise::Fenced, (L0, Heavy)),
-            Mutant::YoungToken => about("young-token", "R8", Promise::Staleness, (L0, Heavy)),
-            Mutant::StoppedClock => about("stopped-clock", "R9", Promise::Staleness, (L0, Heavy)),
-            Mutant::KeptToken => about("kept-token", "R10", Promise::Fenced, (L0, Comeback)),
-            Mutant::ForgetTheDead => about("forget-the-dead", "R11", Promise::Fenced, (L0, Heavy)),
-            Mutant::OwnAck => about("own-ack", "R12", Promise::Fenced, (L0, Heavy)),
-            Mutant::Ageless => about("ageless", "R13", Promise::Fenced, (L0, Ordinary)),
-            Mutant::Revive => about("revive", "R14", Promise::Fenced, (L0, Ordinary)),
-            Mutant::TornSnapshot => about("torn-snapshot", "R15", Promise::Monotonic, (L0, Heavy)),
-            Mutant::StickyStore => about("sticky-store", "R5", Promise::Monotonic, (L1, Ordinary)),
-            Mutant::Deaf => about("deaf", "R12", Promise::Fenced, (L1, Ordinary)),
-            Mutant::NoStop => about("no-stop", "R21", Promise::Stops, (L0, Ordinary)),
-            Mutant::Mute => about("mute", "R24", Promise::Waiting, (L0, Calm)),
-            Mutant::SweepAll => about("sweep-all", "R16", Promise::Isolation, (L1, Calm)),
-            Mutant::FlushLargest => about("flush-largest", "R30", Promise::Isolation, (L1, Sites)),
-            Mutant::ShuffledRings => about("shuffled-rings", "", Promise::OneFetch, (L1, Calm)),
-            Mutant::ForgetfulStore => about("forgetful-store", "", Promise::OneFetch, (L1, Calm)),
-            Mutant::CleanCut => about("clean-cut", "", Promise::Whole, (L1, Heavy)),
-            Mutant::BlameOrigin => about("blame-origin", "", Promise::Alive, (L1, Heavy)),
-            Mutant::Amnesia => about("amnesia", "", Promise::Receipts, (L1, Heavy)),
-            Mutant::Stutter => about("stutter", "", Promise::Receipts, (L1, Heavy)),
-            Mutant::Sulk => about("sulk", "R24", Promise::Heals, (L0, Heavy)),
-            Mutant::SameEpoch => about("same-epoch", "R17", Promise::Fenced, (L0, Recovery)),
-            Mutant::Unlisted => about("unlisted", "R25", Promise::Fenced, (L0, Restarts)),
-            Mutant::StrikeAny => about("strike-any", "R25", Promise::Fenced, (L0, Restarts)),
-            Mutant::YoungProof => about("young-proof", "R25", Promise::Fenced, (L0, Restarts)),
-            Mutant::EverProven => about("ever-proven", "R25", Promise::Fenced, (L0, Heavy)),
-            Mutant::BoldLeader => about("bold-leader", "R25", Promise::Fenced, (L0, Restarts)),
-            Mutant::Stubborn => about("stubborn", "", Promise::Claims, (L0, Orders)),
-            Mutant::Insistent => about("insistent", "", Promise::Extra, (L0, Outages)),
-            Mutant::OneOrigin => about("one-origin", "", Promise::Alive, (L0, Outages)),
-            Mutant::Twofold => about("twofold", "", Promise::Limit, (L0, Outages)),
-            Mutant::OldKeys => about("old-keys", "", Promise::Revoked, (L0, Keys)),
-            Mutant::LostRecords => about("lost-records", "", Promise::Recorded, (L0, Calm)),
-            Mutant::NoPending => about("no-pending", "R26", Promise::OwnWrites, (L1, Writes)),
-            Mutant::TimeoutApplied => {
-                about("timeout-applied", "R26", Promise::OwnWrites, (L1, Writes))
-            }
-            Mutant::KeptInstance => {
-                about("kept-instance", "R29", Promise::Fenced, (L1, Profile::Damage))
-            }
-            Mutant::RaftByName => {
-                about("raft-by-name", "R29", Promise::Identity, (L1, Profile::Damage))
-            }
-            Mutant::RosterAddress => {
-                about("roster-address", "", Promise::Roster, (L1, Profile::Addresses))
-            }
-            Mutant::UnleasedAuth => about("unleased-auth", "", Promise::Tokens, (L0, Management)),
-            Mutant::TokenlessActor => {
-                about("tokenless-actor", "", Promise::Tokens, (L0, Management))
-            }
-            Mutant::LostRefusals => about("lost-refusals", "", Promise::RateLimit, (L0, Limits)),
-            Mutant::DoubleCounts => about("double-counts", "", Promise::RateLimit, (L0, Limits)),
-            Mutant::NoFloor => {
-                about("no-floor", "R23", Promise::StaleIfError, (L0, Profile::StaleIfError))
-            }
-            Mutant::AllVersioned => {
-                about("all-versioned", "R31", Promise::Versioned, (L0, Profile::Deploys))
-            }
-            Mutant::KeptAnew => {
-                about("kept-anew", "R31", Promise::Versioned, (L0, Profile::Deploys))
-            }
-            Mutant::NoPreVote => about("no-pre-vote", "", Promise::StableLeader, (L1, Distance)),
-            Mutant::EarlyDemotion => about("early-demotion", "", Promise::Heals, (L1, HandOvers)),
-            Mutant::UnsentSecrets => about("unsent-secrets", "", Promise::Secrets, (L1, HandOvers)),
-            Mutant::NoSync => about("no-sync", "R32", Promise::Durable, (L1, HandOvers)),
-            Mutant::NeedsQuorum => about("needs-quorum", "R32", Promise::Alive, (L1, HandOvers)),
-            Mutant::Versionless => about("versionless", "", Promise::OneVersion, (L0, Rollouts)),
-            Mutant::OverwrittenUrl => {
-                about("overwritten-url", "R16", Promise::Fenced, (L0, Rollouts))
-            }
-            Mutant::LocalCondition => {
-                about("local-condition", "", Promise::Conditions, (L0, Management))
-            }
-        }
-    }
-
     /// The mutant's name.
     pub const fn as_str(self) -> &'static str {
         self.about().name

@@ -22,7 +22,7 @@ pub(crate) fn report(out: &mut impl Write, report: &Report) -> io::Result<()> {
     for line in &report.lines {
         writeln!(out, "{line}")?;
     }
-    let Setup { seed, level, profile, mutant, .. } = report.setup;
+    let Setup { seed, level, profile, mutant, length, .. } = report.setup;
     let verdict = match (report.stuck, report.violations.len()) {
         (Some(stuck), _) => stuck.to_string(),
         (None, 0) => "all guarantees held".to_owned(),
@@ -46,11 +46,18 @@ pub(crate) fn report(out: &mut impl Write, report: &Report) -> io::Result<()> {
     writeln!(out, "  time     {lasted} s")?;
     writeln!(out, "  healed   every node had a lease again {recovered:?} after the last fault")?;
     writeln!(out, "  trace    {:016x}", report.hash)?;
+    if !report.situations.is_empty() {
+        writeln!(out, "  occurred {}", report.situations.join(" "))?;
+    }
     for violation in &report.violations {
         writeln!(out, "  {violation}")?;
     }
     if !report.is_good() {
-        writeln!(out, "  again    {} --trace", replay(&Errand { seed, level, profile, mutant }))?;
+        writeln!(
+            out,
+            "  again    {} --trace",
+            replay(&Errand { seed, level, profile, mutant, length })
+        )?;
     }
     Ok(())
 }

@@ -91,11 +91,22 @@ mod tests {
     fn log_gets_a_line_per_interval_and_per_failure() {
         let progress = Progress { is_terminal: false, ..Progress::of(9) };
         let count = |good, seconds| {
-            let errand =
-                Errand { seed: 7, level: Level::L1, profile: Profile::Heavy, mutant: None };
+            let errand = Errand {
+                seed: 7,
+                level: Level::L1,
+                profile: Profile::Heavy,
+                mutant: None,
+                length: 100,
+            };
             let counts = Counts { seconds: 360, ..Counts::default() };
-            let news =
-                News { verdict: String::new(), good, trace: None, counts, violations: vec![] };
+            let news = News {
+                verdict: String::new(),
+                good,
+                trace: None,
+                counts,
+                violations: vec![],
+                situations: vec![],
+            };
             progress.count(&errand, &news, Duration::from_secs(seconds))
         };
         assert_eq!(count(true, 9), None);

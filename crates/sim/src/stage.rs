@@ -31,7 +31,7 @@ use serve::World;
 use crate::content::DISTRIBUTIONS;
 use crate::dice::Dice;
 use crate::executor::Owner;
-use crate::history::Sample;
+use crate::history::{Pause, Sample};
 use crate::host::{self, Counts, Host, Machine};
 use crate::mutants::{Dress, Mutant, without_map};
 use crate::network::{Caller, Listener, Network, Real};
@@ -371,12 +371,14 @@ impl Stage {
         }
     }
 
-    /// Pauses the process of `node` for `time`. Returns whether one ran.
-    pub(crate) fn halt(self: &Arc<Self>, node: usize, how: Halt, time: Duration) -> bool {
-        let Some(Process { owner, host, .. }) = self.process(node) else { return false };
+    /// Pauses the process of `node` for `time`, if one runs.
+    pub(crate) fn halt(self: &Arc<Self>, node: usize, how: Halt, time: Duration) {
+        let Some(Process { owner, host, .. }) = self.process(node) else { return };
         if self.setting.clock.is_stopped(owner) {
-            return false;
+            return;
         }
+        let now = self.setting.now();
+        self.setting.history.write().pauses.push(Pause { node, time: now..now + time });
         self.setting.note(format_args!("{} {how:?} for {time:?}", self.setting.name(node)));
         self.setting.clock.stop(owner);
         let stage = self.clone();
@@ -393,7 +395,6 @@ impl Stage {
             }
             stage.setting.clock.resume(owner);
         });
-        true
     }
 
     /// An id for a command.

@@ -237,7 +237,10 @@ async fn read(
     let others = others(stage, wish.page).filter(|_| matches!(first, Ending::Wrong(_)));
     let fits = |version: &u64| !matches!(got.judge(stage, wish, *version), Ending::Wrong(_));
     match others.into_iter().flatten().find(fits) {
-        Some(version) => (got.judge(stage, wish, version), Some(version)),
+        Some(version) => {
+            stage.setting.history.write().heads_of_other_versions += 1;
+            (got.judge(stage, wish, version), Some(version))
+        }
         None => (first, Some(named)),
     }
 }

@@ -41,6 +41,7 @@ pub(super) async fn reign(stage: Arc<Stage>, mut dice: Dice, until: Duration) {
         operators::join(&stage, node, sponsor).await;
         clock.sleep(NOTICED).await;
         process.open(true);
+        stage.setting.history.write().moves += 1;
         stage.setting.note(format_args!("{} has joined anew", stage.setting.name(node)));
     }
 }

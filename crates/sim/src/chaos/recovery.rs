@@ -4,6 +4,7 @@
 //! The other nodes continue to run with what the lost voters had told them. Now and then, one of
 //! them is killed and restarted, paused, or cut off from another.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -82,7 +83,10 @@ async fn recover(stage: &Arc<Stage>, dice: &mut Dice, course: &Course, voters: &
         };
         let left: Vec<bool> = (0..scenario.members.len()).map(stays).collect();
         split(stage, &left, course.behind);
+        let before = listed_processes(stage);
         clock.sleep(course.behind).await;
+        let forgotten = listed_processes(stage).difference(&before).count();
+        stage.setting.history.write().forgotten_processes += forgotten;
     }
     let lost = || voters.iter().copied().filter(|voter| *voter != survivor);
     stage.kill(survivor);
@@ -95,6 +99,12 @@ async fn recover(stage: &Arc<Stage>, dice: &mut Dice, course: &Course, voters: &
         operators::join_anew(stage, voter, survivor).await;
         stage.admit(voter, survivor);
     }
+}
+
+fn listed_processes(stage: &Stage) -> BTreeSet<Owner> {
+    let nodes = 0..stage.setting.scenario.members.len();
+    let processes = nodes.filter_map(|node| stage.process(node));
+    processes.filter(|it| it.follow.valid_until().is_some()).map(|it| it.owner).collect()
 }
 
 /// Causes a fault for a node without a vote.

@@ -1,11 +1,10 @@
 //! Rollouts among purges, crashes and partitions mix no versions, and their checker catches its
 //! mutant.
 
-use sim::{Keep, Level, Mutant, Profile, Promise, Report, Setup};
+use sim::{Level, Mutant, Profile, Promise, Report, Setup};
 
 fn run(seed: u64, mutant: Option<Mutant>) -> Report {
-    let (level, profile) = (Level::L0, Profile::Rollouts);
-    sim::perform(Setup { seed, level, profile, mutant, keep: Keep::Hash })
+    sim::perform(Setup { mutant, ..Setup::new(seed, Level::L0, Profile::Rollouts) })
 }
 
 #[test]

@@ -1,10 +1,9 @@
 //! Rate limits hold over nine edges, also after partitions, and their checker catches its mutants.
 
-use sim::{Keep, Level, Mutant, Profile, Promise, Report, Setup};
+use sim::{Level, Mutant, Profile, Promise, Report, Setup};
 
 fn run(seed: u64, mutant: Option<Mutant>) -> Report {
-    let (level, profile) = (Level::L0, Profile::Limits);
-    sim::perform(Setup { seed, level, profile, mutant, keep: Keep::Hash })
+    sim::perform(Setup { mutant, ..Setup::new(seed, Level::L0, Profile::Limits) })
 }
 
 #[test]

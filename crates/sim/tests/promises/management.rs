@@ -2,13 +2,12 @@
 
 use std::process::Command;
 
-use sim::{Keep, Level, ManagementTally, Mutant, Profile, Setup};
+use sim::{Level, ManagementTally, Mutant, Profile, Setup};
 
 #[test]
 fn tokens_are_accepted_then_refused_and_conditional_writes_conflict() {
     let tallies = [0, 1].map(|seed| {
-        let (level, profile) = (Level::L1, Profile::Management);
-        let report = sim::perform(Setup { seed, level, profile, mutant: None, keep: Keep::Hash });
+        let report = sim::perform(Setup::new(seed, Level::L1, Profile::Management));
         assert!(report.is_good(), "seed {seed}: {:?} {:?}", report.stuck, report.violations);
         report.tally
     });
@@ -32,7 +31,7 @@ fn tokens_are_accepted_then_refused_and_conditional_writes_conflict() {
     }
 }
 
-/// `--mutants` searches long runs for these, which would take too long here.
+/// `--mutants` runs them without the real Raft group.
 #[test]
 fn mutants_of_tokens_and_conditions_are_caught_in_a_short_run() {
     for mutant in Mutant::ALL.into_iter().filter(|it| it.profile() == Profile::Management) {

@@ -3,6 +3,12 @@
 //!
 //! Each run is a process, so that what fails here fails again with the command that is printed.
 
+mod limits;
+mod management;
+mod replay;
+mod rollouts;
+
+use std::io::Write;
 use std::process::Command;
 
 /// Runs the simulator and expects that all went well.
@@ -11,7 +17,16 @@ fn good(line: &str) {
     let output = sim.args(line.split_whitespace()).output();
     let output = output.expect("cargo built the program for this test");
     let said = String::from_utf8_lossy(&output.stdout);
-    assert!(output.status.success(), "sim {line}\n{said}");
+    assert!(
+        output.status.success(),
+        "sim {line}\n{said}{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
+    if let searched @ 1.. = said.matches("after a search").count() {
+        let note = format!("NOTE {searched} seeds are out of date: cargo sim {line} --record\n");
+        // Past the test harness, which hides the output of tests that pass.
+        std::io::stderr().write_all(note.as_bytes()).expect("standard error is open");
+    }
 }
 
 #[test]
@@ -55,13 +70,6 @@ fn a_node_that_comes_back_cut_off_from_all_keeps_every_promise() {
 fn a_mesh_that_goes_on_with_what_one_voter_had_keeps_every_promise() {
     good("1 --level l0 --profile recovery");
     good("1 --level l1 --profile recovery");
-}
-
-#[test]
-fn a_process_that_a_recovery_has_forgotten_holds_a_lease_again() {
-    // It had started after the last word that the survivor heard, so the log listed the one before.
-    good("4 --level l1 --profile recovery");
-    good("5 --level l0 --profile recovery");
 }
 
 #[test]
@@ -126,41 +134,11 @@ fn an_origin_that_fails_is_not_flooded_and_its_substitute_answers() {
 }
 
 #[test]
-fn an_origin_never_gets_more_than_it_takes_while_nodes_leave_and_join() {
-    good("6 --level l0 --profile moves");
+fn a_checker_catches_every_mutant() {
+    good("--mutants");
 }
 
 #[test]
-fn a_copy_known_by_its_date_alone_is_one_version_whatever_its_head_is_named() {
-    // A regional's 304 about the same minute gives an edge's copy the fields of another version.
-    good("3 --level l0 --profile correlated");
-}
-
-#[test]
-fn a_node_that_was_cut_off_takes_no_date_for_a_proof() {
-    // A regional that has heard of no purge confirms a copy by its date, and vouches for it anew.
-    good("187 --level l0 --profile ordinary");
-}
-
-#[test]
-fn a_mesh_just_formed_keeps_to_its_own_lease() {
-    // A leader cut off as soon as it led had minted with another lease; a lost round held it up.
-    good("1854 --level l0 --profile heavy");
-}
-
-#[test]
-fn a_lease_little_longer_than_the_trips_it_takes_is_held_without_a_gap() {
-    // Of which a quorum across an ocean takes a quarter, and so does the way back.
-    good("1875 --level l0 --profile correlated");
-}
-
-#[test]
-fn a_node_that_stood_still_while_its_origin_answered_asks_what_it_has_missed() {
-    // It woke just before the purge of what it had waited for was fenced, and sent it out after.
-    good("1846 --level l0 --profile heavy");
-}
-
-#[test]
-fn every_mutant_of_the_short_runs_is_caught_by_the_checker_of_the_promise_it_breaks() {
-    good("--mutants --level l1");
+fn a_mesh_keeps_every_promise_in_each_situation_that_once_broke_one() {
+    good("--situations");
 }
