@@ -1,9 +1,9 @@
 //! The cluster, as its operators and viewers meet it: real processes, real certificates, real
 //! disks, SIGKILL.
 //!
-//! Each file is a theme, each test a promise. A [`stage::Stage`] is one mesh; only one stands at a
-//! time, since machines that run tests are small. Nothing here waits for time to pass: every wait
-//! is for something to be seen, with a deadline.
+//! Each file is a theme, each test a promise. A [`stage::Stage`] is one mesh; tests that break
+//! nothing share one. Nothing here waits for time to pass: every wait is for something to be seen,
+//! with a deadline.
 
 pub(crate) mod stage;
 mod viewers;
@@ -15,7 +15,7 @@ mod judge;
 pub(crate) mod serve_process;
 mod markdown;
 
-mod collapsing;
+mod shared;
 mod origin_load;
 mod keys;
 mod named_policies;
@@ -44,8 +44,6 @@ mod shares;
 mod counts;
 mod crashes;
 mod succession;
-mod purges;
-mod pasted_urls;
 mod posts;
 mod quotas;
 mod roster;
@@ -58,7 +56,6 @@ mod examples;
 mod memory_limits;
 mod strangers;
 mod belonging;
-mod visits;
 mod upgrades;
 mod releases;
 mod countries;

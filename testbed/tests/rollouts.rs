@@ -12,6 +12,7 @@ fn mistakes_are_named_or_undone_and_harmless_changes_pass() {
     let mut command = Command::new("python3");
     command.arg("-B").arg(script).arg(env!("CARGO_BIN_EXE_testbed"));
     command.args(checks.split(',').filter(|name| !name.is_empty()));
+    command.env(model::test_switches::TIMEOUT_FACTOR, "5");
     let output = command.output().expect("python3 is installed");
     let [out, err] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
     assert!(output.status.success(), "{out}{err}");

@@ -76,10 +76,14 @@ impl Testbed {
     }
 
     fn run(&self, arguments: &[&str]) -> Output {
+        self.command(arguments).output().expect("a test has what it needs")
+    }
+
+    fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_testbed"));
         command.arg("--state").arg(self.state()).args(arguments).stdin(Stdio::null());
         command.current_dir(self.directory.path());
-        command.output().expect("a test has what it needs")
+        command
     }
 
     /// Its standard output as JSON, if all went well.

@@ -14,7 +14,7 @@ use manage::view::{AdviceReport, Advised};
 use serde_json::json;
 
 use crate::cluster::program::shoal_at;
-use crate::cluster::stage::{DEADLINE, Stage, cast, command};
+use crate::cluster::stage::{DEADLINE, Stage, cast, command, long_timeouts};
 
 /// Requests for each flaw.
 const REQUESTS: usize = 500;
@@ -101,7 +101,7 @@ async fn advised(stage: &Stage) -> Result<AdviceReport> {
 }
 
 async fn stage() -> Result<Stage> {
-    let stage = Stage::set(&cast(&["mid-eu-1", "edge-eu-1"]), 1).await?;
+    let stage = Stage::set(&long_timeouts(cast(&["mid-eu-1", "edge-eu-1"])), 1).await?;
     let private = Manner { cache_control: "private, max-age=3600".into(), ..Manner::default() };
     for at in 0..PAGES {
         stage.origin.behave(&format!("/news/{at}"), private.clone());

@@ -9,11 +9,11 @@ use manage::view::{Receipt, Status};
 use model::Distribution;
 
 use crate::cluster::program::{purge, shoal, shoal_at};
-use crate::cluster::stage::{DEADLINE, Stage, cast, get, name};
+use crate::cluster::stage::{DEADLINE, Stage, cast, get, long_timeouts, name};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_command_does_what_it_says_through_any_node() -> Result<()> {
-    let stage = Stage::set(&cast(&["mid-eu-1", "edge-eu-1"]), 1).await?;
+    let stage = Stage::set(&long_timeouts(cast(&["mid-eu-1", "edge-eu-1"])), 1).await?;
     distributions_are_applied_read_back_and_deleted(&stage).await?;
     settings_without_effect_get_warnings(&stage).await?;
     the_reference_of_all_keys_serves_a_site(&stage).await?;
@@ -173,7 +173,7 @@ async fn purges_are_listed(admin: SocketAddr, one: &Receipt) -> Result<()> {
 /// Refusals of the API, in the words of the command line.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn errors_name_flags_and_are_json_if_asked_for() -> Result<()> {
-    let stage = Stage::serving(&cast(&["mid-eu-1", "edge-eu-1"]), 1).await?;
+    let stage = Stage::serving(&long_timeouts(cast(&["mid-eu-1", "edge-eu-1"])), 1).await?;
     let (node, viewers) = (stage.mesh.node(&name("mid-eu-1")), stage.doors()[0]);
     let second = stage.directory().join("second.toml");
     let text = site(&stage).replace("demo", "blog");

@@ -5,13 +5,14 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Result, ensure};
+use local::Spec;
 use model::NodeName;
 
 use crate::cluster::lost_logs::{
     data_dir, has_logged, instance, mesh, purge, purge_survives, refuses,
 };
 use crate::cluster::program::shoal;
-use crate::cluster::stage::{Stage, name};
+use crate::cluster::stage::{Stage, long_timeouts, name};
 
 /// Copies all but the cache. Files that exist in `to` are overwritten in place, as by a snapshot of
 /// the block device.
@@ -51,28 +52,25 @@ async fn a_voter_from_a_backup_does_not_help_to_lose_a_purge() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_voter_from_a_disk_snapshot_is_found_out_by_the_leader_and_joins_again() -> Result<()> {
-    let mut stage = mesh(3, "").await?;
-    // An election in between hides the rollback, and a busy machine causes one now and then.
-    for _ in 0..8 {
-        let leader = stage.leader().await?;
-        let node = ["n0", "n2"].map(name).into_iter().find(|node| *node != leader).unwrap();
-        let (before, snapshot) = (instance(&stage, &node)?, back_up(&mut stage, &node).await?);
-        stage.revive(&node).await?;
-        stage.settled(3).await?;
-        let version = purge(&stage, &leader).await?;
-        stage.kill(&node).await?;
-        copy(&snapshot, &data_dir(&stage, &node))?;
-        stage.revive(&node).await?;
-        stage.settled(3).await?;
-        if stage.mesh.node(&node).log()?.contains("lacks entries that this node had acknowledged") {
-            has_logged(&stage, &node, "is older than what this node acknowledged").await?;
-            stage.settled(3).await?;
-            ensure!(instance(&stage, &node)? != before);
-            stage.is_served("/page", version).await?;
-            return stage.end().await;
-        }
-    }
-    anyhow::bail!("no rollback was detected")
+    // Only the leader that got the acknowledgement knows of it, so there must be no election.
+    let nodes = ["n0", "n1", "n2"].map(|name| Spec::new(name, "eu", "edge,regional,shield"));
+    let mut stage = Stage::serving(&long_timeouts(nodes), 3).await?;
+    let leader = stage.leader().await?;
+    let node = name(if leader.as_str() == "n2" { "n0" } else { "n2" });
+    let before = instance(&stage, &node)?;
+    let snapshot = back_up(&mut stage, &node).await?;
+    stage.revive(&node).await?;
+    stage.settled(3).await?;
+    let version = purge(&stage, &leader).await?;
+    stage.kill(&node).await?;
+    copy(&snapshot, &data_dir(&stage, &node))?;
+    stage.revive(&node).await?;
+    has_logged(&stage, &node, "lacks entries that this node had acknowledged").await?;
+    has_logged(&stage, &node, "is older than what this node acknowledged").await?;
+    stage.settled(3).await?;
+    ensure!(instance(&stage, &node)? != before);
+    stage.is_served("/page", version).await?;
+    stage.end().await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -4,7 +4,7 @@ use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
 use crate::cluster::program::shoal_at;
-use crate::cluster::stage::{Stage, cast, eventually, get, name};
+use crate::cluster::stage::{Stage, cast, eventually, get, long_timeouts, name};
 
 /// More than a node lists.
 const OBJECTS: usize = 450;
@@ -12,7 +12,8 @@ const OBJECTS: usize = 450;
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn copies_on_disk_are_counted_and_what_is_left_out_is_said() -> Result<()> {
     let disk = "[[cache.disk]]\nsize_gib = 1\n";
-    let mut stage = Stage::set_with(&cast(&["mid-eu-1", "edge-eu-1"]), 1, disk).await?;
+    let mut stage =
+        Stage::set_with(&long_timeouts(cast(&["mid-eu-1", "edge-eu-1"])), 1, disk).await?;
     stage.publish().await?;
     let (edge, admin) = (name("edge-eu-1"), stage.mesh.node(&name("mid-eu-1")).admin);
     let say = async |words: &[&str]| shoal_at(admin, words).await?.well();
@@ -45,13 +46,7 @@ async fn copies_on_disk_are_counted_and_what_is_left_out_is_said() -> Result<()>
     ensure!(plan.starts_with("plan: 900 copies"), "{plan}");
     for (path, copies) in [("/7", 2), ("/7", 0)] {
         let removed = &json(&["purge", path]).await?["removed"];
-        // A busy machine may not read its disk in the time that a receipt waits.
-        let is_whole = removed["unfinished"] == json!([]);
-        ensure!(removed["copies"] == copies || !is_whole, "{removed}");
-        if !is_whole {
-            say(&["purge", "/8"]).await?;
-            break;
-        }
+        ensure!(removed["copies"] == copies && removed["unfinished"] == json!([]), "{removed}");
     }
 
     ensure!(say(&["invalidations", "--limit=1"]).await?.contains("earlier purges are not shown"));

@@ -8,7 +8,7 @@ use rustix::process::Signal;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use super::visits::keep_alive;
+use super::shared::visits::keep_alive;
 use crate::cluster::stage::{Stage, eventually, get, name};
 
 /// A good deal less than the half minute after which a node would cut what runs.

@@ -7,7 +7,9 @@ use local::client::{self, Call};
 use serde_json::json;
 
 use crate::cluster::program::shoal_at;
-use crate::cluster::stage::{DEADLINE, HOST, Stage, cast, command, eventually, field, get};
+use crate::cluster::stage::{
+    DEADLINE, HOST, Stage, cast, command, eventually, field, get, long_timeouts,
+};
 
 const GUIDE: &str = include_str!("../../docs/guides/functions.md");
 const NODES: [&str; 3] = ["mid-eu-1", "edge-eu-1", "edge-us-1"];
@@ -40,7 +42,7 @@ fn example(language: &str) -> Result<&'static str> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_example_in_the_guide_works_as_written() -> Result<()> {
-    let stage = Stage::set(&cast(&NODES), 1).await?;
+    let stage = Stage::set(&long_timeouts(cast(&NODES)), 1).await?;
     let through = stage.anyone()?.admin;
     let file = |name: &str| stage.directory().join(name).display().to_string();
     let site = stage.origin.distribution("any");
@@ -82,7 +84,7 @@ async fn the_example_in_the_guide_works_as_written() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn code_that_cannot_run_is_refused() -> Result<()> {
-    let stage = Stage::set(&cast(&NODES[..1]), 1).await?;
+    let stage = Stage::set(&long_timeouts(cast(&NODES[..1])), 1).await?;
     let through = stage.anyone()?.admin;
     let file = stage.directory().join("f.js");
     let put = async |content: &[u8]| {
@@ -110,7 +112,7 @@ async fn code_that_cannot_run_is_refused() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_rewritten_url_keeps_its_behavior_in_every_tier() -> Result<()> {
-    let stage = Stage::set(&cast(&NODES), 1).await?;
+    let stage = Stage::set(&long_timeouts(cast(&NODES)), 1).await?;
     let through = stage.anyone()?.admin;
     for (name, code) in [("strip", STRIP), ("mark", MARK), ("pick", PICK), ("deny", DENY)] {
         let put = format!("/v1/functions/{name}");

@@ -8,7 +8,9 @@ use futures_util::future::try_join_all;
 use local::client::{self, Call};
 use local::{Origin, Spec};
 
-use crate::cluster::stage::{DEADLINE, HOST, Stage, eventually, field, get, name, seven};
+use crate::cluster::stage::{
+    DEADLINE, HOST, Stage, eventually, field, get, long_timeouts, name, seven,
+};
 
 const MEBIBYTE: usize = 1024 * 1024;
 const FILM: usize = 96 * MEBIBYTE + 77;
@@ -20,7 +22,7 @@ const RUN: u64 = 4;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_large_file_fetched_in_pieces_at_every_door_is_the_same_file() -> Result<()> {
-    let stage = Stage::serving(&seven(), 3).await?;
+    let stage = Stage::serving(&long_timeouts(seven()), 3).await?;
     let (doors, target) = (stage.doors(), format!("/film?bytes={FILM}&ranges=served"));
     let expected = Origin::body("/film", 0, FILM);
     let first: Vec<usize> = (0..FILM).step_by(PIECE).collect();
@@ -63,12 +65,8 @@ async fn a_large_file_fetched_in_pieces_at_every_door_is_the_same_file() -> Resu
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_title_is_spread_over_regionals_and_shields_and_leaves_the_origin_once() -> Result<()> {
-    let stage = Stage::serving(&seven(), 3).await?;
-    // A node that gets no CPU for half a second is bypassed, which costs a second fetch.
-    let mut ranges = stream_title(&stage, "/movie").await?;
-    if ranges.len() > 1 {
-        ranges = stream_title(&stage, "/sequel").await?;
-    }
+    let stage = Stage::serving(&long_timeouts(seven()), 3).await?;
+    let ranges = stream_title(&stage, "/movie").await?;
     ensure!(ranges == [Some("bytes=0-".into())], "the origin sent bytes twice: {ranges:?}");
     eventually("several nodes of each tier have served a run", async || {
         let nodes = stage.status(stage.anyone()?).await?.nodes;
@@ -98,7 +96,9 @@ async fn stream_title(stage: &Stage, path: &str) -> Result<Vec<Option<String>>> 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn popular_files_are_sent_from_mirrors_until_they_are_purged() -> Result<()> {
-    let stage = Stage::serving(&[Spec::new("all-eu-1", "eu", "edge,regional,shield")], 1).await?;
+    let stage =
+        Stage::serving(&long_timeouts([Spec::new("all-eu-1", "eu", "edge,regional,shield")]), 1)
+            .await?;
     let node = stage.anyone()?;
     // The system counts what a process sends from files as read, and not what it receives.
     let counters = format!("/proc/{}/io", node.id().context("no process")?);

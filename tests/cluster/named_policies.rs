@@ -7,7 +7,7 @@ use http_client::Call;
 use serde_json::Value;
 
 use crate::cluster::program::{Said, shoal_at};
-use crate::cluster::stage::{DEADLINE, Stage, cast, eventually, field};
+use crate::cluster::stage::{DEADLINE, Stage, cast, eventually, field, long_timeouts};
 
 const SITES: [&str; 2] = ["blog", "shop"];
 
@@ -22,7 +22,7 @@ cookies = "all"
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_named_policy_governs_two_distributions() -> Result<()> {
-    let stage = Stage::set(&cast(&["mid-eu-1", "edge-eu-1"]), 1).await?;
+    let stage = Stage::set(&long_timeouts(cast(&["mid-eu-1", "edge-eu-1"])), 1).await?;
     let unknown = apply(&stage, &distributions(&stage), &[]).await?;
     unknown.refuses(&["nothing was written", "pages"])?;
     let whole = [OTHER_POLICIES, &headers_policy("red"), &distributions(&stage)].concat();

@@ -12,7 +12,9 @@ use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 
-use crate::cluster::stage::{DEADLINE, HOST, Stage, command, eventually, field, get};
+use crate::cluster::stage::{
+    DEADLINE, HOST, Stage, command, eventually, field, get, long_timeouts,
+};
 
 fn three_tiers() -> [Spec; 3] {
     [("s", "shield"), ("r", "regional"), ("edge", "edge")].map(|(n, tier)| Spec::new(n, "eu", tier))
@@ -33,7 +35,8 @@ async fn hanging_origin_leaves_fetches_and_connections_for_another_site() -> Res
          streams_per_viewer_max = 4\n"
     );
     let stage =
-        Stage::set_with(&[Spec::new("n", "eu", "edge,regional,shield")], 1, &config).await?;
+        Stage::set_with(&long_timeouts([Spec::new("n", "eu", "edge,regional,shield")]), 1, &config)
+            .await?;
     stage.publish().await?;
     let (hung, door) = (Origin::start().await?, stage.doors()[0]);
     let mut site = hung.distribution("hung");
@@ -60,7 +63,7 @@ async fn hanging_origin_leaves_fetches_and_connections_for_another_site() -> Res
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn waiters_for_a_5xx_do_not_all_ask_the_origin() -> Result<()> {
     const VIEWERS: u64 = 100;
-    let stage = Stage::serving(&three_tiers(), 1).await?;
+    let stage = Stage::serving(&long_timeouts(three_tiers()), 1).await?;
     let door = stage.doors()[0];
     stage.origin.delay(Duration::from_secs(1));
     stage.origin.ail(Some(StatusCode::INTERNAL_SERVER_ERROR));
@@ -79,7 +82,7 @@ async fn waiters_for_a_5xx_do_not_all_ask_the_origin() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn reloads_are_limited_or_ignored() -> Result<()> {
-    let stage = Stage::serving(&three_tiers(), 1).await?;
+    let stage = Stage::serving(&long_timeouts(three_tiers()), 1).await?;
     let door = stage.doors()[0];
     let reload = |path| {
         let headers = &[("cache-control", "no-cache")];

@@ -8,13 +8,13 @@ use manage::view::Origins;
 use serde_json::{Value, json};
 
 use crate::cluster::program::shoal_at;
-use crate::cluster::stage::{Stage, command, eventually, five, get, name};
+use crate::cluster::stage::{Stage, command, eventually, five, get, long_timeouts, name};
 
 const URLS: usize = 20;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_region_is_warmed_and_its_viewers_do_not_reach_the_origin() -> Result<()> {
-    let stage = Stage::set(&five(), 3).await?;
+    let stage = Stage::set(&long_timeouts(five()), 3).await?;
     let mut site = stage.origin.distribution("demo");
     site["origins"][0]["shield"] = json!("us");
     site["origins"][0]["requests_max"] = json!(8);

@@ -4,14 +4,16 @@
 use std::net::SocketAddr;
 
 use anyhow::{Context, Result, ensure};
+use futures_util::future::try_join_all;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use http::{Method, StatusCode};
 use local::Process;
 use local::client::{self, Call};
 use serde_json::json;
 
+use crate::cluster::program::purge;
 use crate::cluster::stage::{
-    DEADLINE, HOST, Stage, cast, command, eventually, field, five, get, name,
+    DEADLINE, HOST, Stage, cast, command, eventually, field, five, get, long_timeouts, name,
 };
 
 /// Distributions with changes: each has room for 10,000 URLs, of which an edge uses an eighth
@@ -19,8 +21,31 @@ use crate::cluster::stage::{
 const SITES: usize = 100;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_viewers_change_fills_neither_the_log_nor_the_list_of_purges() -> Result<()> {
+    const MANY: u64 = 64;
+    let stage = Stage::serving(&long_timeouts(cast(&["mid-eu-1", "edge-eu-1"])), 1).await?;
+    let (operator, door) = (stage.mesh.node(&name("mid-eu-1")).admin, stage.doors()[0]);
+    let ours = purge(operator, "/page", &[]).await?;
+    let targets: Vec<_> = (0..MANY).map(|number| format!("/items/{number}")).collect();
+    try_join_all(targets.iter().map(|target| post(door, HOST, target))).await?;
+    // Responses do not wait for the log.
+    let grown = eventually("the changes are in the log", async || {
+        let grown = stage.status(stage.anyone()?).await?.log.head_index - ours.log_index;
+        ensure!(grown > 0, "no entry yet");
+        Ok(grown)
+    });
+    let grown = grown.await?;
+    ensure!(grown < MANY, "{MANY} changes took {grown} entries");
+    let listed = client::send(operator, Call::get("localhost", "/v1/invalidations"), DEADLINE);
+    let listed = String::from_utf8(listed.await?.body.to_vec())?;
+    ensure!(listed.contains(&ours.id) && !listed.contains("/items/"), "{listed}");
+    stage.end().await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn thousands_of_unique_posts_are_answered_and_other_pages_stay_hits() -> Result<()> {
-    let stage = Stage::serving(&cast(&["mid-eu-1", "edge-eu-1", "edge-eu-2"]), 1).await?;
+    let stage =
+        Stage::serving(&long_timeouts(cast(&["mid-eu-1", "edge-eu-1", "edge-eu-2"])), 1).await?;
     let [edge, other] = stage.mesh.edges()[..] else { anyhow::bail!("two edges") };
     add_sites(&stage, edge).await?;
     let pages = ["/", "/page", "/socket.io/socket.io.js", "/up.html"];

@@ -88,7 +88,17 @@ pub(crate) async fn shoal_at(admin: SocketAddr, arguments: &[&str]) -> Result<Sa
 
 /// `shoal purge` of `path`, and its receipt.
 pub(crate) async fn purge(admin: SocketAddr, path: &str, more: &[&str]) -> Result<Receipt> {
-    let purge = ["purge", path, "--distribution=demo", "--json", "--timeout=20"];
+    purge_site(admin, "demo", path, more).await
+}
+
+/// The same in another site.
+pub(crate) async fn purge_site(
+    admin: SocketAddr,
+    site: &str,
+    path: &str,
+    more: &[&str],
+) -> Result<Receipt> {
+    let purge = ["purge", path, "--distribution", site, "--json", "--timeout=20"];
     let arguments: Vec<&str> = purge.into_iter().chain(more.iter().copied()).collect();
     let said = shoal_at(admin, &arguments).await?;
     let out = said.well()?;

@@ -15,7 +15,7 @@ use tokio::net::TcpListener;
 
 use crate::cluster::posts::metric;
 use crate::cluster::program::shoal_at;
-use crate::cluster::stage::{DEADLINE, Stage, cast, command, eventually, field};
+use crate::cluster::stage::{DEADLINE, Stage, cast, command, eventually, field, long_timeouts};
 
 const FLUSHES: &str = r#"shoal_purge_flushes_total{reason="quota"}"#;
 /// Nothing is requested from it.
@@ -24,7 +24,8 @@ const ORIGIN: &str = "http://127.0.0.1:9";
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_burst_of_purges_and_a_full_map_cost_only_the_site_that_purges_in_bulk() -> Result<()> {
     let config = "[mesh]\npurge_records = 12_000\n";
-    let stage = Stage::set_with(&cast(&["mid-eu-1", "edge-eu-1"]), 1, config).await?;
+    let stage =
+        Stage::set_with(&long_timeouts(cast(&["mid-eu-1", "edge-eu-1"])), 1, config).await?;
     add_sites(&stage, &["largest", "small", "bulk"]).await?;
     for site in ["largest", "small", "bulk"] {
         ensure!(!is_hit(&stage, site).await? && is_hit(&stage, site).await?, "{site}");
@@ -59,7 +60,7 @@ async fn a_burst_of_purges_and_a_full_map_cost_only_the_site_that_purges_in_bulk
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn apply_names_the_first_other_distributions_and_its_json_all() -> Result<()> {
-    let stage = Stage::set(&cast(&["mid-eu-1"]), 1).await?;
+    let stage = Stage::set(&long_timeouts(cast(&["mid-eu-1"])), 1).await?;
     let (admin, file) = (stage.anyone()?.admin, stage.directory().join("site.toml"));
     let apply = async |sites: Range<usize>, flags: &[&str]| {
         let table = |site| {

@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use rcgen::{CertificateParams, DnType, Issuer, KeyPair};
 
 use crate::cluster::program::shoal_at;
-use crate::cluster::stage::{Stage, cast};
+use crate::cluster::stage::{Stage, cast, long_timeouts};
 
 const TOKEN: &str = "0123456789abcdef";
 
@@ -22,7 +22,8 @@ async fn tokens_stores_and_certificates_are_read_as_powershell_saves_them() -> R
         anyhow::Ok(file.display().to_string())
     };
     let names = cast(&["mid-eu-1", "edge-eu-1"]);
-    let stage = Stage::set_with(&names, 1, "[https]\nlisten = \"127.0.0.1:0\"\n").await?;
+    let stage =
+        Stage::set_with(&long_timeouts(names), 1, "[https]\nlisten = \"127.0.0.1:0\"\n").await?;
     let admin = stage.anyone()?.admin;
 
     let token = save("token", &format!("{TOKEN}\n"))?;

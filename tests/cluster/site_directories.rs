@@ -5,13 +5,13 @@ use model::limits::DISTRIBUTIONS_MAX;
 use serde_json::json;
 
 use crate::cluster::operator::{Operator, page, site};
-use crate::cluster::stage::{Stage, cast};
+use crate::cluster::stage::{Stage, cast, long_timeouts};
 
 const NODES: [&str; 2] = ["mid-eu-1", "edge-eu-1"];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn mesh_follows_a_directory() -> Result<()> {
-    let stage = Stage::set(&cast(&NODES), 1).await?;
+    let stage = Stage::set(&long_timeouts(cast(&NODES)), 1).await?;
     let mut ci = Operator::at(&stage, NODES[1]);
     let header = "custom_headers = [{ name = 'X-Key', value_env = 'ORIGIN_KEY' }]\n\
         [distribution.default_cache_behavior]\ncache_policy = 'pages'";
@@ -52,7 +52,7 @@ async fn mesh_follows_a_directory() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn large_changes_take_effect_whole_or_not_at_all() -> Result<()> {
-    let stage = Stage::set_alone(&cast(&NODES), 1).await?;
+    let stage = Stage::set_alone(&long_timeouts(cast(&NODES)), 1).await?;
     let owner = Operator::at(&stage, NODES[0]);
     owner.ok("token require").await?;
     let ci = Operator::at(&stage, NODES[1]).with_token(&owner.token("ci --can write").await?);

@@ -31,11 +31,14 @@ pub(crate) const PATIENCE: Duration = Duration::from_secs(40);
 
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
-/// As many meshes run at once: their nodes wait for leases most of the time.
-const MESHES_MAX: u32 = 3;
+/// The variable with which a node waits five times as long for its peers.
+pub(crate) const LONG_TIMEOUTS: (&str, &str) = (model::test_switches::TIMEOUT_FACTOR, "5");
+
+/// Only the number of test threads limits the meshes that run at once. `tests/run` sets it.
+const MESHES_MAX: u32 = u16::MAX as u32;
 static TURN: Semaphore = Semaphore::const_new(MESHES_MAX as usize);
 
-/// Waits for a place among the meshes that run.
+/// Waits until no test has the machine to itself.
 pub(crate) async fn turn() -> Result<SemaphorePermit<'static>> {
     Ok(TURN.acquire().await?)
 }
@@ -84,6 +87,12 @@ pub(crate) fn cast(names: &[&str]) -> Vec<Spec> {
         Spec::new(name, region, tiers)
     };
     names.iter().map(spec).collect()
+}
+
+/// For tests that are not about failover: a node that waits for a CPU is not taken for dead.
+pub(crate) fn long_timeouts(specs: impl IntoIterator<Item = Spec>) -> Vec<Spec> {
+    let (variable, value) = LONG_TIMEOUTS;
+    specs.into_iter().map(|spec| spec.with_variable(variable, value)).collect()
 }
 
 pub(crate) fn name(text: &str) -> NodeName {
@@ -147,10 +156,13 @@ impl Stage {
 
     /// The distribution `demo`, known to every node.
     pub(crate) async fn publish(&self) -> Result<()> {
-        let through = self.anyone()?.admin;
-        let body = self.origin.distribution("demo");
-        let target = "/v1/distributions/demo?wait=applied";
-        let answer = command(through, Method::PUT, target, &body).await?;
+        self.put_site("demo", &self.origin.distribution("demo")).await
+    }
+
+    /// Makes a site known to every node.
+    pub(crate) async fn put_site(&self, name: &str, site: &serde_json::Value) -> Result<()> {
+        let target = format!("/v1/distributions/{name}?wait=applied");
+        let answer = command(self.anyone()?.admin, Method::PUT, &target, site).await?;
         ensure!(answer.status.is_success(), "{}", client::problem(&answer));
         Ok(())
     }
@@ -248,13 +260,24 @@ impl Stage {
 
     /// Every edge has `path` in this version and no other.
     pub(crate) async fn is_served(&self, path: &str, version: u64) -> Result<()> {
+        self.is_served_for(HOST, path, version).await
+    }
+
+    /// The same for another host.
+    pub(crate) async fn is_served_for(&self, host: &str, path: &str, version: u64) -> Result<()> {
         for edge in self.mesh.edges() {
-            let answer = get(edge.http, path).await?;
+            let answer = get_from(edge.http, host, path).await?;
             let expected = format!("{path} version {version}\n");
             let who = &edge.spec.name;
             ensure!(answer.body == expected, "{who}: {:?}, not {expected:?}", answer.body);
         }
         Ok(())
+    }
+
+    pub(crate) fn print_logs(&self) {
+        for node in &self.mesh.nodes {
+            eprintln!("--- {}\n{}", node.spec.name, node.last_log_lines());
+        }
     }
 
     /// Everything held.
@@ -270,9 +293,7 @@ impl Stage {
 impl Drop for Stage {
     fn drop(&mut self) {
         if self.outcome == Outcome::Unknown {
-            for node in &self.mesh.nodes {
-                eprintln!("--- {}\n{}", node.spec.name, node.last_log_lines());
-            }
+            self.print_logs();
         }
     }
 }
@@ -296,7 +317,12 @@ pub(crate) async fn eventually<T>(
 
 /// A viewer's request.
 pub(crate) async fn get(door: SocketAddr, target: &str) -> Result<Answer> {
-    let answer = client::send(door, Call::get(HOST, target), DEADLINE).await;
+    get_from(door, HOST, target).await
+}
+
+/// The same for another host.
+pub(crate) async fn get_from(door: SocketAddr, host: &str, target: &str) -> Result<Answer> {
+    let answer = client::send(door, Call::get(host, target), DEADLINE).await;
     answer.with_context(|| format!("{target} at {door}"))
 }
 

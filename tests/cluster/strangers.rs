@@ -5,6 +5,7 @@
 //! name. Bare connections, without any certificate or with a hello under another name, are in
 //! that crate's own tests (`welcome`).
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -27,32 +28,34 @@ use wire::hello::Kind;
 use wire::log::{Fate, Submission};
 use wire::protocol::Protocols;
 
-use crate::cluster::stage::{DEADLINE, Stage, five, name};
+use crate::cluster::stage::{DEADLINE, Stage, eventually, five, long_timeouts, name};
 
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// A group may elect anew on a busy machine, all by itself; strangers would make it so every time.
-const ROUNDS: usize = 3;
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn strangers_are_refused_and_nothing_changes() -> Result<()> {
-    let stage = Stage::serving(&five(), 3).await?;
-    let roster = roster(&stage).await?;
-    let mut moved = Vec::new();
-    for _ in 0..ROUNDS {
-        let before = raft(&stage).await?;
-        of_another_authority(&stage).await?;
-        outsiders_in_raft(&stage).await?;
-        under_names_not_their_own(&stage).await?;
-        let after = raft(&stage).await?;
-        let now = self::roster(&stage).await?;
-        ensure!(now == roster, "{roster:?}\nbecame\n{now:?}");
-        if before == after {
-            return stage.end().await;
+    // Without a site, the leader has no shields to place, and so writes nothing by itself.
+    let stage = Stage::set(&long_timeouts(five()), 3).await?;
+    eventually("every node has the whole log", async || {
+        let mut applied = BTreeSet::new();
+        for node in stage.running() {
+            let log = stage.status(node).await?.log;
+            applied.extend([log.applied_index, log.head_index]);
         }
-        moved.push(format!("{before:?}\nbecame\n{after:?}"));
-    }
-    bail!("{}", moved.join("\n"))
+        ensure!(applied.len() == 1, "{applied:?}");
+        Ok(())
+    })
+    .await?;
+    let roster = roster(&stage).await?;
+    let before = raft(&stage).await?;
+    of_another_authority(&stage).await?;
+    outsiders_in_raft(&stage).await?;
+    under_names_not_their_own(&stage).await?;
+    let after = raft(&stage).await?;
+    ensure!(after == before, "{before:?}\nbecame\n{after:?}");
+    let now = self::roster(&stage).await?;
+    ensure!(now == roster, "{roster:?}\nbecame\n{now:?}");
+    stage.end().await
 }
 
 /// Who is where, as every node knows from the log.

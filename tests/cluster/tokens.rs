@@ -10,7 +10,7 @@ use wire::hello::Kind;
 use wire::query::Request;
 
 use crate::cluster::operator::{Operator, page, site};
-use crate::cluster::stage::{DEADLINE, Stage, cast, eventually, name};
+use crate::cluster::stage::{DEADLINE, Stage, cast, eventually, long_timeouts, name};
 use crate::cluster::strangers::{answer, instance, links, load, submission};
 
 const NODES: [&str; 2] = ["mid-eu-1", "edge-eu-1"];
@@ -24,7 +24,7 @@ async fn two_sites(stage: &Stage) -> Result<Operator> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn token_for_one_site_sees_nothing_of_the_other() -> Result<()> {
-    let stage = Stage::set(&cast(&NODES), 1).await?;
+    let stage = Stage::set(&long_timeouts(cast(&NODES)), 1).await?;
     let owner = two_sites(&stage).await?;
     owner.ok("purge /of-blog --distribution blog").await?;
     owner.token("blog-cms --can purge --distribution blog").await?;
@@ -154,7 +154,7 @@ async fn edge_changes_nothing_by_itself_once_tokens_are_required() -> Result<()>
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_a_token_creates_belongs_to_its_site_on_every_node() -> Result<()> {
-    let stage = Stage::set(&cast(&NODES), 1).await?;
+    let stage = Stage::set(&long_timeouts(cast(&NODES)), 1).await?;
     let owner = two_sites(&stage).await?;
     let token = owner.token("shop-team --can write --distribution shop").await?;
     let team = Operator::at(&stage, NODES[1]).with_token(&token);

@@ -3,12 +3,10 @@
 //!
 //! What is new in distributions stops the nodes that do not know it, and no others.
 
-use std::path::{Path, PathBuf};
-use std::process::Command;
-
 use anyhow::{Context, Result, ensure};
 use http::Method;
 use local::client::{self, Answer, Call};
+use model::test_switches::UNKNOWN_KEY;
 use model::{Level, NodeName};
 use rustix::process::Signal;
 use serde_json::{Value, json};
@@ -82,26 +80,27 @@ async fn is_spoken(stage: &Stage, upgraded: &[NodeName], by_all: u16) -> Result<
     Ok(())
 }
 
-/// A key that this version of the program knows, and what a newer one has in its place.
-const KEYS: [&str; 2] = ["default_root_object", "landing_page_object"];
+/// A key that nodes do not know until they are upgraded.
+const KEY: &str = "default_root_object";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(not(debug_assertions), ignore = "only a debug build can act as an older version")]
 async fn a_node_that_does_not_know_a_key_is_fenced_until_it_is_upgraded() -> Result<()> {
     let names = ["mid-eu-1", "edge-eu-1", "edge-eu-2"];
-    let mut stage = Stage::serving(&cast(&names), 1).await?;
-    let newer = newer_program(stage.directory())?;
+    let older = cast(&names).into_iter().map(|spec| spec.with_variable(UNKNOWN_KEY, KEY));
+    let mut stage = Stage::serving(&older.collect::<Vec<_>>(), 1).await?;
     let [leader, upgraded, old] = names.map(name);
     let plain = stage.origin.distribution("demo");
     let mut grown = plain.clone();
-    grown[KEYS[1]] = json!("page");
+    grown[KEY] = json!("page");
 
-    replace(&mut stage, &upgraded, &newer).await?;
+    replace(&mut stage, &upgraded).await?;
     let refused = put(&stage, &upgraded, &grown).await?;
     let problem = client::problem(&refused);
     ensure!(problem.contains("on mid-eu-1 does not know this command: upgrade it"), "{problem}");
 
     // Until somebody uses the key, everybody reads what newer nodes write.
-    replace(&mut stage, &leader, &newer).await?;
+    replace(&mut stage, &leader).await?;
     let taken = put(&stage, &upgraded, &plain).await?;
     ensure!(taken.status.is_success(), "{}", client::problem(&taken));
     stage.settled(1).await?;
@@ -119,7 +118,7 @@ async fn a_node_that_does_not_know_a_key_is_fenced_until_it_is_upgraded() -> Res
     eventually("its log names the key, once", async || {
         let log = stage.mesh.node(&old).log()?;
         let lines: Vec<_> = log.lines().filter(|line| line.contains("upgrade this node")).collect();
-        ensure!(lines.len() == 1 && lines[0].contains(KEYS[1]), "{lines:#?}");
+        ensure!(lines.len() == 1 && lines[0].contains(KEY), "{lines:#?}");
         Ok(())
     })
     .await?;
@@ -130,7 +129,7 @@ async fn a_node_that_does_not_know_a_key_is_fenced_until_it_is_upgraded() -> Res
     stage.purge_until(through, "/*", "missed", Level::Fenced).await?;
     stage.is_served("/page", version).await?;
 
-    replace(&mut stage, &old, &newer).await?;
+    replace(&mut stage, &old).await?;
     stage.settled(1).await?;
     for edge in stage.doors() {
         let answer = get(edge, "/").await?;
@@ -139,23 +138,10 @@ async fn a_node_that_does_not_know_a_key_is_fenced_until_it_is_upgraded() -> Res
     stage.end().await
 }
 
-/// A newer version of the program: a copy of ours in which one key has another name. The rest of
-/// it is the same, so nothing else can stop the older nodes.
-fn newer_program(directory: &Path) -> Result<PathBuf> {
-    let program = directory.join("shoal-newer");
-    std::fs::copy(env!("CARGO_BIN_EXE_shoal"), &program)?;
-    let [ours, theirs] = KEYS;
-    let rename = format!("s/{ours}/{theirs}/g");
-    let mut sed = Command::new("sed");
-    let renamed = sed.env("LC_ALL", "C").args(["-i", &rename]).arg(&program).status()?;
-    ensure!(renamed.success(), "sed cannot change {}", program.display());
-    Ok(program)
-}
-
-/// SIGTERM, and back with another program.
-async fn replace(stage: &mut Stage, node: &NodeName, program: &Path) -> Result<()> {
+/// SIGTERM, and back as a version that knows [`KEY`].
+async fn replace(stage: &mut Stage, node: &NodeName) -> Result<()> {
     let process = stage.mesh.node_mut(node);
-    process.upgrade(program);
+    process.spec.environment.clear();
     process.signal(Signal::TERM)?;
     ensure!(process.ended().await?, "{node} did not end with exit code 0");
     stage.revive(node).await.with_context(|| format!("{node} is upgraded"))

@@ -11,7 +11,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use crate::cluster::stage;
-use crate::conformance::case::{self, Case, End, Step};
+use crate::conformance::case::{self, Case, Step};
 use crate::conformance::shapes::{Shape, panic_checks, shapes};
 use crate::conformance::template::Template;
 use crate::conformance::verdict::{of_origin, of_viewer};
@@ -22,8 +22,6 @@ const AT_ONCE: usize = 32;
 /// How long something that happens behind a viewer's back may take.
 const BEHIND: Duration = Duration::from_secs(3);
 const LOOK_EVERY: Duration = Duration::from_millis(5);
-/// How often a case is played again whose viewer was too late for the head of a broken response.
-const REPEATS_MAX: usize = 3;
 
 /// It outlives the test that started it: meshes and origins are shared.
 pub(crate) static RUNTIME: LazyLock<Runtime> =
@@ -83,24 +81,9 @@ async fn play(theme: &str) -> Result<Vec<String>> {
 
 /// Plays one case; what was wrong, if anything.
 async fn one(place: Place, case: &Case, host: String) -> Option<String> {
-    let mut fill = Template { host, began: now() };
-    let mut failure = play_steps(place, case, &fill).await;
-    for _ in 0..REPEATS_MAX {
-        if !failure.as_ref().is_some_and(|(at, outcome)| was_late(place, &case.steps[*at], outcome))
-        {
-            break;
-        }
-        fill = Template { host: format!("again-{}", fill.host), began: now() };
-        failure = play_steps(place, case, &fill).await;
-    }
-    failure.map(|(at, outcome)| tell(place, case, at, &fill, &outcome))
-}
-
-/// A reset discards what a QUIC client has not read yet (RFC 9000 §3.2), so one that gets no CPU
-/// during the node's `RESET_DELAY` misses the head. A node that resets at once still fails.
-fn was_late((_, version): Place, step: &Step, outcome: &Outcome) -> bool {
-    let has_no_head = outcome.reply.as_ref().is_some_and(|reply| reply.end == End::Nothing);
-    version == Version::Http3 && step.ends == Some(End::Cut) && has_no_head
+    let fill = Template { host, began: now() };
+    let (at, outcome) = play_steps(place, case, &fill).await?;
+    Some(tell(place, case, at, &fill, &outcome))
 }
 
 /// The first step that went wrong, and how.

@@ -17,7 +17,7 @@ use rustls::pki_types::pem::PemObject;
 use tokio::process::{Child, ChildStdin, Command};
 use tokio::sync::OnceCell;
 
-use crate::cluster::stage::{certify, command, eventually, secured_by};
+use crate::cluster::stage::{certify, command, eventually, long_timeouts, secured_by};
 use crate::conformance::origin::Origin;
 use crate::conformance::viewer::Version;
 
@@ -86,7 +86,8 @@ impl Shape {
         // An eighth is for bodies that arrive. Beyond that they are not stored, so it must have
         // room for the large objects of all cases that run at once.
         let flags = ["--memory-mib=2048", &format!("--config={}", config.display())];
-        let mesh = LocalMesh::start(&directory, program, specs, &flags).await?;
+        let mesh =
+            LocalMesh::start(&directory, program, &long_timeouts(specs.to_vec()), &flags).await?;
         met(&mesh).await?;
         let _reaper = reaper(&mesh, &directory)?;
         let origin = Origin::start().await?;

@@ -15,7 +15,7 @@ from email.utils import parsedate_to_datetime
 import cloudfront
 import interface
 import protocol_5
-from kit import ENVIRONMENT, HERE, Mesh, content, eventually, request, request_with_lease
+from kit import ENVIRONMENT, HERE, Mesh, content, eventually, request
 from protocol_5 import FRESH_FILE, KEPT_FILE, STALE_FILE
 from record import (
     KEPT,
@@ -92,8 +92,6 @@ def assert_serves_and_purges(through, nodes):
 def assert_keeps_cache_and_definitions(node, recorded):
     node.shoal("undrain", "lone")
     assert_key_is_remembered(node, recorded)
-    # On a busy machine the lease may lapse, and the node then revalidates its copies.
-    node.mesh.origin.always_valid = KEPT
     move_origin(node)
     for path in KEPT:
         assert node.get(path).body == content(path, 1), f"{path} is not cached"
@@ -115,7 +113,7 @@ def assert_rules_and_tokens_work(node, place, client):
 
     def status(token, target):
         headers = {"Authorization": f"Bearer {token}"}
-        return request_with_lease(node.admin, target, headers=headers).status
+        return request(node.admin, target, headers=headers).status
 
     assert status(client["token"], f"/v1/distributions/shop-{place}") == 200
     assert status(client["token"], "/v1/audit") == 403
@@ -188,7 +186,6 @@ def restore_and_check_management(mesh, release):
 
 def assert_keeps_versioned_files(node, place, sunset):
     host = f"app.{place}.example"
-    node.mesh.origin.always_valid = [FRESH_FILE]
     node.mesh.origin.missing = [STALE_FILE, KEPT_FILE]
     move_origin(node, f"app-{place}")
     assert node.get("/page", host).body == content("/page", 2), "pages were purged"

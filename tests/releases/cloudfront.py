@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterator
 from xml.etree import ElementTree
 
-from kit import Node, Response, request_with_lease
+from kit import Node, Response, request
 
 CACHE_POLICY = """<CachePolicyConfig><Name>{name}</Name><MinTTL>1</MinTTL>
 <Comment>Only the record has this.</Comment></CachePolicyConfig>"""
@@ -53,7 +53,7 @@ class Client:
     def send(self, method: str, path: str, xml: str = "") -> Response:
         target = f"/2020-05-31/{path}"
         headers = self.sign(method, target, xml.encode())
-        response = request_with_lease(self.node.admin, target, method, xml.encode(), headers)
+        response = request(self.node.admin, target, method, xml.encode(), headers)
         if response.status >= 300:
             raise RuntimeError(f"{method} {target}: {response.body.decode()}")
         return response

@@ -59,22 +59,6 @@ def eventually(what: str, look: Callable[[], T | None]) -> T:
     raise TimeoutError(what)
 
 
-def request_with_lease(
-    address: str,
-    target: str,
-    method: str = "GET",
-    body: Any = None,
-    headers: dict[str, str] | None = None,
-) -> Response:
-    """Retries after 503, which a token gets while the lease has lapsed on a busy machine."""
-
-    def send() -> Response | None:
-        response = request(address, target, method, body, headers)
-        return None if response.status == 503 else response
-
-    return eventually(f"{target} is not answered with 503", send)
-
-
 def version_of(path: str, version: int) -> int:
     """Objects below /large never change, since a node must break off a download if one does."""
     return 1 if path.startswith("/large/") else version
@@ -94,7 +78,6 @@ class Origin(ScriptedOrigin):
         super().__init__(self.reply)
         self.version = 1
         # Paths whose copies get a 304, whatever their version.
-        self.always_valid: list[str] = []
         self.missing: list[str] = []
         self.start()
 
@@ -126,8 +109,8 @@ cache_policy = {{ max_ttl_seconds = 2000000000 }}
         }
         wanted = re.fullmatch(r"bytes=(\d+)-(\d*)", request.headers.get("Range", ""))
         known = request.headers.get("If-None-Match")
-        if known and (known == etag or request.target in self.always_valid):
-            return Reply(304, headers | {"ETag": known})
+        if known == etag:
+            return Reply(304, headers | {"ETag": etag})
         if wanted and request.headers.get("If-Range", etag) == etag:
             first, last = int(wanted[1]), min(int(wanted[2] or len(body)), len(body) - 1)
             headers["Content-Range"] = f"bytes {first}-{last}/{len(body)}"

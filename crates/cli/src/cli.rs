@@ -94,6 +94,7 @@ pub fn main(long_version: &'static str) -> ExitCode {
         Ok(arguments) => arguments,
         Err(ended) => return ended,
     };
+    model::test_switches::init(|name| std::env::var(name).ok());
     // In huge pages, a small node takes nearly twice the memory, and is no faster. Old kernels
     // cannot do without them.
     _ = rustix::thread::disable_transparent_huge_pages(true);

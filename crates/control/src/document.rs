@@ -14,6 +14,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use model::test_switches::unknown_key;
 use model::{Definitions, Distribution};
 use serde::de::{DeserializeOwned, Error as _};
 use serde::ser::Error as _;
@@ -165,6 +166,9 @@ fn read<T: Document>(version: u16, text: &str) -> Result<T, Unreadable> {
     let table = serde_json::from_str(text).and_then(|mut table: Table| {
         steps.iter().for_each(|step| step(&mut table));
         T::LOAD(&mut table);
+        if let Some((key, value)) = unknown_key().and_then(|key| table.remove_entry(key)) {
+            table.insert(format!("unknown_{key}"), value);
+        }
         json::from_json(Value::Object(table))
     });
     table.map_err(|source| Unreadable::Content { noun, source })

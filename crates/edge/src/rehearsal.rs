@@ -19,6 +19,7 @@ use futures_util::FutureExt;
 use model::limits::rollouts::{REHEARSAL_TIMEOUT, REHEARSALS_MAX, SITE_REHEARSALS_MAX};
 use model::rehearsal::{FindingKind, Findings, Group, Occurrences, RehearsalId};
 use model::resource::Key;
+use model::test_switches::{scaled, timeout_factor};
 use model::{Host, Path, evidence};
 use ports::Functions;
 use serve::{World, lock};
@@ -36,7 +37,7 @@ pub use queue::Rehearsals;
 /// The pause between two looks at the queue.
 const TICK: Duration = Duration::from_millis(250);
 /// Ticks for which the end of a rehearsal waits for its queue.
-const LAST_TICKS: usize = 12;
+const LAST_TICKS: u32 = 12;
 /// Requests that are judged before other tasks get their turn.
 const BATCH: usize = 32;
 /// Bytes of an example URL.
@@ -89,7 +90,7 @@ pub fn rehearsal_findings(edge: &Edge, id: RehearsalId) -> Option<Findings> {
 pub async fn end_rehearsal(edge: &Edge, id: RehearsalId) -> Option<(Findings, RehearsedSamples)> {
     let rehearsal = edge.rehearsals.get(id)?;
     lock(&rehearsal.progress).is_ending = true;
-    for _ in 0..LAST_TICKS {
+    for _ in 0..LAST_TICKS * timeout_factor() {
         edge.world.host.sleep(TICK).await;
         let progress = lock(&rehearsal.progress);
         if progress.queue.is_empty() && progress.taken == 0 {
@@ -113,7 +114,7 @@ async fn run(edge: Arc<Edge>, id: RehearsalId, sandboxes: [Arc<Edge>; 2]) {
             *taken = jobs.iter().map(|job| u64::from(job.weight)).sum();
             (jobs, *asked_at)
         };
-        if edge.world.host.now().since(asked_at) > REHEARSAL_TIMEOUT {
+        if edge.world.host.now().since(asked_at) > scaled(REHEARSAL_TIMEOUT) {
             edge.rehearsals.remove(id);
         }
         let pause = if jobs.len() < BATCH { TICK } else { Duration::from_millis(1) };

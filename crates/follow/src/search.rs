@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::{Either, select};
+use model::test_switches::scaled;
 use model::{Invalidation, LogPosition};
 use wire::caches::{COUNT_TIME, Found, PLAN_TIME};
 
@@ -34,7 +35,7 @@ impl Purpose {
     pub fn time_limit(self) -> Duration {
         match self {
             Purpose::Plan => PLAN_TIME,
-            Purpose::Count(_) => COUNT_TIME,
+            Purpose::Count(_) => scaled(COUNT_TIME),
         }
     }
 }

@@ -46,6 +46,12 @@ impl Spec {
         Spec { address: address.into(), ..self }
     }
 
+    /// Adds a variable to its environment.
+    pub fn with_variable(mut self, name: &str, value: &str) -> Spec {
+        self.environment.push((name.to_owned(), value.to_owned()));
+        self
+    }
+
     /// Adds a flag to its command line.
     pub fn with(mut self, flag: &str) -> Spec {
         self.flags.push(flag.to_owned());

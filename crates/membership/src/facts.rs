@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use chitchat::{Chitchat, ChitchatId, NodeState};
 use control::State;
+use model::test_switches::scaled;
 use model::{Instance, Moment, NodeName};
 use wire::gossip::Facts;
 
@@ -89,7 +90,7 @@ impl Listener {
             let rose = last.is_some_and(|(last, _)| *last < beat);
             let since = last.filter(|_| !rose).map_or(now, |(_, since)| *since);
             beats.insert(id.clone(), (beat, since));
-            let is_silent = is_small && now.since(since) > self.round * SILENT_ROUNDS_MAX;
+            let is_silent = is_small && now.since(since) > scaled(self.round * SILENT_ROUNDS_MAX);
             let Some(name) = speaker(roster, id, node).filter(|name| *name != self.us) else {
                 continue;
             };

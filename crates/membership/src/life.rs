@@ -14,6 +14,7 @@ use chitchat::{
     Chitchat, ChitchatConfig, ChitchatHandle, ChitchatId, FailureDetectorConfig, spawn_chitchat,
 };
 use follow::Replica;
+use model::test_switches::timeout_factor;
 use model::{Moment, NodeName};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -121,7 +122,7 @@ impl Life {
             listen_addr: *address,
             seed_nodes: seeds.iter().map(SocketAddr::to_string).collect(),
             failure_detector_config: FailureDetectorConfig {
-                phi_threshold: PHI,
+                phi_threshold: PHI * f64::from(timeout_factor()),
                 sampling_window_size: SAMPLES,
                 initial_interval: *interval * 2,
                 dead_node_grace_period: GRACE,

@@ -14,3 +14,4 @@ pub mod size;
 pub mod listen;
 pub mod moment;
 pub mod memo;
+pub mod test_switches;

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use model::limits::{PULSE_AFTER, PULSE_PATIENCE, PULSE_TICK};
+use model::test_switches::scaled;
 use quinn::Connection;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
@@ -109,7 +110,7 @@ impl Ear {
             return Heard::Something;
         }
         self.quiet += passed.min(PULSE_TICK * 2);
-        if self.quiet >= PULSE_PATIENCE + rtt {
+        if self.quiet >= scaled(PULSE_PATIENCE) + rtt {
             Heard::Silence
         } else if self.quiet >= PULSE_AFTER {
             Heard::Quiet

@@ -13,6 +13,7 @@ use model::limits::{
     CASTS_MAX, GREETING_WINDOW_BYTES, KEEP_ALIVE, LINK_UNREAD_BYTES_MAX, LINK_WINDOW_BYTES,
     PULSE_BYTES_MAX, SILENCE, STREAM_WINDOW_BYTES, STREAMS_MAX,
 };
+use model::test_switches::scaled;
 use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use quinn::{
     AckFrequencyConfig, ClientConfig, Connection, IdleTimeout, MtuDiscoveryConfig, ServerConfig,
@@ -178,7 +179,8 @@ pub(crate) fn dialling(
 
 fn transport(streams: usize, casts: usize) -> TransportConfig {
     let count = |count: usize| VarInt::from_u32(count as u32);
-    let silence = IdleTimeout::try_from(SILENCE).expect("a second and a half fits 62 bits of ms");
+    let silence =
+        IdleTimeout::try_from(scaled(SILENCE)).expect("a second and a half fits 62 bits of ms");
     let mut discovery = MtuDiscoveryConfig::default();
     discovery.upper_bound(DATAGRAM_BYTES_MAX);
     let mut acks = AckFrequencyConfig::default();

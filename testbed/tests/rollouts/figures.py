@@ -62,7 +62,7 @@ def verdicts_equal_those_after_applying(site):
     # Edges learn which pages to pass straight to the origin.
     site.send(requests)
 
-    report, responses = site.rehearse(change, requests, REHEARSAL_FAILED, seconds=4)
+    report, responses = site.rehearse(change, requests, REHEARSAL_FAILED)
     uncached = Counter(it.target for it in requests if it.target.startswith("/api/"))
     received = Counter(request.target for request in site.origin.requests)
     assert received == uncached, (received, uncached)
@@ -107,7 +107,7 @@ def hit_ratio_is_foretold(site):
     marked = {"custom_headers": [{"header": "X-Version", "value": "new", "override": True}]}
     change = site.change(default={"response_headers_policy": marked})
 
-    report, responses = site.rehearse(change, requests, REHEARSAL_FAILED, seconds=6)
+    report, responses = site.rehearse(change, requests, REHEARSAL_FAILED)
     forecast, before = report["hit_ratio"], hit_percent(responses)
     site.shoal(*change)
     wait(

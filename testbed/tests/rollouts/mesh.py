@@ -5,6 +5,7 @@ import http.client
 import itertools
 import json
 import os
+import signal
 import subprocess
 import threading
 import time
@@ -158,30 +159,26 @@ class Site(contextlib.ExitStack):
                 stop.set()
             running.result()
 
-    def rehearse(self, change, requests, code, seconds=2):
+    def rehearse(self, change, requests, code):
         """Rehearses a change on exactly these requests. Returns the report, and the responses."""
-        # A busy edge throttles calls of functions, and does not judge those requests.
-        judged_min = 1 if change[0] == "function" else len(requests)
-        while True:
-            flags = ["--rehearse", f"{seconds}s", "--min-requests", str(judged_min), "--json"]
-            command, began = [self.mesh.shoal, *change, *flags], time.monotonic()
-            pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
-            with subprocess.Popen(command, env=self.mesh.environment, **pipes) as process:
-                note = process.stderr.readline()
+        flags = ["--rehearse", "3s", "--min-requests", str(len(requests)), "--json"]
+        command = [self.mesh.shoal, *change, *flags]
+        pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
+        with subprocess.Popen(command, env=self.mesh.environment, **pipes) as process:
+            note = process.stderr.readline()
+            # The command ends the rehearsal, so it is paused for as long as the requests take.
+            process.send_signal(signal.SIGSTOP)
+            try:
                 self.origin.requests.clear()
                 responses = self.send(requests)
-                is_in_time = time.monotonic() - began < seconds
-                out, err = process.communicate(timeout=seconds + TIMEOUT_SECONDS)
-            assert f"rehearsing on {EDGES} edges" in note, note + err + out
-            report = json.loads(out)["rehearsal"]
-            if is_in_time and report["judged"] >= judged_min:
-                break
-            # On a busy machine, the rehearsal may end before the requests are sent and judged.
-            seconds *= 2
-            assert seconds < TIMEOUT_SECONDS, f"too few requests were judged in time: {out}"
+            finally:
+                process.send_signal(signal.SIGCONT)
+            out, err = process.communicate(timeout=TIMEOUT_SECONDS)
+        assert f"rehearsing on {EDGES} edges" in note, note + err + out
+        report = json.loads(out)["rehearsal"]
         assert process.returncode == code, f"exit code {process.returncode}: {out}{err}"
         assert SECRET not in out + err, out + err
-        assert report["judged"] <= report["requests"] == len(requests), report
+        assert report["judged"] == report["requests"] == len(requests), report
         return report, responses
 
     def roll_out(self, change, *flags):

@@ -6,8 +6,6 @@ use serde_json::Value;
 
 use super::{TURN, Testbed, is_offered, say, text};
 
-/// Other tests use the same CPUs, so one slow run proves nothing.
-const ATTEMPTS: usize = 3;
 /// At 2 % loss and an RTT of 160 ms, a controller that takes loss for congestion gets less than a
 /// tenth of this bandwidth, which a debug build reaches easily.
 const LINK: [&str; 8] =
@@ -37,14 +35,14 @@ fn far_throughput_is_more_than_a_fifth_of_tcp_with_bbr() {
     }
     let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
     let testbed = Testbed::new("netns");
-    testbed.well(&["up", "--topology", "two-regions", "--backend", "netns"]);
+    // A node that waits for a CPU must not be skipped: the download would then use TCP.
+    let mut up = testbed.command(&["up", "--topology", "two-regions", "--backend", "netns"]);
+    let up = up.env(model::test_switches::TIMEOUT_FACTOR, "5").output().expect("it runs");
+    assert!(up.status.success(), "{}", text(&up.stderr));
     testbed.well(&LINK);
-    let holds = (0..ATTEMPTS).any(|_| {
-        let (shoal, bbr) = measure(&testbed);
-        say(&format!("far throughput: Shoal {shoal:.2} MB/s, TCP with BBR {bbr:.2} MB/s"));
-        shoal > bbr.max(BBR_MIN) / 5.0
-    });
-    assert!(holds, "far throughput is at most a fifth of TCP with BBR");
+    let (shoal, bbr) = measure(&testbed);
+    say(&format!("far throughput: Shoal {shoal:.2} MB/s, TCP with BBR {bbr:.2} MB/s"));
+    assert!(shoal > bbr.max(BBR_MIN) / 5.0, "Shoal {shoal:.2} MB/s, TCP with BBR {bbr:.2} MB/s");
     let refused = testbed.run(&["fault", "link", "edge-ap-1", "--percent", "1"]);
     assert!(text(&refused.stderr).contains("region:NAME"), "{}", text(&refused.stderr));
     testbed.down();

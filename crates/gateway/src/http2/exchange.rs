@@ -12,6 +12,7 @@ use h2::server::SendResponse;
 use h2::{Reason, RecvStream, SendStream};
 use http::{Method, Request};
 use model::limits::streams::RESET_DELAY;
+use model::test_switches::scaled;
 use ports::Interim;
 use tokio::time::{Sleep, sleep};
 
@@ -119,7 +120,7 @@ impl Exchange {
         }
         match end {
             End::Sent | End::Left => {}
-            End::Broken(_) => return Some(Stage::Broken(Box::pin(sleep(RESET_DELAY)))),
+            End::Broken(_) => return Some(Stage::Broken(Box::pin(sleep(scaled(RESET_DELAY))))),
             // This also drops the data that h2 has buffered for the stream.
             End::Recalled => self.respond.send_reset(Reason::INTERNAL_ERROR),
             End::Stalled => self.respond.send_reset(Reason::CANCEL),

@@ -12,6 +12,7 @@ use futures_util::FutureExt;
 use http::header::HeaderName;
 use http::{HeaderMap, Method, StatusCode, Version};
 use model::limits::streams::RESET_DELAY;
+use model::test_switches::scaled;
 use ports::{Body, Interim};
 use quinn::{RecvStream, SendStream};
 use tokio::time;
@@ -90,7 +91,7 @@ impl Exchange {
         match &end {
             End::Sent | End::Left => {}
             End::Broken(_) => {
-                time::sleep(RESET_DELAY).await;
+                time::sleep(scaled(RESET_DELAY)).await;
                 self.stream.reset(Code::InternalError);
             }
             // This also drops the data that QUIC has not sent yet.

@@ -9,6 +9,7 @@ use adapters::{Applied, RaftGroup, succession};
 use anyhow::bail;
 use consensus::{Claim, Group, Options, Timings};
 use follow::Replica;
+use model::test_switches::scaled;
 use model::{Instance, LogPosition, Member};
 use transport::{Credentials, Identity, Links, Local};
 use wire::hello::Mesh;
@@ -172,7 +173,12 @@ async fn open_log(
         Distance::Lan => Timings::lan(),
         Distance::Wan => Timings::wan(),
     };
-    let timings = Timings { snapshot_every_entries: config.snapshot_every_entries, ..timings };
+    let timings = Timings {
+        election_min: scaled(timings.election_min),
+        election_max: scaled(timings.election_max),
+        snapshot_every_entries: config.snapshot_every_entries,
+        ..timings
+    };
     let place = config.data_dir.join("raft");
     let options = Options { directory: place.clone(), me, claim, timings };
     let machine = Arc::new(Applied(network.replica.clone()));

@@ -13,6 +13,7 @@ use futures_util::{FutureExt, StreamExt, poll};
 use gateway::Interims;
 use model::NodeName;
 use model::limits::{ADMISSION_DELAY, CONNECT_PATIENCE, HINTS_MAX, SLICE_BYTES};
+use model::test_switches::scaled;
 use ports::{Body, BodyError, BodyStream, Chunk, Interim, PeerAnswer, PeerError};
 use serve::World;
 use tokio::time::{Instant, sleep_until, timeout_at};
@@ -62,7 +63,8 @@ async fn ask(
 ) -> Result<PeerAnswer, PeerError> {
     let (began, late) = (Instant::now(), || PeerError::Broken("timed out".into()));
     let due = began + patience;
-    let opening = until(began + CONNECT_PATIENCE, pin!(links.open(&to, Kind::Exchange))).await;
+    let opening =
+        until(began + scaled(CONNECT_PATIENCE), pin!(links.open(&to, Kind::Exchange))).await;
     let opening = opening.unwrap_or(Err(LinkError::Silent(CONNECT_PATIENCE)));
     let Channel { sender, mut receiver } = opening.map_err(failure)?;
     let question = question.encode_for(sender.protocol());

@@ -10,6 +10,7 @@ use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
 use membership::Neighbours;
 use model::NodeName;
+use model::test_switches::scaled;
 use tokio::time::timeout;
 use transport::{LinkError, Links, Target};
 use wire::codec;
@@ -40,7 +41,8 @@ impl Nodes for MeshNodes {
                 let parts = self.dispatcher.parts().map_err(|why| QueryError::Refused(why.0))?;
                 return parts.handlers.answer(request.name, &request.body).await;
             };
-            let response = timeout(request.limits.timeout, send(&self.links, &peer, &request));
+            let response =
+                timeout(scaled(request.limits.timeout), send(&self.links, &peer, &request));
             response.await.unwrap_or(Err(QueryError::Timeout))
         }
         .boxed()
@@ -48,8 +50,9 @@ impl Nodes for MeshNodes {
 }
 
 async fn send(links: &Links, to: &Target, request: &Request) -> Result<Bytes, QueryError> {
-    let call =
-        |kind, message| links.call(to, kind, message, request.limits.timeout).map_err(reason);
+    let call = |kind, message| {
+        links.call(to, kind, message, scaled(request.limits.timeout)).map_err(reason)
+    };
     let response = if links.identify(to).await.map_err(reason)?.protocol < legacy::QUERY_PROTOCOL {
         legacy::ask(request, call).await?
     } else {

@@ -8,6 +8,7 @@ use futures_util::FutureExt;
 use model::limits::{
     ADMISSION_MIN, ADMISSION_ROUND_TRIPS, CHUNK_BYTES_MAX, FRAME_BYTES_MAX, REASON_BYTES_MAX,
 };
+use model::test_switches::scaled;
 use quinn::RecvStream;
 use tokio::select;
 use tokio::time::timeout;
@@ -43,7 +44,7 @@ impl Receiver {
     /// Waits until the peer admits the stream. A live peer does so within about a round trip, long
     /// before it has an answer, so this tells a slow peer from a dead or stuck one.
     pub async fn admitted(&mut self) -> Result<(), LinkError> {
-        let patience = ADMISSION_MIN.max(self.rtt * ADMISSION_ROUND_TRIPS);
+        let patience = scaled(ADMISSION_MIN).max(self.rtt * ADMISSION_ROUND_TRIPS);
         let verdict = timeout(patience, self.verdict()).await;
         verdict.unwrap_or(Err(LinkError::Silent(patience))).map(drop)
     }

@@ -14,16 +14,17 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use crate::cluster::stage::{DEADLINE, HOST, Stage, cast, field, get};
+use super::Site;
+use crate::cluster::stage::{DEADLINE, HOST, field, get};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn http_passes_through_the_mesh_unharmed() -> Result<()> {
-    let stage = Stage::serving(&cast(&["mid-eu-1", "edge-eu-1"]), 1).await?;
-    let door = *stage.doors().first().context("no edge")?;
+    let site = Site::create("demo").await?;
+    let door = *site.stage.doors().first().context("no edge")?;
     bodies_go_up_and_come_back(door).await?;
-    heads_ranges_and_conditions(&stage, door).await?;
+    heads_ranges_and_conditions(&site, door).await?;
     what_is_malformed_costs_its_own_connection(door).await?;
-    stage.end().await
+    Ok(())
 }
 
 async fn ask(
@@ -51,7 +52,7 @@ async fn bodies_go_up_and_come_back(door: SocketAddr) -> Result<()> {
     Ok(())
 }
 
-async fn heads_ranges_and_conditions(stage: &Stage, door: SocketAddr) -> Result<()> {
+async fn heads_ranges_and_conditions(site: &Site, door: SocketAddr) -> Result<()> {
     const TARGET: &str = "/film?bytes=200000";
     let body = Origin::body("/film", 0, 200_000);
 
@@ -72,7 +73,7 @@ async fn heads_ranges_and_conditions(stage: &Stage, door: SocketAddr) -> Result<
     let other = ask(door, Method::GET, TARGET, &[("if-none-match", "\"another\"")]).await?;
     ensure!(other.status == StatusCode::OK && other.body == body, "{}", other.status);
 
-    let requests = stage.origin.requests("/film");
+    let requests = site.origin.requests("/film");
     ensure!(requests == 1, "{requests} origin requests");
     Ok(())
 }
@@ -106,7 +107,7 @@ async fn raw(door: SocketAddr, request: &str) -> Result<String> {
     Ok(answer)
 }
 
-pub(super) async fn keep_alive(door: SocketAddr) -> Result<SendRequest<Empty<Bytes>>> {
+pub(crate) async fn keep_alive(door: SocketAddr) -> Result<SendRequest<Empty<Bytes>>> {
     let stream = TcpStream::connect(door).await?;
     let (mut sender, connection) = handshake(TokioIo::new(stream)).await?;
     tokio::spawn(connection);

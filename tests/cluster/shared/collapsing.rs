@@ -10,7 +10,8 @@ use anyhow::{Result, ensure};
 use futures_util::future::try_join_all;
 use local::Origin;
 
-use crate::cluster::stage::{Stage, field, get, seven};
+use super::Site;
+use crate::cluster::stage::field;
 
 const MEBIBYTE: usize = 1024 * 1024;
 const VIEWERS: usize = 200;
@@ -20,31 +21,31 @@ const SLOW: Duration = Duration::from_millis(200);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_hundred_viewers_of_a_cold_object_cost_one_origin_request() -> Result<()> {
-    let stage = Stage::serving(&seven(), 3).await?;
+    let site = Site::create("cold").await?;
     let target = format!("/cold?bytes={MEBIBYTE}");
-    let doors = stage.doors();
+    let doors = site.stage.doors();
     let viewers = doors.iter().cycle().take(VIEWERS);
-    let answers = try_join_all(viewers.map(|door| get(*door, &target))).await?;
+    let answers = try_join_all(viewers.map(|door| site.get(*door, &target))).await?;
     let expected = Origin::body("/cold", 0, MEBIBYTE);
     for answer in &answers {
         ensure!(answer.status.is_success() && answer.body == expected, "another body");
     }
-    let requests = stage.origin.requests("/cold");
+    let requests = site.origin.requests("/cold");
     ensure!(requests == 1, "{requests} origin requests for one object");
-    stage.end().await
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_owns_an_object_the_origin_is_asked_once() -> Result<()> {
-    let stage = Stage::serving(&seven(), 3).await?;
-    let doors = stage.doors();
-    stage.origin.delay(SLOW);
+    let site = Site::create("owners").await?;
+    let doors = site.stage.doors();
+    site.origin.delay(SLOW);
     let mut failures = Vec::new();
     for object in 0..OBJECTS {
         let path = format!("/object/{object}");
         let viewers = doors.iter().cycle().take(2 * doors.len());
-        let answers = try_join_all(viewers.map(|door| get(*door, &path))).await?;
-        let requests = stage.origin.requests(&path);
+        let answers = try_join_all(viewers.map(|door| site.get(*door, &path))).await?;
+        let requests = site.origin.requests(&path);
         if requests != 1 {
             let trails: BTreeSet<&str> =
                 answers.iter().map(|answer| field(answer, "cache-status")).collect();
@@ -53,5 +54,5 @@ async fn whoever_owns_an_object_the_origin_is_asked_once() -> Result<()> {
     }
     let count = failures.len();
     ensure!(count == 0, "{count} of {OBJECTS} objects:\n{}", failures.join("\n"));
-    stage.end().await
+    Ok(())
 }
