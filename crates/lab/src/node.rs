@@ -46,7 +46,7 @@ pub fn node(member: &Member, parts: NodeParts) -> Arc<Edge> {
         store: parts.store,
         peers: parts.peers,
         ask_self: serve::peer::answer_self,
-        origins: parts.origins,
+        origins: serve::OriginClient::new(parts.origins),
         standings: parts.standings,
         members: parts.members,
         ledger: parts.ledger,

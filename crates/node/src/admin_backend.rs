@@ -243,7 +243,7 @@ impl manage::Process for Backend {
         origin: &'a Origin,
         host: model::Authority,
     ) -> BoxFuture<'a, Result<u16, String>> {
-        site_check::probe(&*self.services.world.origins, origin, host).boxed()
+        site_check::probe(&self.services.outbound, origin, host).boxed()
     }
 
     fn function_error(&self, code: String, has_store: bool) -> BoxFuture<'_, Option<String>> {

@@ -79,6 +79,8 @@ pub(crate) struct Services {
     pub(crate) world: Arc<World>,
     /// The state for the steps of a request.
     pub(crate) edge: Arc<Edge>,
+    /// Reaches any origin, for the operator and for other nodes. Sites use `World::origins`.
+    pub(crate) outbound: Outbound,
     /// Reaches origins through connectors and other nodes.
     pub(crate) relay: Arc<Relay>,
     /// The cached objects.
@@ -159,7 +161,7 @@ impl Services {
             host: Arc::new(Machine),
             store: store.clone(),
             peers: Arc::new(Exchange { links: foundation.links.clone(), nodes: nodes.clone() }),
-            origins,
+            origins: serve::OriginClient::new(origins),
             members: neighbours.clone(),
             ledger: Arc::new(Ledger(follow.clone())),
             journal: journal.clone(),
@@ -191,6 +193,7 @@ impl Services {
             follow,
             world,
             edge,
+            outbound,
             relay,
             store,
             metrics,
@@ -207,11 +210,12 @@ impl Services {
         foundation
             .dispatcher
             .parts
-            .get_or_init(|| Arc::new(services.for_peers(config, foundation, outbound)));
+            .get_or_init(|| Arc::new(services.for_peers(config, foundation)));
         Ok(services)
     }
 
-    fn for_peers(&self, config: &Config, foundation: &Foundation, origins: Outbound) -> Parts {
+    fn for_peers(&self, config: &Config, foundation: &Foundation) -> Parts {
+        let origins = self.outbound.clone();
         let sources = Sources {
             edge: self.edge.clone(),
             world: self.world.clone(),

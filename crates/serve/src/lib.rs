@@ -62,4 +62,5 @@ pub use world::World;
 pub use world::fills::{Credentials, Fills};
 pub use world::flights::Flights;
 pub use world::limiter::Limiter;
+pub use world::permit::{OriginClient, OriginPermit};
 pub use world::standing::{Mark, Sight, Standings, lock};

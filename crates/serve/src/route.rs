@@ -48,7 +48,7 @@ impl Route {
         let shields = origin.map_or(Chosen::All, |origin| {
             world.shields(origin).or_standby(origin, &world.ledger.state(), &mesh)
         });
-        let shares = origin.and_then(|origin| Some(world.limit(origin)?.shares()));
+        let shares = origin.and_then(|origin| Some(world.limit(request.site(), origin)?.shares()));
         let may_ask = |seat| shares.as_ref().is_none_or(|shares| shares.entitle(seat));
         let able = |seat, tier| {
             (Some(seat) == me || mesh.is_alive(seat)) && (tier != Tier::Shield || may_ask(seat))

@@ -7,6 +7,7 @@ mod peer_limit;
 pub(crate) mod fills;
 pub(crate) mod cookies;
 pub(crate) mod flights;
+pub(crate) mod permit;
 pub(crate) mod standing;
 pub(crate) mod limiter;
 pub(crate) mod versioned;
@@ -15,8 +16,8 @@ use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
 use futures_util::future::BoxFuture;
-use model::{CacheKey, NodeName, Origin, Region, Tiers};
-use ports::{Body, Encoders, Host, Interim, Journal, Ledger, Members, Origins, Peers, Store};
+use model::{CacheKey, DistributionName, NodeName, Origin, Region, Tiers};
+use ports::{Body, Encoders, Host, Interim, Journal, Ledger, Members, Peers, Store};
 use wire::exchange::{Answer, Question};
 
 use crate::manifest::Manifest;
@@ -25,6 +26,7 @@ use crate::world::fills::Fills;
 use crate::world::flights::Flights;
 use crate::world::limiter::Limiter;
 use crate::world::load::Load;
+use crate::world::permit::{OriginClient, OriginPermit};
 use crate::world::standing::Standings;
 use crate::world::standing::limit::Limit;
 
@@ -50,7 +52,7 @@ pub struct World {
     /// Answers what this node asks itself in another tier: [`crate::peer::answer_self`].
     pub ask_self: AskSelf,
     /// The connections to origin servers.
-    pub origins: Arc<dyn Origins>,
+    pub origins: OriginClient,
     /// What this node thinks of each of them.
     pub standings: Standings,
     /// Counts requests for rate limits and budgets.
@@ -93,12 +95,12 @@ impl World {
         Chosen::before(origin, &self.ledger.state(), &self.members.mesh().view, protocol)
     }
 
-    /// The limit on requests to `origin`, if it has one.
-    pub(crate) fn limit(&self, origin: &Origin) -> Option<Arc<Limit>> {
+    /// The limit on requests of `site` to `origin`, if it has one and may send any.
+    pub(crate) fn limit(&self, site: &DistributionName, origin: &Origin) -> Option<Arc<Limit>> {
         origin.requests_max?;
         let (mesh, state) = (self.members.mesh(), self.ledger.state());
         self.standings.limits.of(
-            origin,
+            OriginPermit::check(&*self.ledger, site, origin).ok()?,
             self.shields(origin),
             &self.name,
             &mesh,

@@ -230,10 +230,26 @@ impl State {
         if let Some(host) = site.new_hosts(old).into_iter().find(|it| self.is_taken(token, it)) {
             return Err(Denial::Host(host.clone()));
         }
-        match changed_grant(site, known).or_else(|| site.changed_mesh_setting(old)) {
+        let changed = changed_grant(site, known).or_else(|| site.changed_mesh_setting(old));
+        match changed.or_else(|| self.joined_limit(token, site)) {
             Some(key) => Err(Denial::Setting(format!("site {}: {key}", site.name))),
             None => Ok(()),
         }
+    }
+
+    /// Sites with equal limits for one server share them, so one could use up another's.
+    fn joined_limit(&self, token: &Token, site: &Distribution) -> Option<&'static str> {
+        let has = |other: &Distribution, origin: &model::Origin| {
+            let mut equal =
+                other.origins.iter().filter(|it| it.requests_max == origin.requests_max);
+            equal.any(|it| it.server() == origin.server())
+        };
+        let old = self.distribution(&site.name);
+        let limited = site.origins.iter().filter(|origin| origin.requests_max.is_some());
+        let mut new = limited.filter(|origin| old.is_none_or(|old| !has(old, origin)));
+        let others = || self.distributions().filter(|other| !token.covers(other.name.as_str()));
+        new.any(|origin| others().any(|other| has(other, origin)))
+            .then_some("a `requests_max` that is shared with another site")
     }
 
     /// Whether another site answers for `alias`, or has a certificate that would serve it.

@@ -57,7 +57,7 @@ pub(crate) fn sandbox(
         members: node.members.clone(),
         ledger: Arc::new(Fixed { state: ArcSwap::new(state), real: node.ledger.clone() }),
         peers: Arc::new(Nowhere),
-        origins: Arc::new(Nowhere),
+        origins: serve::OriginClient::new(Arc::new(Nowhere)),
         journal: Arc::new(Nowhere),
         encoders: None,
         fills: Fills::new(0),

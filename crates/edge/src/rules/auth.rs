@@ -201,7 +201,9 @@ async fn by_server(
 ) -> Result<Identity, RuleAnswer> {
     let viewer =
         (Party::of(request.viewer.address()), Some(forward_auth::forwarded_host(&request)));
-    let answer = service::get(world, &settings.url, forward_auth::headers(&request), viewer).await;
+    let headers = forward_auth::headers(&request);
+    let answer =
+        service::get(world, &request.distribution.name, &settings.url, headers, viewer).await;
     let answer = answer.ok().filter(|(status, ..)| !status.is_server_error());
     let (status, mut headers, body) =
         answer.ok_or_else(|| unavailable("the server for authentication fails"))?;

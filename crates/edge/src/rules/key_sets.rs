@@ -32,9 +32,9 @@ pub(super) enum Source {
     Issuer(String),
 }
 
-/// The keys of issuers of JWTs.
+/// The keys of issuers of JWTs, by site: one may reach a source that another may not.
 #[derive(Default)]
-pub(crate) struct KeySets(Mutex<BTreeMap<Source, KeySet>>);
+pub(crate) struct KeySets(Mutex<BTreeMap<(DistributionName, Source), KeySet>>);
 
 #[derive(Clone)]
 struct KeySet {
@@ -63,11 +63,12 @@ pub(super) async fn get(
     (site, source): (&DistributionName, Source),
     key_id: Option<&str>,
 ) -> Option<Keys> {
+    let id = (site.clone(), source);
     let has_key = |keys: &Keys| key_id.is_none_or(|id| keys.iter().any(|key| key.get("kid") == id));
     let (keys, fetch) = {
         let mut all = lock(&edge.key_sets.0);
         let now = edge.world.host.now();
-        let known = all.get(&source);
+        let known = all.get(&id);
         let keys =
             known.and_then(|it| it.keys.clone()).filter(|(_, at)| now.since(*at) < JWKS_STALE);
         let is_good =
@@ -76,13 +77,10 @@ pub(super) async fn get(
             Some((fetch, began)) if is_good || now.since(*began) < JWKS_RETRY => fetch.clone(),
             Some(_) | None => {
                 let error = known.and_then(|known| known.error.clone());
-                let fetch = refresh(edge.clone(), site.clone(), source.clone()).boxed().shared();
+                let fetch = refresh(edge.clone(), id.clone()).boxed().shared();
                 edge.world.host.spawn(fetch.clone().map(drop).boxed());
                 all.retain(|_, it| now.since(it.fetch.1) < JWKS_STALE);
-                all.insert(
-                    source,
-                    KeySet { keys: keys.clone(), fetch: (fetch.clone(), now), error },
-                );
+                all.insert(id, KeySet { keys: keys.clone(), fetch: (fetch.clone(), now), error });
                 fetch
             }
         };
@@ -94,16 +92,16 @@ pub(super) async fn get(
     }
 }
 
-async fn refresh(edge: Arc<Edge>, site: DistributionName, source: Source) -> Option<Keys> {
-    let fetched = fetch(&edge.world, &source).await;
+async fn refresh(edge: Arc<Edge>, (site, source): (DistributionName, Source)) -> Option<Keys> {
+    let fetched = fetch(&edge.world, &site, &source).await;
     let error = fetched.as_ref().err().map(|Failure(url, cause)| KeyError {
         site: site.to_string(),
         // A query may have a secret.
-        url: url.split('?').next().unwrap_or_default().to_owned(),
-        cause: cause.clone(),
+        url: url.split('?').next().unwrap_or_default().replace(char::is_control, " "),
+        cause: cause.replace(char::is_control, " "),
     });
     let mut all = lock(&edge.key_sets.0);
-    let set = all.get_mut(&source)?;
+    let set = all.get_mut(&(site, source))?;
     if let Some((error, authenticator)) = error.as_ref().zip(edge.ports.authenticator.as_ref())
         && set.error.as_ref() != Some(error)
     {
@@ -115,12 +113,12 @@ async fn refresh(edge: Arc<Edge>, site: DistributionName, source: Source) -> Opt
     Some(keys)
 }
 
-async fn fetch(world: &World, source: &Source) -> Result<Keys, Failure> {
+async fn fetch(world: &World, site: &DistributionName, source: &Source) -> Result<Keys, Failure> {
     let url = match source {
         Source::Jwks(url) => url.clone(),
-        Source::Issuer(issuer) => discover(world, issuer).await?,
+        Source::Issuer(issuer) => discover(world, site, issuer).await?,
     };
-    let body = download(world, &url).await?;
+    let body = download(world, site, &url).await?;
     let cause = match policy::rules::jwt::keys(&body) {
         Some(keys) if !keys.is_empty() => return Ok(keys.into()),
         Some(_) => "it has no key for signatures",
@@ -133,9 +131,9 @@ async fn fetch(world: &World, source: &Source) -> Result<Keys, Failure> {
 }
 
 /// The URL of the issuer's keys (OpenID Connect Discovery §4.3).
-async fn discover(world: &World, issuer: &str) -> Result<String, Failure> {
+async fn discover(world: &World, site: &DistributionName, issuer: &str) -> Result<String, Failure> {
     let url = discovery_url(issuer);
-    let body = download(world, &url).await?;
+    let body = download(world, site, &url).await?;
     let cause = match (text_at(&body, "issuer"), text_at(&body, "jwks_uri")) {
         (Some(other), _) if discovery_url(&other) != url => {
             format!("it describes another issuer, {other:.200}")
@@ -149,14 +147,14 @@ async fn discover(world: &World, issuer: &str) -> Result<String, Failure> {
     Err(Failure(url, cause))
 }
 
-async fn download(world: &World, url: &str) -> Result<Bytes, Failure> {
+async fn download(world: &World, site: &DistributionName, url: &str) -> Result<Bytes, Failure> {
     let fail = |cause: String| Failure(format!("{url:.500}"), cause);
     let parsed =
         ServiceUrl::parse(url).map_err(|error| fail(format!("expected {}", error.expected)))?;
     let headers = [(ACCEPT, "application/json"), (USER_AGENT, "Shoal")];
     let headers =
         HeaderMap::from_iter(headers.map(|(name, it)| (name, HeaderValue::from_static(it))));
-    match service::get(world, &parsed, headers, (Party::NOBODY, None)).await {
+    match service::get(world, site, &parsed, headers, (Party::NOBODY, None)).await {
         Ok((StatusCode::OK, _, body)) => Ok(body),
         Ok((status, ..)) if status.is_redirection() => {
             Err(fail(format!("status {}, and redirects are not followed", status.as_u16())))

@@ -6,9 +6,9 @@ use futures_util::future::Either;
 use http::{HeaderMap, Method, StatusCode};
 use model::limits::rules::{AUTH_BODY_BYTES_MAX, AUTH_TIMEOUT};
 use model::rule::ServiceUrl;
-use model::{Authority, Party};
+use model::{Authority, DistributionName, Party};
 use ports::{Body, OriginError, OriginRequest};
-use serve::{World, within};
+use serve::{OriginPermit, World, within};
 
 /// Why a server gave no usable response.
 #[derive(Debug, thiserror::Error)]
@@ -24,10 +24,12 @@ pub(super) enum ServiceError {
 /// The whole response to a `GET`.
 pub(super) async fn get(
     world: &World,
+    site: &DistributionName,
     url: &ServiceUrl,
     headers: HeaderMap,
     (party, forwarded_host): (Party, Option<Authority>),
 ) -> Result<(StatusCode, HeaderMap, Bytes), ServiceError> {
+    let permit = OriginPermit::check(&*world.ledger, site, &url.origin)?;
     let request = OriginRequest {
         method: Method::GET,
         tls: url.origin.uses_tls(false),
@@ -42,7 +44,7 @@ pub(super) async fn get(
         connection: None,
     };
     let exchange = async move {
-        let mut answer = world.origins.fetch(&url.origin, request).await?;
+        let mut answer = world.origins.fetch(permit, request).await?;
         caching::strip_hop_by_hop(&mut answer.headers);
         let mut room = AUTH_BODY_BYTES_MAX;
         let reserve = |bytes| room.checked_sub(bytes).map(|left| room = left).is_some();

@@ -45,11 +45,20 @@ impl Tunnels {
     /// A warning for each tunnel that `site` names, unless `exists` says that it may use it.
     pub fn missing(site: &Distribution, exists: impl Fn(&str) -> bool) -> Vec<String> {
         let name = &site.name;
-        let missing = site.origins.iter().filter_map(Origin::tunnel).filter(|it| !exists(it));
+        let missing = Tunnels::named_by(site).filter(|it| !exists(it));
         let warning = |it| {
             format!("{name}: it has no tunnel {it}: run `shoal tunnel create {it} --site {name}`")
         };
         missing.map(warning).collect()
+    }
+
+    /// The tunnels of a site's origins, and of the servers that its rules ask.
+    pub fn named_by(site: &Distribution) -> impl Iterator<Item = &str> {
+        let servers = site.rules.iter().filter_map(|rule| match &rule.forward_auth {
+            Some(auth) => Some(&auth.url.origin),
+            None => Some(&rule.jwt.as_ref()?.jwks_url.as_ref()?.origin),
+        });
+        site.origins.iter().chain(servers).filter_map(Origin::tunnel)
     }
 
     /// Whether `site` may use the tunnel of this `name`.

@@ -15,7 +15,8 @@ use follow::Replica;
 use follow::nodes::Nodes;
 use futures_util::FutureExt;
 use model::limits::tunnels::{CONNECTORS_MAX, TUNNEL_NODES_MAX, TUNNELS_HELD_MAX};
-use model::{DefinitionName, Member, Moment, NodeName, Tier, TokenSecret};
+use model::resource::{Document, Kind};
+use model::{DefinitionName, DistributionName, Member, Moment, NodeName, Tier, TokenSecret};
 use serve::lock;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use transport::Sender;
@@ -182,13 +183,25 @@ impl Connectors {
         let tunnels = held.iter().map(|it| &it.tunnel).collect::<BTreeSet<_>>().len();
         if own >= CONNECTORS_MAX {
             new.link.close(&format!("the node has {CONNECTORS_MAX} connectors of this tunnel"));
-        } else if own == 0 && tunnels >= TUNNELS_HELD_MAX {
+        } else if own == 0 && tunnels >= TUNNELS_HELD_MAX && !self.make_room(&mut held, &new.tunnel)
+        {
             new.link.close(&format!("the node has {TUNNELS_HELD_MAX} tunnels: add a node"));
         } else {
             held.push(Arc::new(new));
             return held.last().map(|connector| Listed(self, connector.clone()));
         }
         None
+    }
+
+    /// Disconnects a tunnel of the site with the most, if `new` is of one with far fewer.
+    fn make_room(&self, held: &mut Vec<Arc<Connector>>, new: &DefinitionName) -> bool {
+        let state = self.replica.state();
+        let tunnels = held.iter().map(|it| (site_of(&state, &it.tunnel), it.tunnel.clone()));
+        let Some(tunnel) = displaced(tunnels, &site_of(&state, new)) else { return false };
+        for connector in held.extract_if(.., |it| it.tunnel == tunnel) {
+            connector.link.close("the node needs room for another site's tunnel: add a node");
+        }
+        true
     }
 
     /// Tells a connector of the nodes as they change, until its token is no longer valid.
@@ -210,6 +223,22 @@ impl Connectors {
             drop(tokio::time::timeout(REVIEW, self.replica.changed().until(has_changed)).await);
         }
     }
+}
+
+/// The site that a tunnel counts for; `None` if it is for all.
+fn site_of(state: &State, tunnel: &DefinitionName) -> Option<DistributionName> {
+    let Document::Token(token) = state.document(Kind::Token, tunnel.as_str())? else { return None };
+    token.distributions.as_ref()?.first().cloned()
+}
+
+/// The tunnel that gives way to a new one of `site`. Its own site then still has as many.
+fn displaced<S: Ord, T: Ord>(held: impl Iterator<Item = (S, T)>, site: &S) -> Option<T> {
+    let mut by_site = BTreeMap::<S, BTreeSet<T>>::new();
+    for (site, tunnel) in held {
+        by_site.entry(site).or_default().insert(tunnel);
+    }
+    let own = by_site.get(site).map_or(0, BTreeSet::len);
+    by_site.into_values().max_by_key(BTreeSet::len).filter(|it| it.len() > own + 1)?.pop_last()
 }
 
 /// Shields if there are two, since they ask origins most; else all nodes.
@@ -255,5 +284,15 @@ impl Connector {
 impl Drop for Listed<'_> {
     fn drop(&mut self) {
         lock(&self.0.held).retain(|other| !Arc::ptr_eq(other, &self.1));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_a_site_with_more_than_its_share_loses_a_tunnel() {
+        let held = [("a", 1), ("a", 2), ("b", 3), ("b", 3), ("b", 3)];
+        let lost = ["a", "b", "c"].map(|site| super::displaced(held.into_iter(), &site));
+        assert_eq!(lost, [None, None, Some(2)]);
     }
 }

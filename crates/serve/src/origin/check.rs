@@ -163,8 +163,8 @@ fn own_request(method: Method, headers: RequestHeaders) -> Outgoing {
 fn review_limits(world: &World) {
     let is_member = world.members.mesh().view.seat_of(&world.name).is_some();
     let state = world.ledger.state();
-    for origin in state.distributions().flat_map(|distribution| &distribution.origins) {
-        if let Some(limit) = world.limit(origin) {
+    for site in state.distributions() {
+        for limit in site.origins.iter().filter_map(|origin| world.limit(&site.name, origin)) {
             limit.admit(&world.host);
         }
     }

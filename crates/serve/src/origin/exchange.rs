@@ -12,6 +12,7 @@ use crate::origin::outgoing::Outgoing;
 use crate::origin::response::Changes;
 use crate::origin::signing;
 use crate::world::World;
+use crate::world::permit::OriginPermit;
 use crate::world::standing::limit::Place;
 use crate::world::standing::{UnderWay, fault_of};
 
@@ -34,7 +35,15 @@ pub(crate) async fn with(
     outgoing: Outgoing,
     purpose: Purpose,
 ) -> Result<OriginAnswer, OriginError> {
-    let place = match world.limit(origin) {
+    let site = &resolved.distribution.name;
+    let report = |outcome: Result<StatusCode, &OriginError>| {
+        let is_check = purpose != Purpose::Viewers;
+        let report = OriginReport { distribution: site, origin: &origin.id, is_check, outcome };
+        world.journal.origin_answered(&report);
+    };
+    let permit = OriginPermit::check(&*world.ledger, site, origin);
+    let permit = permit.inspect_err(|error| report(Err(error)))?;
+    let place = match world.limit(site, origin) {
         Some(limit) => Some(Box::pin(limit.take(&world.host, outgoing.party)).await?),
         None => None,
     };
@@ -49,19 +58,14 @@ pub(crate) async fn with(
     let confined = requested.map_or(Ok(()), |requested| {
         signing::confine(world, resolved, origin, &requested, &mut request)
     });
-    let standing = world.standings.of(&resolved.distribution.name, origin, request.tls);
+    let standing = world.standings.of(site, origin, request.tls);
     let sent = standing.send(world.host.now(), occasion).ok_or(OriginError::Overloaded)?;
     let under_way = standing.begin();
-    let answered = match confined.and_then(|()| check_tunnel(world, resolved, origin)) {
-        Ok(()) => world.origins.fetch(origin, request).await,
+    let answered = match confined {
+        Ok(()) => world.origins.fetch(permit, request).await,
         Err(error) => Err(error),
     };
-    world.journal.origin_answered(&OriginReport {
-        distribution: &resolved.distribution.name,
-        origin: &origin.id,
-        is_check: purpose != Purpose::Viewers,
-        outcome: answered.as_ref().map(|answer| answer.status),
-    });
+    report(answered.as_ref().map(|answer| answer.status));
     let result = match &answered {
         Ok(answer) if fails(answer.status, purpose) => Some(Err(Fault::Status)),
         Ok(_) => Some(Ok(())),
@@ -86,20 +90,6 @@ pub(crate) async fn with(
         }
         answer
     })
-}
-
-/// Refuses a tunnel that was not created for the site.
-#[inline]
-fn check_tunnel(world: &World, resolved: &Resolved, origin: &Origin) -> Result<(), OriginError> {
-    let site = &resolved.distribution.name;
-    match origin.tunnel() {
-        Some(name) if !world.ledger.state().has_tunnel(site, name) => {
-            Err(OriginError::Unreachable(format!(
-                "the site has no tunnel {name}: run `shoal tunnel create {name} --site {site}`"
-            )))
-        }
-        _ => Ok(()),
-    }
 }
 
 /// Whether a response with this status counts as a failure of the origin.

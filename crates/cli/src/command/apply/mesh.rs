@@ -24,7 +24,7 @@ pub(super) async fn warnings(
         found.extend(sites.iter().flat_map(|site| capabilities.warnings(site)));
     }
     // A node without tunnels refuses the site itself.
-    if sites.iter().flat_map(|site| &site.origins).any(|origin| origin.tunnel().is_some())
+    if sites.iter().flat_map(Tunnels::named_by).next().is_some()
         && let Ok(tunnels) = globals.admin.get::<Tunnels>("/v1/tunnels", DEADLINE).await
     {
         for site in sites {

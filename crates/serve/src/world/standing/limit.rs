@@ -6,7 +6,7 @@
 
 mod ticket;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -16,22 +16,66 @@ use flow::Queue;
 use flow::share::{self, Allotment, Claim, Needs};
 use futures_util::future::{Either, select};
 use model::limits::origins::{ORIGIN_QUEUE, ORIGIN_QUEUE_MAX, STANDINGS_MAX};
-use model::{LogPosition, Member, Moment, NodeName, Origin, Party, Tier};
+use model::origin::ShieldChoice;
+use model::{DistributionName, LogPosition, Member, Moment, NodeName, Origin, Party, Tier};
 use placement::{Seat, View};
 use ports::{Host, Mesh, OriginError};
 
 use crate::shields::Chosen;
+use crate::world::permit::OriginPermit;
 use crate::world::standing::{Sight, lock};
 
 use ticket::Ticket;
 
+/// Limits of one server, beyond which those without a request are forgotten.
+const SETTINGS_MAX: usize = 64;
+
 /// The limits of all origins that have one, by server.
 #[derive(Default)]
 pub(crate) struct Limits {
-    known: Mutex<BTreeMap<String, Arc<Limit>>>,
+    known: Mutex<BTreeMap<String, Vec<SharedLimit>>>,
     /// Whether this node has only just entered the roster, or not yet: others may still use its
     /// share. Limits that are set later are divided anew, with nothing to wait for.
     pub(crate) is_newcomer: AtomicBool,
+}
+
+/// Sites share a limit only if their settings are equal, so none can change that of another.
+#[derive(Default)]
+struct SharedLimit {
+    requests_max: Option<u32>,
+    shield: Option<ShieldChoice>,
+    sites: BTreeSet<DistributionName>,
+    limit: Arc<Limit>,
+}
+
+impl SharedLimit {
+    /// The limit for `permit` among `all` of its server. A site that is alone keeps its limit when
+    /// the settings change, so that the requests in progress still count.
+    fn join(all: &mut Vec<SharedLimit>, permit: OriginPermit<'_>) -> Arc<Limit> {
+        let origin = permit.origin();
+        let own = || all.iter().position(|it| it.sites.iter().eq([permit.site()]));
+        let found = all.iter().position(|it| it.is_for(origin)).or_else(own);
+        let at = found.unwrap_or_else(|| {
+            if all.len() >= SETTINGS_MAX {
+                all.retain(SharedLimit::is_in_use);
+            }
+            all.push(SharedLimit::default());
+            all.len() - 1
+        });
+        let shared = &mut all[at];
+        shared.requests_max = origin.requests_max;
+        shared.shield.clone_from(&origin.shield);
+        shared.sites.insert(permit.site().clone());
+        shared.limit.clone()
+    }
+
+    fn is_for(&self, origin: &Origin) -> bool {
+        self.requests_max == origin.requests_max && self.shield == origin.shield
+    }
+
+    fn is_in_use(&self) -> bool {
+        Arc::strong_count(&self.limit) > 1
+    }
 }
 
 /// The limit of one origin.
@@ -85,22 +129,22 @@ impl Limits {
         Limits { is_newcomer: AtomicBool::new(true), ..Limits::default() }
     }
 
-    /// The limit of `origin`, by the present roster.
+    /// The limit of an origin, by the present roster.
     pub(crate) fn of(
         &self,
-        origin: &Origin,
+        permit: OriginPermit<'_>,
         shields: Chosen,
         node: &NodeName,
         mesh: &Mesh,
         state: &State,
         now: Moment,
     ) -> Option<Arc<Limit>> {
-        let requests_max = origin.requests_max?;
+        let requests_max = permit.origin().requests_max?;
         let mut known = lock(&self.known);
         if known.len() >= STANDINGS_MAX {
-            known.retain(|_, limit| Arc::strong_count(limit) > 1);
+            known.retain(|_, all| all.iter().any(SharedLimit::is_in_use));
         }
-        let limit = known.entry(origin.server()).or_default().clone();
+        let limit = SharedLimit::join(known.entry(permit.origin().server()).or_default(), permit);
         drop(known);
         let basis = Basis { roster: mesh.view.version(), requests_max, shields };
         let mut record = limit.lock();
@@ -126,21 +170,23 @@ impl Limits {
 
     /// Whether requests to `origin` wait for their turn.
     pub(crate) fn is_reached(&self, origin: &Origin) -> bool {
-        let known = || lock(&self.known).get(&origin.server()).cloned();
-        let limit = origin.requests_max.and_then(|_| known());
-        limit.is_some_and(|limit| !limit.lock().queue.is_empty())
+        self.find(origin).is_some_and(|limit| !limit.lock().queue.is_empty())
     }
 
     /// Adds what is known here to `sight`.
     pub(super) fn look(&self, origin: &Origin, now: Moment, sight: &mut Sight) {
-        let Some(limit) = lock(&self.known).get(&origin.server()).cloned() else { return };
+        let Some(limit) = self.find(origin) else { return };
         let mut record = limit.lock();
-        if origin.requests_max.is_some() {
-            record.queue.retain(is_awaited);
-            sight.share = Some(record.allotment.usable(now));
-            sight.waiting = u32::try_from(record.queue.len()).unwrap_or(u32::MAX);
-            sight.refused = record.refused;
-        }
+        record.queue.retain(is_awaited);
+        sight.share = Some(record.allotment.usable(now));
+        sight.waiting = u32::try_from(record.queue.len()).unwrap_or(u32::MAX);
+        sight.refused = record.refused;
+    }
+
+    fn find(&self, origin: &Origin) -> Option<Arc<Limit>> {
+        origin.requests_max?;
+        let known = lock(&self.known);
+        known.get(&origin.server())?.iter().find(|it| it.is_for(origin)).map(|it| it.limit.clone())
     }
 }
 
