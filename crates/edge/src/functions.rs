@@ -31,10 +31,43 @@ pub(crate) async fn on_request(
     request: &mut ViewerRequest,
     account: &mut Account,
 ) -> Result<Option<Response>, Refusal> {
-    let functions = request.resolved.behavior().functions.as_ref();
-    let Some(name) = functions.and_then(|functions| functions.viewer_request.clone()) else {
-        return Ok(None);
-    };
+    let own = request.behavior().request_function().cloned();
+    let earlier = request.viewer_behavior().and_then(|it| it.request_function()).cloned();
+    if let Some(name) = earlier.filter(|name| Some(name) != own.as_ref())
+        && let Some(response) = before_rewrite(edge, name, request, account).await?
+    {
+        return Ok(Some(response));
+    }
+    let Some(name) = own else { return Ok(None) };
+    run(edge, name, request, account).await
+}
+
+/// Runs the function of the viewer's path on the viewer's URL. It may answer or change headers, but
+/// a rule has chosen where the request goes.
+async fn before_rewrite(
+    edge: &Arc<Edge>,
+    name: DefinitionName,
+    request: &mut ViewerRequest,
+    account: &mut Account,
+) -> Result<Option<Response>, Refusal> {
+    let after = request.resolved.clone();
+    let path = after.viewer_path().unwrap_or(&after.asked.path).clone();
+    let asked = Arc::new(Attributes { path, ..after.asked.as_ref().clone() });
+    request.resolved = Resolved::of(after.distribution.clone(), asked.clone());
+    let result = run(edge, name, request, account).await;
+    if !Arc::ptr_eq(&request.resolved.asked, &asked) {
+        account.note(&after);
+    }
+    request.resolved = after;
+    result
+}
+
+async fn run(
+    edge: &Arc<Edge>,
+    name: DefinitionName,
+    request: &mut ViewerRequest,
+    account: &mut Account,
+) -> Result<Option<Response>, Refusal> {
     let input = FunctionInput::at(request, &request.headers, name, account);
     let (returned, origin, flawed) = input.call(edge, "viewer-request", None).await?;
     match returned {

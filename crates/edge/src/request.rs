@@ -9,11 +9,12 @@ use model::fields::HeadSize;
 use model::limits::{SLICE_BYTES, SLICED_BYTES_MAX};
 use model::rule::Variables;
 use model::{
-    CacheBehavior, Distribution, LogPosition, Moment, Party, RequestHeaders, Tier, Viewer,
+    CacheBehavior, DefinitionName, Distribution, LogPosition, Moment, Party, RequestHeaders, Tier,
+    Viewer,
 };
 use policy::Scheme;
 use policy::rules::headers::SetHeaders;
-use ports::resolved::Resolved;
+use ports::resolved::{Resolved, Target};
 use ports::{
     Body, BodyStream, Channel, Handshake, Interim, ViewerConnection, authenticates_connection,
 };
@@ -117,6 +118,8 @@ pub(crate) struct RuleEffects {
     pub(crate) variables: Option<Arc<Variables>>,
     /// The index of the rule that has chosen its origin.
     pub(crate) origin: Option<usize>,
+    /// The behavior of the viewer's path, if a rewrite has led to another one.
+    pub(crate) viewer_behavior: Option<Target>,
     /// Whether it was authenticated for content that is not shared.
     pub(crate) has_credentials: bool,
     /// Whether it is refused beyond the origin's budget.
@@ -163,6 +166,20 @@ impl ViewerRequest {
 
     pub(crate) fn behavior(&self) -> &CacheBehavior {
         self.resolved.behavior()
+    }
+
+    /// The behavior of the viewer's path, if a rewrite has led to another one.
+    #[inline]
+    pub(crate) fn viewer_behavior(&self) -> Option<&CacheBehavior> {
+        Some(self.rule_effects.as_ref()?.viewer_behavior.as_ref()?.behavior())
+    }
+
+    /// The field-level encryptions of the viewer's path and of the new one, each once.
+    #[inline]
+    pub(crate) fn encryptions(&self) -> [Option<&DefinitionName>; 2] {
+        let own = self.behavior().field_level_encryption.as_ref();
+        let earlier = self.viewer_behavior().and_then(|it| it.field_level_encryption.as_ref());
+        [earlier.filter(|name| Some(*name) != own), own]
     }
 
     /// The client that a fetch is counted for.

@@ -230,13 +230,15 @@ impl Rules {
         }
         (effects.is_unknown, effects.miss_limits) = (self.is_unknown, self.miss_limits.clone());
         if let Some(resolved) = rewritten {
-            if effects.origin.is_some() {
-                // The new path is another application's, so the viewer's behavior counts too.
+            // What protects the viewer's path holds too. `lint/src/rewrites.rs` has all keys.
+            let before = request.resolved.target();
+            if before.place != resolved.target().place {
                 if !self.is_preflight {
                     access::scheme_and_method(request)?;
                 }
                 effects.bypasses_cache |= request.behavior().cache_policy.is_disabled()
                     || request.resolved.bypass(&request.headers).is_some();
+                effects.viewer_behavior = Some(before);
             }
             request.resolved = resolved;
             account.target = Some(request.resolved.target());

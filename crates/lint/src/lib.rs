@@ -14,6 +14,7 @@ mod response_headers;
 mod origins;
 mod site;
 mod site_rules;
+mod rewrites;
 mod placeholders;
 mod pages;
 #[cfg(test)]
@@ -138,6 +139,7 @@ fn rules(site: &Distribution, warnings: &mut Warnings) {
     site::check(site, warnings);
     origins::check(site, warnings);
     site_rules::check(site, warnings);
+    rewrites::check(site, warnings);
     placeholders::check(site, warnings);
     pages::check(site, warnings);
     for (at, behavior) in site.behaviors() {

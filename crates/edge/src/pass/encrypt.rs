@@ -11,11 +11,10 @@ use bytes::Bytes;
 use futures_util::StreamExt;
 use http::HeaderMap;
 use http::header::{CONTENT_LENGTH, HeaderValue};
-use model::DistributionName;
 use model::limits::access::ENCRYPTED_BODY_BYTES_MAX;
+use model::{DefinitionName, DistributionName};
 use policy::Unencryptable;
 use policy::encryption::{self, Sealer};
-use ports::resolved::Resolved;
 use ports::{Account, Body, Chunk};
 use serve::{Refusal, World};
 use wire::exchange::Failure;
@@ -25,15 +24,15 @@ use crate::Edge;
 /// Fields about the bytes that a viewer has sent, which the origin does not get.
 const ABOUT_THE_BYTES: [&str; 4] = ["content-digest", "repr-digest", "digest", "content-md5"];
 
-/// `body` with its fields encrypted, if the behavior wants that.
+/// `body` with the fields encrypted that the encryption `name` lists.
 pub(super) async fn fields(
     edge: &Arc<Edge>,
-    resolved: &Resolved,
+    site: &DistributionName,
+    name: &DefinitionName,
     headers: &mut HeaderMap,
     body: Body,
     account: &mut Account,
 ) -> Result<Body, Refusal> {
-    let Some(name) = &resolved.behavior().field_level_encryption else { return Ok(body) };
     if body.bytes() == Some(0) {
         return Ok(body);
     }
@@ -41,13 +40,13 @@ pub(super) async fn fields(
         edge.world.ledger.state().encryption(name).map(|(one, key)| (one.clone(), key.clone()));
     let (encryption, key) = known.ok_or(Refusal::Unencryptable(Unencryptable::Failed))?;
     let form = encryption::form_type(&encryption, headers).map_err(Refusal::Unencryptable)?;
-    let mut held = read(&edge.world, resolved.distribution.name.clone(), body).await?;
+    let mut held = read(&edge.world, site.clone(), body).await?;
     let seal = |text: &[u8]| edge.ports.site_keys.encrypt(&encryption, &key, text);
     let now = edge.world.host.wall().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
     let mut sealer = Sealer { encryption: &encryption, seal: &seal, now, sealed: 0 };
     held.content = sealer.seal_all(form, &held.content).map_err(Refusal::Unencryptable)?;
     if let Some(said) = &mut account.said {
-        said.encrypted_fields = Some(sealer.sealed);
+        *said.encrypted_fields.get_or_insert(0) += sealer.sealed;
     }
     ABOUT_THE_BYTES.iter().for_each(|name| drop(headers.remove(*name)));
     headers.insert(CONTENT_LENGTH, HeaderValue::from(held.content.len()));

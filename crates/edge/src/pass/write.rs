@@ -39,15 +39,13 @@ pub(super) async fn send(
     let mut outgoing = outgoing(&mut request);
     outgoing.connection = connection;
     let bytes_max = resolved.behavior().origin_request_policy.body_bytes_max;
-    let (body, overrun) =
+    let (mut body, overrun) =
         body_limit::at_most(mem::replace(&mut request.body, Body::Empty), bytes_max);
-    outgoing.body = match resolved.behavior().field_level_encryption {
-        Some(_) => {
-            let headers = outgoing.headers.edit();
-            Box::pin(encrypt::fields(edge, &resolved, headers, body, account)).await?
-        }
-        None => body,
-    };
+    for name in request.encryptions().into_iter().flatten() {
+        let headers = outgoing.headers.edit();
+        body = Box::pin(encrypt::fields(edge, &site.name, name, headers, body, account)).await?;
+    }
+    outgoing.body = body;
     let why = if request.is_cacheable_method() { Why::Bypass } else { Why::Method };
     account.source = Source::Origin;
     account.verdict = Verdict::Forwarded(why);

@@ -132,8 +132,8 @@ pub(super) fn headers(cx: &mut Context<'_>) -> Flow {
 }
 
 pub(super) fn has_function(cx: &mut Context<'_>) -> bool {
-    let functions = cx.request.behavior().functions.as_ref();
-    functions.is_some_and(|it| it.viewer_request.is_some()) && allows(cx, Io::Function)
+    let earlier = || cx.request.viewer_behavior()?.request_function();
+    cx.request.behavior().request_function().or_else(earlier).is_some() && allows(cx, Io::Function)
 }
 
 pub(super) fn function<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
@@ -178,7 +178,7 @@ pub(super) fn dictionary(cx: &mut Context<'_>) -> Flow {
 pub(super) fn websocket(cx: &mut Context<'_>) -> Flow {
     if cx.request.websocket.is_none() {
         NEXT
-    } else if cx.request.behavior().field_level_encryption.is_some() {
+    } else if cx.request.encryptions() != [None, None] {
         refuse(Refusal::Unencryptable(Unencryptable::ContentType))
     } else {
         Flow::Break(Decision::Pass(PassReason::WebSocket))

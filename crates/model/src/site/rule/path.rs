@@ -63,6 +63,11 @@ impl PathWildcard {
         Some(captures)
     }
 
+    /// The pattern in canonical form.
+    pub fn canonical(&self) -> &str {
+        &self.canonical
+    }
+
     /// What every matching path begins with.
     pub fn start(&self) -> &str {
         self.canonical.split('*').next().unwrap_or_default()

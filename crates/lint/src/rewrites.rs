@@ -1,0 +1,150 @@
+//! What becomes of each key of a behavior when a rule or a function rewrites the viewer's path.
+
+use model::rule::Mode;
+use model::{CacheBehavior, Distribution, ResponseHeadersPolicy, Rule};
+
+use crate::{Warnings, pattern};
+
+pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
+    let enforced = || site.rules.iter().enumerate().filter(|(_, it)| it.mode == Mode::Enforce);
+    for (at, rule) in enforced() {
+        let Some(target) = &rule.rewrite else { continue };
+        let target = target.expand(&["/x", "x", "x", "x", "x", "x", "x", "x", "x", "x"], None);
+        let target = target.split('?').next().unwrap_or_default();
+        let new = site.cache_behaviors.iter().find(|it| pattern::covers(paths(it), target));
+        let new = new.unwrap_or(&site.default_cache_behavior);
+        for (name, viewers) in site.behaviors() {
+            let lost = not_carried_over(viewers, new);
+            if !lost.is_empty() && is_rewritten_by(site, viewers, rule) {
+                for (key, message) in lost {
+                    warnings.add(format!("rules[{at}].rewrite"), format!("{name}.{key} {message}"));
+                }
+            }
+        }
+    }
+    let Some((guard, _)) = enforced().find(|(_, rule)| guards_paths(rule)) else { return };
+    for (name, _) in site.behaviors().filter(|(_, it)| it.request_function().is_some()) {
+        let message = format!(
+            "if it changes the URL, rules[{guard}] does not check the new path: rewrite with a rule"
+        );
+        warnings.add(format!("{name}.functions.viewer_request"), message);
+    }
+}
+
+/// The keys of the `viewers` behavior that may protect it, and do not hold in full under the `new`
+/// one. Every key of a behavior is in one of the three groups.
+fn not_carried_over(
+    viewers: &CacheBehavior,
+    new: &CacheBehavior,
+) -> Vec<(&'static str, &'static str)> {
+    let CacheBehavior {
+        // These hold for both paths; the cache policy if it disables caching.
+        allowed_methods: _,
+        viewer_protocol_policy: _,
+        trusted_key_groups: _,
+        bypass: _,
+        cache_policy: _,
+        field_level_encryption,
+        functions: _,
+        // These follow the new path, although they may protect the viewer's.
+        fixed_response,
+        response_headers_policy: headers,
+        // These follow the new path.
+        path_pattern,
+        target_origin_id: _,
+        cached_methods: _,
+        compress: _,
+        origin_request_policy: _,
+        real_time_log_config: _,
+        fallback_page: _,
+        esi: _,
+        esi_content_types: _,
+        esi_continue_on_error: _,
+        prefetch_segments: _,
+        salt: _,
+    } = viewers;
+    let lost = "does not apply after this rewrite: give the new path's behavior the same";
+    let is_refusal = fixed_response.as_ref().is_some_and(|it| it.response_code >= 400);
+    let has_headers = *headers != ResponseHeadersPolicy::default();
+    let encryptions = field_level_encryption.as_ref().zip(new.field_level_encryption.as_ref());
+    let keys = [
+        (
+            viewers.request_function().is_some(),
+            "functions.viewer_request",
+            match viewers.request_function() == new.request_function() {
+                true => "sees only the new path: if it guards the viewer's, use a rule for that",
+                false => "still runs, but its changes of the URL and origin are dropped",
+            },
+        ),
+        (
+            viewers.response_function().is_some_and(|it| Some(it) != new.response_function()),
+            "functions.viewer_response",
+            lost,
+        ),
+        (
+            encryptions.is_some_and(|(one, other)| one != other),
+            "field_level_encryption",
+            "applies before that of the new path, so a field in both is encrypted twice: use one",
+        ),
+        (
+            // The default behavior's only says that no other one matches.
+            is_refusal && path_pattern.is_some() && new.fixed_response.is_none(),
+            "fixed_response",
+            "does not apply after this rewrite: put a rule with block = true before it",
+        ),
+        (has_headers && *headers != new.response_headers_policy, "response_headers_policy", lost),
+    ];
+    keys.into_iter().filter(|it| it.0).map(|(_, key, message)| (key, message)).collect()
+}
+
+/// Whether `rule` may match a path that has this `behavior`. A regular expression may match any.
+fn is_rewritten_by(site: &Distribution, behavior: &CacheBehavior, rule: &Rule) -> bool {
+    let earlier = site.cache_behaviors.iter().take_while(|it| !std::ptr::eq(*it, behavior));
+    rule.when.path.is_empty()
+        || rule.when.path.iter().map(|it| it.canonical()).any(|matched| {
+            pattern::overlap(paths(behavior), matched)
+                && !earlier.clone().any(|it| pattern::covers(paths(it), matched))
+        })
+}
+
+fn guards_paths(rule: &Rule) -> bool {
+    let refuses = rule.block || rule.challenge || rule.auth().is_some();
+    let mut conditions = [&rule.when].into_iter().chain(rule.when.not.as_deref());
+    (refuses || rule.allow || rule.respond.as_ref().is_some_and(|it| it.status >= 400))
+        && conditions.any(|when| !when.path.is_empty() || !when.path_regex.is_empty())
+}
+
+fn paths(behavior: &CacheBehavior) -> &str {
+    behavior.path_pattern.as_ref().map_or("*", |it| it.as_str())
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn protection_that_does_not_carry_over_is_named_with_its_rule() {
+        let strip = "when.path = '/shop/*', rewrite = '/$1'";
+        let gate = "functions.viewer_request = 'gate'";
+        let rewrite = "rules[0].rewrite: cache_behaviors[0].";
+        for (rule, key, expected) in [
+            (strip, gate, format!("{rewrite}functions.viewer_request still runs")),
+            (strip, "functions.viewer_response = 'f'", format!("{rewrite}functions.viewer_resp")),
+            (strip, "fixed_response.response_code = 403", format!("{rewrite}fixed_response")),
+            (strip, "viewer_protocol_policy = 'https-only'", String::new()),
+            ("when.path = '/blog/*', rewrite = '/$1'", gate, String::new()),
+            ("when.path = '/admin/*', block = true", gate, "cache_behaviors[0].functions".into()),
+            ("when.method = 'PUT', block = true", gate, String::new()),
+        ] {
+            let text = format!(
+                "name = 'a'\naliases = ['a.example']\norigin = 'a'\nrules = [{{ {rule} }}]\n\
+                 cache_behaviors = [{{ path_pattern = '/shop/admin/*', {key} }}]"
+            );
+            let mut warnings = crate::Warnings::default();
+            super::check(&toml::from_str(&text).unwrap(), &mut warnings);
+            let said: String = warnings.0.iter().map(ToString::to_string).collect();
+            assert!(
+                said.starts_with(&expected) && said.is_empty() == expected.is_empty(),
+                "{said}"
+            );
+        }
+    }
+}
