@@ -47,7 +47,7 @@ pub fn limit(terms: Terms, response: &HeaderMap) -> Terms {
 }
 
 fn sunset(response: &HeaderMap) -> Option<SystemTime> {
-    read(response, &SUNSET).filter(|_| tags::has_tag(response, KEPT))
+    read(response, &SUNSET).filter(|_| tags::has_added_tag(response, KEPT))
 }
 
 fn read(response: &HeaderMap, name: &HeaderName) -> Option<SystemTime> {

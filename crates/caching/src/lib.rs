@@ -65,7 +65,7 @@ pub use status::{CacheStatus, Handling};
 pub use storable::{
     Obstacles, Storability, Terms, is_public, is_shareable_error, reusable, storable, storable_post,
 };
-pub use tags::{TAG_FIELDS, add_tag, is_tag_field, tag_names, tags};
+pub use tags::{TAG_FIELDS, add_tag, has_added_tag, is_tag_field, tag_names, tags};
 pub use unstorable::Unstorable;
 pub use variant::{
     IMPLICIT_VARY, Vary, implicit_vary, selectors, set_implicit_vary, variant_key, vary,

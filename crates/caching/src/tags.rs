@@ -48,13 +48,13 @@ pub fn tag_names(response: &HeaderMap) -> Vec<String> {
 
 /// Adds `tag` to a response, unless it has it.
 pub fn add_tag(response: &mut HeaderMap, tag: &'static str) {
-    if !has_tag(response, tag) {
+    if !has_added_tag(response, tag) {
         response.append(&SURROGATE_KEY, http::HeaderValue::from_static(tag));
     }
 }
 
 /// Whether [`add_tag`] has added `tag`.
-pub(crate) fn has_tag(response: &HeaderMap, tag: &str) -> bool {
+pub fn has_added_tag(response: &HeaderMap, tag: &str) -> bool {
     response.get_all(&SURROGATE_KEY).iter().any(|line| line == tag)
 }
 

@@ -55,6 +55,15 @@ pub fn choose(members: &[Member], affinity: Affinity, random: u64) -> Option<usi
     open.min_by_key(|(_, member)| key(member)).map(|(at, _)| at)
 }
 
+/// Whether the member at `at` gets requests only from its own viewers, so that nobody else may get
+/// its responses. A member that is still being probed does not make it so.
+pub fn is_only_for_own_viewers(members: &[Member], at: usize) -> bool {
+    let is_preferred = |other: &Member| {
+        !other.is_drained && other.admission == Admission::Go && other.rank() < members[at].rank()
+    };
+    members[at].is_drained || members.iter().any(is_preferred)
+}
+
 impl Member {
     fn takes_own_viewers(&self) -> bool {
         !matches!(self.admission, Admission::Avoid(_))

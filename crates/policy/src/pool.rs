@@ -4,7 +4,7 @@
 
 use http::{HeaderName, HeaderValue};
 use model::origin::Balance;
-use model::{CacheBehavior, CacheKey, Distribution, Origin, RequestHeaders};
+use model::{CacheBehavior, CacheKey, Distribution, Origin, RequestHeaders, Secret};
 
 use crate::cookies;
 use crate::verdict::Scheme;
@@ -12,9 +12,18 @@ use crate::verdict::Scheme;
 /// The mark of the member that a viewer has. Viewers cannot send it, and no origin gets it.
 pub const MEMBER: HeaderName = HeaderName::from_static("x-forwarded-shoal-member");
 
-/// Stands for a member in its cookie, which must not show its address.
+/// Edges before this protocol do not know [`cookie_value`].
+pub const COOKIE_PROTOCOL: u16 = 6;
+
+/// Stands for a member between tiers. Before [`COOKIE_PROTOCOL`], also in its cookie.
 pub fn mark(member: &Origin) -> u64 {
     CacheKey::of(&[b"member", member.id.as_bytes()]).ring_point()
+}
+
+/// Stands for the member with this `mark` in a cookie. Viewers cannot compute it.
+pub fn cookie_value(secret: &Secret, site: &Distribution, mark: u64) -> u64 {
+    let mac = secret.mac("pool cookie 1", &[site.name.as_str().as_bytes(), &mark.to_le_bytes()]);
+    u128::from_le_bytes(mac) as u64
 }
 
 /// The name of the cookie for the pool of `behavior`, if it has one.
@@ -22,7 +31,7 @@ pub fn cookie_name(site: &Distribution, behavior: &CacheBehavior) -> Option<Stri
     sticky(site).find(|(id, _)| *id == behavior.target_origin_id).map(|(_, name)| name)
 }
 
-/// Removes the cookies of all pools of `site`, and returns the mark in the one called `wanted`.
+/// Removes the cookies of all pools of `site`, and returns the value of the one called `wanted`.
 pub fn take(
     site: &Distribution,
     wanted: Option<&str>,
@@ -33,10 +42,10 @@ pub fn take(
     mark
 }
 
-/// The `Set-Cookie` for the member with this `mark`. It lasts until the browser is closed.
-pub fn set_cookie(name: &str, mark: u64, scheme: Scheme) -> HeaderValue {
+/// The `Set-Cookie` with this `value`. It lasts until the browser is closed.
+pub fn set_cookie(name: &str, value: u64, scheme: Scheme) -> HeaderValue {
     let secure = if scheme == Scheme::Https { "; Secure" } else { "" };
-    let line = format!("{name}={mark:016x}; Path=/; HttpOnly; SameSite=Lax{secure}");
+    let line = format!("{name}={value:016x}; Path=/; HttpOnly; SameSite=Lax{secure}");
     HeaderValue::try_from(line).expect("letters and digits")
 }
 

@@ -186,6 +186,12 @@ impl CacheRequest {
         self.headers.contains_key(UNKNOWN_VIEWER)
     }
 
+    /// Whether the origin gets a cookie, `Authorization`, or an identity that a rule has checked.
+    pub(crate) fn has_credentials(&self) -> bool {
+        [COOKIE, AUTHORIZATION].iter().any(|name| self.headers.contains_key(name))
+            || policy::beyond_the_key(self.behavior(), &self.headers).contains_key(AUTHORIZATION)
+    }
+
     /// The name of its distribution.
     pub(crate) fn site(&self) -> &DistributionName {
         &self.resolved.distribution.name

@@ -94,6 +94,9 @@ pub(crate) async fn ask(
         && is_versioned(request, head, &storability)
     {
         caching::add_tag(&mut head.headers, model::tag::VERSIONED);
+        if request.has_credentials() {
+            caching::add_tag(&mut head.headers, model::tag::CREDENTIALED);
+        }
         storability = request.storability(head.status, &head.headers);
     }
     let is_private = match head.status {

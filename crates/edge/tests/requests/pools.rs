@@ -166,3 +166,22 @@ fn viewers_of_all_members_share_one_copy_without_a_cookie() {
         assert_eq!([viewer.header("x-cache"), viewer.header("set-cookie")], ["Hit from shoal", ""]);
     }
 }
+
+#[test]
+fn response_of_a_backup_or_drained_member_is_for_its_viewer_alone() {
+    for key in ["backup", "drain"] {
+        let before = lab("cookie", plain());
+        let of_a = || (0..).map(|seed| post(&before, seed, "")).find(|it| it.body() == "a");
+        let cookie = cookie_of(&of_a().unwrap());
+        before.set_oldest_protocol(5);
+        let guessed = cookie_of(&of_a().unwrap());
+        before.set_oldest_protocol(6);
+        assert_eq!(cookie_of(&post(&before, 0, &guessed)), cookie, "an upgrade moves nobody");
+
+        let lab = lab("cookie", [json!({ key: true }), json!({}), json!({ "drain": true })]);
+        lab.origin.otherwise(|seen| Reply::new("cache-control:public, max-age=60", &seen.to));
+        let get = |target, cookie| lab.ask("e1", Ask::get(target).with(cookie)).body();
+        assert_eq!([get("/page", &cookie), get("/page", "")], ["a", "b"]);
+        assert_eq!(get("/other", &guessed), "b");
+    }
+}

@@ -1,6 +1,6 @@
 //! Versioned files: purges of pages spare them, and they outlast their removal from the origin.
 
-use lab::{Granted, Lab, Reply};
+use lab::{Ask, Granted, Lab, Reply};
 use model::{Effect, Scope};
 use serde_json::{Value, json};
 
@@ -131,4 +131,23 @@ fn only_a_node_with_a_lease_serves_a_kept_file() {
         lab.lease("e1", Granted::Always);
         assert_eq!(lab.get("e1", SCRIPT).body(), "old", "{when_fenced}");
     }
+}
+
+#[test]
+fn file_is_kept_only_once_a_request_without_credentials_has_got_it() {
+    let lab = Lab::with_keys(json!({ "versioned_files": true }), json!({}));
+    let file = Reply::new("cache-control:public, max-age=0|etag:\"1\"", "script");
+    let get = |reply: &Reply, headers| {
+        lab.origin.on(SCRIPT, reply.clone());
+        lab.wait(1);
+        lab.ask("e1", Ask::get(SCRIPT).with(headers)).body()
+    };
+    let login = Reply::new("cache-control:no-store|content-type:text/html", "login");
+    let same = Reply::status(304, "etag:\"1\"|surrogate-key:new", "");
+    for credentials in ["cookie:sid=ann", "authorization:Basic YW5uOng="] {
+        assert_eq!([get(&file, credentials), get(&same, credentials)], ["script"; 2]);
+        assert_eq!(get(&login, ""), "login");
+        lab.wait(DAY);
+    }
+    assert_eq!([get(&file, ""), get(&login, "")], ["script"; 2]);
 }

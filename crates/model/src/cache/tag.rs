@@ -17,6 +17,8 @@ use crate::secret::Secret;
 pub const VERSIONED: &str = "shoal:versioned";
 /// The tag of a versioned file that the origin has lost.
 pub const KEPT: &str = "shoal:kept";
+/// The tag of a versioned file that was fetched with credentials, and so is never kept.
+pub const CREDENTIALED: &str = "shoal:credentialed";
 
 /// These marks need no secret, and come last in [`Tags`].
 const VERSIONED_MARK: u64 = u64::MAX;

@@ -49,6 +49,9 @@ impl Fetch<'_> {
         caching::set_implicit_vary(&mut head.headers, &implicit.concat());
         if object.tags.is_versioned() {
             caching::add_tag(&mut head.headers, model::tag::VERSIONED);
+            if caching::has_added_tag(&stored.headers, model::tag::CREDENTIALED) {
+                caching::add_tag(&mut head.headers, model::tag::CREDENTIALED);
+            }
         }
         let storability = self.request.storability(head.status, &head.headers);
         let terms = self.terms(&head, &storability, answer.privacy);

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::StatusCode;
+use http::header::VARY;
 use model::limits::versioned::KEEP_SECONDS;
 use policy::versioned::{self, Hashed};
 use ports::Entry;
@@ -45,9 +46,17 @@ impl Fetch<'_> {
         if !copy.object.tags.is_versioned() || !is_gone && !self.is_missing(answer) {
             return None;
         }
+        // A backup or a drained member of a pool answers for one viewer only.
+        if answer.head.headers.get_all(VARY).iter().any(|value| value == "*") {
+            return None;
+        }
         let seconds = self.request.resolved.distribution.keep_versioned_files_seconds;
         let keep = Duration::from_secs(seconds.unwrap_or(KEEP_SECONDS).into());
         let stored = copy.object.head.headers.unpack();
+        // The answer may be the origin's login page, or how it hides the file from strangers.
+        if caching::has_added_tag(&stored, model::tag::CREDENTIALED) {
+            return None;
+        }
         let renewal = caching::kept::renewal(&stored, self.world.host.wall(), keep);
         let Some(renewal) = renewal.filter(|_| !is_gone) else {
             // The answer may not replace it, and a later 404 must not bring it back.

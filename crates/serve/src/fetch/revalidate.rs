@@ -58,6 +58,10 @@ pub(crate) fn question<'a>(
         return None;
     }
     let headers = &copy.object.head.headers.unpack();
+    // The same if the origin gives it to a request without credentials.
+    if caching::has_added_tag(headers, model::tag::CREDENTIALED) && !request.has_credentials() {
+        return None;
+    }
     let (validators, strength) = match Judge::new(world, request).copy(copy) {
         Gate::Serve(_) if request.has_origin_group() => {
             (Validators::strong(headers), Strength::Any)

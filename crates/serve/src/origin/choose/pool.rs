@@ -7,8 +7,11 @@ use flow::pool::{self, Affinity, Member};
 use flow::{Admission, Choice, Fault, choose};
 use futures_util::FutureExt;
 use futures_util::future::Either;
+use http::HeaderValue;
+use http::header::{CONTENT_LOCATION, VARY};
 use model::limits::origins::POOL_ATTEMPTS_MAX;
 use model::{CacheKey, Origin, OriginGroup, Party};
+use policy::Behalf;
 use ports::OriginError;
 use ports::resolved::Resolved;
 
@@ -41,9 +44,12 @@ pub(super) async fn send(line: &Line<'_>, group: &OriginGroup, mut outgoing: Out
     let world = line.world;
     let affinity = affinity(policy::pool::told(outgoing.headers.base()), outgoing.party);
     let mut members = Members::of(world, line.resolved, affinity, |it| outgoing.uses_tls(it));
+    let behalf = outgoing.behalf;
     let mut answered = Err(OriginError::Avoided(Fault::Unreachable));
     for _ in 0..POOL_ATTEMPTS_MAX {
-        let Some((origin, admission)) = members.take(world) else { break };
+        let Some(at) = members.next(world) else { break };
+        let is_private = pool::is_only_for_own_viewers(&members.states, at);
+        let (origin, admission) = members.take(at);
         if let Choice::Nobody(fault) = choose(admission, None) {
             return answered.or(Err(OriginError::Avoided(fault)));
         }
@@ -60,6 +66,12 @@ pub(super) async fn send(line: &Line<'_>, group: &OriginGroup, mut outgoing: Out
                 answered.as_ref().err().and_then(|error| spare.after(error))
             }
         };
+        // With `Content-Location`, the response to a `POST` may be stored too.
+        if let (true, Ok(answer)) = (is_private, &mut answered)
+            && (behalf == Behalf::Everybody || answer.headers.contains_key(CONTENT_LOCATION))
+        {
+            answer.headers.append(VARY, HeaderValue::from_static("*"));
+        }
         let Some(next) = next else { break };
         outgoing = next;
     }
@@ -144,8 +156,7 @@ impl<'a> Members<'a> {
         pool::choose(&self.states, self.affinity, world.host.dice() as u64)
     }
 
-    fn take(&mut self, world: &World) -> Option<(&'a Origin, Admission)> {
-        let at = self.next(world)?;
-        Some((self.origins.swap_remove(at), self.states.swap_remove(at).admission))
+    fn take(&mut self, at: usize) -> (&'a Origin, Admission) {
+        (self.origins.swap_remove(at), self.states.swap_remove(at).admission)
     }
 }
