@@ -13,6 +13,7 @@ use model::{NodeName, Tier};
 use ports::{Body, BodyError, Chunk, PeerAnswer, PeerError};
 use serve::World;
 use wire::exchange::{Answer, Question};
+use wire::limits::{Grant, LimitMessage};
 
 use crate::origin::Gate;
 use crate::viewer::fields;
@@ -99,6 +100,18 @@ struct End {
 }
 
 impl ports::Peers for End {
+    /// Only those about comparisons arrive. The simulator tests the others.
+    fn send_limits(
+        &self,
+        to: &NodeName,
+        message: LimitMessage,
+    ) -> BoxFuture<'static, Option<Option<Grant>>> {
+        let wires =
+            self.wires.upgrade().filter(|_| matches!(message, LimitMessage::Comparison(..)));
+        let world = wires.map(|wires| wires.worlds.lock().unwrap()[to].clone());
+        async move { Some(serve::receive_limits(&world?, message)) }.boxed()
+    }
+
     fn ask(
         &self,
         to: &NodeName,

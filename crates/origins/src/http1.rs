@@ -22,22 +22,24 @@ use ports::{BodyError, Interim, OriginAnswer, OriginError};
 use super::affinity::Owner;
 use super::replay::Replay;
 use super::wait::{Deadline, Timeouts, Wait};
-use super::{Fetch, chain, large_head};
+use super::{Fetch, after_repetition, chain, large_head};
 use crate::connection::Connection;
 use crate::pool::{Lane, Lease, Link, dial};
 
 pub(super) use sender::Sender;
 
 pub(super) async fn fetch(fetch: Fetch, mut sender: Sender) -> Result<OriginAnswer, OriginError> {
-    let Fetch { lane, timeouts, tls_name, party, affinity, mut replay, interim } = fetch;
+    let Fetch { lane, timeouts, tls_name, party, affinity, mut replay, is_write, interim } = fetch;
     let slot = lane.slot(party, timeouts.connection).await?;
     let mut idle = lane.reuse(&tls_name, affinity);
+    let mut has_written = false;
     let (mut link, head, wait) = loop {
+        let fail = move |error| after_repetition(error, has_written);
         let mut link = match idle.take() {
             Some(link) => link,
             None => {
                 replay = None;
-                Box::pin(connect(&lane, &tls_name, timeouts)).await?
+                Box::pin(connect(&lane, &tls_name, timeouts)).await.map_err(fail)?
             }
         };
         let wait = timeouts.begin();
@@ -46,7 +48,8 @@ pub(super) async fn fetch(fetch: Fetch, mut sender: Sender) -> Result<OriginAnsw
             Err(failure) => {
                 let replay = replay.take().filter(|_| matches!(failure, Failure::Closed(_)));
                 let body = replay.and_then(Replay::body);
-                sender.rewind(body.ok_or_else(|| failure.explain(&lane, &wait))?);
+                sender.rewind(body.ok_or_else(|| fail(failure.explain(&lane, &wait)))?);
+                has_written = is_write;
             }
         }
     };

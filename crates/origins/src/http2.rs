@@ -27,7 +27,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::replay::Spare;
 use super::wait::Wait;
-use super::{Fetch, chain, large_head};
+use super::{Fetch, after_repetition, chain, large_head};
 use crate::message::{self, Message, Outgoing, Upload};
 use crate::pool::shared::Seat;
 use crate::pool::{Lane, Slot};
@@ -36,7 +36,7 @@ pub(super) async fn fetch(
     fetch: Fetch,
     request: message::Request,
 ) -> Result<OriginAnswer, OriginError> {
-    let Fetch { lane, timeouts, tls_name, party, affinity, replay, interim } = fetch;
+    let Fetch { lane, timeouts, tls_name, party, affinity, replay, is_write, interim } = fetch;
     let upload = Upload::default();
     let message = request.into_message(&lane.address, &upload)?;
     let slot = lane.slot(party, timeouts.connection).await?;
@@ -44,10 +44,13 @@ pub(super) async fn fetch(
     let mut seat = lane.shared.seat(&lane, &tls_name, affinity, timeouts).await?;
     let mut wait = timeouts.begin();
     let exchange = Exchange { lane: &lane, upload: &upload, interim };
-    let answered = match exchange.run(&seat, message, wait).await {
+    let first = exchange.run(&seat, message, wait).await;
+    let has_written = is_write && !first.as_ref().is_err_and(Failure::is_unprocessed);
+    let answered = match first {
         Err(failure) => match failure.again(&seat, spare, &upload) {
             Ok(message) => {
-                seat = lane.shared.seat(&lane, &tls_name, affinity, timeouts).await?;
+                let next = lane.shared.seat(&lane, &tls_name, affinity, timeouts).await;
+                seat = next.map_err(|error| after_repetition(error, has_written))?;
                 wait = timeouts.begin();
                 exchange.run(&seat, message, wait).await
             }
@@ -87,6 +90,15 @@ enum Failure {
 }
 
 impl Failure {
+    /// Whether the origin has certainly not acted on the request (RFC 9113 §8.7).
+    fn is_unprocessed(&self) -> bool {
+        match self {
+            Failure::Unsent(..) => true,
+            Failure::Ended(error) => error.reason() == Some(Reason::REFUSED_STREAM),
+            Failure::Broken(_) | Failure::Unfit | Failure::Late(_) => false,
+        }
+    }
+
     /// The request to repeat on another connection, if that is allowed.
     fn again(self, seat: &Seat, spare: Option<Spare>, upload: &Upload) -> Result<Message, Failure> {
         match (self, spare) {

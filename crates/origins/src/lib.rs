@@ -138,12 +138,13 @@ impl Outbound {
         let purpose = if websocket.is_some() { Purpose::WebSockets } else { Purpose::Fetches };
         let lane = self.pool.lane(origin, tls, purpose);
         let tls_name = if tls { origin.tls_name(&host.host) } else { host.host.clone() };
+        let is_write = !method.is_safe();
         let (body, replay) = Replay::of(&method, body);
         let mut request = Request { method, host, forwarded_host, target, headers, body };
         authorize(&mut request, origin, &lane)?;
         let timeouts = Timeouts::of(origin, request.headers.base());
         let affinity = Affinity::of(connection, request.headers.base());
-        let fetch = Fetch { lane, timeouts, tls_name, party, affinity, replay, interim };
+        let fetch = Fetch { lane, timeouts, tls_name, party, affinity, replay, is_write, interim };
         Ok(match (websocket, fetch.lane.to.version) {
             (Some(sent), _) => Box::pin(websocket::open(fetch, request, sent)),
             (None, OriginHttpVersion::Http1) => {
@@ -171,6 +172,17 @@ impl Origins for Outbound {
     }
 }
 
+/// The error of a repeated request. The origin may have got the first one, so this must not say that
+/// nothing was sent: a pool would then send a write to another member.
+fn after_repetition(error: OriginError, is_write: bool) -> OriginError {
+    match error {
+        OriginError::Unreachable(cause) | OriginError::Unconnected(cause) if is_write => {
+            OriginError::Unusable(format!("it closed the connection, and then: {cause}"))
+        }
+        other => other,
+    }
+}
+
 /// What sending a request takes, beside the request itself.
 struct Fetch {
     lane: Arc<Lane>,
@@ -180,6 +192,7 @@ struct Fetch {
     party: Party,
     affinity: Affinity,
     replay: Option<Replay>,
+    is_write: bool,
     interim: Option<Interim>,
 }
 

@@ -5,6 +5,7 @@
 //! waits for that, and nothing is sent again: a lost message can only let more requests pass.
 
 pub(crate) mod budget;
+pub(crate) mod comparisons;
 mod reports;
 
 use std::sync::Arc;
@@ -26,6 +27,9 @@ pub fn receive_limits(world: &Arc<World>, message: LimitMessage) -> Option<Grant
         LimitMessage::Counted(due, counted) => reports::add_up(world, due, counted),
         LimitMessage::Refused(due, refused) => reports::refuse(world, due, &refused),
         LimitMessage::Budget(site, claim) => return budget::grant(world, &site, claim),
+        LimitMessage::Comparison(site, party, step) => {
+            return Some(comparisons::decide(world, &site, party, step));
+        }
     }
     None
 }

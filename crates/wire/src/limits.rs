@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use model::DistributionName;
+use model::{DistributionName, Party};
 use serde::{Deserialize, Serialize};
 
 use crate::query::{Limits, query};
@@ -21,8 +21,24 @@ pub enum LimitMessage {
     Refused(Due, Vec<Refused>),
     /// To the owner of a distribution's budget, for one request to its origin.
     Budget(DistributionName, Claim),
+    /// To the owner of a viewer's address, about a comparison under it. Since protocol 6.
+    Comparison(DistributionName, Party, ComparisonStep),
 }
 query!("limits", LimitMessage => Option<Grant>, LIMITS);
+
+/// The first protocol with [`LimitMessage::Comparison`].
+pub const COMPARISON_PROTOCOL: u16 = 6;
+
+/// How far a request without a viewer's credentials is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ComparisonStep {
+    /// It is about to be sent, if a [`Grant`] allows that.
+    Begin,
+    /// The origin has not refused it.
+    Passed,
+    /// The origin has refused it.
+    Refused,
+}
 
 /// When a message should arrive, in time since 1970. If it is later, its times are corrected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

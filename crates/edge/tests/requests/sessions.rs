@@ -226,3 +226,44 @@ fn default_ttl_by_status_holds_only_if_the_origin_says_nothing() {
         assert_eq!(fetches, if ttl == 0 { [1, 2, 3] } else { [1, 1, 2] }, "{status} {lines}");
     }
 }
+
+#[test]
+fn thirty_protected_pictures_at_once_cost_an_address_two_refusals_over_all_shields() {
+    let shields = ["s1", "s2", "s3", "s4"].map(|name| format!("{name} eu regional,shield"));
+    let lab = Lab::of(&[&["e1 eu edge"], &shields.each_ref().map(String::as_str)[..]].concat());
+    let gate = Gate::default();
+    let held = gate.clone();
+    lab.origin.otherwise(move |seen| match user(seen) {
+        "nobody" => Reply::status(401, "", "").held_at(&held),
+        _ => Reply::new(FILE, "photo"),
+    });
+    let refusals_after = |album: &str| {
+        let pictures = (0..30).map(|number| format!("/{album}/{number}/photo.png"));
+        pictures.clone().for_each(|target| drop(get(&lab, &target, "ann")));
+        let viewers: Vec<_> = pictures.map(|target| get(&lab, &target, "bob")).collect();
+        gate.open();
+        lab.run();
+        lab.wait(1);
+        lab.run();
+        assert!(viewers.iter().all(|viewer| viewer.body() == "photo"));
+        users(&lab).iter().filter(|user| *user == "nobody").count()
+    };
+    assert_eq!([refusals_after("one"), refusals_after("two")], [2, 2]);
+    lab.wait(60 * 60);
+    assert_eq!(refusals_after("three"), 3);
+}
+
+#[test]
+fn refusal_ends_the_comparisons_in_its_directory_for_other_addresses() {
+    let lab = Lab::alone();
+    lab.origin.otherwise(|seen| match user(seen) {
+        "nobody" if seen.target.starts_with("/album/") => Reply::status(403, "", ""),
+        _ => Reply::new(FILE, "photo"),
+    });
+    for (address, target) in (1..).zip(["/album/1.png", "/album/2.png", "/static/logo.png"]) {
+        for name in ["ann", "bob"] {
+            lab.ask("n1", ask(target, name).from([198, 51, 100, address]));
+        }
+    }
+    assert_eq!(users(&lab), ["ann", "nobody", "bob", "ann", "bob", "ann", "nobody"]);
+}

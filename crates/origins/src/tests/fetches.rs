@@ -441,3 +441,21 @@ async fn signed_request_has_no_x_forwarded_host() {
         assert!(!head.contains("x-forwarded-host"), "{head}");
     }
 }
+
+#[tokio::test]
+async fn write_that_has_crashed_its_origin_does_not_count_as_unsent() {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let origin = model::Origin::at(&format!("http://{}", listener.local_addr().unwrap())).unwrap();
+    tokio::spawn(async move {
+        let (mut stream, _) = listener.accept().await.unwrap();
+        drop(listener);
+        read_until(&mut stream, "\r\n\r\n").await;
+        stream.write_all(b"HTTP/1.1 204 No Content\r\n\r\n").await.unwrap();
+        read_until(&mut stream, "\r\n\r\n").await;
+    });
+    let outbound = Outbound::new();
+    let delete = || outbound.fetch(&origin, to_origin(Method::DELETE, "/", Body::Empty));
+    assert!(delete().await.is_ok());
+    assert!(matches!(delete().await, Err(OriginError::Unusable(_))));
+    assert!(matches!(delete().await, Err(OriginError::Unreachable(_))));
+}

@@ -15,6 +15,7 @@ use crate::cache::keep;
 use crate::cache::lookup::Found;
 use crate::cache_request::CacheRequest;
 use crate::fetch::compare::{bare, content_headers};
+use crate::limits::comparisons;
 use crate::obtain;
 use crate::world::World;
 use crate::world::fills::{Candidate, Comparison};
@@ -79,8 +80,13 @@ async fn share_if_same(
     bare: &CacheRequest,
     candidate: &Candidate,
 ) -> Option<()> {
+    if comparisons::is_directory_refused(world, bare) {
+        return None;
+    }
+    let permit = comparisons::permit(world, bare).await?;
     let mut account = Account::open(world.host.now(), bare.tier, Method::GET);
     let representation = obtain::find_or_fetch(world, bare, &mut account).await.ok()?;
+    permit.answered(representation.head().status);
     if !representation.is_shared() {
         return None;
     }

@@ -16,6 +16,7 @@ use crate::fetch::collapse::{self, Coalescing, Lead, Turn};
 use crate::fetch::compare::bare;
 use crate::fetch::{cookies, refresh};
 use crate::fill::{Brings, Sharing};
+use crate::limits::comparisons::{self, ComparisonPermit};
 use crate::obtain::compare::read_to_end;
 use crate::world::World;
 use crate::world::cookies::{Content, CookieComparison, Expected, Sample};
@@ -69,8 +70,8 @@ fn run(
     (sample, slice): (Option<Sample>, Option<u64>),
 ) -> BoxFuture<'static, ()> {
     let run = async move {
-        let content = match sample {
-            Some(sample) => match sample.content.await {
+        let content = match &sample {
+            Some(sample) => match sample.content.clone().await {
                 Ok(content) => Some(content),
                 Err(_) => return world.fills.shard(&key).cookies.clear(&key),
             },
@@ -78,12 +79,17 @@ fn run(
         };
         request.slice = slice.filter(|_| !matches!(content, Some(Content::Whole(..))));
         let expected = Expected::new(content);
-        let stored = fetch(&world, &request, &expected).await;
         let until = world.host.now().plus(COOKIE_COMPARISON_MEMORY);
         let note = |key, comparison, until| {
             world.fills.shard(&key).cookies.set(key, comparison, until);
         };
-        match stored {
+        let is_refused = sample.is_some() && comparisons::is_directory_refused(&world, &request);
+        let permit = if is_refused { None } else { comparisons::permit(&world, &request).await };
+        let Some(permit) = permit else {
+            // It is left to a later viewer.
+            return note(key, sample.map_or(CookieComparison::Same, CookieComparison::Due), until);
+        };
+        match fetch(&world, &request, &expected, permit).await {
             _ if expected.differs() => note(key, CookieComparison::Different, until),
             Some((variant, lifetime)) => {
                 if variant != key {
@@ -104,6 +110,7 @@ async fn fetch(
     world: &Arc<World>,
     request: &CacheRequest,
     expected: &Arc<Expected>,
+    permit: ComparisonPermit<'_>,
 ) -> Option<(CacheKey, Duration)> {
     let found = lookup::find(world, request);
     let Turn::Lead(lead) = collapse::join(world, request, &found, &Coalescing::Alone, None) else {
@@ -112,6 +119,11 @@ async fn fetch(
     let lead = Lead { expected: Some(expected.clone()), ..lead };
     let reader = refresh::begin(world, request, lead, &found, None);
     let opening = reader.opening().await.ok()?;
+    match opening.head.status.as_u16() {
+        // Without a sample, nothing says that the viewer's own request would fare better.
+        400 | 404 | 410 | 416 if expected.is_refresh() => drop(permit),
+        _ => permit.answered(opening.head.status),
+    }
     let Sharing::Variant(key) = opening.sharing else { return None };
     let lifetime = request.anonymous_terms(&opening.head).ok()?.lifetime;
     if expected.needs_body() {

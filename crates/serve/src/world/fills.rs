@@ -41,6 +41,10 @@ pub(crate) struct Shard {
     pub(crate) cookies: Marks<CacheKey, CookieComparison>,
     /// The resources whose copies depend on headers that may make no difference.
     pub(crate) comparisons: Marks<CacheKey, Comparison>,
+    /// The viewers' addresses under which comparisons run, with their number and its last change.
+    pub(crate) comparing: Marks<CacheKey, (u8, Moment)>,
+    /// The addresses and directories for which the origin has refused a comparison.
+    pub(crate) refused: Marks<CacheKey>,
     /// The `hedge_id`s of the requests that the origin was asked for.
     pub(crate) hedged: Marks<u64>,
     /// The segments that were prefetched, and that no viewer has had from the cache yet.

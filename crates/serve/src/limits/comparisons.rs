@@ -1,0 +1,137 @@
+//! Limits what comparisons cost a viewer. They go to the origin with the viewer's address and without
+//! its credentials, and an origin may ban an address for a few refusals.
+//!
+//! One node owns each address. It allows two comparisons at a time in the whole mesh, and none for
+//! an hour after a refusal. If the owner does not answer, each node does the same by itself.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use http::StatusCode;
+use model::{CacheKey, DistributionName, NodeName, Party};
+use wire::limits::{COMPARISON_PROTOCOL, ComparisonStep, Grant, LimitMessage};
+
+use crate::cache_request::CacheRequest;
+use crate::world::World;
+
+/// Comparisons under one address at a time, and so the refusals that it can get in one backoff.
+const CONCURRENT_MAX: u8 = 2;
+const BACKOFF: Duration = Duration::from_secs(60 * 60);
+/// How long a comparison, and so its viewer, waits for the others under its address.
+const WAIT_MAX: Duration = Duration::from_secs(1);
+const POLL: Duration = Duration::from_millis(20);
+
+/// Allows one comparison.
+pub(crate) struct ComparisonPermit<'a> {
+    world: &'a World,
+    request: &'a CacheRequest,
+    /// The other node that has granted it.
+    owner: Option<NodeName>,
+    end: ComparisonStep,
+}
+
+/// Whether the origin has recently refused a comparison in the directory of `request`.
+pub(crate) fn is_directory_refused(world: &World, request: &CacheRequest) -> bool {
+    let key = directory(request);
+    world.fills.shard(&key).refused.has(&key, world.host.now())
+}
+
+/// Waits until `request` may be sent; `None` if it may not, or not soon.
+pub(crate) async fn permit<'a>(
+    world: &'a World,
+    request: &'a CacheRequest,
+) -> Option<ComparisonPermit<'a>> {
+    let deadline = world.host.now().plus(WAIT_MAX);
+    loop {
+        let (owner, grant) = match ask_owner(world, request).await {
+            Some((owner, grant)) => (Some(owner), grant),
+            None => (None, decide(world, request.site(), request.party, ComparisonStep::Begin)),
+        };
+        let end = ComparisonStep::Passed;
+        match grant.wait {
+            Ok(_) => return Some(ComparisonPermit { world, request, owner, end }),
+            Err(wait) if world.host.now().plus(wait) > deadline => return None,
+            Err(wait) => world.host.sleep(wait).await,
+        }
+    }
+}
+
+/// As the owner of the address of `party`, takes one step.
+pub(super) fn decide(
+    world: &World,
+    site: &DistributionName,
+    party: Party,
+    step: ComparisonStep,
+) -> Grant {
+    let key = address(site, party);
+    let now = world.host.now();
+    let shard = &mut *world.fills.shard(&key);
+    let (running, since) = shard.comparing.get(&key, now).copied().unwrap_or((0, now));
+    let running = match step {
+        ComparisonStep::Begin if shard.refused.has(&key, now) => Err(BACKOFF),
+        ComparisonStep::Begin if running >= CONCURRENT_MAX => {
+            // Viewers do not wait for slow ones, or for those whose end was never reported.
+            Err(if now > since.plus(WAIT_MAX) { BACKOFF } else { POLL })
+        }
+        ComparisonStep::Begin => Ok(running + 1),
+        ComparisonStep::Passed | ComparisonStep::Refused => Ok(running.saturating_sub(1)),
+    };
+    if step == ComparisonStep::Refused {
+        shard.refused.set(key, (), now.plus(BACKOFF));
+    }
+    // One whose end is never reported may have been refused, so it counts for as long.
+    let granted =
+        running.map(|running| shard.comparing.set(key, (running, now), now.plus(BACKOFF)));
+    Grant { wait: granted.map(|()| Duration::ZERO), is_calm: false }
+}
+
+impl ComparisonPermit<'_> {
+    /// Ends it with the origin's `status`.
+    pub(crate) fn answered(mut self, status: StatusCode) {
+        if status.is_client_error() {
+            let key = directory(self.request);
+            self.world.fills.shard(&key).refused.set(key, (), self.world.host.now().plus(BACKOFF));
+            self.end = ComparisonStep::Refused;
+        }
+    }
+}
+
+impl Drop for ComparisonPermit<'_> {
+    fn drop(&mut self) {
+        let ComparisonPermit { world, request, end, .. } = *self;
+        match &self.owner {
+            Some(owner) => {
+                let sent = world.peers.send_limits(owner, message(request, end));
+                world.host.spawn(sent.map(drop).boxed());
+            }
+            None => _ = decide(world, request.site(), request.party, end),
+        }
+    }
+}
+
+async fn ask_owner(world: &World, request: &CacheRequest) -> Option<(NodeName, Grant)> {
+    if world.members.oldest_protocol().is_some_and(|it| it < COMPARISON_PROTOCOL) {
+        return None;
+    }
+    let mesh = Arc::clone(&world.members.mesh());
+    let owner = super::owner(world, &mesh, address(request.site(), request.party).as_bytes());
+    let owner = owner.filter(|owner| **owner != world.name)?;
+    let grant = world.peers.send_limits(owner, message(request, ComparisonStep::Begin)).await??;
+    Some((owner.clone(), grant))
+}
+
+fn message(request: &CacheRequest, step: ComparisonStep) -> LimitMessage {
+    LimitMessage::Comparison(request.site().clone(), request.party, step)
+}
+
+fn address(site: &DistributionName, party: Party) -> CacheKey {
+    CacheKey::of(&[b"address", site.as_str().as_bytes(), &wire::codec::encode(&party)])
+}
+
+fn directory(request: &CacheRequest) -> CacheKey {
+    let url = &request.resolved.kept;
+    let (directory, _) = url.path.without_query().rsplit_once('/').unwrap_or_default();
+    let parts = ["directory", request.site().as_str(), url.host.as_str(), directory];
+    CacheKey::of(&parts.map(str::as_bytes))
+}
