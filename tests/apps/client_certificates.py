@@ -134,6 +134,25 @@ def visit(program, origin, *_):
         for connection in [opened, ann.connect(port, session=session)]:
             response = get(connection)
             assert response.status == 403 and reason in response.text, response
+    every_crl_counts(trust, port)
+
+
+def every_crl_counts(trust, port):
+    issue("branch", "/CN=branch", "ca", "basicConstraints=CA:TRUE")
+    issuers = {"bob": "ca", "cy": "branch", "dan": "ca"}
+    for name, issuer in issuers.items():
+        issue(name, f"/CN={name}", issuer)
+
+    def statuses(cas):
+        trust(cas)
+        return [get(Client(name).connect(port)).status for name in issuers]
+
+    branch = Path("branch.pem").read_text()
+    assert statuses(branch) == [403, 200, 403]
+    cas = Path("ca.pem").read_text() + branch + Path("crl.pem").read_text()
+    cas += crl_that_revokes("bob")
+    assert statuses(cas) == [403, 200, 200]
+    assert statuses(cas + crl_that_revokes("branch")) == [403, 403, 200]
 
 
 if __name__ == "__main__":

@@ -40,6 +40,7 @@ const PURE: &[&str] = &[
     "thiserror",
     "time",
     "utoipa",
+    "x509-parser",
     "xxhash-rust",
 ];
 
@@ -84,7 +85,7 @@ const CONFINED: &[(&str, &[&str])] = &[
     ("tokio-tun", &["netlink", "testbed"]),
     ("utoipa", &["admin", "manage", "model", "node", "wire"]),
     ("utoipa-axum", &["admin"]),
-    ("x509-parser", &["gateway", "http-core", "origins", "sitefile", "transport"]),
+    ("x509-parser", &["gateway", "http-core", "lint", "origins", "sitefile", "transport"]),
     ("zstd", &["encoding"]),
 ];
 

@@ -76,6 +76,10 @@ impl Access {
                 "expected Authorization: Bearer and the text of this node's admin.token_file, or a \
                  token of the mesh",
             )),
+            (Access::Loopback, _) if has_credential(headers) => Err(unauthorized(
+                "the token is wrong: send a token of the mesh, or none, since this node has no \
+                 admin.token_file",
+            )),
             (Access::Loopback, _) => check_page(method, headers).map(|()| Caller::Loopback),
         }
     }
@@ -129,6 +133,11 @@ fn loggable(path: &str) -> String {
     let segments =
         path.split('/').map(|it| if TokenSecret::resembles(it) { "(not shown)" } else { it });
     segments.collect::<Vec<_>>().join("/")
+}
+
+/// AWS clients cannot leave their signature out: see [`Access::goes_by_signature`].
+fn has_credential(headers: &HeaderMap) -> bool {
+    headers.get_all(AUTHORIZATION).iter().any(|value| !value.as_bytes().starts_with(b"AWS4-"))
 }
 
 fn bearer(field: &str) -> Option<&str> {
@@ -263,5 +272,14 @@ mod tests {
         for other in ["abc", "Basic abc", "Bearerabc"] {
             assert_eq!(bearer(other), None, "{other}");
         }
+    }
+
+    #[test]
+    fn wrong_credential_does_not_get_the_rights_of_loopback() {
+        for wrong in ["Bearer null", "Bearer ", "Bearer", "Basic YTpi", "shoal_x", ""] {
+            let shown = headers(&[(HOST, "localhost"), (AUTHORIZATION, wrong)]);
+            assert!(Access::Loopback.admit(&Method::GET, &shown).is_err(), "{wrong}");
+        }
+        assert!(Access::Loopback.admit(&Method::GET, &headers(&[(HOST, "localhost")])).is_ok());
     }
 }

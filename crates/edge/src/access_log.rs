@@ -1,7 +1,9 @@
 //! Notes what only access logs tell of a request and its response.
 
-use http::{HeaderMap, StatusCode};
+use http::header::REFERER;
+use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use model::fields::Common;
+use policy::rules::jwt;
 use ports::Said;
 use ports::account::TOLD;
 use serve::Headers;
@@ -26,7 +28,10 @@ pub(crate) fn begin(edge: &Edge, request: &ViewerRequest) -> Option<Box<Said>> {
     let bytes = (request.head_size.bytes + request.sent.target.len()) as u64;
     let bytes = bytes + request.body.bytes().unwrap_or_default();
     let country = stream.as_ref().and_then(|_| edge.ports.countries.of(request.viewer?.address()));
-    let fields = TOLD.each_ref().map(|name| request.headers.get(name).cloned());
+    let told = |name: &HeaderName| {
+        if name == REFERER { referer(request) } else { request.headers.get(name).cloned() }
+    };
+    let fields = TOLD.each_ref().map(told);
     let has_all = stream
         .as_ref()
         .is_some_and(|log| log.fields.iter().any(|field| field.as_str().starts_with("cs-header")));
@@ -40,7 +45,18 @@ fn without_tokens(request: &ViewerRequest) -> HeaderMap {
     for name in request.site().rules.iter().filter_map(|rule| rule.jwt.as_ref()?.header.as_ref()) {
         headers.remove(name.as_header());
     }
+    headers.remove(REFERER);
+    headers.extend(referer(request).map(|value| (REFERER, value)));
     headers
+}
+
+/// A page whose URL has a token names it in the requests for its images and scripts.
+fn referer(request: &ViewerRequest) -> Option<HeaderValue> {
+    let sent = request.headers.get(REFERER)?;
+    if request.site().rules.token_parameters().is_empty() {
+        return Some(sent.clone());
+    }
+    jwt::without_tokens(request.site(), &String::from_utf8_lossy(sent.as_bytes())).try_into().ok()
 }
 
 /// Notes the header of the response.

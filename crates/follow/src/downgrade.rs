@@ -111,10 +111,10 @@ fn encode_for(
     {
         return Err(unsupported(5, &format!("the key {key}"), member.name.as_str()));
     }
-    if documents(command).any(uses_all_shields)
+    if let Some(setting) = documents(command).find_map(setting_of_protocol_6)
         && let Some(member) = behind(&members(), SHIELDS_PROTOCOL)
     {
-        return Err(unsupported(SHIELDS_PROTOCOL, "shield = \"*\"", member));
+        return Err(unsupported(SHIELDS_PROTOCOL, setting, member));
     }
     if state.has_batches() || (actor.is_none() && !matches!(command, Command::Apply(_))) {
         return Ok(current());
@@ -146,9 +146,14 @@ fn key_of_protocol_5(command: &Command) -> Option<&'static str> {
     })
 }
 
-fn uses_all_shields(document: &Document) -> bool {
-    let Document::Distribution(site) = document else { return false };
-    site.origins.iter().any(|origin| origin.shield == Some(ShieldChoice::All))
+fn setting_of_protocol_6(document: &Document) -> Option<&'static str> {
+    let site = document.as_distribution()?;
+    let mut keys = site.rules.iter().flat_map(|rule| &rule.jwt).flat_map(|jwt| &jwt.jwks);
+    if site.origins.iter().any(|origin| origin.shield == Some(ShieldChoice::All)) {
+        Some("shield = \"*\"")
+    } else {
+        keys.any(|key| key.0.contains_key("issuer")).then_some("a key in jwks with an issuer")
+    }
 }
 
 /// The documents that `command` writes.

@@ -137,12 +137,16 @@ impl Terms {
     /// Replaces the viewer, scheme and host of `request` by those that trusted proxies state.
     fn name_viewer(&self, request: &mut serve::Request) -> Result<(), Refusal> {
         let sender = request.viewer.address();
-        if self.is_proxy(sender) {
+        // A QUIC connection can be older than the setting, or move to the proxy's address.
+        let is_viewers_own =
+            request.version == http::Version::HTTP_3 && self.proxy_header.is_some();
+        let proxies = if is_viewers_own { &[][..] } else { &self.proxies[..] };
+        if self.is_proxy(sender) && !is_viewers_own {
             // The proxy connects to us under one name for all of its viewers' hosts.
             request.handshake = None;
             request.channel.is_from_proxy = true;
         }
-        let arrival = policy::arrival(&self.proxies, (sender, request.scheme), &request.headers);
+        let arrival = policy::arrival(proxies, (sender, request.scheme), &request.headers);
         if let Some(host) = arrival.host {
             request.host = target::authority(host)?.to_owned();
         }

@@ -16,6 +16,7 @@ pub(crate) mod settings;
 pub(crate) mod error;
 mod chain;
 pub(crate) mod challenge;
+mod revocation;
 pub(crate) mod client_certificate;
 pub(crate) mod handshake;
 pub(crate) mod quic;

@@ -17,6 +17,7 @@ mod site_rules;
 mod rewrites;
 mod placeholders;
 mod pages;
+mod crls;
 #[cfg(test)]
 mod tests;
 
@@ -27,6 +28,8 @@ use model::address_set::BLOCKED;
 use model::distribution::Misfit;
 use model::resource::{Document, Key, Kind};
 use model::{CacheBehavior, Definitions, Distribution};
+
+pub use crls::expired_crls;
 
 /// A setting that does not do what it says.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,6 +47,7 @@ pub fn prepare(site: &mut Distribution) -> Result<Vec<Warning>, Misfit> {
     normalize::distribution(site, &mut Warnings::default())?;
     site.check_new()?;
     site_rules::check_passwords(site)?;
+    crls::check(site)?;
     let mut warnings = Warnings::default();
     rules(site, &mut warnings);
     match warnings.0.iter().find(|warning| warning.is_exposure).cloned() {

@@ -28,6 +28,11 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
             );
             warnings.add(format!("rules[{at}].rewrite"), message);
         }
+        if rule.jwt.as_ref().is_some_and(|jwt| jwt.issuer.is_none()) {
+            let message = "has no issuer, so it accepts whatever these keys have signed, also for \
+                another tenant: add issuer";
+            warnings.add(format!("rules[{at}].jwt"), message);
+        }
         check_hosts(site, at, warnings);
         check_target(rule, at, warnings);
         let mut later = site.rules[at + 1..].iter();
@@ -129,12 +134,15 @@ mod tests {
     fn rules_that_cannot_do_what_they_say_get_a_warning() {
         let redirect = |path, to| format!("when.path = '{path}'\nredirect.to = '{to}'");
         let block = |host| format!("when.host = '{host}'\nblock = true");
+        let jwt = |more| format!("jwt.algorithm = 'HS256'\njwt.secret = '{:032}'\n{more}", 0);
         for (rule, expected) in [
             (redirect("/blog/*", "/blog/new/$1"), "rules[0].redirect.to: matches this rule again"),
             (redirect("/blog/*", "/news/*"), "rules[0].redirect.to: * is sent as text"),
             (block("www.a.example"), "rules[0].when.host: \"www.a.example\" never matches"),
             (redirect("/blog/*", "/news/$1"), ""),
             (redirect("/*", "/maintenance"), ""),
+            (jwt(""), "rules[0].jwt: has no issuer"),
+            (jwt("jwt.issuer = 'sso'"), ""),
             (block("*.example"), ""),
             (block("x.b.example"), ""),
         ] {

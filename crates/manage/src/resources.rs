@@ -150,6 +150,9 @@ impl Session {
         for (path, change) in paths.iter().zip(&mut batch.changes) {
             let warnings = prepare(&state, change).map_err(|error| within(path, error))?;
             result.warnings.extend(warnings.iter().map(|warning| format!("{path}{warning}")));
+            let site = change.document().and_then(Document::as_distribution).into_iter();
+            let expired = site.flat_map(|it| lint::expired_crls(it, self.process.date().as_secs()));
+            result.warnings.extend(expired.map(|warning| format!("{path}{warning}")));
             result.changes.push(effect(&state, change));
         }
         let has_policies = batch.changes.iter().filter_map(Change::document).any(|document| {

@@ -202,7 +202,12 @@ impl<'a> Request<'a> {
         let status = StatusCode::from_u16(status).ok()?;
         let destination = match location {
             Some(location) if target::is_own_url(self, &location) => return None,
-            Some(location) => Destination::Redirect(status, location),
+            Some(location) if target::is_own_host(self, &location) => {
+                Destination::Redirect(status, location)
+            }
+            Some(location) => {
+                Destination::Redirect(status, jwt::without_tokens(self.distribution, &location))
+            }
             None => Destination::Error(status),
         };
         Some((destination, is_forced))

@@ -124,8 +124,9 @@ async fn by_token(
     let verifies = |key| is_signed(edge, settings, &token, key);
     let key_id = token.key_id.as_deref();
     let any_verifies = |keys: &[Jwk]| {
-        let is_named = |key: &&Jwk| key_id.is_none_or(|id| ["", id].contains(&key.get("kid")));
-        keys.iter().filter(is_named).any(|key| is_signed(edge, settings, &token, JwtKey::Jwk(key)))
+        keys.iter()
+            .filter(|key| token.may_be_signed_by(key))
+            .any(|key| is_signed(edge, settings, &token, JwtKey::Jwk(key)))
     };
     let is_signed = match (&settings.key, &settings.secret) {
         _ if is_assumed => true,
@@ -136,7 +137,8 @@ async fn by_token(
             let source = match &settings.jwks_url {
                 Some(url) => Source::Jwks(url.to_string()),
                 None => {
-                    Source::Issuer(token.issuer.clone().ok_or_else(|| refuse(JwtError::Issuer))?)
+                    let named = settings.issuer.as_ref().and(token.issuer.clone());
+                    Source::Issuer(named.ok_or_else(|| refuse(JwtError::Issuer))?)
                 }
             };
             let keys = key_sets::get(edge, (&request.distribution.name, source), key_id).await;

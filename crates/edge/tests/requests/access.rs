@@ -25,6 +25,7 @@ pub(super) fn restricted(change: impl FnOnce(&mut Distribution)) -> Lab {
     };
     let given = Site { definitions, distributions: Vec::new() };
     lab.log(Command::PutSite { given, known: Site::default() });
+    lab.log(Command::Apply(super::two_sites::definitions("own").into()));
     lab.configure(|shop| {
         shop.cache_behaviors = vec![CacheBehavior {
             path_pattern: PathPattern::parse("/video/*").ok(),

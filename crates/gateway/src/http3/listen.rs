@@ -80,6 +80,12 @@ impl QuicListener {
         while let Some(incoming) = self.endpoint.accept().await {
             let Some((incoming, permit)) = admitted(incoming, &handshakes) else { continue };
             let (viewer, terms) = (incoming.remote_address(), latest_terms());
+            // QUIC has no PROXY header, so the viewer's address is unknown. Browsers then use TCP.
+            if terms.expects_proxy_header(viewer.ip().to_canonical()) {
+                tracing::debug!(%viewer, "connection refused: QUIC has no PROXY header");
+                incoming.refuse();
+                continue;
+            }
             let Some(place) = places.find(terms.subscriber(viewer.ip())).await else {
                 tracing::debug!(%viewer, "connection refused: it has too many");
                 incoming.refuse();

@@ -14,7 +14,7 @@ use ports::{CertificateError, ViewerChain};
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, UnixTime};
+use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{
@@ -119,25 +119,24 @@ fn verify(
     now: u64,
 ) -> Result<HeaderValue, CertificateError> {
     use rustls::CertificateError::{
-        BadSignature, Expired, ExpiredContext, NotValidYet, NotValidYetContext, Revoked,
-        UnknownIssuer,
+        BadSignature, Expired, ExpiredContext, NotValidYet, NotValidYetContext, UnknownIssuer,
     };
 
     let (own, intermediates) = chain.split_first().ok_or(CertificateError::Missing)?;
-    let crls = CertificateRevocationListDer::pem_slice_iter(roots.as_str().as_bytes());
-    let crls: Vec<_> = crls.collect::<Result<_, _>>().map_err(|_| CertificateError::Roots)?;
     let builder =
         WebPkiClientVerifier::builder_with_provider(Arc::new(store(roots)), Arc::new(provider()));
-    let verifier = builder.with_crls(crls).allow_unknown_revocation_status().build();
+    let verifier = builder.build();
     let now = UnixTime::since_unix_epoch(Duration::from_secs(now));
     match verifier.map_err(|_| CertificateError::Roots)?.verify_client_cert(own, intermediates, now)
     {
-        Ok(_) => subject(own).ok_or(CertificateError::Invalid),
+        Ok(_) => {
+            super::revocation::check(chain, roots)?;
+            subject(own).ok_or(CertificateError::Invalid)
+        }
         Err(rustls::Error::InvalidCertificate(error)) => Err(match error {
             Expired | ExpiredContext { .. } | NotValidYet | NotValidYetContext { .. } => {
                 CertificateError::Expired
             }
-            Revoked => CertificateError::Revoked,
             UnknownIssuer | BadSignature => CertificateError::UnknownIssuer,
             _ => CertificateError::Invalid,
         }),

@@ -66,7 +66,8 @@ pub fn forwarded_host(request: &Request<'_>) -> Authority {
 /// Where the viewer signs in, and from where it comes back.
 pub fn sign_in(request: &Request<'_>, page: &Target) -> String {
     let separator = if page.as_str().contains('?') { '&' } else { '?' };
-    format!("{page}{separator}rd={}", percent::component(url(request)))
+    let url = super::jwt::without_tokens(request.distribution, &url(request));
+    format!("{page}{separator}rd={}", percent::component(url))
 }
 
 fn url(request: &Request<'_>) -> String {

@@ -4,10 +4,10 @@ use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use http::header::AUTHORIZATION;
 use http::{HeaderMap, HeaderValue};
-use model::RequestHeaders;
 use model::limits::rules::JWT_LEEWAY;
 use model::rule::{AnyOf, Jwk, Jwt, JwtAlgorithm};
 use model::wildcard::Wildcard;
+use model::{Distribution, RequestHeaders};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
@@ -24,12 +24,31 @@ pub struct Token {
     pub signature: String,
     /// Its `kid`.
     pub key_id: Option<String>,
-    /// Its `iss`, if the rule names issuers: then it is one of those.
+    /// Its `iss`. If the rule names issuers, it is one of those.
     pub issuer: Option<String>,
+    /// Its `tid`, the tenant at Microsoft Entra.
+    pub tenant: Option<String>,
     /// Whether it has the claims that the rule requires.
     pub is_sufficient: bool,
     /// The headers with its claims, for the origin.
     pub identity: HeaderMap,
+}
+
+impl Token {
+    /// Whether `key` may have signed it, by its `kid` and by the `issuer` that Entra gives its keys.
+    pub fn may_be_signed_by(&self, key: &Jwk) -> bool {
+        let tenant = self.tenant.as_deref().unwrap_or_default();
+        let allowed = key.get("issuer").replace("{tenantid}", tenant);
+        let issuer = self.issuer.as_deref().unwrap_or_default();
+        // Tokens of Entra's version 1 have another name for the same tenant.
+        let is_alias = || {
+            issuer.strip_prefix("https://sts.windows.net/").is_some_and(|tenant| {
+                allowed == format!("https://login.microsoftonline.com/{tenant}v2.0")
+            })
+        };
+        self.key_id.as_deref().is_none_or(|id| ["", id].contains(&key.get("kid")))
+            && (key.get("issuer").is_empty() || allowed == issuer || is_alias())
+    }
 }
 
 /// Why a request is not authenticated.
@@ -79,17 +98,18 @@ pub fn read(
     check_claims(settings, &claims, now)?;
     let mut identity = HeaderMap::new();
     for (name, claim) in &settings.claim_headers {
-        if let Some(value) = claims.get(claim).filter(|value| !value.is_null()) {
+        if let Some(value) = find_claim(&claims, claim).filter(|value| !value.is_null()) {
             let value = HeaderValue::from_bytes(as_text(value).as_bytes());
             identity.insert(name.as_header(), value.map_err(|_| JwtError::Malformed)?);
         }
     }
-    let issuer = settings.issuer.as_ref().and_then(|_| claims.get("iss")?.as_str());
+    let text = |name: &str| Some(claims.get(name)?.as_str()?.to_owned());
     Ok(Token {
         message: message.into(),
         signature: signature.into(),
         key_id: kid,
-        issuer: issuer.map(str::to_owned),
+        issuer: text("iss"),
+        tenant: text("tid"),
         is_sufficient: has_required_claims(settings, &claims),
         identity,
     })
@@ -101,6 +121,16 @@ pub fn remove(settings: &Jwt, headers: &mut RequestHeaders) {
         headers.remove(AUTHORIZATION);
     }
     settings.cookie.iter().for_each(|name| cookies::remove(headers, name));
+}
+
+/// `url` without the query parameters in which the rules of `site` look for a token.
+pub fn without_tokens(site: &Distribution, url: &str) -> String {
+    let (url, fragment) = url.split_at(url.find('#').unwrap_or(url.len()));
+    let Some((path, query)) = url.split_once('?') else { return [url, fragment].concat() };
+    let names = site.rules.token_parameters();
+    let is_other = |pair: &&str| names.iter().all(|name| pair.split('=').next() != Some(name));
+    let others: Vec<_> = query.split('&').filter(is_other).collect();
+    [path, if others.is_empty() { "" } else { "?" }, &others.join("&"), fragment].concat()
 }
 
 /// The public keys in a JWKS (RFC 7517 §5), or in a single JWK, that may verify signatures.
@@ -182,7 +212,7 @@ fn check_claims(settings: &Jwt, claims: &Map<String, Value>, now: u64) -> Result
 
 fn has_required_claims(settings: &Jwt, claims: &Map<String, Value>) -> bool {
     settings.required_claims.iter().all(|(name, patterns)| {
-        let values: Vec<String> = match claims.get(name) {
+        let values: Vec<String> = match find_claim(claims, name) {
             None | Some(Value::Null) => Vec::new(),
             Some(Value::Array(list)) => list.iter().map(as_text).collect(),
             // RFC 8693 §4.2; Microsoft calls it `scp`.
@@ -193,6 +223,14 @@ fn has_required_claims(settings: &Jwt, claims: &Map<String, Value>) -> bool {
         };
         values.iter().any(|value| patterns.0.iter().any(|it| Wildcard::Star.matches(it, value)))
     })
+}
+
+/// The claim with this whole name, which may be a URL; or else the one that its dots lead to.
+fn find_claim<'a>(claims: &'a Map<String, Value>, name: &str) -> Option<&'a Value> {
+    let nested = |(dot, _): (usize, &str)| {
+        find_claim(claims.get(&name[..dot])?.as_object()?, &name[dot + 1..])
+    };
+    claims.get(name).or_else(|| name.match_indices('.').find_map(nested))
 }
 
 fn as_text(claim: &Value) -> String {

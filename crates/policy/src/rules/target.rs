@@ -1,7 +1,7 @@
 //! The location of a redirect, and the path of a rewrite.
 
 use model::rule::{Conditions, Redirect, Target, with_query};
-use model::{Host, Path, Url};
+use model::{Authority, Host, Path, Url};
 
 use super::Request;
 use crate::readings::has_parent_segment;
@@ -44,6 +44,14 @@ pub(super) fn captures<'a>(when: &Conditions, path: &'a str) -> Option<Vec<&'a s
     };
     captures.insert(0, path);
     Some(captures)
+}
+
+/// Whether `location` is at the request's host, with any scheme or port.
+pub(super) fn is_own_host(request: &Request<'_>, location: &str) -> bool {
+    match model::url::split(location) {
+        (None, "", path) => !path.starts_with("//"),
+        (_, authority, _) => Authority::parse(authority).is_ok_and(|it| it.host == *request.host),
+    }
 }
 
 /// Whether a browser would send the same request for `location`.

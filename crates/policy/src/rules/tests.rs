@@ -294,3 +294,56 @@ fn pass_is_earned_and_holds_for_one_site_network_and_day() {
     }
     assert!(moved.has_moved(&sent) && !Challenge { now: NOW + 8, ..moved }.has_moved(&sent));
 }
+
+fn token(required_claims: Value, mut claims: Value) -> jwt::Token {
+    let settings = read(json!({ "algorithm": "RS256", "required_claims": required_claims }));
+    claims["exp"] = NOW.into();
+    let [head, claims] =
+        [json!({ "alg": "RS256" }), claims].map(|it| BASE64_URL_SAFE_NO_PAD.encode(it.to_string()));
+    let headers = fields(&format!("authorization:bearer {head}.{claims}.x"));
+    jwt::read(&settings, (&headers, None), NOW).unwrap()
+}
+
+#[test]
+fn nested_claims_can_be_required_and_a_whole_name_comes_first() {
+    for (claims, is_sufficient) in [
+        (json!({ "access": { "my.app": { "roles": ["user", "admin"] } } }), true),
+        (json!({ "access": { "my.app": { "roles": ["user"] } } }), false),
+        (json!({ "access.my.app.roles": "admin" }), true),
+        (json!({ "access.my.app.roles": "user", "access": { "my.app.roles": "admin" } }), false),
+    ] {
+        let token = token(json!({ "access.my.app.roles": "admin" }), claims.clone());
+        assert_eq!(token.is_sufficient, is_sufficient, "{claims}");
+    }
+}
+
+#[test]
+fn key_with_an_issuer_signs_only_for_that() {
+    let entra = |tenant| format!("https://login.microsoftonline.com/{tenant}/v2.0");
+    for (of_key, of_token, is_allowed) in [
+        (entra("ours"), entra("ours"), true),
+        (entra("ours"), entra("theirs"), false),
+        (entra("{tenantid}"), entra("ours"), true),
+        (entra("{tenantid}"), entra("theirs"), false),
+        (entra("ours"), "https://sts.windows.net/ours/".into(), true),
+        (entra("ours"), "https://sts.windows.net/theirs/".into(), false),
+    ] {
+        let keys = jwt::keys(json!({ "kty": "RSA", "issuer": of_key }).to_string().as_bytes());
+        let token = token(json!({}), json!({ "iss": of_token, "tid": "ours" }));
+        assert_eq!(token.may_be_signed_by(&keys.unwrap()[0]), is_allowed, "{of_key} {of_token}");
+    }
+}
+
+#[test]
+fn token_in_the_query_follows_a_redirect_only_on_its_own_host() {
+    for (to, query) in [
+        ("/new", "?t=secret&a=1"),
+        ("https://www.shop.example/new", "?t=secret&a=1"),
+        ("https://other.example/new", "?a=1"),
+    ] {
+        let jwt = json!({ "algorithm": "RS256", "query": "t" });
+        let rules = json!([{ "redirect": { "to": to, "status": 302 } }, { "jwt": jwt }]);
+        let expected = Destination::Redirect(StatusCode::FOUND, format!("{to}{query}"));
+        assert_eq!(met(rules, "GET /old?t=secret&a=1")[0].destination, Some(expected));
+    }
+}

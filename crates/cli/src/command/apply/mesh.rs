@@ -5,6 +5,7 @@ use http::{Method, StatusCode};
 use manage::view::{Capabilities, Distributions, Tunnels};
 use model::Distribution;
 use model::resource::Document;
+use node::host::Machine;
 
 use super::DEADLINE;
 use crate::client::{Admin, Globals, LARGE_TIMEOUT};
@@ -22,6 +23,10 @@ pub(super) async fn warnings(
     {
         capabilities.has_certificate_authority |= sets_authority;
         found.extend(sites.iter().flat_map(|site| capabilities.warnings(site)));
+    }
+    for site in sites {
+        let expired = lint::expired_crls(site, Machine.since_1970().as_secs());
+        found.extend(expired.iter().map(|warning| format!("{}: {warning}", site.name)));
     }
     // A node without tunnels refuses the site itself.
     if sites.iter().flat_map(Tunnels::named_by).next().is_some()

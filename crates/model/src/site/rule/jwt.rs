@@ -143,7 +143,7 @@ impl AnyOf {
 
 impl Jwk {
     /// The members that it may have.
-    pub const MEMBERS: [&str; 8] = ["kty", "kid", "alg", "crv", "n", "e", "x", "y"];
+    pub const MEMBERS: [&str; 9] = ["kty", "kid", "issuer", "alg", "crv", "n", "e", "x", "y"];
 
     /// The value of a member; empty if it has none.
     pub fn get(&self, member: &str) -> &str {
