@@ -88,6 +88,13 @@ def add_rules(browser, viewer):
     credentials = base64.b64encode(b"ann:correct horse").decode()
     viewer.gets(200, "/admin/", {"Authorization": f"Basic {credentials}"})
 
+    add_rule(browser, "Password", values | {"User": "bob"}, "bob")
+    bob = {"Authorization": f"Basic {base64.b64encode(b'bob:correct horse').decode()}"}
+    viewer.gets(200, "/admin/", bob)
+    review(browser, "Remove bob…", "user", "bob")
+    viewer.gets(401, "/admin/", bob)
+    viewer.gets(200, "/admin/", {"Authorization": f"Basic {credentials}"})
+
     add_rule(browser, "Rate limit", {"Paths": "/login", "Requests": "2", "Per": "1h"}, "/login")
     viewer.gets(429, "/login")
     add_rule(browser, "Header", {"Header name": "X-Shop", "Value": "<b>"}, "<b>")

@@ -62,6 +62,8 @@ def assert_contains(found, recorded, at=""):
         assert len(found) == len(recorded), f"{at}: {found}, recorded: {recorded}"
         for number, pair in enumerate(zip(found, recorded, strict=True)):
             assert_contains(*pair, f"{at}[{number}]")
+    elif recorded == "(not shown)":
+        assert found.startswith("(not shown: "), f"{at}: {found}"
     else:
         assert found == recorded, f"{at}: {found}, recorded: {recorded}"
 

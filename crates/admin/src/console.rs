@@ -55,6 +55,7 @@ const FILES: &[(&str, &str)] = &files![
     "/parts/links.js",
     "/parts/receipt.js",
     "/parts/regions.js",
+    "/parts/passwords.js",
     "/parts/rehearsal.js",
     "/parts/resource.js",
     "/parts/review.js",

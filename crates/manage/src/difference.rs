@@ -24,8 +24,13 @@ pub fn between(old: &Document, new: &Document) -> Vec<String> {
     let mut lines = Vec::new();
     compare("", Some(&before), Some(&after), &mut lines);
     let mut with_old_secrets = new.without_secrets();
-    let has_new_secrets = with_old_secrets.complete_from(Some(old)).is_ok()
-        && with_old_secrets.as_distribution() != new.as_distribution();
+    let has_new_secrets = match with_old_secrets.complete_from(Some(old)) {
+        Ok(()) => with_old_secrets.as_distribution() != new.as_distribution(),
+        Err(_) => {
+            let sites = new.as_distribution().zip(old.as_distribution());
+            sites.is_some_and(|(new, old)| new.replaces_a_secret_of(old))
+        }
+    };
     if has_new_secrets {
         let origins = |it: &Document| it.as_distribution().map(|site| site.origins.clone());
         lines.push(match origins(&with_old_secrets) == origins(new) {

@@ -31,7 +31,7 @@ impl Session {
                 .filter_map(|name| state.document(Kind::Distribution, name.as_str()))
                 .collect(),
         };
-        let distributions = found.iter().filter_map(|one| shown(one, secrets)).collect();
+        let distributions = found.iter().filter_map(|one| self.shown(one, secrets)).collect();
         let warnings = found.iter().filter_map(|one| {
             let warnings = &state.record_of(&one.key())?.warnings;
             (!warnings.is_empty()).then(|| (one.name().to_owned(), warnings.clone()))
@@ -56,7 +56,9 @@ impl Session {
         self.require(if secrets { Right::Write } else { Right::Read })?;
         let state = self.state();
         let found = state.document(Kind::Distribution, name.as_str());
-        Ok(found.and_then(|one| shown(one, secrets)).ok_or(Refusal::NoSuchDistribution(name))?)
+        Ok(found
+            .and_then(|one| self.shown(one, secrets))
+            .ok_or(Refusal::NoSuchDistribution(name))?)
     }
 
     /// Writes distributions and definitions, unless one differs from what the caller knew.
@@ -112,9 +114,9 @@ impl Session {
         let options = WriteOptions::of_purge(query, Level::Fenced)?;
         self.commit(vec![Change::delete(definition.into())], &options).await
     }
-}
 
-fn shown(document: &Document, secrets: bool) -> Option<Arc<Distribution>> {
-    let document = if secrets { document.clone() } else { document.without_secrets() };
-    document.as_distribution().cloned()
+    fn shown(&self, document: &Document, secrets: bool) -> Option<Arc<Distribution>> {
+        let document = if secrets { document.clone() } else { self.hide_secrets(document) };
+        document.as_distribution().cloned()
+    }
 }

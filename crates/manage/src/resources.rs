@@ -60,7 +60,7 @@ impl Session {
     pub fn document(&self, key: Key) -> Result<(Version, Document), Error> {
         self.require_kind(key.kind())?;
         let found = self.state().resource(&key).ok_or_else(|| Refusal::missing(key))?;
-        Ok((found.version, found.document.without_secrets()))
+        Ok((found.version, self.hide_secrets(&found.document)))
     }
 
     /// The writes that would make the mesh have `documents`, each with what it changes.
@@ -72,7 +72,7 @@ impl Session {
             let differences = present.as_ref().map(|present| {
                 let mut whole = document.clone();
                 // A secret that is missing is an error of the write, which names its key.
-                drop(whole.complete_from(Some(&present.document)));
+                drop(self.log.state().complete(&mut whole));
                 (whole != present.document).then(|| difference::between(&present.document, &whole))
             });
             let differences = differences.unwrap_or(Some(Vec::new()))?;
@@ -198,7 +198,22 @@ impl Session {
 
     fn with_owner(&self, state: &State, row: resource::Resource) -> Resource {
         let owner = self.owner(state, &row.document.key());
-        Resource::of(row, owner)
+        let document = Some(document_to_json(&self.hide_secrets(&row.document)));
+        Resource { document, ..Resource::summary(row, owner) }
+    }
+
+    /// `document` with references for its secrets, unless a node would take one for the secret.
+    pub(crate) fn hide_secrets(&self, document: &Document) -> Document {
+        const REFERENCES_PROTOCOL: u16 = 6;
+        let has_older = || {
+            let mut protocols = self.members.peers().into_iter().filter_map(|peer| peer.protocol);
+            protocols.any(|protocol| protocol < REFERENCES_PROTOCOL)
+        };
+        let bare = document.without_secrets();
+        match document.as_distribution().filter(|_| bare != *document && !has_older()) {
+            Some(site) => site.with_references(self.log.state().secret()).into(),
+            None => bare,
+        }
     }
 
     /// Refuses distributions in whose price class there is no edge. Edges of which nothing is known
@@ -273,12 +288,11 @@ fn parse_document(key: &Key, mut json: Value) -> Result<Document, Misfit> {
 /// Puts the present secrets where they were not shown, and normalizes the document.
 pub(crate) fn prepare(state: &State, change: &mut Change) -> Result<Vec<lint::Warning>, Misfit> {
     let Change::Put { document, condition, .. } = change else { return Ok(Vec::new()) };
-    let present = state.document(document.kind(), document.name());
     if let Condition::Equals(known) = condition {
         // If it lacks a secret, it is not what the mesh has, and the log says so.
-        drop(known.complete_from(present));
+        drop(state.complete(known));
     }
-    document.complete_from(present)?;
+    state.complete(document)?;
     lint::prepare_document(document)
 }
 

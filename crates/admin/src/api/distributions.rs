@@ -37,7 +37,7 @@ pub(super) fn routes() -> Routes {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 struct ReadQuery {
-    /// Also show the values of `custom_headers` of origins. Without it, `(not shown)` stands for
+    /// Also show the values of `custom_headers` of origins. Without it, `(not shown: …)` stands for
     /// each; when a site is written, that means the present value.
     #[serde(default)]
     secrets: bool,
@@ -48,7 +48,7 @@ struct ReadQuery {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 struct ListQuery {
-    /// Also show the values of `custom_headers` of origins. Without it, `(not shown)` stands for
+    /// Also show the values of `custom_headers` of origins. Without it, `(not shown: …)` stands for
     /// each; when a site is written, that means the present value.
     #[serde(default)]
     secrets: bool,

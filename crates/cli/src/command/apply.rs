@@ -139,6 +139,7 @@ async fn apply(
     let present = present::read(&sites, globals).await?;
     let known = &present.known;
     for site in &mut sites {
+        present.resolve_references(site, &globals.admin).await?;
         let completed = site.complete_from(known.get(&site.name).map(|known| &**known));
         completed.with_context(|| {
             format!("{}: {}", files.source_of(&Key::from(&site.name)), site.name)

@@ -225,12 +225,11 @@ impl State {
 
     /// Checks the settings by which one site could take something from another.
     fn authorize_site(&self, token: &Token, site: &Distribution) -> Result<(), Denial> {
-        let known = self.distribution(&site.name);
-        let old = known.map(Arc::as_ref);
+        let old = self.distribution(&site.name).map(Arc::as_ref);
         if let Some(host) = site.new_hosts(old).into_iter().find(|it| self.is_taken(token, it)) {
             return Err(Denial::Host(host.clone()));
         }
-        let changed = changed_grant(site, known).or_else(|| site.changed_mesh_setting(old));
+        let changed = changed_grant(self, site).or_else(|| site.changed_mesh_setting(old));
         match changed.or_else(|| self.joined_limit(token, site)) {
             Some(key) => Err(Denial::Setting(format!("site {}: {key}", site.name))),
             None => Ok(()),
@@ -268,16 +267,16 @@ impl State {
     }
 }
 
-/// The setting by which `site` would have the node's AWS key sign for more than `known` does.
-fn changed_grant(site: &Distribution, known: Option<&Arc<Distribution>>) -> Option<&'static str> {
+/// The setting by which `site` would have the node's AWS key sign for more than it does now.
+fn changed_grant(state: &State, site: &Distribution) -> Option<&'static str> {
     if site.origins.iter().all(|origin| origin.access.is_none()) {
         return None;
     }
     let address = "the address of an origin with `access`";
-    let Some(known) = known else { return Some(address) };
+    let Some(known) = state.distribution(&site.name) else { return Some(address) };
     let mut whole = Document::from(site.clone());
     // A secret that is missing is an error of the write, which names its key.
-    drop(whole.complete_from(Some(&Document::Distribution(known.clone()))));
+    drop(state.complete(&mut whole));
     let site = whole.as_distribution()?;
     let has_new_alias = !site.new_hosts(Some(known)).is_empty();
     site.origins.iter().filter(|origin| origin.access.is_some()).find_map(|origin| {

@@ -36,6 +36,18 @@ impl State {
         Ok(())
     }
 
+    /// Puts the present secrets where `document` has placeholders.
+    pub fn complete(&self, document: &mut Document) -> Result<(), model::distribution::Misfit> {
+        let present = self.document(document.kind(), document.name());
+        if let Document::Distribution(site) = document
+            && let Some(Document::Distribution(known)) = present
+            && site.has_references()
+        {
+            Arc::make_mut(site).resolve_references(known, &known.with_references(&self.secret));
+        }
+        document.complete_from(present)
+    }
+
     /// Makes the changes that a released command stands for.
     pub(super) fn write(&mut self, at: LogPosition, changes: &[Change]) -> Result<(), Refusal> {
         *self = self.written(changes, Source::released(at))?;

@@ -40,7 +40,7 @@ pub struct Resource {
     pub author: Option<String>,
     /// When that was, in seconds since 1970.
     pub time: Option<u64>,
-    /// As it was written, with `(not shown)` for each secret. Missing in the list of all kinds.
+    /// As it was written, with `(not shown: …)` for each secret. Missing in the list of all kinds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Object>)]
     pub document: Option<Value>,
@@ -53,7 +53,7 @@ pub struct Resource {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ResourceRequest {
-    /// Its `name` may be left out. `(not shown)` keeps the present value of a secret.
+    /// Its `name` may be left out. `(not shown: …)` keeps the secret that it stands for.
     #[schema(value_type = Object)]
     pub document: Value,
     /// Replaces the tags; by default they stay.
@@ -132,14 +132,6 @@ pub struct ChangedResource {
 }
 
 impl Resource {
-    pub(crate) fn of(
-        row: resource::Resource,
-        owner: Option<BTreeSet<DistributionName>>,
-    ) -> Resource {
-        let document = Some(control::document_to_json(&row.document.without_secrets()));
-        Resource { document, ..Resource::summary(row, owner) }
-    }
-
     pub(crate) fn summary(
         row: resource::Resource,
         owner: Option<BTreeSet<DistributionName>>,

@@ -6,6 +6,13 @@
 
 /// What stands for a secret, in errors and in documents.
 pub const NOT_SHOWN: &str = "(not shown)";
+/// The start of a placeholder that also says which secret it stands for.
+pub(crate) const REFERENCE_START: &str = "(not shown: ";
+
+/// Whether `text` stands for a secret.
+pub(crate) fn is_placeholder(text: &str) -> bool {
+    text == NOT_SHOWN || text.starts_with(REFERENCE_START)
+}
 
 /// Keys with secrets in or below them, in site files, node files, the APIs and backups.
 const SECRET_KEYS: [&str; 13] = [

@@ -52,7 +52,7 @@ export const RULE_FORMS = {
   },
   password: {
     name: "Password",
-    about: "Browsers ask for it. Only its hash is stored.",
+    about: "Browsers ask for it. Only its hash is stored. The same paths again add a user.",
     isFirst: true,
     fields: () => [
       paths(),

@@ -25,6 +25,7 @@ import {
   certificatesFor,
   withAuthority,
 } from "../parts/https.js";
+import { addUsers, redirectToHttps, removableUsers } from "../parts/passwords.js";
 import { differences, resourceHeading, resourcePath } from "../parts/resource.js";
 import { change } from "../parts/review.js";
 import { RULE_FORMS } from "../parts/rule-forms.js";
@@ -76,22 +77,27 @@ class Settings {
   /** The `items` of the site's list `key`, each of which can be removed. */
   #list(key, items, none) {
     if (items.length === 0) return muted(none);
-    const remove = (text) => (site) => {
-      const at = site[key].findIndex((one) => toml.value(one) === text);
-      if (at >= 0) site[key].splice(at, 1);
+    const action = (label, shown, edit) => {
+      const find = (site) => {
+        const at = site[key]?.findIndex((one) => toml.value(one) === toml.value(shown));
+        if (at >= 0) edit(site[key], at);
+      };
+      const run = () => this.edit(find).catch((error) => this.page.report(error, key));
+      return button(label, run, "quiet");
     };
-    const item = (text) =>
+    const item = (one) =>
       h(
         "li",
-        h("code", text.replace(/^{ |(, when = {})? }$/g, "")),
-        button(
-          "Remove…",
-          () => this.edit(remove(text)).catch((error) => this.page.report(error, key)),
-          "quiet",
-        ),
+        h("code", toml.value(one).replace(/^{ |(, when = {})? }$/g, "")),
+        removableUsers(one)
+          .slice(0, LISTED_MAX)
+          .map((user) =>
+            action(`Remove ${user}…`, one, (list, at) => delete list[at].basic_auth.users[user]),
+          ),
+        action("Remove…", one, (list, at) => list.splice(at, 1)),
       );
     return [
-      h("ul", { class: "settings" }, items.slice(0, LISTED_MAX).map(toml.value).map(item)),
+      h("ul", { class: "settings" }, items.slice(0, LISTED_MAX).map(item)),
       items.length > LISTED_MAX && muted(`${items.length - LISTED_MAX} more are in Configuration.`),
     ];
   }
@@ -106,13 +112,19 @@ class Settings {
   }
 }
 
+async function hasCertificate(site) {
+  const { certificates } = await get("/v1/certificates");
+  return certificatesFor(site.aliases, certificates).some((one) => one.expires);
+}
+
 function ruleCard(settings) {
   const place = h("div");
   const show = (kind) => {
     const { about, isFirst, ...chosen } = RULE_FORMS[kind];
     const add = async (values) => {
       const rule = await chosen.rule(values);
-      const insert = (site) => {
+      const insert = async (site) => {
+        if (rule.basic_auth && addUsers(site, rule, await hasCertificate(site))) return;
         const others = site.rules ?? [];
         // An allow rule only exempts from the rules after it.
         const at = isFirst ? others.findIndex((one) => !one.allow && !one.block) : -1;
@@ -161,10 +173,7 @@ function ttlCard(settings) {
 function httpsCard(settings) {
   const order = (site) => {
     site.viewer_certificate = { ...site.viewer_certificate, certificate: "auto" };
-    for (const behavior of [site.default_cache_behavior, ...(site.cache_behaviors ?? [])]) {
-      if (behavior.viewer_protocol_policy !== "https-only")
-        behavior.viewer_protocol_policy = "redirect-to-https";
-    }
+    redirectToHttps(site);
   };
   const upload = async ({ chain, key }) => {
     const { name } = settings;

@@ -27,6 +27,25 @@ pub(super) struct Present {
     pub(super) others_total: usize,
 }
 
+impl Present {
+    /// Replaces the references in `site` by their secrets. If the mesh's site has changed since it
+    /// was read, the write is refused anyway.
+    pub(super) async fn resolve_references(
+        &self,
+        site: &mut Distribution,
+        admin: &Admin,
+    ) -> anyhow::Result<()> {
+        if let Some(known) = self.known.get(&site.name).filter(|_| site.has_references()) {
+            let target = format!("/v1/distributions?names={}", site.name);
+            let all = admin.get_documents::<Distributions>(&target, DEADLINE).await?.distributions;
+            if let Some(shown) = all.iter().find(|it| it.name == known.name) {
+                site.resolve_references(known, shown);
+            }
+        }
+        Ok(())
+    }
+}
+
 /// Asks the mesh about `sites`.
 pub(super) async fn read(sites: &[Distribution], globals: &Globals) -> anyhow::Result<Present> {
     let admin = &globals.admin;

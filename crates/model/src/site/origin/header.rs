@@ -5,7 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::field::{FieldName, FieldValue};
-use crate::redact::NOT_SHOWN;
+use crate::redact::{NOT_SHOWN, is_placeholder};
 
 /// A header for the origin alone. It replaces the viewer's header of that name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,14 +25,9 @@ pub struct OriginHeader {
 pub struct SecretValue(FieldValue);
 
 impl SecretValue {
-    /// Stands for a value that is not shown.
-    pub(crate) fn not_shown() -> SecretValue {
-        SecretValue(FieldValue::parse(NOT_SHOWN).expect("it is plain text"))
-    }
-
     /// Whether it is a value, and does not just stand for one.
     pub(crate) fn is_shown(&self) -> bool {
-        self.0.as_str() != NOT_SHOWN
+        !is_placeholder(self.0.as_str())
     }
 
     /// Keeps `value` out of everything that is printed.

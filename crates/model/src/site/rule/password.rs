@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::limits::rules::{BCRYPT_COST_MAX, SHA_CRYPT_ROUNDS_MAX};
 use crate::name::Invalid;
-use crate::redact::NOT_SHOWN;
+use crate::redact::{NOT_SHOWN, is_placeholder};
 
 /// The hash of a password. It is not printed.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,12 +75,8 @@ impl PasswordHash {
         &self.0
     }
 
-    pub(crate) fn not_shown() -> PasswordHash {
-        PasswordHash(NOT_SHOWN.to_owned())
-    }
-
     pub(crate) fn is_shown(&self) -> bool {
-        self.0 != NOT_SHOWN
+        !is_placeholder(&self.0)
     }
 }
 
