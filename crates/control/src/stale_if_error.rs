@@ -54,6 +54,11 @@ impl StaleIfError {
         position > self.applied_by_all && awaited.any(|awaited| *awaited <= position)
     }
 
+    /// Whether the purges of the distribution `name` wait for all members.
+    pub(crate) fn has_site(&self, name: &DistributionName) -> bool {
+        self.sites.contains_key(name)
+    }
+
     /// Notes whether the distribution `name` is in the mode from `at` on.
     pub(crate) fn set(&mut self, at: LogPosition, name: &DistributionName, is_in_mode: bool) {
         let was_in_mode = self.sites.get(name) == Some(&None);

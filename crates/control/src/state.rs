@@ -5,6 +5,7 @@
 //! invalidation maps, floors and applied position change together (R15).
 
 mod acme;
+mod new_tags;
 mod admission;
 mod authorize;
 mod certificates;

@@ -38,6 +38,9 @@ pub(crate) type Proposed = Result<(LogPosition, Bytes), ProposeError>;
 /// The encoded commands that wait for the next entry.
 pub(crate) type Batch = Queue<Bytes, Proposed>;
 
+/// A waiting command, and its envelope if this version can read it.
+type Decoded = (Option<Envelope>, Waiting<Bytes, Proposed>);
+
 /// An encoded command for the log, and its caller unless the leader added it.
 type Admitted = (Bytes, Option<Waiting<Bytes, Proposed>>);
 
@@ -60,11 +63,17 @@ pub(crate) async fn clerk(node: &Follow) {
     loop {
         let waiting = node.batch.next(size, fits).await;
         let next_at = node.host.now().plus(BUSY_INTERVAL);
-        let mut commands = admit(node, waiting);
-        // The leader's own commands may make them too many for one entry.
-        while !commands.is_empty() {
-            let rest = commands.split_off(fitting(&commands));
-            commit(node, std::mem::replace(&mut commands, rest)).await;
+        let waiting = waiting.into_iter().map(|one| (decode_envelope(&one.work).ok(), one));
+        let (slow, others): (Vec<Decoded>, _) = waiting.partition(|(envelope, _)| {
+            envelope.as_ref().is_some_and(|it| node.replica.state().waits_for_all_members(it))
+        });
+        for part in [others, slow].into_iter().filter(|part| !part.is_empty()) {
+            let mut commands = admit(node, part);
+            // The leader's own commands may make them too many for one entry.
+            while !commands.is_empty() {
+                let rest = commands.split_off(fitting(&commands));
+                commit(node, std::mem::replace(&mut commands, rest)).await;
+            }
         }
         if node.host.is_busy() && node.host.now() < next_at {
             node.host.sleep(node.left_until(next_at)).await;
@@ -91,13 +100,10 @@ fn fitting(commands: &[Admitted]) -> usize {
 }
 
 /// Answers the commands that the leader refuses. Returns the others, with those that it adds (R30).
-fn admit(node: &Follow, waiting: Vec<Waiting<Bytes, Proposed>>) -> Vec<Admitted> {
-    let (mut envelopes, mut readable) = (Vec::new(), Vec::new());
-    for one in &waiting {
-        let envelope = decode_envelope(&one.work).ok();
-        readable.push(envelope.is_some());
-        envelopes.extend(envelope);
-    }
+fn admit(node: &Follow, commands: Vec<Decoded>) -> Vec<Admitted> {
+    let (envelopes, waiting): (Vec<_>, Vec<_>) = commands.into_iter().unzip();
+    let readable: Vec<_> = envelopes.iter().map(Option::is_some).collect();
+    let mut envelopes: Vec<_> = envelopes.into_iter().flatten().collect();
     let state = node.replica.state();
     let mut admitted = Vec::with_capacity(waiting.len());
     if begins_owners(&state, || node.members.peers(), &envelopes) {

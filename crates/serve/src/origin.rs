@@ -13,6 +13,7 @@ pub(crate) mod check;
 pub(crate) mod nearest;
 pub(crate) mod behalf;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use caching::{Storability, Validators};
@@ -21,8 +22,9 @@ use http::header::{CACHE_CONTROL, RANGE};
 use http::{HeaderMap, HeaderValue, StatusCode};
 use model::limits::CHUNK_BYTES_MAX;
 use model::object::Head;
-use model::{Fields, LogPosition, Moment, Origin};
+use model::{Distribution, Fields, LogPosition, Moment, Origin};
 use policy::Behalf;
+use policy::origin_response::Rules;
 use ports::account::Source;
 use ports::resolved::Resolved;
 use ports::{Body, OriginAnswer, OriginError, OriginRequest};
@@ -73,12 +75,16 @@ pub(crate) async fn ask(
     let outgoing = outgoing(world, request, validators);
     // Rule R1: this is read before the request is sent, so a purge that is applied meanwhile covers
     // the response.
-    let as_of = world.ledger.state().applied();
+    let (as_of, newer_site) = position_and_newer_site(world, request);
     let requested_at = world.host.now();
     let failure = |error| failure_for(request, error);
     let (answer, selecting) = behalf::ask(world, request, outgoing).await.map_err(failure)?;
     let mut answered = answered(world, request, answer, (as_of, requested_at));
     let head = &mut answered.head;
+    if let Some(site) = newer_site {
+        let rules = Rules { all: &site.origin_responses, ..request.resolved.origin_rules() };
+        rules.add_tags(head.status, &mut head.headers);
+    }
     // During a long download, the fields would keep the connection's first read buffer in memory.
     if answered.body_bytes.is_none_or(|bytes| bytes > CHUNK_BYTES_MAX as u64) {
         head.headers = Fields::pack(&head.headers).unpack();
@@ -111,6 +117,20 @@ pub(crate) async fn ask(
     }
     answered.storability = Some(storability);
     Ok(answered)
+}
+
+/// The log position, and the site if its `origin_responses` have changed while `request` waited. The
+/// purge that comes with a new tag does not cover this response, so it must get the tag.
+fn position_and_newer_site(
+    world: &World,
+    request: &CacheRequest,
+) -> (LogPosition, Option<Arc<Distribution>>) {
+    let state = world.ledger.state();
+    let own = &request.resolved.distribution;
+    let differs = |it: &&Arc<Distribution>| {
+        !Arc::ptr_eq(it, own) && it.origin_responses != own.origin_responses
+    };
+    (state.applied(), state.distribution(&own.name).filter(differs).cloned())
 }
 
 /// Whether the response with `head` is a public, versioned file.

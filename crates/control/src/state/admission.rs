@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use model::{DistributionName, Invalidation, LogPosition, Member, Scope};
+use model::{DistributionName, Invalidation, LogPosition, Member, Scope, WhenFenced};
 
 use crate::command::{Command, Envelope, Refusal};
 use crate::quota::PurgeQuota;
-use crate::state::State;
+use crate::state::{State, new_tags};
 
 /// Bytes that the members of the roster may take in gossip's digest: 450 nodes with the longest
 /// names and IPv6 addresses. The rest of a message is for the former runs of restarted nodes.
@@ -18,7 +18,7 @@ const ROSTER_DIGEST_BYTES_MAX: usize = 52_200;
 /// What happens to a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Admission {
-    /// It enters the log, followed by these purges of its whole distribution, if any.
+    /// It enters the log, followed by these purges, if any.
     Accept(Vec<Invalidation>),
     /// It does not enter the log.
     Refuse(Refusal),
@@ -31,7 +31,9 @@ impl State {
         let purges = commands.iter().flat_map(|one| self.purges_of(one));
         let scopes: usize = purges.map(|purge| purge.scopes.len()).sum();
         let at = LogPosition::new(self.applied.epoch(), self.applied.index() + 1);
+        let mut sites = commands.iter().flat_map(|one| self.sites_of(one));
         let needs_preview = has_join
+            || sites.any(|site| site.origin_responses.iter().any(|rule| !rule.tags.is_empty()))
             || quota.applies_at(self.epochs_total + scopes)
             || self.may_change_rights(commands);
         let mut preview = needs_preview.then(|| self.clone());
@@ -54,6 +56,16 @@ impl State {
             admission
         };
         commands.iter().enumerate().map(admit).collect()
+    }
+
+    /// Whether the command may purge a site with `stale-if-error`. Its whole entry is then fenced
+    /// only once every member has it, so it must share none with other commands.
+    pub fn waits_for_all_members(&self, envelope: &Envelope) -> bool {
+        let is_in_mode = |name: &DistributionName| self.stale_if_error.has_site(name);
+        let mut written = self.sites_of(envelope).into_iter();
+        written.any(|site| {
+            site.purging.when_fenced == WhenFenced::StaleIfError || is_in_mode(&site.name)
+        }) || self.purges_of(envelope).into_iter().any(|purge| is_in_mode(&purge.distribution))
     }
 
     /// Whether one of `commands` may change the rights or the quota that a later one needs.
@@ -99,8 +111,16 @@ impl State {
         }
         let purges = self.purges_of(envelope);
         let purged: Vec<_> = purges.iter().map(|purge| purge.distribution.clone()).collect();
+        let sites = self.sites_of(envelope).into_iter();
+        let untagged: Vec<_> = sites
+            .filter_map(|site| new_tags::purge(self.distribution(&site.name)?, site))
+            .collect();
         Admission::Accept(match self.change(at, envelope) {
-            Ok(()) => purged.iter().flat_map(|name| self.enforce(quota, at, name)).collect(),
+            Ok(()) => purged
+                .iter()
+                .flat_map(|name| self.enforce(quota, at, name))
+                .chain(untagged)
+                .collect(),
             Err(_) => Vec::new(),
         })
     }

@@ -67,6 +67,17 @@ impl State {
         }
     }
 
+    /// The sites that the command in `envelope` would write, outside of rollouts.
+    pub(super) fn sites_of<'a>(&'a self, envelope: &'a Envelope) -> Vec<&'a model::Distribution> {
+        let changes: Vec<_> = match &envelope.command {
+            Command::Apply(batch) => batch.changes.iter().collect(),
+            _ => {
+                self.parts_for(envelope).into_iter().flatten().flat_map(|it| &it.changes).collect()
+            }
+        };
+        changes.into_iter().filter_map(|it| Some(&**it.document()?.as_distribution()?)).collect()
+    }
+
     /// How many parts are stored for the senders that `selects` accepts.
     pub(super) fn staged_parts(&self, selects: impl Fn(&Actor) -> bool) -> usize {
         self.staged.values().filter(|it| selects(&it.actor)).map(|it| it.parts.len()).sum()

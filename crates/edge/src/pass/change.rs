@@ -33,7 +33,7 @@ impl Default for Changes {
 
 impl Changes {
     /// Starts a change at `site`, unless there are too many.
-    fn begin(&self, site: &DistributionName) -> Option<QuotaPermit> {
+    pub(super) fn begin(&self, site: &DistributionName) -> Option<QuotaPermit> {
         self.0.permit(site)
     }
 
@@ -62,7 +62,15 @@ pub(crate) async fn make(
     let permit = edge.changes.begin(&resolved.distribution.name).ok_or(OriginError::Overloaded)?;
     let exchange =
         exchange_and_purge(edge.world.clone(), resolved.clone(), outgoing, purges, permit);
-    let mut unfinished = Unfinished { host: &*edge.world.host, exchange: Some(exchange.boxed()) };
+    even_if_dropped(&*edge.world.host, exchange.boxed()).await
+}
+
+/// Awaits `exchange`, which goes on in a task if the viewer leaves.
+pub(super) async fn even_if_dropped<T: 'static>(
+    host: &dyn Host,
+    exchange: BoxFuture<'static, T>,
+) -> T {
+    let mut unfinished = Unfinished { host, exchange: Some(exchange) };
     poll_fn(|context| {
         // If it panics, no task polls it again.
         let mut exchange = unfinished.exchange.take().expect("it is not polled after its end");
@@ -74,12 +82,12 @@ pub(crate) async fn make(
 }
 
 /// An exchange that goes on in a task if this is dropped.
-struct Unfinished<'a> {
+struct Unfinished<'a, T: 'static> {
     host: &'a dyn Host,
-    exchange: Option<BoxFuture<'static, Result<Changed, OriginError>>>,
+    exchange: Option<BoxFuture<'static, T>>,
 }
 
-impl Drop for Unfinished<'_> {
+impl<T> Drop for Unfinished<'_, T> {
     fn drop(&mut self) {
         if let Some(exchange) = self.exchange.take() {
             self.host.spawn(exchange.map(drop).boxed());

@@ -30,8 +30,10 @@ pub(super) struct RulePurges {
     edge: Arc<Edge>,
     site: Arc<Distribution>,
     indexes: Vec<usize>,
-    /// The request's path and query, as sent.
-    target: String,
+    /// The request's scheme and host, as a URL begins.
+    start: String,
+    /// Its path and query, as sent and after rewrites.
+    targets: [String; 2],
 }
 
 impl TagPurges {
@@ -52,15 +54,17 @@ impl RulePurges {
             edge: edge.clone(),
             site: request.resolved.distribution.clone(),
             indexes: indexes.clone(),
-            target: request.sent.target.clone(),
+            start: format!("{}://{}/", request.scheme.as_str(), request.sent.host),
+            targets: [request.sent.target.clone(), request.resolved.asked.path.to_string()],
         })
     }
 
     /// Carries out those whose conditions the origin's response meets.
     pub(super) fn after(self, status: StatusCode, headers: &HeaderMap) {
-        // Anybody can choose the `Location` of a redirect to HTTPS or to another host.
         let location = headers.get(LOCATION).filter(|_| status.is_redirection());
-        if location.is_some_and(|it| it.as_bytes().ends_with(self.target.as_bytes())) {
+        if location
+            .is_some_and(|it| self.is_sent_on(status, &String::from_utf8_lossy(it.as_bytes())))
+        {
             return;
         }
         let rules = self.indexes.iter().map(|index| &self.site.rules[*index]);
@@ -77,6 +81,20 @@ impl RulePurges {
             purge(&self.edge.world, &tag);
             self.edge.world.host.spawn(repeat(self.edge.clone(), tag).boxed());
         }
+    }
+
+    /// Whether a redirect only sends the request on: to HTTPS, to another host, or to a login page
+    /// that will lead back. Anybody can get such a one, with a query of their choice.
+    fn is_sent_on(&self, status: StatusCode, location: &str) -> bool {
+        let (_, host, to) = model::url::split(location);
+        let is_here = host.is_empty() || location.starts_with(&self.start);
+        // After a form, applications often lead back to its own URL.
+        let is_result = is_here && matches!(status, StatusCode::FOUND | StatusCode::SEE_OTHER);
+        let (_, query) = to.split_once('?').unwrap_or_default();
+        self.targets.iter().any(|target| match to == target {
+            true => !is_result,
+            false => query.ends_with(target) || target.contains('?') && to.ends_with(target),
+        })
     }
 }
 

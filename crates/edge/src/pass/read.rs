@@ -4,11 +4,15 @@ use std::mem;
 use std::sync::Arc;
 
 use caching::{Unstorable, Why};
+use futures_util::FutureExt;
 use ports::Account;
 use ports::account::Verdict;
+use serve::origin::{Answered, Outgoing};
 use serve::respond::passed;
 use serve::{CacheRequest, Refusal, Response, World, viewer};
+use wire::exchange::Failure;
 
+use super::change;
 use super::purge_tags::RulePurges;
 use crate::decision::{Lookup, PassReason};
 use crate::request::ViewerRequest;
@@ -32,7 +36,10 @@ pub(super) async fn send(
     let mut outgoing = serve::pass::outgoing(sent);
     outgoing.connection = request.connection(false);
     outgoing.original_head = account.observation.as_ref().map(|it| it.original_head.clone());
-    let answered = serve::pass::for_viewer(world, sent, outgoing).await;
+    let answered = match RulePurges::of(edge, &request) {
+        Some(purges) => Box::pin(send_and_purge(edge, sent.clone(), outgoing, purges)).await,
+        None => serve::pass::for_viewer(world, sent, outgoing).await,
+    };
     if let Some((lookup, replaced)) = lookup.as_mut().zip(replaced) {
         lookup.put_back(replaced);
     }
@@ -45,9 +52,6 @@ pub(super) async fn send(
             return Err(refusal);
         }
     };
-    if let Some(purges) = RulePurges::of(edge, &request) {
-        purges.after(answer.head.status, &answer.head.headers);
-    }
     if let Some(observation) = &account.observation {
         // A shield has changed it already.
         observation.original_head.get_or_init(|| (answer.head.status, answer.head.headers.clone()));
@@ -61,6 +65,25 @@ pub(super) async fn send(
     };
     account.clue = clue.and_then(|clue| advice::passed(clue, world, for_cache, &mut answer));
     Ok(passed::to_viewer(world, for_cache, *answer, account))
+}
+
+/// A rule takes this request for a write, so its tags are purged even if the viewer leaves.
+async fn send_and_purge(
+    edge: &Edge,
+    request: CacheRequest,
+    outgoing: Outgoing,
+    purges: RulePurges,
+) -> Result<Box<Answered>, Refusal> {
+    let permit = edge.changes.begin(&request.resolved.distribution.name);
+    let permit = permit.ok_or(Refusal::Failed(Failure::Overloaded))?;
+    let world = edge.world.clone();
+    let exchange = async move {
+        let answer = serve::pass::for_viewer(&world, &request, outgoing).await?;
+        purges.after(answer.head.status, &answer.head.headers);
+        drop(permit);
+        Ok(answer)
+    };
+    change::even_if_dropped(&*edge.world.host, exchange.boxed()).await
 }
 
 /// The request of the look-up, or else the one that was made for passing.

@@ -50,6 +50,7 @@ fn other_responses_purge_nothing() {
         ("/save", Reply::status(302, "location:/login", "")),
         ("/save", Reply::status(200, SAVED, "")),
         ("/save?saved=1", Reply::status(302, "location:https://shop.example/save?saved=1", "")),
+        ("/save?saved=2", Reply::status(302, "location:/en/save?saved=2", "")),
         ("/other", Reply::status(302, SAVED, "")),
     ] {
         lab.origin.on(target, reply);
@@ -81,6 +82,41 @@ fn write_purges_although_its_viewer_has_left() {
     let gate = Gate::default();
     lab.origin.on("/save", Reply::status(302, SAVED, "").held_at(&gate));
     lab.ask("e1", Ask::with_method(Method::POST, "/save")).hang_up();
+    lab.run();
+    gate.open();
+    lab.run();
+    assert_eq!(purges(&lab), 1);
+}
+
+#[test]
+fn rule_holds_for_either_path_and_any_redirect_that_is_a_result() {
+    for (path, status, location, expected) in [
+        ("/blog/comments", 303, "/posts/7", 1),
+        ("/comments", 303, "/posts/7", 1),
+        ("/comments", 302, "/posts/7/blog/comments", 1),
+        ("/comments", 302, "http://shop.example/blog/comments", 1),
+        ("/comments", 302, "https://shop.example/blog/comments", 0),
+        ("/comments", 303, "https://shop.example/blog/comments", 0),
+        ("/comments", 308, "http://www.shop.example/comments", 0),
+        ("/comments", 302, "/login?next=/comments", 0),
+    ] {
+        let rules = json!([
+            { "when": { "path": path, "status": status }, "purge_tags": "pages" },
+            { "when": { "path": "/blog/*" }, "rewrite": "/$1" },
+        ]);
+        let lab = Lab::with_keys(json!({ "rules": rules }), json!({}));
+        lab.origin.on("/comments", Reply::status(status, &format!("location:{location}"), ""));
+        lab.ask("e1", Ask::with_method(Method::POST, "/blog/comments"));
+        assert_eq!(purges(&lab), expected, "{path} {location}");
+    }
+}
+
+#[test]
+fn write_by_get_purges_although_its_viewer_has_left() {
+    let lab = site();
+    let gate = Gate::default();
+    lab.origin.on("/save", Reply::status(302, SAVED, "").held_at(&gate));
+    lab.get("e1", "/save").hang_up();
     lab.run();
     gate.open();
     lab.run();

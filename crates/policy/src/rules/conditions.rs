@@ -32,14 +32,18 @@ pub(super) struct Rewritten<'a> {
 enum Reading {
     Any,
     All,
+    /// All readings of the viewer's path, or all of the one after a rewrite.
+    AllOfEitherPath,
     /// Only the canonical path, from which captures are taken.
     Canonical,
 }
 
 impl Reading {
     fn of(rule: &Rule) -> Reading {
-        if rule.allow || !rule.purge_tags.is_empty() {
+        if rule.allow {
             Reading::All
+        } else if !rule.purge_tags.is_empty() {
+            Reading::AllOfEitherPath
         } else if rule.redirect.is_some()
             || rule.redirect_list.is_some()
             || rule.rewrite.is_some()
@@ -55,7 +59,7 @@ impl Reading {
     fn inverse(self) -> Reading {
         match self {
             Reading::Any => Reading::All,
-            Reading::All => Reading::Any,
+            Reading::All | Reading::AllOfEitherPath => Reading::Any,
             Reading::Canonical => Reading::Canonical,
         }
     }
@@ -195,6 +199,7 @@ impl Check<'_> {
                         && !self.named.is_some_and(|named| it.finds(named))
             }),
             Reading::All => wholly(self.asked) && self.served.is_none_or(wholly),
+            Reading::AllOfEitherPath => wholly(self.asked) || self.served.is_some_and(wholly),
             Reading::Canonical => exactly(self.asked),
         }
     }
@@ -222,7 +227,9 @@ impl Check<'_> {
             values.map(|value| patterns.iter().any(|it| wildcard.matches(it, &value)));
         match self.reading {
             Reading::Any | Reading::Canonical => results.any(|matches| matches),
-            Reading::All => results.reduce(|all, matches| all && matches).unwrap_or(false),
+            Reading::All | Reading::AllOfEitherPath => {
+                results.reduce(|all, matches| all && matches).unwrap_or(false)
+            }
         }
     }
 

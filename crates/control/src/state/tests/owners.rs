@@ -296,3 +296,33 @@ fn only_the_operator_lets_a_site_share_the_limit_of_another() {
     log.submit(MESH, limited("b", 8)).unwrap();
     log.submit("b", limited("b", 8)).unwrap();
 }
+
+#[test]
+fn new_tag_purges_the_copies_that_lack_it() {
+    let mut log = two_sites(true);
+    for (rule, expected) in [
+        (json!({ "tags": ["pages"] }), Some(Scope::All)),
+        (json!({ "tags": ["pages"], "default_ttl_seconds": 5 }), None),
+        (json!({ "tags": ["news"], "path_pattern": "/news/a*" }), Scope::parse("/news/*").ok()),
+    ] {
+        let command = write([site_with("a", json!({ "origin_responses": [rule] }))]);
+        let commands = [envelope(log.next, "a", command.clone())];
+        let admitted = log.state.admit(&commands, PurgeQuota::default());
+        let [Admission::Accept(purges)] = &admitted[..] else { panic!("{admitted:?}") };
+        assert_eq!(purges.first().map(|purge| purge.scopes[0].clone()), expected);
+        log.submit("a", command).unwrap();
+    }
+}
+
+#[test]
+fn only_purges_of_the_site_with_stale_if_error_wait_for_all_members() {
+    let mut log = two_sites(true);
+    let keys = json!({ "purging": { "when_fenced": "stale-if-error" } });
+    log.submit("a", write([site_with("a", keys)])).unwrap();
+    let waits = ["a", "b"].map(|name| {
+        let distribution = name.parse().unwrap();
+        let purge = Invalidation { distribution, scopes: vec![Scope::All], effect: Effect::Hard };
+        log.state.waits_for_all_members(&envelope(0, name, Command::Invalidate(purge)))
+    });
+    assert_eq!(waits, [true, false]);
+}
