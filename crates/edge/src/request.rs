@@ -174,6 +174,13 @@ impl ViewerRequest {
         Some(self.rule_effects.as_ref()?.viewer_behavior.as_ref()?.behavior())
     }
 
+    /// The largest body that both the viewer's path and the new one allow.
+    #[inline]
+    pub(crate) fn body_bytes_max(&self) -> u64 {
+        let of = |behavior: &CacheBehavior| behavior.origin_request_policy.body_bytes_max;
+        of(self.behavior()).min(self.viewer_behavior().map_or(u64::MAX, of))
+    }
+
     /// The field-level encryptions of the viewer's path and of the new one, each once.
     #[inline]
     pub(crate) fn encryptions(&self) -> [Option<&DefinitionName>; 2] {

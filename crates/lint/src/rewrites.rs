@@ -14,9 +14,9 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
         let new = site.cache_behaviors.iter().find(|it| pattern::covers(paths(it), target));
         let new = new.unwrap_or(&site.default_cache_behavior);
         for (name, viewers) in site.behaviors() {
-            let lost = not_carried_over(viewers, new);
-            if !lost.is_empty() && is_rewritten_by(site, viewers, rule) {
-                for (key, message) in lost {
+            let keys = affected_keys(viewers, new);
+            if !keys.is_empty() && is_rewritten_by(site, viewers, rule) {
+                for (key, message) in keys {
                     warnings.add(format!("rules[{at}].rewrite"), format!("{name}.{key} {message}"));
                 }
             }
@@ -31,19 +31,20 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
     }
 }
 
-/// The keys of the `viewers` behavior that may protect it, and do not hold in full under the `new`
-/// one. Every key of a behavior is in one of the three groups.
-fn not_carried_over(
+/// The keys of the `viewers` behavior that do not hold in full under the `new` one, or that restrict
+/// it unexpectedly. Every key of a behavior is in one of the three groups.
+fn affected_keys(
     viewers: &CacheBehavior,
     new: &CacheBehavior,
 ) -> Vec<(&'static str, &'static str)> {
     let CacheBehavior {
-        // These hold for both paths; the cache policy if it disables caching.
-        allowed_methods: _,
+        // These hold for both paths; of the policies, disabled caching and `body_bytes_max`.
+        allowed_methods,
         viewer_protocol_policy: _,
         trusted_key_groups: _,
         bypass: _,
-        cache_policy: _,
+        cache_policy,
+        origin_request_policy: _,
         field_level_encryption,
         functions: _,
         // These follow the new path, although they may protect the viewer's.
@@ -54,7 +55,6 @@ fn not_carried_over(
         target_origin_id: _,
         cached_methods: _,
         compress: _,
-        origin_request_policy: _,
         real_time_log_config: _,
         fallback_page: _,
         esi: _,
@@ -67,7 +67,14 @@ fn not_carried_over(
     let is_refusal = fixed_response.as_ref().is_some_and(|it| it.response_code >= 400);
     let has_headers = *headers != ResponseHeadersPolicy::default();
     let encryptions = field_level_encryption.as_ref().zip(new.field_level_encryption.as_ref());
+    // The default behavior may not be meant for the rewritten paths at all.
+    let is_default = path_pattern.is_none();
+    let restricts = "also restricts the new path: if it should not, give the viewer's a behavior";
+    let has_fewer_methods = allowed_methods.names().len() < new.allowed_methods.names().len();
+    let disables_caching = cache_policy.is_disabled() && !new.cache_policy.is_disabled();
     let keys = [
+        (is_default && has_fewer_methods, "allowed_methods", restricts),
+        (is_default && disables_caching, "cache_policy", restricts),
         (
             viewers.request_function().is_some(),
             "functions.viewer_request",
@@ -87,8 +94,7 @@ fn not_carried_over(
             "applies before that of the new path, so a field in both is encrypted twice: use one",
         ),
         (
-            // The default behavior's only says that no other one matches.
-            is_refusal && path_pattern.is_some() && new.fixed_response.is_none(),
+            is_refusal && !is_default && new.fixed_response.is_none(),
             "fixed_response",
             "does not apply after this rewrite: put a rule with block = true before it",
         ),

@@ -38,7 +38,7 @@ pub(super) async fn send(
     let connection = request.connection(posted.is_some());
     let mut outgoing = outgoing(&mut request);
     outgoing.connection = connection;
-    let bytes_max = resolved.behavior().origin_request_policy.body_bytes_max;
+    let bytes_max = request.body_bytes_max();
     let (mut body, overrun) =
         body_limit::at_most(mem::replace(&mut request.body, Body::Empty), bytes_max);
     for name in request.encryptions().into_iter().flatten() {

@@ -201,7 +201,7 @@ pub(super) fn write(cx: &mut Context<'_>) -> Flow {
         let response = pass::answer_options(&cx.edge.world, cx.account);
         return Flow::Break(Decision::Answer(Box::new(response)));
     }
-    if request.body.bytes() > Some(request.behavior().origin_request_policy.body_bytes_max) {
+    if request.body.bytes() > Some(request.body_bytes_max()) {
         return refuse(Refusal::Body);
     }
     Flow::Break(Decision::Pass(reason))
