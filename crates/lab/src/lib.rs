@@ -9,6 +9,7 @@ mod origin;
 mod wires;
 mod stand_ins;
 mod store;
+mod functions;
 mod node;
 mod mesh;
 

@@ -6,6 +6,7 @@ use edge::Edge;
 use model::Member;
 use serve::{Fills, Standings, World};
 
+use crate::functions::RequiredHeader;
 use crate::stand_ins::{Atlas, Stamps};
 
 /// Enough for any test, and few enough to reach.
@@ -35,7 +36,7 @@ pub struct NodeParts {
     pub retained_bytes_max: u64,
 }
 
-/// The node `member`. It has neither functions nor passwords, and its signatures are [`Stamps`].
+/// The node `member`. It has no passwords, and its signatures are [`Stamps`].
 pub fn node(member: &Member, parts: NodeParts) -> Arc<Edge> {
     let world = World {
         name: member.name.clone(),
@@ -60,7 +61,7 @@ pub fn node(member: &Member, parts: NodeParts) -> Arc<Edge> {
         countries: Arc::new(Atlas),
         site_keys: Arc::new(Stamps),
         authenticator: None,
-        functions: None,
+        functions: Some(Arc::new(RequiredHeader)),
     };
     Edge::new(Arc::new(world), ports, WEBSOCKETS_MAX)
 }

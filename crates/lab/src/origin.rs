@@ -35,6 +35,8 @@ pub struct Seen {
     pub from: String,
     /// The id of the origin that it was sent to.
     pub to: String,
+    /// The `domain_name` of that origin.
+    pub server: String,
     /// The method.
     pub method: Method,
     /// `Host`, and `X-Forwarded-Host` if there is one.
@@ -116,6 +118,7 @@ impl ports::Origins for Reach {
         request: OriginRequest,
     ) -> BoxFuture<'static, Result<OriginAnswer, OriginError>> {
         let (script, from, to) = (self.script.clone(), self.from.clone(), origin.id.clone());
+        let server = origin.domain_name.clone();
         async move {
             let body = match request.websocket {
                 Some(stream) => Body::Stream { stream, bytes: None },
@@ -127,7 +130,8 @@ impl ports::Origins for Reach {
             let hosts = hosts.map(String::from).collect();
             let earlier = 0;
             let headers = headers.into_map();
-            let seen = Seen { from, to, method, hosts, target, headers, earlier, body, trailers };
+            let seen =
+                Seen { from, to, server, method, hosts, target, headers, earlier, body, trailers };
             let reply = script.note(seen);
             for (hint, interim) in reply.hint.iter().zip(&interim) {
                 interim(StatusCode::EARLY_HINTS, hint.clone());

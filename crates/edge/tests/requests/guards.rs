@@ -1,11 +1,12 @@
-//! Guards where features meet: generated sites with rules, rewrites, signed policies and error
-//! pages, before models of how common servers read a path. No protected file is served without its
-//! guard.
+//! Guards where features meet: generated sites with rules, rewrites, signed policies, error
+//! pages, pools, kept files, encryption and functions, before models of how common servers read a
+//! path. No protected file is served without its guard.
 
 use http::Method;
 use lab::{Ask, Lab, Reply, Stamps};
 use model::percent;
 use policy::access::{encode, written};
+use policy::pool;
 use proptest::prelude::*;
 use proptest::sample::select;
 use serde_json::{Value, json};
@@ -112,6 +113,7 @@ fn target() -> impl Strategy<Value = String> {
         ["2", "a"],
         ["pub", "missing"],
         ["pub", "a"],
+        ["members", "a"],
     ]);
     let steps = proptest::collection::vec((separator(), step), 0..5);
     (start, steps, end, [separator(), separator()]).prop_map(|(start, steps, end, separators)| {
@@ -121,8 +123,70 @@ fn target() -> impl Strategy<Value = String> {
     })
 }
 
-/// The origin sends the name of the file. `/film/*` is restricted.
+/// What a site has beside its rules.
+#[derive(Clone, Debug, Default)]
+struct Features {
+    /// The key by which a member of a pool gets no new viewers.
+    spare_member: Option<&'static str>,
+    keeps_files: bool,
+    /// A key of the behavior for `/go/pay/*`.
+    protection: Option<(&'static str, Value)>,
+}
+
+fn features() -> impl Strategy<Value = Features> {
+    let protection = select(vec![
+        ("field_level_encryption", json!("own")),
+        ("functions", json!({ "viewer_request": "own" })),
+        ("viewer_protocol_policy", json!("https-only")),
+        ("allowed_methods", json!(["GET", "HEAD"])),
+    ]);
+    let spare_member = proptest::option::of(select(vec!["backup", "drain"]));
+    (spare_member, any::<bool>(), protection).prop_map(|(spare_member, keeps_files, protection)| {
+        Features { spare_member, keeps_files, protection: Some(protection) }
+    })
+}
+
+impl Features {
+    fn add_to(&self, shop: &mut model::Distribution) {
+        if let Some(key) = self.spare_member {
+            let main = shop.origins[0].clone();
+            let spare = model::Origin { backup: key == "backup", drain: key == "drain", ..main };
+            shop.origins.push(model::Origin { id: "spare".into(), ..spare });
+            let pool = json!([{ "id": "pool", "members": ["main", "spare"], "balance": "cookie" }]);
+            shop.origin_groups = serde_json::from_value(pool).unwrap();
+            shop.default_cache_behavior.target_origin_id = "pool".into();
+        }
+        if self.keeps_files {
+            shop.versioned_files = serde_json::from_value(json!(["/*"])).unwrap();
+        }
+        if let Some((key, value)) = self.protection.clone() {
+            let pay =
+                json!({ "path_pattern": "/go/pay/*", "target_origin_id": "main", key: value });
+            shop.cache_behaviors.push(serde_json::from_value(pay).unwrap());
+        }
+    }
+}
+
+/// The cookie of a viewer from the time when the spare member was in use.
+fn spare_cookie(lab: &Lab) -> Option<String> {
+    let state = lab.world("e1").ledger.state();
+    let shop = state.distributions().find(|site| site.name.as_str() == "shop")?;
+    let name = pool::cookie_name(shop, &shop.default_cache_behavior)?;
+    let value = pool::cookie_value(state.secret(), shop, pool::mark(shop.origin_called("spare")?));
+    Some(format!("cookie:{name}={value:016x}"))
+}
+
 fn lab(rules: Vec<Value>, error_page: Option<&str>, server: Server) -> Lab {
+    lab_with(&Features::default(), rules, error_page, server)
+}
+
+/// The origin sends the name of the file, and has a login for `/members/`. `/film/*` is restricted.
+fn lab_with(
+    features: &Features,
+    rules: Vec<Value>,
+    error_page: Option<&str>,
+    server: Server,
+) -> Lab {
     let page = |code| json!({ "error_code": code, "response_page_path": error_page, "response_code": 200 });
     let lab = restricted(|shop| {
         shop.rules = serde_json::from_value(json!(rules)).unwrap();
@@ -133,6 +197,7 @@ fn lab(rules: Vec<Value>, error_page: Option<&str>, server: Server) -> Lab {
         shop.client_roots = serde_json::from_value(json!("-----BEGIN CERTIFICATE-----")).unwrap();
         let pages = error_page.map_or(json!([]), |_| json!([page(403), page(404)]));
         shop.custom_error_responses = serde_json::from_value(pages).unwrap();
+        features.add_to(shop);
     });
     lab.origin.by("/auth", |seen| match seen.headers.contains_key("x-staff") {
         true => Reply::new("", ""),
@@ -140,6 +205,11 @@ fn lab(rules: Vec<Value>, error_page: Option<&str>, server: Server) -> Lab {
     });
     lab.origin.otherwise(move |seen| match server.file(&seen.target) {
         file if file.ends_with("missing") => Reply::status(404, "", ""),
+        _ if seen.to == "spare" => Reply::new("cache-control:public, max-age=60", "file /spare"),
+        file if file.starts_with("/site/members/") => match seen.headers.get("authorization") {
+            Some(_) => Reply::new("cache-control:public, max-age=0|etag:\"1\"", "file /members"),
+            None => Reply::status(404, "cache-control:no-store", ""),
+        },
         file => Reply::new("cache-control:public, max-age=60", &format!("file {file}")),
     });
     lab
@@ -164,16 +234,20 @@ proptest! {
         server in select(vec![
             Server::Nginx, Server::Rfc, Server::Tomcat, Server::Iis, Server::Node, Server::S3,
         ]),
+        features in features(),
         targets in proptest::collection::vec(target(), 60),
     ) {
         // A block also lets its own viewers see the error page; only credentials are demanded.
         let has_login = rules.iter().any(|rule| rule.get("forward_auth").or(rule.get("client_certificate")).is_some());
         let error_page = error_page.filter(|page| has_login || !page.starts_with("/admin"));
         rules.splice(place.min(rules.len())..place.min(rules.len()), rewrite);
-        let lab = lab(rules, error_page, server);
+        let lab = lab_with(&features, rules, error_page, server);
         let first_film = cookies("http://shop.example/film/1/*");
-        let everything = format!("x-staff:1|{}", cookies("*"));
+        let everything = format!("x-staff:1|authorization:Bearer staff|{}", cookies("*"));
         for target in &targets {
+            if let Some(cookie) = spare_cookie(&lab) {
+                lab.ask("e1", Ask::get(target).with(&cookie));
+            }
             // What the privileged get is in every cache then.
             lab.ask("e1", Ask::get(target).with(&everything));
             for (headers, may_get) in [("", "/no film"), (first_film.as_str(), "/site/film/1")] {
@@ -189,6 +263,9 @@ proptest! {
         let body = |target, headers| lab.ask("e1", Ask::get(target).with(headers)).body();
         prop_assert_eq!(body("/pub/a", ""), "file /site/pub/a");
         prop_assert_eq!(body("/film/1/a", &first_film), "file /site/film/1/a");
+        let pay = Ask::with_method(Method::POST, "/go/pay/1").body(ports::Body::from_bytes("cvv=123".into()));
+        lab.ask("e1", pay.with("content-type:application/x-www-form-urlencoded"));
+        prop_assert!(lab.origin.seen().iter().all(|seen| seen.body != b"cvv=123"));
     }
 }
 
@@ -249,4 +326,14 @@ fn origin_gets_no_address_or_url_that_a_viewer_has_made_up() {
         let rest = format!("{headers:?}");
         assert!(["10.0.0.1", "/admin", "other"].iter().all(|it| !rest.contains(it)), "{rest}");
     }
+}
+
+#[test]
+fn function_of_the_viewers_path_lets_its_viewers_through_to_the_new_path() {
+    let protection = Some(("functions", json!({ "viewer_request": "own" })));
+    let rules = vec![json!({ "when": { "path": "/go/*" }, "rewrite": "/$1" })];
+    let lab = lab_with(&Features { protection, ..Features::default() }, rules, None, Server::Nginx);
+    let answer = |headers| lab.ask("e1", Ask::get("/go/pay/1").with(headers)).answer();
+    assert_eq!(answer("x-staff:1"), (200, "file /site/pay/1".into()));
+    assert_eq!(answer("").0, 401);
 }

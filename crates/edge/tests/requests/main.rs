@@ -70,6 +70,7 @@ mod rule_variables;
 mod rewrites;
 mod sessions;
 mod guards;
+mod two_sites;
 mod predictions;
 mod first_requests;
 mod own_writes;
