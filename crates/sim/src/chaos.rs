@@ -36,7 +36,10 @@ pub(crate) async fn reign(stage: Arc<Stage>, mut dice: Dice, until: Duration) {
     }
     let (least, most, strike): (usize, usize, Strike) = match scenario.profile {
         Profile::Calm | Profile::Sites => return,
-        Profile::Comeback => return come_back(&stage, &mut dice, until).await,
+        Profile::Comeback => {
+            cut_off_first_leader(&stage, until).await;
+            return come_back(&stage, &mut dice, until).await;
+        }
         Profile::Recovery => return recovery::reign(&stage, &mut dice, until).await,
         Profile::Damage | Profile::Addresses => {
             return returns::reign(&stage, &mut dice, until).await;
@@ -85,6 +88,20 @@ async fn strikes(
     }
 }
 
+/// A token from before the mesh was formed would have the default lease, and outlast a shorter one.
+async fn cut_off_first_leader(stage: &Arc<Stage>, until: Duration) {
+    let time = control::Times::default().lease().min(until.saturating_sub(stage.setting.now()));
+    isolate(stage, stage.leader().unwrap_or(0), time);
+    stage.setting.clock.sleep(time).await;
+}
+
+/// Cuts `node` off from all others.
+fn isolate(stage: &Arc<Stage>, node: usize, time: Duration) {
+    let nodes = stage.setting.scenario.members.len();
+    let alone: Vec<bool> = (0..nodes).map(|other| other == node).collect();
+    split(stage, &alone, time);
+}
+
 /// Repeatedly kills an edge and keeps it dead until purges are fenced without it. Then it starts
 /// with the data on its disks, cut off from all other nodes, while viewers send it requests.
 async fn come_back(stage: &Arc<Stage>, dice: &mut Dice, until: Duration) {
@@ -104,9 +121,7 @@ async fn come_back(stage: &Arc<Stage>, dice: &mut Dice, until: Duration) {
         let node = *dice.pick(&edges);
         stage.kill(node);
         clock.sleep(dead).await;
-        let alone: Vec<bool> =
-            (0..stage.setting.scenario.members.len()).map(|other| other == node).collect();
-        split(stage, &alone, apart);
+        isolate(stage, node, apart);
         stage.start(node).await;
         let together = stage.setting.now() + apart;
         while stage.setting.now() < together {
@@ -166,11 +181,7 @@ fn strike_edge(stage: &Arc<Stage>, dice: &mut Dice, left: Duration) {
     let edges: Vec<usize> = stage.setting.scenario.edges().collect();
     let (node, time) = (*dice.pick(&edges), dice.millis(5_000..=60_000).min(left));
     match dice.below(3) {
-        0 => {
-            let nodes = stage.setting.scenario.members.len();
-            let alone: Vec<bool> = (0..nodes).map(|other| other == node).collect();
-            split(stage, &alone, time);
-        }
+        0 => isolate(stage, node, time),
         1 => {
             let how = if dice.chance(50) { Halt::Stopped } else { Halt::Sleeps };
             stage.halt(node, how, time);

@@ -118,7 +118,12 @@ fn search(
 ) -> io::Result<Outcome> {
     // The recorded seed still has the same mesh and site, so its full run is the best guess.
     let seeds = recorded.map(|(seed, _)| seed).into_iter().chain(0..SEEDS_MAX);
-    for record in recorded.into_iter().chain(seeds.map(|seed| (seed, Setup::FULL_LENGTH))) {
+    let length = match (goal, recorded) {
+        // Some occur at the start or never.
+        (Goal::Situation(_), Some((_, length))) => length,
+        _ => Setup::FULL_LENGTH,
+    };
+    for record in recorded.into_iter().chain(seeds.map(|seed| (seed, length))) {
         let mut errand = goal.errand(record);
         let is_met = goal.is_met_by(&run(errand)?);
         let is_new = Some(record) != recorded;
@@ -184,7 +189,8 @@ fn read() -> io::Result<BTreeMap<String, Record>> {
         let [name, seed, length] = line.split_whitespace().collect::<Vec<_>>()[..] else {
             return None;
         };
-        Some((name.to_owned(), (seed.parse().ok()?, length.parse().ok()?)))
+        let length = length.parse().ok().filter(|it| (1..=Setup::FULL_LENGTH).contains(it))?;
+        Some((name.to_owned(), (seed.parse().ok()?, length)))
     };
     text.lines()
         .filter(|line| !line.trim().is_empty() && !line.starts_with('#'))

@@ -31,7 +31,7 @@ impl Situation {
             case.records.heads_of_other_versions > 0
         }),
         situation("date-after-missed-purge", Level::L0, Profile::Ordinary, date_after_missed_purge),
-        situation("first-leader-fails", Level::L0, Profile::Heavy, first_leader_fails),
+        situation("first-leader-fails", Level::L0, Profile::Comeback, first_leader_fails),
         situation("short-lease-far-voters", Level::L0, Profile::Correlated, short_lease_far_voters),
         situation("paused-during-fetch", Level::L0, Profile::Heavy, paused_during_fetch),
         situation("forgotten-process-l0", Level::L0, Profile::Recovery, forgotten_process),
@@ -57,7 +57,7 @@ pub(crate) fn find(case: &Case<'_>) -> Vec<&'static str> {
     wanted.filter(|it| (it.has_occurred)(case)).map(|it| it.name).collect()
 }
 
-/// A node that has missed a fenced purge asks the origin for a page that has only a date.
+/// A node that has missed a fenced purge asks the origin again for a page that has only a date.
 fn date_after_missed_purge(case: &Case<'_>) -> bool {
     let has_missed = |fetch: &Fetch, purge: &Purge| {
         purge.fenced().is_some_and(|(at, _)| at < fetch.at)
@@ -66,6 +66,11 @@ fn date_after_missed_purge(case: &Case<'_>) -> bool {
     case.records.fetches.iter().any(|fetch| {
         case.scenario.site.pages[fetch.page].validator == Validator::Date
             && hard_purges(case, fetch).any(|purge| has_missed(fetch, purge))
+            && case
+                .records
+                .fetches
+                .iter()
+                .any(|it| it.at < fetch.at && it.node == fetch.node && it.page == fetch.page)
     })
 }
 
