@@ -18,7 +18,6 @@ from botocore.exceptions import ClientError
 
 TARGET = Path(__file__).resolve().parents[2] / "target"
 SESSION = boto3.Session()
-THROTTLED = "FunctionThrottledError from cloudfront"
 # By name, in the order of their definition.
 CHECKS = {}
 # The operations that have succeeded.
@@ -155,16 +154,7 @@ class Site:
         self.update = partial(mesh.api.update, configs.DISTRIBUTION, id)
 
     def get(self, target, headers=None, **options):
-        """Repeats a throttled request, which has reached neither the function nor the cache.
-
-        Functions run at a low priority, so on a busy machine even a lone call can wait too long.
-        """
-
-        def send():
-            response = self.mesh.get(target, {"Host": self.host} | (headers or {}), **options)
-            return response.headers["x-cache"] != THROTTLED and response
-
-        return kit.until(f"the function of {target} is not throttled", send)
+        return self.mesh.get(target, {"Host": self.host} | (headers or {}), **options)
 
     def expect(self, result, target, headers=None, status=200, **options):
         """Gets `target`, and checks the status and `X-Cache`."""

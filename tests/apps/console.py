@@ -198,16 +198,12 @@ def mesh_and_drain(day, browser):
 
 
 def inspect_and_tail(day, browser):
-    def is_traced_to_the_origin():
-        """A busy node may report its hop too late."""
-        browser.type("URL", f"http://shop.example/traced/{time.monotonic()}")
-        browser.press("Explain and trace")
-        browser.sees("Cache key")
-        hops = browser.text(".waterfall")
-        return "shield" in hops and "origin" in hops and "fresh for" in browser.text()
-
     browser.go("/inspect")
-    browser.until("the waterfall", is_traced_to_the_origin)
+    browser.type("URL", "http://shop.example/traced")
+    browser.press("Explain and trace")
+    browser.sees("Cache key")
+    hops = browser.text(".waterfall")
+    assert "shield" in hops and "origin" in hops and "fresh for" in browser.text(), hops
     browser.check("inspect")
     browser.go(
         "/inspect?url=http://shop.example/admin/x", "no-admin: refuses with 403", "Not cached"

@@ -13,7 +13,7 @@ use tokio::process::Command;
 
 use super::script::tail;
 use crate::cluster::connector::{self, Connector};
-use crate::cluster::stage::{command, eventually};
+use crate::cluster::stage::{command, eventually, long_timeouts};
 use crate::conformance::shapes::{met, three_tiers};
 
 const SHOAL: &str = env!("CARGO_BIN_EXE_shoal");
@@ -116,7 +116,8 @@ pub(super) async fn serve(origin: &str, flags: &[&str], directory: &Path) -> Res
 }
 
 async fn mesh(origin: &str, directory: &Path) -> Result<Proxy> {
-    let mesh = LocalMesh::start(directory, Path::new(SHOAL), &three_tiers(), &[]).await?;
+    let mesh =
+        LocalMesh::start(directory, Path::new(SHOAL), &long_timeouts(three_tiers()), &[]).await?;
     met(&mesh).await?;
     let site = serde_json::to_value(Distribution::of_origin("site".parse()?, origin)?)?;
     let target = "/v1/distributions/site?wait=applied";
@@ -133,7 +134,7 @@ pub(super) async fn with_site(
     directory: &Path,
 ) -> Result<(Proxy, SocketAddr)> {
     let specs = [&three_tiers()[..], &[Spec::new("other-edge", "eu", "edge")]].concat();
-    let mesh = LocalMesh::start(directory, Path::new(SHOAL), &specs, &[]).await?;
+    let mesh = LocalMesh::start(directory, Path::new(SHOAL), &long_timeouts(specs), &[]).await?;
     met(&mesh).await?;
     let site = format!(
         "[[distribution]]\nname = 'site'\norigin = 'http://{origin}'\n\

@@ -9,7 +9,7 @@ use std::process::Stdio;
 use anyhow::{Context, Result, ensure};
 use tokio::process::Command;
 
-use crate::cluster::stage::turn;
+use crate::cluster::stage::{LONG_TIMEOUTS, turn, turn_alone};
 
 macro_rules! checks {
     ($script:literal: $($name:ident,)+) => {
@@ -48,11 +48,12 @@ async fn check(script: &str, name: &str) -> Result<()> {
         crate::skip::missing("git");
         return Ok(());
     }
-    let _turn = turn().await?;
+    // The recorded lease of two seconds cannot be changed, and without it copies are revalidated.
+    let _turn = if name.ends_with("_cache") { turn_alone().await? } else { turn().await? };
     let script = format!("{}/../../tests/releases/{script}", env!("CARGO_MANIFEST_DIR"));
     let mut python = Command::new("python3");
     python.args(["-B", "-E", script.as_str(), env!("CARGO_BIN_EXE_shoal"), name]);
-    python.stdin(Stdio::null());
+    python.envs([LONG_TIMEOUTS]).stdin(Stdio::null());
     let ended = python.output().await.context("python3")?;
     let [logs, failure] = [&ended.stdout, &ended.stderr].map(|text| String::from_utf8_lossy(text));
     ensure!(ended.status.success(), "{logs}{failure}");

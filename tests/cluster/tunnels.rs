@@ -13,14 +13,18 @@ use tokio::net::{TcpStream, UnixListener};
 
 use crate::cluster::connector::{self, Connector};
 use crate::cluster::operator::Operator;
-use crate::cluster::stage::{DEADLINE, Stage, eventually, field, name};
+use crate::cluster::stage::{DEADLINE, Stage, eventually, field, long_timeouts, name};
 
 const HOST: &str = "home.example";
 
 /// Three shields that vote, and an edge: one of them holds no connector.
-async fn mesh(origin: impl FnOnce(&Stage) -> String) -> Result<(Stage, Operator)> {
+fn nodes() -> Vec<Spec> {
     let shields = ["s1", "s2", "s3"].map(|node| Spec::new(node, "eu", "regional,shield"));
-    let stage = Stage::set(&[&shields[..], &[Spec::new("edge", "eu", "edge")]].concat(), 3).await?;
+    [&shields[..], &[Spec::new("edge", "eu", "edge")]].concat()
+}
+
+async fn mesh(specs: &[Spec], origin: impl FnOnce(&Stage) -> String) -> Result<(Stage, Operator)> {
+    let stage = Stage::set(specs, 3).await?;
     let operator = Operator::at(&stage, "edge");
     operator.write("site.toml", site("home", &origin(&stage)))?;
     operator.ok("apply site.toml").await?;
@@ -111,7 +115,7 @@ async fn without_failures(edge: SocketAddr, fault: impl Future<Output = Result<(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn tunnel_carries_everything_for_its_site_alone_until_it_is_revoked() -> Result<()> {
-    let (stage, operator) = mesh(|_| "'tunnel://home'".into()).await?;
+    let (stage, operator) = mesh(&long_timeouts(nodes()), |_| "'tunnel://home'".into()).await?;
     let edge = stage.doors()[0];
     let token = connector::create(operator.admin, "home").await?;
     has_status(edge, 502).await?;
@@ -164,7 +168,7 @@ async fn tunnel_carries_everything_for_its_site_alone_until_it_is_revoked() -> R
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_node_reaches_a_connector_as_soon_as_it_says_that_it_is_connected() -> Result<()> {
-    let (stage, operator) = mesh(|_| "'tunnel://home'".into()).await?;
+    let (stage, operator) = mesh(&long_timeouts(nodes()), |_| "'tunnel://home'".into()).await?;
     let token = connector::create(operator.admin, "home").await?;
     let connector = Connector::start(&token, &stage.origin.address.to_string(), stage.directory())?;
     connector.says("is connected to", 1).await?;
@@ -178,7 +182,7 @@ async fn every_node_reaches_a_connector_as_soon_as_it_says_that_it_is_connected(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn killing_a_connector_or_its_node_fails_no_read() -> Result<()> {
-    let (mut stage, operator) = mesh(|_| "'tunnel://home'".into()).await?;
+    let (mut stage, operator) = mesh(&nodes(), |_| "'tunnel://home'".into()).await?;
     let edge = stage.doors()[0];
     let token = connector::create(operator.admin, "home").await?;
     let directory = stage.directory().to_owned();
@@ -213,7 +217,8 @@ async fn killing_a_connector_or_its_node_fails_no_read() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn origin_with_via_is_reached_only_through_that_node() -> Result<()> {
-    let (mut stage, _) = mesh(|stage| format!("'{} via=s3'", stage.origin.address)).await?;
+    let (mut stage, _) =
+        mesh(&nodes(), |stage| format!("'{} via=s3'", stage.origin.address)).await?;
     let edge = stage.doors()[0];
     everything_passes(edge, &stage.origin).await?;
     stage.kill(&name("s3")).await?;
@@ -227,7 +232,7 @@ async fn origin_with_via_is_reached_only_through_that_node() -> Result<()> {
 async fn killing_a_member_of_a_pool_fails_no_read_and_no_later_write() -> Result<()> {
     let members = [Origin::start().await?, Origin::start().await?, Origin::start().await?];
     let urls = members.each_ref().map(|member| member.address.to_string());
-    let (stage, _) = mesh(|_| format!("{urls:?}")).await?;
+    let (stage, _) = mesh(&nodes(), |_| format!("{urls:?}")).await?;
     let edge = stage.doors()[0];
     let kill = async {
         ensure!(members.iter().all(|member| member.all_requests() > 0));

@@ -77,7 +77,6 @@ class Origin(ScriptedOrigin):
     def __init__(self) -> None:
         super().__init__(self.reply)
         self.version = 1
-        # Paths whose copies get a 304, whatever their version.
         self.missing: list[str] = []
         self.start()
 

@@ -197,9 +197,8 @@ def passes(site, change):
         site.roll_out(change, "--stage-time", "1s", "--min-requests", "10")
         end = site.rollout_end(code=0)
     assert (end["state"], end["stage"]) == ("promoted", 2), end
-    answered = [it for it in responses if "FunctionThrottled" not in it.headers["X-Cache"]]
-    assert {it.status for it in answered} == {200}, answered
-    assert len(answered) >= 9 * EDGES, "it was promoted with too little traffic"
+    assert {it.status for it in responses} == {200}, responses
+    assert len(responses) >= 9 * EDGES, "it was promoted with too little traffic"
     notes = sorted({it["kind"] for it in report["findings"]})
     return f"promoted after {len(responses)} requests; notes: {', '.join(notes) or 'none'}"
 
@@ -228,8 +227,7 @@ def harmless_function(site):
 def create_with_function(site):
     site.shoal(*site.function("return request;"))
     site.create(default={"functions": {"viewer_request": site.name}})
-    # A busy edge throttles calls, unless it has memoized their results.
-    wait("all pages work", lambda: {it.status for it in site.send(browse(site))} == {200})
+    assert {it.status for it in site.send(browse(site))} == {200}
 
 
 HSTS = {"security_headers": {"strict_transport_security": {"max_age_seconds": 600}}}
