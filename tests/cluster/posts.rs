@@ -24,7 +24,8 @@ const SITES: usize = 100;
 async fn what_viewers_change_fills_neither_the_log_nor_the_list_of_purges() -> Result<()> {
     const MANY: u64 = 64;
     let stage = Stage::serving(&long_timeouts(cast(&["mid-eu-1", "edge-eu-1"])), 1).await?;
-    let (operator, door) = (stage.mesh.node(&name("mid-eu-1")).admin, stage.doors()[0]);
+    let operator = stage.mesh.node(&name("mid-eu-1")).admin;
+    let door = stage.doors()[0];
     let ours = purge(operator, "/page", &[]).await?;
     let targets: Vec<_> = (0..MANY).map(|number| format!("/items/{number}")).collect();
     try_join_all(targets.iter().map(|target| post(door, HOST, target))).await?;

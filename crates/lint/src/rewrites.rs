@@ -31,8 +31,8 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
     }
 }
 
-/// The keys of the `viewers` behavior that do not hold in full under the `new` one, or that restrict
-/// it unexpectedly. Every key of a behavior is in one of the three groups.
+/// The keys of the `viewers` behavior that do not hold in full under the `new` one, or that
+/// restrict it unexpectedly. Every key of a behavior is in one of the three groups.
 fn affected_keys(
     viewers: &CacheBehavior,
     new: &CacheBehavior,

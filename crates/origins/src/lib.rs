@@ -172,8 +172,8 @@ impl Origins for Outbound {
     }
 }
 
-/// The error of a repeated request. The origin may have got the first one, so this must not say that
-/// nothing was sent: a pool would then send a write to another member.
+/// The error of a repeated request. The origin may have got the first one, so this must not say
+/// that nothing was sent: a pool would then send a write to another member.
 fn after_repetition(error: OriginError, is_write: bool) -> OriginError {
     match error {
         OriginError::Unreachable(cause) | OriginError::Unconnected(cause) if is_write => {

@@ -119,8 +119,8 @@ pub(crate) async fn ask(
     Ok(answered)
 }
 
-/// The log position, and the site if its `origin_responses` have changed while `request` waited. The
-/// purge that comes with a new tag does not cover this response, so it must get the tag.
+/// The log position, and the site if its `origin_responses` have changed while `request` waited.
+/// The purge that comes with a new tag does not cover this response, so it must get the tag.
 fn position_and_newer_site(
     world: &World,
     request: &CacheRequest,

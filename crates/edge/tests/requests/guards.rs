@@ -263,7 +263,8 @@ proptest! {
         let body = |target, headers| lab.ask("e1", Ask::get(target).with(headers)).body();
         prop_assert_eq!(body("/pub/a", ""), "file /site/pub/a");
         prop_assert_eq!(body("/film/1/a", &first_film), "file /site/film/1/a");
-        let pay = Ask::with_method(Method::POST, "/go/pay/1").body(ports::Body::from_bytes("cvv=123".into()));
+        let form = ports::Body::from_bytes("cvv=123".into());
+        let pay = Ask::with_method(Method::POST, "/go/pay/1").body(form);
         lab.ask("e1", pay.with("content-type:application/x-www-form-urlencoded"));
         prop_assert!(lab.origin.seen().iter().all(|seen| seen.body != b"cvv=123"));
     }

@@ -1,4 +1,5 @@
-//! The token of one site writes what belongs to another into every key of the schema that takes text.
+//! The token of one site writes what belongs to another into every key of the schema that takes
+//! text.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -35,7 +35,8 @@ pub struct Token {
 }
 
 impl Token {
-    /// Whether `key` may have signed it, by its `kid` and by the `issuer` that Entra gives its keys.
+    /// Whether `key` may have signed it, by its `kid` and by the `issuer` that Entra gives its
+    /// keys.
     pub fn may_be_signed_by(&self, key: &Jwk) -> bool {
         let tenant = self.tenant.as_deref().unwrap_or_default();
         let allowed = key.get("issuer").replace("{tenantid}", tenant);

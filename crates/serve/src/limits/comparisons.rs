@@ -1,5 +1,5 @@
-//! Limits what comparisons cost a viewer. They go to the origin with the viewer's address and without
-//! its credentials, and an origin may ban an address for a few refusals.
+//! Limits what comparisons cost a viewer. They go to the origin with the viewer's address and
+//! without its credentials, and an origin may ban an address for a few refusals.
 //!
 //! One node owns each address. It allows two comparisons at a time in the whole mesh, and none for
 //! an hour after a refusal. If the owner does not answer, each node does the same by itself.
