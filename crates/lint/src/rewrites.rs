@@ -153,4 +153,16 @@ mod tests {
             );
         }
     }
+
+    #[test]
+    fn default_behavior_that_restricts_the_new_path_is_named() {
+        let text = "name = 'a'\naliases = ['a.example']\norigin = 'a'\n\
+                    default_cache_behavior.allowed_methods = ['GET', 'HEAD']\n\
+                    rules = [{ when.path = '/graphql', rewrite = '/api/graphql' }]\n\
+                    cache_behaviors = [{ path_pattern = '/api/*' }]";
+        let mut warnings = crate::Warnings::default();
+        super::check(&toml::from_str(text).unwrap(), &mut warnings);
+        let said: String = warnings.0.iter().map(ToString::to_string).collect();
+        assert!(said.contains("default_cache_behavior.allowed_methods also restricts"), "{said}");
+    }
 }

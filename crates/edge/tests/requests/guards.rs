@@ -139,6 +139,7 @@ fn features() -> impl Strategy<Value = Features> {
         ("functions", json!({ "viewer_request": "own" })),
         ("viewer_protocol_policy", json!("https-only")),
         ("allowed_methods", json!(["GET", "HEAD"])),
+        ("origin_request_policy", json!({ "body_bytes_max": 3 })),
     ]);
     let spare_member = proptest::option::of(select(vec!["backup", "drain"]));
     (spare_member, any::<bool>(), protection).prop_map(|(spare_member, keeps_files, protection)| {
@@ -337,4 +338,15 @@ fn function_of_the_viewers_path_lets_its_viewers_through_to_the_new_path() {
     let answer = |headers| lab.ask("e1", Ask::get("/go/pay/1").with(headers)).answer();
     assert_eq!(answer("x-staff:1"), (200, "file /site/pay/1".into()));
     assert_eq!(answer("").0, 401);
+}
+
+#[test]
+fn logged_referer_has_no_token() {
+    let jwt = json!({ "algorithm": "HS256", "secret": "s".repeat(32), "query": "token" });
+    let rules = json!([{ "when": { "path": "/film" }, "jwt": jwt }]);
+    let lab = Lab::with_keys(json!({ "rules": rules, "logging": {} }), json!({}));
+    lab.origin.otherwise(|_| Reply::new("", ""));
+    lab.ask("e1", Ask::get("/a.png").with("referer:http://shop.example/film?token=a.b.c&t=9"));
+    let said = lab.accounts("e1").pop().unwrap().said.unwrap();
+    assert!(said.fields.iter().flatten().any(|it| it == "http://shop.example/film?t=9"));
 }

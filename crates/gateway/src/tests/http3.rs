@@ -43,7 +43,7 @@ impl Front {
     }
 }
 
-pub(super) fn open_front<F, A>(limits: Limits, answer: F) -> Front
+pub(super) fn open_front<F, A>(settings: impl Into<crate::Settings>, answer: F) -> Front
 where
     F: Fn(Request) -> A + Send + Sync + 'static,
     A: Future<Output = Response> + Send + 'static,
@@ -62,7 +62,7 @@ where
     let certificate = pair.cert.der().clone();
     let connections = crate::Shutdown::from(shutdown.clone());
     let (visit, (_, settings)) =
-        (Arc::new(Answering(answer)), tokio::sync::watch::channel(limits.into()));
+        (Arc::new(Answering(answer)), tokio::sync::watch::channel(settings.into()));
     let serving = tokio::spawn(crate::serve(vec![listener], visit, settings, connections.clone()));
     Front {
         connections,

@@ -230,3 +230,16 @@ async fn is_asked_to_retry(front: &Front) -> bool {
         }
     }
 }
+
+#[tokio::test]
+async fn balancer_that_must_send_proxy_headers_is_refused() {
+    for (proxies, is_refused) in [("127.0.0.0/8", true), ("192.0.2.0/24", false)] {
+        let trusted_proxies = vec![model::Prefix::parse(proxies).unwrap()].into();
+        let settings =
+            crate::Settings { trusted_proxies, proxy_protocol: true, ..crate::Settings::default() };
+        let front = open_front(settings, |_| async { text("served") });
+        let endpoint = quinn::Endpoint::client("127.0.0.1:0".parse().unwrap()).unwrap();
+        let quic = endpoint.connect_with(front.client(), front.address, "shop.example").unwrap();
+        assert_eq!(timeout(LONG, quic).await.unwrap().is_err(), is_refused, "{proxies}");
+    }
+}
