@@ -366,7 +366,18 @@ impl CacheRequest {
         if matches!(self.terms(head), Err(Unstorable::Cookie | Unstorable::Authorization)) {
             policy::drop_credentials(self.resolved.behavior(), &mut self.headers);
         }
+        if self.names_spare_member() {
+            self.headers.remove(policy::pool::MEMBER);
+        }
         self
+    }
+
+    /// Whether its viewer's cookie names a backup or a drained member of a pool.
+    pub(crate) fn names_spare_member(&self) -> bool {
+        policy::pool::told(&self.headers).is_some_and(|mark| {
+            let mut members = self.resolved.distribution.origins_of(self.behavior());
+            members.any(|it| (it.backup || it.drain) && policy::pool::mark(it) == mark)
+        })
     }
 
     /// The request for more of a shared response with the fields `response`, or for a newer version

@@ -8,6 +8,8 @@ use lab::{Ask, Gate, Lab, Reply, Seen, Viewer};
 use ports::{Body, Chunk, OriginError};
 use serde_json::{Value, json};
 
+use super::large_origin::Large;
+
 const PRIVATE: &str = "cache-control:no-store";
 
 /// Three tiers before members `a`, `b` and `c` with these keys. Each answers with its id.
@@ -183,5 +185,11 @@ fn response_of_a_backup_or_drained_member_is_for_its_viewer_alone() {
         let get = |target, cookie| lab.ask("e1", Ask::get(target).with(cookie)).body();
         assert_eq!([get("/page", &cookie), get("/page", "")], ["a", "b"]);
         assert_eq!(get("/other", &guessed), "b");
+
+        lab.origin.by("/big", |seen| Large::of_slices(9).reply(seen));
+        let earlier = lab.origin.count();
+        lab.ask("e1", Ask::get("/big").with("range:bytes=0-9")).body();
+        lab.ask("e1", Ask::get("/big").with(&format!("{cookie}|range:bytes=-9"))).body();
+        assert!(lab.origin.seen()[earlier..].iter().all(|seen| seen.to == "b"), "shared slices");
     }
 }

@@ -267,3 +267,31 @@ fn refusal_ends_the_comparisons_in_its_directory_for_other_addresses() {
     }
     assert_eq!(users(&lab), ["ann", "nobody", "bob", "ann", "bob", "ann", "nobody"]);
 }
+
+#[test]
+fn comparisons_that_wait_for_their_turn_go_on_without_the_viewer() {
+    let lab = Lab::alone();
+    let gate = Gate::default();
+    let held = gate.clone();
+    lab.origin.otherwise(move |seen| match user(seen) {
+        "nobody" => Reply::new(FILE, "photo").held_at(&held),
+        _ => Reply::new(FILE, "photo"),
+    });
+    let load = |name| -> Vec<_> {
+        (0..30).map(|number| lab.ask("n1", ask(&format!("/{number}.png"), name))).collect()
+    };
+    let wait = |seconds| {
+        for _ in 0..seconds {
+            lab.wait(1);
+            lab.run();
+        }
+    };
+    load("ann");
+    let viewers = load("bob");
+    wait(1);
+    assert!(viewers[2..].iter().all(|viewer| viewer.body() == "photo"));
+    gate.open();
+    wait(20);
+    load("cy");
+    assert!(users(&lab).iter().all(|user| user != "cy"));
+}

@@ -75,7 +75,9 @@ pub(super) fn note(
     let says_nothing = status.is_server_error()
         || matches!(status.as_u16(), 304 | 412 | 416)
         || request.is_failed_prefetch(status)
-        || request.directives().no_store;
+        || request.directives().no_store
+        || (terms == Err(Unstorable::VaryAny) || status.is_client_error())
+            && request.names_spare_member();
     match terms {
         Ok(_) | Err(Unstorable::Partial) => world.fills.shard(&key).uncacheable.clear(&mark),
         Err(Unstorable::Disabled) => {}

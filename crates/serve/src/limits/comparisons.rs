@@ -18,8 +18,12 @@ use crate::world::World;
 /// Comparisons under one address at a time, and so the refusals that it can get in one backoff.
 const CONCURRENT_MAX: u8 = 2;
 const BACKOFF: Duration = Duration::from_secs(60 * 60);
-/// How long a comparison, and so its viewer, waits for the others under its address.
-const WAIT_MAX: Duration = Duration::from_secs(1);
+/// How long a comparison waits for the others under its address: with its viewer, and then alone.
+pub(crate) const VIEWER_WAIT: Duration = Duration::from_millis(300);
+pub(crate) const BACKGROUND_WAIT: Duration = Duration::from_secs(30);
+/// Nobody waits for comparisons that have run for this long: their end may never be reported.
+const STALLED: Duration = Duration::from_secs(10);
+/// Each pause before a comparison asks for its turn again is this much longer.
 const POLL: Duration = Duration::from_millis(20);
 
 /// Allows one comparison.
@@ -37,12 +41,14 @@ pub(crate) fn is_directory_refused(world: &World, request: &CacheRequest) -> boo
     world.fills.shard(&key).refused.has(&key, world.host.now())
 }
 
-/// Waits until `request` may be sent; `None` if it may not, or not soon.
+/// Waits until `request` may be sent; `None` if it may not within `wait_max`.
 pub(crate) async fn permit<'a>(
     world: &'a World,
     request: &'a CacheRequest,
+    wait_max: Duration,
 ) -> Option<ComparisonPermit<'a>> {
-    let deadline = world.host.now().plus(WAIT_MAX);
+    let deadline = world.host.now().plus(wait_max);
+    let mut pause = Duration::ZERO;
     loop {
         let (owner, grant) = match ask_owner(world, request).await {
             Some((owner, grant)) => (Some(owner), grant),
@@ -51,9 +57,12 @@ pub(crate) async fn permit<'a>(
         let end = ComparisonStep::Passed;
         match grant.wait {
             Ok(_) => return Some(ComparisonPermit { world, request, owner, end }),
-            Err(wait) if world.host.now().plus(wait) > deadline => return None,
-            Err(wait) => world.host.sleep(wait).await,
+            Err(wait) => pause += wait,
         }
+        if world.host.now().plus(pause) > deadline {
+            return None;
+        }
+        world.host.sleep(pause).await;
     }
 }
 
@@ -71,8 +80,7 @@ pub(super) fn decide(
     let running = match step {
         ComparisonStep::Begin if shard.refused.has(&key, now) => Err(BACKOFF),
         ComparisonStep::Begin if running >= CONCURRENT_MAX => {
-            // Viewers do not wait for slow ones, or for those whose end was never reported.
-            Err(if now > since.plus(WAIT_MAX) { BACKOFF } else { POLL })
+            Err(if now > since.plus(STALLED) { BACKOFF } else { POLL })
         }
         ComparisonStep::Begin => Ok(running + 1),
         ComparisonStep::Passed | ComparisonStep::Refused => Ok(running.saturating_sub(1)),

@@ -83,7 +83,7 @@ async fn share_if_same(
     if comparisons::is_directory_refused(world, bare) {
         return None;
     }
-    let permit = comparisons::permit(world, bare).await?;
+    let permit = comparisons::permit(world, bare, comparisons::VIEWER_WAIT).await?;
     let mut account = Account::open(world.host.now(), bare.tier, Method::GET);
     let representation = obtain::find_or_fetch(world, bare, &mut account).await.ok()?;
     permit.answered(representation.head().status);

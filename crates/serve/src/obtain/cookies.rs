@@ -16,7 +16,7 @@ use crate::fetch::collapse::{self, Coalescing, Lead, Turn};
 use crate::fetch::compare::bare;
 use crate::fetch::{cookies, refresh};
 use crate::fill::{Brings, Sharing};
-use crate::limits::comparisons::{self, ComparisonPermit};
+use crate::limits::comparisons::{self, BACKGROUND_WAIT, ComparisonPermit, VIEWER_WAIT};
 use crate::obtain::compare::read_to_end;
 use crate::world::World;
 use crate::world::cookies::{Content, CookieComparison, Expected, Sample};
@@ -54,7 +54,8 @@ pub(super) fn begin(
         }
     };
     let anonymous = bare(request, &fields, &[policy::CONTEXT]);
-    let running = run(world.clone(), anonymous, found.key, (sample, request.slice)).shared();
+    let running =
+        run(world.clone(), anonymous, found.key, (sample, request.slice), VIEWER_WAIT).shared();
     let until = now.plus(COOKIE_COMPARISON_MEMORY);
     shard.cookies.set(found.key, CookieComparison::Running(running.clone()), until);
     drop(shard);
@@ -68,6 +69,7 @@ fn run(
     mut request: CacheRequest,
     key: CacheKey,
     (sample, slice): (Option<Sample>, Option<u64>),
+    wait: Duration,
 ) -> BoxFuture<'static, ()> {
     let run = async move {
         let content = match &sample {
@@ -84,8 +86,14 @@ fn run(
             world.fills.shard(&key).cookies.set(key, comparison, until);
         };
         let is_refused = sample.is_some() && comparisons::is_directory_refused(&world, &request);
-        let permit = if is_refused { None } else { comparisons::permit(&world, &request).await };
+        let permit =
+            if is_refused { None } else { comparisons::permit(&world, &request, wait).await };
         let Some(permit) = permit else {
+            if wait == VIEWER_WAIT {
+                let alone =
+                    run(world.clone(), request.clone(), key, (sample, slice), BACKGROUND_WAIT);
+                return world.host.spawn(alone);
+            }
             // It is left to a later viewer.
             return note(key, sample.map_or(CookieComparison::Same, CookieComparison::Due), until);
         };
