@@ -1,7 +1,7 @@
 // How the Password form changes a site. A request must pass every rule that it meets, so all users
 // of the same paths are in one rule.
 
-const isForHttp = (rule) => rule.redirect && rule.when?.scheme === "http";
+const isForAllHttp = ({ redirect, when }) => redirect && when?.scheme === "http" && !when.host;
 
 /** Conditions as text, whatever their order, and whether one value is written as a list. */
 const conditions = ({ when = {} }) =>
@@ -19,15 +19,25 @@ export function redirectToHttps(site) {
   }
 }
 
-/** Adds the users of `rule` to the site's rule for the same paths. Returns whether there is one. */
-export function addUsers(site, rule, hasCertificate) {
-  const rules = site.rules ?? [];
-  if (hasCertificate || rules.some(isForHttp)) redirectToHttps(site);
-  const same = rules.find(
+/** Keeps the password of `rule` off plain HTTP at the `hosts` that have a certificate. */
+export function requireHttps(site, rule, hosts) {
+  if (hosts.length === site.aliases.length || site.rules.some(isForAllHttp)) {
+    redirectToHttps(site);
+  } else if (hosts.length > 0) {
+    const when = { ...rule.when, scheme: "http", host: hosts };
+    const first = { when, redirect: { to: `https://\${host}$0`, status: 308 } };
+    const isSame = (one) => one.redirect && conditions(one) === conditions(first);
+    site.rules = [first, ...site.rules.filter((one) => !isSame(one))];
+  }
+}
+
+/** Adds the users of `rule` to the site's rules for the same paths. Returns whether it has any. */
+export function addUsers(site, rule) {
+  const same = (site.rules ?? []).filter(
     (one) => one.basic_auth && one.mode !== "count" && conditions(one) === conditions(rule),
   );
-  if (same) same.basic_auth.users = { ...same.basic_auth.users, ...rule.basic_auth.users };
-  return Boolean(same);
+  for (const one of same) Object.assign(one.basic_auth.users, rule.basic_auth.users);
+  return same.length > 0;
 }
 
 /** The users that can be removed one by one: the last one goes with its rule. */

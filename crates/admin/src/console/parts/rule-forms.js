@@ -52,7 +52,9 @@ export const RULE_FORMS = {
   },
   password: {
     name: "Password",
-    about: "Browsers ask for it. Only its hash is stored. The same paths again add a user.",
+    about:
+      "Browsers ask for it. Only its hash is stored. The same paths again add a user. " +
+      "Where the paths of two rules overlap, only users of both get in.",
     isFirst: true,
     fields: () => [
       paths(),

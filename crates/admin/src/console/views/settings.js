@@ -25,7 +25,7 @@ import {
   certificatesFor,
   withAuthority,
 } from "../parts/https.js";
-import { addUsers, redirectToHttps, removableUsers } from "../parts/passwords.js";
+import { addUsers, redirectToHttps, removableUsers, requireHttps } from "../parts/passwords.js";
 import { differences, resourceHeading, resourcePath } from "../parts/resource.js";
 import { change } from "../parts/review.js";
 import { RULE_FORMS } from "../parts/rule-forms.js";
@@ -112,9 +112,10 @@ class Settings {
   }
 }
 
-async function hasCertificate(site) {
+async function hostsWithCertificate(site) {
   const { certificates } = await get("/v1/certificates");
-  return certificatesFor(site.aliases, certificates).some((one) => one.expires);
+  const issued = certificates.filter((one) => one.expires);
+  return site.aliases.filter((alias) => certificatesFor([alias], issued).length > 0);
 }
 
 function ruleCard(settings) {
@@ -124,11 +125,12 @@ function ruleCard(settings) {
     const add = async (values) => {
       const rule = await chosen.rule(values);
       const insert = async (site) => {
-        if (rule.basic_auth && addUsers(site, rule, await hasCertificate(site))) return;
         const others = site.rules ?? [];
         // An allow rule only exempts from the rules after it.
         const at = isFirst ? others.findIndex((one) => !one.allow && !one.block) : -1;
-        site.rules = others.toSpliced(at < 0 ? others.length : at, 0, rule);
+        if (!rule.basic_auth || !addUsers(site, rule))
+          site.rules = others.toSpliced(at < 0 ? others.length : at, 0, rule);
+        if (rule.basic_auth) requireHttps(site, rule, await hostsWithCertificate(site));
       };
       if (await settings.edit(insert)) show(kind);
     };
