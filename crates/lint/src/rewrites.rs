@@ -1,6 +1,8 @@
 //! What becomes of each key of a behavior when a rule or a function rewrites the viewer's path.
 
-use model::rule::Mode;
+use std::collections::BTreeSet;
+
+use model::rule::{Mode, Target};
 use model::{CacheBehavior, Distribution, ResponseHeadersPolicy, Rule};
 
 use crate::{Warnings, pattern};
@@ -9,17 +11,17 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
     let enforced = || site.rules.iter().enumerate().filter(|(_, it)| it.mode == Mode::Enforce);
     for (at, rule) in enforced() {
         let Some(target) = &rule.rewrite else { continue };
-        let target = target.expand(&["/x", "x", "x", "x", "x", "x", "x", "x", "x", "x"], None);
-        let target = target.split('?').next().unwrap_or_default();
-        let new = site.cache_behaviors.iter().find(|it| pattern::covers(paths(it), target));
-        let new = new.unwrap_or(&site.default_cache_behavior);
-        for (name, viewers) in site.behaviors() {
-            let keys = affected_keys(viewers, new);
-            if !keys.is_empty() && is_rewritten_by(site, viewers, rule) {
-                for (key, message) in keys {
-                    warnings.add(format!("rules[{at}].rewrite"), format!("{name}.{key} {message}"));
-                }
+        let mut messages = BTreeSet::new();
+        for matched in matched_paths(rule) {
+            for (name, viewers) in site.behaviors().filter(|it| may_select(site, matched, it.1)) {
+                let rewritten = rewritten_paths(matched, paths(viewers), target);
+                let new = site.behaviors().filter(|it| may_select(site, &rewritten, it.1));
+                let keys = new.flat_map(|(_, new)| affected_keys(viewers, new));
+                messages.extend(keys.map(|(key, message)| format!("{name}.{key} {message}")));
             }
+        }
+        for message in messages {
+            warnings.add(format!("rules[{at}].rewrite"), message);
         }
     }
     let Some((guard, _)) = enforced().find(|(_, rule)| guards_paths(rule)) else { return };
@@ -103,14 +105,29 @@ fn affected_keys(
     keys.into_iter().filter(|it| it.0).map(|(_, key, message)| (key, message)).collect()
 }
 
-/// Whether `rule` may match a path that has this `behavior`. A regular expression may match any.
-fn is_rewritten_by(site: &Distribution, behavior: &CacheBehavior, rule: &Rule) -> bool {
-    let earlier = site.cache_behaviors.iter().take_while(|it| !std::ptr::eq(*it, behavior));
-    rule.when.path.is_empty()
-        || rule.when.path.iter().map(|it| it.canonical()).any(|matched| {
-            pattern::overlap(paths(behavior), matched)
-                && !earlier.clone().any(|it| pattern::covers(paths(it), matched))
-        })
+/// Patterns that cover the paths that `rule` matches. A regular expression may match any, and its
+/// capture need not be the rest of the path.
+fn matched_paths(rule: &Rule) -> Vec<&str> {
+    match &rule.when.path[..] {
+        [] => vec!["**"],
+        paths => paths.iter().map(|it| it.canonical()).collect(),
+    }
+}
+
+/// A pattern that covers what `target` makes of the paths in both `matched` and `viewers`.
+fn rewritten_paths(matched: &str, viewers: &str, target: &Target) -> String {
+    let mut captures = ["*"; 10];
+    captures[0] = "/*";
+    let prefix = matched.strip_suffix('*').filter(|it| !it.contains('*'));
+    captures[1] = prefix.and_then(|it| viewers.strip_prefix(it)).unwrap_or("*");
+    target.expand(&captures, None).split('?').next().unwrap_or_default().to_owned()
+}
+
+/// Whether one of the paths in `matched` may have this `behavior`.
+fn may_select(site: &Distribution, matched: &str, behavior: &CacheBehavior) -> bool {
+    let mut earlier = site.cache_behaviors.iter().take_while(|it| !std::ptr::eq(*it, behavior));
+    pattern::overlap(paths(behavior), matched)
+        && !earlier.any(|it| pattern::covers(paths(it), matched))
 }
 
 fn guards_paths(rule: &Rule) -> bool {
@@ -158,7 +175,7 @@ mod tests {
     fn default_behavior_that_restricts_the_new_path_is_named() {
         let text = "name = 'a'\naliases = ['a.example']\norigin = 'a'\n\
                     default_cache_behavior.allowed_methods = ['GET', 'HEAD']\n\
-                    rules = [{ when.path = '/graphql', rewrite = '/api/graphql' }]\n\
+                    rules = [{ when.path = '/shop/*', rewrite = '/$1' }]\n\
                     cache_behaviors = [{ path_pattern = '/api/*' }]";
         let mut warnings = crate::Warnings::default();
         super::check(&toml::from_str(text).unwrap(), &mut warnings);
