@@ -200,9 +200,11 @@ impl<'a> Request<'a> {
             }
         };
         let status = StatusCode::from_u16(status).ok()?;
+        let asked = self.path.as_str();
+        let has_token = || jwt::without_tokens(self.distribution, asked) != asked;
         let destination = match location {
             Some(location) if target::is_own_url(self, &location) => return None,
-            Some(location) if target::is_own_host(self, &location) => {
+            Some(location) if target::is_own_host(self, &location) || !has_token() => {
                 Destination::Redirect(status, location)
             }
             Some(location) => {

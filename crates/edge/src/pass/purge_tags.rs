@@ -13,7 +13,7 @@ use http::header::LOCATION;
 use http::{HeaderMap, StatusCode};
 use model::limits::INVALIDATION_WAIT;
 use model::limits::rules::TAG_PURGE_INTERVAL;
-use model::{Distribution, DistributionName, Effect, Invalidation, Scope, Tag};
+use model::{Distribution, DistributionName, Effect, Invalidation, Scope, Tag, percent};
 use serve::{World, lock};
 
 use crate::Edge;
@@ -91,9 +91,11 @@ impl RulePurges {
         // After a form, applications often lead back to its own URL.
         let is_result = is_here && matches!(status, StatusCode::FOUND | StatusCode::SEE_OTHER);
         let (_, query) = to.split_once('?').unwrap_or_default();
+        let query = percent::decode(query.as_bytes());
+        let leads_back = |target: &str| query.ends_with(&percent::decode(target.as_bytes()));
         self.targets.iter().any(|target| match to == target {
             true => !is_result,
-            false => query.ends_with(target) || target.contains('?') && to.ends_with(target),
+            false => leads_back(target) || target.contains('?') && to.ends_with(target),
         })
     }
 }

@@ -99,6 +99,7 @@ fn rule_holds_for_either_path_and_any_redirect_that_is_a_result() {
         ("/comments", 303, "https://shop.example/blog/comments", 0),
         ("/comments", 308, "http://www.shop.example/comments", 0),
         ("/comments", 302, "/login?next=/comments", 0),
+        ("/comments", 302, "/login?next=%2Fcomments", 0),
     ] {
         let rules = json!([
             { "when": { "path": path, "status": status }, "purge_tags": "pages" },
