@@ -44,6 +44,7 @@ mod shares;
 mod counts;
 mod crashes;
 mod succession;
+mod pasted_urls;
 mod posts;
 mod quotas;
 mod roster;

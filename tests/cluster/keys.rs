@@ -27,7 +27,7 @@ when_fenced = "refuse"
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_a_deleted_key_has_signed_opens_nothing_anywhere() -> Result<()> {
     let nodes = cast(&["mid-eu-1", "mid-eu-2", "mid-us-1", "edge-eu-1", "edge-us-1"]);
-    let stage = Stage::set_with(&nodes, 3, "[mesh]\nlease_seconds = 3\n").await?;
+    let stage = Stage::set(&nodes, 3).await?;
     let directory = stage.directory();
     make_key(directory, "signer", &["RSA"]).await?;
     let file = |name: &str| directory.join(name).display().to_string();

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 
 use crate::cluster::judge::{Promise, Verdict};
 use crate::cluster::readers::{Readers, look};
-use crate::cluster::stage::{DEADLINE, HOST, Stage, cast, eventually, name};
+use crate::cluster::stage::{DEADLINE, HOST, Stage, cast, eventually, long_timeouts, name};
 
 const EVERY: Duration = Duration::from_millis(20);
 const WIRE: Duration = Duration::from_millis(20);
@@ -185,7 +185,7 @@ async fn a_node_killed_while_purges_go_on_comes_back_with_what_is_new() -> Resul
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_mesh_with_slow_wires_serves() -> Result<()> {
     const TARGET: &str = "/far?bytes=500000";
-    let stage = Stage::wired(&cast(&THREE), 1, LEASES).await?;
+    let stage = Stage::wired(&long_timeouts(cast(&THREE)), 1, "").await?;
     let [mid, _, far] = THREE.map(name);
     stage.mesh.wires().delay_all(WIRE);
     let began = Instant::now();

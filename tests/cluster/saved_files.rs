@@ -26,7 +26,9 @@ async fn tokens_stores_and_certificates_are_read_as_powershell_saves_them() -> R
         Stage::set_with(&long_timeouts(names), 1, "[https]\nlisten = \"127.0.0.1:0\"\n").await?;
     let admin = stage.anyone()?.admin;
 
-    let token = save("token", &format!("{TOKEN}\n"))?;
+    let created = shoal_at(admin, &["token", "create", "saved", "--can=admin"]).await?.well()?;
+    let token = created.split_whitespace().find(|word| word.starts_with("shoal_"));
+    let token = save("token", &format!("{}\n", token.unwrap_or_default()))?;
     shoal_at(admin, &["kv", "put", "a", "/ü b", "x y", "--admin-token-file", &token])
         .await?
         .well()?;

@@ -2,7 +2,6 @@
 //! which runs for as long as one of them does.
 
 mod collapsing;
-mod pasted_urls;
 mod purges;
 pub(super) mod visits;
 

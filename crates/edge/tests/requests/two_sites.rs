@@ -78,7 +78,8 @@ fn find_keys(all: &Value, schema: &Value, at: &str, found: &mut BTreeMap<String,
         return find_keys(all, all.pointer(&target[1..]).unwrap(), at, found);
     }
     if schema["type"].to_string().contains("string") && schema["enum"].is_null() {
-        found.entry(at.to_owned()).or_insert(at.ends_with("_policy") || at.ends_with("_set"));
+        let is_policy = at.ends_with("_policy") && !at.contains("/security_headers/");
+        found.entry(at.to_owned()).or_insert(is_policy || at.ends_with("_set"));
     }
     for one in ["oneOf", "allOf", "anyOf"].iter().filter_map(|it| schema[it].as_array()).flatten() {
         find_keys(all, one, at, found);

@@ -65,7 +65,7 @@ async fn secrets_are_shown_on_demand_and_stay_when_a_distribution_is_sent_back()
     other["name"] = json!("other");
     other["aliases"] = json!(["other.example"]);
     let refused = caller.send("PUT", "/v1/distributions/other", other).await;
-    refused.is_problem(400, "malformed", "origins[0].custom_headers[0].value: this stands for");
+    refused.is_problem(400, "malformed", "origins[0].custom_headers[0].value: has a secret that");
 }
 
 #[tokio::test]
