@@ -10,8 +10,9 @@ use model::{Token, TokenSecret};
 use serde_json::{Value, json};
 
 const OPENAPI: &str = include_str!("../../../admin/openapi.json");
-/// `{"alg":"RS256"}` and `{"exp":9000000000}`.
-const BEARER: &str = "authorization:Bearer eyJhbGciOiJSUzI1NiJ9.eyJleHAiOjkwMDAwMDAwMDB9.x";
+/// `{"alg":"RS256"}` and `{"exp":9000000000,"aud":"a"}`.
+const BEARER: &str =
+    "authorization:Bearer eyJhbGciOiJSUzI1NiJ9.eyJleHAiOjkwMDAwMDAwMDAsImF1ZCI6ImEifQ.x";
 
 pub(super) fn put(kind: Kind, name: &str, mut keys: Value) -> Change {
     keys["name"] = name.into();
@@ -111,6 +112,7 @@ fn shop_with(pointer: &str, value: &str) -> Option<Document> {
         ("/crawlers/", "/crawlers/0/user_agent", json!("bot")),
         ("/rules/0/when/", "/rules/0/block", json!(true)),
         ("/rules/0/jwt/", "/rules/0/jwt/algorithm", json!("RS256")),
+        ("/rules/0/jwt/", "/rules/0/jwt/audience", json!("a")),
         ("/rules/0/forward_auth/", "/rules/0/forward_auth/url", json!("http://sso.example")),
     ] {
         if pointer.starts_with(table) {
