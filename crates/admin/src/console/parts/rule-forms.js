@@ -5,6 +5,7 @@ import { words } from "../lib/format.js";
 import { field, input, select } from "../lib/widgets.js";
 
 const STATUSES = { 301: "301, permanent", 302: "302, temporary", 307: "307", 308: "308" };
+const HTTPS = { listed: "with a listed certificate", always: "always" };
 
 const needed = (label, name, placeholder) =>
   field(label, input({ name, placeholder, required: true }));
@@ -63,6 +64,7 @@ export const RULE_FORMS = {
         "User's password",
         input({ name: "password", type: "password", autocomplete: "new-password", required: true }),
       ),
+      field("Redirect to HTTPS", select({ name: "https" }, HTTPS)),
     ],
     async rule({ path, user, password }) {
       const { hash } = await send("POST", "/v1/password-hash", { password });

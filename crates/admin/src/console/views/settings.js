@@ -130,7 +130,8 @@ function ruleCard(settings) {
         const at = isFirst ? others.findIndex((one) => !one.allow && !one.block) : -1;
         if (!rule.basic_auth || !addUsers(site, rule))
           site.rules = others.toSpliced(at < 0 ? others.length : at, 0, rule);
-        if (rule.basic_auth) requireHttps(site, rule, await hostsWithCertificate(site));
+        if (values.https === "always") redirectToHttps(site);
+        else if (rule.basic_auth) requireHttps(site, rule, await hostsWithCertificate(site));
       };
       if (await settings.edit(insert)) show(kind);
     };
