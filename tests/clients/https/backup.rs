@@ -164,12 +164,20 @@ async fn resources(owner: &Operator) -> Result<Vec<String>> {
     for kind in Kind::ALL {
         let answer =
             command(owner.admin, Method::GET, &format!("/v1/resources/{kind}"), &json!({})).await?;
-        let found: Value = serde_json::from_slice(&answer.body)?;
+        let found: Value = serde_json::from_str(&without_references(&answer.body))?;
         let found = found["resources"].as_array().into_iter().flatten();
         all.extend(found.map(|it| format!("{} {}", it["kind"], it["document"])));
     }
     owner.ok("token list").await?;
     Ok(all)
+}
+
+/// Each mesh has its own references for the same secrets, which `answers` compares.
+fn without_references(json: &[u8]) -> String {
+    let text = String::from_utf8_lossy(json);
+    let parts = text.split("(not shown: ");
+    let parts = parts.map(|part| part.trim_start_matches(|it: char| it.is_ascii_hexdigit()));
+    parts.collect::<Vec<_>>().join("(not shown")
 }
 
 async fn bad_files_change_nothing(owner: &Operator) -> Result<()> {
