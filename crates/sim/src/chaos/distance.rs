@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{halt, kill, split};
+use super::{halt, isolate, kill};
 use crate::dice::Dice;
 use crate::history::voters::Healthy;
 use crate::stage::Stage;
@@ -22,13 +22,12 @@ pub(super) async fn reign(stage: &Arc<Stage>, dice: &mut Dice, until: Duration) 
     followers.retain(|voter| Some(*voter) != stage.leader());
     let faulty = *dice.pick(&followers);
     let nodes = 0..stage.setting.scenario.members.len();
-    let alone: Vec<bool> = nodes.clone().map(|node| node == faulty).collect();
     while clock.now() < until {
         let left = until - clock.now();
         match dice.below(3) {
             0 => halt(stage, dice, faulty, left),
             1 => kill(stage, dice, faulty, left),
-            _ => split(stage, &alone, dice.millis(500..=6_000).min(left)),
+            _ => isolate(stage, faulty, dice.millis(500..=6_000).min(left)),
         }
         for _ in 0..dice.within(20..=80) {
             clock.sleep(LOOK).await;

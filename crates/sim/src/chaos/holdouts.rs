@@ -7,7 +7,7 @@ use std::time::Duration;
 use control::lease::wait_for;
 use model::WhenFenced;
 
-use super::split;
+use super::isolate;
 use crate::dice::Dice;
 use crate::operators;
 use crate::stage::Stage;
@@ -29,8 +29,6 @@ pub(super) async fn reign(stage: &Arc<Stage>, dice: &mut Dice, until: Duration) 
         clock.sleep(WARM_UP).await;
         let [first, second, ..] = stage.ready(stage.setting.scenario.edges())[..] else { continue };
         let [node, other] = if dice.chance(50) { [first, second] } else { [second, first] };
-        let alone: Vec<bool> =
-            (0..stage.setting.scenario.members.len()).map(|it| it == node).collect();
         let set_mode = |mode| drop(operators::fence(stage, other, stage.new_id(), put(mode)));
         match dice.below(4) {
             // It crashes after it has acknowledged the purge.
@@ -42,19 +40,19 @@ pub(super) async fn reign(stage: &Arc<Stage>, dice: &mut Dice, until: Duration) 
                 }
                 stage.kill(node);
                 stage.tear(node, LOST);
-                split(stage, &alone, apart);
+                isolate(stage, node, apart);
                 stage.start(node).await;
             }
             // It has stopped, so that no lease of it is awaited.
             1 => {
                 stage.stop(node).await;
                 purge(stage, other);
-                split(stage, &alone, apart);
+                isolate(stage, node, apart);
                 stage.start(node).await;
             }
             // It is cut off, and may also miss that the site has left the mode.
             course => {
-                split(stage, &alone, apart);
+                isolate(stage, node, apart);
                 if course == 2 {
                     set_mode(WhenFenced::Revalidate);
                     clock.sleep(Duration::from_secs(1)).await;
