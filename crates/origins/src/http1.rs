@@ -29,8 +29,8 @@ use crate::pool::{Lane, Lease, Link, dial};
 pub(super) use sender::Sender;
 
 pub(super) async fn fetch(fetch: Fetch, mut sender: Sender) -> Result<OriginAnswer, OriginError> {
-    let Fetch { lane, timeouts, tls_name, party, affinity, mut replay, is_write, interim } = fetch;
-    let slot = lane.slot(party, timeouts.connection).await?;
+    let Fetch { lane, timeouts, tls_name, user, affinity, mut replay, is_write, interim } = fetch;
+    let slot = lane.slot(user, timeouts.connection).await?;
     let mut idle = lane.reuse(&tls_name, affinity);
     let mut has_written = false;
     let (mut link, head, wait) = loop {

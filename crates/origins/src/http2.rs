@@ -36,10 +36,10 @@ pub(super) async fn fetch(
     fetch: Fetch,
     request: message::Request,
 ) -> Result<OriginAnswer, OriginError> {
-    let Fetch { lane, timeouts, tls_name, party, affinity, replay, is_write, interim } = fetch;
+    let Fetch { lane, timeouts, tls_name, user, affinity, replay, is_write, interim } = fetch;
     let upload = Upload::default();
     let message = request.into_message(&lane.address, &upload)?;
-    let slot = lane.slot(party, timeouts.connection).await?;
+    let slot = lane.slot(user, timeouts.connection).await?;
     let spare = replay.map(|replay| replay.with_head(&message));
     let mut seat = lane.shared.seat(&lane, &tls_name, affinity, timeouts).await?;
     let mut wait = timeouts.begin();

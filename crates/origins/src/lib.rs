@@ -36,7 +36,7 @@ use http::header::HOST;
 use model::limits::origins::{RESPONSE_FIELDS_MAX, RESPONSE_HEADER_BYTES_MAX};
 use model::limits::{VIEWER_FETCHES_MAX, VIEWER_STREAMS_OPEN_MAX};
 use model::origin::OriginHttpVersion;
-use model::{Host, Origin, Party};
+use model::{Host, Origin};
 use policy::sigv4::{S3Request, sign_s3};
 use ports::{Interim, OriginAnswer, OriginError, OriginRequest, Origins};
 use tokio::net::TcpStream;
@@ -47,7 +47,7 @@ use wire::origins::Fallback;
 use crate::affinity::Affinity;
 use crate::destination::Purpose;
 use crate::message::{Request, X_FORWARDED_HOST};
-use crate::pool::{Lane, Pool, fallback};
+use crate::pool::{Lane, Pool, User, fallback};
 use crate::replay::Replay;
 use crate::wait::Timeouts;
 use crate::ways::Ways;
@@ -133,6 +133,7 @@ impl Outbound {
             websocket,
             interim,
             party,
+            site,
             connection,
         } = request;
         let purpose = if websocket.is_some() { Purpose::WebSockets } else { Purpose::Fetches };
@@ -144,7 +145,8 @@ impl Outbound {
         authorize(&mut request, origin, &lane)?;
         let timeouts = Timeouts::of(origin, request.headers.base());
         let affinity = Affinity::of(connection, request.headers.base());
-        let fetch = Fetch { lane, timeouts, tls_name, party, affinity, replay, is_write, interim };
+        let user = User { party, site };
+        let fetch = Fetch { lane, timeouts, tls_name, user, affinity, replay, is_write, interim };
         Ok(match (websocket, fetch.lane.to.version) {
             (Some(sent), _) => Box::pin(websocket::open(fetch, request, sent)),
             (None, OriginHttpVersion::Http1) => {
@@ -189,7 +191,7 @@ struct Fetch {
     timeouts: Timeouts,
     /// The name that the TLS handshake asks for.
     tls_name: Host,
-    party: Party,
+    user: User,
     affinity: Affinity,
     replay: Option<Replay>,
     is_write: bool,

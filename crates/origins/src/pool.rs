@@ -21,7 +21,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use http_core::lock;
-use model::{Host, Origin, Party};
+use model::{Host, Origin};
 use ports::OriginError;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
@@ -34,12 +34,16 @@ use crate::destination::{Destination, Purpose};
 use crate::names::Name;
 use crate::pool::fallback::History;
 use crate::pool::shared::SharedLinks;
+pub(crate) use crate::pool::slots::User;
 use crate::pool::slots::{Permit, Slots};
 use crate::wait::Deadline;
 use crate::ways::Ways;
 
 /// How often idle connections are closed that have expired, or that the origin has closed.
 const SWEEP: Duration = Duration::from_secs(1);
+
+/// Each site has the default number of slots divided by this for itself.
+const RESERVED_SHARE: usize = 8;
 
 /// All lanes.
 pub(crate) struct Pool {
@@ -76,6 +80,8 @@ impl Pool {
             Purpose::WebSockets => usize::MAX,
         };
         let slots = slots(origin, purpose);
+        // Only the operator can make sites share another limit than the default.
+        let reserved = if origin.websockets_max().is_none() { slots / RESERVED_SHARE } else { 0 };
         let to = Destination::of(origin, tls, purpose);
         Lane {
             address: match to.is_tunnel() {
@@ -87,8 +93,8 @@ impl Pool {
             to,
             purpose,
             connections_max: slots,
-            slots: Slots::new(slots, by_viewer_max),
-            streams: Slots::new(slots, usize::MAX),
+            slots: Slots::new(slots, reserved, by_viewer_max),
+            streams: Slots::new(slots, reserved, usize::MAX),
             history: Arc::new(History::new()),
             idle: Mutex::default(),
             shared: SharedLinks::default(),
@@ -180,15 +186,15 @@ impl Lane {
     /// Waits for the right to hold a connection.
     pub(crate) async fn slot(
         self: &Arc<Self>,
-        party: Party,
+        user: User,
         wait: Duration,
     ) -> Result<Slot, OriginError> {
-        let permit = match self.slots.try_take(party) {
+        let permit = match self.slots.try_take(&user) {
             Some(permit) => permit,
             // Boxed, so that its timers do not enlarge the future of every request.
-            None => Box::pin(self.slots.take(party, wait)).await?,
+            None => Box::pin(self.slots.take(&user, wait)).await?,
         };
-        Ok(Slot { lane: Arc::clone(self), party, is_stream: false, permit })
+        Ok(Slot { lane: Arc::clone(self), user, is_stream: false, permit })
     }
 
     /// An idle connection for requests to `host` that seems to be alive.
@@ -217,7 +223,7 @@ impl Lane {
 /// The right to hold one connection.
 pub(crate) struct Slot {
     lane: Arc<Lane>,
-    party: Party,
+    user: User,
     is_stream: bool,
     permit: Permit,
 }
@@ -229,7 +235,7 @@ impl Slot {
         if !is_stream {
             return Ok(self);
         }
-        match self.lane.streams.try_take(self.party) {
+        match self.lane.streams.try_take(&self.user) {
             Some(permit) => (self.permit, self.is_stream) = (permit, true),
             None if self.lane.slots.free() > self.lane.connections_max / 2 => {}
             None => return Err(OriginError::Overloaded),

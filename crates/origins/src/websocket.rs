@@ -38,10 +38,10 @@ pub(super) async fn open(
     mut request: Request,
     sent: BodyStream,
 ) -> Result<OriginAnswer, OriginError> {
-    let Fetch { lane, timeouts, tls_name, party, .. } = fetch;
+    let Fetch { lane, timeouts, tls_name, user, .. } = fetch;
     let accept = websocket::ask(request.headers.edit());
     let mut sender = Sender::new(request, &lane.address)?;
-    let slot = lane.slot(party, timeouts.connection).await?;
+    let slot = lane.slot(user, timeouts.connection).await?;
     let mut link = connect(&lane, &tls_name, timeouts).await?;
     let wait = timeouts.begin();
     let head = exchange(&mut link, &mut sender, None, &wait).await;

@@ -65,6 +65,7 @@ impl Endpoint {
             websocket: None,
             interim: None,
             party: Party::NOBODY,
+            site: None,
             connection: None,
         };
         let answer = origins.fetch(&self.origin, request).await?;

@@ -238,17 +238,22 @@ impl State {
 
     /// Sites with equal limits for one server share them, so one could use up another's.
     fn joined_limit(&self, token: &Token, site: &Distribution) -> Option<&'static str> {
-        let has = |other: &Distribution, origin: &model::Origin| {
-            let mut equal =
-                other.origins.iter().filter(|it| it.requests_max == origin.requests_max);
-            equal.any(|it| it.server() == origin.server())
+        let joins = |limit: fn(&model::Origin) -> Option<u32>| {
+            let has = |other: &Distribution, origin: &model::Origin| {
+                let mut equal = other.origins.iter().filter(|it| limit(it) == limit(origin));
+                equal.any(|it| it.domain_name == origin.domain_name && shares_port(it, origin))
+            };
+            let old = self.distribution(&site.name);
+            let limited = site.origins.iter().filter(|origin| limit(origin).is_some());
+            let mut new = limited.filter(|origin| old.is_none_or(|old| !has(old, origin)));
+            let others = || self.distributions().filter(|other| !token.covers(other.name.as_str()));
+            new.any(|origin| others().any(|other| has(other, origin)))
         };
-        let old = self.distribution(&site.name);
-        let limited = site.origins.iter().filter(|origin| origin.requests_max.is_some());
-        let mut new = limited.filter(|origin| old.is_none_or(|old| !has(old, origin)));
-        let others = || self.distributions().filter(|other| !token.covers(other.name.as_str()));
-        new.any(|origin| others().any(|other| has(other, origin)))
-            .then_some("a `requests_max` that is shared with another site")
+        if joins(|origin| origin.requests_max) {
+            return Some("a `requests_max` that is shared with another site");
+        }
+        joins(model::Origin::websockets_max)
+            .then_some("a `connections_max` that is shared with another site")
     }
 
     /// Whether another site answers for `alias`, or has a certificate that would serve it.
@@ -265,6 +270,14 @@ impl State {
                     && !self.holds(token, &name.into(), certificate)
             })
     }
+}
+
+/// Whether requests to both origins can go to the same port.
+fn shares_port(one: &model::Origin, other: &model::Origin) -> bool {
+    let ports = |it: &model::Origin| {
+        [false, true].map(|tls| if it.uses_tls(tls) { it.https_port } else { it.http_port })
+    };
+    ports(one).iter().any(|port| ports(other).contains(port))
 }
 
 /// The setting by which `site` would have the node's AWS key sign for more than it does now.

@@ -41,6 +41,7 @@ pub(super) async fn get(
         websocket: None,
         interim: None,
         party,
+        site: None,
         connection: None,
     };
     let exchange = async move {

@@ -41,6 +41,7 @@ pub(super) async fn probe(
         websocket: None,
         interim: None,
         party: Party::NOBODY,
+        site: None,
         connection: None,
     };
     let answer = timeout(TIMEOUT, origins.fetch(origin, request)).await;

@@ -119,6 +119,7 @@ pub(super) fn to_origin(method: Method, target: &str, body: Body) -> ports::Orig
         websocket: None,
         interim: None,
         party: model::Party::NOBODY,
+        site: None,
         connection: None,
     }
 }

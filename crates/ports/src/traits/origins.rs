@@ -37,6 +37,8 @@ pub struct OriginRequest {
     pub interim: Option<Interim>,
     /// The client that the request is counted for.
     pub party: Party,
+    /// The site that it is for, once that has passed the check of its rights.
+    pub site: Option<model::DistributionName>,
     /// The viewer's connection, if the request may use a connection that the origin has
     /// authenticated for it. Without it, an authenticated connection is closed after the response.
     pub connection: Option<ViewerConnection>,

@@ -159,6 +159,7 @@ impl Outgoing {
             websocket,
             interim,
             party,
+            site: None,
             connection: self.connection,
         }
     }

@@ -57,8 +57,9 @@ impl OriginClient {
     pub fn fetch(
         &self,
         permit: OriginPermit<'_>,
-        request: OriginRequest,
+        mut request: OriginRequest,
     ) -> BoxFuture<'static, Result<OriginAnswer, OriginError>> {
+        request.site = Some(permit.site.clone());
         self.0.fetch(permit.origin, request)
     }
 }

@@ -74,6 +74,7 @@ fn copy(request: &OriginRequest) -> OriginRequest {
         body: Body::Empty,
         websocket: None,
         interim: request.interim.clone(),
+        site: request.site.clone(),
         ..*request
     }
 }

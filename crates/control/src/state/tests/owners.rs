@@ -285,16 +285,18 @@ fn site_token_cannot_widen_what_the_aws_key_signs() {
 
 #[test]
 fn only_the_operator_lets_a_site_share_the_limit_of_another() {
-    let mut log = two_sites(true);
-    let limited = |name, max: u32| {
-        let origins = json!([{ "id": "origin", "domain_name": "app", "requests_max": max }]);
-        write([site_with(name, json!({ "origins": origins }))])
-    };
-    log.submit("a", limited("a", 8)).unwrap();
-    log.refuses("b", limited("b", 8), "shared with another site");
-    log.submit("b", limited("b", 1)).unwrap();
-    log.submit(MESH, limited("b", 8)).unwrap();
-    log.submit("b", limited("b", 8)).unwrap();
+    for key in ["requests_max", "connections_max"] {
+        let mut log = two_sites(true);
+        let limited = |name, max: u32| {
+            let origins = json!([{ "id": "origin", "domain_name": "app", key: max }]);
+            write([site_with(name, json!({ "origins": origins }))])
+        };
+        log.submit("a", limited("a", 8)).unwrap();
+        log.refuses("b", limited("b", 8), "shared with another site");
+        log.submit("b", limited("b", 1)).unwrap();
+        log.submit(MESH, limited("b", 8)).unwrap();
+        log.submit("b", limited("b", 8)).unwrap();
+    }
 }
 
 #[test]
