@@ -13,11 +13,27 @@ use http::header::LOCATION;
 use http::{HeaderMap, StatusCode};
 use model::limits::INVALIDATION_WAIT;
 use model::limits::rules::TAG_PURGE_INTERVAL;
-use model::{Distribution, DistributionName, Effect, Invalidation, Scope, Tag, percent};
+use model::{Authority, Distribution, DistributionName, Effect, Invalidation, Scope, Tag, percent};
 use serve::{World, lock};
 
 use crate::Edge;
 use crate::request::ViewerRequest;
+
+/// Parts of the URLs of login pages, or of the names of their parameters.
+const LOGIN_WORDS: [&str; 12] = [
+    "login",
+    "logon",
+    "sign",
+    "auth",
+    "sso",
+    "session",
+    "next",
+    "redirect",
+    "return",
+    "continue",
+    "destination",
+    "callback",
+];
 
 /// The tags that an edge has purged within the interval, and whether each is due again.
 #[derive(Default)]
@@ -86,16 +102,29 @@ impl RulePurges {
     /// Whether a redirect only sends the request on: to HTTPS, to another host, or to a login page
     /// that will lead back. Anybody can get such a one, with a query of their choice.
     fn is_sent_on(&self, status: StatusCode, location: &str) -> bool {
-        let (_, host, to) = model::url::split(location);
-        let is_here = host.is_empty() || location.starts_with(&self.start);
+        let (scheme, host, to) = model::url::split(location);
+        let is_here =
+            host.is_empty() || location.starts_with(&self.start) || self.is_origin(scheme, host);
         // After a form, applications often lead back to its own URL.
         let is_result = is_here && matches!(status, StatusCode::FOUND | StatusCode::SEE_OTHER);
         let (_, query) = to.split_once('?').unwrap_or_default();
         let query = percent::decode(query.as_bytes());
-        let leads_back = |target: &str| query.ends_with(&percent::decode(target.as_bytes()));
+        let page = location.rsplit_once('=').unwrap_or_default().0.to_ascii_lowercase();
+        let is_login = LOGIN_WORDS.iter().any(|word| page.contains(word));
+        let leads_back =
+            |target: &str| is_login && query.ends_with(&percent::decode(target.as_bytes()));
         self.targets.iter().any(|target| match to == target {
             true => !is_result,
             false => leads_back(target) || target.contains('?') && to.ends_with(target),
+        })
+    }
+
+    /// Whether this is how an origin is asked that gets its own name as `Host`.
+    fn is_origin(&self, scheme: Option<&str>, authority: &str) -> bool {
+        let Ok(Authority { host, .. }) = Authority::parse(authority) else { return false };
+        self.site.origins.iter().any(|origin| {
+            origin.domain_name == host.as_str()
+                && origin.uses_tls(self.start.starts_with("https")) == (scheme == Some("https"))
         })
     }
 }

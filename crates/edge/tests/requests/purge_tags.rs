@@ -98,6 +98,10 @@ fn rule_holds_for_either_path_and_any_redirect_that_is_a_result() {
         ("/comments", 302, "https://shop.example/blog/comments", 0),
         ("/comments", 303, "https://shop.example/blog/comments", 0),
         ("/comments", 308, "http://www.shop.example/comments", 0),
+        ("/comments", 303, "/done?from=/comments", 1),
+        ("/comments", 303, "http://origin.example/comments", 1),
+        ("/comments", 302, "https://origin.example/comments", 0),
+        ("/comments", 302, "/login?from=/comments", 0),
         ("/comments", 302, "/login?next=/comments", 0),
         ("/comments", 302, "/login?next=%2Fcomments", 0),
     ] {
