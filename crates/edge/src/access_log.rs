@@ -50,13 +50,16 @@ fn without_tokens(request: &ViewerRequest) -> HeaderMap {
     headers
 }
 
-/// A page whose URL has a token names it in the requests for its images and scripts.
+/// A page whose URL has a token names it in the requests for its images and scripts, also in those
+/// to other sites.
 fn referer(request: &ViewerRequest) -> Option<HeaderValue> {
     let sent = request.headers.get(REFERER)?;
-    if request.site().rules.token_parameters().is_empty() {
+    if !sent.as_bytes().contains(&b'?') {
         return Some(sent.clone());
     }
-    jwt::without_tokens(request.site(), &String::from_utf8_lossy(sent.as_bytes())).try_into().ok()
+    jwt::without_any_token(request.site(), &String::from_utf8_lossy(sent.as_bytes()))
+        .try_into()
+        .ok()
 }
 
 /// Notes the header of the response.

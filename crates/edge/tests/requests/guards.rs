@@ -350,3 +350,15 @@ fn logged_referer_has_no_token() {
     let said = lab.accounts("e1").pop().unwrap().said.unwrap();
     assert!(said.fields.iter().flatten().any(|it| it == "http://shop.example/film?t=9"));
 }
+
+#[test]
+fn logged_referer_has_no_token_of_another_site() {
+    let lab = Lab::with_keys(json!({ "logging": {} }), json!({}));
+    lab.origin.otherwise(|_| Reply::new("", ""));
+    lab.ask(
+        "e1",
+        Ask::get("/a.png").with("referer:http://tv.example/?k=eyJhbGci.eyJz.c2ln&v=1.2.3"),
+    );
+    let said = lab.accounts("e1").pop().unwrap().said.unwrap();
+    assert!(said.fields.iter().flatten().any(|it| it == "http://tv.example/?v=1.2.3"));
+}

@@ -126,11 +126,21 @@ pub fn remove(settings: &Jwt, headers: &mut RequestHeaders) {
 
 /// `url` without the query parameters in which the rules of `site` look for a token.
 pub fn without_tokens(site: &Distribution, url: &str) -> String {
+    without(site, url, |_| false)
+}
+
+/// The same, and without the parameters that look like a JWT, which may be for another site.
+pub fn without_any_token(site: &Distribution, url: &str) -> String {
+    // The Base64 of `{"`, and three parts.
+    without(site, url, |pair| pair.contains("=eyJ") && pair.matches('.').count() >= 2)
+}
+
+fn without(site: &Distribution, url: &str, is_token: fn(&str) -> bool) -> String {
     let (url, fragment) = url.split_at(url.find('#').unwrap_or(url.len()));
     let Some((path, query)) = url.split_once('?') else { return [url, fragment].concat() };
     let names = site.rules.token_parameters();
     let is_other = |pair: &&str| names.iter().all(|name| pair.split('=').next() != Some(name));
-    let others: Vec<_> = query.split('&').filter(is_other).collect();
+    let others: Vec<_> = query.split('&').filter(is_other).filter(|it| !is_token(it)).collect();
     [path, if others.is_empty() { "" } else { "?" }, &others.join("&"), fragment].concat()
 }
 
