@@ -49,6 +49,7 @@ pub(crate) const RULES: &[(&str, &str, Rule)] = &[
     ("GET", "/v1/distributions", Site(Read)),
     ("POST", "/v1/distributions", Site(Write)),
     ("GET", "/v1/distributions/{name}", Site(Read)),
+    ("GET", "/v1/distributions/{name}/https", Site(Read)),
     ("PUT DELETE", "/v1/distributions/{name}", Site(Write)),
     ("GET", "/v1/functions", Site(Read)),
     ("POST", "/v1/functions/trial", Site(Write)),

@@ -18,6 +18,7 @@ use serve::World;
 use storage::Store;
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
+use wire::certificates::GetHttpsDomains;
 use wire::cloudfront::{KeepRegisteredKeys, KeepSecrets, SignedRequest};
 use wire::limits::LimitMessage;
 use wire::query::QueryError;
@@ -45,6 +46,7 @@ pub(crate) struct Sources {
     /// Held while the disks are read for a purge, so that only one count reads them.
     pub(crate) counting: Arc<Mutex<()>>,
     pub(crate) certifier: Arc<Certifier>,
+    pub(crate) certificates: Arc<OnceLock<Arc<gateway::Certificates>>>,
     pub(crate) papers: Arc<Papers>,
     pub(crate) access_keys: Arc<AccessKeys>,
     pub(crate) manager: Arc<OnceLock<Manager>>,
@@ -71,6 +73,12 @@ pub(crate) fn handlers(sources: Sources) -> Handlers {
     handlers.add(&node, |node, KeepRegisteredKeys(secrets)| async move {
         let accepted = spawn_blocking(move || node.access_keys.accept(secrets));
         accepted.await.map_err(|_| QueryError::Busy)
+    });
+    handlers.add(&node, |node, GetHttpsDomains(site)| async move {
+        let Some(certificates) = node.certificates.get() else { return Ok(Vec::new()) };
+        let state = node.follow.replica.state();
+        let domains = state.distribution(&site).into_iter().flat_map(|site| &site.aliases);
+        Ok(domains.filter(|it| certificates.cover(it.as_str())).cloned().collect())
     });
     handlers.add(&node, |node, GetKeyErrors| async move { Ok(edge::key_errors(&node.edge)) });
     handlers.add(&node, |node, request: SignedRequest| async move {

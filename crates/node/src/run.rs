@@ -180,6 +180,7 @@ async fn serve_tls(
     services: &Services,
 ) -> anyhow::Result<Option<Arc<tokio::sync::Mutex<Supply>>>> {
     let Some(certificates) = doors.certificates.clone() else { return Ok(None) };
+    services.certificates.get_or_init(|| certificates.clone());
     let (follow, world) = (services.follow.clone(), services.world.clone());
     let sources = Sources { files, follow: follow.clone(), vault: services.vault.clone() };
     let (published, delivery) = (certificates.clone(), services.delivery.clone());

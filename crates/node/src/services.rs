@@ -105,6 +105,8 @@ pub(crate) struct Services {
     pub(crate) manager: Arc<OnceLock<manage::Manager>>,
     /// Seals and opens the secrets in the log.
     pub(crate) vault: Arc<Vault>,
+    /// The certificates that it shows to viewers, if it has a port for HTTPS.
+    pub(crate) certificates: Arc<OnceLock<Arc<gateway::Certificates>>>,
     /// Which of the mesh's certificates this node serves, if it has a port for HTTPS.
     pub(crate) delivery: Arc<ArcSwapOption<Delivery>>,
     /// Whether it still waits for them.
@@ -203,6 +205,7 @@ impl Services {
             routing,
             picked: Mutex::new(Some(picked)),
             certifier,
+            certificates: Arc::default(),
             delivery: Arc::default(),
             certificate_wait: Arc::default(),
             viewer_settings: watch::Sender::new(viewers),
@@ -227,6 +230,7 @@ impl Services {
                 .then(|| self.vault.clone()),
             counting: Arc::default(),
             certifier: self.certifier.clone(),
+            certificates: self.certificates.clone(),
             papers: foundation.papers.clone(),
             access_keys: self.access_keys.clone(),
             manager: self.manager.clone(),

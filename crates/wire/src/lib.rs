@@ -26,4 +26,5 @@ pub mod versioned;
 pub mod backup;
 pub mod cloudfront;
 pub mod caches;
+pub mod certificates;
 pub mod limits;

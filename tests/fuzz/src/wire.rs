@@ -107,6 +107,7 @@ fn check_queries(input: &Bytes) {
     query::<caches::Erase>(input);
     query::<caches::PlanPurge>(input);
     query::<caches::CountPurge>(input);
+    query::<wire::certificates::GetHttpsDomains>(input);
     query::<origins::GetOrigins>(input);
     query::<origins::TimeOrigin>(input);
     query::<origins::ProbeOrigin>(input);

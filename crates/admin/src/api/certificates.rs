@@ -2,10 +2,10 @@
 
 use axum::Json;
 use manage::view::{
-    Authority, AuthorityRequest, CertificateReceipt, CertificateRequest, Certificates, Receipt,
-    WaitQuery,
+    Authority, AuthorityRequest, CertificateReceipt, CertificateRequest, Certificates,
+    HttpsDomains, Receipt, WaitQuery,
 };
-use model::{CertificateName, Host};
+use model::{CertificateName, DistributionName, Host};
 
 use crate::api::problems::{ReadProblems, WriteProblems};
 use crate::extract::{Asked, Authorized, Given, Named, Reply};
@@ -14,6 +14,7 @@ use crate::routes::{Routes, routes};
 pub(super) fn routes() -> Routes {
     routes!(
         list_certificates,
+        list_https_domains,
         import_certificate,
         delete_certificate,
         renew_certificate,
@@ -34,6 +35,23 @@ pub(super) fn routes() -> Routes {
 )]
 async fn list_certificates(session: Authorized) -> Json<Certificates> {
     Json(Certificates { certificates: session.certificates() })
+}
+
+/// The domains of a site for which an edge has a certificate
+///
+/// Certificates in the files of nodes count too, and so do those that the token cannot list.
+#[utoipa::path(
+    get,
+    path = "/v1/distributions/{name}/https",
+    tag = "certificates",
+    params(("name" = String, Path, description = "The site")),
+    responses((status = 200, description = "Its domains with HTTPS", body = HttpsDomains), ReadProblems)
+)]
+async fn list_https_domains(
+    session: Authorized,
+    Named(name): Named<DistributionName>,
+) -> Reply<HttpsDomains> {
+    Ok(Json(session.https_domains(name).await?))
 }
 
 /// Import a certificate, or replace it

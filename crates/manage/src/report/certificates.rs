@@ -1,14 +1,16 @@
 //! The state of all certificates that the mesh distributes, or still has to order.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use control::orders::{FirstIssued, RateLimit, next};
 use control::{Held, State};
-use model::{CertificateOrigin, Host, NodeName, SecretName};
+use model::{CertificateOrigin, DistributionName, Host, NodeName, SecretName};
+use wire::certificates::GetHttpsDomains;
 use wire::gossip::Delivery;
 
+use crate::error::Error;
 use crate::session::Session;
-use crate::view::CertificateStatus;
+use crate::view::{CertificateStatus, HttpsDomains};
 
 const KEY_LOST: &str = "no edge has its private key any more: import it again";
 
@@ -24,6 +26,14 @@ impl Session {
             Some((peer.name, said?))
         });
         statuses(&state, &delivered.collect(), self.process.date().as_secs())
+    }
+
+    /// The domains of `site` for which any edge has a certificate.
+    pub async fn https_domains(&self, site: DistributionName) -> Result<HttpsDomains, Error> {
+        let session = self.narrowed(Some(&site))?;
+        let responses = session.nodes.ask_all(&GetHttpsDomains(site)).await;
+        let all = responses.into_values().flatten().flatten().map(|host| host.to_string());
+        Ok(HttpsDomains { domains: BTreeSet::from_iter(all).into_iter().collect() })
     }
 }
 

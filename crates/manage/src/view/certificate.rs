@@ -22,6 +22,13 @@ pub struct Certificates {
     pub certificates: Vec<CertificateStatus>,
 }
 
+/// The domains of a site for which an edge has a certificate.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct HttpsDomains {
+    /// Sorted by name.
+    pub domains: Vec<String>,
+}
+
 /// A certificate of the mesh.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CertificateStatus {

@@ -5,7 +5,7 @@ import { words } from "../lib/format.js";
 import { field, input, select } from "../lib/widgets.js";
 
 const STATUSES = { 301: "301, permanent", 302: "302, temporary", 307: "307", 308: "308" };
-const HTTPS = { listed: "with a listed certificate", always: "always" };
+const HTTPS = { listed: "with a certificate", always: "always" };
 
 const needed = (label, name, placeholder) =>
   field(label, input({ name, placeholder, required: true }));

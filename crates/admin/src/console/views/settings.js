@@ -115,7 +115,11 @@ class Settings {
 async function hostsWithCertificate(site) {
   const { certificates } = await get("/v1/certificates");
   const issued = certificates.filter((one) => one.expires);
-  return site.aliases.filter((alias) => certificatesFor([alias], issued).length > 0);
+  // The list lacks the files of nodes, and what the token may not see.
+  const { domains } = await get(segments`/v1/distributions/${site.name}/https`);
+  return site.aliases.filter(
+    (alias) => domains.includes(alias) || certificatesFor([alias], issued).length > 0,
+  );
 }
 
 function ruleCard(settings) {
