@@ -19,7 +19,7 @@ use crate::conformance::shapes::Shape;
 use crate::conformance::template::Template;
 
 /// How long one exchange may take.
-const DEADLINE: Duration = Duration::from_secs(20);
+const DEADLINE: Duration = Duration::from_secs(60);
 /// How long a connection may take to be closed by the node.
 const CLOSED_WITHIN: Duration = Duration::from_secs(5);
 

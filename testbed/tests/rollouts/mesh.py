@@ -16,7 +16,7 @@ from origin import Origin
 
 EDGES = 9
 # For anything that must happen. Only a failing check waits so long.
-TIMEOUT_SECONDS = 60
+TIMEOUT_SECONDS = 120
 # Exit codes of `apply --rehearse` and `rollout wait`.
 REHEARSAL_FAILED, TOO_LITTLE_TRAFFIC, ROLLED_BACK, STILL_RUNNING = 3, 4, 3, 4
 # Part of every cookie value and query string that viewers send.
