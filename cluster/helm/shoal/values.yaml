@@ -36,7 +36,7 @@ resources:
   requests: {cpu: "1", memory: 1536Mi}
   limits: {memory: 2Gi}
 storage:
-  size: 2Gi                  # at least diskGiB + 2Gi
+  size: 2Gi                  # at least diskGiB, a twelfth more, and 2Gi
   className: ""
 
 preStopSeconds: 5            # a stopping pod accepts connections until load balancers have noticed

@@ -162,6 +162,7 @@ def values_are_checked():
         "bootstrap=false": "set seeds",
         "bootstrap=false,seeds={eu:7400}": "set joinSecret",
         "diskGiB=10": "set storage.size to 12Gi",
+        "diskGiB=200,storage.size=202Gi": "set storage.size to 218Gi",
         "proxyProtocol=true": "needs trustedProxies",
         "https.certificateSecrets={shop}": "needs https.enabled",
         "advertise=eu.example:7400": "$(SHOAL_NAME)",

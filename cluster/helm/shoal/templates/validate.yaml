@@ -32,8 +32,10 @@
 {{- $gib := dict "Gi" 1.0 "Ti" 1024.0 "Mi" 0.0009765625 "G" 0.9313 "T" 931.3 "M" 0.0009313 }}
 {{- $unit := regexFind "[a-zA-Z]*$" .storage.size }}
 {{- $size := mulf (trimSuffix $unit .storage.size) (get $gib $unit | default 0) }}
-{{- if lt $size (addf .diskGiB 2) }}
-{{- fail (printf "diskGiB needs a larger volume: set storage.size to %dGi" (add .diskGiB 2)) }}
+{{- /* ext4 takes about 2 % for itself, and may keep 5 % for root. Volumes cannot grow in an upgrade. */}}
+{{- $needed := add .diskGiB 2 (ternary 0 (div .diskGiB 12) $.Release.IsUpgrade) }}
+{{- if lt $size (addf $needed) }}
+{{- fail (printf "diskGiB needs a larger volume: set storage.size to %dGi" $needed) }}
 {{- end }}
 {{- end }}
 {{- end }}
