@@ -40,6 +40,8 @@ mod procedures;
 mod restarts;
 mod service;
 mod disks;
+mod full_disks;
+mod file_systems;
 mod shares;
 mod counts;
 mod crashes;

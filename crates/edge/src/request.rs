@@ -268,6 +268,7 @@ impl ViewerRequest {
             slice: slice.filter(|number| *number < SLICED_BYTES_MAX / SLICE_BYTES),
             coding,
             dictionary: self.dictionary.clone(),
+            accept_stale: wire::exchange::AcceptStale::AlsoOnError,
             miss_limits: self.miss_limits().cloned(),
         }
     }

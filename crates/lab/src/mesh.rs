@@ -316,6 +316,7 @@ impl Lab {
             slice: None,
             mode: Mode::Collapse,
             hedge_id: None,
+            accept_stale: wire::exchange::AcceptStale::Never,
         };
         self.finish(async move { serve::peer::answer(&world, question, None).await.0 })
     }

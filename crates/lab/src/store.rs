@@ -11,7 +11,7 @@ use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, ready};
 use model::limits::SLICE_BYTES;
 use model::{CacheKey, Object};
-use ports::{CachedResponse, Entry, Outline};
+use ports::{CachedResponse, Demand, Entry, Outline};
 
 use crate::origin::Gate;
 
@@ -40,6 +40,8 @@ struct Held {
     /// The keys in memory, oldest first.
     order: VecDeque<CacheKey>,
     lent: VecDeque<Arc<Entry>>,
+    demands: Vec<Demand>,
+    hits: usize,
     lookups: usize,
     disk_reads: usize,
 }
@@ -62,6 +64,16 @@ impl MemoryStore {
     /// How often an entry was searched in memory.
     pub fn lookups(&self) -> usize {
         self.lock().lookups
+    }
+
+    /// Why each entry was stored, in their order.
+    pub fn demands(&self) -> Vec<Demand> {
+        self.lock().demands.clone()
+    }
+
+    /// How many hits it has been told of.
+    pub fn hits(&self) -> usize {
+        self.lock().hits
     }
 
     /// How many reads from the disk have begun.
@@ -168,10 +180,16 @@ impl ports::Store for MemoryStore {
         Some(ready(Some(Outline { head, generation: *key, load: Box::new(load) })).boxed())
     }
 
-    fn keep(&self, key: CacheKey, entry: Arc<Entry>) {
+    fn keep(&self, key: CacheKey, entry: Arc<Entry>, demand: Demand) {
         let mut held = self.lock();
+        held.demands.extend(self.is_gated.then_some(demand));
         held.on_disk.remove(&key);
         held.insert(key, entry);
+    }
+
+    fn note_hit(&self, _: &CacheKey, entry: &Arc<Entry>) {
+        entry.note_hit();
+        self.lock().hits += 1;
     }
 
     fn lend(&self, entry: Arc<Entry>) {

@@ -3,6 +3,7 @@
 mod regions;
 mod status;
 mod certificates;
+mod cache_size;
 mod caches;
 mod origins;
 mod traffic;

@@ -68,7 +68,7 @@ pub use traffic::*;
 pub use tunnel::*;
 pub use versioned::*;
 pub use warm::*;
-pub use wire::caches::Hits as CacheHits;
+pub use wire::caches::{ByOwnership, Hits as CacheHits, Occupancy};
 pub use wire::gossip::Canary;
 
 /// The nodes that did not answer.

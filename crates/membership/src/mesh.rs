@@ -1,7 +1,7 @@
 //! The mesh as this node sees it: its members, the rings of owners, and which members are alive.
 //!
-//! The rings only change with the roster, and large ones are built on another thread. Liveness is
-//! stored next to them, and replaced when gossip or a failed connection changes it. Readers only
+//! The rings only change with the roster and the sizes of the caches, and large ones are built on
+//! another thread. Liveness is stored next to them, and replaced when it changes. Readers only
 //! load one pointer. Writers hold the lock on [`Liveness`], so no change is lost. Nothing here
 //! decides where a request or command goes.
 
@@ -12,7 +12,7 @@ use arc_swap::{ArcSwap, Guard};
 use control::State;
 use follow::{Peer, Replica};
 use model::{Instance, Member, NodeName};
-use placement::View;
+use placement::{CacheSizes, View};
 use ports::Mesh;
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
@@ -25,6 +25,8 @@ use crate::members::Gossip;
 
 /// Largest number of members whose rings are built directly in a task, in a few milliseconds.
 const MEMBERS_INLINE_MAX: usize = 64;
+/// The first protocol in which ownership follows the sizes of the caches.
+const SIZES_PROTOCOL: u16 = 6;
 
 /// The members of the mesh, for requests ([`ports::Members`]) and commands ([`follow::Members`]).
 pub struct Neighbours {
@@ -76,23 +78,45 @@ impl Neighbours {
         }
     }
 
-    /// Updates the mesh from `state` and gossip. Rings are only built for a newer roster.
+    /// Updates the mesh from `state` and gossip. Rings are only built for a newer roster, or for
+    /// other sizes.
     pub async fn rebuild(&self, state: &State) {
-        let fresh = match state.roster_version() > self.mesh.load().view.version() {
-            true => build(state).await,
+        let sizes = self.read_gossip();
+        let held = Arc::clone(&self.mesh.load().view);
+        let fresh = match state.roster_version() > held.version() || sizes != *held.sizes() {
+            true => build(state, sizes).await,
             false => None,
         };
         let mut liveness = self.lock();
         let held = Arc::clone(&self.mesh.load().view);
         // Another call may have stored a newer view meanwhile.
-        let view = fresh.filter(|fresh| fresh.version() > held.version()).unwrap_or(held);
+        let view = fresh.filter(|fresh| fresh.version() >= held.version()).unwrap_or(held);
         liveness.set_echo(echo(view.members().len(), Gossip::INTERVAL));
-        let heard = self.gossip.heard();
-        let protocols = heard.values().filter_map(|heard| heard.facts.protocol);
-        let oldest = protocols.chain(self.gossip.said().protocol).min();
-        self.protocol.store(oldest.unwrap_or(0), Ordering::Relaxed);
         liveness.retain(|name| view.seat_of(name).is_some());
         self.refresh(&liveness, view);
+    }
+
+    /// Notes the oldest protocol, and returns the sizes of the caches if all members go by them.
+    fn read_gossip(&self) -> CacheSizes {
+        let heard = self.gossip.heard();
+        let own = self.gossip.said();
+        let others = heard.iter().map(|(name, heard)| (name, &heard.facts));
+        let all = others.chain([(self.gossip.name(), &own)]);
+        let oldest = all.clone().filter_map(|(_, facts)| facts.protocol).min();
+        self.protocol.store(oldest.unwrap_or(0), Ordering::Relaxed);
+        if oldest < Some(SIZES_PROTOCOL) {
+            return CacheSizes::new();
+        }
+        let mesh = self.mesh.load();
+        let sizes = all.filter_map(|(name, facts)| {
+            let bytes = match facts.protocol {
+                Some(_) => facts.cache_bytes?,
+                // It is starting, and has published nothing yet.
+                None => *mesh.view.sizes().get(name)?,
+            };
+            Some((name.clone(), bytes))
+        });
+        sizes.collect()
     }
 
     /// Records that a connection to `node` has just succeeded. It says nothing about a member that
@@ -183,9 +207,9 @@ fn alive(liveness: &Liveness, view: &View, heard: &Hearsay) -> Box<[bool]> {
     names.map(|name| liveness.is_alive(name, sign(name))).collect()
 }
 
-async fn build(state: &State) -> Option<Arc<View>> {
+async fn build(state: &State, sizes: CacheSizes) -> Option<Arc<View>> {
     let (version, members) = (state.roster_version(), state.roster().cloned().collect::<Vec<_>>());
-    let build = move || Arc::new(View::build(version, members));
+    let build = move || Arc::new(View::weighted(version, members, sizes));
     if state.roster().count() <= MEMBERS_INLINE_MAX {
         return Some(build());
     }

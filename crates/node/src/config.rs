@@ -70,8 +70,8 @@ pub struct Config {
     pub(crate) times: Times,
     /// What it enforces while it leads.
     pub(crate) purge_quota: PurgeQuota,
-    /// Its share of keys, relative to other nodes; 100 is the default.
-    pub(crate) capacity: u32,
+    /// Its share of keys, relative to other nodes, unless that follows the size of its cache.
+    pub(crate) capacity: Option<u32>,
     /// The protocol versions that it may use with peers.
     pub(crate) protocols: Protocols,
     /// UDP address for peers.
@@ -147,8 +147,8 @@ impl Config {
         )?;
         let data_dir = flags.data_dir.or(file.data_dir);
         let data_dir = data_dir.unwrap_or_else(|| Path::new("shoal-data").join(name.as_str()));
-        let capacity = flags.capacity.or(file.capacity).unwrap_or(100);
-        if !(1..=CAPACITY_MAX).contains(&capacity) {
+        let capacity = flags.capacity.or(file.capacity);
+        if let Some(capacity) = capacity.filter(|it| !(1..=CAPACITY_MAX).contains(it)) {
             bail!("capacity: {capacity} given, expected 1 to {CAPACITY_MAX}");
         }
         let seeds = if flags.seeds.is_empty() { file.seeds } else { flags.seeds };
@@ -315,7 +315,7 @@ mod tests {
     #[test]
     fn a_file_is_the_same_as_windows_saves_it() {
         let config = load("\u{feff}name = \"a\"\r\n\r\n\u{feff}capacity = 7\r\n", &[]).unwrap();
-        assert_eq!((config.name.as_str(), config.capacity), ("a", 7));
+        assert_eq!((config.name.as_str(), config.capacity), ("a", Some(7)));
     }
 
     #[test]
@@ -341,7 +341,7 @@ mod tests {
             ("name = \"a\"\n[cache]\nmemory_mib = 0", "cache.memory_mib"),
             (
                 "name = \"a\"\n[[cache.disk]]\npath = \"/a\"\nsize_gib = 0",
-                "size_gib = 0 given, expected 1 to 16384",
+                "size_gib = 0 given, expected 0.1 to 16384",
             ),
             ("name = \"a\"\n[http]\nfetches_per_viewer_max = 0", "expected 1 or more"),
             ("name = \"a\"\n[http]\nproxy_protocol = true", "expected those that send"),

@@ -12,9 +12,9 @@ use std::ops::Bound;
 
 use model::{CacheKey, Region, Tier};
 
-use crate::ring::Ring;
 use crate::seat::Seat;
 use crate::view::View;
+use crate::weighted::{Owners, WeightedRing};
 
 /// The shields that ask an origin for all others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,10 +32,12 @@ impl View {
     /// The owner of `key` at `tier` for `region`, then its successors in ring order: distinct
     /// nodes, at most [`model::limits::OWNERS_MAX`]. Empty if no node serves the tier, and for
     /// [`Tier::Edge`], since viewers choose their edge.
-    pub fn owners(&self, tier: Tier, region: &Region, key: &CacheKey) -> &[Seat] {
+    pub fn owners(&self, tier: Tier, region: &Region, key: &CacheKey) -> Owners {
         match tier {
-            Tier::Edge => &[],
-            Tier::Regional => self.regional.get(region).map_or(&[], |ring| ring.owners(key)),
+            Tier::Edge => Owners::new(),
+            Tier::Regional => {
+                self.regional.get(region).map(|ring| ring.owners(key)).unwrap_or_default()
+            }
             Tier::Shield => self.shield.owners(key),
         }
     }
@@ -46,14 +48,14 @@ impl View {
         shields: Shields<'_>,
         key: &CacheKey,
         alive: impl Fn(Seat) -> bool,
-    ) -> &[Seat] {
+    ) -> Owners {
         let first = match shields {
             Shields::All => return self.shield.owners(key),
-            Shields::Nobody => return &[],
+            Shields::Nobody => return Owners::new(),
             Shields::Of(region) => region,
         };
         let mut owners = self.shields_from(first).map(|(_, ring)| ring.owners(key));
-        owners.find(|owners| owners.iter().any(|seat| alive(*seat))).unwrap_or(&[])
+        owners.find(|owners| owners.iter().any(|seat| alive(*seat))).unwrap_or_default()
     }
 
     /// The region whose shields are used for `region`: itself, or the next one that has any.
@@ -61,7 +63,7 @@ impl View {
         self.shields_from(region).next().map(|(region, _)| region)
     }
 
-    fn shields_from(&self, first: &Region) -> impl Iterator<Item = (&Region, &Ring)> {
+    fn shields_from(&self, first: &Region) -> impl Iterator<Item = (&Region, &WeightedRing)> {
         let later = self.shields.range::<Region, _>((Bound::Included(first), Bound::Unbounded));
         let earlier = self.shields.range::<Region, _>((Bound::Unbounded, Bound::Excluded(first)));
         later.chain(earlier)
@@ -92,7 +94,8 @@ mod tests {
         let view = View::build(LogPosition::ZERO, members);
         let key = CacheKey::of(&[b"/"]);
         let names = |tier, region: &str| {
-            let owners = view.owners(tier, &region.parse().unwrap(), &key).iter();
+            let owners = view.owners(tier, &region.parse().unwrap(), &key);
+            let owners = owners.iter();
             let mut names: Vec<&str> =
                 owners.map(|seat| view.member(*seat).name.as_str()).collect();
             names.sort_unstable();

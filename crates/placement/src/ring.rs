@@ -22,8 +22,8 @@ use crate::seat::Seat;
 /// 1.09, 1.14; 512 tokens 1.08, 1.12. So with 512, nearly every mesh of 20 stays below 1.15, and a
 /// ring of 500 members is still built in tens of milliseconds.
 const TOKENS: u32 = 512;
-/// The capacity for which a member gets [`TOKENS`].
-const CAPACITY_ORDINARY: u32 = 100;
+/// The capacity of a member that sets none.
+pub const CAPACITY_ORDINARY: u32 = 100;
 
 /// A ring, ready for lookups.
 pub(crate) struct Ring {
@@ -43,10 +43,10 @@ impl Ring {
         // The first pass goes backwards around the ring, to find what follows the last token. The
         // second one creates the tokens.
         let mut row = Row::default();
-        points.iter().rev().for_each(|(_, seat)| row.lead_with(*seat));
+        points.iter().rev().for_each(|&(point, seat)| row.lead_with(seat, point));
         let token = |&(point, seat)| {
-            row.lead_with(seat);
-            Token { point, owners: row.seats }
+            row.lead_with(seat, point);
+            Token { point, owners: row.seats, points: row.points }
         };
         let tokens = points.iter().rev().map(token).collect();
         let owners = row.len;
@@ -60,6 +60,14 @@ impl Ring {
     /// ring is empty.
     pub(crate) fn owners(&self, key: &CacheKey) -> &[Seat] {
         self.tokens.get(&key.ring_point()).map_or(&[], |token| &token.owners[..self.owners])
+    }
+
+    /// The same, each with the distance from `key` to its next token.
+    pub(crate) fn distances(&self, key: &CacheKey) -> impl Iterator<Item = (Seat, u32)> {
+        let from = (key.ring_point() >> 32) as u32;
+        let token = self.tokens.get(&key.ring_point()).into_iter();
+        let owners = token.flat_map(|token| token.owners.into_iter().zip(token.points));
+        owners.take(self.owners).map(move |(seat, point)| (seat, point.wrapping_sub(from)))
     }
 }
 
@@ -80,6 +88,8 @@ fn points(member: &Member) -> impl Iterator<Item = u64> {
 struct Token {
     point: u64,
     owners: [Seat; OWNERS_MAX],
+    /// The upper halves of their points.
+    points: [u32; OWNERS_MAX],
 }
 
 impl Hash for Token {
@@ -92,17 +102,20 @@ impl Hash for Token {
 #[derive(Default)]
 struct Row {
     seats: [Seat; OWNERS_MAX],
+    points: [u32; OWNERS_MAX],
     len: usize,
 }
 
 impl Row {
     /// Moves back to the previous token: its seat comes first, then the others in their order.
-    fn lead_with(&mut self, seat: Seat) {
+    fn lead_with(&mut self, seat: Seat, point: u64) {
         let held = self.seats[..self.len].iter().position(|held| *held == seat);
         self.len = if held.is_some() { self.len } else { OWNERS_MAX.min(self.len + 1) };
         let end = held.map_or(self.len, |at| at + 1);
         self.seats[..end].rotate_right(1);
         self.seats[0] = seat;
+        self.points[..end].rotate_right(1);
+        self.points[0] = (point >> 32) as u32;
     }
 }
 

@@ -10,24 +10,34 @@ use std::collections::BTreeMap;
 use model::limits::MEMBERS_MAX;
 use model::{LogPosition, Member, NodeName, Region, Tier};
 
-use crate::ring::Ring;
 use crate::seat::Seat;
+use crate::weighted::{CacheSizes, WeightedRing};
 
 /// The members of the mesh, and the rings that determine the owners.
 pub struct View {
     version: LogPosition,
     members: Vec<Member>,
-    pub(crate) regional: BTreeMap<Region, Ring>,
+    sizes: CacheSizes,
+    pub(crate) regional: BTreeMap<Region, WeightedRing>,
     /// All shields.
-    pub(crate) shield: Ring,
+    pub(crate) shield: WeightedRing,
     /// The shields of each region.
-    pub(crate) shields: BTreeMap<Region, Ring>,
+    pub(crate) shields: BTreeMap<Region, WeightedRing>,
 }
 
 impl View {
     /// Builds the view of the roster as of `version`. The log accepts each name once and at most
     /// [`MEMBERS_MAX`] of them; any excess is dropped here too.
     pub fn build(version: LogPosition, members: impl IntoIterator<Item = Member>) -> View {
+        View::weighted(version, members, CacheSizes::new())
+    }
+
+    /// The same with shares of the keys that follow `sizes`.
+    pub fn weighted(
+        version: LogPosition,
+        members: impl IntoIterator<Item = Member>,
+        sizes: CacheSizes,
+    ) -> View {
         let mut members: Vec<Member> = members.into_iter().collect();
         members.sort_by(|a, b| (&a.name, a.instance).cmp(&(&b.name, b.instance)));
         members.dedup_by(|later, first| later.name == first.name);
@@ -40,17 +50,24 @@ impl View {
             for (seat, member) in serving(tier) {
                 regions.entry(&member.region).or_default().push((seat, member));
             }
-            let ring = |(region, members): (&Region, _)| (region.clone(), Ring::build(members));
+            let ring = |(region, members): (&Region, _)| {
+                (region.clone(), WeightedRing::build(members, &sizes))
+            };
             regions.into_iter().map(ring).collect()
         };
         let (regional, shields) = (by_region(Tier::Regional), by_region(Tier::Shield));
-        let shield = Ring::build(serving(Tier::Shield));
-        View { version, members, regional, shield, shields }
+        let shield = WeightedRing::build(serving(Tier::Shield).collect(), &sizes);
+        View { version, members, sizes, regional, shield, shields }
     }
 
     /// The log position of this view's roster.
     pub const fn version(&self) -> LogPosition {
         self.version
+    }
+
+    /// The sizes that it was built with.
+    pub fn sizes(&self) -> &CacheSizes {
+        &self.sizes
     }
 
     /// All members, by name; a [`Seat`] is an index into this list.

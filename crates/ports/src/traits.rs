@@ -35,7 +35,7 @@ use crate::body::BodyStream;
 pub use authenticator::{Authenticator, JwtKey};
 pub use function::{FunctionCall, FunctionFault, Functions};
 pub use origins::{Interim, OriginAnswer, OriginError, OriginRequest, Origins};
-pub use store::{Mirrored, Outline, Store};
+pub use store::{Demand, Mirrored, Outline, Ownership, Store};
 
 /// The clock, randomness and tasks of the process.
 pub trait Host: Send + Sync {
@@ -109,6 +109,10 @@ pub trait Peers: Send + Sync {
         patience: Duration,
         interim: Option<Interim>,
     ) -> BoxFuture<'static, Result<PeerAnswer, PeerError>>;
+    /// The RTT to `to`, if it has been measured.
+    fn rtt(&self, _to: &NodeName) -> Option<Duration> {
+        None
+    }
     /// Sends `message` to `to`, which passes it to [`crate::receive_limits`]. `None` if no answer
     /// arrives within a second.
     fn send_limits(

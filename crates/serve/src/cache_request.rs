@@ -23,7 +23,7 @@ use policy::rules::headers::UNKNOWN_VIEWER;
 use policy::signed::is_signed_for_origin;
 use ports::Interim;
 use ports::resolved::Resolved;
-use wire::exchange::Mode;
+use wire::exchange::{AcceptStale, Mode};
 
 use crate::miss_limits::MissLimits;
 use crate::offered::Dictionary;
@@ -40,8 +40,10 @@ pub struct CacheRequest {
     pub hedge_id: Option<u64>,
     /// The tier in which this node is asked.
     pub tier: Tier,
-    /// Whether a viewer or a peer waits. Only a viewer may get stale content.
+    /// Whether a viewer or a peer waits.
     pub asker: Asker,
+    /// When it may get a stale copy.
+    pub accept_stale: AcceptStale,
     /// The client that the fetch is counted for.
     pub party: Party,
     /// Whether nobody waits for it, since it updates a copy in the background.
@@ -169,6 +171,15 @@ impl CacheRequest {
     #[inline]
     pub fn directives(&self) -> RequestDirectives {
         RequestDirectives::of_indexed(&self.headers)
+    }
+
+    /// Whether it may get a stale copy that a higher tier has sent for another request.
+    pub(crate) fn shares_stale(&self) -> bool {
+        let RequestDirectives { no_cache, max_age, min_fresh, .. } = self.directives();
+        self.accept_stale != AcceptStale::Never
+            && !no_cache
+            && max_age.is_none()
+            && min_fresh.is_none()
     }
 
     /// The request after it has started over. A node without fresh knowledge cannot say which

@@ -35,7 +35,6 @@ use ports::account::Source;
 use ports::{Body, BodyError, BodyStream, CachedResponse, Chunk, Entry, entry};
 use wire::exchange::Failure;
 
-use crate::cache::keep;
 use crate::cache_request::{CacheRequest, Occasion};
 use crate::fetch::collapse::Places;
 use crate::fetch::memory_budget::MemoryBudget;
@@ -73,6 +72,7 @@ pub(crate) async fn fetch(
         expected,
         comparable: None,
         may_withhold: true,
+        is_stale: false,
     };
     let mut route = fetch.route().hedged_as(places.hedge_id);
     let question = stale
@@ -161,6 +161,7 @@ impl Fetch<'_> {
             source,
             sharing,
             revalidated: false,
+            is_stale: self.is_stale,
             storability: Some(storability),
             brings: Brings::Whole,
         };
@@ -299,7 +300,7 @@ impl Fetch<'_> {
         let object =
             Object::new(self.request.resolved.kept.clone(), tags, &self.reusable(head), blocks);
         let entry = Arc::new(Entry::Object(CachedResponse::new(object, terms)));
-        keep::or_lend(self.world, self.request, key, &entry);
+        self.keep(key, &entry);
         Some(Loan::of(&self.world.host, &entry))
     }
 }

@@ -56,6 +56,8 @@ pub(crate) struct Opening {
     pub(crate) is_stored: bool,
     /// Whether it is an older copy that was revalidated, not a new response.
     pub(crate) revalidated: bool,
+    /// Whether a higher tier has served it stale.
+    pub(crate) is_stale: bool,
     /// For which requests it may be stored, if that is known.
     pub(crate) storability: Option<Storability>,
     /// Which part of the body the fill contains.
@@ -203,6 +205,11 @@ impl Fill {
                 Provenance { as_of, tags, proof: Proof::of(&opening.head) }
             }
         }
+    }
+
+    /// The number of requests that read it.
+    pub(crate) fn readers(&self) -> usize {
+        self.lock().readers.len()
     }
 
     /// Whether the head has not arrived yet.

@@ -93,7 +93,7 @@ pub fn count(world: &Arc<World>, key: Key, limit: Limit) {
 /// The owners of `name` on the ring of shields, then all members.
 fn owners<'a>(world: &World, mesh: &'a Mesh, name: &[u8]) -> impl Iterator<Item = &'a NodeName> {
     let seats = mesh.view.owners(Tier::Shield, &world.region, &CacheKey::of(&[name]));
-    let owners = seats.iter().map(|seat| mesh.view.member(*seat));
+    let owners = seats.into_iter().map(|seat| mesh.view.member(seat));
     owners.chain(mesh.view.members()).map(|member| &member.name)
 }
 

@@ -13,7 +13,7 @@ use model::CacheKey;
 use model::limits::{COMPARISON_WAIT, RESTARTS_MAX};
 use ports::Account;
 use ports::account::Verdict;
-use wire::exchange::{Failure, Mode};
+use wire::exchange::{AcceptStale, Failure, Mode};
 
 use crate::cache::lookup::{self, Found};
 use crate::cache_request::{Asker, CacheBypass, CacheRequest};
@@ -93,7 +93,9 @@ pub(crate) fn probe(
     let Some(found) = found else { return Probe::Miss };
     let directives = request.directives();
     match caching::plan(&directives, found.facts_for_serving(found.judged_at)) {
-        Plan::Serve => Probe::Hit(Representation::found(found, world, account, Verdict::Hit)),
+        Plan::Serve => {
+            Probe::Hit(Representation::found(found, world, request, account, Verdict::Hit))
+        }
         _ => Probe::Miss,
     }
 }
@@ -154,7 +156,7 @@ pub(crate) async fn find_or_fetch(
         match outcome.or_stale(world, &mut found, request) {
             FetchOutcome::Response(representation) => return Ok(representation),
             FetchOutcome::ServeStale => {
-                return Ok(Representation::found(found, world, account, Verdict::Stale));
+                return Ok(Representation::found(found, world, request, account, Verdict::Stale));
             }
             FetchOutcome::LookAgain => {}
             FetchOutcome::Overtaken if request.asker == Asker::Peer => {
@@ -249,22 +251,28 @@ async fn from_cache(
     if is_limited {
         directives = RequestDirectives::default();
     }
-    let verdict = match (caching::plan(&directives, stored), request.asker) {
-        (Plan::Serve, _) => Verdict::Hit,
-        (Plan::ServeStale(_), Asker::Viewer) if !request.must_go_as_sent() => {
+    // What a peer gets, it shares with other viewers.
+    directives.max_stale.take_if(|_| request.asker == Asker::Peer);
+    let verdict = match caching::plan(&directives, stored) {
+        Plan::Serve => Verdict::Hit,
+        Plan::ServeStale(_)
+            if request.accept_stale != AcceptStale::Never && !request.must_go_as_sent() =>
+        {
             refresh::later(world, request, &found);
             Verdict::Stale
         }
-        (Plan::Revalidate(why) | Plan::Fetch(why), Asker::Viewer) if found.is_excused(why, now) => {
+        Plan::Revalidate(why) | Plan::Fetch(why)
+            if request.accept_stale == AcceptStale::AlsoOnError && found.is_excused(why, now) =>
+        {
             Verdict::Stale
         }
-        (Plan::Refuse, _) => return Err(Refusal::OnlyIfCached),
-        (Plan::ServeStale(why) | Plan::Revalidate(why) | Plan::Fetch(why), _) => {
+        Plan::Refuse => return Err(Refusal::OnlyIfCached),
+        Plan::ServeStale(why) | Plan::Revalidate(why) | Plan::Fetch(why) => {
             account.verdict = Verdict::Forwarded(found.why(why));
             return Ok(Either::Right(found));
         }
     };
-    let representation = Representation::found(found, world, account, verdict);
+    let representation = Representation::found(found, world, request, account, verdict);
     account.detail = account.detail.or(is_limited.then_some("reload-limit"));
     Ok(Either::Left(representation))
 }

@@ -106,6 +106,7 @@ fn cache_request(
         key: resolved.key(&headers),
         tier: question.tier,
         asker: Asker::Peer,
+        accept_stale: question.accept_stale,
         party: question.party,
         is_unasked: false,
         resolved,

@@ -63,11 +63,12 @@ impl Representation {
     pub(crate) fn found(
         found: Found,
         world: &World,
+        request: &CacheRequest,
         account: &mut Account,
         verdict: Verdict,
     ) -> Representation {
         let key = found.key;
-        let (entry, permit) = found.admit(world, account, verdict);
+        let (entry, permit) = found.admit(world, request, account, verdict);
         match Manifest::of(key, &entry) {
             Some(manifest) => Representation::Sliced(Sliced::kept(manifest), permit),
             None => Representation::Stored(entry, OnceLock::new(), permit),
@@ -213,6 +214,11 @@ impl Representation {
             None | Some(Sharing::Variant(_)) => true,
             Some(Sharing::Nobody(_) | Sharing::Private(_)) => false,
         }
+    }
+
+    /// Whether a higher tier has served it stale.
+    pub(crate) fn has_arrived_stale(&self) -> bool {
+        self.opening().is_some_and(|opening| opening.is_stale)
     }
 
     /// Whether its body consists of slices.

@@ -41,7 +41,12 @@ impl Route {
     }
 
     /// The owners of `key` in the tiers above `tier`, and the origin.
-    fn of_key(world: &World, request: &CacheRequest, key: &CacheKey, tier: Tier) -> Route {
+    pub(crate) fn of_key(
+        world: &World,
+        request: &CacheRequest,
+        key: &CacheKey,
+        tier: Tier,
+    ) -> Route {
         let mesh = world.members.mesh();
         let me = mesh.view.seat_of(&world.name);
         let origin = request.resolved.distribution.origin_of(request.behavior());

@@ -18,14 +18,15 @@ use caching::{ByteRange, Condition, Part, Ranged};
 use control::Standing;
 use futures_util::FutureExt;
 use http::Method;
-use model::limits::SLICE_ATTEMPTS_MAX;
+use model::limits::{SLICE_ATTEMPTS_MAX, SLICE_BYTES};
 use model::{CacheKey, Tier};
 use ports::account::Verdict;
-use ports::{Account, CachedResponse, Entry};
+use ports::{Account, CachedResponse, Entry, Ownership};
 use wire::exchange::{Failure, Mode};
 
 use crate::cache::gate::{Arrival, Gate, Judge};
 use crate::cache::lookup::Found;
+use crate::cache::ownership::Role;
 use crate::cache::slices::{has_download, is_stored};
 use crate::cache_request::{Asker, CacheBypass, CacheRequest};
 use crate::fetch::memory_budget::Reservation;
@@ -187,6 +188,9 @@ pub(crate) async fn open(
     }
     // This is not noted as a hit: from now on the owner of the run serves the slice.
     if request.mode == Mode::Cached {
+        world
+            .store
+            .set_ownership(&key, Role::of_slice(world, &request, manifest, number).ownership());
         let judge = Judge::new(world, &request);
         let is_good =
             |entry: &Arc<Entry>| entry.copy().is_some_and(|it| is_usable(&judge, manifest, it));
@@ -209,7 +213,7 @@ pub(crate) async fn open(
         };
         let reader = match turn(world, &request, manifest, number, (share, None)) {
             Turn::Kept(entry) => {
-                world.store.note_hit(&key, &entry);
+                note_hit(world, &request, (manifest, number), &entry);
                 return Ok(Opened::Kept(entry));
             }
             Turn::Read(reader) => reader,
@@ -230,6 +234,23 @@ pub(crate) async fn open(
     }
     world.store.drop_if(&manifest.key, manifest.entry());
     Err(Closed::Another)
+}
+
+/// Tells the store of a request for a slice. A player that reads it in several ranges counts once.
+fn note_hit(
+    world: &World,
+    request: &CacheRequest,
+    (manifest, number): (&Manifest, u64),
+    entry: &Arc<Entry>,
+) {
+    let key = manifest.slice_key(number);
+    if entry.hits() == 0 && Role::of_slice(world, request, manifest, number) > Role::NearOwner {
+        world.store.set_ownership(&key, Ownership::Owned);
+    }
+    let first = ranges(manifest, request).first().map_or(0, |range| range.first);
+    if caching::slice_of(first) != number || first.is_multiple_of(SLICE_BYTES) {
+        world.store.note_hit(&key, entry);
+    }
 }
 
 /// Starts to fetch slice `number`, unless it is stored or arriving, or there is no memory for it.

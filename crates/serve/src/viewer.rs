@@ -69,7 +69,8 @@ pub async fn fetch(
 pub fn stale(world: &World, request: &CacheRequest, account: &mut Account) -> Option<Obtained> {
     let mut found = lookup::find(world, request);
     let is_allowed = found.survives_failure(world, request);
-    is_allowed.then(|| Obtained(Representation::found(found, world, account, Verdict::Stale)))
+    is_allowed
+        .then(|| Obtained(Representation::found(found, world, request, account, Verdict::Stale)))
 }
 
 /// Reads the response to its end, as a viewer would, so that every tier stores it.

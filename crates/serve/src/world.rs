@@ -8,6 +8,7 @@ pub(crate) mod fills;
 pub(crate) mod cookies;
 pub(crate) mod flights;
 pub(crate) mod permit;
+pub(crate) mod refetches;
 pub(crate) mod standing;
 pub(crate) mod limiter;
 pub(crate) mod versioned;

@@ -35,7 +35,7 @@ impl ports::Store for Watched {
         self.inner.load(key)
     }
 
-    fn keep(&self, key: CacheKey, entry: Arc<Entry>) {
+    fn keep(&self, key: CacheKey, entry: Arc<Entry>, demand: ports::Demand) {
         if let Entry::Object(copy) = entry.as_ref() {
             let Object { attributes, head, .. } = &copy.object;
             let mut pages = self.setting.scenario.site.pages.iter();
@@ -46,7 +46,7 @@ impl ports::Store for Watched {
                 self.setting.history.write().keep(page, version, kept);
             }
         }
-        self.inner.keep(key, entry);
+        self.inner.keep(key, entry, demand);
     }
 
     fn lend(&self, entry: Arc<Entry>) {

@@ -9,14 +9,17 @@
 //! When the disk fails or is slow, the cache goes on without it, and it is tried again after a
 //! while.
 
+mod admission;
 mod content;
 mod device;
 mod format;
 pub mod fuzzing;
+mod history;
 mod log;
 mod places;
 mod reader;
 mod record;
+mod reservation;
 mod shares;
 mod status;
 mod volume;
@@ -34,9 +37,12 @@ use std::{io, thread};
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use model::{CacheKey, DistributionName, Moment, Secret};
-use ports::{Entry, Host};
+use ports::{Demand, Entry, Host, Ownership};
 use tokio::sync::oneshot;
 
+use crate::Weigh;
+use crate::occupancy::{MeanAge, Tally};
+use admission::Admission;
 use content::Context;
 pub(crate) use content::url_mark;
 use device::CacheFile;
@@ -50,6 +56,9 @@ use writer::{Offer, Work};
 
 /// How long a disk that failed or was slow is left alone.
 const REST: Duration = Duration::from_secs(5);
+/// How long a disk does not count as capacity after it could not be opened or written. It is much
+/// longer than [`REST`], so that keys do not move back and forth between nodes.
+const PROBATION: Duration = Duration::from_secs(60);
 
 /// What all disks of a node need.
 #[derive(Clone)]
@@ -76,7 +85,11 @@ struct Shared {
     began_at: Moment,
     volume: ArcSwapOption<Volume<CacheFile>>,
     shares: ArcSwap<Shares>,
+    admission: Mutex<Admission>,
+    /// By [`Ownership`].
+    eviction_ages: Mutex<[MeanAge; 2]>,
     condition: Mutex<Condition>,
+    failed_at: Mutex<Option<Moment>>,
     /// Until then it is not read, in nanoseconds.
     rests_until: AtomicU64,
     queued_bytes: AtomicU64,
@@ -101,7 +114,10 @@ impl Disk {
             context: Context { host, secret, boot: boot() },
             volume: ArcSwapOption::empty(),
             shares: ArcSwap::default(),
+            admission: Mutex::default(),
+            eviction_ages: Mutex::default(),
             condition: Mutex::new(Condition::Loading),
+            failed_at: Mutex::default(),
             rests_until: AtomicU64::new(0),
             queued_bytes: AtomicU64::new(0),
             queued_bytes_max,
@@ -124,22 +140,76 @@ impl Disk {
         self.bytes_of(key).is_some()
     }
 
-    /// Whether it still has room for `site`, so that even what may never be requested again can be
-    /// written.
-    pub(crate) fn has_room(&self, site: Option<&DistributionName>) -> bool {
+    /// Notes the requests for `entry`, and returns whether it is worth writing.
+    pub(crate) fn admits(&self, key: &CacheKey, entry: &Entry, demand: Demand) -> bool {
         let volume = self.shared.volume.load();
-        let Some(volume) = volume.as_ref() else { return false };
-        match site.and_then(|name| volume.sites.load().get(name).cloned()) {
-            Some(site) if site.is_below_minimum() => true,
-            Some(site) if site.is_at_maximum() => false,
-            Some(_) | None => volume.has_room(),
+        let Some(volume) = volume.as_ref().filter(|it| it.accepts(demand.ownership)) else {
+            return false;
+        };
+        let is_needed = match entry {
+            Entry::Encoded(_) => return false,
+            // They are tiny, and others are found only through them.
+            Entry::Varies(_) | Entry::Manifest(_) => true,
+            Entry::Object(_) | Entry::Slice(_) => entry.is_versioned() || self.has(key),
+        };
+        if is_needed {
+            return true;
         }
+        let is_popular = demand.requests > 0 && {
+            let mut admission = lock(&self.shared.admission);
+            admission.age(self.bytes(), || volume.places.len());
+            admission.admits(print(key), entry.weight(), demand.requests)
+        };
+        is_popular
+            || match entry.distribution().and_then(|name| volume.sites.load().get(name).cloned()) {
+                Some(site) if site.is_below_minimum() => true,
+                Some(site) if site.is_at_maximum() => false,
+                Some(_) | None => volume.has_room(demand.ownership),
+            }
+    }
+
+    /// Notes a request for an entry that it has. If it `was_read` for that, the use is counted.
+    pub(crate) fn note_hit(&self, key: &CacheKey, was_read: bool) {
+        let Some(volume) = &*self.shared.volume.load() else { return };
+        let Some(place) = volume.places.get(print(key)) else { return };
+        if !was_read {
+            volume.places.note_use(print(key), place);
+        }
+        // Later uses need no lock: only a first return counts.
+        if place.uses() <= 1 {
+            lock(&self.shared.admission).note_return(print(key));
+        }
+    }
+
+    /// Whose the entry under `key` is.
+    pub(crate) fn ownership(&self, key: &CacheKey) -> Ownership {
+        let place = self.shared.volume.load().as_ref().and_then(|it| it.places.get(print(key)));
+        place.map_or(Ownership::Owned, |place| place.ownership())
+    }
+
+    pub(crate) fn set_ownership(&self, key: &CacheKey, ownership: Ownership) {
+        if let Some(volume) = &*self.shared.volume.load() {
+            volume.places.set_ownership(print(key), ownership);
+        }
+    }
+
+    /// What it is filled with, by [`Ownership`].
+    pub(crate) fn tallies(&self) -> [Tally; 2] {
+        let volume = self.shared.volume.load();
+        [Ownership::Owned, Ownership::Duplicate].map(|ownership| Tally {
+            bytes: volume.as_ref().map_or(0, |volume| volume.places.bytes_of(ownership)),
+            eviction_age: lock(&self.shared.eviction_ages)[ownership as usize],
+        })
+    }
+
+    pub(crate) fn is_copy_on_write(&self) -> bool {
+        self.shared.volume.load().as_ref().is_some_and(|volume| volume.device.is_copy_on_write)
     }
 
     /// Gives these sites their shares, and all others none.
     pub(crate) fn set_shares(&self, shares: Arc<Shares>) {
         if self.shared.shares.swap(shares.clone()) != shares {
-            let queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
+            let queue = lock(&self.queue);
             queue.iter().for_each(|queue| drop(queue.send(Work::SetShares)));
         }
     }
@@ -155,16 +225,28 @@ impl Disk {
         self.shared.options.bytes
     }
 
+    /// The same, or none if it has failed lately.
+    pub(crate) fn usable_bytes(&self) -> u64 {
+        let is_recent = |moment| self.shared.context.host.now().since(moment) < PROBATION;
+        if lock(&self.shared.failed_at).is_some_and(is_recent) { 0 } else { self.bytes() }
+    }
+
     /// Writes `entry` soon, unless too much is waiting.
-    pub(crate) fn offer(&self, key: CacheKey, entry: Arc<Entry>, occasion: Occasion) {
+    pub(crate) fn offer(
+        &self,
+        key: CacheKey,
+        entry: Arc<Entry>,
+        ownership: Ownership,
+        occasion: Occasion,
+    ) {
         let (shared, bytes) = (&self.shared, entry.weight());
         let share = entry.distribution().and_then(|name| shared.shares.load().get(name).copied());
         if share.is_some_and(|share| share.max == 0) {
             return;
         }
         let queued = shared.queued_bytes.fetch_add(bytes, Relaxed) + bytes;
-        let queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
-        let offer = Offer { key, entry, bytes, occasion };
+        let queue = lock(&self.queue);
+        let offer = Offer { key, entry, bytes, ownership, occasion };
         let is_taken = queued <= shared.queued_bytes_max
             && queue.as_ref().is_some_and(|queue| queue.send(Work::Write(offer)).is_ok());
         if !is_taken {
@@ -183,7 +265,7 @@ impl Disk {
     /// Overwrites all that it has of the URL with this mark, and returns the number of records.
     pub(crate) async fn erase(&self, url: u64) -> io::Result<u64> {
         let (answer, erased) = oneshot::channel();
-        let queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let queue = lock(&self.queue).clone();
         let is_sent = queue.is_some_and(|queue| queue.send(Work::Erase(url, answer)).is_ok());
         let gone = || io::Error::other("the node stops");
         if is_sent { erased.await.map_err(|_| gone())? } else { Err(gone()) }
@@ -285,15 +367,15 @@ impl Disk {
 
     /// Writes what is waiting, and ends.
     pub(crate) fn close(&self) {
-        drop(self.queue.lock().unwrap_or_else(PoisonError::into_inner).take());
-        let writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner).take();
+        drop(lock(&self.queue).take());
+        let writer = lock(&self.writer).take();
         writer.map(thread::JoinHandle::join);
     }
 }
 
 impl Shared {
     fn condition(&self) -> MutexGuard<'_, Condition> {
-        self.condition.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.condition)
     }
 
     /// Changes the condition, and logs that.
@@ -323,6 +405,10 @@ impl Shared {
         self.rests_until.store(until.as_nanos() as u64, Relaxed);
         self.change_to(Condition::Resting(reason));
     }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// A number that changes whenever the machine is started; a random one if it does not say.

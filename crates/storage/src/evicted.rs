@@ -57,7 +57,8 @@ impl Evicted {
         Some(Eviction { ago, hits: found.hits })
     }
 
-    fn second(&self) -> u32 {
+    /// Seconds since the start.
+    pub(crate) fn second(&self) -> u32 {
         u32::try_from(now().duration_since(self.began).as_secs()).unwrap_or(u32::MAX)
     }
 }

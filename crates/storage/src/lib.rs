@@ -5,7 +5,8 @@
 
 mod table;
 mod evicted;
-mod admission;
+mod occupancy;
+mod promotion;
 mod weigh;
 mod lingering;
 pub mod memory;

@@ -16,10 +16,12 @@ use bytes::Bytes;
 use model::cache_share::Percentages;
 use model::limits::{OBJECT_BYTES_MAX, OBJECTS_PER_SHARD_MIN};
 use model::{CacheKey, DistributionName};
-use ports::{HITS_MAX, Mirrored};
+use ports::{Demand, HITS_MAX, Mirrored, Ownership};
+use wire::caches::ByOwnership;
 
 use crate::evicted::{Evicted, Eviction};
 use crate::lingering::{self, Lingering};
+use crate::occupancy;
 use crate::table::Table;
 use crate::weigh::Weigh;
 
@@ -74,6 +76,14 @@ impl<V: Weigh> Memory<V> {
     /// value that is larger than the unreserved part of a shard, or than the maximum share of its
     /// site, is not stored, but the older value is removed too.
     pub fn keep(&self, key: CacheKey, value: Arc<V>) {
+        self.keep_for(key, value, Demand { ownership: Ownership::Owned, requests: 1 });
+    }
+
+    /// The same for a value that may be a duplicate.
+    pub(crate) fn keep_for(&self, key: CacheKey, value: Arc<V>, mut demand: Demand) {
+        if !value.counts_hits() {
+            demand.ownership = Ownership::Owned;
+        }
         let (bytes, mut shard) = (weigh(&*value), self.shard(&key));
         let site = shard.usage.find(value.distribution()).map(|(_, site)| site);
         let max = site.and_then(|site| site.max).unwrap_or(u64::MAX);
@@ -89,7 +99,8 @@ impl<V: Weigh> Memory<V> {
             self.remove(&key, |_| true);
             return self.lend(value);
         }
-        let (old, evicted) = shard.insert(&self.table, (key, value), room);
+        shard.now = self.evicted.second();
+        let (old, evicted) = shard.insert(&self.table, (key, value), demand, room);
         drop(shard);
         old.into_iter().for_each(|value| self.let_go(value));
         evicted.into_iter().for_each(|value| self.evict(value));
@@ -112,8 +123,29 @@ impl<V: Weigh> Memory<V> {
     }
 
     /// Stores `value` from a disk, unless a newer one was fetched meanwhile.
-    pub(crate) fn restore(&self, key: CacheKey, value: Arc<V>) {
-        if self.has_start(key.ring_point()) { self.lend(value) } else { self.keep(key, value) }
+    pub(crate) fn restore(&self, key: CacheKey, value: Arc<V>, ownership: Ownership) {
+        match self.has_start(key.ring_point()) {
+            true => self.lend(value),
+            false => self.keep_for(key, value, Demand { ownership, requests: 0 }),
+        }
+    }
+
+    /// Whose the value under `key` is.
+    pub(crate) fn ownership(&self, key: &CacheKey) -> Option<Ownership> {
+        self.table.get(key.ring_point(), |kept| Some(kept.ownership()))
+    }
+
+    pub(crate) fn set_ownership(&self, key: &CacheKey, ownership: Ownership) {
+        if self.ownership(key).is_some_and(|known| known != ownership) {
+            let mut shard = self.shard(key);
+            self.table.update(key.ring_point(), |slot| {
+                slot.iter_mut().for_each(|kept| shard.set_ownership(kept, ownership));
+            });
+        }
+    }
+
+    pub(crate) fn occupancy(&self) -> ByOwnership {
+        occupancy::total(&Vec::from_iter(self.shards.iter().map(|shard| lock(shard).tallies)))
     }
 
     /// Holds `value`, which is not in the store, for its readers, as long as there is room.

@@ -1,7 +1,7 @@
 //! The store of a node: memory, over disks if there are any.
 //!
-//! While a disk has room, everything is written to it at once. Once it is full, an object is only
-//! written when a viewer requests it again: most objects are requested once.
+//! Every entry goes to memory. Its disk hears of its first requests, and decides whether it is worth
+//! writing (`disk::admission`).
 
 use std::collections::BTreeMap;
 use std::io;
@@ -16,15 +16,18 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use model::limits::SLICE_BYTES;
 use model::{CacheKey, CacheShare, DistributionName};
-use ports::{Entry, Mirrored, Outline};
+use ports::{Demand, Entry, Mirrored, Outline, Ownership};
 use tokio::task::spawn_blocking;
-use wire::caches::Urls;
+use wire::caches::{Occupancy, Urls};
 
-use crate::admission::Admission;
 use crate::disk::{
     Disk, DiskOptions, DiskStatus, Occasion, Shares, Surroundings, Verified, url_mark,
 };
-use crate::{Memory, Weigh};
+use crate::promotion::Promotion;
+use crate::{Memory, Weigh, occupancy};
+
+/// The hits of an entry in memory that its disk hears of. More would change nothing there.
+const REPORTED_HITS_MAX: u8 = 3;
 
 impl Weigh for Entry {
     fn weight(&self) -> u64 {
@@ -56,6 +59,10 @@ impl Weigh for Entry {
         self.copy().is_some_and(|copy| copy.object.tags.is_versioned())
     }
 
+    fn counts_hits(&self) -> bool {
+        !matches!(self, Entry::Varies(_) | Entry::Encoded(_))
+    }
+
     fn hits(&self) -> u8 {
         Entry::hits(self)
     }
@@ -64,7 +71,7 @@ impl Weigh for Entry {
 /// The store of a node.
 pub struct Store {
     memory: Arc<Memory<Entry>>,
-    admission: Admission,
+    promotion: Promotion,
     disk_hits: AtomicU64,
     disks: Vec<Arc<Disk>>,
     surroundings: Option<Surroundings>,
@@ -75,7 +82,7 @@ impl Store {
     pub fn new(memory: Memory<Entry>) -> Store {
         Store {
             memory: Arc::new(memory),
-            admission: Admission::to(0),
+            promotion: Promotion::to(0),
             disk_hits: AtomicU64::new(0),
             disks: Vec::new(),
             surroundings: None,
@@ -90,8 +97,8 @@ impl Store {
             Disk::start(options, surroundings, in_memory).map(Arc::new)
         };
         let disks: Vec<_> = disks.into_iter().map(disk).collect::<io::Result<_>>()?;
-        let admission = Admission::to(if disks.is_empty() { 0 } else { self.memory.bytes_max() });
-        Ok(Store { admission, disks, surroundings: Some(surroundings.clone()), ..self })
+        let promotion = Promotion::to(if disks.is_empty() { 0 } else { self.memory.bytes_max() });
+        Ok(Store { promotion, disks, surroundings: Some(surroundings.clone()), ..self })
     }
 
     /// The part in memory.
@@ -145,6 +152,17 @@ impl Store {
     /// The number of hits whose object had to be read from a disk.
     pub fn disk_hits(&self) -> u64 {
         self.disk_hits.load(Relaxed)
+    }
+
+    /// What memory and disks are filled with.
+    pub fn occupancy(&self) -> Occupancy {
+        let disks = Vec::from_iter(self.disks.iter().map(|disk| disk.tallies()));
+        Occupancy { memory: self.memory.occupancy(), disk: occupancy::total(&disks) }
+    }
+
+    /// Whether the bytes that [`Store::erase`] overwrites may stay on a device.
+    pub fn is_copy_on_write(&self) -> bool {
+        self.disks.iter().any(|disk| disk.is_copy_on_write())
     }
 
     /// The disks, as they are now.
@@ -236,10 +254,11 @@ impl ports::Store for Store {
 
     fn peek(&self, key: &CacheKey) -> Option<Arc<Entry>> {
         self.memory.find(key).or_else(|| {
-            let entry = Arc::new(self.disk_for(key)?.read_now(key)?);
+            let disk = self.disk_for(key)?;
+            let entry = Arc::new(disk.read_now(key)?);
             let is_enough = matches!(*entry, Entry::Object(_)) && !entry.is_lent();
-            if !is_enough || self.admission.admits(key, entry.weight()) {
-                self.memory.restore(*key, entry.clone());
+            if !is_enough || self.promotion.admits(key, entry.weight()) {
+                self.memory.restore(*key, entry.clone(), disk.ownership(key));
             }
             Some(entry)
         })
@@ -248,7 +267,11 @@ impl ports::Store for Store {
     fn load(&self, key: &CacheKey) -> Option<BoxFuture<'static, ()>> {
         let disk = self.disk_for(key).filter(|disk| disk.has(key))?.clone();
         let key = *key;
-        Some(restore(self.memory.clone(), key, async move { disk.read(key).await }).boxed())
+        let ownership = disk.ownership(&key);
+        Some(
+            restore(self.memory.clone(), key, ownership, async move { disk.read(key).await })
+                .boxed(),
+        )
     }
 
     fn outline(&self, key: &CacheKey) -> Option<BoxFuture<'static, Option<Outline>>> {
@@ -256,16 +279,25 @@ impl ports::Store for Store {
         Some(outline(self.memory.clone(), disk.clone(), *key).boxed())
     }
 
-    fn keep(&self, key: CacheKey, entry: Arc<Entry>) {
+    fn keep(&self, key: CacheKey, entry: Arc<Entry>, demand: Demand) {
         if let Some(disk) = self.disk_for(&key) {
-            let is_known = disk.has(&key);
+            let is_admitted = disk.admits(&key, &entry, demand);
             disk.forget(&key);
-            let is_needed = matches!(*entry, Entry::Varies(_)) || entry.is_versioned();
-            if is_known || is_needed || disk.has_room(entry.distribution()) {
-                disk.offer(key, entry.clone(), Occasion::Fetch);
+            if is_admitted {
+                disk.offer(key, entry.clone(), demand.ownership, Occasion::Fetch);
             }
         }
-        self.memory.keep(key, entry);
+        self.memory.keep_for(key, entry, demand);
+    }
+
+    fn set_ownership(&self, key: &CacheKey, ownership: Ownership) {
+        self.memory.set_ownership(key, ownership);
+        self.disk_for(key).inspect(|disk| disk.set_ownership(key, ownership));
+    }
+
+    fn capacity_bytes(&self) -> u64 {
+        // Most of what memory has is on a disk too.
+        self.memory.bytes_max().max(self.disks.iter().map(|disk| disk.usable_bytes()).sum())
     }
 
     fn note_hit(&self, key: &CacheKey, entry: &Arc<Entry>) {
@@ -275,15 +307,21 @@ impl ports::Store for Store {
             // If this fails, the body is copied into each socket as before.
             drop(spawn_blocking(move || mirror.fill()));
         }
-        if !entry.note_hit() {
+        let was_read = entry.note_hit() && entry.is_restored();
+        if was_read {
+            self.disk_hits.fetch_add(u64::from(entry.is_object()), Relaxed);
+        }
+        if entry.hits() > REPORTED_HITS_MAX {
             return;
         }
-        if entry.is_restored() {
-            self.disk_hits.fetch_add(u64::from(entry.is_object()), Relaxed);
-        } else if let Some(disk) = self.disk_for(key)
-            && !disk.has(key)
+        let Some(disk) = self.disk_for(key) else { return };
+        if disk.has(key) {
+            disk.note_hit(key, was_read);
+        } else if !entry.is_restored()
+            && let Some(ownership) = self.memory.ownership(key)
+            && disk.admits(key, entry, Demand { ownership, requests: 1 })
         {
-            disk.offer(*key, entry.clone(), Occasion::Hit);
+            disk.offer(*key, entry.clone(), ownership, Occasion::Hit);
         }
     }
 
@@ -310,9 +348,16 @@ impl ports::Store for Store {
 async fn outline(memory: Arc<Memory<Entry>>, disk: Arc<Disk>, key: CacheKey) -> Option<Outline> {
     let opened = Arc::new(disk.open(key).await?);
     let (head, generation) = (opened.head.clone(), opened.generation());
+    let ownership = disk.ownership(&key);
     let load = move |number, key| {
         let (disk, opened) = (disk.clone(), opened.clone());
-        restore(memory.clone(), key, async move { disk.read_slice(opened, number).await }).boxed()
+        restore(
+            memory.clone(),
+            key,
+            ownership,
+            async move { disk.read_slice(opened, number).await },
+        )
+        .boxed()
     };
     Some(Outline { head, generation, load: Box::new(load) })
 }
@@ -320,9 +365,10 @@ async fn outline(memory: Arc<Memory<Entry>>, disk: Arc<Disk>, key: CacheKey) -> 
 async fn restore(
     memory: Arc<Memory<Entry>>,
     key: CacheKey,
+    ownership: Ownership,
     read: impl Future<Output = Option<Entry>>,
 ) {
     if let Some(entry) = read.await {
-        memory.restore(key, Arc::new(entry));
+        memory.restore(key, Arc::new(entry), ownership);
     }
 }

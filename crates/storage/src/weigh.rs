@@ -38,6 +38,11 @@ pub trait Weigh {
         false
     }
 
+    /// Whether its hits show how popular it is. Otherwise it is never treated as a duplicate.
+    fn counts_hits(&self) -> bool {
+        true
+    }
+
     /// How many requests it has answered.
     fn hits(&self) -> u8 {
         0

@@ -75,6 +75,13 @@ impl Dialler {
         Box::pin(slot.outcome()).await
     }
 
+    /// An open connection to `address`, if there is one.
+    pub(crate) fn open_link(&self, address: SocketAddr) -> Option<Arc<Link>> {
+        let slots = self.slots.read().expect("nothing panics while it is held");
+        let mut lanes = [Lane::Control, Lane::Bulk].into_iter();
+        lanes.find_map(|lane| slots.get(&(canonical(address), lane))?.open())
+    }
+
     /// The open connections for control messages.
     pub(crate) fn control_links(&self) -> Vec<Arc<Link>> {
         let slots = self.slots.read().expect("nothing panics while it is held");

@@ -193,6 +193,13 @@ impl Links {
         path_rtt(&self.link_to_node(to, Lane::Control).await.ok()?.connection)
     }
 
+    /// The lowest RTT that a connection to it has had, if there is one. Load does not raise it.
+    pub fn lowest_rtt(&self, to: &NodeName) -> Option<Duration> {
+        let dialler = &self.0.dialler;
+        let link = dialler.open_link(dialler.presence.us.directory.address_of(to)?)?;
+        Some(link.connection.stats().path.min_rtt)
+    }
+
     /// Sends one gossip message to the node at `to`. Never waits; the message may be dropped.
     pub fn cast(&self, to: SocketAddr, message: Bytes) {
         if message.len() > GOSSIP_BYTES_MAX {

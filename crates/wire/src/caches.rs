@@ -42,6 +42,16 @@ query!("cache.stat", GetStat => Stat, FAST);
 pub struct GetHits;
 query!("cache.hits", GetHits => Hits, FAST);
 
+/// What the cache is filled with, and what a larger one would save.
+#[derive(Serialize, Deserialize)]
+pub struct GetOccupancy;
+query!("cache.occupancy", GetOccupancy => (Occupancy, Refetched), FAST);
+
+/// Whether a disk's file system writes to new blocks, so that overwritten bytes stay on the device.
+#[derive(Serialize, Deserialize)]
+pub struct IsCopyOnWrite;
+query!("cache.copy_on_write", IsCopyOnWrite => bool, FAST);
+
 /// How much the sites with a share use.
 #[derive(Serialize, Deserialize)]
 pub struct GetUsage;
@@ -150,6 +160,52 @@ pub struct Hits {
     pub memory: u64,
     /// Those that were answered from a disk.
     pub disk: u64,
+}
+
+/// What one node's cache is filled with.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema), schema(as = CacheOccupancy))]
+pub struct Occupancy {
+    /// Its memory.
+    pub memory: ByOwnership,
+    /// All its disks.
+    pub disk: ByOwnership,
+}
+
+/// The copies in memory or on disk.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema), schema(as = CopiesByOwnership))]
+pub struct ByOwnership {
+    /// Those that the node owns, or whose owner is far.
+    pub owned: Copies,
+    /// Those whose owner is another node nearby.
+    pub duplicate: Copies,
+}
+
+/// Some of the copies in a cache.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema), schema(as = CachedCopies))]
+pub struct Copies {
+    /// Bytes that they take.
+    pub bytes: u64,
+    /// How long those that were last evicted had been there, on average; null if none was.
+    pub eviction_age_seconds: Option<u64>,
+}
+
+/// An estimate of what a node has lately fetched from origins for its cache.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Refetched {
+    /// The fetches that it is made from.
+    pub samples: u64,
+    /// Bytes of all fetches.
+    pub bytes: u64,
+    /// Bytes that each of [`Refetched::FACTORS`] times the cache would have had.
+    pub avoidable_bytes: [u64; 2],
+}
+
+impl Refetched {
+    /// The larger caches that it knows of.
+    pub const FACTORS: [u32; 2] = [2, 4];
 }
 
 /// An object that was evicted from memory.

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use crate::codec::{self, Malformed};
 
-pub use question::{Mode, Question};
+pub use question::{AcceptStale, Mode, Question};
 
 /// Who may get a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,6 +30,8 @@ pub enum Privacy {
     Unshared,
     /// The origin has made it for this request, and no cache may store it. So no purge covers it.
     Private,
+    /// It is a shared copy that is served stale, as the question's [`AcceptStale`] has allowed.
+    Stale,
 }
 
 /// The first frame of an answer.
@@ -359,6 +361,18 @@ mod tests {
             slice: Some(9_999),
             mode: Mode::Alone,
             hedge_id: Some(7),
+            accept_stale: AcceptStale::Never,
+        }
+    }
+
+    #[test]
+    fn only_protocol_6_is_asked_for_stale_copies() {
+        for accept_stale in [AcceptStale::WhileRevalidating, AcceptStale::AlsoOnError] {
+            let asked = Question { accept_stale, ..question() };
+            assert_eq!(Question::decode(&asked.encode_for(6).unwrap()).unwrap(), asked);
+            (2..6).for_each(|older| {
+                assert_eq!(asked.encode_for(older), question().encode_for(older))
+            });
         }
     }
 

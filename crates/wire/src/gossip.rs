@@ -156,6 +156,8 @@ pub struct Facts {
     pub votes: bool,
     /// Whether it has `raft.distance = "lan"`; published since protocol 6.
     pub has_lan_timings: bool,
+    /// Bytes that it can cache, unless its `capacity` is set; published since protocol 6.
+    pub cache_bytes: Option<u64>,
     /// The term in which it leads, if it does.
     pub leads: Option<u64>,
     /// Requests in flight, in coarse steps.
@@ -214,6 +216,7 @@ impl Facts {
             ("applied", self.applied.packed().to_string()),
             ("votes", u8::from(self.votes).to_string()),
             ("lan", number(self.has_lan_timings.then_some(1))),
+            ("cache", number(self.cache_bytes)),
             ("leads", number(self.leads)),
             ("load", self.load.to_string()),
             ("http", address(self.http)),
@@ -246,6 +249,7 @@ impl Facts {
                 }
                 "votes" => facts.votes = value == "1",
                 "lan" => facts.has_lan_timings = value == "1",
+                "cache" => facts.cache_bytes = value.parse().ok(),
                 "leads" => facts.leads = value.parse().ok(),
                 "load" => facts.load = value.parse().unwrap_or_default(),
                 "http" => facts.http = value.parse().ok(),
@@ -338,6 +342,7 @@ mod tests {
             applied: LogPosition::new(2, 40),
             votes: true,
             has_lan_timings: true,
+            cache_bytes: Some(1 << 40),
             leads: Some(3),
             load: 10,
             http: "127.0.0.1:80".parse().ok(),

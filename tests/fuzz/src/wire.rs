@@ -101,6 +101,8 @@ fn check_queries(input: &Bytes) {
     query::<caches::GetStat>(input);
     query::<caches::GetHits>(input);
     query::<caches::GetUsage>(input);
+    query::<caches::GetOccupancy>(input);
+    query::<caches::IsCopyOnWrite>(input);
     query::<caches::GetEviction>(input);
     query::<caches::Find>(input);
     query::<caches::Explain>(input);

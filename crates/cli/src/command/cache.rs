@@ -9,10 +9,9 @@ use bytes::Bytes;
 use clap::Subcommand;
 use http::Method;
 use manage::view::{
-    Cache, CacheDisk, CacheHits, CacheUsage, CachedEntries, Caches, Erased, Verified,
+    ByOwnership, Cache, CacheDisk, CacheHits, CacheUsage, CachedEntries, Caches, Erased, Verified,
 };
-use model::Url;
-use model::percent;
+use model::{Url, duration, percent};
 use serde::Serialize;
 use terminal::output::{self, BAD, BOLD, DIM, GOOD, paint};
 use terminal::table::{Fit, Right, Table};
@@ -48,8 +47,8 @@ enum What {
     Verify,
     /// Purge a URL, and then overwrite its bytes on all disks.
     ///
-    /// A purge alone is enough to never serve something again. This is for content that must not be
-    /// left anywhere.
+    /// A purge alone is enough to never serve something again. This also removes it from the cache's
+    /// files. Snapshots, copy-on-write file systems and SSDs may keep the old blocks.
     Erase {
         /// The URL.
         url: String,
@@ -145,7 +144,8 @@ impl Display for Stat<'_> {
                 writeln!(f, "{}  {}", paint(BOLD, &node.node), paint(BAD, "did not answer"))?;
                 continue;
             }
-            let Cache { node, entries, bytes, bytes_max, disks, hits, shares, .. } = node;
+            let Cache { node, entries, bytes, bytes_max, disks, hits, occupancy, shares, .. } =
+                node;
             let entries = count(*entries, "entry", "entries");
             let (bytes, most) = (size(*bytes), size(*bytes_max));
             writeln!(f, "{}  memory: {entries}, {bytes} of {most}", paint(BOLD, node))?;
@@ -154,11 +154,27 @@ impl Display for Stat<'_> {
                 let all = count(all, "request", "requests");
                 writeln!(f, "  {all}: {memory:.1} % from memory, {disk:.1} % from disk")?;
             }
+            if let Some(occupancy) = occupancy {
+                write_copies(f, "in memory", occupancy.memory)?;
+                if !disks.is_empty() {
+                    write_copies(f, "on disk", occupancy.disk)?;
+                }
+            }
             disks.iter().try_for_each(|disk| write_disk(f, disk))?;
             shares.iter().try_for_each(|usage| write_usage(f, usage))?;
         }
         Ok(())
     }
+}
+
+fn write_copies(f: &mut fmt::Formatter<'_>, place: &str, all: ByOwnership) -> fmt::Result {
+    let parts = [("owned", all.owned), ("duplicate", all.duplicate)].map(|(kind, copies)| {
+        let age = copies.eviction_age_seconds.map(Duration::from_secs);
+        let age =
+            age.map(|age| format!(" (evicted after {})", duration::format(age, [120, 120, 48])));
+        format!("{} {kind}{}", size(copies.bytes), age.unwrap_or_default())
+    });
+    writeln!(f, "  {place}: {}", parts.join(", "))
 }
 
 fn write_disk(f: &mut fmt::Formatter<'_>, disk: &CacheDisk) -> fmt::Result {
@@ -226,6 +242,11 @@ impl Display for Gone<'_> {
         for node in &self.0.nodes {
             let erased = count(node.records, "record", "records");
             match &node.problem {
+                None if node.copy_on_write => writeln!(
+                    f,
+                    "{}  {erased} removed; its copy-on-write file system may keep the old blocks",
+                    node.node
+                )?,
                 None => writeln!(f, "{}  {erased} overwritten", node.node)?,
                 Some(problem) => writeln!(f, "{}  {}", node.node, paint(BAD, problem))?,
             }

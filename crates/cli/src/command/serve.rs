@@ -81,7 +81,7 @@ pub(crate) struct Arguments {
     memory_mib: Option<u64>,
     /// Disk space for the cache, in GiB, so that it is still there after a restart [default: none].
     #[arg(long, visible_alias = "disk", value_name = "GIB")]
-    disk_gib: Option<u64>,
+    disk_gib: Option<f64>,
     /// What is logged; each level includes those before it [default: warn].
     #[arg(long, env = "SHOAL_LOG_LEVEL", value_enum)]
     log_level: Option<LogLevel>,

@@ -4,15 +4,18 @@ use std::collections::BTreeSet;
 
 use advice::{Advice, Change, Gain, Purge, Repetition, Report};
 use control::State;
+use futures_util::future::join;
 use model::evidence::{Evidence, Room};
-use model::{NodeName, Scope};
+use model::{NodeName, Scope, Tier, Tiers};
+use wire::caches::GetOccupancy;
 use wire::query::QueryError;
 use wire::traffic::{self, GetEvidence};
 
 use crate::difference;
 use crate::error::Error;
+use crate::report::cache_size;
 use crate::session::Session;
-use crate::view::{AdviceQuery, AdviceReport, Advised, NodeSettings, RepeatedPurges, silent};
+use crate::view::{AdviceQuery, AdviceReport, Advised, RepeatedPurges, silent};
 
 /// Requests of all nodes together. Judging them takes a few megabytes for a moment.
 const SAMPLES_MAX: usize = 32_768;
@@ -24,10 +27,21 @@ impl Session {
     pub async fn advice(&self, query: AdviceQuery) -> Result<AdviceReport, Error> {
         let session = self.narrowed(query.distribution.as_ref())?;
         let state = session.state();
-        let (report, room, silent) = session.replay().await;
+        let ((report, room, silent), caches) =
+            join(session.replay(), session.nodes.ask_all(&GetOccupancy)).await;
         let Report { requests, hit_ratio, advice, is_truncated: truncated } = report;
-        let advice = advice.iter().filter_map(|advice| advised(&state, room, advice));
+        // The replay takes each edge for a cache of its own, but the disks of owners add up.
+        let has_pure_edge = state.roster().any(|member| member.tiers == Tiers::only(Tier::Edge));
+        let applies = |advice: &&Advice| {
+            has_pure_edge || !matches!(advice.change, Change::Room { is_disk: true, .. })
+        };
+        let advice =
+            advice.iter().filter(applies).filter_map(|advice| advised(&state, room, advice));
         let mut advice: Vec<_> = advice.collect();
+        if advice.iter().all(|advised| advised.node_settings.is_none()) {
+            advice
+                .extend(cache_size::advised(&Vec::from_iter(caches.into_values().flatten()), room));
+        }
         advice.extend(session.advise_versioned_files().await);
         Ok(AdviceReport { requests, hit_ratio, advice, truncated, purges: purges(&state), silent })
     }
@@ -43,7 +57,10 @@ impl Session {
             let own: BTreeSet<u32> = node.areas.iter().map(|(number, _)| *number).collect();
             node.samples.retain(|sample| own.contains(&sample.area));
         }
-        let room = nodes.iter().map(|node| node.room).max_by_key(|room| room.memory_bytes);
+        let room = nodes
+            .iter()
+            .map(|node| node.room)
+            .max_by_key(|room| (room.disk_bytes, room.memory_bytes));
         (self.process.advise(nodes).await, room.unwrap_or_default(), silent)
     }
 
@@ -97,18 +114,7 @@ fn advised(state: &State, room: Room, advice: &Advice) -> Option<Advised> {
         settings,
         version: present.map(|present| present.version),
         differences: differences.unwrap_or_default(),
-        node_settings: node_settings(room, &advice.change),
-    })
-}
-
-fn node_settings(room: Room, change: &Change) -> Option<NodeSettings> {
-    let Change::Room { times, is_disk } = change else { return None };
-    let times = u64::from(*times);
-    Some(match is_disk {
-        true => NodeSettings { memory_mib: None, disk_gib: Some((room.disk_bytes * times) >> 30) },
-        false => {
-            NodeSettings { memory_mib: Some((room.memory_bytes * times) >> 20), disk_gib: None }
-        }
+        node_settings: cache_size::node_settings(room, &advice.change),
     })
 }
 

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use follow::nodes::Responses;
-use futures_util::future::{join3, try_join_all};
+use futures_util::future::{join, join3, join4, try_join_all};
 use model::{NodeName, Path, Scope, Url};
 use wire::caches::{
-    DiskStat, ENTRIES_MAX, Erase, Eviction, Explain, Find, GetEviction, GetHits, GetStat, GetUsage,
-    Stat, Tagged, Urls,
+    DiskStat, ENTRIES_MAX, Erase, Eviction, Explain, Find, GetEviction, GetHits, GetOccupancy,
+    GetStat, GetUsage, IsCopyOnWrite, Stat, Tagged, Urls,
 };
 use wire::query::QueryError;
 
@@ -25,16 +25,32 @@ impl Session {
     /// The caches of all nodes.
     pub async fn caches(&self) -> Caches {
         let nodes = &self.nodes;
-        let (stats, mut hits, mut usage) =
-            join3(nodes.ask_all(&GetStat), nodes.ask_all(&GetHits), nodes.ask_all(&GetUsage)).await;
+        let (stats, mut hits, mut usage, mut occupancies) = join4(
+            nodes.ask_all(&GetStat),
+            nodes.ask_all(&GetHits),
+            nodes.ask_all(&GetUsage),
+            nodes.ask_all(&GetOccupancy),
+        )
+        .await;
         let nodes = stats.into_iter().map(|(node, stat)| {
             let answered = stat.is_ok();
             let Stat { entries, bytes, bytes_max, disks } = stat.unwrap_or_default();
             let disks = disks.into_iter().map(Into::into).collect();
             let hits = hits.remove(&node).and_then(Result::ok);
+            let occupancy = occupancies.remove(&node).and_then(Result::ok).map(|(it, _)| it);
             let shares = usage.remove(&node).into_iter().flatten().flatten().map(CacheUsage::from);
             let shares = shares.filter(|share| self.token.covers(&share.distribution)).collect();
-            Cache { node: node.into(), answered, entries, bytes, bytes_max, disks, hits, shares }
+            Cache {
+                node: node.into(),
+                answered,
+                entries,
+                bytes,
+                bytes_max,
+                disks,
+                hits,
+                occupancy,
+                shares,
+            }
         });
         Caches { nodes: nodes.collect() }
     }
@@ -86,11 +102,13 @@ impl Session {
         let responses = self.nodes.for_each(|node| async move {
             try_join_all(queries.values().map(|query| self.nodes.ask(&node, query))).await
         });
-        let nodes = responses.await.into_iter().map(|(node, response)| {
+        let (responses, file_systems) = join(responses, self.nodes.ask_all(&IsCopyOnWrite)).await;
+        let nodes = responses.into_iter().map(|(node, response)| {
             let counts = response.unwrap_or_else(|_| vec![Err("it did not answer".into())]);
             let sum = counts.into_iter().try_fold(0, |sum: u64, it| Ok(sum.saturating_add(it?)));
             let records = *sum.as_ref().unwrap_or(&0);
-            ErasedOnNode { node: node.into(), records, problem: sum.err() }
+            let copy_on_write = file_systems.get(&node) == Some(&Ok(true));
+            ErasedOnNode { node: node.into(), records, copy_on_write, problem: sum.err() }
         });
         Ok(Erased { nodes: nodes.collect() })
     }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use wire::caches::{DiskStat, SiteUsage, Tagged};
 
-use super::CacheHits;
+use super::{CacheHits, Occupancy};
 
 /// The caches of all nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -31,6 +31,9 @@ pub struct Cache {
     /// How it has answered; missing if the node's version does not tell.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hits: Option<CacheHits>,
+    /// Its owned and duplicate copies; missing if the node's version does not tell.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub occupancy: Option<Occupancy>,
     /// The sites with a `cache_share`, by name.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub shares: Vec<CacheUsage>,
@@ -162,6 +165,9 @@ pub struct ErasedOnNode {
     pub node: String,
     /// The number of records.
     pub records: u64,
+    /// Whether a file system there is copy-on-write, so that the old bytes stay on its device.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub copy_on_write: bool,
     /// Why some may be left, if so.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,

@@ -27,6 +27,7 @@ pub(super) fn encode(node: &Backend) -> String {
         disks_failing: all(|disk| matches!(disk.condition, Condition::Resting(_)).into()),
         store_bytes: store.memory().bytes(),
         store_objects: store.memory().len() as u64,
+        occupancy: store.occupancy(),
         fills_running: world.fills.running() as u64,
         websockets: node.services.edge.websockets.open() as u64,
         applied,

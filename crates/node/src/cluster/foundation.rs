@@ -94,7 +94,8 @@ impl Foundation {
         directory.advertise(address);
         network.links.get_or_init(|| links.clone());
         let Identity { name, region, tiers, mesh } = identity;
-        let me = Member { name, instance, region, tiers, capacity: config.capacity, address };
+        let capacity = config.capacity.unwrap_or(placement::CAPACITY_ORDINARY);
+        let me = Member { name, instance, region, tiers, capacity, address };
         let (raft, shelf) = (Arc::new(RaftGroup::new(group)), Arc::new(shelf));
         Ok(Foundation {
             me,

@@ -11,9 +11,9 @@ use super::memory_limit::MemoryLimit;
 
 const MEMORY_MIB_DEFAULT: u64 = 256;
 const MIB: u64 = 1024 * 1024;
-const GIB: u64 = 1024 * MIB;
-/// Bytes of the largest disk, in GiB.
-const DISK_GIB_MAX: u64 = 16 * 1024;
+/// The smallest and the largest disk.
+const DISK_GIB_MIN: f64 = 0.1;
+const DISK_GIB_MAX: f64 = 16_384.0;
 
 #[derive(Debug, Default, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -37,8 +37,8 @@ struct DiskTable {
     #[schema(value_type = Option<String>)]
     path: Option<PathBuf>,
     /// Disk space, which is reserved at the start.
-    #[schema(minimum = 1, maximum = 16384)]
-    size_gib: u64,
+    #[schema(minimum = 0.1, maximum = 16384)]
+    size_gib: f64,
 }
 
 /// The cache of a node.
@@ -65,7 +65,7 @@ impl CacheTable {
     pub(super) fn settings(
         self,
         memory_mib: Option<u64>,
-        disk_gib: Option<u64>,
+        disk_gib: Option<f64>,
         data_dir: &Path,
     ) -> anyhow::Result<CacheSettings> {
         let mebibytes = budget_mib(memory_mib.or(self.memory_mib), MemoryLimit::of_process())?;
@@ -76,13 +76,15 @@ impl CacheTable {
         let mut disks: Vec<DiskOptions> = Vec::new();
         for DiskTable { path, size_gib } in given {
             let path = path.unwrap_or_else(|| data_dir.join("cache"));
-            if !(1..=DISK_GIB_MAX).contains(&size_gib) {
-                bail!("cache.disk: size_gib = {size_gib} given, expected 1 to {DISK_GIB_MAX}");
+            if !(DISK_GIB_MIN..=DISK_GIB_MAX).contains(&size_gib) {
+                bail!(
+                    "cache.disk: size_gib = {size_gib} given, expected {DISK_GIB_MIN} to {DISK_GIB_MAX}"
+                );
             }
             if disks.iter().any(|other| other.directory == path) {
                 bail!("cache.disk: {} is given twice", path.display());
             }
-            disks.push(DiskOptions { directory: path, bytes: size_gib * GIB });
+            disks.push(DiskOptions { directory: path, bytes: (size_gib * 1024.0) as u64 * MIB });
         }
         Ok(CacheSettings {
             memory_bytes: mebibytes * MIB,

@@ -58,8 +58,9 @@ pub(super) struct File {
     /// File with a secret that all nodes share, with which they get their certificates from a seed.
     #[schema(value_type = Option<String>)]
     pub(super) join_secret_file: Option<PathBuf>,
-    /// Share of objects that the node owns, relative to other nodes.
-    #[schema(default = 100, minimum = 1, maximum = 1000)]
+    /// Share of objects that the node owns, where an average node has 100. Default: in proportion
+    /// to the size of its cache.
+    #[schema(minimum = 1, maximum = 1000)]
     pub(super) capacity: Option<u32>,
     /// Traffic between nodes, and leases.
     #[serde(default)]

@@ -63,7 +63,7 @@ pub struct Flags {
     /// Newest protocol to use with other nodes, for upgrades in two steps [default: the newest].
     #[arg(long, env = "SHOAL_PROTOCOL", value_name = "NUMBER")]
     pub protocol: Option<u16>,
-    /// Share of objects that the node owns, relative to other nodes [default: 100].
+    /// Share of objects that the node owns, where an average node has 100 [default: by cache size].
     #[arg(long, env = "SHOAL_CAPACITY")]
     pub capacity: Option<u32>,
     /// UDP address for peers [default: 0.0.0.0:7400].
@@ -89,7 +89,7 @@ pub struct Flags {
     pub memory_mib: Option<u64>,
     /// Disk space for the cache, in GiB, in DATA_DIR/cache [default: none].
     #[arg(long, visible_alias = "disk", env = "SHOAL_DISK_GIB", value_name = "GIB")]
-    pub disk_gib: Option<u64>,
+    pub disk_gib: Option<f64>,
     /// Distance between voters [default: wan].
     #[arg(long, env = "SHOAL_RAFT_DISTANCE", value_enum)]
     pub raft_distance: Option<Distance>,

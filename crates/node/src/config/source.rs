@@ -228,7 +228,7 @@ mod tests {
 
     #[test]
     fn comments_and_explicit_defaults_are_no_change() {
-        assert_eq!(changed("", "# a\ncapacity = 100\n[http]\ndrain_seconds = 30"), [""; 0]);
+        assert_eq!(changed("", "# a\nbootstrap = false\n[http]\ndrain_seconds = 30"), [""; 0]);
     }
 
     #[test]

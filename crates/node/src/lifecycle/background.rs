@@ -128,6 +128,7 @@ fn counted(
 ) -> impl Fn(&mut Facts) + Send + use<> {
     let (protocol, papers) = (config.protocols.newest(), foundation.papers.clone());
     let has_lan_timings = config.distance == Distance::Lan;
+    let owns_by_size = config.capacity.is_none();
     let Services { world, journal, canary, delivery, routing, .. } = services;
     let measurements = routing.measurements.clone();
     let delivery = delivery.clone();
@@ -140,6 +141,7 @@ fn counted(
         (facts.http, facts.admin, facts.protocol) = (Some(http), Some(admin), Some(protocol));
         facts.rtts = rtts.load().to_vec();
         facts.has_lan_timings = has_lan_timings;
+        facts.cache_bytes = owns_by_size.then(|| world.store.capacity_bytes());
         facts.certificate_expires = Some(papers.expires());
         facts.certificates = delivery.load().as_deref().cloned();
         facts.https_port = facts.certificates.is_some().then_some(world.https_port);

@@ -44,6 +44,10 @@ impl ports::Peers for Exchange {
         ask(links, target, question, patience, interim).boxed()
     }
 
+    fn rtt(&self, to: &NodeName) -> Option<Duration> {
+        self.links.lowest_rtt(to)
+    }
+
     fn send_limits(
         &self,
         to: &NodeName,

@@ -14,7 +14,8 @@ use storage::{Condition, DiskStatus, Store};
 use tokio::task::spawn_blocking;
 use wire::caches::{
     CountPurge, DiskStat, ENTRIES_MAX, Erase, Eviction, Explain, Find, GetEviction, GetHits,
-    GetStat, GetUsage, Hits, NAMES_BYTES_MAX, PlanPurge, SiteUsage, Stat, Tagged, Urls,
+    GetOccupancy, GetStat, GetUsage, Hits, IsCopyOnWrite, NAMES_BYTES_MAX, PlanPurge, SiteUsage,
+    Stat, Tagged, Urls,
 };
 
 use super::Sources;
@@ -24,6 +25,10 @@ const DAY: f64 = 86_400.0;
 pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
     handlers.add(&node.store, |store, GetStat| async move { Ok(stat(&store)) });
     handlers.add(&node.store, |store, GetUsage| async move { Ok(usage(&store)) });
+    handlers.add(&node.store, |store, IsCopyOnWrite| async move { Ok(store.is_copy_on_write()) });
+    handlers.add(node, |node, GetOccupancy| async move {
+        Ok((node.store.occupancy(), node.world.fills.refetches.totals()))
+    });
     handlers.add(node, |node, GetHits| async move { Ok(hits(&node)) });
     handlers.add(&node.store, |store, GetEviction(Urls { host, path, .. })| async move {
         let evicted = store.memory().evicted(host.as_ref().map_or("", Host::as_str), &path);

@@ -38,7 +38,13 @@ pub trait Store: Send + Sync {
     }
     /// Stores `entry`, and evicts others if necessary; it may refuse an entry that is too large.
     /// Evicted and refused entries that have readers are held as by [`Store::lend`].
-    fn keep(&self, key: CacheKey, entry: Arc<Entry>);
+    fn keep(&self, key: CacheKey, entry: Arc<Entry>, demand: Demand);
+    /// Notes whose the entry under `key` is now: owners change, and older records do not say.
+    fn set_ownership(&self, _key: &CacheKey, _ownership: Ownership) {}
+    /// Bytes that it can cache at the moment.
+    fn capacity_bytes(&self) -> u64 {
+        u64::MAX
+    }
     /// Holds `entry`, which cannot be found in the store, for its readers, as long as there is
     /// room.
     fn lend(&self, entry: Arc<Entry>);
@@ -46,6 +52,24 @@ pub trait Store: Send + Sync {
     fn page(&self, after: Option<CacheKey>, max: usize) -> Vec<(CacheKey, Arc<Entry>)>;
     /// Removes `entry`, if it is still stored under `key`.
     fn drop_if(&self, key: &CacheKey, entry: &Arc<Entry>);
+}
+
+/// What the loss of a copy would cost.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Ownership {
+    /// A far fetch: this node owns the key, or is far from its owner.
+    Owned,
+    /// A request to its owner, which is near.
+    Duplicate,
+}
+
+/// Why an entry is stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Demand {
+    /// Whose it is.
+    pub ownership: Ownership,
+    /// The requests that have waited for it; none if it is fetched in advance.
+    pub requests: usize,
 }
 
 /// Bytes of a body in a file that never changes. The system sends them without a copy.

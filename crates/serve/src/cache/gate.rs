@@ -304,7 +304,11 @@ impl<'a> Judge<'a> {
         if self.was_heard_of_between(tags, fill.began_at) {
             return Arrival::Overtaken;
         }
-        if !self.is_current(head.as_of, tags) {
+        // The tier that has the copy knows for how long a soft purge has covered it (R20).
+        let is_softened = opening.is_stale
+            && !tags.is_kept()
+            && self.request.standing(&self.known.state, tags, head.as_of) == Standing::Softened;
+        if !is_softened && !self.is_current(head.as_of, tags) {
             let raced = !self.is_good(fill.started, tags);
             return match (is_anew, raced) {
                 (true, false) => Arrival::Admitted(self.exception(proof)),
@@ -320,7 +324,7 @@ impl<'a> Judge<'a> {
             };
         }
         match self.accepts(proof) && !self.leaves_no_time(head) {
-            true if self.is_good(head.as_of, tags) => {
+            true if is_softened || self.is_good(head.as_of, tags) => {
                 Arrival::Admitted(self.permit(self.applied().max(head.as_of), proof))
             }
             true => Arrival::Admitted(self.exception(proof)),

@@ -8,25 +8,49 @@ use std::sync::Arc;
 
 use http::{HeaderName, StatusCode};
 use model::CacheKey;
-use ports::{Entry, Selectors};
+use ports::{Demand, Entry, Selectors};
 
 use crate::cache::gate::Judge;
 use crate::cache::lookup;
-use crate::cache_request::CacheRequest;
+use crate::cache::ownership::Role;
+use crate::cache_request::{Asker, CacheRequest};
 use crate::world::World;
+use crate::world::refetches::Fetched;
 
-/// Stores `entry` for later requests, or else only holds it for its current readers.
+/// Stores `entry`, which has arrived for so many `readers`, or else only holds it for them.
+pub(crate) fn fetched(
+    world: &World,
+    request: &CacheRequest,
+    key: CacheKey,
+    entry: &Arc<Entry>,
+    role: Role,
+    readers: usize,
+) {
+    if !may_keep(world, request, key, entry) {
+        return world.store.lend(entry.clone());
+    }
+    if role == Role::BeforeOrigin && world.fills.refetches.watches(&key) {
+        sample(world, request, key, entry);
+    }
+    // The viewer's request follows as a hit here. Higher tiers see only this one.
+    let is_prefetch = request.asker == Asker::Viewer
+        && policy::prefetch::is_prefetch(request.behavior(), &request.headers);
+    let requests = readers.saturating_sub(is_prefetch.into());
+    world.store.keep(key, entry.clone(), Demand { ownership: role.ownership(), requests });
+}
+
+/// Stores `entry`, which was made here, or else only holds it for its current readers.
 pub(crate) fn or_lend(world: &World, request: &CacheRequest, key: CacheKey, entry: &Arc<Entry>) {
     match may_keep(world, request, key, entry) {
-        true => world.store.keep(key, entry.clone()),
+        true => made_here(world, request, key, entry.clone()),
         false => world.store.lend(entry.clone()),
     }
 }
 
-/// Stores `entry`, which has no readers, for later requests, or else drops it.
+/// The same for one that has no readers.
 pub(crate) fn or_drop(world: &World, request: &CacheRequest, key: CacheKey, entry: Entry) {
     if may_keep(world, request, key, &entry) {
-        world.store.keep(key, Arc::new(entry));
+        made_here(world, request, key, Arc::new(entry));
     }
 }
 
@@ -35,8 +59,32 @@ pub(crate) fn signpost(world: &World, request: &CacheRequest, fields: Vec<Header
     if lookup::selectors(world, &request.key) != fields {
         let distribution = Some(request.resolved.distribution.name.clone());
         let selectors = Selectors { fields: fields.into(), distribution };
-        world.store.keep(request.key, Arc::new(Entry::Varies(selectors)));
+        made_here(world, request, request.key, Arc::new(Entry::Varies(selectors)));
     }
+}
+
+fn made_here(world: &World, request: &CacheRequest, key: CacheKey, entry: Arc<Entry>) {
+    let role = match *entry {
+        Entry::Varies(_) if request.slice.is_some() => Role::of_manifest(world, request),
+        _ => Role::of_object(world, request),
+    };
+    world.store.keep(key, entry, Demand { ownership: role.ownership(), requests: 1 });
+}
+
+/// Notes whether a larger cache would have saved the fetch of `entry`.
+fn sample(world: &World, request: &CacheRequest, key: CacheKey, entry: &Entry) {
+    // With a copy at hand, it was a revalidation or a reload.
+    let Some(copy) = entry.copy().filter(|_| world.store.find(&key).is_none()) else { return };
+    let judge = Judge::new(world, request);
+    let head = &copy.object.head;
+    let fetched = Fetched {
+        bytes: entry.weight(),
+        as_of: head.as_of,
+        fresh_until: head.received_at.plus(copy.terms.lifetime.saturating_sub(head.initial_age)),
+    };
+    world.fills.refetches.note(&key, fetched, world.store.capacity_bytes(), |earlier| {
+        judge.now() < earlier.fresh_until && judge.is_good(earlier.as_of, &copy.object.tags)
+    });
 }
 
 fn may_keep(world: &World, request: &CacheRequest, key: CacheKey, entry: &Entry) -> bool {

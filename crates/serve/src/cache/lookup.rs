@@ -19,6 +19,7 @@ use ports::account::Verdict;
 use ports::{Account, CachedResponse, Entry, Outline, Selectors};
 
 use crate::cache::gate::{Gate, Judge, ServePermit};
+use crate::cache::ownership::Role;
 use crate::cache::slices;
 use crate::cache_request::{Asker, CacheBypass, CacheRequest};
 use crate::manifest::Manifest;
@@ -184,6 +185,7 @@ impl Found {
     pub(crate) fn admit(
         self,
         world: &World,
+        request: &CacheRequest,
         account: &mut Account,
         verdict: Verdict,
     ) -> (Arc<Entry>, ServePermit) {
@@ -196,6 +198,9 @@ impl Found {
         account.detail = detail;
         let (entry, permit) =
             self.copy.zip(permit).expect("a plan to serve is only made for what passed the gate");
+        if entry.hits() == 0 && matches!(*entry, Entry::Object(_)) {
+            world.store.set_ownership(&self.key, Role::of_object(world, request).ownership());
+        }
         world.store.note_hit(&self.key, &entry);
         (entry, permit)
     }

@@ -10,7 +10,6 @@ use model::{LogPosition, Moment, Tags};
 use ports::Entry;
 use ports::entry::proof::Proof;
 
-use crate::cache::keep;
 use crate::fetch::cookies;
 use crate::fetch::task::Fetch;
 use crate::fill::writer::Writer;
@@ -90,6 +89,7 @@ impl Fetch<'_> {
             sharing,
             is_stored: true,
             revalidated: answer.head.status == http::StatusCode::NOT_MODIFIED,
+            is_stale: self.is_stale,
             storability: None,
             brings: Brings::Whole,
         };
@@ -98,7 +98,7 @@ impl Fetch<'_> {
             if let Some(manifest) = Manifest::of(key, &entry) {
                 opening.brings = Brings::Slices(manifest, None);
             }
-            keep::or_lend(self.world, self.request, key, &entry);
+            self.keep(key, &entry);
         }
         writer.open(opening);
         writer.complete_with(Loan::of(&self.world.host, &entry));

@@ -14,7 +14,6 @@ use ports::account::Source;
 use ports::{CachedResponse, Entry};
 use wire::exchange::{Failure, Privacy};
 
-use crate::cache::keep;
 use crate::fetch::task::Fetch;
 use crate::fill::download::Download;
 use crate::fill::writer::Writer;
@@ -92,7 +91,7 @@ impl Fetch<'_> {
         }
         let terms = match privacy {
             // The other slices are only to be had by the manifest, whatever the request says.
-            Privacy::Shared => self.request.anonymous_terms(whole),
+            Privacy::Shared | Privacy::Stale => self.request.anonymous_terms(whole),
             Privacy::Private | Privacy::Unshared | Privacy::Unknown => {
                 self.terms(whole, &self.request.storability(whole.status, &whole.headers), privacy)
             }
@@ -139,7 +138,7 @@ impl Fetch<'_> {
             body.into_stream(),
             share,
         );
-        keep::or_lend(world, request, key, &entry);
+        self.keep(key, &entry);
         writer.open(Opening {
             head,
             tags,
@@ -150,6 +149,7 @@ impl Fetch<'_> {
             sharing,
             is_stored: true,
             revalidated: false,
+            is_stale: self.is_stale,
             storability: None,
             brings: Brings::Slices(manifest, Some(download)),
         });

@@ -2,14 +2,14 @@
 //!
 //! The request that started the fetch takes any response. A request that joined it only takes a
 //! shareable response of its own variant, or the 5xx for an equal request. An error may be replaced
-//! by a stale copy, but only at the viewer's own edge.
+//! by a stale copy, at the lowest tier that has one.
 
 use std::sync::Arc;
 
 use http::StatusCode;
 use ports::account::Verdict;
 use ports::{Account, entry};
-use wire::exchange::Failure;
+use wire::exchange::{AcceptStale, Failure};
 
 use crate::cache::gate::{Arrival, Judge};
 use crate::cache::lookup::Found;
@@ -72,7 +72,9 @@ pub(crate) async fn follow(
     };
     let error = reader.fill().server_error.get().cloned();
     let suits = match opening.sharing {
-        Sharing::Variant(key) => request.selects(&opening.head, key),
+        Sharing::Variant(key) => {
+            request.selects(&opening.head, key) && (!opening.is_stale || request.shares_stale())
+        }
         Sharing::Nobody(_) | Sharing::Private(_) => {
             error.as_ref().is_some_and(|error| error.is_shared_with(request))
         }
@@ -109,7 +111,8 @@ async fn read(
 ) -> FetchOutcome {
     let judge = Judge::of_arrival(world, request, &opening).await;
     let head = &opening.head;
-    let is_kept = judge.lets_keep(head.as_of, &opening.tags, entry::born_at(head));
+    let is_kept = judge.lets_keep(head.as_of, &opening.tags, entry::born_at(head))
+        && (!opening.is_stale || judge.is_good(head.as_of, &opening.tags));
     let judged = match judge.arrival(reader.fill(), &opening) {
         Arrival::Admitted(permit) => objection.map_or(Ok(permit), Err),
         Arrival::Overtaken => Err(FetchOutcome::Overtaken),
@@ -141,8 +144,8 @@ async fn read(
 }
 
 impl FetchOutcome {
-    /// Replaces an error by the stored copy, if its terms allow it (RFC 5861 §4). Only the viewer's
-    /// own edge does so; the tiers above pass errors on.
+    /// Replaces an error by the stored copy, if its terms allow it (RFC 5861 §4). A peer that has
+    /// such a copy itself gets the error.
     pub(crate) fn or_stale(
         self,
         world: &World,
@@ -160,7 +163,14 @@ impl FetchOutcome {
             | FetchOutcome::Late
             | FetchOutcome::ServeStale => return self,
         };
-        if !caching::is_failure(status) || request.asker == Asker::Peer {
+        if !caching::is_failure(status) || request.accept_stale != AcceptStale::AlsoOnError {
+            return self;
+        }
+        // A peer shares it with other viewers, so it takes the origin's own failure and permission.
+        let is_for_all =
+            !matches!(self, FetchOutcome::Failed(Failure::Crowded | Failure::Overtaken))
+                && found.copy().is_some_and(|copy| copy.terms.stale_if_error.is_some());
+        if request.asker == Asker::Peer && !is_for_all {
             return self;
         }
         if !found.survives_failure(world, request) {

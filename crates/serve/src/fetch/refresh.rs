@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::FutureExt;
+use wire::exchange::AcceptStale;
 
 use crate::cache::lookup::Found;
 use crate::cache_request::CacheRequest;
@@ -22,7 +23,17 @@ pub(crate) fn begin(
 ) -> Reader {
     let places = collapse::Places::of(&lead);
     let Lead { writer, reader, expected, .. } = lead;
-    let request = Box::new(CacheRequest { bypass: found.bypass(request), ..request.clone() });
+    let accept_stale =
+        if request.accept_stale == AcceptStale::Never || request.is_unasked || expected.is_some() {
+            AcceptStale::Never
+        } else if found.facts_for_serving(found.judged_at).is_some_and(caching::may_serve_on_error)
+        {
+            AcceptStale::WhileRevalidating
+        } else {
+            AcceptStale::AlsoOnError
+        };
+    let request =
+        Box::new(CacheRequest { bypass: found.bypass(request), accept_stale, ..request.clone() });
     // A 304 would leave nothing to compare.
     let stale = found.copy.clone().filter(|_| expected.as_ref().is_none_or(|it| it.is_refresh()));
     let task = fetch::fetch(world.clone(), request, writer, (places, expected), stale, share);

@@ -18,7 +18,7 @@ use model::{Moment, NodeName, Tier};
 use ports::account::Source;
 use ports::resolved::{Detour, version};
 use ports::{Body, PeerAnswer, PeerError};
-use wire::exchange::{Answer, AnswerHead, Failure, Mode, Privacy, Question};
+use wire::exchange::{AcceptStale, Answer, AnswerHead, Failure, Mode, Privacy, Question};
 
 use crate::cache_request::{CacheBypass, CacheRequest, Occasion};
 use crate::legacy;
@@ -85,7 +85,11 @@ fn next_question(
         request.add_range(&mut headers);
     }
     let headers = headers.shared();
-    Question { hedge_id: route.hedge_id, ..question(world, request, headers, tier, route.mode) }
+    Question {
+        hedge_id: route.hedge_id,
+        accept_stale: request.accept_stale,
+        ..question(world, request, headers, tier, route.mode)
+    }
 }
 
 /// Asks the cache of the object's `owner`; `None` unless it has the slice, or confirms a manifest.
@@ -204,6 +208,7 @@ pub(crate) fn question(
         slice,
         mode,
         hedge_id: None,
+        accept_stale: AcceptStale::Never,
     }
 }
 

@@ -6,10 +6,13 @@ use std::sync::Arc;
 use caching::{Storability, Terms, Unstorable};
 use model::object::Head;
 use model::{CacheKey, Guessed, Tags};
+use ports::Entry;
 use ports::account::Source;
 use ports::resolved::Resolved;
 use wire::exchange::Privacy;
 
+use crate::cache::gate::Judge;
+use crate::cache::ownership::Role;
 use crate::cache::{keep, rewritten};
 use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::fetch::collapse::Places;
@@ -32,6 +35,8 @@ pub(super) struct Fetch<'a> {
     pub(super) comparable: Option<CacheKey>,
     /// False once it is known that all headers of the response may be reused.
     pub(super) may_withhold: bool,
+    /// Whether a higher tier has served the response stale.
+    pub(super) is_stale: bool,
 }
 
 impl Drop for Fetch<'_> {
@@ -78,7 +83,7 @@ impl Fetch<'_> {
         }
         match privacy {
             Privacy::Private => self.request.terms_by(storability).and(Err(Unstorable::Partial)),
-            Privacy::Shared => self.request.shared_terms(storability),
+            Privacy::Shared | Privacy::Stale => self.request.shared_terms(storability),
             Privacy::Unshared | Privacy::Unknown => self.request.terms_by(storability),
         }
     }
@@ -92,6 +97,7 @@ impl Fetch<'_> {
         terms: Result<Terms, Unstorable>,
     ) -> Sharing {
         let (world, request) = (self.world, self.request);
+        self.is_stale = answer.privacy == Privacy::Stale;
         if terms == Err(Unstorable::Cookie) && cookies::is_comparable(request, head) {
             let key = cookies::variant(world, request, head);
             uncacheable::note_comparable(world, request, key);
@@ -137,6 +143,22 @@ impl Fetch<'_> {
         let is_too_large =
             body_bytes.is_none() && world.fills.was_too_large(&key, world.host.now());
         !is_too_large && !keep::is_worse(world, self.request, key, head.status)
+    }
+
+    /// Stores the response. One that was served stale under a soft purge is not stored, since its
+    /// time for that would begin again here.
+    pub(super) fn keep(&self, key: CacheKey, entry: &Arc<Entry>) {
+        let Fetch { world, request, .. } = *self;
+        if let Some(copy) = entry.copy().filter(|_| self.is_stale)
+            && !Judge::new(world, request).is_good(copy.object.head.as_of, &copy.object.tags)
+        {
+            return world.store.lend(entry.clone());
+        }
+        let role = match **entry {
+            Entry::Manifest(_) => Role::of_manifest(world, request),
+            _ => Role::of_object(world, request),
+        };
+        keep::fetched(world, request, key, entry, role, self.fill.readers());
     }
 
     /// The head as it is stored: without the fields that must not be reused.

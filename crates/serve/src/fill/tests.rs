@@ -31,6 +31,7 @@ fn opening(sharing: Sharing) -> Opening {
         sharing,
         is_stored: true,
         revalidated: false,
+        is_stale: false,
         storability: None,
         brings: Brings::Whole,
     }

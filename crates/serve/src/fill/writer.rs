@@ -137,7 +137,7 @@ impl Writer {
 
     /// The number of its readers.
     pub(crate) fn readers(&self) -> usize {
-        self.fill.lock().readers.len()
+        self.fill.readers()
     }
 
     /// Bytes written so far.

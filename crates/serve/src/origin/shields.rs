@@ -54,5 +54,5 @@ pub(crate) fn living<'a>(
 ) -> impl Iterator<Item = Seat> + use<'a> {
     let me = mesh.view.seat_of(&world.name);
     let alive = move |seat| Some(seat) == me || mesh.is_alive(seat);
-    mesh.view.shield_owners(shields, key, alive).iter().copied().filter(move |seat| alive(*seat))
+    mesh.view.shield_owners(shields, key, alive).into_iter().filter(move |seat| alive(*seat))
 }

@@ -91,6 +91,7 @@ pub(crate) fn begin(
         sharing: Sharing::Variant(key),
         is_stored: true,
         revalidated: false,
+        is_stale: false,
         storability: None,
         brings: Brings::Whole,
     };

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use http::header::{CONTENT_LENGTH, CONTENT_RANGE};
 use http::{HeaderValue, StatusCode};
+use ports::account::Verdict;
 use ports::{Account, Body};
 use wire::exchange::{Answer, AnswerHead, Failure, Mode, Privacy};
 
@@ -70,10 +71,12 @@ fn head(
         Privacy::Unknown
     } else if representation.permit().is_private() {
         Privacy::Private
-    } else if representation.is_shared() {
-        Privacy::Shared
-    } else {
+    } else if !representation.is_shared() {
         Privacy::Unshared
+    } else if account.verdict == Verdict::Stale || representation.has_arrived_stale() {
+        Privacy::Stale
+    } else {
+        Privacy::Shared
     };
     let head = representation.head();
     AnswerHead {

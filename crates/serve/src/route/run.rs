@@ -16,21 +16,24 @@ use crate::route::{Next, Route};
 use crate::world::World;
 
 impl Route {
-    /// The hops for slice `number` of `manifest`. Older nodes look for all slices at the object's
-    /// owners, so none are spread while one of them is alive.
+    /// The hops for slice `number` of `manifest`.
     pub(crate) fn of_slice(
         world: &World,
         request: &CacheRequest,
         manifest: &Manifest,
         number: u64,
     ) -> Route {
-        let is_spread = request.mode != Mode::Run
-            && placement::is_spread(number, manifest.last_slice())
-            && world.members.oldest_protocol().is_none_or(|oldest| oldest >= Mode::RUNS_SINCE);
-        match is_spread {
+        match request.mode != Mode::Run && Route::is_spread(world, manifest, number) {
             true => Route::of_run(world, request, number, below(request.tier)),
             false => Route::plan(world, request),
         }
+    }
+
+    /// Whether it belongs to the owners of its run. Older nodes look for all slices at the object's
+    /// owners, so none are spread while one of them is alive.
+    pub(crate) fn is_spread(world: &World, manifest: &Manifest, number: u64) -> bool {
+        placement::is_spread(number, manifest.last_slice())
+            && world.members.oldest_protocol().is_none_or(|oldest| oldest >= Mode::RUNS_SINCE)
     }
 
     /// The owners of the run with slice `number` in the tiers above `tier`, and the origin.

@@ -90,8 +90,16 @@ impl Download {
             };
             let Download { request, manifest, head, .. } = &*self;
             if body.skip_to(number * SLICE_BYTES).await {
-                fetch::fill_slice(&world, request, writer, (manifest, number), head, &mut body)
-                    .await;
+                fetch::fill_slice(
+                    &world,
+                    request,
+                    writer,
+                    (manifest, number),
+                    head,
+                    &mut body,
+                    fetch::Way::Download,
+                )
+                .await;
             }
             let mut state = self.lock();
             state.pending.pop_front();

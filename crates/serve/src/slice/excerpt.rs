@@ -39,7 +39,8 @@ pub(crate) async fn serve(
         open(world, &manifest, number).await?;
     }
     // A purge may have come meanwhile.
-    let (_, permit) = servable(world, request, &manifest)?.admit(world, account, Verdict::Hit);
+    let (_, permit) =
+        servable(world, request, &manifest)?.admit(world, request, account, Verdict::Hit);
     Some(Representation::Sliced(Sliced::kept(manifest), permit))
 }
 

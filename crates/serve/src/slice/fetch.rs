@@ -13,10 +13,11 @@ use model::object::Head;
 use model::{Object, Secret};
 use ports::account::Source;
 use ports::{CachedResponse, Entry};
-use wire::exchange::Failure;
+use wire::exchange::{AcceptStale, Failure, Privacy};
 
 use crate::cache::gate::Judge;
 use crate::cache::keep;
+use crate::cache::ownership::Role;
 use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::fetch::memory_budget::{MemoryBudget, Reservation};
 use crate::fetch::route;
@@ -40,7 +41,13 @@ pub(super) async fn fetch(
     (route, place): (Route, Place),
     memory: Option<Reservation>,
 ) {
-    let request = request.for_copy(&manifest.head.headers).without_credentials_for(&manifest.head);
+    let mut request =
+        request.for_copy(&manifest.head.headers).without_credentials_for(&manifest.head);
+    // A stale copy in a higher tier may be an earlier version.
+    if is_fresh(&Judge::new(&world, &request), manifest.copy()) {
+        request.accept_stale = AcceptStale::Never;
+    }
+    let object_owner = route.object_owner.clone();
     let _stay = Stay { world: &world, place, fill: writer.fill().clone() };
     let mut route = match request.bypass {
         CacheBypass::All => Route::straight(&world, &request),
@@ -60,7 +67,7 @@ pub(super) async fn fetch(
             return writer.overtaken();
         }
     }
-    let Answered { head, trail, source, bypass, body, .. } = *answer;
+    let Answered { head, trail, source, bypass, body, privacy, .. } = *answer;
     let Some(range) = caching::slice_range(number, manifest.length()) else { return };
     if manifest.is_dated() {
         world.ledger.reach(head.as_of.max(manifest.head.as_of), CATCH_UP).await;
@@ -69,10 +76,36 @@ pub(super) async fn fetch(
             return writer.overtaken();
         }
     }
-    writer.open(Opening { trail, source, ..opening(&manifest, number, head.clone(), bypass) });
+    let way = match &source {
+        Source::Peer(name, _) if Some(name) == object_owner.as_ref() => Way::HandOver,
+        _ => Way::Fetch,
+    };
+    let is_stale = privacy == Privacy::Stale;
+    writer.open(Opening {
+        trail,
+        source,
+        is_stale,
+        ..opening(&manifest, number, head.clone(), bypass)
+    });
     drop(memory);
     let mut body = Cutter::new(body.into_stream(), range);
-    fill_slice(&world, &request, writer, (&manifest, number), &head, &mut body).await;
+    fill_slice(&world, &request, writer, (&manifest, number), &head, &mut body, way).await;
+}
+
+fn is_fresh(judge: &Judge<'_>, copy: &CachedResponse) -> bool {
+    let Object { head, tags, .. } = &copy.object;
+    copy.terms.is_fresh_at(head.age_at(judge.now())) && judge.is_good(head.as_of, tags)
+}
+
+/// How a slice comes to this node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Way {
+    /// By a request for it alone.
+    Fetch,
+    /// With the object's head. The object's owner has it until the owner of its run asks for it.
+    Download,
+    /// From the object's owner, where it has had a request before.
+    HandOver,
 }
 
 /// What is known of slice `number`, which arrives in a response with `head`.
@@ -92,6 +125,7 @@ pub(super) fn opening(
         sharing: Sharing::Variant(manifest.slice_key(number)),
         is_stored: true,
         revalidated: false,
+        is_stale: false,
         storability: None,
         brings: Brings::Whole,
     }
@@ -152,6 +186,7 @@ pub(super) async fn fill_slice(
     (manifest, number): (&Manifest, u64),
     head: &Head,
     body: &mut Cutter,
+    way: Way,
 ) {
     let expected = manifest.slice_bytes(number);
     let mut budget = MemoryBudget::wanted(&world.fills, request.site(), &writer, Some(expected));
@@ -163,7 +198,13 @@ pub(super) async fn fill_slice(
         if written == expected
             && let Some(blocks) = writer.collected_and(&chunk)
         {
-            let slice = keep(world, request, manifest, number, head, blocks);
+            let slice = entry(manifest, head, blocks);
+            let mut role = Role::of_slice(world, request, manifest, number);
+            if way == Way::Download {
+                role = role.max(Role::of_object(world, request));
+            }
+            let readers = writer.readers() + usize::from(way == Way::HandOver);
+            keep::fetched(world, request, manifest.slice_key(number), &slice, role, readers);
             writer.complete_with(Loan::of(&world.host, &slice));
             return body.release().await;
         }
@@ -175,21 +216,11 @@ pub(super) async fn fill_slice(
     body.release().await;
 }
 
-/// Stores a slice, unless it was purged meanwhile. Purges match the manifest's attributes and tags
-/// (rule R16); only the provenance comes from the slice's own head.
-fn keep(
-    world: &World,
-    request: &CacheRequest,
-    manifest: &Manifest,
-    number: u64,
-    head: &Head,
-    blocks: Vec<Bytes>,
-) -> Arc<Entry> {
+/// A slice as it is stored. Purges match the manifest's attributes and tags (rule R16); only the
+/// provenance comes from the slice's own head.
+fn entry(manifest: &Manifest, head: &Head, blocks: Vec<Bytes>) -> Arc<Entry> {
     let whole = &manifest.copy().object;
     let head = head.with(HeaderMap::new());
     let object = Object::new(whole.attributes.clone(), whole.tags.clone(), &head, blocks);
-    let slice = CachedResponse::new(object, manifest.copy().terms);
-    let slice = Arc::new(Entry::Slice(slice));
-    keep::or_lend(world, request, manifest.slice_key(number), &slice);
-    slice
+    Arc::new(Entry::Slice(CachedResponse::new(object, manifest.copy().terms)))
 }

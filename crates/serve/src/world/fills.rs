@@ -23,6 +23,7 @@ use crate::world::leftovers::Leftovers;
 use crate::world::load::Loads;
 use crate::world::marks::Marks;
 use crate::world::peer_limit::PeerLimits;
+use crate::world::refetches::Refetches;
 use crate::world::versioned::Versioned;
 
 const SHARDS: usize = 16;
@@ -115,6 +116,8 @@ pub struct Fills {
     pub(crate) downloads: Downloads,
     /// The work on versioned files, and what it has brought.
     pub versioned: Versioned,
+    /// What a larger cache would not have fetched.
+    pub refetches: Refetches,
     hedges: AtomicU64,
     /// Whether any origin was ever marked as relayed.
     has_relayed: AtomicBool,
@@ -133,6 +136,7 @@ impl Fills {
             by_peer: PeerLimits::default(),
             leftovers: Leftovers::default(),
             loads: Loads::default(),
+            refetches: Refetches::default(),
             downloads: Downloads::default(),
             versioned: Versioned::default(),
             hedges: AtomicU64::new(0),

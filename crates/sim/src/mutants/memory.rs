@@ -52,8 +52,8 @@ impl ports::Store for Altered {
         self.inner.load(key)
     }
 
-    fn keep(&self, key: CacheKey, entry: Arc<Entry>) {
-        self.inner.keep(key, entry);
+    fn keep(&self, key: CacheKey, entry: Arc<Entry>, demand: ports::Demand) {
+        self.inner.keep(key, entry, demand);
     }
 
     fn lend(&self, entry: Arc<Entry>) {
@@ -102,13 +102,13 @@ impl ports::Store for EverProven {
         self.0.load(key)
     }
 
-    fn keep(&self, key: CacheKey, entry: Arc<Entry>) {
-        let Entry::Object(copy) = entry.as_ref() else { return self.0.keep(key, entry) };
+    fn keep(&self, key: CacheKey, entry: Arc<Entry>, demand: ports::Demand) {
+        let Entry::Object(copy) = entry.as_ref() else { return self.0.keep(key, entry, demand) };
         let mut object = copy.object.clone();
         // A time in the future is never too old.
         (object.head.requested_at, object.head.proof_age) = (Moment::at(AGES), Duration::ZERO);
         let proven = CachedResponse::new(object, copy.terms);
-        self.0.keep(key, Arc::new(Entry::Object(proven)));
+        self.0.keep(key, Arc::new(Entry::Object(proven)), demand);
     }
 
     fn lend(&self, entry: Arc<Entry>) {
@@ -182,8 +182,8 @@ impl ports::Store for Reviver {
         self.inner.load(key)
     }
 
-    fn keep(&self, key: CacheKey, entry: Arc<Entry>) {
-        self.inner.keep(key, entry);
+    fn keep(&self, key: CacheKey, entry: Arc<Entry>, demand: ports::Demand) {
+        self.inner.keep(key, entry, demand);
     }
 
     fn lend(&self, entry: Arc<Entry>) {
@@ -211,7 +211,7 @@ impl ports::Store for Forgetful {
         None
     }
 
-    fn keep(&self, _: CacheKey, _: Arc<Entry>) {}
+    fn keep(&self, _: CacheKey, _: Arc<Entry>, _: ports::Demand) {}
 
     fn lend(&self, _: Arc<Entry>) {}
 

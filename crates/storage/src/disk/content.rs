@@ -121,6 +121,12 @@ impl Context {
         url_mark(&(self.secret)(), host.as_str(), path.as_str())
     }
 
+    /// How long ago `record` was first written.
+    pub(crate) fn age_of(&self, record: &Record) -> Option<Duration> {
+        let about: About = wire::codec::decode(&record.about, ABOUT_BYTES_MAX).ok()?;
+        self.stamp().since_1970.checked_sub(about.written.since_1970)
+    }
+
     /// The entry in `record`; `None` if another mesh or another version of the program wrote it.
     pub fn read(&self, record: Record) -> Option<Entry> {
         let about: About = wire::codec::decode(&record.about, ABOUT_BYTES_MAX).ok()?;

@@ -7,8 +7,10 @@ use std::path::Path;
 
 use bytes::Bytes;
 use model::limits::BLOCK_BYTES;
-use rustix::fs::{FallocateFlags, FlockOperation, fallocate, flock};
+use rustix::fs::{FlockOperation, flock};
 use rustix::io::{Errno, ReadWriteFlags, preadv2, retry_on_intr};
+
+use crate::disk::reservation;
 
 /// The name of the file in the directory that the operator gives.
 const NAME: &str = "objects";
@@ -21,6 +23,10 @@ pub trait Device: Send + Sync + 'static {
     fn fill(&self, at: u64, buffers: &mut [IoSliceMut<'_>], wait: Wait) -> io::Result<()>;
     /// Writes all of `content` to `at`.
     fn write(&self, at: u64, content: &[u8]) -> io::Result<()>;
+    /// Waits until all that was written has reached the device.
+    fn sync(&self) -> io::Result<()> {
+        Ok(())
+    }
 
     /// Reads `bytes` from `at`.
     fn read(&self, at: u64, bytes: usize) -> io::Result<Vec<u8>> {
@@ -53,6 +59,7 @@ pub enum Wait {
 pub(crate) struct CacheFile {
     file: File,
     bytes: u64,
+    pub(super) is_copy_on_write: bool,
 }
 
 impl CacheFile {
@@ -67,15 +74,8 @@ impl CacheFile {
             Err(Errno::WOULDBLOCK) => return Err(io::Error::other("another process uses it")),
             locked => locked?,
         }
-        if file.metadata()?.len() > bytes {
-            file.set_len(bytes)?;
-        }
-        match fallocate(&file, FallocateFlags::empty(), 0, bytes) {
-            // This file system cannot reserve space.
-            Err(Errno::OPNOTSUPP | Errno::NOSYS) => file.set_len(bytes)?,
-            reserved => reserved?,
-        }
-        Ok(CacheFile { file, bytes })
+        reservation::reserve(&file, bytes)?;
+        Ok(CacheFile { is_copy_on_write: reservation::is_copy_on_write(&file), file, bytes })
     }
 }
 
@@ -102,5 +102,9 @@ impl Device for CacheFile {
 
     fn write(&self, at: u64, content: &[u8]) -> io::Result<()> {
         self.file.write_all_at(content, at)
+    }
+
+    fn sync(&self) -> io::Result<()> {
+        self.file.sync_data()
     }
 }

@@ -9,6 +9,8 @@
 //! in the order in which they were written, and a `record` repeats the number of its segment.
 
 use model::CacheKey;
+use model::limits::SLICE_BYTES;
+use ports::Ownership;
 use twox_hash::XxHash3_64;
 
 /// Raised whenever a later program must not read what an earlier one wrote.
@@ -25,6 +27,10 @@ const SEGMENTS_MIN: u64 = 32;
 const SEGMENT_BYTES_MIN: u64 = 1024;
 /// The highest number of a segment that is read, so that counting on from it cannot overflow.
 const SEGMENT_NUMBER_MAX: u64 = u64::MAX / 2;
+/// Bytes of a slice with its start and its row, and some to spare.
+const SLICE_RECORD_BYTES: u64 = SLICE_BYTES + 4096;
+/// Set in the last word of a duplicate's row. Earlier programs reject such rows, and scan the segment.
+const DUPLICATE: u64 = 1 << 63;
 
 const DISK: u64 = u64::from_le_bytes(*b"shoal\0dk");
 const SEGMENT: u64 = u64::from_le_bytes(*b"shoal\0sg");
@@ -77,7 +83,13 @@ pub(crate) struct Layout {
 impl Layout {
     /// The layout of a new cache of `bytes`.
     pub(crate) fn new(id: u64, bytes: u64) -> Layout {
-        let segment_bytes = (bytes / SEGMENTS_MIN).min(SEGMENT_BYTES) / BLOCK * BLOCK;
+        let mut segment_bytes = (bytes / SEGMENTS_MIN).min(SEGMENT_BYTES);
+        // A whole number of slices fills a segment, and a whole number of segments the disk.
+        let of_slices = segment_bytes / SLICE_RECORD_BYTES * SLICE_RECORD_BYTES;
+        if let Some(segments) = (bytes - START).checked_div(of_slices) {
+            segment_bytes = ((bytes - START) / segments).min(SEGMENT_BYTES);
+        }
+        let segment_bytes = segment_bytes / BLOCK * BLOCK;
         Layout { id, segment_bytes, segments: 0 }.within(bytes)
     }
 
@@ -110,6 +122,16 @@ impl Layout {
     /// Where a segment begins.
     pub(crate) fn start_of(&self, place: u64) -> u64 {
         START + place * self.segment_bytes
+    }
+
+    /// The place of the segment with the byte `at`.
+    pub(crate) fn place_at(&self, at: u64) -> u64 {
+        at.saturating_sub(START) / self.segment_bytes
+    }
+
+    /// Bytes of all segments.
+    pub(crate) fn capacity(&self) -> u64 {
+        self.segment_bytes * self.segments
     }
 
     /// Bytes of the largest record.
@@ -168,6 +190,8 @@ pub(crate) struct Row {
     pub(crate) at: u32,
     /// How many blocks it has.
     pub(crate) blocks: u32,
+    /// Whose it was when it was written.
+    pub(crate) ownership: Ownership,
 }
 
 impl Row {
@@ -185,7 +209,8 @@ impl Row {
     }
 
     fn words(&self) -> [u64; 3] {
-        [self.print, self.url, u64::from(self.at) << 32 | u64::from(self.blocks)]
+        let duplicate = self.ownership as u64 * DUPLICATE;
+        [self.print, self.url, duplicate | u64::from(self.at) << 32 | u64::from(self.blocks)]
     }
 
     /// The rows in `bytes`, if `sum` is their checksum.
@@ -193,8 +218,13 @@ impl Row {
         let word = |bytes: &[u8]| u64::from_le_bytes(bytes.try_into().expect("it has eight bytes"));
         let row = |bytes: &[u8]| {
             let place = word(&bytes[16..]);
-            let (at, blocks) = ((place >> 32) as u32, place as u32);
-            Row { print: word(&bytes[..8]), url: word(&bytes[8..16]), at, blocks }
+            Row {
+                print: word(&bytes[..8]),
+                url: word(&bytes[8..16]),
+                at: ((place & !DUPLICATE) >> 32) as u32,
+                blocks: place as u32,
+                ownership: if place < DUPLICATE { Ownership::Owned } else { Ownership::Duplicate },
+            }
         };
         let rows = bytes.chunks_exact(Row::BYTES as usize).map(row);
         (XxHash3_64::oneshot(bytes) == sum).then(|| rows.collect())

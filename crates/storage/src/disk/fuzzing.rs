@@ -4,6 +4,7 @@ use std::io;
 use std::sync::Arc;
 
 use model::CacheKey;
+use ports::Ownership;
 
 pub use crate::disk::content::Context;
 pub use crate::disk::device::{Device, Wait};
@@ -22,7 +23,7 @@ pub fn append_and_read(
     let (mut log, mut recall) = Log::open(device, id, Arc::new(|_| true))?;
     while log.recall(&mut recall)? {}
     log.erase(erased)?;
-    records.iter().try_for_each(|record| log.append(record, None).map(drop))?;
+    records.iter().try_for_each(|record| log.append(record, None, Ownership::Owned).map(drop))?;
     log.flush()?;
     keys.iter().filter_map(|key| log.volume().read(key).transpose()).collect()
 }

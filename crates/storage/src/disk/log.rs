@@ -1,19 +1,18 @@
-//! The log of a volume: writes records one after another, and makes room by overwriting the oldest
-//! segment.
+//! The log of a volume: writes records one after another, and makes room by overwriting a segment.
 //!
-//! Before a segment is overwritten, its records that were read lately, or that are also in memory,
-//! are copied to the present one, each with one use less. So popular objects stay for as long as
-//! they are popular, and an object that nobody requests again is written once. There is always one
-//! segment ahead that may be overwritten at once. `eviction` has the rules for sites with a share.
+//! There is always one segment ahead that may be overwritten at once. `eviction` chooses and empties
+//! it, and `site_shares` has the rules for sites with a share.
 
 mod eviction;
+mod site_shares;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
 use model::CacheKey;
+use ports::Ownership;
 
 use crate::disk::device::Device;
 use crate::disk::format::{BLOCK, Row, print};
@@ -21,13 +20,11 @@ use crate::disk::places::Place;
 use crate::disk::record::Record;
 use crate::disk::shares::Site;
 use crate::disk::volume::{InMemory, Segment, Volume};
-use eviction::{Plan, SiteOf};
+pub(crate) use eviction::Evictions;
+use site_shares::SiteOf;
 
 /// Bytes that are collected before they are written.
 const BUFFER_BYTES: usize = 1024 * 1024;
-/// The part of a segment that may be filled with popular records of an older one: half of what
-/// protected ones leave.
-const COPIED_SHARE: u64 = 2;
 
 /// The only writer of a volume.
 pub(crate) struct Log<D> {
@@ -40,14 +37,28 @@ pub(crate) struct Log<D> {
     /// The bytes that follow them.
     buffer: Vec<u8>,
     /// The places of the records in `buffer`, which readers must not know yet.
-    unwritten: Vec<(u64, Place, Option<Arc<Site>>)>,
+    unwritten: Vec<(u64, Place, Reason)>,
+    /// Whether the rest of the segment may still have bytes of evicted records.
+    has_old_bytes: bool,
     /// How many segments after the present one are left as they are.
     skipped: u64,
+    /// The places of all other segments, in the order in which they have their turn.
+    queue: VecDeque<u64>,
+    evictions: Evictions,
+    appended_bytes: u64,
     /// The places of the complete segments, by number.
     complete: BTreeMap<u64, u64>,
     /// The places of the segments whose records may not count towards their sites yet.
     unassigned: BTreeSet<u64>,
     site_of: SiteOf,
+}
+
+/// Why a record is written.
+enum Reason {
+    /// It is new, and counts towards the share of this site.
+    New(Option<Arc<Site>>),
+    /// It is copied from this place, where readers find it until then.
+    Copy(Place),
 }
 
 impl<D: Device> Log<D> {
@@ -66,7 +77,11 @@ impl<D: Device> Log<D> {
             written: 0,
             buffer: Vec::new(),
             unwritten: Vec::new(),
+            has_old_bytes: last.is_some_and(|last| last.number > 1),
             skipped: 0,
+            queue: VecDeque::new(),
+            evictions: Evictions::default(),
+            appended_bytes: 0,
             complete: BTreeMap::new(),
             unassigned: BTreeSet::new(),
             site_of: Box::new(|_| None),
@@ -90,6 +105,10 @@ impl<D: Device> Log<D> {
         segments.retain(|segment| segment.place != log.next().place);
         segments.retain(|segment| segment.place != log.segment.place);
         log.complete = segments.iter().map(|segment| (segment.number, segment.place)).collect();
+        let written = || segments.iter().map(|segment| segment.place);
+        let taken: BTreeSet<u64> = written().chain([log.segment.place, log.next().place]).collect();
+        let unused = (0..volume.layout.segments).filter(|place| !taken.contains(place));
+        log.queue = unused.chain(written()).collect();
         Ok((log, Recall { left: segments }))
     }
 
@@ -135,7 +154,12 @@ impl<D: Device> Log<D> {
 
     /// Appends `record`, which counts towards the share of `site`. Returns whether it was small
     /// enough.
-    pub(crate) fn append(&mut self, record: &Record, site: Option<Arc<Site>>) -> io::Result<bool> {
+    pub(crate) fn append(
+        &mut self,
+        record: &Record,
+        site: Option<Arc<Site>>,
+        ownership: Ownership,
+    ) -> io::Result<bool> {
         let (bytes, max) = (record.bytes(), site.as_ref().map_or(u64::MAX, |site| site.max()));
         if bytes > self.volume.layout.record_bytes_max().min(max) {
             return Ok(false);
@@ -144,17 +168,34 @@ impl<D: Device> Log<D> {
             self.make_room_for(site, bytes)?;
         }
         if self.has_room(bytes) {
-            return self.push(record, 0, site).map(|()| true);
+            return self.push(record, ownership, Reason::New(site)).map(|()| true);
         }
         self.complete()?;
         let next = self.next();
-        let plan = self.plan_after(next, bytes, site.as_ref())?;
-        self.begin(next, plan.skipped);
-        self.push(record, 0, site)?;
+        let plan = self.plan(bytes, site.as_ref())?;
+        let segments = self.volume.layout.segments;
+        self.has_old_bytes = self.number_at(next.place)?.is_some();
+        self.begin(next, (plan.place + segments - next.place - 1) % segments);
+        self.push(record, ownership, Reason::New(site))?;
         // Otherwise an older version of it could be copied behind it, and replace it.
         self.flush()?;
-        self.empty(self.next(), &plan)?;
+        if let Some(number) = self.number_at(plan.place)? {
+            self.volume.is_full.store(true, Relaxed);
+            self.complete.remove(&number);
+        }
+        self.empty(plan)?;
         Ok(true)
+    }
+
+    /// Bytes of the new and the copied records since the last call.
+    pub(crate) fn take_appended_bytes(&mut self) -> u64 {
+        std::mem::take(&mut self.appended_bytes)
+    }
+
+    /// The number of the segment at `place`, if one was written there.
+    fn number_at(&self, place: u64) -> io::Result<Option<u64>> {
+        let head = self.volume.device.read(self.volume.layout.start_of(place), BLOCK as usize)?;
+        Ok(self.volume.layout.segment_number(&head))
     }
 
     fn end(&self) -> u64 {
@@ -166,19 +207,20 @@ impl<D: Device> Log<D> {
         after <= self.volume.layout.segment_bytes
     }
 
-    fn push(&mut self, record: &Record, uses: u64, site: Option<Arc<Site>>) -> io::Result<()> {
+    fn push(&mut self, record: &Record, ownership: Ownership, reason: Reason) -> io::Result<()> {
         let blocks = (record.bytes() / BLOCK) as u32;
         let at = (self.end() / BLOCK) as u32;
-        let row = Row { print: print(&record.key), url: record.url, at, blocks };
-        let place = self.volume.place_of(self.segment.place, &row).used(uses);
+        let row = Row { print: print(&record.key), url: record.url, at, blocks, ownership };
+        let place = self.volume.place_of(self.segment.place, &row);
         for piece in record.write(self.volume.layout.id, self.segment.number) {
             if self.buffer.len() + piece.len() > BUFFER_BYTES {
                 self.flush()?;
             }
             self.buffer.extend_from_slice(&piece);
         }
+        self.appended_bytes += place.bytes();
         self.rows.push(row);
-        self.unwritten.push((row.print, place, site));
+        self.unwritten.push((row.print, place, reason));
         Ok(())
     }
 
@@ -191,17 +233,26 @@ impl<D: Device> Log<D> {
         self.volume.device.write(start + self.written, &self.buffer)?;
         self.written = self.end();
         self.buffer.clear();
-        for (print, place, site) in self.unwritten.drain(..) {
-            self.volume.places.put(print, place);
-            site.inspect(|site| self.volume.places.assign(print, site));
+        let places = &self.volume.places;
+        for (print, place, reason) in self.unwritten.drain(..) {
+            match reason {
+                Reason::New(site) => {
+                    places.put(print, place);
+                    site.inspect(|site| places.assign(print, site));
+                }
+                Reason::Copy(old) => {
+                    places.put_copy(print, old.at(), place.used(old.uses().saturating_sub(1)));
+                }
+            }
         }
         Ok(())
     }
 
     /// Overwrites all records of a URL, older versions included, and returns their number. Their
-    /// first blocks stay, so that later records are still found.
+    /// first blocks stay, so that later records are still found. It waits for the device.
     pub(crate) fn erase(&mut self, url: u64) -> io::Result<u64> {
         self.flush()?;
+        self.zero_rest()?;
         let (volume, mut erased) = (&self.volume, 0);
         for segment in 0..volume.layout.segments {
             for row in volume.rows_at(segment)?.iter().filter(|row| row.url == url) {
@@ -212,13 +263,28 @@ impl<D: Device> Log<D> {
                 erased += 1;
             }
         }
+        volume.device.sync()?;
         Ok(erased)
+    }
+
+    /// Overwrites what evicted records have left behind the last one. No row says whose it is.
+    fn zero_rest(&mut self) -> io::Result<()> {
+        let layout = self.volume.layout;
+        let start = layout.start_of(self.segment.place) + self.written;
+        let end = if self.has_old_bytes { layout.start_of(self.segment.place + 1) } else { start };
+        for at in (start..end).step_by(BUFFER_BYTES) {
+            self.volume.device.write(at, &vec![0; BUFFER_BYTES.min((end - at) as usize)])?;
+        }
+        self.has_old_bytes = false;
+        Ok(())
     }
 
     /// Writes the end of the present segment.
     fn complete(&mut self) -> io::Result<()> {
         self.flush()?;
+        self.zero_rest()?;
         let layout = self.volume.layout;
+        self.queue.push_back(self.segment.place);
         self.complete.insert(self.segment.number, self.segment.place);
         let end = layout.segment_end(self.segment.number, &self.rows);
         self.volume.device.write(layout.start_of(self.segment.place + 1) - end.len() as u64, &end)
@@ -236,36 +302,6 @@ impl<D: Device> Log<D> {
         (self.segment, self.written, self.skipped) = (segment, 0, skipped);
         self.rows.clear();
         self.buffer.extend_from_slice(&self.volume.layout.segment_head(segment.number, skipped));
-    }
-
-    /// Forgets the records of the segment that is overwritten next, except those that the `plan`
-    /// protects, and those that are worth another round.
-    fn empty(&mut self, next: Segment, plan: &Plan) -> io::Result<()> {
-        let layout = self.volume.layout;
-        let head = self.volume.device.read(layout.start_of(next.place), BLOCK as usize)?;
-        let Some(number) = layout.segment_number(&head) else { return Ok(()) };
-        self.volume.is_full.store(true, Relaxed);
-        let old = Segment { number, place: next.place };
-        self.complete.remove(&number);
-        let mut room = (layout.segment_bytes - plan.bytes) / COPIED_SHARE;
-        let mut rows = self.rows_in(old)?;
-        rows.sort_by_key(|row| !plan.protected.contains(&row.at));
-        for row in rows {
-            let (at, site) =
-                (self.volume.place_of(old.place, &row).at(), self.volume.places.site(row.print));
-            let Some(place) = self.volume.places.remove_at(row.print, at) else { continue };
-            let is_popular = place.uses() > 0 || (self.in_memory)(row.print);
-            let is_protected = plan.protected.contains(&row.at);
-            let stays = is_protected || (is_popular && place.bytes() <= room);
-            if !stays || !self.has_room(place.bytes()) {
-                continue;
-            }
-            if let Some(record) = self.volume.record_at(place)? {
-                room -= if is_protected { 0 } else { place.bytes() };
-                self.push(&record, place.uses().saturating_sub(1), site)?;
-            }
-        }
-        Ok(())
     }
 }
 

@@ -7,21 +7,25 @@ use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
-use crate::disk::format::BLOCK;
+use ports::Ownership;
+
+use crate::disk::format::{BLOCK, Layout};
 use crate::disk::shares::Site;
 use crate::table::Table;
 
 const USES_BITS: u32 = 2;
-const BLOCKS_BITS: u32 = 24;
+const BLOCKS_BITS: u32 = 23;
+const DUPLICATE: u64 = 1 << (BLOCKS_BITS + USES_BITS);
+const AT_SHIFT: u32 = BLOCKS_BITS + USES_BITS + 1;
 
-/// Where a record is, how long it is, and how often it was read lately.
+/// Where a record is, how long it is, whose it is, and how often it was read lately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Place(NonZeroU64);
 
 impl Place {
     /// The place of `blocks` blocks at the byte `at`.
     pub(crate) fn new(at: u64, blocks: u32) -> Place {
-        Place::of((at / BLOCK) << (BLOCKS_BITS + USES_BITS) | u64::from(blocks) << USES_BITS)
+        Place::of((at / BLOCK) << AT_SHIFT | u64::from(blocks) << USES_BITS)
     }
 
     fn of(bits: u64) -> Place {
@@ -30,7 +34,7 @@ impl Place {
 
     /// Where it begins.
     pub(crate) fn at(self) -> u64 {
-        (self.0.get() >> (BLOCKS_BITS + USES_BITS)) * BLOCK
+        (self.0.get() >> AT_SHIFT) * BLOCK
     }
 
     /// Bytes of the record.
@@ -43,6 +47,14 @@ impl Place {
         self.0.get() & ((1 << USES_BITS) - 1)
     }
 
+    pub(crate) fn ownership(self) -> Ownership {
+        if self.0.get() & DUPLICATE == 0 { Ownership::Owned } else { Ownership::Duplicate }
+    }
+
+    pub(crate) fn with_ownership(self, ownership: Ownership) -> Place {
+        Place::of(self.0.get() & !DUPLICATE | (ownership as u64 * DUPLICATE))
+    }
+
     /// The same place with as many uses.
     pub(crate) fn used(self, uses: u64) -> Place {
         Place::of(self.0.get() - self.uses() + uses.min((1 << USES_BITS) - 1))
@@ -50,11 +62,13 @@ impl Place {
 }
 
 /// The places of all records on one disk.
-#[derive(Default)]
 pub(crate) struct Places {
     table: Table<Place>,
-    /// Bytes of all these records.
-    bytes: AtomicU64,
+    layout: Layout,
+    /// Bytes of all these records, by [`Ownership`].
+    bytes: [AtomicU64; 2],
+    /// The same for each segment.
+    segments: Box<[[AtomicU64; 2]]>,
     /// The sites of those records that count towards a share. Reads never look here. It is only
     /// changed under the lock of the record in `table`.
     sites: Table<Arc<Site>>,
@@ -62,6 +76,17 @@ pub(crate) struct Places {
 }
 
 impl Places {
+    pub(crate) fn new(layout: Layout) -> Places {
+        Places {
+            table: Table::default(),
+            layout,
+            bytes: Default::default(),
+            segments: (0..layout.segments).map(|_| Default::default()).collect(),
+            sites: Table::default(),
+            has_sites: AtomicBool::new(false),
+        }
+    }
+
     /// The place of a record.
     pub(crate) fn get(&self, print: u64) -> Option<Place> {
         self.table.get(print, |place| Some(*place))
@@ -86,6 +111,19 @@ impl Places {
         self.change(print, |known| *known = known.or(Some(place)));
     }
 
+    /// Notes where the record at the byte `from` was copied to, unless it was forgotten meanwhile.
+    pub(crate) fn put_copy(&self, print: u64, from: u64, place: Place) {
+        self.change(print, |known| {
+            *known = known.map(|it| if it.at() == from { place } else { it })
+        });
+    }
+
+    pub(crate) fn set_ownership(&self, print: u64, ownership: Ownership) {
+        if self.get(print).is_some_and(|place| place.ownership() != ownership) {
+            self.change(print, |known| *known = known.map(|it| it.with_ownership(ownership)));
+        }
+    }
+
     /// The site towards whose share a record counts.
     pub(crate) fn site(&self, print: u64) -> Option<Arc<Site>> {
         self.sites.get(print, |site| Some(site.clone()))
@@ -103,9 +141,10 @@ impl Places {
         });
     }
 
-    /// Forgets that a record was read.
-    pub(crate) fn clear_uses(&self, print: u64) {
-        self.table.update(print, |known| *known = known.map(|place| place.used(0)));
+    /// Forgets so many of the times that a record was read.
+    pub(crate) fn forget_uses(&self, print: u64, uses: u64) {
+        let less = |place: Place| place.used(place.uses().saturating_sub(uses));
+        self.table.update(print, |known| *known = known.map(less));
     }
 
     /// Forgets a record.
@@ -121,7 +160,17 @@ impl Places {
 
     /// Bytes of all records.
     pub(crate) fn bytes(&self) -> u64 {
-        self.bytes.load(Relaxed)
+        self.bytes_of(Ownership::Owned) + self.bytes_of(Ownership::Duplicate)
+    }
+
+    /// Bytes of those with this `ownership`.
+    pub(crate) fn bytes_of(&self, ownership: Ownership) -> u64 {
+        self.bytes[ownership as usize].load(Relaxed)
+    }
+
+    /// The same in the segment at `place`.
+    pub(crate) fn bytes_in(&self, place: u64, ownership: Ownership) -> u64 {
+        self.segments[place as usize][ownership as usize].load(Relaxed)
     }
 
     /// The number of records.
@@ -131,9 +180,11 @@ impl Places {
 
     fn change<T>(&self, print: u64, how: impl FnOnce(&mut Option<Place>) -> T) -> T {
         self.table.update(print, |known| {
-            let (before, result) = (known.map_or(0, Place::bytes), how(known));
-            let growth = known.map_or(0, Place::bytes).wrapping_sub(before);
-            self.bytes.fetch_add(growth, Relaxed);
+            let before = *known;
+            let result = how(known);
+            known.inspect(|place| self.count(*place, place.bytes()));
+            before.inspect(|place| self.count(*place, place.bytes().wrapping_neg()));
+            let growth = known.map_or(0, Place::bytes).wrapping_sub(before.map_or(0, Place::bytes));
             if growth != 0 && self.has_sites.load(Relaxed) {
                 self.sites.update(print, |site| {
                     site.iter().for_each(|site| _ = site.bytes.fetch_add(growth, Relaxed));
@@ -142,6 +193,12 @@ impl Places {
             }
             result
         })
+    }
+
+    fn count(&self, place: Place, growth: u64) {
+        for bytes in [&self.bytes, &self.segments[self.layout.place_at(place.at()) as usize]] {
+            bytes[place.ownership() as usize].fetch_add(growth, Relaxed);
+        }
     }
 }
 
@@ -154,13 +211,14 @@ mod tests {
         let (at, blocks) = ((1 << 44) - BLOCK, (1 << BLOCKS_BITS) - 1);
         let place = Place::new(at, blocks);
         assert_eq!((place.at(), place.bytes(), place.uses()), (at, u64::from(blocks) * BLOCK, 0));
-        let used = place.used(9);
+        let used = place.used(9).with_ownership(Ownership::Duplicate);
+        assert_eq!([place, used].map(Place::ownership), [Ownership::Owned, Ownership::Duplicate]);
         assert_eq!((used.at(), used.bytes(), used.uses()), (at, u64::from(blocks) * BLOCK, 3));
     }
 
     #[test]
     fn only_the_record_that_is_meant_is_forgotten() {
-        let places = Places::default();
+        let places = Places::new(Layout::new(1, 1 << 20));
         places.put(7, Place::new(64, 1));
         places.put_older(7, Place::new(128, 1));
         assert_eq!(places.get(7), Some(Place::new(64, 1)));

@@ -1,5 +1,6 @@
 //! The log on a device that fails in every way a disk does when the power goes.
 
+mod eviction;
 mod shares;
 
 use std::collections::BTreeMap;
@@ -9,6 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use bytes::Bytes;
 use model::CacheKey;
 use model::limits::{BLOCK_BYTES, SLICE_BYTES};
+use ports::Ownership::{self, Duplicate, Owned};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
@@ -94,6 +96,11 @@ impl Device for Platter {
         state.late.extend(at / SECTOR..=(at + content.len() - 1) / SECTOR);
         Ok(())
     }
+
+    fn sync(&self) -> io::Result<()> {
+        self.settle();
+        Ok(())
+    }
 }
 
 fn key(number: u64) -> CacheKey {
@@ -129,7 +136,7 @@ fn live_through(seed: u64, crashes: u64) {
             let number = dice.random_range(0..50);
             version += 1;
             let record = record(number, version, dice.random_range(0..1_500));
-            let fits = log.append(&record, None).unwrap();
+            let fits = log.append(&record, None, [Owned, Duplicate][number as usize % 2]).unwrap();
             assert_eq!(fits, record.bytes() <= volume.layout.record_bytes_max());
             written.entry(number).or_default().push(record);
             if dice.random_ratio(1, 4) {
@@ -172,7 +179,7 @@ fn a_killed_process_loses_nothing_that_it_wrote() {
     let (mut log, _) = open(&platter, 1);
     for round in 0..10 {
         for number in 0..10 {
-            assert!(log.append(&record(number, round, 300), None).unwrap());
+            assert!(log.append(&record(number, round, 300), None, Owned).unwrap());
         }
         log.flush().unwrap();
         let volume;
@@ -189,11 +196,11 @@ fn what_is_read_or_in_memory_stays_when_the_disk_is_full() {
     let (mut log, volume) = open(&platter, 1);
     let has = |number: u64| volume.read(&key(number)).unwrap().is_some();
     for number in 0..2_000 {
-        log.append(&record(number, 0, 0), None).unwrap();
+        log.append(&record(number, 0, 0), None, Owned).unwrap();
         log.flush().unwrap();
         assert!(number < 10 || (2..5).all(has), "{number}");
     }
-    assert!(!volume.has_room());
+    assert!(!volume.has_room(Owned));
     assert!((0..5).all(has) && !(5..10).any(has));
     assert!(volume.places.len() * 128 < BYTES);
 }
@@ -201,7 +208,7 @@ fn what_is_read_or_in_memory_stays_when_the_disk_is_full() {
 #[test]
 fn the_writer_knows_of_a_record_before_readers_do() {
     let (mut log, volume) = open(&Platter::new(), 1);
-    log.append(&record(5, 1, 100), None).unwrap();
+    log.append(&record(5, 1, 100), None, Owned).unwrap();
     assert!(log.has(&key(5)) && volume.read(&key(5)).unwrap().is_none());
     log.flush().unwrap();
     assert!(log.has(&key(5)) && !log.has(&key(6)));
@@ -212,15 +219,15 @@ fn what_is_swept_makes_room_again() {
     let platter = Platter::new();
     let (mut log, volume) = open(&platter, 1);
     for number in 0..1_000 {
-        log.append(&record(number, 0, 0), None).unwrap();
+        log.append(&record(number, 0, 0), None, Owned).unwrap();
     }
     log.flush().unwrap();
-    assert!(!volume.has_room());
+    assert!(!volume.has_room(Owned));
     let found = volume.places.len();
     let is_gone = |record: Record| record.url.is_multiple_of(2);
     let swept = (0..volume.segments()).map(|place| volume.sweep(place, is_gone).unwrap());
     assert!(swept.sum::<usize>().abs_diff(found / 2) <= 2);
-    assert!(volume.has_room());
+    assert!(volume.has_room(Owned));
     assert!(volume.read(&key(999)).unwrap().is_some() && volume.read(&key(998)).unwrap().is_none());
 }
 
@@ -229,7 +236,7 @@ fn erased_bytes_are_gone_and_later_records_are_not() {
     let platter = Platter::new();
     let (mut log, volume) = open(&platter, 1);
     for number in [1, 2, 1, 3] {
-        log.append(&record(number, 8, 200), None).unwrap();
+        log.append(&record(number, 8, 200), None, Owned).unwrap();
     }
     let mark = (31 + 8_u8).to_le_bytes().repeat(50);
     let is_there = || platter.lock().seen.windows(mark.len()).any(|bytes| bytes == mark);
@@ -247,7 +254,7 @@ fn erased_bytes_are_gone_and_later_records_are_not() {
 fn a_cache_of_another_version_is_not_read() {
     let platter = Platter::new();
     let (mut log, _) = open(&platter, 1);
-    log.append(&record(1, 0, 300), None).unwrap();
+    log.append(&record(1, 0, 300), None, Owned).unwrap();
     log.flush().unwrap();
     platter.write(8, &99_u64.to_le_bytes()).unwrap();
     let (_, volume) = open(&platter, 3);
@@ -300,7 +307,7 @@ fn a_slice_is_read_alone_wherever_its_record_is_and_never_from_another_version()
     let (mut log, _) = Log::open(file, 1, Arc::new(|_| false)).unwrap();
     let volume = log.volume().clone();
     let mut write = |version| {
-        assert!(log.append(&record(0, version, SLICE_BYTES as usize + 3), None).unwrap());
+        assert!(log.append(&record(0, version, SLICE_BYTES as usize + 3), None, Owned).unwrap());
         log.flush().unwrap();
         volume.read_start(&key(0)).unwrap().unwrap()
     };
@@ -319,7 +326,7 @@ fn a_slice_is_read_alone_wherever_its_record_is_and_never_from_another_version()
 fn threads_with_other_work_only_copy_while_no_read_needs_the_disk() {
     let platter = Platter::new();
     let (mut log, volume) = open(&platter, 1);
-    log.append(&record(1, 0, 300), None).unwrap();
+    log.append(&record(1, 0, 300), None, Owned).unwrap();
     log.flush().unwrap();
     for _ in 0..2 {
         platter.lock().is_cold = false;

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 use arc_swap::ArcSwap;
 use bytes::Bytes;
 use model::CacheKey;
+use ports::Ownership;
 
 use crate::disk::device::{Device, Wait};
 use crate::disk::format::{BLOCK, Layout, NoCache, Row, print};
@@ -21,6 +22,8 @@ const START_BYTES: u64 = 2 * 1024;
 const COPIED_BYTES_MAX: u64 = 256 * 1024;
 /// Reads in a row that must not have needed the disk, before such a thread tries that.
 pub(super) const STREAK_MIN: u32 = 64;
+/// Duplicates are worth replacing where they have the space divided by this.
+pub(super) const DUPLICATES_SHARE: u64 = 8;
 
 /// One cache on disk.
 pub(crate) struct Volume<D> {
@@ -67,7 +70,8 @@ impl<D: Device> Volume<D> {
         }
         segments.sort_unstable();
         let is_full = AtomicBool::new(segments.len() as u64 == layout.segments);
-        let (places, sites, streak) = Default::default();
+        let places = Places::new(layout);
+        let (sites, streak) = Default::default();
         Ok((Volume { device, layout, places, sites, is_full, streak }, segments))
     }
 
@@ -148,6 +152,7 @@ impl<D: Device> Volume<D> {
     /// Where the record in `row` of the segment at `segment` is.
     pub(super) fn place_of(&self, segment: u64, row: &Row) -> Place {
         Place::new(self.layout.start_of(segment) + u64::from(row.at) * BLOCK, row.blocks)
+            .with_ownership(row.ownership)
     }
 
     /// The records of a segment that is full; `None` if it is not.
@@ -178,7 +183,7 @@ impl<D: Device> Volume<D> {
             let (blocks, row_at) = ((bytes / BLOCK) as u32, (at / BLOCK) as u32);
             if let Some(record) = self.record_at(Place::new(start + at, blocks))? {
                 let (print, url) = (print(&record.key), record.url);
-                rows.push(Row { print, url, at: row_at, blocks });
+                rows.push(Row { print, url, at: row_at, blocks, ownership: Ownership::Owned });
             }
             at += bytes;
         }
@@ -219,10 +224,28 @@ impl<D: Device> Volume<D> {
         self.layout.segments
     }
 
-    /// Whether new records replace hardly any that are still wanted.
-    pub(crate) fn has_room(&self) -> bool {
-        let bytes = self.layout.segment_bytes * self.layout.segments;
-        !self.is_full.load(Relaxed) || self.places.bytes() < bytes / 3 * 2
+    /// Whether new records with this `ownership` replace hardly any that are as valuable.
+    pub(crate) fn has_room(&self, ownership: Ownership) -> bool {
+        let capacity = self.layout.capacity();
+        let has_duplicates =
+            self.places.bytes_of(Ownership::Duplicate) >= capacity / DUPLICATES_SHARE;
+        !self.is_full.load(Relaxed)
+            || match ownership {
+                Ownership::Owned => self.is_sparse() || has_duplicates,
+                Ownership::Duplicate => self.places.bytes() < capacity / 3 * 2,
+            }
+    }
+
+    /// Whether owned records are so few that none has to be evicted.
+    pub(super) fn is_sparse(&self) -> bool {
+        self.places.bytes_of(Ownership::Owned) < self.layout.capacity() / 3 * 2
+    }
+
+    /// Whether it writes such records at all. Each duplicate makes it copy owned records, which
+    /// costs too much once these fill half of it.
+    pub(crate) fn accepts(&self, ownership: Ownership) -> bool {
+        ownership == Ownership::Owned
+            || self.places.bytes_of(Ownership::Owned) < self.layout.capacity() / 2
     }
 
     /// Forgets the records of the segment at `place` that `is_gone` selects by what they are,

@@ -8,19 +8,21 @@ use std::thread::park_timeout;
 use std::time::Duration;
 
 use model::CacheKey;
-use ports::Entry;
+use ports::{Entry, Ownership};
 use tokio::sync::oneshot;
 
 use crate::disk::content::distribution_of;
 use crate::disk::device::CacheFile;
-use crate::disk::log::Log;
+use crate::disk::log::{Evictions, Log};
 use crate::disk::record::Record;
 use crate::disk::shares::Site;
 use crate::disk::volume::InMemory;
-use crate::disk::{Condition, DiskOptions, REST, Shared};
+use crate::disk::{Condition, DiskOptions, REST, Shared, lock};
 
 /// The pause after a write. What is offered meanwhile wakes no thread, and is written together.
 const PAUSE: Duration = Duration::from_millis(2);
+/// The emptied segments whose ages are averaged.
+const AGE_WINDOW: f32 = 4.0;
 
 /// Work for the thread that writes.
 pub(super) enum Work {
@@ -37,6 +39,7 @@ pub(super) struct Offer {
     pub(super) entry: Arc<Entry>,
     /// The memory that it takes.
     pub(super) bytes: u64,
+    pub(super) ownership: Ownership,
     pub(super) occasion: Occasion,
 }
 
@@ -59,6 +62,7 @@ impl Shared {
                 Ok(()) => return,
                 Err(error) => self.rest(error.to_string()),
             }
+            *lock(&self.failed_at) = Some(self.context.host.now());
             loop {
                 match offers.recv_timeout(REST) {
                     Ok(work) => self.refuse(work),
@@ -103,13 +107,13 @@ impl Shared {
             };
             self.wake();
             match work {
-                Work::Write(Offer { key, entry, bytes, occasion }) => {
+                Work::Write(Offer { key, entry, bytes, ownership, occasion }) => {
                     let is_there = occasion == Occasion::Hit && log.has(&key);
                     let record = if is_there { None } else { self.context.write(key, &entry) };
                     let site = entry.distribution().and_then(|name| log.site(name));
                     drop(entry);
                     self.queued_bytes.fetch_sub(bytes, Relaxed);
-                    self.write(&mut log, record, site)?;
+                    self.write(&mut log, record, site, ownership)?;
                 }
                 Work::SetShares => {
                     log.set_shares(&self.shares.load(), Box::new(distribution_of))?
@@ -125,13 +129,22 @@ impl Shared {
         log: &mut Log<CacheFile>,
         record: Option<Record>,
         site: Option<Arc<Site>>,
+        ownership: Ownership,
     ) -> io::Result<()> {
         let Some(record) = record else { return Ok(()) };
-        let counter = match log.append(&record, site)? {
-            true => (&self.written_bytes, record.bytes()),
-            false => (&self.dropped, 1),
-        };
-        counter.0.fetch_add(counter.1, Relaxed);
+        if !log.append(&record, site, ownership)? {
+            self.dropped.fetch_add(1, Relaxed);
+        }
+        self.written_bytes.fetch_add(log.take_appended_bytes(), Relaxed);
+        let Evictions { prints, samples } = log.take_evictions();
+        for (print, _) in prints.into_iter().filter(|(_, it)| log.volume().accepts(*it)) {
+            lock(&self.admission).note_eviction(print);
+        }
+        for (ownership, sample) in samples.into_iter().enumerate() {
+            if let Some(age) = sample.and_then(|record| self.context.age_of(&record)) {
+                lock(&self.eviction_ages)[ownership].add(age, AGE_WINDOW);
+            }
+        }
         Ok(())
     }
 

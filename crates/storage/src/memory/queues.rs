@@ -5,31 +5,41 @@
 //! ghost. Values that were requested, or whose ghost is still there, go to the main queue, and stay
 //! for as long as they are requested in each round. A hit changes no queue.
 //!
+//! Duplicates wait in a queue of their own, which has its turn first. It takes two more requests to
+//! get from there to the main queue, so only popular ones displace what this node owns.
+//!
 //! The values of a site that has no more than its minimum share always get another round. A
 //! versioned file begins as if it were popular.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering::Relaxed};
+use std::time::Duration;
 
 use model::CacheKey;
+use ports::{Demand, Ownership};
 
 use crate::memory::shares::{SiteId, Sites, Usage};
 use crate::memory::weigh;
+use crate::occupancy::Tally;
 use crate::table::Table;
 use crate::weigh::Weigh;
 
-/// The small queue has the budget divided by this.
+/// The small queue has the budget divided by this, and so has that of duplicates.
 const SMALL_SHARE: u64 = 10;
 /// The rounds in the main queue that requests can earn.
 const USES_MAX: u8 = 3;
+/// The hits that take a duplicate to the main queue. A ghost counts as one.
+const DUPLICATE_HITS_MIN: u8 = 2;
+/// The evictions whose ages are averaged.
+const AGE_WINDOW: f32 = 64.0;
 
 /// A value in the table.
 pub(super) struct Kept<V> {
     pub(super) key: CacheKey,
     pub(super) value: Arc<V>,
     uses: AtomicU8,
-    queue: Queue,
+    class: Class,
     site: Option<SiteId>,
     serial: u32,
 }
@@ -38,6 +48,29 @@ pub(super) struct Kept<V> {
 enum Queue {
     Small,
     Main,
+    Duplicates,
+}
+
+/// The queue of a value, its ownership, and whether it had a ghost: a table entry has one byte left.
+#[derive(Clone, Copy)]
+struct Class(u8);
+
+impl Class {
+    fn new(queue: Queue, ownership: Ownership, had_ghost: bool) -> Class {
+        Class((queue as u8) << 2 | (ownership as u8) << 1 | u8::from(had_ghost))
+    }
+
+    fn queue(self) -> Queue {
+        [Queue::Small, Queue::Main, Queue::Duplicates][usize::from(self.0 >> 2)]
+    }
+
+    fn ownership(self) -> Ownership {
+        [Ownership::Owned, Ownership::Duplicate][usize::from(self.0 >> 1 & 1)]
+    }
+
+    fn had_ghost(self) -> bool {
+        self.0 & 1 == 1
+    }
 }
 
 /// A place in a queue. It is void once its value was replaced or removed.
@@ -45,13 +78,19 @@ enum Queue {
 pub(super) struct Ticket {
     print: u64,
     serial: u32,
+    /// The second in which the value was stored.
+    stored_at: u32,
 }
 
 /// The queues for some of the keys of a table, which only they change.
 #[derive(Default)]
 pub(super) struct Queues {
-    tickets: [VecDeque<Ticket>; 2],
-    bytes: [u64; 2],
+    tickets: [VecDeque<Ticket>; 3],
+    bytes: [u64; 3],
+    /// By [`Ownership`].
+    pub(super) tallies: [Tally; 2],
+    /// The second in which the last value was stored.
+    pub(super) now: u32,
     len: usize,
     serial: u32,
     /// Half of the print of evicted values; each overwrites an earlier one.
@@ -60,12 +99,29 @@ pub(super) struct Queues {
 }
 
 impl<V> Kept<V> {
+    pub(super) fn ownership(&self) -> Ownership {
+        self.class.ownership()
+    }
+
     /// Notes a request. It writes nothing if the value is popular already.
     pub(super) fn note_use(&self) {
         let uses = self.uses.load(Relaxed);
         if uses < USES_MAX {
             self.uses.store(uses + 1, Relaxed);
         }
+    }
+}
+
+impl<V: Weigh> Kept<V> {
+    /// Whether it has earned another round. Look-ups are uses too, and one request for a slice
+    /// makes several, so a duplicate also needs hits.
+    fn is_popular(&self) -> bool {
+        let has_hits = || {
+            let hits = self.value.hits();
+            let is_awaited = hits == 0 && !matches!(self.class.queue(), Queue::Duplicates);
+            is_awaited || hits + u8::from(self.class.had_ghost()) >= DUPLICATE_HITS_MIN
+        };
+        self.uses.load(Relaxed) > 0 && (self.ownership() == Ownership::Owned || has_hits())
     }
 }
 
@@ -81,6 +137,7 @@ impl Queues {
         &mut self,
         table: &Table<Kept<V>>,
         (key, value): (CacheKey, Arc<V>),
+        Demand { ownership, requests }: Demand,
         budget: u64,
     ) -> (Option<Arc<V>>, Vec<Arc<V>>) {
         self.serial = self.serial.wrapping_add(1);
@@ -88,25 +145,31 @@ impl Queues {
         let site = self.usage.find(value.distribution()).map(|(id, _)| *id);
         let has_ghost = *self.ghost(print) == print as u32;
         let first = match has_ghost {
+            // One that is fetched in advance must stay until it is read.
+            _ if ownership == Ownership::Duplicate && requests > 0 => (Queue::Duplicates, 0),
             _ if value.is_versioned() => (Queue::Main, USES_MAX),
             true => (Queue::Main, 0),
             false => (Queue::Small, 0),
         };
         let (queue, old) = table.update(print, |slot| {
-            let earned = slot.as_ref().map(|old| (old.queue, old.uses.load(Relaxed)));
+            let earned = slot.as_ref().map(|old| (old.class.queue(), old.uses.load(Relaxed)));
+            let earned = earned.filter(|(queue, _)| !matches!(queue, Queue::Duplicates));
             let (queue, uses) = earned.unwrap_or(first);
-            (queue, slot.replace(Kept { key, value, uses: uses.into(), queue, site, serial }))
+            let class = Class::new(queue, ownership, has_ghost || slot.is_some());
+            (queue, slot.replace(Kept { key, value, uses: uses.into(), class, site, serial }))
         });
         let replaced = old.map(|old| self.release(old));
         let evicted = self.shrink(table, budget - bytes);
         self.tickets.iter_mut().for_each(|tickets| drop_void(tickets, self.len, table));
+        let ticket = Ticket { print, serial, stored_at: self.now };
         if let Some(id) = site {
             let part = self.usage.part(id);
             drop_void(&mut part.tickets, part.len, table);
-            self.usage.add(id, Ticket { print, serial }, bytes);
+            self.usage.add(id, ticket, bytes);
         }
-        self.tickets[queue as usize].push_back(Ticket { print, serial });
+        self.tickets[queue as usize].push_back(ticket);
         self.bytes[queue as usize] += bytes;
+        self.tallies[ownership as usize].bytes += bytes;
         self.len += 1;
         (replaced, evicted)
     }
@@ -123,10 +186,19 @@ impl Queues {
     /// Stops counting a value that was taken out of the table.
     pub(super) fn release<V: Weigh>(&mut self, kept: Kept<V>) -> Arc<V> {
         let bytes = weigh(&*kept.value);
-        self.bytes[kept.queue as usize] -= bytes;
+        self.bytes[kept.class.queue() as usize] -= bytes;
+        self.tallies[kept.ownership() as usize].bytes -= bytes;
         self.len -= 1;
         kept.site.into_iter().for_each(|id| self.usage.subtract(id, bytes));
         kept.value
+    }
+
+    /// Changes the ownership of a value, which stays in its queue.
+    pub(super) fn set_ownership<V: Weigh>(&mut self, kept: &mut Kept<V>, ownership: Ownership) {
+        let bytes = weigh(&*kept.value);
+        self.tallies[kept.ownership() as usize].bytes -= bytes;
+        self.tallies[ownership as usize].bytes += bytes;
+        kept.class = Class::new(kept.class.queue(), ownership, kept.class.had_ghost());
     }
 
     /// Counts all values towards the shares of `sites` from now on.
@@ -168,36 +240,51 @@ impl Queues {
 
     /// Evicts the value whose turn it is, or gives it another round.
     fn turn<V: Weigh>(&mut self, table: &Table<Kept<V>>, budget: u64) -> Option<Arc<V>> {
-        let [small, main] = self.bytes;
-        // So the main queue only has its turn while it has values that no minimum covers.
-        let small_max = budget.saturating_sub(self.usage.reserved()) / SMALL_SHARE;
-        let from = if small > small_max || main == 0 { Queue::Small } else { Queue::Main };
+        let from = self.next_queue(budget);
         let ticket = self.tickets[from as usize].pop_front().expect("each value has a ticket");
         let (print, mut pays) = (ticket.print, None);
         let evicted = table.update(print, |slot| {
             let kept = slot.as_mut().filter(|kept| kept.serial == ticket.serial)?;
             let with_minimum = kept.site.filter(|id| self.usage.part(*id).has_minimum());
             let is_protected = with_minimum.is_some_and(|id| self.usage.part(id).is_protected());
-            match (kept.uses.get_mut(), from) {
-                (0, Queue::Main) if !is_protected => return slot.take(),
-                (0, Queue::Small) if with_minimum.is_none() => return slot.take(),
-                (uses, Queue::Main) => *uses = uses.saturating_sub(1),
-                (uses, Queue::Small) => {
+            let is_popular = kept.is_popular();
+            match from {
+                Queue::Main if !is_popular && !is_protected => return slot.take(),
+                Queue::Main => *kept.uses.get_mut() = kept.uses.get_mut().saturating_sub(1),
+                _ if !is_popular && with_minimum.is_none() => return slot.take(),
+                Queue::Small | Queue::Duplicates => {
                     // Its site evicts an older value instead. Otherwise a neighbour's scan would
                     // push out all its new values, and its minimum would keep those of last week.
-                    pays = with_minimum.filter(|_| *uses == 0 && !is_protected);
+                    pays = with_minimum.filter(|_| !is_popular && !is_protected);
                     let bytes = weigh(&*kept.value);
-                    (kept.queue, self.bytes) = (Queue::Main, [small - bytes, main + bytes]);
+                    self.bytes[from as usize] -= bytes;
+                    self.bytes[Queue::Main as usize] += bytes;
+                    kept.class = Class::new(Queue::Main, kept.ownership(), kept.class.had_ghost());
                 }
             }
             self.tickets[Queue::Main as usize].push_back(ticket);
             None
         });
         let Some(evicted) = evicted else { return self.evict_of(table, pays?) };
-        if let Queue::Small = from {
+        if let Queue::Small | Queue::Duplicates = from {
             *self.ghost(print) = print as u32;
         }
+        let age = Duration::from_secs(self.now.saturating_sub(ticket.stored_at).into());
+        self.tallies[evicted.ownership() as usize].eviction_age.add(age, AGE_WINDOW);
         Some(self.release(evicted))
+    }
+
+    fn next_queue(&self, budget: u64) -> Queue {
+        let [small, main, duplicates] = self.bytes;
+        // So the main queue only has its turn while it has values that no minimum covers.
+        let small_max = budget.saturating_sub(self.usage.reserved()) / SMALL_SHARE;
+        if duplicates > small_max {
+            Queue::Duplicates
+        } else if small > small_max || main == 0 {
+            Queue::Small
+        } else {
+            Queue::Main
+        }
     }
 
     /// The place for the ghost of `print`. There are about as many as values.
@@ -227,6 +314,8 @@ fn drop_void<V>(tickets: &mut VecDeque<Ticket>, len: usize, table: &Table<Kept<V
 mod tests {
     use super::*;
 
+    const OWNED: Demand = Demand { ownership: Ownership::Owned, requests: 1 };
+
     impl Weigh for () {
         fn weight(&self) -> u64 {
             0
@@ -246,7 +335,7 @@ mod tests {
     fn values_that_are_replaced_again_and_again_leave_few_tickets() {
         let (table, mut queues) = (Table::default(), Queues::default());
         for id in (0..100).chain((0..10).cycle().take(5_000)) {
-            queues.insert(&table, entry(id), u64::MAX);
+            queues.insert(&table, entry(id), OWNED, u64::MAX);
             assert!(queues.tickets.iter().map(VecDeque::len).sum::<usize>() <= 300);
         }
     }
@@ -255,9 +344,43 @@ mod tests {
     fn a_value_that_comes_back_soon_outlasts_a_scan() {
         let (table, mut queues) = (Table::default(), Queues::default());
         for id in (0..=100).chain([0]).chain(200..500) {
-            queues.insert(&table, entry(id), 100 * weigh(&()));
+            queues.insert(&table, entry(id), OWNED, 100 * weigh(&()));
         }
         let has = |id| table.get(entry(id).0.ring_point(), |_| Some(())).is_some();
         assert!(has(0) && !has(100));
+    }
+
+    /// A value with so many hits.
+    impl Weigh for u8 {
+        fn weight(&self) -> u64 {
+            0
+        }
+
+        fn hits(&self) -> u8 {
+            *self
+        }
+    }
+
+    #[test]
+    fn only_popular_duplicates_stay_and_no_owned_value_leaves_for_the_others() {
+        let table = Table::default();
+        let mut queues = Queues::default();
+        for id in 0..1_000 {
+            let (ownership, hits) = match id {
+                0..80 => (Ownership::Owned, 0),
+                80..85 => (Ownership::Duplicate, DUPLICATE_HITS_MIN),
+                _ => (Ownership::Duplicate, DUPLICATE_HITS_MIN - 1),
+            };
+            queues.insert(
+                &table,
+                (entry(id).0, Arc::new(hits)),
+                Demand { ownership, ..OWNED },
+                100 * weigh(&()),
+            );
+            table.get(entry(id).0.ring_point(), |kept| (hits > 0).then(|| kept.note_use()));
+        }
+        let has = |id| table.get(entry(id).0.ring_point(), |_| Some(())).is_some();
+        assert!((0..85).all(has) && !(85..900).any(has));
+        assert_eq!(queues.tallies.map(|it| it.bytes / weigh(&())), [80, 20]);
     }
 }

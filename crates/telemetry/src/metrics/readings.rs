@@ -11,8 +11,9 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::{Registry, Unit};
+use wire::caches::Occupancy;
 
-use super::labels::{ReasonLabels, WideningLabels};
+use super::labels::{CopiesLabels, ReasonLabels, WideningLabels};
 
 /// The present values of one node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -21,6 +22,8 @@ pub struct Readings {
     pub store_bytes: u64,
     /// The number of objects in the store.
     pub store_objects: u64,
+    /// What memory and disks are filled with.
+    pub occupancy: Occupancy,
     /// The number of objects on the disks of the cache.
     pub disk_entries: u64,
     /// The number of objects read from them since the start.
@@ -82,6 +85,8 @@ pub struct Readings {
 pub(super) struct Gauges {
     store_bytes: Gauge,
     store_objects: Gauge,
+    cached_bytes: Family<CopiesLabels, Gauge>,
+    eviction_age: Family<CopiesLabels, Gauge<f64, AtomicU64>>,
     disk_entries: Gauge,
     disk_reads: Counter,
     disk_written_bytes: Counter,
@@ -119,6 +124,16 @@ impl Gauges {
         registry.register_with_unit("store", "Bytes in the memory cache", Unit::Bytes, store_bytes);
         let help = "Age of the node's lease; NaN without one";
         registry.register_with_unit("lease_age", help, Unit::Seconds, gauges.lease_age.clone());
+        let help = "Bytes of cached copies; a duplicate is one whose owner is another node nearby";
+        registry.register_with_unit("cached", help, Unit::Bytes, gauges.cached_bytes.clone());
+        let help = "Mean age of the copies that were last evicted; NaN before the first";
+        registry.register_with_unit(
+            "eviction_age",
+            help,
+            Unit::Seconds,
+            gauges.eviction_age.clone(),
+        );
+        gauges.set_occupancy(Occupancy::default());
         for (name, help, gauge) in [
             ("store_objects", "Objects in the memory cache", &gauges.store_objects),
             ("disk_objects", "Objects on the disks of the cache", &gauges.disk_entries),
@@ -193,7 +208,19 @@ impl Gauges {
         }
     }
 
+    fn set_occupancy(&self, Occupancy { memory, disk }: Occupancy) {
+        for (medium, all) in [("memory", memory), ("disk", disk)] {
+            for (ownership, copies) in [("owned", all.owned), ("duplicate", all.duplicate)] {
+                let labels = CopiesLabels { medium, ownership };
+                self.cached_bytes.get_or_create(&labels).set(copies.bytes as i64);
+                let age = copies.eviction_age_seconds.map_or(f64::NAN, |seconds| seconds as f64);
+                self.eviction_age.get_or_create(&labels).set(age);
+            }
+        }
+    }
+
     pub(super) fn set(&self, readings: &Readings) {
+        self.set_occupancy(readings.occupancy);
         for (gauge, value) in [
             (&self.store_bytes, readings.store_bytes),
             (&self.store_objects, readings.store_objects),

@@ -139,6 +139,7 @@ fn readings() -> Readings {
     Readings {
         store_bytes: 4096,
         store_objects: 2,
+        occupancy: wire::caches::Occupancy::default(),
         disk_entries: 11,
         disk_reads: 12,
         disk_written_bytes: 13,

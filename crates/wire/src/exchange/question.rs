@@ -40,12 +40,27 @@ pub struct Question {
     /// The same number in two questions if they are for one request: its edge may ask a second
     /// regional. The origin is only asked for one of them.
     pub hedge_id: Option<u64>,
+    /// When the node may answer with a stale copy.
+    pub accept_stale: AcceptStale,
+}
+
+/// When a request may get a stale copy, if the origin allows that (RFC 5861).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AcceptStale {
+    /// It refreshes a copy, or comes from a node before protocol 6.
+    Never = 0,
+    /// Under `stale-while-revalidate`. For errors, the asker has a copy of its own.
+    WhileRevalidating = 0x10,
+    /// Under `stale-if-error` too.
+    AlsoOnError = 0x30,
 }
 
 /// The protocol since which questions have a [`Mode`], and answers a [`super::Privacy`].
 const MODES_SINCE: u16 = 4;
 /// The protocol since which questions have [`Question::rewritten_from`].
 const REWRITES_SINCE: u16 = 5;
+/// The protocol since which questions have [`Question::accept_stale`].
+const STALE_SINCE: u16 = 6;
 /// A rule, a function and an error page each add up to three.
 const REWRITTEN_FROM_MAX: usize = 9;
 
@@ -95,27 +110,34 @@ pub(super) struct QuestionWire<'a> {
 const HAS_MODE: u8 = 0x80;
 /// Set with it if the paths before rewrites follow too.
 const HAS_REWRITES: u8 = 0x40;
+/// The bits of the tier that hold its [`AcceptStale`].
+const ACCEPT_STALE: u8 = 0x30;
 
 impl Question {
     /// The question as one frame.
     pub fn encode(&self) -> Bytes {
-        self.encode_as(self.mode, &self.rewritten_from)
+        self.encode_as(self.mode, &self.rewritten_from, self.accept_stale)
     }
 
     /// The same for a connection with `protocol`; `None` if the peer could not do what it asks.
     pub fn encode_for(&self, protocol: u16) -> Option<Bytes> {
         match self.mode {
-            _ if protocol >= REWRITES_SINCE => Some(self.encode()),
+            _ if protocol >= STALE_SINCE => Some(self.encode()),
+            _ if protocol >= REWRITES_SINCE => {
+                Some(self.encode_as(self.mode, &self.rewritten_from, AcceptStale::Never))
+            }
             Mode::Delta => None,
-            _ if protocol >= MODES_SINCE => Some(self.encode_as(self.mode, &[])),
+            _ if protocol >= MODES_SINCE => {
+                Some(self.encode_as(self.mode, &[], AcceptStale::Never))
+            }
             Mode::Legacy | Mode::Collapse | Mode::Alone | Mode::Run => {
-                Some(self.encode_as(Mode::Legacy, &[]))
+                Some(self.encode_as(Mode::Legacy, &[], AcceptStale::Never))
             }
             Mode::PassGet | Mode::PassHead | Mode::Cached => None,
         }
     }
 
-    fn encode_as(&self, mode: Mode, rewritten_from: &[Path]) -> Bytes {
+    fn encode_as(&self, mode: Mode, rewritten_from: &[Path], accept_stale: AcceptStale) -> Bytes {
         let host = Authority::requested(&self.attributes.host, &self.headers).to_string();
         let mut headers = fields(&self.headers);
         headers.retain(|(Raw(name), _)| *name != VIEWER_PORT.as_str().as_bytes());
@@ -126,7 +148,7 @@ impl Question {
             }
         }
         let wire = QuestionWire {
-            tier: self.tier as u8,
+            tier: self.tier as u8 | accept_stale as u8,
             distribution: self.attributes.distribution.as_str(),
             host: &host,
             path: self.attributes.path.as_str(),
@@ -164,7 +186,11 @@ impl Question {
         }
         let paths = paths.into_iter().map(Path::parse).collect::<Result<_, _>>();
         let rewritten_from = paths.map_err(|_| Malformed::Value("rewritten_from"))?;
-        let tier = Tier::ALL.get(usize::from(wire.tier & !flags));
+        let accept_stale = [AcceptStale::WhileRevalidating, AcceptStale::AlsoOnError]
+            .into_iter()
+            .find(|known| *known as u8 == wire.tier & ACCEPT_STALE)
+            .unwrap_or(AcceptStale::Never);
+        let tier = Tier::ALL.get(usize::from(wire.tier & !flags & !(accept_stale as u8)));
         let tier = tier.ok_or(Malformed::Value("tier"))?;
         if wire.slice.is_some_and(|number| number >= SLICED_BYTES_MAX / SLICE_BYTES) {
             return Err(Malformed::Value("slice"));
@@ -194,6 +220,7 @@ impl Question {
             slice: wire.slice,
             mode,
             hedge_id,
+            accept_stale,
         })
     }
 }

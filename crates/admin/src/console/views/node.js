@@ -50,6 +50,15 @@ function stateFacts(node) {
   );
 }
 
+function copyFacts(place, { owned, duplicate }) {
+  const describe = ({ bytes: size, eviction_age_seconds: age }) =>
+    bytes(size) + (age === null ? "" : `, evicted after ${format.duration(age)}`);
+  return [
+    [`Owned ${place}`, describe(owned)],
+    [`Duplicate ${place}`, describe(duplicate)],
+  ];
+}
+
 function cacheFacts(node, cache) {
   if (!cache?.answered) return empty("No answer", "The cache is shown when the node is back.");
   const served = (tier) => {
@@ -66,6 +75,8 @@ function cacheFacts(node, cache) {
     facts(
       ["Memory", `${bytes(cache.bytes)} of ${bytes(cache.bytes_max)}`],
       ["Entries", format.number(cache.entries)],
+      ...(cache.occupancy ? copyFacts("in memory", cache.occupancy.memory) : []),
+      ...(cache.occupancy && cache.disks.length ? copyFacts("on disk", cache.occupancy.disk) : []),
       ...node.tiers.map(served),
     ),
   ];

@@ -42,7 +42,7 @@ pub(super) fn imply(flags: &mut run_node::Arguments, data_dir: &Path) -> anyhow:
     if flags.disk_gib.is_none() && file.get("cache").and_then(|it| it.get("disk")).is_none() {
         let disk = rustix::fs::statvfs(data_dir).context(data_dir.display().to_string())?;
         let share = disk.f_bavail * disk.f_frsize / 4 / size::GIB;
-        flags.disk_gib = Some(share.clamp(1, DISK_GIB_MAX));
+        flags.disk_gib = Some(share.clamp(1, DISK_GIB_MAX) as f64);
     }
     Ok(())
 }

@@ -83,6 +83,8 @@ fn settings(given: &Arguments) -> anyhow::Result<Vec<(&'static str, Key, Value)>
         value.map(|value| value.to_string().into())
     }
     let number = |value: Option<u64>| value.map(|n| i64::try_from(n).unwrap_or(i64::MAX).into());
+    // Earlier releases read only integers.
+    let size = |gib: f64| if gib.fract() == 0.0 { Value::from(gib as i64) } else { gib.into() };
     // The next start may be in another directory.
     let token_file = given.admin_token_file.as_deref().map(std::path::absolute).transpose()?;
     let level = given.log_level.filter(|_| !is_level_from_variable(given));
@@ -99,7 +101,7 @@ fn settings(given: &Arguments) -> anyhow::Result<Vec<(&'static str, Key, Value)>
             text(token_file.as_deref().map(Path::display)),
         ),
         ("--memory-mib", Key::In("cache", "memory_mib"), number(given.memory_mib)),
-        ("--disk-gib", Key::DiskSize, number(given.disk_gib)),
+        ("--disk-gib", Key::DiskSize, given.disk_gib.map(size)),
         ("--log-level", Key::In("log", "level"), level.map(|level| level.get_name().into())),
     ];
     Ok(all.into_iter().filter_map(|(flag, key, value)| Some((flag, key, value?))).collect())

@@ -1,207 +1,187 @@
-//! Eviction on a disk where sites have a minimum or a maximum share.
+//! Eviction: which segment is overwritten next, and which of its records are copied before.
 //!
-//! Records that a minimum covers are copied before their segment is overwritten. A segment that has
-//! little else is skipped instead. A site at its maximum forgets its own oldest records, and what
-//! it writes overwrites no records of others while there is room for them.
-//!
-//! Rows do not name a site, so the start of each record is read once to find out whose it is.
+//! First comes space that costs no owned record: a segment that is empty, or that has enough
+//! duplicates and removed records. Otherwise segments take turns (CLOCK). Records that were read
+//! lately, or that are also in memory, get another round with one use less: they are copied, or
+//! their segment is skipped if it has little else.
 
-use std::collections::{BTreeSet, HashMap};
+use std::cmp::Reverse;
 use std::io;
-use std::ops::ControlFlow;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
 
-use model::DistributionName;
+use ports::Ownership;
 
 use crate::disk::device::Device;
-use crate::disk::format::{Row, print};
-use crate::disk::log::Log;
+use crate::disk::format::Row;
+use crate::disk::log::{Log, Reason};
+use crate::disk::places::Place;
 use crate::disk::record::Record;
-use crate::disk::shares::{self, Shares, Site};
-use crate::disk::volume::Segment;
+use crate::disk::shares::Site;
+use crate::disk::volume::DUPLICATES_SHARE;
 
-/// Percent of a segment that may be copied for shares. With more, it is skipped.
-const COPIED_PERCENT_MAX: u64 = 75;
-/// Percent of a disk up to which others lose nothing to a site at its maximum. It is less than
-/// [`COPIED_PERCENT_MAX`], so there is a segment that need not be skipped.
-const SPARED_PERCENT_MAX: u64 = 70;
+/// Percent of a segment that may be copied for records that must stay.
+const PROTECTED_PERCENT_MAX: u64 = 75;
+/// A sparse disk has a segment whose owned records fill at most so many percent of it.
+const SPARSE_PERCENT_MAX: u64 = 70;
+/// Percent of the rest that may be copied for popular ones.
+const POPULAR_PERCENT_MAX: u64 = 67;
+/// Segments in a row that are passed over for their owned or popular records, since that takes
+/// reading their rows.
+const SKIPS_MAX: usize = 16;
 
-/// Finds the distribution of a record without its body.
-pub(crate) type SiteOf = Box<dyn Fn(&Record) -> Option<DistributionName> + Send>;
-
-/// Which segment is emptied next, and what must be kept of it.
-#[derive(Default)]
+/// A segment to empty.
 pub(super) struct Plan {
-    /// How many segments before it are left as they are.
-    pub(super) skipped: u64,
-    /// The first blocks of the records that are copied in any case.
-    pub(super) protected: BTreeSet<u32>,
-    /// Bytes that they take with their rows.
-    pub(super) bytes: u64,
+    pub(super) place: u64,
+    records: Vec<Resident>,
+}
+
+/// What emptying a segment has evicted.
+#[derive(Default)]
+pub(crate) struct Evictions {
+    pub(crate) prints: Vec<(u64, Ownership)>,
+    /// One of the records without its body, by [`Ownership`].
+    pub(crate) samples: [Option<Record>; 2],
+}
+
+/// A record in such a segment.
+struct Resident {
+    print: u64,
+    place: Place,
+    priority: Priority,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Priority {
+    None,
+    Popular,
+    Protected,
 }
 
 impl<D: Device> Log<D> {
-    /// Gives these sites their shares, and all others none.
-    pub(crate) fn set_shares(&mut self, shares: &Shares, site_of: SiteOf) -> io::Result<()> {
-        self.flush()?;
-        let before = self.volume.sites.load_full();
-        if shares.keys().any(|name| !before.contains_key(name)) {
-            self.unassigned = self.complete.values().copied().chain([self.segment.place]).collect();
+    /// Chooses the segment to empty into one that begins with `bytes` of `writer`.
+    pub(super) fn plan(&mut self, bytes: u64, writer: Option<&Arc<Site>>) -> io::Result<Plan> {
+        let room = self.volume.layout.record_bytes_max() - bytes;
+        let protected_max = room.min(self.percent(PROTECTED_PERCENT_MAX));
+        let paying = writer.filter(|site| self.must_pay(site));
+        for index in self.spare_segments(room.min(self.percent(SPARSE_PERCENT_MAX))) {
+            let mut plan = self.survey(self.queue[index], paying)?;
+            let is_cheap = plan.bytes(Priority::Protected) <= protected_max;
+            let owned =
+                plan.records.iter_mut().filter(|it| it.place.ownership() == Ownership::Owned);
+            owned.for_each(|record| record.priority = Priority::Protected);
+            if is_cheap && plan.bytes(Priority::Protected) <= room {
+                self.queue.remove(index);
+                return Ok(plan);
+            }
         }
-        let sites = Arc::new(shares::sites(shares, self.capacity(), &before));
-        self.volume.sites.store(sites.clone());
-        self.site_of = site_of;
-        sites.values().try_for_each(|site| self.make_room_for(site, 0))
+        let mut skips = SKIPS_MAX.min(self.queue.len() / 2);
+        for paying in paying.map(Some).into_iter().chain([None, None]) {
+            for _ in 0..self.queue.len() {
+                let plan = self.survey(self.queue[0], paying)?;
+                if plan.bytes(Priority::Protected) <= protected_max {
+                    if skips == 0 || plan.bytes(Priority::Popular) <= self.copied_max(&plan) {
+                        self.queue.pop_front();
+                        return Ok(plan);
+                    }
+                    skips -= 1;
+                    plan.records.iter().for_each(|it| self.volume.places.forget_uses(it.print, 1));
+                }
+                self.queue.rotate_left(1);
+            }
+            skips = 0;
+        }
+        // The new record leaves no room for the protected ones of any segment. Some are lost.
+        let place = self.queue.pop_front().expect("a disk has more than two segments");
+        self.survey(place, None)
     }
 
-    /// The site of this name, if it has a share.
-    pub(crate) fn site(&self, name: &DistributionName) -> Option<Arc<Site>> {
-        self.volume.sites.load().get(name).cloned()
-    }
-
-    /// Counts the records of one more segment towards their sites. Returns whether there was one.
-    pub(crate) fn assign_next(&mut self) -> io::Result<bool> {
-        let Some(place) = self.unassigned.first().copied() else { return Ok(false) };
-        self.assign(place)?;
-        if self.unassigned.is_empty() {
-            let sites = self.volume.sites.load_full();
-            sites.values().try_for_each(|site| self.make_room_for(site, 0))?;
-        }
-        Ok(true)
-    }
-
-    /// Forgets the oldest records of `site`, if `bytes` more would exceed its maximum. Those that
-    /// were read lately get one more round.
-    pub(super) fn make_room_for(&mut self, site: &Arc<Site>, bytes: u64) -> io::Result<()> {
-        // What waits in the buffer is not counted yet, and may all be its own.
-        if site.bytes() + bytes + self.buffer.len() as u64 <= site.max() {
-            return Ok(());
-        }
-        self.flush()?;
-        if site.bytes() + bytes <= site.max() {
-            return Ok(());
-        }
-        let (wanted, hand) = (site.trimmed().saturating_sub(bytes), site.hand.load(Relaxed));
-        let all = self.complete.iter().map(|(&number, &place)| Segment { number, place });
-        let all: Vec<Segment> = all.chain([self.segment]).collect();
-        let (behind, ahead) = all.split_at(all.partition_point(|segment| segment.number < hand));
-        let laps = [true, false]
-            .into_iter()
-            .flat_map(|spares| ahead.iter().chain(behind).map(move |segment| (*segment, spares)));
-        for (segment, spares) in laps {
-            site.hand.store(segment.number, Relaxed);
-            if self.forget_of(site, segment, wanted, spares)?.is_break() {
-                break;
+    /// Copies the records that stay into the present segment, and forgets the others.
+    pub(super) fn empty(&mut self, mut plan: Plan) -> io::Result<()> {
+        let mut room = self.copied_max(&plan);
+        self.evictions = Evictions::default();
+        plan.records.reverse();
+        plan.records.sort_by_key(|it| Reverse((it.priority, it.place.uses())));
+        for Resident { print, place, priority } in plan.records {
+            let places = &self.volume.places;
+            let Some(place) = places.get(print).filter(|now| now.at() == place.at()) else {
+                continue;
+            };
+            let bytes = place.bytes() + Row::BYTES;
+            if priority > Priority::None
+                && bytes <= room
+                && self.has_room(place.bytes())
+                && let Some(record) = self.volume.record_at(place)?
+            {
+                room -= bytes;
+                self.push(&record, place.ownership(), Reason::Copy(place))?;
+                continue;
+            }
+            places.remove_at(print, place.at());
+            self.evictions.prints.push((print, place.ownership()));
+            let sample = &mut self.evictions.samples[place.ownership() as usize];
+            if sample.is_none() {
+                *sample = self.volume.start_of(place)?.map(|start| start.record);
             }
         }
         Ok(())
     }
 
-    /// Chooses the segment to empty while `next` is written, which begins with `bytes` of `writer`.
-    pub(super) fn plan_after(
-        &mut self,
-        next: Segment,
-        bytes: u64,
-        writer: Option<&Arc<Site>>,
-    ) -> io::Result<Plan> {
-        if self.volume.sites.load().is_empty() {
-            return Ok(Plan::default());
-        }
-        let layout = self.volume.layout;
-        let copied_max = layout.segment_bytes * COPIED_PERCENT_MAX / 100;
-        let room = (layout.record_bytes_max() - bytes).min(copied_max);
-        let spared_max = self.capacity() / 100 * SPARED_PERCENT_MAX;
-        let paying = writer.filter(|site| {
-            site.is_at_maximum()
-                && self.volume.places.bytes().saturating_sub(site.bytes()) <= spared_max
-        });
-        for paying in paying.map(Some).into_iter().chain([None]) {
-            for skipped in 0..layout.segments - 1 {
-                let place = (next.place + 1 + skipped) % layout.segments;
-                let (protected, bytes) = self.protected_in(place, paying)?;
-                if bytes <= room {
-                    return Ok(Plan { skipped, protected, bytes });
-                }
-            }
-        }
-        // The new record leaves no room for the protected ones of any segment. Some are lost.
-        let (protected, bytes) = self.protected_in((next.place + 1) % layout.segments, None)?;
-        Ok(Plan { skipped: 0, protected, bytes })
+    /// What was evicted since the last call, if that was after the last record.
+    pub(crate) fn take_evictions(&mut self) -> Evictions {
+        std::mem::take(&mut self.evictions)
     }
 
-    /// The records of the segment at `place` that must stay, and the bytes that they take with
-    /// their rows: those that a minimum covers, and all that are not of the `paying` site.
-    fn protected_in(
-        &mut self,
-        place: u64,
-        paying: Option<&Arc<Site>>,
-    ) -> io::Result<(BTreeSet<u32>, u64)> {
+    /// Where the queue has segments that make room although all their owned records are copied.
+    fn spare_segments(&self, copied_max: u64) -> Vec<usize> {
+        let bytes =
+            |index: &usize, ownership| self.volume.places.bytes_in(self.queue[*index], ownership);
+        let mut indexes = Vec::from_iter(0..self.queue.len());
+        if self.volume.is_sparse() || bytes(&0, Ownership::Owned) == 0 {
+            indexes.retain(|it| bytes(it, Ownership::Owned) <= copied_max);
+        } else {
+            let bytes_min = self.volume.layout.segment_bytes / DUPLICATES_SHARE;
+            indexes.retain(|it| bytes(it, Ownership::Duplicate) >= bytes_min);
+            indexes.sort_by_cached_key(|it| bytes(it, Ownership::Owned));
+        }
+        indexes.truncate(SKIPS_MAX);
+        indexes
+    }
+
+    /// Reads which records the segment at `place` has.
+    fn survey(&mut self, place: u64, paying: Option<&Arc<Site>>) -> io::Result<Plan> {
         self.assign(place)?;
-        let (mut protected, mut bytes, mut surplus) = (BTreeSet::new(), 0, HashMap::new());
-        for row in self.volume.rows_at(place)? {
-            let Some(there) = self.volume.live_place(place, &row) else { continue };
-            let site = self.volume.places.site(row.print);
-            let is_covered = site.as_ref().is_some_and(|site| {
-                let left = surplus.entry(Arc::as_ptr(site)).or_insert_with(|| site.surplus());
-                let is_covered = *left == 0;
-                *left = left.saturating_sub(there.bytes());
-                is_covered
-            });
-            if is_covered || paying.is_some_and(|paying| !is_of(site.as_ref(), paying)) {
-                protected.insert(row.at);
-                bytes += there.bytes() + Row::BYTES;
-            }
-        }
-        Ok((protected, bytes))
-    }
-
-    /// Forgets records of `site` in one segment, and breaks once it has at most `wanted` bytes.
-    fn forget_of(
-        &self,
-        site: &Arc<Site>,
-        segment: Segment,
-        wanted: u64,
-        spares_popular: bool,
-    ) -> io::Result<ControlFlow<()>> {
-        let (volume, places) = (&self.volume, &self.volume.places);
-        let rows = match segment == self.segment {
-            true => self.rows.clone(),
-            false => volume.rows_at(segment.place)?,
-        };
-        for row in rows.iter().filter(|row| is_of(places.site(row.print).as_ref(), site)) {
-            let Some(place) = volume.live_place(segment.place, row) else { continue };
-            if spares_popular && place.uses() > 0 {
-                places.clear_uses(row.print);
-                continue;
-            }
-            places.remove_at(row.print, place.at());
-            if site.bytes() <= wanted {
-                return Ok(ControlFlow::Break(()));
-            }
-        }
-        Ok(ControlFlow::Continue(()))
-    }
-
-    /// Counts the records of the segment at `place` towards their sites, unless they are already.
-    fn assign(&mut self, place: u64) -> io::Result<()> {
-        if !self.unassigned.remove(&place) {
-            return Ok(());
-        }
-        let assigned = self.volume.visit_starts(place, |record| {
-            if let Some(site) = (self.site_of)(&record).and_then(|name| self.site(&name)) {
-                self.volume.places.assign(print(&record.key), &site);
-            }
-            ControlFlow::Continue(())
+        let mut is_protected = self.protection(paying);
+        let records = self.volume.rows_at(place)?.into_iter().filter_map(|row| {
+            let place = self.volume.live_place(place, &row)?;
+            let is_popular = place.uses() > 0 || (self.in_memory)(row.print);
+            let priority = if is_protected(row.print, place) {
+                Priority::Protected
+            } else if is_popular && self.volume.accepts(place.ownership()) {
+                Priority::Popular
+            } else {
+                Priority::None
+            };
+            Some(Resident { print: row.print, place, priority })
         });
-        assigned.map(drop)
+        Ok(Plan { place, records: records.collect() })
     }
 
-    fn capacity(&self) -> u64 {
-        self.volume.layout.segment_bytes * self.volume.layout.segments
+    /// Bytes that may be copied: the protected records, and a part of what these leave.
+    fn copied_max(&self, plan: &Plan) -> u64 {
+        let protected = plan.bytes(Priority::Protected);
+        protected + self.percent(100).saturating_sub(protected) * POPULAR_PERCENT_MAX / 100
+    }
+
+    /// So many percent of the bytes of a segment.
+    fn percent(&self, percent: u64) -> u64 {
+        self.volume.layout.segment_bytes * percent / 100
     }
 }
 
-fn is_of(found: Option<&Arc<Site>>, site: &Arc<Site>) -> bool {
-    found.is_some_and(|found| Arc::ptr_eq(found, site))
+impl Plan {
+    /// Bytes of the records with at least this `priority`, and of their rows.
+    fn bytes(&self, priority: Priority) -> u64 {
+        let records = self.records.iter().filter(|record| record.priority >= priority);
+        records.map(|record| record.place.bytes() + Row::BYTES).sum()
+    }
 }

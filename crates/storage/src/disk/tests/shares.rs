@@ -23,7 +23,7 @@ fn share(log: &mut Log<Platter>, site: &str, min: u8, max: u8) {
 
 fn write(log: &mut Log<Platter>, numbers: impl IntoIterator<Item = u64>) {
     for number in numbers {
-        assert!(log.append(&record(number, 0, 0), log.site(&name(number))).unwrap());
+        assert!(log.append(&record(number, 0, 0), log.site(&name(number)), Owned).unwrap());
     }
     log.flush().unwrap();
 }
@@ -96,7 +96,7 @@ fn a_new_maximum_applies_to_what_is_there() {
     while log.assign_next().unwrap() {}
     assert_eq!((count(&log, QUIET), count(&log, BUSY..BUSY + 200)), (96, 45));
     share(&mut log, "busy", 0, 0);
-    assert!(!log.append(&record(BUSY, 0, 0), log.site(&name(BUSY))).unwrap());
+    assert!(!log.append(&record(BUSY, 0, 0), log.site(&name(BUSY)), Owned).unwrap());
     assert_eq!((count(&log, QUIET), count(&log, BUSY..BUSY + 200)), (96, 0));
 }
 
@@ -106,7 +106,7 @@ fn records_as_large_as_a_segment_are_written_beside_the_largest_minimum() {
     share(&mut log, "quiet", 50, 100);
     write(&mut log, 10..250);
     for number in BUSY..BUSY + 100 {
-        assert!(log.append(&record(number, 0, 1_750), None).unwrap());
+        assert!(log.append(&record(number, 0, 1_750), None, Owned).unwrap());
     }
     log.flush().unwrap();
     assert_eq!(count(&log, 10..250), 240);

@@ -1,4 +1,4 @@
-//! Admission: which of the small entries that are read from disk get a place in memory.
+//! Promotion: which of the small entries that are read from disk get a place in memory.
 //!
 //! Most would be evicted before their next request, and would only displace others. So an entry is
 //! admitted when it is read again so soon that it would still have been there. The table forgets
@@ -12,18 +12,18 @@ use model::CacheKey;
 const BYTES_PER_SLOT: u64 = 8 * 1024;
 
 /// The keys that were read lately.
-pub(crate) struct Admission {
+pub(crate) struct Promotion {
     /// 32 bits of a key, and of `read_kib` after its last read.
     slots: Box<[AtomicU64]>,
     read_kib: AtomicU64,
     memory_kib: u64,
 }
 
-impl Admission {
+impl Promotion {
     /// For a memory of so many bytes.
-    pub(crate) fn to(memory_bytes: u64) -> Admission {
+    pub(crate) fn to(memory_bytes: u64) -> Promotion {
         let slots = (0..=memory_bytes / BYTES_PER_SLOT).map(|_| AtomicU64::new(0)).collect();
-        Admission { slots, read_kib: AtomicU64::new(0), memory_kib: memory_bytes / 1024 }
+        Promotion { slots, read_kib: AtomicU64::new(0), memory_kib: memory_bytes / 1024 }
     }
 
     /// Notes that `bytes` were read for `key`, and returns whether they are admitted.
@@ -45,9 +45,9 @@ mod tests {
         const MEMORY: u64 = 1 << 24;
         let [one, other] = [b"a", b"b"].map(|name| CacheKey::of(&[name]));
         for (between, is_admitted) in [(0, true), (MEMORY - 1024, true), (MEMORY - 1023, false)] {
-            let admission = Admission::to(MEMORY);
-            assert!(!admission.admits(&one, 1024) && !admission.admits(&other, between));
-            assert_eq!(admission.admits(&one, 1024), is_admitted, "{between}");
+            let promotion = Promotion::to(MEMORY);
+            assert!(!promotion.admits(&one, 1024) && !promotion.admits(&other, between));
+            assert_eq!(promotion.admits(&one, 1024), is_admitted, "{between}");
         }
     }
 }

@@ -1,0 +1,104 @@
+//! Stale content when only a higher tier has the copy.
+
+use lab::{Ask, Gate, Lab, Reply};
+
+use super::large_origin::Large;
+
+const REVALIDATE: &str = "cache-control:max-age=10, stale-while-revalidate=100";
+const IF_ERROR: &str = "cache-control:max-age=10, stale-if-error=100";
+
+/// Only the shield has "old", and the origin fails.
+fn shield_has(lines: &str) -> Lab {
+    let lab = Lab::three_tiers();
+    lab.origin.on("/a", Reply::new(lines, "old"));
+    lab.get("e1", "/a").body();
+    lab.evict("e1", "/a");
+    lab.evict("r1", "/a");
+    lab.origin.on("/a", Reply::status(503, "", "down"));
+    lab
+}
+
+#[test]
+fn copy_is_served_with_its_true_age_until_its_time_is_over() {
+    for lines in [REVALIDATE, IF_ERROR] {
+        let lab = shield_has(lines);
+        lab.wait(50);
+        let viewer = lab.get("e1", "/a");
+        assert_eq!((viewer.body(), viewer.header("age")), ("old".into(), "50".into()), "{lines}");
+        lab.wait(61);
+        assert_eq!(lab.get("e1", "/a").status(), 503, "{lines}");
+    }
+}
+
+#[test]
+fn one_refresh_reaches_all_tiers() {
+    let lab = shield_has(REVALIDATE);
+    let gate = Gate::default();
+    lab.origin.on("/a", Reply::new(REVALIDATE, "new").held_at(&gate));
+    lab.wait(50);
+    (0..3).for_each(|_| assert_eq!(lab.get("e1", "/a").body(), "old"));
+    gate.open();
+    lab.run();
+    assert_eq!((lab.get("e1", "/a").body(), lab.origin.count()), ("new".into(), 2));
+}
+
+#[test]
+fn purged_copy_is_not_served_even_by_an_edge_that_has_missed_the_purge() {
+    for lines in [REVALIDATE, IF_ERROR] {
+        let lab = shield_has(lines);
+        lab.wait(50);
+        lab.purge("/a");
+        assert_eq!(lab.get("e1", "/a").status(), 503, "{lines}");
+
+        let lab = shield_has(lines);
+        ["e1", "r1", "s1"].into_iter().for_each(|name| lab.cut_off(name));
+        lab.log_purge("/a");
+        lab.wait(50);
+        assert_eq!(lab.get("e1", "/a").status(), 503, "{lines}");
+    }
+}
+
+#[test]
+fn time_after_a_soft_purge_does_not_begin_again_in_lower_tiers() {
+    for directive in ["stale-while-revalidate", "stale-if-error"] {
+        let lab = shield_has(&format!("cache-control:max-age=1000, {directive}=100"));
+        lab.soften("/a");
+        for expected in ["old", "old", "down"] {
+            assert_eq!(lab.get("e1", "/a").body(), expected, "{directive}");
+            lab.wait(60);
+        }
+    }
+}
+
+#[test]
+fn viewers_directives_neither_extend_the_time_nor_are_ignored() {
+    for (lines, directive) in [("cache-control:max-age=10", "max-stale"), (REVALIDATE, "no-cache")]
+    {
+        let lab = shield_has(lines);
+        lab.wait(50);
+        let ask = Ask::get("/a").with(&format!("cache-control:{directive}"));
+        assert_eq!(lab.ask("e1", ask).status(), 503, "{directive}");
+    }
+}
+
+#[test]
+fn large_object_is_served_whole() {
+    let lab = Lab::of(&[
+        "e1 eu edge",
+        "e2 eu edge",
+        "r1 eu regional,shield",
+        "r2 eu regional,shield",
+        "r3 eu regional,shield",
+    ]);
+    lab.configure(|site| {
+        site.default_cache_behavior.cache_policy.stale_if_error_seconds = 1_000_000
+    });
+    let large = Large::of_slices(20);
+    let length = large.length;
+    lab.origin.by("/big", move |seen| large.reply(seen));
+    lab.get("e1", "/big").body();
+    lab.origin.on("/big", Reply::status(503, "", ""));
+    lab.wait(100_000);
+    let viewer = lab.get("e2", "/big");
+    assert_eq!((viewer.bytes_so_far(), viewer.end()), (length, Some(Ok(()))));
+}
