@@ -5,6 +5,7 @@ mod clients;
 mod cluster;
 mod conformance;
 mod instructions;
+mod offload;
 mod reference;
 mod scripted_origin;
 mod skip;

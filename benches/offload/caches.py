@@ -1,0 +1,126 @@
+"""The origin, and the two caches in front of it: a mesh of Shoal, and nginx."""
+
+import getpass
+import json
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import dataclass
+from functools import partial
+from http.client import HTTPConnection
+from pathlib import Path
+from typing import Any
+
+from processes import accepts, configure, free_port, program, run, running
+from workloads import FILM_BYTES, MIB, SIZES
+
+# nginx enforces `max_size` every ten seconds, in which the bench would fill its disks many times.
+CLOCK_FACTOR = 1000
+# Until gossip has told each node the sizes of the others.
+GOSSIP_SECONDS = 2
+# Memory is the disk divided by this. The default would be larger than the bench's disks.
+MEMORY_SHARE = 8
+MEMORY_MIB_MIN = 32
+
+
+@dataclass(frozen=True)
+class Origin:
+    port: int
+    log: Path
+
+    def take_sent(self) -> list[int]:
+        """The size of each response since the last call."""
+        sent = [int(line) for line in self.log.read_text().split()]
+        self.log.write_text("")
+        return sent
+
+
+@dataclass(frozen=True)
+class Cache:
+    ports: list[int]
+    admin: int | None = None
+
+    def written_bytes(self) -> int:
+        nodes = get(self.admin, "/v1/caches")["nodes"] if self.admin else []
+        return sum(disk["written_bytes"] for node in nodes for disk in node["disks"])
+
+
+@contextmanager
+def start_origin(home: Path) -> Iterator[Origin]:
+    for size in [*SIZES, FILM_BYTES]:
+        (home / str(size)).write_bytes(bytes(size))
+    port = free_port()
+    with running(nginx_command(configure("origin.conf", home, port=port)), home) as process:
+        process.wait_until(partial(accepts, port))
+        yield Origin(port, home / "sent")
+
+
+@contextmanager
+def start_nginx(min_uses: int, home: Path, origin: Origin, disks: list[int]) -> Iterator[Cache]:
+    upstreams = ""
+    for number, size in enumerate(disks):
+        name = f"cache{number}"
+        (home / name).mkdir()
+        configure("cache.conf", home / name, name=name, size=size)
+        upstreams += f"server unix:{name}.socket weight={round(10 * size / min(disks))};"
+    port = free_port()
+    values = {"origin": origin.port, "min_uses": min_uses, "user": getpass.getuser()}
+    file = configure("nginx.conf", home, port=port, upstreams=upstreams, **values)
+    # The program `faketime` would not pass SIGTERM on.
+    library = run([program("faketime"), "now", "printenv", "LD_PRELOAD"]).strip()
+    env = ["env", f"--chdir={home}", f"LD_PRELOAD={library}", f"FAKETIME=+0 x{CLOCK_FACTOR}"]
+    with running(env + nginx_command(file), home) as process:
+        process.wait_until(partial(accepts, port))
+        yield Cache([port])
+        held = 0
+        for path in home.glob("*/files/*"):
+            with suppress(FileNotFoundError):
+                held += path.stat().st_size
+        if not 0.9 < held / sum(disks) < 1.05:
+            raise SystemExit(f"nginx holds {held} bytes on disks of {sum(disks)}")
+
+
+def nginx_command(file: str) -> list[str]:
+    return [program("nginx"), "-e", "stderr", "-c", file]
+
+
+@contextmanager
+def start_shoal(shoal: str, home: Path, origin: Origin, disks: list[int]) -> Iterator[Cache]:
+    """Nodes from `serve` and `invite`, with no settings but their ports and sizes."""
+    ports = [free_port() for _ in disks]
+    admins = [free_port() for _ in disks]
+    with ExitStack() as stack:
+        for number, size in enumerate(disks):
+            data = home / f"node{number}"
+            memory_mib = max(MEMORY_MIB_MIN, size // MIB // MEMORY_SHARE)
+            command = [shoal, "serve", f"--data-dir={data}", f"--memory-mib={memory_mib}"]
+            command.append(f"--disk-gib={size / MIB / 1024}")
+            listeners = {"http": ports[number], "admin-listen": admins[number]}
+            listeners |= {"listen": free_port(), "https": free_port()}
+            command += [f"--{flag}=127.0.0.1:{port}" for flag, port in listeners.items()]
+            if number == 0:
+                command.append(f"--origin=127.0.0.1:{origin.port}")
+            else:
+                invite = run([shoal, f"--admin=http://127.0.0.1:{admins[0]}", "invite", "--json"])
+                command.append(f"--join={json.loads(invite)['token']}")
+            logs = home / f"log{number}"
+            logs.mkdir()
+            process = stack.enter_context(running(command, logs))
+            for admin in admins[: number + 1]:
+                process.wait_until(partial(is_ready, admin, number + 1))
+        time.sleep(GOSSIP_SECONDS)
+        yield Cache(ports, admins[0])
+
+
+def is_ready(admin: int, nodes: int) -> bool:
+    try:
+        alive = [node for node in get(admin, "/v1/status")["nodes"] if node["alive"]]
+        return len(alive) == nodes and bool(get(admin, "/v1/distributions")["distributions"])
+    except (OSError, KeyError, ValueError):
+        return False
+
+
+def get(port: int, path: str) -> Any:
+    connection = HTTPConnection("127.0.0.1", port, timeout=30)
+    connection.request("GET", path)
+    return json.load(connection.getresponse())
