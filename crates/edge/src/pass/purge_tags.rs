@@ -19,20 +19,17 @@ use serve::{World, lock};
 use crate::Edge;
 use crate::request::ViewerRequest;
 
-/// Parts of the URLs of login pages, or of the names of their parameters.
-const LOGIN_WORDS: [&str; 12] = [
+/// Parts of the URLs of login pages, or of the names of their parameters, without punctuation.
+const LOGIN_WORDS: [&str; 9] = [
     "login",
-    "logon",
-    "sign",
-    "auth",
-    "sso",
-    "session",
+    "signin",
+    "oauth",
+    "account",
     "next",
     "redirect",
     "return",
     "continue",
     "destination",
-    "callback",
 ];
 
 /// The tags that an edge has purged within the interval, and whether each is due again.
@@ -109,8 +106,10 @@ impl RulePurges {
         let is_result = is_here && matches!(status, StatusCode::FOUND | StatusCode::SEE_OTHER);
         let (_, query) = to.split_once('?').unwrap_or_default();
         let query = percent::decode(query.as_bytes());
-        let page = location.rsplit_once('=').unwrap_or_default().0.to_ascii_lowercase();
-        let is_login = LOGIN_WORDS.iter().any(|word| page.contains(word));
+        let page = to.rsplit_once('=').unwrap_or_default().0.to_lowercase().replace(['-', '_'], "");
+        // A 303 is made for results, which may name their form too.
+        let is_login =
+            status != StatusCode::SEE_OTHER || LOGIN_WORDS.iter().any(|word| page.contains(word));
         let leads_back =
             |target: &str| is_login && query.ends_with(&percent::decode(target.as_bytes()));
         self.targets.iter().any(|target| match to == target {

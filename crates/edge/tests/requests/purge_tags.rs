@@ -101,7 +101,8 @@ fn rule_holds_for_either_path_and_any_redirect_that_is_a_result() {
         ("/comments", 303, "/done?from=/comments", 1),
         ("/comments", 303, "http://origin.example/comments", 1),
         ("/comments", 302, "https://origin.example/comments", 0),
-        ("/comments", 302, "/login?from=/comments", 0),
+        ("/comments", 303, "/log-in?from=/comments", 0),
+        ("/comments", 302, "/anmelden?ziel=/comments", 0),
         ("/comments", 302, "/login?next=/comments", 0),
         ("/comments", 302, "/login?next=%2Fcomments", 0),
     ] {
