@@ -51,6 +51,13 @@ pub fn warm<'a>(
             handle_as(edge, open_account(&edge.world, &request), request, Kind::Own)
         };
         let mut response = send(Method::GET, None).await;
+        let is_softened = |member: &str| member.contains("; hit") && member.contains("=softened");
+        let trails = response.headers.unpacked().get_all("cache-status");
+        if trails.iter().flat_map(|it| it.to_str()).any(|it| it.split(',').any(is_softened)) {
+            // A soft-purged copy of a higher tier is not stored here.
+            read(response).await;
+            response = send(Method::GET, Some("min-fresh=0")).await;
+        }
         let (status, headers) = (response.status, response.headers.unpacked());
         let says = |name: &str, word: &str| {
             let said = headers.get(name).and_then(|value| value.to_str().ok());

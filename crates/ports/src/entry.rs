@@ -174,7 +174,7 @@ impl Entry {
 
     /// Whether it comes from a disk.
     pub fn is_restored(&self) -> bool {
-        self.copy().is_some_and(|copy| copy.softened_at.load(Ordering::Relaxed) == RESTORED)
+        self.copy().is_some_and(CachedResponse::is_restored)
     }
 
     /// The distribution and URL that it belongs to.
@@ -224,11 +224,15 @@ impl CachedResponse {
         }
     }
 
-    /// A copy that comes from a disk. When a soft purge that covers it was first found may be
-    /// forgotten, so it counts as long ago.
+    /// A copy that comes from a disk. It does not know when a soft purge was first found.
     pub fn restore(object: Object, terms: Terms, born_at: Moment) -> CachedResponse {
         let softened_at = AtomicU64::new(RESTORED);
         CachedResponse { softened_at, ..CachedResponse::new(object, terms).born_by(born_at) }
+    }
+
+    /// Whether it comes from a disk.
+    pub fn is_restored(&self) -> bool {
+        self.softened_at.load(Ordering::Relaxed) == RESTORED
     }
 
     /// When a soft purge was first found to cover it. The caller has found one at `now`.

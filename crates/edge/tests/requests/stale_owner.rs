@@ -102,3 +102,27 @@ fn large_object_is_served_whole() {
     let viewer = lab.get("e2", "/big");
     assert_eq!((viewer.bytes_so_far(), viewer.end()), (length, Some(Ok(()))));
 }
+
+#[test]
+fn time_of_a_copy_on_disk_runs_from_the_soft_purge() {
+    let lab = shield_has("cache-control:max-age=9000, stale-if-error=100");
+    lab.store("s1").disk_gate.open();
+    lab.wait(1_000);
+    lab.soften("/a");
+    for expected in ["old", "old", "down"] {
+        lab.store("s1").outlive();
+        assert_eq!(lab.get("e1", "/a").body(), expected);
+        lab.wait(60);
+    }
+}
+
+#[test]
+fn warming_after_a_soft_purge_stores_the_new_content() {
+    let lab = shield_has(REVALIDATE);
+    lab.origin.on("/a", Reply::new(REVALIDATE, "new"));
+    lab.soften("/a");
+    let edge = lab.edge("e1").clone();
+    let warmed =
+        lab.finish(async move { edge::warm(&edge, ports::Scheme::Http, lab::ALIAS, "/a").await });
+    assert!(warmed.is_cached && !warmed.was_cached);
+}
