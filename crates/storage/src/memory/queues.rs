@@ -5,7 +5,7 @@
 //! ghost. Values that were requested, or whose ghost is still there, go to the main queue, and stay
 //! for as long as they are requested in each round. A hit changes no queue.
 //!
-//! Duplicates wait in a queue of their own, which has its turn first. It takes two more requests to
+//! Duplicates wait in a queue of their own, which has its turn first. It takes several requests to
 //! get from there to the main queue, so only popular ones displace what this node owns.
 //!
 //! The values of a site that has no more than its minimum share always get another round. A
@@ -29,8 +29,10 @@ use crate::weigh::Weigh;
 const SMALL_SHARE: u64 = 10;
 /// The rounds in the main queue that requests can earn.
 const USES_MAX: u8 = 3;
-/// The hits that take a duplicate to the main queue. A ghost counts as one.
+/// The hits that take a duplicate to the main queue. Each return to its ghost counts as one.
 const DUPLICATE_HITS_MIN: u8 = 2;
+/// The returns in a row that take it there without any hit. It is also their mask in a ghost.
+const RETURNS_MAX: u8 = 3;
 /// The evictions whose ages are averaged.
 const AGE_WINDOW: f32 = 64.0;
 
@@ -51,25 +53,25 @@ enum Queue {
     Duplicates,
 }
 
-/// The queue of a value, its ownership, and whether it had a ghost: a table entry has one byte left.
+/// The queue of a value, its ownership, and its returns to a ghost: a table entry has one byte left.
 #[derive(Clone, Copy)]
 struct Class(u8);
 
 impl Class {
-    fn new(queue: Queue, ownership: Ownership, had_ghost: bool) -> Class {
-        Class((queue as u8) << 2 | (ownership as u8) << 1 | u8::from(had_ghost))
+    fn new(queue: Queue, ownership: Ownership, returns: u8) -> Class {
+        Class((queue as u8) << 3 | (ownership as u8) << 2 | returns.min(RETURNS_MAX))
     }
 
     fn queue(self) -> Queue {
-        [Queue::Small, Queue::Main, Queue::Duplicates][usize::from(self.0 >> 2)]
+        [Queue::Small, Queue::Main, Queue::Duplicates][usize::from(self.0 >> 3)]
     }
 
     fn ownership(self) -> Ownership {
-        [Ownership::Owned, Ownership::Duplicate][usize::from(self.0 >> 1 & 1)]
+        [Ownership::Owned, Ownership::Duplicate][usize::from(self.0 >> 2 & 1)]
     }
 
-    fn had_ghost(self) -> bool {
-        self.0 & 1 == 1
+    fn returns(self) -> u8 {
+        self.0 & RETURNS_MAX
     }
 }
 
@@ -93,7 +95,7 @@ pub(super) struct Queues {
     pub(super) now: u32,
     len: usize,
     serial: u32,
-    /// Half of the print of evicted values; each overwrites an earlier one.
+    /// 30 bits of the print of evicted values, and their returns; each overwrites an earlier one.
     ghosts: Vec<u32>,
     pub(super) usage: Usage,
 }
@@ -119,7 +121,7 @@ impl<V: Weigh> Kept<V> {
         let has_hits = || {
             let hits = self.value.hits();
             let is_awaited = hits == 0 && !matches!(self.class.queue(), Queue::Duplicates);
-            is_awaited || hits + u8::from(self.class.had_ghost()) >= DUPLICATE_HITS_MIN
+            is_awaited || hits + self.class.returns() >= DUPLICATE_HITS_MIN
         };
         self.uses.load(Relaxed) > 0 && (self.ownership() == Ownership::Owned || has_hits())
     }
@@ -143,19 +145,21 @@ impl Queues {
         self.serial = self.serial.wrapping_add(1);
         let (print, serial, bytes) = (key.ring_point(), self.serial, weigh(&*value));
         let site = self.usage.find(value.distribution()).map(|(id, _)| *id);
-        let has_ghost = *self.ghost(print) == print as u32;
-        let first = match has_ghost {
+        let earlier = *self.ghost(print) ^ (print as u32) << 2;
+        let returns = if earlier <= RETURNS_MAX.into() { earlier as u8 + 1 } else { 0 };
+        let first = match (ownership, returns) {
+            (Ownership::Duplicate, RETURNS_MAX..) => (Queue::Main, 0),
             // One that is fetched in advance must stay until it is read.
-            _ if ownership == Ownership::Duplicate && requests > 0 => (Queue::Duplicates, 0),
+            (Ownership::Duplicate, _) if requests > 0 => (Queue::Duplicates, 0),
             _ if value.is_versioned() => (Queue::Main, USES_MAX),
-            true => (Queue::Main, 0),
-            false => (Queue::Small, 0),
+            (_, 0) => (Queue::Small, 0),
+            (_, _) => (Queue::Main, 0),
         };
         let (queue, old) = table.update(print, |slot| {
             let earned = slot.as_ref().map(|old| (old.class.queue(), old.uses.load(Relaxed)));
             let earned = earned.filter(|(queue, _)| !matches!(queue, Queue::Duplicates));
             let (queue, uses) = earned.unwrap_or(first);
-            let class = Class::new(queue, ownership, has_ghost || slot.is_some());
+            let class = Class::new(queue, ownership, returns.max(slot.is_some().into()));
             (queue, slot.replace(Kept { key, value, uses: uses.into(), class, site, serial }))
         });
         let replaced = old.map(|old| self.release(old));
@@ -198,7 +202,7 @@ impl Queues {
         let bytes = weigh(&*kept.value);
         self.tallies[kept.ownership() as usize].bytes -= bytes;
         self.tallies[ownership as usize].bytes += bytes;
-        kept.class = Class::new(kept.class.queue(), ownership, kept.class.had_ghost());
+        kept.class = Class::new(kept.class.queue(), ownership, kept.class.returns());
     }
 
     /// Counts all values towards the shares of `sites` from now on.
@@ -259,7 +263,7 @@ impl Queues {
                     let bytes = weigh(&*kept.value);
                     self.bytes[from as usize] -= bytes;
                     self.bytes[Queue::Main as usize] += bytes;
-                    kept.class = Class::new(Queue::Main, kept.ownership(), kept.class.had_ghost());
+                    kept.class = Class::new(Queue::Main, kept.ownership(), kept.class.returns());
                 }
             }
             self.tickets[Queue::Main as usize].push_back(ticket);
@@ -267,7 +271,7 @@ impl Queues {
         });
         let Some(evicted) = evicted else { return self.evict_of(table, pays?) };
         if let Queue::Small | Queue::Duplicates = from {
-            *self.ghost(print) = print as u32;
+            *self.ghost(print) = (print as u32) << 2 | u32::from(evicted.class.returns());
         }
         let age = Duration::from_secs(self.now.saturating_sub(ticket.stored_at).into());
         self.tallies[evicted.ownership() as usize].eviction_age.add(age, AGE_WINDOW);
@@ -382,5 +386,17 @@ mod tests {
         let has = |id| table.get(entry(id).0.ring_point(), |_| Some(())).is_some();
         assert!((0..85).all(has) && !(85..900).any(has));
         assert_eq!(queues.tallies.map(|it| it.bytes / weigh(&())), [80, 20]);
+    }
+
+    #[test]
+    fn popular_duplicates_that_exceed_their_queue_replace_unused_values() {
+        let table = Table::default();
+        let mut queues = Queues::default();
+        let has = |id: &u64| table.get(entry(*id).0.ring_point(), |_| Some(())).is_some();
+        for id in (1_000..2_000).chain((0..200).cycle().take(1_600)).filter(|id| !has(id)) {
+            let ownership = if id < 200 { Ownership::Duplicate } else { Ownership::Owned };
+            queues.insert(&table, entry(id), Demand { ownership, ..OWNED }, 1_000 * weigh(&()));
+        }
+        assert!((0..200).all(|id| has(&id)));
     }
 }
