@@ -8,6 +8,7 @@ mod site_shares;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -253,6 +254,7 @@ impl<D: Device> Log<D> {
     pub(crate) fn erase(&mut self, url: u64) -> io::Result<u64> {
         self.flush()?;
         self.zero_rest()?;
+        self.zero_cut_segment()?;
         let (volume, mut erased) = (&self.volume, 0);
         for segment in 0..volume.layout.segments {
             for row in volume.rows_at(segment)?.iter().filter(|row| row.url == url) {
@@ -271,12 +273,27 @@ impl<D: Device> Log<D> {
     fn zero_rest(&mut self) -> io::Result<()> {
         let layout = self.volume.layout;
         let start = layout.start_of(self.segment.place) + self.written;
-        let end = if self.has_old_bytes { layout.start_of(self.segment.place + 1) } else { start };
-        for at in (start..end).step_by(BUFFER_BYTES) {
-            self.volume.device.write(at, &vec![0; BUFFER_BYTES.min((end - at) as usize)])?;
+        if self.has_old_bytes {
+            self.zero(start..layout.start_of(self.segment.place + 1))?;
         }
         self.has_old_bytes = false;
         Ok(())
+    }
+
+    /// The same for a segment that has lost its end, since the disk has shrunk.
+    fn zero_cut_segment(&self) -> io::Result<()> {
+        let place = self.volume.layout.segments;
+        let rest = self.volume.layout.start_of(place)..self.volume.device.bytes();
+        if rest.start + BLOCK <= rest.end && self.number_at(place)?.is_some() {
+            self.zero(rest)?;
+        }
+        Ok(())
+    }
+
+    fn zero(&self, range: Range<u64>) -> io::Result<()> {
+        range.clone().step_by(BUFFER_BYTES).try_for_each(|at| {
+            self.volume.device.write(at, &vec![0; BUFFER_BYTES.min((range.end - at) as usize)])
+        })
     }
 
     /// Writes the end of the present segment.

@@ -44,13 +44,14 @@ pub(super) fn reserve(file: &File, bytes: u64) -> io::Result<()> {
     if length >= bytes && allocated >= bytes {
         return Ok(());
     }
-    let available = free_bytes(file)?.saturating_add(allocated).saturating_sub(LEFT_FREE_BYTES);
+    let [available, advisable] = free_bytes(file)?
+        .map(|free| free.saturating_add(allocated).saturating_sub(LEFT_FREE_BYTES));
     if bytes > available {
         // Earlier releases kept the blocks of a failed attempt, and so filled the volume.
         if allocated > available {
             file.set_len(available.min(length))?;
         }
-        return Err(too_large(bytes, available));
+        return Err(too_large(bytes, advisable));
     }
     let reserved = (0..bytes).step_by(STEP_BYTES as usize).try_for_each(|at| {
         retry_on_intr(|| fallocate(file, FallocateFlags::empty(), at, STEP_BYTES.min(bytes - at)))
@@ -85,13 +86,17 @@ fn magic(file: &File) -> Option<u32> {
     Some(fstatfs(file).ok()?.f_type as u32)
 }
 
-fn free_bytes(file: &File) -> io::Result<u64> {
+/// Free bytes for this process, and for every user.
+fn free_bytes(file: &File) -> io::Result<[u64; 2]> {
     let volume = fstatvfs(file)?;
     // On btrfs, the difference is not for root either.
     let is_privileged = rustix::process::geteuid().is_root() && magic(file) != Some(BTRFS);
     let blocks = if is_privileged { volume.f_bfree } else { volume.f_bavail };
     // Some file systems state no size.
-    Ok(if volume.f_blocks == 0 { u64::MAX } else { blocks.saturating_mul(volume.f_frsize) })
+    let bytes = |blocks: u64| {
+        if volume.f_blocks == 0 { u64::MAX } else { blocks.saturating_mul(volume.f_frsize) }
+    };
+    Ok([blocks, volume.f_bavail].map(bytes))
 }
 
 fn too_large(bytes: u64, available: u64) -> io::Error {

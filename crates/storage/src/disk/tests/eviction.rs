@@ -66,3 +66,18 @@ fn erasing_reaches_the_device_and_the_bytes_of_evicted_records() {
         assert!(!platter.lock().safe.windows(16).any(|bytes| bytes == [5 * 31; 16]), "{later}");
     }
 }
+
+#[test]
+fn erasing_reaches_a_segment_that_a_smaller_size_has_cut() {
+    let directory = tempfile::tempdir().unwrap();
+    let open = |bytes| {
+        let file = CacheFile::open(directory.path(), bytes).unwrap();
+        Log::open(file, 1, Arc::new(|_| false)).unwrap().0
+    };
+    let mut log = open(BYTES as u64);
+    (0..25).for_each(|_| assert!(log.append(&record(5, 0, 1_500), None, Owned).unwrap()));
+    drop(log);
+    open(BYTES as u64 * 3 / 4 + 1_024).erase(5).unwrap();
+    let file = std::fs::read(directory.path().join("objects")).unwrap();
+    assert!(!file.windows(16).any(|bytes| bytes == [5 * 31; 16]));
+}
