@@ -9,7 +9,7 @@ use crate::cluster::stage;
 const BENCH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../benches/offload/count");
 
 #[test]
-fn full_disks_spare_the_origin_as_much_as_nginx() {
+fn offload_meets_its_targets() {
     with_all(&["faketime", "/usr/sbin/nginx"], async || {
         let _turn = stage::turn_alone().await?;
         // As for the instruction budget, so that both share one build.

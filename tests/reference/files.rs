@@ -171,6 +171,7 @@ fn accept_short_forms(node: &mut Value) {
         let other = match (text(&property["type"]), key.as_str()) {
             ("array", _) => property["items"]["type"].as_str().unwrap_or("object"),
             ("integer", _) if has_unit => "string",
+            ("number", "size_gib") => "string",
             ("object", "cache") => "string",
             ("string", "listen" | "per" | "origin") => "integer",
             _ => continue,

@@ -121,7 +121,8 @@ fn flags(NodeSetup { http, https, disk_bytes }: NodeSetup) -> String {
         }
     }
     if disk_bytes > 0 {
-        flags += &format!(" --disk-gib {}", disk_bytes.div_ceil(size::GIB));
+        let gib = (disk_bytes as f64 * 1000.0 / size::GIB as f64).round() / 1000.0;
+        flags += &format!(" --disk-gib {gib}");
     }
     flags
 }
@@ -146,7 +147,7 @@ mod tests {
         for (http, https, disk_bytes, expect) in [
             ("127.0.0.1:8080", "[::1]:8443", 0, ""),
             ("0.0.0.0:80", "192.0.2.1:443", 10 * size::GIB, " --http 80 --https 443 --disk-gib 10"),
-            ("[::]:8080", "", 1, " --http '[::]:8080' --disk-gib 1"),
+            ("[::]:8080", "", 102 * size::MIB, " --http '[::]:8080' --disk-gib 0.1"),
         ] {
             let setup =
                 NodeSetup { http: http.parse().ok(), https: https.parse().ok(), disk_bytes };

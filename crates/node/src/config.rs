@@ -305,6 +305,15 @@ mod tests {
     }
 
     #[test]
+    fn disk_size_may_have_a_unit_or_a_fraction() {
+        for (given, mib) in [("2", 2048), ("'2'", 2048), ("0.5", 512), ("'900GiB'", 921_600)] {
+            let config =
+                load(&format!("name = 'a'\n[[cache.disk]]\nsize_gib = {given}"), &[]).unwrap();
+            assert_eq!(config.cache.disks[0].bytes, mib << 20, "{given}");
+        }
+    }
+
+    #[test]
     fn a_name_is_enough_and_flags_win_over_the_file() {
         let config = load("name = \"a\"\ntiers = [\"edge\"]\n", &["--tiers", "shield"]).unwrap();
         assert_eq!(config.tiers.unwrap().to_string(), "shield");

@@ -27,7 +27,7 @@ pub use acme::Acme;
 pub use brief::{Spelling, brief, file};
 pub use contents::Unusable;
 pub use preset::{Preset, names as preset_names};
-pub use schema::{SITE_SCHEMA, Schema};
+pub use schema::{SITE_SCHEMA, Schema, parse_gib};
 pub use screening::Authorize;
 pub use site::{Site, name_of};
 pub use sources::from_variable;

@@ -137,6 +137,17 @@ impl Schema {
 }
 
 /// The type that is stored. Others that are accepted follow it.
+/// Parses a size such as `512M`, or a plain number of GiB, which may have a fraction.
+pub fn parse_gib(given: &str) -> Result<f64, Invalid> {
+    match given.trim().trim_end_matches(['G', 'g']).parse::<f64>() {
+        Ok(gib) if gib.is_finite() => Ok(gib),
+        _ => match size::parse(given, size::GIB) {
+            Ok(gib) => Ok(gib as f64),
+            Err(_) => Ok(size::parse(given, 1)? as f64 / size::GIB as f64),
+        },
+    }
+}
+
 fn type_of(node: &Value) -> &str {
     node["type"].as_str().or_else(|| node["type"][0].as_str()).unwrap_or_default()
 }
@@ -163,7 +174,7 @@ fn convert(node: &Value, path: &str, value: &DeValue<'_>) -> Option<Result<Strin
             duration::parse(given).map(|it| u64::try_from(it.as_millis()).unwrap_or(u64::MAX))
         }),
         ("integer", "mib") => size::parse(given, size::MIB),
-        ("integer", "gib") => size::parse(given, size::GIB),
+        ("number", "gib") => return Some(parse_gib(given).map(|gib| gib.to_string())),
         ("integer", _) if key.contains("bytes") => size::parse(given, 1),
         _ => return None,
     };

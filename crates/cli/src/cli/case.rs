@@ -20,7 +20,7 @@ fn argument(argument: Arg) -> Arg {
         _ if flag == "admin-listen" => argument.value_parser(listen::parse_admin),
         id if id == TypeId::of::<SocketAddr>() => argument.value_parser(listen::parse),
         _ if flag.ends_with("-mib") => argument.value_parser(|it: &str| size::parse(it, size::MIB)),
-        _ if flag.ends_with("-gib") => argument.value_parser(|it: &str| size::parse(it, size::GIB)),
+        _ if flag.ends_with("-gib") => argument.value_parser(sitefile::parse_gib),
         id if id == TypeId::of::<DistributionName>() => {
             argument.value_parser(name::<DistributionName>)
         }
@@ -45,6 +45,13 @@ mod tests {
     fn value<T: Clone + Send + Sync + 'static>(line: &str, id: &str) -> T {
         let matches = crate::cli::definition().try_get_matches_from(line.split(' ')).unwrap();
         matches.subcommand().unwrap().1.get_one::<T>(id).unwrap().clone()
+    }
+
+    #[test]
+    fn disk_size_may_have_a_unit_or_a_fraction() {
+        for (given, gib) in [("4", 4.0), ("0.1", 0.1), ("512M", 0.5), ("1TiB", 1024.0)] {
+            assert_eq!(value::<f64>(&format!("shoal serve --disk-gib {given}"), "disk_gib"), gib);
+        }
     }
 
     #[test]

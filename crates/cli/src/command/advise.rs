@@ -180,11 +180,12 @@ fn lines(advice: &Advised, present: &[Arc<Distribution>]) -> String {
             old.and_then(|old| changed_lines(old, changed).ok()).unwrap_or_default()
         }
         (None, Some(node)) => {
-            let key = |name: &str, value: Option<u64>| {
-                value.map_or_else(String::new, |value| format!("{name} = {value}\n"))
-            };
-            let memory = key("memory_mib", node.memory_mib);
-            format!("[cache]   # of each node\n{memory}{}", key("size_gib", node.disk_gib))
+            let memory = node
+                .memory_mib
+                .map(|mib| format!("[cache]   # of each node\nmemory_mib = {mib}\n"));
+            let table = "[[cache.disk]]   # of the largest node; the others in proportion";
+            let disk = node.disk_gib.map(|gib| format!("{table}\nsize_gib = {gib}\n"));
+            memory.into_iter().chain(disk).collect()
         }
         (None, None) => String::new(),
     };

@@ -84,7 +84,10 @@ impl CacheTable {
             if disks.iter().any(|other| other.directory == path) {
                 bail!("cache.disk: {} is given twice", path.display());
             }
-            disks.push(DiskOptions { directory: path, bytes: (size_gib * 1024.0) as u64 * MIB });
+            disks.push(DiskOptions {
+                directory: path,
+                bytes: (size_gib * 1024.0).round() as u64 * MIB,
+            });
         }
         Ok(CacheSettings {
             memory_bytes: mebibytes * MIB,
