@@ -42,6 +42,7 @@ mod service;
 mod disks;
 mod full_disks;
 mod file_systems;
+mod https_domains;
 mod shares;
 mod counts;
 mod crashes;
