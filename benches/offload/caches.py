@@ -18,9 +18,6 @@ from workloads import FILM_BYTES, MIB, SIZES
 CLOCK_FACTOR = 1000
 # Until gossip has told each node the sizes of the others.
 GOSSIP_SECONDS = 2
-# Memory is the disk divided by this. The default would be larger than the bench's disks.
-MEMORY_SHARE = 8
-MEMORY_MIB_MIN = 32
 
 
 @dataclass(frozen=True)
@@ -71,6 +68,8 @@ def start_nginx(min_uses: int, home: Path, origin: Origin, disks: list[int]) -> 
     env = ["env", f"--chdir={home}", f"LD_PRELOAD={library}", f"FAKETIME=+0 x{CLOCK_FACTOR}"]
     with running(env + nginx_command(file), home) as process:
         process.wait_until(partial(accepts, port))
+        for left_behind in Path("/dev/shm").glob(f"*faketime_*_{process.child.pid}"):
+            left_behind.unlink()
         yield Cache([port])
         held = 0
         for path in home.glob("*/files/*"):
@@ -87,12 +86,13 @@ def nginx_command(file: str) -> list[str]:
 @contextmanager
 def start_shoal(shoal: str, home: Path, origin: Origin, disks: list[int]) -> Iterator[Cache]:
     """Nodes from `serve` and `invite`, with no settings but their ports and sizes."""
+    # In the ratio of the default to a disk of 1 GiB, for each of five nodes.
+    memory_mib = sum(disks) // MIB // 20
     ports = [free_port() for _ in disks]
     admins = [free_port() for _ in disks]
     with ExitStack() as stack:
         for number, size in enumerate(disks):
             data = home / f"node{number}"
-            memory_mib = max(MEMORY_MIB_MIN, size // MIB // MEMORY_SHARE)
             command = [shoal, "serve", f"--data-dir={data}", f"--memory-mib={memory_mib}"]
             command.append(f"--disk-gib={size / MIB / 1024}")
             listeners = {"http": ports[number], "admin-listen": admins[number]}
