@@ -10,8 +10,8 @@ use std::collections::{HashSet, VecDeque};
 use crate::disk::history::History;
 
 /// How much more often than evicted keys a group must return, since writing has its cost too.
-const MARGIN: f32 = 1.5;
-/// A group has the last of its keys: as many as the disk has objects, divided by this.
+const MARGIN: f32 = 2.0;
+/// A group has the last of its keys: as many as would fill the disk, divided by this.
 const GROUP_SHARE: usize = 8;
 const GROUP_KEYS_MIN: usize = 128;
 /// Of a larger group, only a sample is watched.
@@ -94,13 +94,14 @@ impl Admission {
     /// Whenever a group's worth of misses has passed, lets earlier ones count less, and adapts to
     /// the number of objects that a disk of `capacity` bytes holds, or would hold of such misses.
     pub(super) fn age(&mut self, capacity: u64, objects: impl FnOnce() -> usize) {
-        if self.misses < self.group_keys {
+        // By bytes too, since the misses may be much larger than those that sized the groups.
+        if self.misses < self.group_keys && self.missed_bytes << self.sampling_bits < capacity / 2 {
             return;
         }
-        let expected = (capacity * self.misses as u64).checked_div(self.missed_bytes);
-        let objects = objects().max(expected.unwrap_or(0).min(EXPECTED_OBJECTS_MAX) as usize);
+        let expected = (capacity * self.misses as u64).checked_div(self.missed_bytes).unwrap_or(0);
+        let objects = objects().max(expected.min(EXPECTED_OBJECTS_MAX) as usize);
         self.history.resize(HISTORY_FACTOR * objects);
-        let keys = (objects / GROUP_SHARE).max(GROUP_KEYS_MIN);
+        let keys = (expected as usize / GROUP_SHARE).max(GROUP_KEYS_MIN);
         self.sampling_bits = keys.div_ceil(GROUP_KEYS_MAX).next_power_of_two().ilog2();
         self.group_keys = keys >> self.sampling_bits;
         self.misses /= 2;
