@@ -59,6 +59,8 @@ const REST: Duration = Duration::from_secs(5);
 /// How long a disk does not count as capacity after it could not be opened or written. It is much
 /// longer than [`REST`], so that keys do not move back and forth between nodes.
 const PROBATION: Duration = Duration::from_secs(60);
+/// Duplicates are written while at most the queue's size divided by this is waiting.
+const DUPLICATES_QUEUE_SHARE: u64 = 4;
 
 /// What all disks of a node need.
 #[derive(Clone)]
@@ -242,6 +244,13 @@ impl Disk {
         let (shared, bytes) = (&self.shared, entry.weight());
         let share = entry.distribution().and_then(|name| shared.shares.load().get(name).copied());
         if share.is_some_and(|share| share.max == 0) {
+            return;
+        }
+        // A disk that falls behind must not drop owned copies for duplicates.
+        let is_behind =
+            shared.queued_bytes.load(Relaxed) > shared.queued_bytes_max / DUPLICATES_QUEUE_SHARE;
+        if is_behind && ownership == Ownership::Duplicate {
+            shared.dropped.fetch_add(1, Relaxed);
             return;
         }
         let queued = shared.queued_bytes.fetch_add(bytes, Relaxed) + bytes;
