@@ -29,7 +29,7 @@ fn read(file: &str) -> Result<String> {
 
 /// From the file, so that an update needs no build after that of the document.
 fn openapi() -> Result<serde_json::Value> {
-    Ok(serde_json::from_str(&read("crates/admin/openapi.json")?)?)
+    Ok(serde_json::from_str(&read("crates/management/admin/openapi.json")?)?)
 }
 
 /// Compares the generated part of `docs/reference/NAME`.

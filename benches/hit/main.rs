@@ -130,7 +130,7 @@ fn ask(bencher: Bencher<'_, '_>, lab: &Lab, target: &str) {
 
 /// From now on, every request for the site needs a signature.
 fn restricted(lab: &Lab) -> Command {
-    let pem = include_str!("../../crates/control/tests/rsa.pem");
+    let pem = include_str!("../../crates/mesh/control/tests/rsa.pem");
     let definitions = serde_json::json!({
         "public_keys": [{ "name": "k", "pem": pem }],
         "key_groups": [{ "name": "g", "keys": ["k"] }],

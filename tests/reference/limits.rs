@@ -10,7 +10,7 @@ use terminal::units::grouped;
 use super::markdown::{code, table};
 use super::{compare_page, path, read};
 
-const MODEL_LIMITS: &str = "crates/model/src/limits";
+const MODEL_LIMITS: &str = "crates/base/model/src/limits";
 
 /// The first table: what is limited, its constant as in [`SECTIONS`], and what happens beyond it.
 const COMMON: [(&str, &str, &str); 21] = [
@@ -199,12 +199,24 @@ fn model_limits() -> Result<Vec<Constant>> {
 fn find(name: &str, model: &[Constant]) -> Result<Constant> {
     let all = match name.split_once("::").filter(|(module, _)| module.contains('/')) {
         Some((module, _)) => {
-            let file = format!("crates/{}.rs", module.replacen('/', "/src/", 1));
+            let file = source_file(module)?;
             constants(&file, &format!("{module}::"))?
         }
         None => model.to_vec(),
     };
     all.into_iter().find(|one| one.name == name).with_context(|| format!("no constant {name}"))
+}
+
+/// The file of a module such as `serve/fill`, in whichever folder its crate is.
+fn source_file(module: &str) -> Result<String> {
+    let inner = module.replacen('/', "/src/", 1);
+    for folder in std::fs::read_dir(super::path("crates"))? {
+        let file = format!("crates/{}/{inner}.rs", folder?.file_name().display());
+        if super::path(&file).exists() {
+            return Ok(file);
+        }
+    }
+    anyhow::bail!("no module {module}")
 }
 
 /// The documented constants at the top level of `file`.

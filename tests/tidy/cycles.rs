@@ -34,8 +34,9 @@ fn modules_have_no_import_cycle() {
     let tests = TestModules::of(sources());
     let mut report = Report::default();
     let mut count = 0;
-    for name in program(crates()) {
-        let imports = imports(&modules(name, &files, &tests));
+    let linked = program(crates());
+    for own in crates().iter().filter(|own| linked.contains(&*own.name)) {
+        let imports = imports(&modules(&own.manifest, &files, &tests));
         count += imports.len();
         report_cycles(&imports, &mut report);
     }
@@ -70,8 +71,8 @@ fn report_cycles(imports: &Imports, report: &mut Report) {
     }
 }
 
-fn modules<'a>(name: &str, files: &[&'a File], tests: &TestModules) -> Vec<Module<'a>> {
-    let prefix = format!("crates/{name}/src/");
+fn modules<'a>(manifest: &str, files: &[&'a File], tests: &TestModules) -> Vec<Module<'a>> {
+    let prefix = manifest.replace("Cargo.toml", "src/");
     let own = files.iter().filter(|file| !tests.cover(&file.path)).filter_map(|file| {
         let path = match file.path.strip_prefix(&prefix)?.strip_suffix(".rs")? {
             "lib" | "main" => Vec::new(),
@@ -228,7 +229,10 @@ fn cycles_in(files: &[(&str, &str)]) -> Report {
     let files: Vec<File> = files.iter().map(file).collect();
     let tests = TestModules::of(files.iter());
     let mut report = Report::default();
-    report_cycles(&imports(&modules("x", &Vec::from_iter(&files), &tests)), &mut report);
+    report_cycles(
+        &imports(&modules("crates/x/Cargo.toml", &Vec::from_iter(&files), &tests)),
+        &mut report,
+    );
     report
 }
 

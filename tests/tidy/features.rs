@@ -13,7 +13,7 @@ fn demo_and_tests_use_the_same_features() {
     let mut report = Report::default();
     for library in demo.difference(&tests) {
         let problem = format!("the tests build `{library}` with more features: add them here");
-        report.add("crates/workspace-hack/Cargo.toml", 1, problem);
+        report.add("crates/testing/workspace-hack/Cargo.toml", 1, problem);
     }
     report.finish();
 }

@@ -42,7 +42,7 @@ const PURE_LAYERS: usize = 7;
 /// What else runs in the simulator, which replaces the network and the disks of these crates.
 const SIMULATED: [&str; 4] = ["sim", "adapters", "consensus", "membership"];
 /// The only module of the program that may use `local`. The parser needs `local::demo` too.
-const DEMO: &str = "crates/cli/src/command/demo";
+const DEMO: &str = "crates/program/cli/src/command/demo";
 const ARCHITECTURE: &str = "crates/README.md";
 
 /// Whether a crate is in one of the layers without I/O.
@@ -104,7 +104,7 @@ fn check_local<'a>(files: impl Iterator<Item = &'a File>) -> Report {
     let is_name = |c: char| c.is_alphanumeric() || c == '_' || c == ':';
     let mut report = Report::default();
     for File { path, text } in files {
-        if !path.starts_with("crates/cli/src/") || path.starts_with(DEMO) {
+        if !path.starts_with("crates/program/cli/src/") || path.starts_with(DEMO) {
             continue;
         }
         for (number, line) in lines_without_tests(text) {
@@ -136,7 +136,7 @@ fn wrong_imports_are_reported() {
 #[test]
 fn local_in_another_command_is_reported() {
     let files = ["demo", "get"].map(|command| File {
-        path: format!("crates/cli/src/command/{command}.rs"),
+        path: format!("crates/program/cli/src/command/{command}.rs"),
         text: "use thread_local::A;\nuse local::Origin;\n".to_owned(),
     });
     check_local(files.iter()).expect(&["get.rs:2:"]);

@@ -9,9 +9,9 @@ use super::workspace::{Crate, crates};
 const DEPENDENCY_TABLES: [&str; 3] = ["dependencies", "dev-dependencies", "build-dependencies"];
 /// The simulator replaces two functions of libc, so it denies `unsafe_code` instead of forbidding
 /// it. Cargo cannot override one inherited lint, so it has a copy of all.
-const SIM: &str = "crates/sim/Cargo.toml";
+const SIM: &str = "crates/testing/sim/Cargo.toml";
 /// The same, to export jemalloc's settings as a symbol.
-const ALLOCATOR: &str = "crates/allocator/Cargo.toml";
+const ALLOCATOR: &str = "crates/program/allocator/Cargo.toml";
 
 #[test]
 fn crates_inherit_versions_and_lints() {
