@@ -1,5 +1,6 @@
 """The rows of the table: what viewers send, and what must come back."""
 
+import random
 from dataclasses import dataclass, field, replace
 
 HOST = "shop.example"
@@ -83,6 +84,13 @@ def image(kib: int, name: object = 0) -> str:
     return f"/img/{kib}/{name}.webp"
 
 
+def zipf(urls: int, requests: int) -> list[str]:
+    """Images whose popularity falls with their rank."""
+    ranks = range(1, urls + 1)
+    drawn = random.Random(0).choices(ranks, [1 / rank for rank in ranks], k=requests)
+    return [image(4, rank) for rank in drawn]
+
+
 def lists(redirects: int, addresses: int) -> Site:
     probes = ((f"/img/{redirects - 1}/old", "127.0.0.1", 301), ("/", LISTED_ADDRESS, 403))
     return Site("lists", probes, redirects, addresses)
@@ -152,8 +160,12 @@ ROWS = [
         reaches_origin=True,
     ),
 ]
-# Settings that only Shoal has, and that the request does not match.
+# With more connections, h2load would request each URL on all of them at once.
+ZIPF = Row("zipf", "hits among 50,000 URLs", zipf(50_000, 2_000), 2_000, 2_000, connections=1)
+# Rows that are compared with another row of Shoal.
 SHOAL_ROWS = [
+    ZIPF,
+    replace(ZIPF, name="zipf-hsts", what="the same with a headers policy", site=Site("hsts")),
     replace(
         HIT,
         name="twenty-rules",

@@ -210,9 +210,9 @@ fn find(name: &str, model: &[Constant]) -> Result<Constant> {
 /// The file of a module such as `serve/fill`, in whichever folder its crate is.
 fn source_file(module: &str) -> Result<String> {
     let inner = module.replacen('/', "/src/", 1);
-    for folder in std::fs::read_dir(super::path("crates"))? {
+    for folder in fs::read_dir(path("crates"))? {
         let file = format!("crates/{}/{inner}.rs", folder?.file_name().display());
-        if super::path(&file).exists() {
+        if path(&file).exists() {
             return Ok(file);
         }
     }

@@ -13,5 +13,4 @@ pub mod duration;
 pub mod size;
 pub mod listen;
 pub mod moment;
-pub mod memo;
 pub mod test_switches;

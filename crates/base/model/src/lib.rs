@@ -15,7 +15,7 @@ mod reports;
 mod config;
 
 pub use base::{
-    date, definition_name, duration, listen, memo, misfit, moment, name, name_pattern, percent,
+    date, definition_name, duration, listen, misfit, moment, name, name_pattern, percent,
     redact, rollout_id, size, test_switches, wildcard,
 };
 pub use cache::{glob, guessed, invalidation, key, object, tag};

@@ -1,9 +1,7 @@
 //! The cache key: a strong hash of everything that tells two resources apart.
 
-use std::cell::RefCell;
 use std::fmt;
 
-use crate::memo::Memo;
 
 /// A cache key: 256 bits, so that no viewer can find two URLs with the same key.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -89,10 +87,7 @@ impl KeyHasher {
     /// The key of all parts.
     #[inline]
     pub fn finish(self) -> CacheKey {
-        // Popular objects are asked for again and again, and finding a key is quicker than BLAKE3.
-        thread_local!(static RECENT: RefCell<Memo<CacheKey, 1, 512>> = RefCell::default());
-        RECENT
-            .with_borrow_mut(|keys| keys.get([&self.0], || CacheKey(blake3::hash(&self.0).into())))
+        CacheKey(blake3::hash(&self.0).into())
     }
 }
 

@@ -1,6 +1,5 @@
 //! A request on its way to an origin, before it is known which one gets it.
 
-use std::cell::RefCell;
 use std::sync::Arc;
 
 use arrayvec::ArrayString;
@@ -8,7 +7,6 @@ use caching::{CDN_LOOP, Passage};
 use http::header::VIA;
 use http::{HeaderValue, Method};
 use model::limits::NAME_BYTES_MAX;
-use model::memo::Memo;
 use model::origin::OriginProtocolPolicy;
 use model::url::{RAW_QUERY, VIEWER_PORT, with_raw_query};
 use model::{Authority, Distribution, Origin, Party, RequestHeaders};
@@ -124,7 +122,7 @@ impl Outgoing {
             headers.remove(&policy::prefetch::PREFETCH);
         }
         headers.append(VIA, via(world));
-        headers.append(CDN_LOOP.clone(), cdn_loop(world, distribution));
+        headers.append(CDN_LOOP.clone(), passage(world, distribution).field_value());
         if resolved.behavior().esi {
             policy::esi::announce(headers.edit());
         }
@@ -171,22 +169,10 @@ pub fn passage(world: &World, distribution: &Distribution) -> Passage {
     Passage::new(state.mesh().unwrap_or_default(), &distribution.name)
 }
 
-/// The same as a header's value.
-fn cdn_loop(world: &World, distribution: &Distribution) -> HeaderValue {
-    thread_local!(static RECENT: RefCell<Memo<HeaderValue, 2, 64>> = RefCell::default());
-    let state = world.ledger.state();
-    let mesh = state.mesh().unwrap_or_default();
-    let site = &distribution.name;
-    let value = || Passage::new(mesh, site).field_value();
-    RECENT.with_borrow_mut(|values| values.get([mesh, site.as_str()].map(str::as_bytes), value))
-}
-
 /// The `Via` of this node (RFC 9110 §7.6.3). The mesh counts as one gateway, named after the node
 /// that responds.
 pub(crate) fn via(world: &World) -> HeaderValue {
-    thread_local!(static RECENT: RefCell<Memo<HeaderValue, 1, 1>> = RefCell::default());
-    let value = || HeaderValue::from_str(&via_text(world)).expect("a node name is a DNS label");
-    RECENT.with_borrow_mut(|values| values.get([world.name.as_str().as_bytes()], value))
+    HeaderValue::from_str(&via_text(world)).expect("a node name is a DNS label")
 }
 
 /// The same as text.
