@@ -15,8 +15,8 @@ mod reports;
 mod config;
 
 pub use base::{
-    date, definition_name, duration, listen, misfit, moment, name, name_pattern, percent,
-    redact, rollout_id, size, test_switches, wildcard,
+    date, definition_name, duration, listen, misfit, moment, name, name_pattern, percent, redact,
+    rollout_id, size, test_switches, wildcard,
 };
 pub use cache::{glob, guessed, invalidation, key, object, tag};
 pub use config::{

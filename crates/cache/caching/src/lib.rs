@@ -67,6 +67,4 @@ pub use storable::{
 };
 pub use tags::{TAG_FIELDS, add_tag, has_added_tag, is_tag_field, tag_names, tags};
 pub use unstorable::Unstorable;
-pub use variant::{
-    IMPLICIT_VARY, Vary, implicit_vary, selectors, set_implicit_vary, variant_key, vary,
-};
+pub use variant::{Vary, implicit_vary, selectors, variant_key, vary};

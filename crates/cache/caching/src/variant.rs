@@ -14,6 +14,7 @@ use std::cmp::Reverse;
 use http::HeaderMap;
 use http::header::{ACCEPT_CHARSET, ACCEPT_ENCODING, ACCEPT_LANGUAGE, HeaderName, VARY};
 use model::CacheKey;
+use model::fields::stored;
 use model::limits::VARY_FIELDS_MAX;
 
 use crate::field;
@@ -30,33 +31,20 @@ pub enum Vary {
     Fields(Vec<HeaderName>),
 }
 
-/// Names the request headers that select a copy although its `Vary` does not name them. The node
-/// that asks the origin writes it; it is stored and travels between tiers, but not to viewers.
-pub static IMPLICIT_VARY: HeaderName = HeaderName::from_static("shoal-vary");
-
 /// Reads `Vary`.
 pub fn vary(response: &HeaderMap) -> Vary {
     named(field::all_members(response, &VARY))
 }
 
-/// All request headers that select a response: those in `Vary` and in [`IMPLICIT_VARY`].
+/// All request headers that select a response: those in `Vary`, and the implicit ones.
 pub fn selectors(response: &HeaderMap) -> Vary {
-    named(field::all_members(response, &VARY).chain(field::all_members(response, &IMPLICIT_VARY)))
+    named(field::all_members(response, &VARY).chain(stored::implicit_vary(response)))
 }
 
-/// The names in [`IMPLICIT_VARY`].
+/// The request headers that select a copy although its `Vary` does not name them. The node that
+/// asks the origin finds them; they are stored and travel between tiers, but not to viewers.
 pub fn implicit_vary(response: &HeaderMap) -> Vec<HeaderName> {
-    named(field::all_members(response, &IMPLICIT_VARY)).into_fields()
-}
-
-/// Replaces [`IMPLICIT_VARY`] by `names`.
-pub fn set_implicit_vary(response: &mut HeaderMap, names: &[HeaderName]) {
-    response.remove(&IMPLICIT_VARY);
-    for (at, name) in names.iter().enumerate() {
-        if !names[..at].contains(name) {
-            response.append(&IMPLICIT_VARY, name.clone().into());
-        }
-    }
+    named(stored::implicit_vary(response)).into_fields()
 }
 
 impl Vary {

@@ -66,7 +66,7 @@ impl OriginHeaders {
     pub fn edit(&mut self) -> &mut HeaderMap {
         if self.hidden != 0 {
             let lines = self.lines().map(|(name, value)| (name.clone(), value.clone()));
-            *self = OriginHeaders::from(lines.collect::<RequestHeaders>());
+            *self = OriginHeaders::from(self.base.with_map(lines.collect()));
         }
         for (name, value) in mem::take(&mut self.added) {
             self.base.append(name, value);

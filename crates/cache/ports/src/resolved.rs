@@ -1,7 +1,6 @@
 //! A URL with its distribution and cache behavior, and the URL under which its response is stored.
 
 mod detour;
-pub mod version;
 mod with_origin;
 
 use std::sync::Arc;

@@ -12,14 +12,13 @@ use http::header::{
     IF_UNMODIFIED_SINCE, ORIGIN, RANGE,
 };
 use http::{HeaderMap, HeaderName, Method, StatusCode};
-use model::fields::{NameSet, remove_where};
+use model::fields::{NameSet, stored};
 use model::object::Head;
 use model::{
     Attributes, CacheBehavior, CacheKey, DistributionName, LogPosition, Moment, Party,
     RequestHeaders, Tags, Tier,
 };
 use policy::SharedRequest;
-use policy::rules::headers::UNKNOWN_VIEWER;
 use policy::signed::is_signed_for_origin;
 use ports::Interim;
 use ports::resolved::Resolved;
@@ -194,7 +193,7 @@ impl CacheRequest {
 
     /// Whether it is refused beyond the origin's budget.
     pub(crate) fn is_of_unknown_viewer(&self) -> bool {
-        self.headers.contains_key(UNKNOWN_VIEWER)
+        self.headers.metadata.is_unknown_viewer
     }
 
     /// Whether the origin gets a cookie, `Authorization`, or an identity that a rule has checked.
@@ -325,8 +324,8 @@ impl CacheRequest {
     }
 
     /// The key of the variant that a request with `headers` selects by `fields`.
-    pub fn variant_by(&self, fields: &[HeaderName], headers: &HeaderMap) -> CacheKey {
-        if !fields.contains(&policy::CONTEXT) {
+    pub fn variant_by(&self, fields: &[HeaderName], headers: &RequestHeaders) -> CacheKey {
+        if !fields.contains(&stored::CONTEXT) {
             return caching::variant_key(&self.key, fields, headers);
         }
         let headers = SharedRequest { headers, ..self.shared() }.with_context();
@@ -378,14 +377,14 @@ impl CacheRequest {
             policy::drop_credentials(self.resolved.behavior(), &mut self.headers);
         }
         if self.names_spare_member() {
-            self.headers.remove(policy::pool::MEMBER);
+            self.headers.metadata.pool_member = None;
         }
         self
     }
 
     /// Whether its viewer's cookie names a backup or a drained member of a pool.
     pub(crate) fn names_spare_member(&self) -> bool {
-        policy::pool::told(&self.headers).is_some_and(|mark| {
+        self.headers.metadata.pool_member.is_some_and(|mark| {
             let mut members = self.resolved.distribution.origins_of(self.behavior());
             members.any(|it| (it.backup || it.drain) && policy::pool::mark(it) == mark)
         })
@@ -396,15 +395,15 @@ impl CacheRequest {
     /// for the origin's budget, so that no download breaks off.
     pub(crate) fn for_copy(&self, response: &HeaderMap) -> CacheRequest {
         let mut request = self.selecting_only(&caching::selectors(response).into_fields());
-        request.headers.remove(UNKNOWN_VIEWER);
+        request.headers.metadata.is_unknown_viewer = false;
         request
     }
 
     /// The request without conditions, ranges, and the headers that select a copy, except `kept`.
     pub(crate) fn selecting_only(&self, kept: &[HeaderName]) -> CacheRequest {
         let mut headers = self.shared().selecting_only(kept);
-        remove_where(&mut headers, |name| ABOUT_THE_ASKERS_COPY.contains(name));
-        CacheRequest { headers: headers.into(), ..self.clone() }
+        ABOUT_THE_ASKERS_COPY.names().iter().for_each(|name| drop(headers.remove(name)));
+        CacheRequest { headers, ..self.clone() }
     }
 
     /// Adds `Range` and `If-Range` to the headers for the next tier, if slices are wanted.

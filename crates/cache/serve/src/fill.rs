@@ -20,9 +20,8 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::task::Waker;
 
 use caching::Storability;
-use http::HeaderMap;
 use model::object::Head;
-use model::{CacheKey, LogPosition, Moment, Tags};
+use model::{CacheKey, LogPosition, Moment, RequestHeaders, Tags};
 use ports::BodyError;
 use ports::account::Source;
 use ports::entry::proof::Proof;
@@ -167,7 +166,7 @@ pub(crate) struct Fill {
     /// Which caches it bypasses.
     pub(crate) bypass: CacheBypass,
     /// The header fields of the request that started it.
-    pub(crate) asked: Arc<HeaderMap>,
+    pub(crate) asked: RequestHeaders,
     /// Set before the head is published, if that has a 5xx.
     pub(crate) server_error: OnceLock<Arc<ServerError>>,
     inner: Mutex<Inner>,

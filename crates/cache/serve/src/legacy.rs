@@ -4,6 +4,7 @@
 use http::HeaderMap;
 use http::HeaderValue;
 use http::header::{SET_COOKIE, VARY};
+use model::fields::stored;
 use model::policy::SetCookie;
 
 use crate::cache_request::CacheRequest;
@@ -12,9 +13,9 @@ use crate::cache_request::CacheRequest;
 /// give it to other viewers. Without such headers, it stores the response for all.
 pub(crate) fn make_vary_explicit(request: &CacheRequest, response: &mut HeaderMap) {
     let (implicit, sent) = (caching::implicit_vary(response), request.shared().selecting());
-    response.remove(&caching::IMPLICIT_VARY);
+    stored::set_implicit_vary(response, &[]);
     for name in implicit.into_iter().filter(|name| sent.contains(name)) {
-        match name == policy::CONTEXT {
+        match name == stored::CONTEXT {
             true => {
                 response.append(VARY, HeaderValue::from_static("Authorization, Cookie, Referer"))
             }

@@ -98,7 +98,7 @@ fn through_shield<'a>(
     let mode = if request.asked == Method::HEAD { Mode::PassHead } else { Mode::PassGet };
     Box::pin(async move {
         for name in shields::relays(world, origin, &request.key) {
-            let headers = request.headers.shared();
+            let headers = request.headers.clone();
             let question = route::question(world, request, headers, Tier::Shield, mode);
             if let Some(answered) = route::ask_peer(world, request, name, question).await {
                 return Some(answered);

@@ -9,7 +9,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use http::Method;
 use model::limits::CATCH_UP;
-use ports::resolved::{Detour, Resolved, version};
+use ports::resolved::{Detour, Resolved};
 use ports::{Account, Body, Interim};
 use wire::exchange::{Answer, Failure, Mode, Question};
 
@@ -50,7 +50,8 @@ async fn find_answer(
     if is_behind && !world.ledger.reach(question.applied, CATCH_UP).await {
         return (Answer::Behind(world.ledger.state().applied()), Body::Empty);
     }
-    let trace = trace::join(world, Arc::make_mut(&mut question.headers));
+    let trace = trace::join(world, &mut question.headers);
+    let delta = question.delta.take();
     let Some(request) = cache_request(world, question, interim) else {
         return (Answer::Failed(Failure::Misdirected), Body::Empty);
     };
@@ -62,7 +63,7 @@ async fn find_answer(
         Mode::PassGet | Mode::PassHead => Box::pin(pass::for_peer(world, &request))
             .await
             .map(|answer| respond::passed::to_peer(world, *answer, &mut account)),
-        Mode::Delta => return Box::pin(dictionary::answer(world, *request)).await,
+        Mode::Delta => return Box::pin(dictionary::answer(world, *request, delta)).await,
         Mode::Legacy | Mode::Collapse | Mode::Alone | Mode::Run | Mode::Cached => {
             obtain(world, &request, &mut account).await.map(|representation| {
                 respond::to_peer(world, &request, representation, &mut account)
@@ -89,19 +90,19 @@ async fn find_answer(
 
 fn cache_request(
     world: &World,
-    mut question: Question,
+    question: Question,
     interim: Option<Interim>,
 ) -> Option<Box<CacheRequest>> {
     // If this node no longer has that version, the asker goes on to the next hop, or the origin.
-    let (name, version) = (&question.attributes.distribution, version::take(&mut question.headers));
-    let distribution = world.ledger.state().distribution_in(name, version)?.clone();
+    let name = &question.attributes.distribution;
+    let distribution = world.ledger.state().distribution_in(name, question.version)?.clone();
     let asked = question.attributes;
-    let resolved = match Detour::take(&mut question.headers) {
+    let resolved = match question.selection.as_deref().and_then(Detour::of_selection) {
         Some(detour) => Resolved::by(distribution, asked, detour).ok()?,
         None => Resolved::of(distribution, asked),
     };
     let resolved = resolved.with_earlier(question.rewritten_from);
-    let headers = question.headers.into();
+    let headers = question.headers;
     Some(Box::new(CacheRequest {
         key: resolved.key(&headers),
         tier: question.tier,
@@ -134,7 +135,7 @@ fn cache_request(
 fn failure_of(refusal: &Refusal) -> Failure {
     match refusal {
         Refusal::Failed(failure) => *failure,
-        Refusal::OnlyIfCached => Failure::TimedOut,
+        Refusal::OnlyIfCached => Failure::NotCached,
         Refusal::Restarted | Refusal::Fenced => Failure::Overloaded,
         Refusal::Host
         | Refusal::Target

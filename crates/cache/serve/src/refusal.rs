@@ -156,6 +156,8 @@ fn sentence(failure: Failure) -> &'static str {
             "the origin has just answered this URL with an error: try again later"
         }
         Failure::TimedOut => "the origin timed out",
+        Failure::NotCached => "it is not cached",
+        Failure::Duplicate => "the origin was asked for this request already",
         Failure::Misdirected => "the site names no origin",
         Failure::Overloaded => "too many requests to the origin at once",
         Failure::OverBudget => "the origin gets too many requests: try again later",
@@ -204,12 +206,13 @@ impl Refusal {
             }
             Refusal::Failed(failure) => match failure {
                 Failure::Unreachable | Failure::LargeHead => StatusCode::BAD_GATEWAY,
-                Failure::TimedOut => StatusCode::GATEWAY_TIMEOUT,
+                Failure::TimedOut | Failure::NotCached => StatusCode::GATEWAY_TIMEOUT,
                 Failure::Misdirected
                 | Failure::Overloaded
                 | Failure::Overtaken
                 | Failure::ServerError
                 | Failure::OverBudget
+                | Failure::Duplicate
                 | Failure::Crowded => StatusCode::SERVICE_UNAVAILABLE,
             },
         }
@@ -249,7 +252,9 @@ impl Refusal {
             | Refusal::Purge(_)
             | Refusal::WebSockets
             | Refusal::Streams
-            | Refusal::Failed(Failure::Crowded) => Fault::Request,
+            | Refusal::Failed(Failure::Crowded | Failure::Duplicate | Failure::NotCached) => {
+                Fault::Request
+            }
             Refusal::Restarted
             | Refusal::Fenced
             | Refusal::NoWebSocket
@@ -314,6 +319,8 @@ impl Refusal {
                 Failure::Overloaded => "origin-overloaded",
                 Failure::Overtaken => "purged-meanwhile",
                 Failure::Crowded => "viewer-share",
+                Failure::Duplicate => "duplicate",
+                Failure::NotCached => "only-if-cached",
                 Failure::OverBudget => "origin-budget",
             },
         }

@@ -24,13 +24,13 @@ use http::header::{
     RETRY_AFTER, SET_COOKIE,
 };
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
+use model::fields::stored;
 use model::{CacheKey, Distribution, Moment};
 use policy::{Denied, NoAccess};
 use ports::body::Cut;
 use ports::{Account, Body};
 use wire::exchange::Failure;
 
-use crate::cache::rewritten::REWRITTEN_FROM;
 use crate::cache_request::CacheRequest;
 use crate::delivery::Delivery;
 use crate::delivery::recall::Recall;
@@ -85,8 +85,10 @@ fn evaluated(
         Some(Encoding::Plain | Encoding::Never(_)) | None => representation.take_headers(),
     };
     hide_tags(&request.resolved.distribution, &mut headers);
-    headers.remove(&caching::IMPLICIT_VARY);
-    headers.remove(&REWRITTEN_FROM);
+    stored::remove_internal(&mut headers);
+    if is_template {
+        stored::set_template(&mut headers);
+    }
     if !is_private {
         headers.insert(AGE, HeaderValue::from(representation.head().age_at(now).as_secs()));
     }

@@ -344,7 +344,7 @@ fn turn(
         |fill| judge.lets_join(fill),
         || {
             let (started, began_at) = (world.ledger.state().applied(), world.host.now());
-            let (fill, writer) = Fill::start(started, began_at, bypass, request.headers.shared());
+            let (fill, writer) = Fill::start(started, began_at, bypass, request.headers.clone());
             begun = Some(writer);
             fill
         },

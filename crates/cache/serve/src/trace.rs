@@ -37,7 +37,7 @@ pub fn begin(world: &World, headers: &mut RequestHeaders, number: Option<u128>) 
 }
 
 /// The place of a peer's request, if that is traced.
-pub(crate) fn join(world: &World, headers: &mut HeaderMap) -> Option<Trace> {
+pub(crate) fn join(world: &World, headers: &mut RequestHeaders) -> Option<Trace> {
     let state = headers.get(&STATE)?.to_str().ok()?;
     if !state.split(',').any(|member| member.trim() == MARK) {
         return None;

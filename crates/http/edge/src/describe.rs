@@ -9,6 +9,7 @@ use policy::TlsTerms;
 use ports::Account;
 use ports::resolved::Resolved;
 use serve::{Consistency, Refusal, Request, Response, World};
+use wire::exchange::internal::remove_internal;
 
 use crate::request::{Io, Kind, SentUrl, ViewerRequest};
 use crate::{Edge, acme};
@@ -54,6 +55,7 @@ pub(crate) fn describe(
     let head_size = headers.sent_size();
     let removed = caching::strip_request_hop_by_hop(headers);
     headers.remove(HOST);
+    remove_internal(headers);
     if is_about_us {
         // RFC 9110 §9.3.7: `*` asks about the server itself, which for viewers is this node.
         headers.insert(MAX_FORWARDS, HeaderValue::from(0));

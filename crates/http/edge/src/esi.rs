@@ -19,9 +19,10 @@ use http::header::{
     IF_NONE_MATCH, IF_RANGE, IF_UNMODIFIED_SINCE, RANGE,
 };
 use http::{HeaderMap, HeaderName, Method, StatusCode};
+use model::fields::stored;
 use model::limits::CHUNK_BYTES_MAX;
 use model::{Authority, RequestHeaders, Viewer};
-use policy::esi::{Source, TEMPLATE};
+use policy::esi::Source;
 use ports::resolved::Resolved;
 use ports::{Account, Body, BodyError, BodyStream, Channel, Chunk, Handshake, body};
 use serve::respond::encode;
@@ -73,7 +74,7 @@ impl Context {
         if status == StatusCode::PARTIAL_CONTENT || headers.contains_key(CONTENT_ENCODING) {
             return Err(refuse(EsiError::Unreadable));
         }
-        headers.remove(TEMPLATE);
+        stored::remove_internal(&mut headers);
         caching::set_assembled(&mut headers, &behavior.cache_policy);
         let coding = self.negotiate(&edge.world, status, &mut headers);
         if is_head {
@@ -134,7 +135,7 @@ impl Context {
 
 /// Whether `response` has the mark of a template. No prepared head has it.
 pub(crate) fn is_template(response: &Response) -> bool {
-    matches!(&response.headers, Headers::Map(headers) if headers.contains_key(TEMPLATE))
+    matches!(&response.headers, Headers::Map(headers) if stored::is_template(headers))
 }
 
 /// The body of a page: complete if it is small and needs no waiting, or else a stream.

@@ -8,6 +8,7 @@ use std::time::UNIX_EPOCH;
 
 use http::header::{CONTENT_ENCODING, CONTENT_LENGTH};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
+use model::fields::stored;
 use model::{Attributes, DefinitionName, Path};
 use policy::function::{
     self, AnsweredNow, AskedNow, ChosenOrigin, Flaw, FunctionRequest, FunctionResponse, Occasion,
@@ -17,6 +18,7 @@ use ports::resolved::{Detour, Resolved};
 use ports::{Account, Body, FunctionCall, FunctionFault};
 use serve::respond::{self, cache_status};
 use serve::{Refusal, Response, World};
+use wire::exchange::internal::remove_internal;
 
 use crate::request::ViewerRequest;
 use crate::{Edge, headers};
@@ -80,7 +82,8 @@ async fn run(
             let path = &request.resolved.asked.path;
             let changed = input.request.changed(&now, path, &request.headers).map_err(&flawed)?;
             let AskedNow { path, headers } = changed;
-            request.headers = headers.into();
+            request.headers = request.headers.with_map(headers);
+            remove_internal(&mut request.headers);
             if path != request.resolved.asked.path || origin.is_some() {
                 request.resolved = rewritten(&request.resolved, path, origin).map_err(flawed)?;
                 account.note(&request.resolved);
@@ -103,6 +106,7 @@ fn rewritten(from: &Resolved, path: Path, origin: Option<ChosenOrigin>) -> Resul
 
 fn generated(world: &World, changed: AnsweredNow, account: &mut Account) -> Response {
     let AnsweredNow { status, mut headers, body } = changed;
+    stored::remove_internal(&mut headers);
     account.detail = Some(GENERATED);
     cache_status::add(world, &mut headers, account, status);
     headers.insert(cache_status::X_CACHE, cache_status::by_function(GENERATED));

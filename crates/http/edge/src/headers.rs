@@ -8,7 +8,7 @@ use caching::RequestDirectives;
 use http::header::{CACHE_CONTROL, PRAGMA};
 use http::{HeaderName, HeaderValue};
 use model::policy::ViewerCacheControl;
-use model::url::{RAW_QUERY, has_raw_query};
+use model::url::has_raw_query;
 use model::{CacheBehavior, RequestHeaders, Viewer};
 use policy::Scheme;
 use policy::proxies::spelled;
@@ -44,9 +44,7 @@ fn describe(
 ) {
     policy::drop_url_overrides(behavior, headers);
     policy::tell_arrival(address, (scheme, port), headers);
-    if !target.is_ascii() && has_raw_query(target) {
-        headers.insert(&RAW_QUERY, HeaderValue::from_static("1"));
-    }
+    headers.metadata.has_raw_query = !target.is_ascii() && has_raw_query(target);
     let country = || viewer.and_then(|viewer| edge.ports.countries.of(viewer.address()));
     policy::derive(behavior, country, headers);
 }

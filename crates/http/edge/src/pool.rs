@@ -29,7 +29,7 @@ pub(crate) fn choose(world: &World, request: &mut ViewerRequest) -> Option<Heade
     // If its member is gone, all requests of a viewer still go to the same other one.
     let own = own.or(present.and(Some(0)));
     let mark = serve::origin::member_for(world, resolved, own, party, *scheme == Scheme::Https)?;
-    pool::tell(mark, headers);
+    headers.metadata.pool_member = Some(mark);
     let value = if has_older_edges { mark } else { pool::cookie_value(&secret, site, mark) };
     (present != Some(value)).then(|| pool::set_cookie(&name, value, *scheme))
 }

@@ -6,11 +6,10 @@
 use std::sync::Arc;
 
 use futures_util::FutureExt;
+use http::Method;
 use http::header::{CACHE_CONTROL, PRAGMA, RANGE};
-use http::{HeaderValue, Method};
 use model::Tier;
-use policy::Scheme;
-use policy::prefetch::{self, PREFETCH};
+use policy::{Scheme, prefetch};
 use ports::Account;
 use serve::CacheRequest;
 use serve::viewer::{self, Obtained};
@@ -65,6 +64,6 @@ fn request_after(edge: &Arc<Edge>, request: &CacheRequest) -> Option<Box<CacheRe
     let mut next = Box::new(lookup.request);
     next.party = request.party;
     next.miss_limits.clone_from(&request.miss_limits);
-    next.headers.insert(PREFETCH, HeaderValue::from_static("1"));
+    next.headers.metadata.is_prefetch = true;
     Some(next)
 }

@@ -235,9 +235,6 @@ impl ViewerRequest {
         let negotiate = || caching::negotiate(&headers, &behavior.cache_policy);
         let coding = behavior.compress.then(negotiate).flatten();
         policy::forwarded_within(self.site(), behavior, &mut headers);
-        if behavior.prefetch_segments {
-            headers.remove(policy::prefetch::PREFETCH);
-        }
         if let Some(dictionary) = &self.dictionary {
             dictionary.forward(&mut headers);
         }

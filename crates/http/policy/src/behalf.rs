@@ -16,16 +16,16 @@
 use http::header::{self, COOKIE, ORIGIN};
 use http::{HeaderMap, HeaderName};
 use model::fields::NameSet;
+use model::fields::stored::CONTEXT;
 use model::policy::origin_request::ForwardedHeaders;
-use model::{CacheBehavior, CacheKey, Distribution, Path};
+use model::{CacheBehavior, CacheKey, Distribution, Path, RequestHeaders};
 
-use crate::context::{self, CONTEXT};
 use crate::dictionary::{AVAILABLE_DICTIONARY, DICTIONARY_ID};
 use crate::forward::{Behalf, forwarded_target};
-use crate::{cloudfront, rules};
+use crate::{cloudfront, context, rules};
 
 /// Fields that may be sent on everybody's behalf without being in the cache key.
-static FOR_EVERYBODY: NameSet<25> = NameSet::new([
+static FOR_EVERYBODY: NameSet<20> = NameSet::new([
     // Negotiation (RFC 9110 §12.5, §10.1.5).
     header::ACCEPT,
     header::ACCEPT_CHARSET,
@@ -44,20 +44,14 @@ static FOR_EVERYBODY: NameSet<25> = NameSet::new([
     header::IF_UNMODIFIED_SINCE,
     header::RANGE,
     // About the path of the request: `CDN-Loop` finds loops (RFC 8586), and we write the others
-    // ourselves. The viewer's scheme and port are in the key.
+    // ourselves. The viewer's scheme is in the key.
     HeaderName::from_static("cdn-loop"),
     header::VIA,
     HeaderName::from_static("x-forwarded-for"),
     HeaderName::from_static("x-forwarded-proto"),
-    HeaderName::from_static("shoal-port"),
-    HeaderName::from_static("x-forwarded-raw-query"),
     // Numbers that connect requests (W3C Trace Context).
     HeaderName::from_static("traceparent"),
     HeaderName::from_static("tracestate"),
-    // The first is in the key, and no origin gets the others.
-    rules::headers::PACKED,
-    rules::headers::UNKNOWN_VIEWER,
-    crate::pool::MEMBER,
 ]);
 
 /// Those of them that select a copy if a policy with `vary_by_headers` lists them.
@@ -66,9 +60,7 @@ static NEGOTIATED: [HeaderName; 4] =
 
 /// Headers that differ between equal requests: they describe the way that a request has taken, or
 /// the asker's own copy, which the origin is not told about.
-static INCIDENTAL: NameSet<9> = NameSet::new([
-    crate::pool::MEMBER,
-    rules::headers::UNKNOWN_VIEWER,
+static INCIDENTAL: NameSet<7> = NameSet::new([
     cloudfront::REQUEST_ID,
     header::VIA,
     HeaderName::from_static("x-forwarded-for"),
@@ -91,7 +83,7 @@ static ABOUT_CONTENT: NameSet<7> = NameSet::new([
 
 /// Headers that make an origin answer for another URL or method, and those that mean nothing in a
 /// `GET` without content.
-static WITHHELD: NameSet<12> = NameSet::new([
+static WITHHELD: NameSet<10> = NameSet::new([
     HeaderName::from_static("x-host"),
     HeaderName::from_static("x-original-host"),
     HeaderName::from_static("x-original-uri"),
@@ -102,8 +94,6 @@ static WITHHELD: NameSet<12> = NameSet::new([
     HeaderName::from_static("x-method-override"),
     header::CONTENT_LENGTH,
     header::MAX_FORWARDS,
-    CONTEXT,
-    crate::prefetch::PREFETCH,
 ]);
 
 /// A request whose response may be shared, with the settings that apply to it.
@@ -116,7 +106,7 @@ pub struct SharedRequest<'a> {
     /// Its path.
     pub path: &'a Path,
     /// Its headers, as they travel between tiers.
-    pub headers: &'a HeaderMap,
+    pub headers: &'a RequestHeaders,
 }
 
 /// What a header is to a response that may be shared.
@@ -156,8 +146,7 @@ impl SharedRequest<'_> {
 
     /// The headers with [`CONTEXT`], by which a copy is selected.
     pub fn with_context(&self) -> HeaderMap {
-        let mut headers = self.headers.clone();
-        headers.remove(CONTEXT);
+        let mut headers = HeaderMap::clone(self.headers);
         if self.sends_context() {
             headers.insert(CONTEXT, context::digest(self.headers));
         }
@@ -165,7 +154,7 @@ impl SharedRequest<'_> {
     }
 
     /// The headers without those that select, except the ones in `kept`.
-    pub fn selecting_only(&self, kept: &[HeaderName]) -> HeaderMap {
+    pub fn selecting_only(&self, kept: &[HeaderName]) -> RequestHeaders {
         let mut headers = self.headers.clone();
         let role_of = self.roles();
         for name in self.headers.keys().filter(|name| !kept.contains(name)) {

@@ -7,10 +7,7 @@
 
 use http::header::{ACCEPT, AUTHORIZATION, COOKIE, REFERER};
 use http::{HeaderMap, HeaderName, HeaderValue};
-use model::{CacheKey, Path};
-
-/// Stands for the whole context in the list of headers that select a copy. It is never sent.
-pub const CONTEXT: HeaderName = HeaderName::from_static("shoal-context");
+use model::{CacheKey, Path, RequestHeaders};
 
 const DESTINATION: HeaderName = HeaderName::from_static("sec-fetch-dest");
 
@@ -44,7 +41,7 @@ pub(crate) fn is_part(name: &HeaderName) -> bool {
 }
 
 /// Whether a request has `Authorization` or a cookie, or a rule has authenticated it.
-pub(crate) fn has_credentials(headers: &HeaderMap) -> bool {
+pub(crate) fn has_credentials(headers: &RequestHeaders) -> bool {
     headers.contains_key(COOKIE)
         || headers.contains_key(AUTHORIZATION)
         || crate::rules::headers::has_credentials(headers)

@@ -5,12 +5,10 @@ mod scanner;
 
 use http::header::ACCEPT_ENCODING;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use model::fields::stored;
 use model::{Authority, CacheBehavior, Path, url};
 
 pub use scanner::{Include, Part, scan};
-
-/// Marks a template, from the node that asked the origin to the edge. Copies are stored with it.
-pub const TEMPLATE: HeaderName = HeaderName::from_static("shoal-esi");
 
 const CAPABILITY: HeaderName = HeaderName::from_static("surrogate-capability");
 const CONTROL: HeaderName = HeaderName::from_static("surrogate-control");
@@ -23,20 +21,19 @@ pub fn announce(headers: &mut HeaderMap) {
 
 /// Marks an origin's response if it is a template for `behavior`, which has ESI.
 pub fn mark(behavior: &CacheBehavior, status: StatusCode, headers: &mut HeaderMap) {
-    headers.remove(TEMPLATE);
     let says_esi = |line: &HeaderValue| line.to_str().is_ok_and(|line| line.contains("ESI/1.0"));
     let has_content = !status.is_informational() && !matches!(status.as_u16(), 204 | 205 | 304);
     if has_content
         && (headers.get_all(CONTROL).iter().any(says_esi)
             || behavior.esi_content_types.iter().any(|listed| listed.matches(headers)))
     {
-        headers.insert(TEMPLATE, HeaderValue::from_static("1"));
+        stored::set_template(headers);
     }
 }
 
 /// Whether a response that `behavior` covers has the mark of a template.
 pub fn is_template(behavior: &CacheBehavior, headers: &HeaderMap) -> bool {
-    behavior.esi && headers.contains_key(TEMPLATE)
+    behavior.esi && stored::is_template(headers)
 }
 
 /// The URL of a template or fragment.

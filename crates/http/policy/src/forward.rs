@@ -23,7 +23,7 @@ use crate::{accept, cookies, encoding, query, rules};
 
 /// Fields that HTTP itself needs: about the body, the viewer's copy, caching and the path of the
 /// request.
-static NEEDED: [HeaderName; 29] = [
+static NEEDED: [HeaderName; 24] = [
     header::CACHE_CONTROL,
     header::PRAGMA,
     header::CONTENT_LENGTH,
@@ -33,8 +33,6 @@ static NEEDED: [HeaderName; 29] = [
     header::CONTENT_RANGE,
     header::EXPECT,
     header::HOST,
-    HeaderName::from_static("shoal-port"),
-    HeaderName::from_static("x-forwarded-raw-query"),
     header::IF_MATCH,
     header::IF_MODIFIED_SINCE,
     header::IF_NONE_MATCH,
@@ -52,9 +50,6 @@ static NEEDED: [HeaderName; 29] = [
     // W3C Trace Context.
     HeaderName::from_static("traceparent"),
     HeaderName::from_static("tracestate"),
-    rules::headers::PACKED,
-    rules::headers::UNKNOWN_VIEWER,
-    crate::pool::MEMBER,
 ];
 
 /// Fields that belong to the handshake of a WebSocket (RFC 6455 §4.1). Servers refuse pages of
@@ -157,9 +152,12 @@ pub fn forwarded_target(behavior: &CacheBehavior, behalf: Behalf, path: &Path) -
 
 /// The fields of a request that are not in its cache key. A response may only be shared despite
 /// them if its origin says so (RFC 9111 §3.5). Credentials and cookies in the key are no obstacle.
-pub fn beyond_the_key<'a>(behavior: &CacheBehavior, headers: &'a HeaderMap) -> Cow<'a, HeaderMap> {
+pub fn beyond_the_key<'a>(
+    behavior: &CacheBehavior,
+    headers: &'a RequestHeaders,
+) -> Cow<'a, HeaderMap> {
     let policy = &behavior.cache_policy;
-    let mut left = Cow::Borrowed(headers);
+    let mut left = Cow::Borrowed(&**headers);
     for name in policy.headers.listed() {
         left.to_mut().remove(name.as_header());
     }
@@ -340,11 +338,11 @@ mod tests {
     fn credentials_in_the_key_do_not_prevent_sharing() {
         let mut behavior = CacheBehavior::to_origin("main");
         let sent = fields("authorization:x|cookie:a=1|accept:y");
-        assert_eq!(*beyond_the_key(&behavior, &sent), sent);
+        assert_eq!(*beyond_the_key(&behavior, &sent.clone().into()), sent);
         behavior.cache_policy.headers = KeyHeaders::Whitelist(names(&["Authorization"]));
         behavior.cache_policy.cookies = Names::Whitelist(listed(&["a"]));
-        assert_eq!(*beyond_the_key(&behavior, &sent), fields("accept:y"));
+        assert_eq!(*beyond_the_key(&behavior, &sent.clone().into()), fields("accept:y"));
         let more = fields("cookie:a=1; b=2");
-        assert_eq!(*beyond_the_key(&behavior, &more), more);
+        assert_eq!(*beyond_the_key(&behavior, &more.clone().into()), more);
     }
 }

@@ -12,7 +12,6 @@ use http::HeaderMap;
 use model::evidence::KeyPart;
 use model::key::{KeyHasher, Place};
 use model::policy::Names;
-use model::url::{RAW_QUERY, VIEWER_PORT};
 use model::{
     Attributes, CacheBehavior, CacheKey, CachePolicy, Distribution, FieldName, Path, RequestHeaders,
 };
@@ -54,10 +53,10 @@ pub fn key(behavior: &CacheBehavior, kept: &Attributes, headers: &RequestHeaders
         hasher.part(Place::Scheme, Scheme::Https.as_str().as_bytes());
     }
     // An origin builds links from the port in `Host`, which any viewer can choose.
-    if let Some(port) = headers.get(&VIEWER_PORT) {
-        hasher.part(Place::Port, port.as_bytes());
+    if let Some(port) = headers.metadata.port {
+        hasher.part(Place::Port, port.to_string().as_bytes());
     }
-    if headers.contains_key(&RAW_QUERY) && kept.path.as_str().contains('%') {
+    if headers.metadata.has_raw_query && kept.path.as_str().contains('%') {
         hasher.part(Place::RawQuery, b"");
     }
     hasher.finish()

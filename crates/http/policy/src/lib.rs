@@ -49,7 +49,6 @@ mod testing;
 pub use access::{NoAccess, guards, is_blocked};
 pub use behalf::{Role, SharedRequest, brings_only_content};
 pub use behavior::{matches, place};
-pub use context::CONTEXT;
 pub use cors::Asked;
 pub use country::{CountryConflict, CountryRow, CountryTable};
 pub use derived::derive;

@@ -1,16 +1,13 @@
 //! The cookie that keeps a viewer on one member of a pool.
 //!
-//! It is the edge's own: no cache and no origin sees it. Between tiers, [`MEMBER`] takes its place.
+//! It is the edge's own: no cache and no origin sees it. Between tiers, a [`mark`] takes its place.
 
-use http::{HeaderName, HeaderValue};
+use http::HeaderValue;
 use model::origin::Balance;
 use model::{CacheBehavior, CacheKey, Distribution, Origin, RequestHeaders, Secret};
 
 use crate::cookies;
 use crate::verdict::Scheme;
-
-/// The mark of the member that a viewer has. Viewers cannot send it, and no origin gets it.
-pub const MEMBER: HeaderName = HeaderName::from_static("x-forwarded-shoal-member");
 
 /// Edges before this protocol do not know [`cookie_value`].
 pub const COOKIE_PROTOCOL: u16 = 6;
@@ -47,16 +44,6 @@ pub fn set_cookie(name: &str, value: u64, scheme: Scheme) -> HeaderValue {
     let secure = if scheme == Scheme::Https { "; Secure" } else { "" };
     let line = format!("{name}={value:016x}; Path=/; HttpOnly; SameSite=Lax{secure}");
     HeaderValue::try_from(line).expect("letters and digits")
-}
-
-/// Names the member with this `mark` for the node that asks the origin.
-pub fn tell(mark: u64, headers: &mut RequestHeaders) {
-    headers.insert(MEMBER, HeaderValue::try_from(format!("{mark:016x}")).expect("hex digits"));
-}
-
-/// The inverse of [`tell`].
-pub fn told(headers: &RequestHeaders) -> Option<u64> {
-    read(headers.get(MEMBER)?.as_bytes())
 }
 
 fn read(value: &[u8]) -> Option<u64> {

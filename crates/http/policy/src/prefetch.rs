@@ -1,10 +1,7 @@
 //! Which media segment follows another, by the number in its name.
 
-use http::{HeaderMap, HeaderName, StatusCode};
-use model::{CacheBehavior, Path};
-
-/// Marks a prefetch between tiers. Origins do not get it.
-pub const PREFETCH: HeaderName = HeaderName::from_static("shoal-prefetch");
+use http::StatusCode;
+use model::{CacheBehavior, Path, RequestHeaders};
 
 /// File name extensions of HLS and DASH segments.
 const EXTENSIONS: [&str; 11] =
@@ -27,13 +24,13 @@ pub fn next(path: &Path) -> Option<Path> {
 }
 
 /// Whether a request is a prefetch.
-pub fn is_prefetch(behavior: &CacheBehavior, request: &HeaderMap) -> bool {
-    behavior.prefetch_segments && request.contains_key(PREFETCH)
+pub fn is_prefetch(behavior: &CacheBehavior, request: &RequestHeaders) -> bool {
+    behavior.prefetch_segments && request.metadata.is_prefetch
 }
 
 /// Whether `status` is an error for a prefetch. Nothing may remember it: a live stream has the
 /// segment a moment later.
-pub fn has_failed(behavior: &CacheBehavior, request: &HeaderMap, status: StatusCode) -> bool {
+pub fn has_failed(behavior: &CacheBehavior, request: &RequestHeaders, status: StatusCode) -> bool {
     status.as_u16() >= 400 && is_prefetch(behavior, request)
 }
 

@@ -12,7 +12,6 @@ use std::net::{IpAddr, SocketAddr};
 
 use http::{HeaderMap, HeaderName, HeaderValue};
 use model::policy::origin_request::ForwardedHeaders;
-use model::url::VIEWER_PORT;
 use model::{CacheBehavior, FieldName, Prefix, RequestHeaders, Viewer};
 
 use crate::verdict::Scheme;
@@ -104,8 +103,7 @@ pub fn tell_arrival(
         Scheme::Https => const { HeaderValue::from_static("https") },
     };
     headers.insert(PROTO, scheme_value);
-    let port = port.filter(|port| *port != scheme.default_port());
-    headers.set(&VIEWER_PORT, port.map(HeaderValue::from));
+    headers.metadata.port = port.filter(|port| *port != scheme.default_port());
 }
 
 /// Removes the headers that make an origin answer for another URL than guards have seen, unless a
@@ -307,7 +305,7 @@ mod tests {
         let mut headers = sent_fields(
             "x-forwarded-for:1.1.1.1|x-forwarded-host:evil|x-forwarded-port:1|a:b|forwarded:for=x",
         );
-        headers.insert(&VIEWER_PORT, HeaderValue::from(666));
+        headers.metadata.port = Some(666);
         let viewer = Viewer::at([192, 0, 2, 1].into());
         tell_arrival(spelled(viewer), (Scheme::Https, Some(443)), &mut headers);
         assert_eq!(headers, sent_fields("a:b|x-forwarded-for:192.0.2.1|x-forwarded-proto:https"));

@@ -1,15 +1,14 @@
 //! Requests that an origin's own signature may cover, with their method, range and conditions: S3's
 //! has all of these.
 
-use http::HeaderMap;
 use http::header::AUTHORIZATION;
-use model::Path;
+use model::{Path, RequestHeaders};
 
 use crate::rules::headers::has_credentials;
 
 /// Whether a request has an `Authorization` that no rule has checked, or a signature in its query.
 /// Those that the edge has checked are no longer in `path`.
-pub fn is_signed_for_origin(path: &Path, headers: &HeaderMap) -> bool {
+pub fn is_signed_for_origin(path: &Path, headers: &RequestHeaders) -> bool {
     let names = path.query().into_iter().flat_map(|query| query.split('&'));
     let mut names = names.filter_map(|pair| Some(pair.split_once('=')?.0));
     headers.contains_key(AUTHORIZATION) && !has_credentials(headers) || names.any(is_signature)
@@ -27,8 +26,9 @@ mod tests {
 
     #[test]
     fn signatures_of_object_stores_are_recognized_by_their_names() {
-        let is_signed =
-            |target| is_signed_for_origin(&Path::parse(target).unwrap(), &HeaderMap::new());
+        let is_signed = |target| {
+            is_signed_for_origin(&Path::parse(target).unwrap(), &RequestHeaders::default())
+        };
         for target in ["/a?X-Amz-Signature=1", "/a?b=c&sig=1", "/?Signature=1", "/?temp_url_sig=1"]
         {
             assert!(is_signed(target), "{target}");

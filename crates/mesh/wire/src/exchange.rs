@@ -5,6 +5,7 @@
 //! to the origin.
 
 mod question;
+pub mod internal;
 
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use crate::codec::{self, Malformed};
 
-pub use question::{AcceptStale, Mode, Question};
+pub use question::{AcceptStale, DeltaRequest, Mode, Question, Selection};
 
 /// Who may get a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -68,10 +69,14 @@ pub enum Failure {
     ServerError,
     /// The budget of the origin is used up. Since protocol 4.
     OverBudget,
+    /// The node has no copy, and was not to fetch one, or has not computed it yet. Since protocol 6.
+    NotCached,
+    /// The origin was asked for another question with the same `hedge_id`. Since protocol 6.
+    Duplicate,
 }
 
 impl Failure {
-    const ALL: [Failure; 9] = [
+    const ALL: [Failure; 11] = [
         Failure::Unreachable,
         Failure::TimedOut,
         Failure::Misdirected,
@@ -81,6 +86,8 @@ impl Failure {
         Failure::LargeHead,
         Failure::ServerError,
         Failure::OverBudget,
+        Failure::NotCached,
+        Failure::Duplicate,
     ];
 }
 
@@ -219,6 +226,8 @@ impl Answer {
             Answer::Failed(Failure::ServerError | Failure::OverBudget) if protocol < 4 => {
                 Answer::Failed(Failure::Overloaded)
             }
+            Answer::Failed(Failure::NotCached) if protocol < 6 => Answer::Failed(Failure::TimedOut),
+            Answer::Failed(Failure::Duplicate) if protocol < 6 => Answer::Failed(Failure::Crowded),
             answer => answer,
         }
     }
@@ -335,8 +344,9 @@ fn header_map(frame: &Bytes, fields: Fields<'_>) -> Result<HeaderMap, Malformed>
 mod tests {
     use std::sync::Arc;
 
+    use model::fields::RequestMetadata;
     use model::limits::{SLICE_BYTES, SLICED_BYTES_MAX};
-    use model::url::RAW_QUERY;
+    use model::rollout::RolloutId;
     use model::{Attributes, Host, Party, Tier};
 
     use super::question::QuestionWire;
@@ -354,7 +364,10 @@ mod tests {
                 path: Path::parse("/a?b").unwrap(),
             }),
             rewritten_from: Vec::new(),
-            headers: Arc::new(headers),
+            headers: headers.into(),
+            version: RolloutId::default(),
+            selection: None,
+            delta: None,
             applied: LogPosition::new(1, 7),
             since: LogPosition::new(1, 5),
             party: Party::of([192, 0, 2, 1].into()),
@@ -393,7 +406,7 @@ mod tests {
     fn viewer_port_travels_in_the_host_and_never_as_a_header() {
         let legacy = Question { mode: Mode::Legacy, hedge_id: None, ..question() };
         let mut asked = legacy.clone();
-        Authority::set_port(Arc::make_mut(&mut asked.headers), Some(8080));
+        asked.headers.metadata.port = Some(8080);
         let frame = asked.encode();
         assert_eq!(Question::decode(&frame).unwrap(), asked);
         let mut wire: QuestionWire = codec::decode(&frame, FRAME_BYTES_MAX).unwrap();
@@ -408,12 +421,55 @@ mod tests {
     fn raw_query_mark_that_an_older_node_passed_on_is_dropped() {
         let legacy = Question { mode: Mode::Legacy, hedge_id: None, ..question() };
         let mut asked = Question { tier: Tier::Regional, ..legacy.clone() };
-        Arc::make_mut(&mut asked.headers).insert(&RAW_QUERY, HeaderValue::from_static("1"));
+        asked.headers.metadata.has_raw_query = true;
         let frame = asked.encode();
-        assert!(Question::decode(&frame).unwrap().headers.contains_key(&RAW_QUERY));
+        assert!(Question::decode(&frame).unwrap().headers.metadata.has_raw_query);
         let mut wire: QuestionWire = codec::decode(&frame, FRAME_BYTES_MAX).unwrap();
         wire.tier = Tier::Shield as u8;
         assert_eq!(Question::decode(&codec::encode(&wire)).unwrap(), legacy);
+    }
+
+    #[test]
+    fn typed_parts_travel_as_the_released_headers() {
+        let value = HeaderValue::from_static;
+        let old_path = Path::parse("/old.js").unwrap();
+        let mut asked = Question {
+            mode: Mode::Legacy,
+            hedge_id: None,
+            version: RolloutId(12),
+            selection: Some(Box::new(Selection {
+                path_pattern: value("/a/*"),
+                origin: Some(value("{}")),
+            })),
+            delta: Some(Box::new(DeltaRequest { old_path, hashes: [[0xab; 32], [1; 32]] })),
+            ..question()
+        };
+        asked.headers.metadata = RequestMetadata {
+            port: None,
+            has_raw_query: true,
+            is_prefetch: true,
+            is_unknown_viewer: true,
+            pool_member: Some(255),
+            rule_headers: Some(Arc::new(value("credentials a=Yg"))),
+        };
+        let frame = asked.encode();
+        assert_eq!(Question::decode(&frame).unwrap(), asked);
+        let wire: QuestionWire = codec::decode(&frame, FRAME_BYTES_MAX).unwrap();
+        let text = |Raw(bytes): &Raw<'_>| String::from_utf8(bytes.to_vec()).unwrap();
+        let lines = wire.headers[2..].iter().map(|(name, value)| text(name) + ":" + &text(value));
+        let released = [
+            "x-forwarded-raw-query:shield",
+            "x-forwarded-shoal-rules:credentials a=Yg",
+            "x-forwarded-shoal-unknown:1",
+            "x-forwarded-shoal-member:00000000000000ff",
+            &format!("x-forwarded-shoal-delta-hashes:{}{}", "ab".repeat(32), "01".repeat(32)),
+            "x-forwarded-shoal-delta-path:/old.js",
+            "shoal-prefetch:1",
+            "shoal-version:12",
+            "shoal-behavior:/a/*",
+            "shoal-origin:{}",
+        ];
+        assert_eq!(Vec::from_iter(lines), released);
     }
 
     #[test]
@@ -463,10 +519,13 @@ mod tests {
     #[test]
     fn older_peer_gets_only_failures_that_it_knows() {
         for failure in Failure::ALL {
-            let frame = Answer::Failed(failure).for_protocol(3).encode();
-            let wire = codec::decode(&frame, FRAME_BYTES_MAX).unwrap();
-            assert!(matches!(wire, AnswerWire::Failed(0..=5)), "{failure:?}");
-            assert_eq!(Answer::Failed(failure).for_protocol(4), Answer::Failed(failure));
+            for (protocol, newest) in [(3, 5), (4, 8), (5, 8), (6, 10)] {
+                let frame = Answer::Failed(failure).for_protocol(protocol).encode();
+                let wire = codec::decode(&frame, FRAME_BYTES_MAX).unwrap();
+                let AnswerWire::Failed(code) = wire else { panic!("{failure:?}") };
+                assert!(code <= newest, "{failure:?}");
+                assert_eq!(code == failure as u8, failure as u8 <= newest, "{failure:?}");
+            }
         }
     }
 

@@ -149,7 +149,7 @@ impl ports::Peers for End {
                 }
             };
             let (answer, body) = serve::peer::answer(&world, question, interim).await;
-            let answer = Answer::decode(&answer.encode()).unwrap();
+            let answer = Answer::decode(&answer.for_protocol(protocol).encode()).unwrap();
             let body = body.into_stream();
             let body = match cut {
                 usize::MAX => body,

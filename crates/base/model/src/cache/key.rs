@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-
 /// A cache key: 256 bits, so that no viewer can find two URLs with the same key.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CacheKey([u8; 32]);

@@ -104,6 +104,14 @@ impl Tags {
     pub fn union(&self, other: &Tags) -> Tags {
         Tags::from_marks([self.marks(), other.marks()].concat())
     }
+
+    /// The tags of what is made of two objects. A purge of pages covers it if it covers either.
+    pub fn merge(&self, other: &Tags) -> Tags {
+        let is_versioned = self.is_versioned() && other.is_versioned();
+        let mut marks = [self.marks(), other.marks()].concat();
+        marks.retain(|mark| is_versioned || *mark != VERSIONED_MARK);
+        Tags::from_marks(marks)
+    }
 }
 
 #[cfg(test)]

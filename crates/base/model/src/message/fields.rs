@@ -7,13 +7,16 @@
 
 mod name_set;
 mod patched;
+mod metadata;
 mod request;
+pub mod stored;
 
 use std::sync::LazyLock;
 
 use bytes::{BufMut, Bytes};
 use http::header::{HeaderMap, HeaderName, HeaderValue};
 
+pub use metadata::RequestMetadata;
 pub use name_set::NameSet;
 pub use patched::{Common, Patched};
 pub use request::{HeadSize, RequestHeaders};

@@ -22,9 +22,9 @@ use crate::limits::URL_BYTES_MAX;
 use crate::name::{Invalid, checked_text};
 use crate::percent;
 
-pub use authority::{Authority, VIEWER_PORT};
+pub use authority::Authority;
 pub use input::{Url, split};
-pub use raw::{RAW_QUERY, escape, has_raw_query, with_raw_query};
+pub use raw::{escape, has_raw_query, with_raw_query};
 pub use scheme::Scheme;
 
 /// The host a viewer asked for: lower case, without a port or trailing dot.

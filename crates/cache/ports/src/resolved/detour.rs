@@ -1,15 +1,11 @@
 //! Detours: a function may rewrite a URL, which keeps its behavior, and it or a rule may choose another
 //! origin. Then the URL alone does not tell the next tier how to handle it.
 
-use std::sync::Arc;
-
-use http::{HeaderMap, HeaderName, HeaderValue};
+use http::HeaderValue;
 use model::key::{KeyHasher, Place};
 use model::{CacheBehavior, CacheKey, Distribution};
 use policy::function::ChosenOrigin;
-
-const BEHAVIOR: HeaderName = HeaderName::from_static("shoal-behavior");
-const ORIGIN: HeaderName = HeaderName::from_static("shoal-origin");
+use wire::exchange::Selection;
 
 /// Which behavior and origin a request has.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,27 +48,19 @@ impl Detour {
         self.origin.as_ref().map(ChosenOrigin::to_text)
     }
 
-    /// Tells the next tier of `detour`, and of no other that a viewer may have made up.
-    pub fn tell(detour: Option<&Detour>, headers: &mut Arc<HeaderMap>) {
-        Detour::take(headers);
-        let Some(detour) = detour else { return };
-        let fields = [(BEHAVIOR, Some(detour.pattern.clone())), (ORIGIN, detour.chosen())];
-        for (name, text) in fields {
-            if let Some(Ok(value)) = text.map(HeaderValue::try_from) {
-                Arc::make_mut(headers).insert(name, value);
-            }
-        }
+    /// The same for the next tier.
+    pub fn selection(&self) -> Option<Selection> {
+        Some(Selection {
+            path_pattern: HeaderValue::try_from(&self.pattern).ok()?,
+            origin: self.chosen().and_then(|text| HeaderValue::try_from(text).ok()),
+        })
     }
 
-    /// Removes what [`Detour::tell`] has added, and returns it.
-    pub fn take(headers: &mut Arc<HeaderMap>) -> Option<Detour> {
-        if !headers.keys().any(|name| name == BEHAVIOR || name == ORIGIN) {
-            return None;
-        }
-        let headers = Arc::make_mut(headers);
-        let [pattern, origin] = [BEHAVIOR, ORIGIN].map(|name| headers.remove(name));
-        let pattern = pattern?.to_str().ok()?.to_owned();
-        let origin = origin.map(|text| ChosenOrigin::from_text(text.as_bytes()));
-        Some(Detour { pattern, origin })
+    /// The inverse of [`Detour::selection`].
+    pub fn of_selection(Selection { path_pattern, origin }: &Selection) -> Option<Detour> {
+        Some(Detour {
+            pattern: path_pattern.to_str().ok()?.to_owned(),
+            origin: origin.as_ref().map(|text| ChosenOrigin::from_text(text.as_bytes())),
+        })
     }
 }

@@ -6,10 +6,9 @@
 use std::sync::Arc;
 
 use control::{Names, Standing, State};
-use http::HeaderMap;
 use http::header::ETAG;
 use model::{
-    Attributes, Authority, CacheKey, DistributionName, Invalidation, LogPosition, Object, Tags,
+    Attributes, CacheKey, DistributionName, Invalidation, LogPosition, Object, RequestHeaders, Tags,
 };
 use ports::resolved::Resolved;
 use ports::{CachedResponse, Entry};
@@ -166,9 +165,9 @@ pub fn judge(world: &World, sample: &Sample) -> Finding {
     };
     let resolved = Resolved::of(distribution.clone(), Arc::new(attributes));
     let behavior = resolved.behavior();
-    let mut headers = HeaderMap::new();
-    Authority::set_port(&mut headers, sample.host.port);
-    let key = resolved.key(&headers.into());
+    let mut headers = RequestHeaders::default();
+    headers.metadata.port = sample.host.port;
+    let key = resolved.key(&headers);
     // The sample does not name the other parts of the key, so this copy may be another variant.
     let entry = world.store.find(&key).filter(|_| policy::is_by_url_alone(behavior));
     let Some(copy) = entry.as_deref().and_then(|entry| entry.copy()) else {

@@ -10,15 +10,15 @@ use control::Standing;
 use futures_channel::oneshot;
 use futures_util::{FutureExt, StreamExt};
 use http::header::CONTENT_LENGTH;
-use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use http::{HeaderMap, StatusCode};
 use model::limits::versioned::DICTIONARY_BYTES_MAX;
 use model::object::Head;
-use model::{CacheKey, LogPosition, Path, Tier};
+use model::{CacheKey, LogPosition, Tier};
 use placement::Shields;
 use policy::dictionary::{self, Hash};
 use ports::body::Cut;
 use ports::{Body, Chunk, Encoders, Entry};
-use wire::exchange::{Answer, AnswerHead, Failure, Mode, Privacy};
+use wire::exchange::{Answer, AnswerHead, DeltaRequest, Failure, Mode, Privacy};
 
 use super::content::{self, Encoded};
 use crate::cache::gate::Judge;
@@ -31,24 +31,12 @@ use crate::origin::shields::living;
 use crate::representation::Representation;
 use crate::world::World;
 
-/// In a question: the hashes of the old file and of the new one.
-const HASHES: HeaderName = HeaderName::from_static("x-forwarded-shoal-delta-hashes");
-/// In a question: the path of the old file.
-const OLD_PATH: HeaderName = HeaderName::from_static("x-forwarded-shoal-delta-path");
-
 /// After how long an edge asks again for a delta that it has not got.
 const ASK_EVERY: Duration = Duration::from_secs(3);
 /// After how long a shield tries again to compute one.
 const COMPUTE_EVERY: Duration = Duration::from_secs(60);
 /// The same while an attempt still runs, or waits for those before it.
 const COMPUTING_MAX: Duration = Duration::from_secs(60 * 60);
-
-/// A delta that is wanted.
-struct Wanted {
-    old_path: Path,
-    /// Of the old file and of the new one.
-    hashes: [Hash; 2],
-}
 
 /// The delta from `old` to `representation`, if this edge has it, and it is worth sending. If it has
 /// none, it gets it for later requests.
@@ -81,13 +69,17 @@ pub(crate) fn saved_bytes(entry: &Entry) -> u64 {
 }
 
 /// Answers an edge's question for a delta. An empty body says that it is not worth sending.
-pub(crate) async fn answer(world: &Arc<World>, mut request: CacheRequest) -> (Answer, Body) {
-    let entry = match Wanted::take(&mut request) {
-        Some(wanted) => own_in_task(world, request, wanted).await,
+pub(crate) async fn answer(
+    world: &Arc<World>,
+    request: CacheRequest,
+    wanted: Option<Box<DeltaRequest>>,
+) -> (Answer, Body) {
+    let entry = match wanted {
+        Some(wanted) => own_in_task(world, request, *wanted).await,
         None => None,
     };
     let Some((entry, copy)) = entry.as_ref().and_then(|entry| Some((entry, entry.copy()?))) else {
-        return (Answer::Failed(Failure::Overloaded), Body::Empty);
+        return (Answer::Failed(Failure::NotCached), Body::Empty);
     };
     let mut headers = copy.object.head.headers.unpack();
     headers.insert(CONTENT_LENGTH, entry.content_bytes().into());
@@ -108,10 +100,10 @@ pub(crate) async fn answer(world: &Arc<World>, mut request: CacheRequest) -> (An
 async fn fetch(world: &Arc<World>, request: &CacheRequest, old: &Dictionary) -> Option<()> {
     let new = content::read(world, request).await?;
     let hashes = [old.available.hash, new.hash(world).await?];
-    let wanted = Wanted { old_path: old.resolved.asked.path.clone(), hashes };
+    let wanted = DeltaRequest { old_path: old.resolved.asked.path.clone(), hashes };
     let owner = {
         let mesh = world.members.mesh();
-        let seat = living(world, &mesh, Shields::All, &wanted.key(request)).next();
+        let seat = living(world, &mesh, Shields::All, &owner_key(request, &wanted)).next();
         seat.map(|seat| mesh.view.member(seat).name.clone()).filter(|name| *name != world.name)
     };
     let (ordinary, body) = match owner {
@@ -121,8 +113,9 @@ async fn fetch(world: &Arc<World>, request: &CacheRequest, old: &Dictionary) -> 
             (object.head.headers.unpack().remove(ORDINARY_BYTES)?, object.body().to_vec())
         }
         Some(owner) => {
-            let question =
-                route::question(world, request, wanted.tell(request)?, Tier::Shield, Mode::Delta);
+            let mut question =
+                route::question(world, request, request.headers.clone(), Tier::Shield, Mode::Delta);
+            question.delta = Some(Box::new(wanted));
             let mut answer = route::ask_peer(world, request, owner, question).await?.ok()?;
             (
                 answer.head.headers.remove(ORDINARY_BYTES)?,
@@ -153,7 +146,7 @@ async fn collect(body: Body, bytes: u64) -> Option<Vec<Bytes>> {
 async fn own_in_task(
     world: &Arc<World>,
     request: CacheRequest,
-    wanted: Wanted,
+    wanted: DeltaRequest,
 ) -> Option<Arc<Entry>> {
     let (sender, result) = oneshot::channel();
     let owner = world.clone();
@@ -163,8 +156,12 @@ async fn own_in_task(
 }
 
 /// The delta as its owner has it, or computes it now.
-async fn own(world: &Arc<World>, request: &CacheRequest, wanted: &Wanted) -> Option<Arc<Entry>> {
-    let key = wanted.key(request);
+async fn own(
+    world: &Arc<World>,
+    request: &CacheRequest,
+    wanted: &DeltaRequest,
+) -> Option<Arc<Entry>> {
+    let key = owner_key(request, wanted);
     if let Some(entry) = stored(world, request, &key) {
         return Some(entry);
     }
@@ -179,7 +176,7 @@ async fn own(world: &Arc<World>, request: &CacheRequest, wanted: &Wanted) -> Opt
 async fn compute(
     world: &Arc<World>,
     request: &CacheRequest,
-    wanted: &Wanted,
+    wanted: &DeltaRequest,
     key: CacheKey,
 ) -> Option<Arc<Entry>> {
     // Each file comes from this node, or from the shield that owns it.
@@ -241,25 +238,6 @@ fn edge_key(request: &CacheRequest, head: &Head, bytes: u64, old: &Dictionary) -
     CacheKey::of(&[b"dcz", version.as_bytes(), &old.available.hash])
 }
 
-impl Wanted {
-    fn key(&self, request: &CacheRequest) -> CacheKey {
-        CacheKey::of(&[b"delta", request.site().as_str().as_bytes(), self.hashes.as_flattened()])
-    }
-
-    /// The headers of `request` with this.
-    fn tell(&self, request: &CacheRequest) -> Option<Arc<HeaderMap>> {
-        let mut headers = request.headers.clone();
-        headers
-            .insert(HASHES, HeaderValue::try_from(hex::encode(self.hashes.as_flattened())).ok()?);
-        headers.insert(OLD_PATH, HeaderValue::from_str(self.old_path.as_str()).ok()?);
-        Some(headers.shared())
-    }
-
-    /// The inverse of [`Wanted::tell`].
-    fn take(request: &mut CacheRequest) -> Option<Wanted> {
-        let old_path = Path::parse(request.headers.remove(OLD_PATH)?.to_str().ok()?).ok()?;
-        let mut hashes = [Hash::default(); 2];
-        hex::decode_to_slice(request.headers.remove(HASHES)?, hashes.as_flattened_mut()).ok()?;
-        Some(Wanted { old_path, hashes })
-    }
+fn owner_key(request: &CacheRequest, wanted: &DeltaRequest) -> CacheKey {
+    CacheKey::of(&[b"delta", request.site().as_str().as_bytes(), wanted.hashes.as_flattened()])
 }

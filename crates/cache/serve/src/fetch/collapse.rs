@@ -178,7 +178,7 @@ fn lead(
         shard.hedged.set(id, (), began_at.plus(HIT_FOR_MISS));
     }
     let bypass = found.bypass(request);
-    let (fill, writer) = Fill::start(started, began_at, bypass, request.headers.shared());
+    let (fill, writer) = Fill::start(started, began_at, bypass, request.headers.clone());
     let reader = fill.join().expect("a fill that has just started has room for its reader");
     shard.running.extend(place.map(|place| (place, fill)));
     Turn::Lead(Lead { writer, reader, place, looked_at, hedge_id, expected: None })

@@ -10,6 +10,7 @@ use caching::Terms;
 use http::header::{self, AUTHORIZATION, CACHE_CONTROL, COOKIE, ORIGIN};
 use http::{HeaderMap, HeaderName, Method, StatusCode};
 use model::CacheKey;
+use model::fields::stored;
 use model::object::Head;
 use wire::exchange::Mode;
 
@@ -55,7 +56,7 @@ pub(super) fn offer(
     let fields = caching::selectors(&head.headers).into_fields();
     let is_public = caching::is_public(&head.headers, &request.behavior().cache_policy);
     let is_personal = fields.contains(&COOKIE) || fields.contains(&AUTHORIZATION);
-    if names.is_empty() || is_personal || !(is_public || names == [policy::CONTEXT]) {
+    if names.is_empty() || is_personal || !(is_public || names == [stored::CONTEXT]) {
         return;
     }
     let bare_key = request.variant_by(&fields, &bare(request, &fields, &names).headers);

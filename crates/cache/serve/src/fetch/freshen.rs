@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use caching::{Terms, Unstorable};
+use model::fields::stored;
 use model::object::Head;
 use model::{LogPosition, Moment, Tags};
 use ports::Entry;
@@ -45,7 +46,7 @@ impl Fetch<'_> {
         proof.into_iter().for_each(|proof| proof.weaken(&mut head, self.world.host.now()));
         // The stored fields may depend on all headers that have selected the copy so far.
         let implicit = [&stored, &answer.head].map(|head| caching::implicit_vary(&head.headers));
-        caching::set_implicit_vary(&mut head.headers, &implicit.concat());
+        stored::set_implicit_vary(&mut head.headers, &implicit.concat());
         if object.tags.is_versioned() {
             caching::add_tag(&mut head.headers, model::tag::VERSIONED);
             if caching::has_added_tag(&stored.headers, model::tag::CREDENTIALED) {

@@ -13,12 +13,12 @@ use futures_util::{StreamExt, stream};
 use http::header::{AGE, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, DATE, ETAG, VIA};
 use http::{HeaderName, StatusCode};
 use model::LogPosition;
+use model::fields::stored;
 use model::object::Head;
 use ports::entry::proof::Proof;
 use ports::{BodyStream, Chunk};
 
 use crate::cache::gate::Judge;
-use crate::cache::rewritten::REWRITTEN_FROM;
 use crate::cache_request::CacheRequest;
 use crate::fetch::route;
 use crate::fill::writer::Writer;
@@ -94,8 +94,7 @@ pub(crate) fn is_same_response(first: &Head, second: &Head) -> bool {
     const OF_THE_BODY: [HeaderName; 4] = [CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, ETAG];
     let (one, two) = (&first.headers, &second.headers);
     let agree = |name: &HeaderName| one.get_all(name).iter().eq(two.get_all(name));
-    let is_ours = |name: &HeaderName| *name == caching::IMPLICIT_VARY || *name == REWRITTEN_FROM;
-    let told = |name: &&HeaderName| !OF_THE_MESSAGE.contains(name) && !is_ours(name);
+    let told = |name: &&HeaderName| !OF_THE_MESSAGE.contains(name) && !stored::is_internal(name);
     first.status == second.status
         && match has_strong_etag(first) {
             true => OF_THE_BODY.iter().all(agree),

@@ -12,11 +12,11 @@ use std::time::Duration;
 use caching::Validators;
 use futures_util::FutureExt;
 use futures_util::future::Either;
-use http::{HeaderMap, StatusCode};
+use http::StatusCode;
 use model::object::Head;
-use model::{Moment, NodeName, Tier};
+use model::{Moment, NodeName, RequestHeaders, Tier};
 use ports::account::Source;
-use ports::resolved::{Detour, version};
+use ports::resolved::Detour;
 use ports::{Body, PeerAnswer, PeerError};
 use wire::exchange::{AcceptStale, Answer, AnswerHead, Failure, Mode, Privacy, Question};
 
@@ -84,7 +84,6 @@ fn next_question(
     if request.has_range() {
         request.add_range(&mut headers);
     }
-    let headers = headers.shared();
     Question {
         hedge_id: route.hedge_id,
         accept_stale: request.accept_stale,
@@ -131,7 +130,10 @@ async fn hedged(
                     Some(name) if regionals.allows_extra() => {
                         let other = ask_peer(world, request, name, question).boxed();
                         let is_final = |verdict: &Verdict| {
-                            !matches!(verdict, None | Some(Err(Failure::Crowded)))
+                            !matches!(
+                                verdict,
+                                None | Some(Err(Failure::Crowded | Failure::Duplicate))
+                            )
                         };
                         best(first, other, is_final).await.into_inner()
                     }
@@ -189,12 +191,10 @@ pub(crate) async fn ask_peer(
 pub(crate) fn question(
     world: &World,
     request: &CacheRequest,
-    mut headers: Arc<HeaderMap>,
+    headers: RequestHeaders,
     tier: Tier,
     mode: Mode,
 ) -> Question {
-    Detour::tell(request.resolved.detour(), &mut headers);
-    version::tell(request.resolved.distribution.version, &mut headers);
     let applied = request.applied.max(world.ledger.state().applied());
     let CacheRequest { since, party, slice, .. } = *request;
     Question {
@@ -202,6 +202,9 @@ pub(crate) fn question(
         attributes: request.resolved.asked.clone(),
         rewritten_from: request.resolved.earlier_paths().cloned().collect(),
         headers,
+        version: request.resolved.distribution.version,
+        selection: request.resolved.detour().and_then(Detour::selection).map(Box::new),
+        delta: None,
         applied,
         since,
         party,
@@ -221,16 +224,7 @@ fn verdict(
 ) -> Verdict {
     match answer.answer {
         Answer::Behind(_) | Answer::Failed(Failure::Misdirected) => None,
-        Answer::Failed(
-            failure @ (Failure::Unreachable
-            | Failure::TimedOut
-            | Failure::Overloaded
-            | Failure::Overtaken
-            | Failure::LargeHead
-            | Failure::ServerError
-            | Failure::OverBudget
-            | Failure::Crowded),
-        ) => Some(Err(failure)),
+        Answer::Failed(failure) => Some(Err(failure)),
         Answer::Response(said) => {
             let AnswerHead { status, mut headers, as_of, age, proof_age, body_bytes, .. } = said;
             let AnswerHead { trail, privacy, .. } = said;

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use caching::{Storability, Terms, Unstorable};
+use model::fields::stored;
 use model::object::Head;
 use model::{CacheKey, Guessed, Tags};
 use ports::Entry;
@@ -12,8 +13,8 @@ use ports::resolved::Resolved;
 use wire::exchange::Privacy;
 
 use crate::cache::gate::Judge;
+use crate::cache::keep;
 use crate::cache::ownership::Role;
-use crate::cache::{keep, rewritten};
 use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::fetch::collapse::Places;
 use crate::fetch::{compare, cookies, uncacheable};
@@ -168,7 +169,8 @@ impl Fetch<'_> {
             None => Cow::Borrowed(head),
         };
         if self.request.resolved.viewer_path().is_some() {
-            rewritten::note(&self.request.resolved, &mut stored.to_mut().headers);
+            let paths = Vec::from_iter(self.request.resolved.earlier_paths());
+            stored::set_rewritten_from(&mut stored.to_mut().headers, &paths);
         }
         stored
     }

@@ -39,7 +39,7 @@ fn opening(sharing: Sharing) -> Opening {
 
 fn start(applied: u64) -> (Arc<Fill>, Writer) {
     let started = LogPosition::new(0, applied);
-    Fill::start(started, Moment::START, CacheBypass::None, Arc::default())
+    Fill::start(started, Moment::START, CacheBypass::None, Default::default())
 }
 
 fn shared() -> Opening {

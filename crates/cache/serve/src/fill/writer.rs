@@ -6,9 +6,8 @@ use std::task::Poll;
 
 use bytes::Bytes;
 use futures_util::future::poll_fn;
-use http::HeaderMap;
 use model::limits::FILL_WINDOW_BYTES;
-use model::{LogPosition, Moment};
+use model::{LogPosition, Moment, RequestHeaders};
 use ports::BodyError;
 use wire::exchange::Failure;
 
@@ -29,7 +28,7 @@ impl Fill {
         started: LogPosition,
         began_at: Moment,
         bypass: CacheBypass,
-        asked: Arc<HeaderMap>,
+        asked: RequestHeaders,
     ) -> (Arc<Fill>, Writer) {
         let inner = Inner {
             stage: Stage::Waiting,

@@ -8,6 +8,7 @@ use futures_util::{FutureExt, StreamExt};
 use http::header::ORIGIN;
 use http::{HeaderName, Method};
 use model::CacheKey;
+use model::fields::stored;
 use model::limits::{HIT_FOR_MISS, OBJECT_BYTES_MAX};
 use ports::{Account, BodyStream, CachedResponse, Chunk, Entry, Selectors};
 
@@ -44,7 +45,7 @@ pub(crate) fn begin(
     let is_new = |name: &HeaderName| !fields.contains(name) && name != ORIGIN;
     let has_new_name = || request.shared().selecting().iter().any(is_new);
     let is_third = ![candidate.key, candidate.bare_key].contains(&found.key)
-        || candidate.names != [policy::CONTEXT] && has_new_name();
+        || candidate.names != [stored::CONTEXT] && has_new_name();
     if !is_third || bare.variant_by(fields, &bare.headers) != candidate.bare_key {
         return None;
     }
@@ -101,7 +102,7 @@ async fn share_if_same(
     let mut head = entry.copy()?.object.head.unpacked();
     let mut implicit = caching::implicit_vary(&head.headers);
     implicit.retain(|name| !candidate.names.contains(name));
-    caching::set_implicit_vary(&mut head.headers, &implicit);
+    stored::set_implicit_vary(&mut head.headers, &implicit);
     let CachedResponse { object, terms, born_at, .. } = entry.copy()?;
     let shared = entry.under(&head, object.tags.clone(), *terms, *born_at);
     keep::or_drop(world, bare, bare.variant(&head), shared);

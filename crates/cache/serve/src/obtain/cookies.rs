@@ -8,6 +8,7 @@ use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
 use http::header::COOKIE;
 use model::CacheKey;
+use model::fields::stored;
 use model::limits::{COMPARISON_WAIT, COOKIE_COMPARISON_MEMORY};
 
 use crate::cache::lookup::{self, Found};
@@ -53,7 +54,7 @@ pub(super) fn begin(
             return None;
         }
     };
-    let anonymous = bare(request, &fields, &[policy::CONTEXT]);
+    let anonymous = bare(request, &fields, &[stored::CONTEXT]);
     let running =
         run(world.clone(), anonymous, found.key, (sample, request.slice), VIEWER_WAIT).shared();
     let until = now.plus(COOKIE_COMPARISON_MEMORY);

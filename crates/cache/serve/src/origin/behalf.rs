@@ -7,6 +7,7 @@
 use caching::Vary;
 use http::header::{VARY, VIA};
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use model::fields::stored;
 use model::limits::VARY_FIELDS_MAX;
 use policy::{Behalf, Role};
 use ports::{OriginAnswer, OriginError};
@@ -72,9 +73,7 @@ pub(super) fn first(world: &World, request: &CacheRequest, mut outgoing: Outgoin
 fn looked_at(request: &CacheRequest, fields: &[HeaderName]) -> Vec<HeaderName> {
     let shared = request.shared();
     let is_withheld = |name: &&HeaderName| {
-        request.headers.contains_key(*name)
-            && **name != policy::CONTEXT
-            && shared.roles()(name) == Role::Withheld
+        request.headers.contains_key(*name) && shared.roles()(name) == Role::Withheld
     };
     fields.iter().filter(is_withheld).cloned().collect()
 }
@@ -102,7 +101,7 @@ fn withhold(
             false
         }
     });
-    selecting.extend(has_context.then_some(policy::CONTEXT));
+    selecting.extend(has_context.then_some(stored::CONTEXT));
     // A viewer may have written it.
     if request.behavior().origin_request_policy.headers_select() {
         outgoing.headers.remove(&VIA);
@@ -130,7 +129,7 @@ pub(super) fn add_implicit_vary(
         names.append(&mut known);
     }
     names.retain(|name| !explicit.contains(name));
-    caching::set_implicit_vary(response, &names);
+    stored::set_implicit_vary(response, &names);
     true
 }
 

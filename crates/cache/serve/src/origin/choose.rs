@@ -17,7 +17,6 @@ use http::header::{CONTENT_RANGE, IF_RANGE, RANGE};
 use model::limits::PEER_FIRST_BYTE;
 use model::limits::origins::PEER_MARGIN;
 use model::{Origin, OriginGroup};
-use policy::rules::headers::UNKNOWN_VIEWER;
 use ports::resolved::Resolved;
 use ports::{OriginAnswer, OriginError};
 use wire::limits::Claim;
@@ -68,7 +67,7 @@ async fn choose_and_send(world: &World, resolved: &Resolved, outgoing: Outgoing)
     };
     if let Some(budget) = distribution.origin_budget {
         let is_unknown = outgoing.occasion == Occasion::Wish
-            && outgoing.headers.base().contains_key(UNKNOWN_VIEWER);
+            && outgoing.headers.base().metadata.is_unknown_viewer;
         let claim = if is_unknown { Claim::Unknown } else { Claim::Known };
         Box::pin(budget::take(world, &distribution.name, budget.requests_per_second, claim))
             .await?;

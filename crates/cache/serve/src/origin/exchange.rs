@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use flow::{Change, Fault};
 use http::StatusCode;
-use model::{Authority, Origin};
+use model::Origin;
 use ports::resolved::Resolved;
 use ports::{Body, Host, Journal, OriginAnswer, OriginError, OriginReport};
 
@@ -50,10 +50,8 @@ pub(crate) async fn with(
     let occasion = outgoing.occasion;
     let changes = Changes::of(&outgoing, origin, resolved);
     let original_head = outgoing.original_head.clone();
-    let requested = origin
-        .access
-        .is_some()
-        .then(|| Authority::requested(&resolved.asked.host, outgoing.headers.base()));
+    let requested =
+        origin.access.is_some().then(|| outgoing.headers.base().authority(&resolved.asked.host));
     let mut request = outgoing.address(world, origin, resolved);
     let confined = requested.map_or(Ok(()), |requested| {
         signing::confine(world, resolved, origin, &requested, &mut request)

@@ -8,8 +8,8 @@ use http::header::VIA;
 use http::{HeaderValue, Method};
 use model::limits::NAME_BYTES_MAX;
 use model::origin::OriginProtocolPolicy;
-use model::url::{RAW_QUERY, VIEWER_PORT, with_raw_query};
-use model::{Authority, Distribution, Origin, Party, RequestHeaders};
+use model::url::with_raw_query;
+use model::{Distribution, Origin, Party, RequestHeaders};
 use policy::Behalf;
 use ports::account::OriginalHead;
 use ports::resolved::Resolved;
@@ -107,20 +107,8 @@ impl Outgoing {
         let tls = self.uses_tls(origin);
         let Outgoing { method, mut headers, body, websocket, interim, party, behalf, .. } = self;
         let Resolved { distribution, asked, .. } = resolved;
-        let requested = match headers.base().may_have(&VIEWER_PORT) {
-            true => Authority::requested(&asked.host, headers.base()),
-            false => Authority { host: asked.host.clone(), port: None },
-        };
-        let is_raw = headers.base().contains_key(&RAW_QUERY);
-        let is_packed = policy::rules::headers::is_packed(headers.base());
-        headers.remove(&VIEWER_PORT);
-        headers.remove(&RAW_QUERY);
-        if !distribution.origin_groups.is_empty() {
-            headers.remove(&policy::pool::MEMBER);
-        }
-        if resolved.behavior().prefetch_segments {
-            headers.remove(&policy::prefetch::PREFETCH);
-        }
+        let requested = headers.base().authority(&asked.host);
+        let is_raw = headers.base().metadata.has_raw_query;
         headers.append(VIA, via(world));
         headers.append(CDN_LOOP.clone(), passage(world, distribution).field_value());
         if resolved.behavior().esi {
@@ -129,8 +117,12 @@ impl Outgoing {
         if distribution.cloudfront_headers {
             policy::cloudfront::mark_request(&world.name, headers.edit());
         }
-        if is_packed {
-            policy::rules::headers::unpack(distribution, headers.edit());
+        // Without rules, they are not in the key.
+        if let Some(packed) = &headers.base().metadata.rule_headers
+            && !distribution.rules.is_empty()
+        {
+            let of_rules = policy::rules::headers::unpack(packed);
+            headers.edit().extend(of_rules);
         }
         for custom in &origin.custom_headers {
             let value = custom.value.reveal().as_header().clone();

@@ -5,13 +5,12 @@
 //! needs I/O, so a prediction runs the first two steps and leaves out the third.
 
 use http::{HeaderMap, Method, StatusCode};
-use model::fields::remove_where;
+use model::fields::stored;
 use model::{Authority, Origin};
 use policy::location::Hop;
 use policy::{Behalf, origin_response};
 use ports::resolved::Resolved;
 
-use crate::cache::rewritten::REWRITTEN_FROM;
 use crate::origin::outgoing::Outgoing;
 use crate::world::World;
 
@@ -28,7 +27,7 @@ pub struct Changes<'a> {
 
 impl<'a> Changes<'a> {
     pub(super) fn of(outgoing: &Outgoing, origin: &'a Origin, resolved: &'a Resolved) -> Self {
-        let requested = || Authority::requested(&resolved.asked.host, outgoing.headers.base());
+        let requested = || outgoing.headers.base().authority(&resolved.asked.host);
         Changes {
             origin,
             resolved,
@@ -57,11 +56,11 @@ impl<'a> Changes<'a> {
         if self.is_read && !resolved.distribution.origin_responses.is_empty() {
             resolved.origin_rules().add_tags(status, headers);
         }
+        stored::remove_internal(headers);
         if behavior.esi {
             policy::esi::mark(behavior, status, headers);
         }
         caching::strip_hop_by_hop(headers);
-        remove_where(headers, |name| name == caching::IMPLICIT_VARY || name == REWRITTEN_FROM);
         policy::withhold_cookies(behavior, headers);
         if self.is_read && !self.is_websocket {
             caching::ensure_date(headers, world.host.wall());

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use http::header::ETAG;
-use model::{Authority, NodeName};
+use model::NodeName;
 use wire::exchange::Sample;
 
 use crate::cache_request::CacheRequest;
@@ -26,7 +26,7 @@ pub(crate) fn offer(world: &Arc<World>, request: &CacheRequest, representation: 
     let etag = object.head.headers.get(&ETAG);
     let sample = Sample {
         distribution: object.attributes.distribution.clone(),
-        host: Authority::requested(&object.attributes.host, &request.headers),
+        host: request.headers.authority(&object.attributes.host),
         path: object.attributes.path.clone(),
         tags: object.tags.marks().to_vec(),
         as_of: object.head.as_of,

@@ -102,7 +102,7 @@ pub(crate) fn begin(
         |fill| judge.lets_join(fill),
         || {
             let now = world.host.now();
-            let (fill, writer) = Fill::start(head.as_of, now, request.bypass, Arc::default());
+            let (fill, writer) = Fill::start(head.as_of, now, request.bypass, Default::default());
             writer.open(opening);
             begun = Some(writer);
             fill

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use http::header::{CONTENT_LENGTH, CONTENT_RANGE};
 use http::{HeaderValue, StatusCode};
+use model::fields::stored;
 use ports::account::Verdict;
 use ports::{Account, Body};
 use wire::exchange::{Answer, AnswerHead, Failure, Mode, Privacy};
 
-use crate::cache::rewritten::REWRITTEN_FROM;
 use crate::cache_request::CacheRequest;
 use crate::legacy;
 use crate::representation::Representation;
@@ -65,7 +65,7 @@ fn head(
 ) -> AnswerHead {
     let now = world.host.now();
     let mut headers = representation.take_headers();
-    headers.remove(&REWRITTEN_FROM);
+    stored::set_rewritten_from(&mut headers, &[]);
     let privacy = if request.mode == Mode::Legacy {
         legacy::make_vary_explicit(request, &mut headers);
         Privacy::Unknown

@@ -7,6 +7,7 @@
 use caching::Encoding;
 use http::header::{DATE, IF_MATCH, IF_NONE_MATCH, IF_UNMODIFIED_SINCE};
 use http::{HeaderMap, StatusCode};
+use model::fields::stored;
 use model::fields::{Common, Patched};
 use model::object::Head;
 use model::{Fields, RequestHeaders};
@@ -14,7 +15,6 @@ use policy::dictionary::USE_AS_DICTIONARY;
 use ports::Account;
 use ports::entry::Preparation;
 
-use crate::cache::rewritten::REWRITTEN_FROM;
 use crate::cache_request::CacheRequest;
 use crate::origin;
 use crate::representation::Representation;
@@ -110,9 +110,7 @@ fn is_plain(request: &CacheRequest) -> bool {
 fn prepare(head: &Head, body_bytes: u64) -> Preparation {
     let Head { status, headers, .. } = head;
     let is_complete = headers.contains_key(DATE) && !headers.keys().any(caching::is_hop_by_hop);
-    let has_mark = headers.contains_key(&caching::IMPLICIT_VARY)
-        || headers.contains_key(&REWRITTEN_FROM)
-        || headers.contains_key(policy::esi::TEMPLATE);
+    let has_mark = headers.keys().any(stored::is_internal);
     let has_several_tags = headers.get_all(ETAG.as_header()).iter().nth(1).is_some();
     if *status != StatusCode::OK || !is_complete || has_mark || has_several_tags {
         return Preparation::Unfit;

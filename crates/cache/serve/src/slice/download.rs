@@ -71,7 +71,7 @@ impl Download {
     fn writer(&self, number: u64) -> Writer {
         let Download { request, manifest, head, .. } = self;
         let (_, writer) =
-            Fill::start(head.as_of, head.requested_at, request.bypass, Arc::default());
+            Fill::start(head.as_of, head.requested_at, request.bypass, Default::default());
         writer.open(fetch::opening(manifest, number, head.clone(), request.bypass));
         writer
     }

@@ -1,10 +1,9 @@
 //! What rules do with the headers and the origin of a request that goes on.
 
+use http::Method;
 use http::header::{AUTHORIZATION, COOKIE};
-use http::{HeaderValue, Method};
 use model::rule::Auth;
-use policy::rules::headers::{self, UNKNOWN_VIEWER};
-use policy::rules::{challenge, jwt};
+use policy::rules::{challenge, headers, jwt};
 use ports::Account;
 use ports::resolved::Resolved;
 use serve::Refusal;
@@ -68,7 +67,5 @@ pub(crate) fn choose_origin(
 pub(crate) fn pack_headers(request: &mut ViewerRequest) {
     let ViewerRequest { rule_effects: Some(effects), headers, .. } = request else { return };
     effects.set.pack(effects.has_credentials, headers);
-    if effects.is_unknown {
-        headers.insert(UNKNOWN_VIEWER, HeaderValue::from_static("1"));
-    }
+    headers.metadata.is_unknown_viewer = effects.is_unknown;
 }

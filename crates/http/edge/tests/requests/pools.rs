@@ -141,7 +141,7 @@ fn cookie_keeps_a_viewer_on_its_member_through_all_tiers() {
     }
     for seen in lab.origin.seen().iter().skip(1) {
         assert_eq!(seen.headers["cookie"], "theme=dark");
-        assert!(!seen.headers.contains_key(policy::pool::MEMBER));
+        assert!(!seen.headers.contains_key("x-forwarded-shoal-member"));
     }
 }
 

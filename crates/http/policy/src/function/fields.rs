@@ -77,8 +77,6 @@ fn write(
 
 /// Whether functions neither see nor set a field.
 fn is_hidden(name: &str) -> bool {
-    // Without `cdn-loop`, a request could go round in circles.
-    const OWN: [&str; 3] = ["cdn-loop", "shoal-port", "x-forwarded-raw-query"];
     // CloudFront's guide, "Restrictions on all edge functions": disallowed headers.
     const NAMES: [&str; 25] = [
         "connection",
@@ -108,7 +106,8 @@ fn is_hidden(name: &str) -> bool {
         "x-real-ip",
     ];
     const PREFIXES: [&str; 2] = ["x-amz-cf-", "x-edge-"];
-    OWN.contains(&name)
+    // Without it, a request could go round in circles.
+    name == "cdn-loop"
         || NAMES.contains(&name)
         || PREFIXES.iter().any(|prefix| name.starts_with(prefix))
 }

@@ -1,8 +1,10 @@
 //! How the results of rules travel from the edge to the node that asks the origin.
 //!
-//! The headers that rules set are packed into one, which every policy forwards and which is in the
-//! cache key. Every edge removes what a viewer sends with its prefix. A header with a variable that is
-//! not in the key travels by itself, so that `Vary` can name it.
+//! The headers that rules set are packed into the request's metadata, which no policy filters, and
+//! which is in the cache key. A header with a variable that is not in the key travels by itself, so
+//! that `Vary` can name it.
+
+use std::sync::Arc;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD_NO_PAD as BASE64;
@@ -10,12 +12,6 @@ use http::{HeaderMap, HeaderName, HeaderValue};
 use model::key::{KeyHasher, Place};
 use model::rule::{HeaderChanges, Mode, Variable, Variables};
 use model::{CacheKey, Distribution, FieldName, FieldValue, RequestHeaders};
-
-/// Words: `NAME=BASE64` for each header, after `credentials` if the request counts as having some.
-/// `NAME:BASE64` only puts the rest of an unkeyed header's value into the key.
-pub const PACKED: HeaderName = HeaderName::from_static("x-forwarded-shoal-rules");
-/// Marks the request of a viewer who is refused beyond the origin's budget.
-pub const UNKNOWN_VIEWER: HeaderName = HeaderName::from_static("x-forwarded-shoal-unknown");
 
 const CREDENTIALS: &str = "credentials";
 
@@ -52,8 +48,10 @@ impl SetHeaders {
         headers.extend(identity);
     }
 
-    /// Moves them into [`PACKED`].
-    pub fn pack(&self, has_credentials: bool, headers: &mut HeaderMap) {
+    /// Moves them into the metadata, as words: `NAME=BASE64` for each header, after `credentials`
+    /// if the request counts as having some. `NAME:BASE64` only puts the rest of an unkeyed header's
+    /// value into the key.
+    pub fn pack(&self, has_credentials: bool, headers: &mut RequestHeaders) {
         let mut words = Vec::from_iter(has_credentials.then(|| CREDENTIALS.to_owned()));
         for (name, part) in &self.0 {
             let values = headers.get_all(name).iter();
@@ -67,7 +65,8 @@ impl SetHeaders {
         }
         if !words.is_empty() {
             let packed = HeaderValue::try_from(words.join(" "));
-            headers.insert(PACKED, packed.expect("tokens and Base64 are printable"));
+            headers.metadata.rule_headers =
+                Some(Arc::new(packed.expect("tokens and Base64 are printable")));
         }
     }
 
@@ -135,19 +134,8 @@ pub fn remove_forged(distribution: &Distribution, headers: &mut HeaderMap) {
     }
 }
 
-/// Whether [`unpack`] has anything to do.
-#[inline]
-pub fn is_packed(headers: &RequestHeaders) -> bool {
-    headers.contains_key(UNKNOWN_VIEWER) || headers.contains_key(PACKED)
-}
-
-/// Removes the headers of this module from a request to an origin, and adds those that were packed.
-pub fn unpack(distribution: &Distribution, headers: &mut HeaderMap) {
-    headers.remove(UNKNOWN_VIEWER);
-    // Without rules, it is not in the key.
-    let Some(packed) = headers.remove(PACKED).filter(|_| !distribution.rules.is_empty()) else {
-        return;
-    };
+/// The headers for an origin that were `packed`.
+pub fn unpack(packed: &HeaderValue) -> HeaderMap {
     let header = |word: &str| {
         let (name, value) = word.split_once('=')?;
         Some((
@@ -155,22 +143,20 @@ pub fn unpack(distribution: &Distribution, headers: &mut HeaderMap) {
             HeaderValue::try_from(BASE64.decode(value).ok()?).ok()?,
         ))
     };
-    let unpacked: HeaderMap =
-        packed.to_str().unwrap_or_default().split(' ').filter_map(header).collect();
-    headers.extend(unpacked);
+    packed.to_str().unwrap_or_default().split(' ').filter_map(header).collect()
 }
 
 /// Whether a rule has authenticated the request, for content that is not shared.
-pub(crate) fn has_credentials(headers: &HeaderMap) -> bool {
+pub(crate) fn has_credentials(headers: &RequestHeaders) -> bool {
     let first_word = |packed: &HeaderValue| {
         packed.as_bytes().split(|byte| *byte == b' ').next() == Some(CREDENTIALS.as_bytes())
     };
-    headers.get(&PACKED).is_some_and(first_word)
+    headers.metadata.rule_headers.as_deref().is_some_and(first_word)
 }
 
 /// `key` with what rules have added to the request.
-pub fn keyed(key: CacheKey, headers: &HeaderMap) -> CacheKey {
-    let Some(packed) = headers.get(&PACKED) else { return key };
+pub fn keyed(key: CacheKey, headers: &RequestHeaders) -> CacheKey {
+    let Some(packed) = headers.metadata.rule_headers.as_deref() else { return key };
     let mut hasher = KeyHasher::default();
     hasher.part(Place::RuleHeaders, key.as_bytes());
     hasher.part(Place::RuleHeaders, packed.as_bytes());

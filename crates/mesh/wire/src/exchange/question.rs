@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use http::HeaderMap;
+use http::HeaderValue;
 use model::limits::{FRAME_BYTES_MAX, SLICE_BYTES, SLICED_BYTES_MAX};
-use model::url::{RAW_QUERY, VIEWER_PORT};
-use model::{Attributes, Authority, LogPosition, Party, Path, Tier};
+use model::rollout::RolloutId;
+use model::{Attributes, Authority, LogPosition, Party, Path, RequestHeaders, Tier};
 use serde::{Deserialize, Serialize};
 
-use super::{Fields, Raw, USUAL_BYTES, fields, header_map};
+use super::{Fields, Raw, USUAL_BYTES, fields, header_map, internal};
 use crate::codec::{self, Malformed};
 
 /// A request for one object, from a lower tier to a higher one.
@@ -22,7 +22,13 @@ pub struct Question {
     /// The paths that the request had before it was rewritten. Purges match them too.
     pub rewritten_from: Vec<Path>,
     /// The end-to-end fields of the request, with validators of the asking node's own copy.
-    pub headers: Arc<HeaderMap>,
+    pub headers: RequestHeaders,
+    /// The version of the distribution, so that all tiers use the same one.
+    pub version: RolloutId,
+    /// Set if the URL alone would have another behavior or origin.
+    pub selection: Option<Box<Selection>>,
+    /// What [`Mode::Delta`] asks for.
+    pub delta: Option<Box<DeltaRequest>>,
     /// The log position that the asking node has applied: a node behind it must not answer (rule
     /// R2).
     pub applied: LogPosition,
@@ -42,6 +48,24 @@ pub struct Question {
     pub hedge_id: Option<u64>,
     /// When the node may answer with a stale copy.
     pub accept_stale: AcceptStale,
+}
+
+/// The behavior and the origin that a function or a rule has selected.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Selection {
+    /// That of the behavior; empty for the default one.
+    pub path_pattern: HeaderValue,
+    /// The origin as JSON, if one was chosen.
+    pub origin: Option<HeaderValue>,
+}
+
+/// Names the delta from an earlier release of a file to the one in the question.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DeltaRequest {
+    /// The path of the earlier one.
+    pub old_path: Path,
+    /// The SHA-256 of the old file and of the new one, so that no node can confuse two versions.
+    pub hashes: [[u8; 32]; 2],
 }
 
 /// When a request may get a stale copy, if the origin allows that (RFC 5861).
@@ -138,15 +162,10 @@ impl Question {
     }
 
     fn encode_as(&self, mode: Mode, rewritten_from: &[Path], accept_stale: AcceptStale) -> Bytes {
-        let host = Authority::requested(&self.attributes.host, &self.headers).to_string();
+        let host = self.headers.authority(&self.attributes.host).to_string();
+        let internal = internal::encode(self);
         let mut headers = fields(&self.headers);
-        headers.retain(|(Raw(name), _)| *name != VIEWER_PORT.as_str().as_bytes());
-        // It holds for one hop: an older node passes it on, and does not have it in its key.
-        for (Raw(name), value) in &mut headers {
-            if *name == RAW_QUERY.as_str().as_bytes() {
-                *value = Raw(self.tier.as_str().as_bytes());
-            }
-        }
+        headers.extend(internal.iter().map(|(name, value)| (Raw(name.as_bytes()), Raw(value))));
         let wire = QuestionWire {
             tier: self.tier as u8 | accept_stale as u8,
             distribution: self.attributes.distribution.as_str(),
@@ -197,12 +216,9 @@ impl Question {
         }
         let Authority { host, port } =
             Authority::parse(wire.host).map_err(|_| Malformed::Value("host"))?;
-        let mut headers = header_map(frame, wire.headers)?;
-        Authority::set_port(&mut headers, port);
-        if headers.get(&RAW_QUERY).is_some_and(|value| value != tier.as_str()) {
-            headers.remove(&RAW_QUERY);
-        }
-        Ok(Question {
+        let mut headers = RequestHeaders::from(header_map(frame, wire.headers)?);
+        headers.metadata.port = port;
+        let mut question = Question {
             tier: *tier,
             attributes: Arc::new(Attributes {
                 distribution: wire
@@ -213,7 +229,10 @@ impl Question {
                 path: Path::parse(wire.path).map_err(|_| Malformed::Value("path"))?,
             }),
             rewritten_from,
-            headers: Arc::new(headers),
+            headers,
+            version: RolloutId::default(),
+            selection: None,
+            delta: None,
             applied: wire.applied,
             since: wire.since,
             party: wire.party,
@@ -221,6 +240,8 @@ impl Question {
             mode,
             hedge_id,
             accept_stale,
-        })
+        };
+        internal::decode(&mut question);
+        Ok(question)
     }
 }

@@ -31,7 +31,7 @@ impl Peers for Versionless {
         timeout: Duration,
         interim: Option<Interim>,
     ) -> BoxFuture<'static, Result<PeerAnswer, PeerError>> {
-        Arc::make_mut(&mut question.headers).remove("shoal-version");
+        question.version = Default::default();
         self.0.ask(to, question, timeout, interim)
     }
 }

@@ -10,7 +10,8 @@ use std::sync::Arc;
 
 use http::header::{self, HeaderMap, HeaderName, HeaderValue};
 
-use super::NameSet;
+use super::{NameSet, RequestMetadata};
+use crate::url::{Authority, Host};
 
 /// The bit of all uncommon names.
 const UNCOMMON: u32 = 1 << 31;
@@ -26,6 +27,8 @@ pub struct RequestHeaders {
     /// The [`bit`] of each name that may be there.
     names: u32,
     sent: HeadSize,
+    /// It is no header, so the map does not have it.
+    pub metadata: RequestMetadata,
 }
 
 /// The size of a request's headers.
@@ -132,6 +135,17 @@ impl RequestHeaders {
         }
     }
 
+    /// What the viewer of a request for `host` asked for.
+    #[inline]
+    pub fn authority(&self, host: &Host) -> Authority {
+        Authority { host: host.clone(), port: self.metadata.port }
+    }
+
+    /// Other headers with the same metadata.
+    pub fn with_map(&self, map: HeaderMap) -> RequestHeaders {
+        RequestHeaders { metadata: self.metadata.clone(), ..map.into() }
+    }
+
     /// The map, without a copy.
     pub fn shared(&self) -> Arc<HeaderMap> {
         self.map.clone()
@@ -148,7 +162,12 @@ impl Default for RequestHeaders {
     #[inline]
     fn default() -> RequestHeaders {
         thread_local!(static EMPTY: Arc<HeaderMap> = Arc::default());
-        RequestHeaders { map: EMPTY.with(Arc::clone), names: 0, sent: HeadSize::default() }
+        RequestHeaders {
+            map: EMPTY.with(Arc::clone),
+            names: 0,
+            sent: HeadSize::default(),
+            metadata: RequestMetadata::default(),
+        }
     }
 }
 
@@ -161,7 +180,12 @@ impl From<Arc<HeaderMap>> for RequestHeaders {
             names |= bit(name);
             bytes += name.as_str().len() + value.len();
         }
-        RequestHeaders { names, sent: HeadSize { lines: map.len(), bytes }, map }
+        RequestHeaders {
+            names,
+            sent: HeadSize { lines: map.len(), bytes },
+            map,
+            metadata: RequestMetadata::default(),
+        }
     }
 }
 
@@ -180,9 +204,11 @@ impl FromIterator<(HeaderName, HeaderValue)> for RequestHeaders {
 
 impl PartialEq for RequestHeaders {
     fn eq(&self, other: &RequestHeaders) -> bool {
-        self.map == other.map
+        self.map == other.map && self.metadata == other.metadata
     }
 }
+
+impl Eq for RequestHeaders {}
 
 impl Deref for RequestHeaders {
     type Target = HeaderMap;
@@ -230,7 +256,6 @@ pub(super) fn bit(name: &HeaderName) -> u32 {
             // Every edge writes these.
             name if name == b"x-forwarded-for" => 21,
             name if name == b"x-forwarded-proto" => 22,
-            name if name == b"shoal-port" => 23,
             _ => return UNCOMMON,
         },
     }

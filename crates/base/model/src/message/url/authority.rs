@@ -5,15 +5,10 @@
 
 use std::fmt;
 
-use http::{HeaderMap, HeaderName, HeaderValue};
 use serde::{Deserialize, Serialize};
 
 use crate::name::Invalid;
 use crate::url::Host;
-
-/// The request header in which the viewer's port travels inside a node, unless it is the default of
-/// the viewer's scheme. Only nodes write it, and neither functions nor origins see it.
-pub static VIEWER_PORT: HeaderName = HeaderName::from_static("shoal-port");
 
 /// A host with an optional port.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,20 +30,6 @@ impl Authority {
     pub fn port_in(given: &str) -> Option<u16> {
         let name = given.bytes().rposition(|byte| !byte.is_ascii_digit())?;
         (given.as_bytes()[name] == b':').then(|| given[name + 1..].parse().ok())?
-    }
-
-    /// What the viewer of a request for `host` with these `headers` asked for.
-    pub fn requested(host: &Host, headers: &HeaderMap) -> Authority {
-        let port = headers.get(&VIEWER_PORT).and_then(|port| port.to_str().ok()?.parse().ok());
-        Authority { host: host.clone(), port }
-    }
-
-    /// Makes `port` the viewer's port in `headers`, whatever they said before.
-    pub fn set_port(headers: &mut HeaderMap, port: Option<u16>) {
-        match port {
-            Some(port) => headers.insert(&VIEWER_PORT, HeaderValue::from(port)),
-            None => headers.remove(&VIEWER_PORT),
-        };
     }
 }
 

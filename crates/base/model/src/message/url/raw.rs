@@ -4,13 +4,7 @@
 //! spelling. The origin gets the query as it was sent. It may answer the two spellings differently,
 //! so they have separate copies.
 
-use http::HeaderName;
-
 use crate::percent;
-
-/// The request header that says that the viewer sent its query with raw UTF-8. Only nodes write it,
-/// and neither functions nor origins see it. With this prefix, older edges remove a viewer's too.
-pub static RAW_QUERY: HeaderName = HeaderName::from_static("x-forwarded-raw-query");
 
 /// Percent-encodes the bytes beyond ASCII, and those in `also`.
 pub fn escape(bytes: &[u8], also: &[u8]) -> String {

@@ -42,7 +42,7 @@ pub fn member_for(
 
 pub(super) async fn send(line: &Line<'_>, group: &OriginGroup, mut outgoing: Outgoing) -> Answered {
     let world = line.world;
-    let affinity = affinity(policy::pool::told(outgoing.headers.base()), outgoing.party);
+    let affinity = affinity(outgoing.headers.base().metadata.pool_member, outgoing.party);
     let mut members = Members::of(world, line.resolved, affinity, |it| outgoing.uses_tls(it));
     let behalf = outgoing.behalf;
     let mut answered = Err(OriginError::Avoided(Fault::Unreachable));

@@ -1,0 +1,22 @@
+//! What the edge has found out about a request, and every tier needs.
+
+use std::sync::Arc;
+
+use http::HeaderValue;
+
+/// Travels with the headers of a request, where no viewer, function or origin can reach it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RequestMetadata {
+    /// The viewer's port, unless it is the default of its scheme.
+    pub port: Option<u16>,
+    /// Whether the viewer sent its query with raw UTF-8.
+    pub has_raw_query: bool,
+    /// Whether it is a prefetch, whose errors no tier may remember.
+    pub is_prefetch: bool,
+    /// Whether its viewer is refused beyond the origin's budget.
+    pub is_unknown_viewer: bool,
+    /// The viewer's member of a pool, as `policy::pool::mark` names it.
+    pub pool_member: Option<u64>,
+    /// The headers that rules have set, as `policy::rules::headers` packs them for the cache key.
+    pub rule_headers: Option<Arc<HeaderValue>>,
+}

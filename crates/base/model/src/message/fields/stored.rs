@@ -1,0 +1,90 @@
+//! What a stored head says besides the origin's headers. Released caches and protocols have these
+//! as further fields, whose names only this module knows.
+
+use http::{HeaderMap, HeaderName, HeaderValue};
+
+use super::{Fields, remove_where};
+use crate::url::Path;
+
+/// Stands for `Referer` and all `Sec-*` headers among those that select a copy. It is never sent.
+pub const CONTEXT: HeaderName = HeaderName::from_static("shoal-context");
+
+static IMPLICIT_VARY: HeaderName = HeaderName::from_static("shoal-vary");
+static REWRITTEN_FROM: HeaderName = HeaderName::from_static("shoal-rewritten-from");
+static TEMPLATE: HeaderName = HeaderName::from_static("shoal-esi");
+
+/// Whether `name` is one of these fields.
+pub fn is_internal(name: &HeaderName) -> bool {
+    name == IMPLICIT_VARY || name == REWRITTEN_FROM || name == TEMPLATE
+}
+
+/// Removes all of them: from what an origin or a function sends, and from what a viewer gets.
+pub fn remove_internal(response: &mut HeaderMap) {
+    remove_where(response, is_internal);
+}
+
+/// The names of the request headers that select the response, although `Vary` lacks them.
+pub fn implicit_vary(response: &HeaderMap) -> impl Iterator<Item = &[u8]> {
+    response.get_all(&IMPLICIT_VARY).into_iter().map(HeaderValue::as_bytes)
+}
+
+/// Replaces these by `names`.
+pub fn set_implicit_vary(response: &mut HeaderMap, names: &[HeaderName]) {
+    response.remove(&IMPLICIT_VARY);
+    for (at, name) in names.iter().enumerate() {
+        if !names[..at].contains(name) {
+            response.append(&IMPLICIT_VARY, name.clone().into());
+        }
+    }
+}
+
+/// The paths that were rewritten to the copy's own when it was fetched.
+pub fn rewritten_from(copy: &Fields) -> impl Iterator<Item = Path> {
+    let paths = copy.get(&REWRITTEN_FROM).and_then(|it| str::from_utf8(it).ok());
+    paths.into_iter().flat_map(|it| it.split(' ')).filter_map(|it| Path::parse(it).ok())
+}
+
+/// Replaces these by `paths`.
+pub fn set_rewritten_from(response: &mut HeaderMap, paths: &[&Path]) {
+    if paths.is_empty() {
+        response.remove(&REWRITTEN_FROM);
+        return;
+    }
+    let paths = Vec::from_iter(paths.iter().map(|path| path.as_str())).join(" ");
+    response.insert(&REWRITTEN_FROM, HeaderValue::try_from(paths).expect("paths are printable"));
+}
+
+/// Whether the response is an ESI template.
+pub fn is_template(response: &HeaderMap) -> bool {
+    response.contains_key(&TEMPLATE)
+}
+
+/// Makes it one.
+pub fn set_template(response: &mut HeaderMap) {
+    response.insert(&TEMPLATE, HeaderValue::from_static("1"));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn fields_have_their_released_forms() {
+        let paths = ["/a", "/b?c"].map(|path| Path::parse(path).unwrap());
+        let mut response = HeaderMap::new();
+        set_implicit_vary(&mut response, &[CONTEXT, http::header::ORIGIN, CONTEXT]);
+        set_rewritten_from(&mut response, &paths.each_ref());
+        set_template(&mut response);
+        let lines = response.iter().map(|(name, value)| (name.as_str(), value.to_str().unwrap()));
+        let released = [
+            ("shoal-vary", "shoal-context"),
+            ("shoal-vary", "origin"),
+            ("shoal-rewritten-from", "/a /b?c"),
+            ("shoal-esi", "1"),
+        ];
+        assert_eq!(Vec::from_iter(lines), released);
+        assert_eq!(Vec::from_iter(rewritten_from(&Fields::pack(&response))), paths);
+        remove_internal(&mut response);
+        assert!(response.is_empty());
+    }
+}

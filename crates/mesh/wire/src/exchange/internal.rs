@@ -1,0 +1,108 @@
+//! The parts of a question that released protocols send as headers. Only this module knows their
+//! names.
+
+use std::sync::Arc;
+
+use http::{HeaderMap, HeaderName, HeaderValue};
+use model::fields::RequestMetadata;
+use model::fields::stored::CONTEXT;
+use model::rollout::RolloutId;
+use model::{Path, RequestHeaders};
+
+use super::{DeltaRequest, Question, Selection};
+
+// Older edges remove what a viewer sends with the prefix `x-forwarded-`.
+const RAW_QUERY: &str = "x-forwarded-raw-query";
+const RULE_HEADERS: &str = "x-forwarded-shoal-rules";
+const UNKNOWN_VIEWER: &str = "x-forwarded-shoal-unknown";
+const POOL_MEMBER: &str = "x-forwarded-shoal-member";
+const DELTA_HASHES: &str = "x-forwarded-shoal-delta-hashes";
+const DELTA_PATH: &str = "x-forwarded-shoal-delta-path";
+const PREFETCH: &str = "shoal-prefetch";
+const VERSION: &str = "shoal-version";
+const BEHAVIOR: &str = "shoal-behavior";
+const ORIGIN: &str = "shoal-origin";
+/// It is never sent, but older nodes use it within themselves.
+const PORT: &str = "shoal-port";
+
+/// In the answer with a delta.
+const ORDINARY_BYTES: HeaderName = HeaderName::from_static("x-forwarded-shoal-delta-instead");
+
+/// Removes these headers from what a viewer, a function or a peer has sent.
+#[inline]
+pub fn remove_internal(request: &mut RequestHeaders) {
+    request.remove_uncommon(is_internal);
+}
+
+/// The headers of the answer with a delta, whose new file has `bytes` with ordinary compression.
+pub fn delta_headers(bytes: u64) -> HeaderMap {
+    HeaderMap::from_iter([(ORDINARY_BYTES, bytes.into())])
+}
+
+/// The inverse of [`delta_headers`].
+pub fn ordinary_bytes(answer: &HeaderMap) -> Option<u64> {
+    answer.get(ORDINARY_BYTES)?.to_str().ok()?.parse().ok()
+}
+
+fn is_internal(name: &HeaderName) -> bool {
+    match name.as_str() {
+        RAW_QUERY | RULE_HEADERS | UNKNOWN_VIEWER | POOL_MEMBER | DELTA_HASHES | DELTA_PATH
+        | PREFETCH | VERSION | BEHAVIOR | ORIGIN | PORT => true,
+        _ => name == CONTEXT,
+    }
+}
+
+/// The lines to add to the headers of `question`. The port travels with the host.
+pub(super) fn encode(question: &Question) -> Vec<(&'static str, Vec<u8>)> {
+    let Question { headers, version, selection, delta, tier, .. } = question;
+    let RequestMetadata {
+        port: _,
+        has_raw_query,
+        is_prefetch,
+        is_unknown_viewer,
+        pool_member,
+        rule_headers,
+    } = &headers.metadata;
+    let bytes = |value: &HeaderValue| value.as_bytes().to_vec();
+    let lines = [
+        // It holds for one hop: an older node passes it on, and does not have it in its key.
+        (RAW_QUERY, has_raw_query.then(|| tier.as_str().into())),
+        (RULE_HEADERS, rule_headers.as_deref().map(bytes)),
+        (UNKNOWN_VIEWER, is_unknown_viewer.then(|| "1".into())),
+        (POOL_MEMBER, pool_member.map(|mark| format!("{mark:016x}").into())),
+        (DELTA_HASHES, delta.as_ref().map(|it| hex::encode(it.hashes.as_flattened()).into())),
+        (DELTA_PATH, delta.as_ref().map(|it| it.old_path.as_str().into())),
+        (PREFETCH, is_prefetch.then(|| "1".into())),
+        (VERSION, (*version != RolloutId::default()).then(|| version.0.to_string().into())),
+        (BEHAVIOR, selection.as_ref().map(|it| bytes(&it.path_pattern))),
+        (ORIGIN, selection.as_ref().and_then(|it| it.origin.as_ref().map(bytes))),
+    ];
+    lines.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+}
+
+/// Moves these lines from the headers of `question` into its fields.
+pub(super) fn decode(question: &mut Question) {
+    if question.headers.uncommon(is_internal).is_empty() {
+        return;
+    }
+    let map: &HeaderMap = &question.headers;
+    let text = |name: &str| map.get(name)?.to_str().ok();
+    question.version = text(VERSION).and_then(|it| it.parse().ok()).unwrap_or_default();
+    question.selection = map.get(BEHAVIOR).map(|pattern| {
+        Box::new(Selection { path_pattern: pattern.clone(), origin: map.get(ORIGIN).cloned() })
+    });
+    question.delta = text(DELTA_PATH).and_then(|path| {
+        let mut hashes = [[0; 32]; 2];
+        hex::decode_to_slice(text(DELTA_HASHES)?, hashes.as_flattened_mut()).ok()?;
+        Some(Box::new(DeltaRequest { old_path: Path::parse(path).ok()?, hashes }))
+    });
+    question.headers.metadata = RequestMetadata {
+        port: question.headers.metadata.port,
+        has_raw_query: text(RAW_QUERY) == Some(question.tier.as_str()),
+        is_prefetch: map.contains_key(PREFETCH),
+        is_unknown_viewer: map.contains_key(UNKNOWN_VIEWER),
+        pool_member: text(POOL_MEMBER).and_then(|it| u64::from_str_radix(it, 16).ok()),
+        rule_headers: map.get(RULE_HEADERS).cloned().map(Arc::new),
+    };
+    remove_internal(&mut question.headers);
+}
