@@ -21,7 +21,7 @@ use crate::resolved::Resolved;
 pub use crate::resolved::Target;
 pub use clue::Clue;
 pub use clue::Reading;
-pub use record::Record;
+pub use record::{Record, StateLog};
 pub use rehearsal::{Observation, ObservedBody, ObservedResponse, OriginalHead};
 pub use rollout::{Side, Staging};
 pub use rules::RuleMatches;

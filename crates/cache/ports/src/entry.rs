@@ -2,7 +2,9 @@
 
 pub mod weight;
 pub mod proof;
+mod derived;
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -15,6 +17,8 @@ use model::object::Head;
 use model::position::Watermark;
 use model::{Attributes, DistributionName, Moment, Object, Tags};
 
+pub use derived::{Derived, DerivedKind};
+
 /// What the store holds under one key.
 #[derive(Debug)]
 pub enum Entry {
@@ -24,8 +28,8 @@ pub enum Entry {
     Manifest(CachedResponse),
     /// One slice of a large object, with the head of the response that it came in.
     Slice(CachedResponse),
-    /// The compressed body of an object. It may be served as long as the object itself.
-    Encoded(CachedResponse),
+    /// What was computed from objects.
+    Derived(Box<Derived>),
     /// The fields that select a variant of a resource. The variants are stored under derived keys.
     Varies(Selectors),
 }
@@ -122,10 +126,8 @@ impl Entry {
     /// The response or part of one that purges can cover.
     pub fn copy(&self) -> Option<&CachedResponse> {
         match self {
-            Entry::Object(copy)
-            | Entry::Manifest(copy)
-            | Entry::Slice(copy)
-            | Entry::Encoded(copy) => Some(copy),
+            Entry::Object(copy) | Entry::Manifest(copy) | Entry::Slice(copy) => Some(copy),
+            Entry::Derived(derived) => Some(&derived.copy),
             Entry::Varies(_) => None,
         }
     }
@@ -138,7 +140,7 @@ impl Entry {
         let copy = CachedResponse::new(object, terms).born_by(born_at);
         match self {
             Entry::Manifest(_) => Entry::Manifest(copy),
-            Entry::Object(_) | Entry::Slice(_) | Entry::Encoded(_) | Entry::Varies(_) => {
+            Entry::Object(_) | Entry::Slice(_) | Entry::Derived(_) | Entry::Varies(_) => {
                 Entry::Object(copy)
             }
         }
@@ -147,18 +149,17 @@ impl Entry {
     /// Bytes of body in this entry.
     pub fn content_bytes(&self) -> u64 {
         match self {
-            Entry::Object(copy) | Entry::Slice(copy) | Entry::Encoded(copy) => {
-                copy.object.body_bytes
-            }
+            Entry::Object(copy) | Entry::Slice(copy) => copy.object.body_bytes,
+            Entry::Derived(derived) => derived.copy.object.body_bytes,
             Entry::Manifest(_) | Entry::Varies(_) => 0,
         }
     }
 
-    /// Whether it counts as an object in statistics; slices and compressed bodies do not.
+    /// Whether it counts as an object in statistics; slices and derived objects do not.
     pub fn is_object(&self) -> bool {
         match self {
             Entry::Object(_) | Entry::Manifest(_) => true,
-            Entry::Slice(_) | Entry::Encoded(_) | Entry::Varies(_) => false,
+            Entry::Slice(_) | Entry::Derived(_) | Entry::Varies(_) => false,
         }
     }
 
@@ -182,11 +183,16 @@ impl Entry {
         self.copy().map(|copy| &*copy.object.attributes)
     }
 
+    /// The URLs besides its own whose purges cover it.
+    pub fn other_urls(&self) -> &[Arc<Attributes>] {
+        if let Entry::Derived(derived) = self { &derived.other_urls } else { &[] }
+    }
+
     /// The distribution that it belongs to.
     pub fn distribution(&self) -> Option<&DistributionName> {
         match self {
             Entry::Varies(selectors) => selectors.distribution.as_ref(),
-            Entry::Object(_) | Entry::Manifest(_) | Entry::Slice(_) | Entry::Encoded(_) => {
+            Entry::Object(_) | Entry::Manifest(_) | Entry::Slice(_) | Entry::Derived(_) => {
                 self.attributes().map(|attributes| &attributes.distribution)
             }
         }
@@ -285,7 +291,7 @@ impl CachedResponse {
     }
 
     /// Sets the time when its content was made to `born_at`, if that is earlier.
-    pub(crate) fn born_by(self, born_at: Moment) -> CachedResponse {
+    pub fn born_by(self, born_at: Moment) -> CachedResponse {
         CachedResponse { born_at: self.born_at.min(born_at), ..self }
     }
 }

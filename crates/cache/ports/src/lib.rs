@@ -16,7 +16,7 @@ pub use connection::{
     CertificateError, Channel, Handshake, ViewerChain, ViewerConnection, authenticates_connection,
     continues_handshake,
 };
-pub use entry::{CachedResponse, Entry, HITS_MAX, Selectors};
+pub use entry::{CachedResponse, Derived, DerivedKind, Entry, HITS_MAX, Selectors};
 pub use origin_headers::OriginHeaders;
 pub use policy::{Scheme, TlsTerms};
 pub use traits::{

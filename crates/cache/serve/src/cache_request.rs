@@ -3,9 +3,7 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use caching::{
-    Coding, Missing, Obstacles, RequestDirectives, Rules, Storability, Terms, Unstorable,
-};
+use caching::{Coding, Obstacles, RequestDirectives, Rules, Storability, Terms, Unstorable};
 use control::{Standing, State, Tentative};
 use http::header::{
     AUTHORIZATION, COOKIE, IF_MATCH, IF_MODIFIED_SINCE, IF_NONE_MATCH, IF_RANGE,
@@ -39,14 +37,12 @@ pub struct CacheRequest {
     pub hedge_id: Option<u64>,
     /// The tier in which this node is asked.
     pub tier: Tier,
-    /// Whether a viewer or a peer waits.
-    pub asker: Asker,
+    /// What the response is for.
+    pub purpose: Purpose,
     /// When it may get a stale copy.
     pub accept_stale: AcceptStale,
     /// The client that the fetch is counted for.
     pub party: Party,
-    /// Whether nobody waits for it, since it updates a copy in the background.
-    pub is_unasked: bool,
     /// The requested URL, with its distribution and behavior.
     pub resolved: Resolved,
     /// The key of the resource, before any variant.
@@ -77,10 +73,6 @@ pub struct CacheRequest {
     /// The slice to begin with if this is a large object. It is set if a viewer asks for a range,
     /// or a peer for a slice.
     pub slice: Option<u64>,
-    /// What is missing of a response that broke off, if this request is to complete it.
-    pub missing: Option<Missing>,
-    /// Why the origin is asked.
-    pub occasion: Occasion,
     /// The coding that the viewer prefers, of those that the policy enables.
     pub coding: Option<Coding>,
     /// The dictionary that the viewer has, if this edge has offered it.
@@ -128,13 +120,33 @@ pub enum Occasion {
     Completion,
 }
 
-/// Who waits for the response.
+/// What a response is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Asker {
+pub enum Purpose {
     /// A viewer, at its edge.
     Viewer,
     /// A node of the tier below.
     Peer,
+    /// A viewer's next request.
+    Prefetch,
+    /// Replacing a copy that was served stale.
+    Refresh,
+    /// Finding out whether a cookie or a header makes a difference.
+    Comparison,
+    /// Deriving an object from it.
+    Input,
+}
+
+impl Purpose {
+    /// Whether it is for one viewer of this edge, whose limits and directives apply.
+    pub(crate) fn is_for_viewer(self) -> bool {
+        matches!(self, Purpose::Viewer | Purpose::Prefetch)
+    }
+
+    /// Whether only the cache needs the body.
+    pub(crate) fn is_for_cache(self) -> bool {
+        matches!(self, Purpose::Refresh | Purpose::Comparison)
+    }
 }
 
 static ABOUT_THE_ASKERS_COPY: NameSet<6> = NameSet::new([
@@ -200,6 +212,11 @@ impl CacheRequest {
     pub(crate) fn has_credentials(&self) -> bool {
         [COOKIE, AUTHORIZATION].iter().any(|name| self.headers.contains_key(name))
             || policy::beyond_the_key(self.behavior(), &self.headers).contains_key(AUTHORIZATION)
+    }
+
+    /// Whether the slices of a large object are needed, and not only its manifest.
+    pub(crate) fn wants_body(&self) -> bool {
+        self.asked == Method::GET && self.purpose != Purpose::Comparison
     }
 
     /// The name of its distribution.
@@ -449,10 +466,5 @@ impl CacheRequest {
             && (is_head || self.speaks_of_a_copy())
             && (is_signed_for_origin(&self.resolved.kept.path, &self.headers)
                 || is_head && self.shared().has_own_header())
-    }
-
-    /// The method for the next tier. A `HEAD` is answered from the response to a `GET`.
-    pub fn method(&self) -> Method {
-        Method::GET
     }
 }

@@ -5,11 +5,9 @@
 //! gets the delta from the shield that owns the new file, which computes it once. No viewer waits
 //! for any of that.
 
-mod content;
 mod delta;
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures_util::FutureExt;
 use http::header::{CONTENT_LOCATION, RANGE};
@@ -18,19 +16,18 @@ use model::limits::versioned::DICTIONARY_BYTES_MAX;
 use model::{Attributes, CacheKey, Path, RequestHeaders};
 use policy::dictionary::{self, Available, Hash, USE_AS_DICTIONARY};
 use policy::versioned::Hashed;
-use ports::Entry;
 use ports::resolved::Resolved;
+use ports::{Body, DerivedKind, Entry};
 
-use crate::cache::{gate, keep};
+use crate::cache::gate;
 use crate::cache_request::CacheRequest;
+use crate::derived::{DICTIONARY_HASH, input};
+use crate::fetch::Computed;
 use crate::offered::Dictionary;
 use crate::representation::Representation;
 use crate::world::World;
 
 pub(crate) use delta::{answer, saved_bytes};
-
-/// How often a file that is requested is hashed again, in case that its entry was evicted.
-const HASH_EVERY: Duration = Duration::from_secs(10 * 60);
 
 /// What dictionaries change in a response to a viewer.
 #[derive(Default)]
@@ -61,7 +58,7 @@ pub fn take(
         Some(_) => available.cors_origin.is_none(),
         None => available.has_dcz && is_predecessor(&old, resolved),
     };
-    (is_usable && gate::vouches_for(world, &old, copy)).then(|| {
+    (is_usable && gate::vouches_for(world, &old, &entry)).then(|| {
         Arc::new(Dictionary { available, resolved: old, entry: entry.clone(), origin_offer })
     })
 }
@@ -94,7 +91,7 @@ pub(crate) fn plan(
         old.origin_offer.is_none()
             && !request.headers.contains_key(RANGE)
             && may_read(request, old, &head.headers)
-            && old.entry.copy().is_some_and(|copy| gate::vouches_for(world, &old.resolved, copy))
+            && gate::vouches_for(world, &old.resolved, &old.entry)
     });
     let delta = old.and_then(|old| delta::find(world, request, representation, old));
     Plan { offer: Some(offer), delta }
@@ -144,30 +141,17 @@ fn index(world: &Arc<World>, request: &CacheRequest, representation: &Representa
     let host = request.resolved.asked.host.as_str().as_bytes();
     let as_of = head.as_of.packed().to_le_bytes();
     let job = CacheKey::of(&[b"index", request.key.as_bytes(), host, &as_of]);
-    let Some(permit) =
-        world.fills.versioned.begin(request.site(), job, world.host.now(), HASH_EVERY)
-    else {
-        return;
-    };
-    let request = content::request_for(request, head);
-    let own = world.clone();
-    world.host.spawn(async move { store_hash(&own, &request).await }.map(|_| drop(permit)).boxed());
+    let compute = || hash(world.clone(), input::request_for(request, head)).boxed();
+    DICTIONARY_HASH.fill(world, request, job, None, compute);
 }
 
-async fn store_hash(world: &Arc<World>, request: &CacheRequest) -> Option<()> {
-    let content = content::read(world, request).await?;
+async fn hash(world: Arc<World>, request: CacheRequest) -> Option<Computed> {
+    let mut file = input::read(&world, &request).await?;
     let asked = &request.resolved.asked;
-    let mut noted = HeaderMap::new();
+    let noted = &mut file.lineage.head.headers;
     noted.insert(CONTENT_LOCATION, HeaderValue::from_str(asked.path.as_str()).ok()?);
-    noted.extend(
-        content.head.headers.get(USE_AS_DICTIONARY).map(|it| (USE_AS_DICTIONARY, it.clone())),
-    );
-    let hash = content.hash(world).await?;
-    keep::or_drop(
-        world,
-        request,
-        index_key(asked, &hash),
-        content.derived(request, noted, Vec::new()),
-    );
-    Some(())
+    noted.extend(file.head.headers.remove(USE_AS_DICTIONARY).map(|it| (USE_AS_DICTIONARY, it)));
+    let key = index_key(asked, &file.hash(&world).await?);
+    let kind = DerivedKind::DictionaryHash;
+    Some(Computed { key, kind, lineage: file.lineage, body: Body::Empty })
 }

@@ -1,7 +1,7 @@
-//! Fetches a response: asks the tiers above for it, streams it into a fill, and stores it if it may
-//! be stored.
+//! The driver of all fills. It gets a [`Target`] from its [`Sources`], passes it to the readers,
+//! and stores it. [`crate::states`] has the order.
 //!
-//! Each fetch runs on its own, so it continues when the request that started it is cancelled.
+//! Each fill runs on its own, so it continues when the request that started it is cancelled.
 //! Content is checked against purges before it is stored, and again at every look-up. So a response
 //! that raced a purge is never served from the cache.
 
@@ -9,326 +9,308 @@ pub(crate) mod share;
 pub(crate) mod uncacheable;
 pub(crate) mod memory_budget;
 pub(crate) mod collapse;
-pub(crate) mod route;
-pub(crate) mod revalidate;
-mod task;
-mod crowd;
+pub(crate) mod ask;
+pub(crate) mod object;
+mod revalidate;
 mod freshen;
 mod kept;
 mod large;
+mod slice;
+mod crowd;
+mod stream;
 pub(crate) mod resume;
-pub(crate) mod refresh;
-pub(crate) mod outcome;
-pub(crate) mod compare;
-pub(crate) mod cookies;
+pub(crate) mod sample;
 
 use std::sync::Arc;
 
-use bytes::Bytes;
-use caching::{Terms, Unstorable};
-use futures_util::StreamExt;
-use http::StatusCode;
-use model::limits::{CROWD_MIN, CROWD_PAUSE, OBJECT_BYTES_MAX};
-use model::object::Head;
-use model::{CacheKey, Object, Tags};
-use ports::account::Source;
-use ports::{Body, BodyError, BodyStream, CachedResponse, Chunk, Entry, entry};
+use futures_util::future::BoxFuture;
+use futures_util::{FutureExt, StreamExt};
+use http::HeaderMap;
+use model::CacheKey;
+use ports::account::StateLog;
+use ports::{Body, BodyError, BodyStream, Chunk, DerivedKind, Entry};
 use wire::exchange::Failure;
 
-use crate::cache_request::{CacheRequest, Occasion};
-use crate::fetch::collapse::Places;
-use crate::fetch::memory_budget::MemoryBudget;
-use crate::fetch::revalidate::Confirmed;
-use crate::fetch::task::Fetch;
-use crate::fill::server_error::ServerError;
+use crate::cache::keep;
+use crate::cache::ownership::Role;
+use crate::cache_request::CacheRequest;
+use crate::fill::download::DownloadPart;
+use crate::fill::reader::Reader;
 use crate::fill::writer::Writer;
-use crate::fill::{Brings, Opening, Sharing};
+use crate::fill::{Absent, Opening, Sharing};
 use crate::lend::Loan;
-use crate::origin::Answered;
-use crate::route::Route;
+use crate::lineage::Lineage;
+use crate::manifest::Manifest;
+use crate::origin::{Answered, Known};
+use crate::route::{Route, Upstream};
 use crate::shares::Share;
+use crate::states::{State, Transitions};
 use crate::world::World;
-use crate::world::cookies::Expected;
+use crate::world::comparison::Expected;
+use crate::world::fills::FillKey;
 
-/// Fetches the response for `request` into `writer`'s fill. `stale` is a copy that may only need to
-/// be revalidated. The share is held until the end.
-pub(crate) async fn fetch(
-    world: Arc<World>,
-    mut request: Box<CacheRequest>,
+use collapse::Lead;
+use freshen::Freshened;
+use large::Slices;
+use memory_budget::{MemoryBudget, Reservation};
+use revalidate::Revalidation;
+use stream::{EntryParts, Transfer};
+
+/// What a fill gets.
+pub(crate) enum Target {
+    /// The response to the request.
+    Object {
+        /// A copy that may only need to be revalidated.
+        stale: Option<Arc<Entry>>,
+        /// What the response must be to be stored, if it is fetched for a comparison.
+        expected: Option<Arc<Expected>>,
+    },
+    /// The slice with this number.
+    Slice(Manifest, u64),
+    /// What is computed from objects.
+    Derived { is_persistent: bool },
+}
+
+/// Where a fill gets it.
+pub(crate) enum Sources {
+    /// From the first of these nodes that answers, or from the origin.
+    Route(Route),
+    /// From a response that is arriving with many slices.
+    Download(DownloadPart),
+    /// From a recipe.
+    Compute(BoxFuture<'static, Option<Computed>>),
+}
+
+/// The result of a recipe.
+pub(crate) struct Computed {
+    /// Where it is stored. That may only be known from its inputs.
+    pub(crate) key: CacheKey,
+    pub(crate) kind: DerivedKind,
+    pub(crate) lineage: Lineage,
+    pub(crate) body: Body,
+}
+
+/// What the request that starts a fill leaves to it.
+#[derive(Default)]
+pub(crate) struct Resources {
+    /// Its viewer's share of fetches, until the end.
+    pub(crate) share: Option<Share>,
+    /// The memory for read-ahead, until the body has a budget of its own.
+    pub(crate) reservation: Option<Reservation>,
+    pub(crate) log: Option<StateLog>,
+}
+
+/// Runs the fill of `lead`, and returns the leader's reader.
+pub(crate) fn start(
+    world: &Arc<World>,
+    request: Box<CacheRequest>,
+    lead: Lead,
+    target: Target,
+    sources: Sources,
+    mut resources: Resources,
+) -> Reader {
+    let Lead { writer, reader, key, is_shared } = lead;
+    let own = world.clone();
+    let task = async move {
+        let mut fetch = Fetch {
+            world: &own,
+            request: &request,
+            target: &target,
+            sources,
+            writer,
+            key,
+            is_shared,
+            variant: None,
+            transitions: Transitions::new(resources.log.take()),
+            resources,
+            budget: MemoryBudget::new(&own.fills, request.site()),
+            revalidation: None,
+            is_handed_over: false,
+        };
+        fetch.run().await;
+    };
+    world.host.spawn(task.boxed());
+    reader
+}
+
+/// A fill in progress.
+struct Fetch<'a> {
+    world: &'a Arc<World>,
+    request: &'a CacheRequest,
+    target: &'a Target,
+    sources: Sources,
     writer: Writer,
-    (places, expected): (Places, Option<Arc<Expected>>),
-    stale: Option<Arc<Entry>>,
-    share: Option<Share>,
-) {
-    let fill = writer.fill().clone();
-    // What is stored whole is small, and is fetched whole again.
-    request.slice = request.slice.filter(|_| !matches!(stale.as_deref(), Some(Entry::Object(_))));
-    let request = &*request;
-    let mut fetch = Fetch {
-        world: &world,
-        request,
-        places,
-        fill,
-        expected,
-        comparable: None,
-        may_withhold: true,
-        is_stale: false,
-    };
-    let mut route = fetch.route().hedged_as(places.hedge_id);
-    let question = stale
-        .as_deref()
-        .and_then(Entry::copy)
-        .and_then(|copy| revalidate::question(&world, request, copy));
-    let validators = question.as_ref().map(|question| &question.validators);
-    let mut answered = route::first_answer(&world, request, validators, &mut route).await;
-    if let Ok(answer) = &answered
-        && answer.head.status == StatusCode::NOT_MODIFIED
-    {
-        let freshened = match question
-            .map(|question| revalidate::confirmed(&world, request, question, answer))
-        {
-            Some(Confirmed::Purged) => return writer.overtaken(),
-            Some(Confirmed::Good(copy, proof)) => {
-                let as_of = copy.object.head.as_of.min(answer.head.as_of);
-                fetch.freshened(stale.as_ref(), (as_of, copy.born_at, proof), answer)
-            }
-            Some(Confirmed::GoodAgain(as_of)) => {
-                let born_at = entry::born_at(&answer.head);
-                fetch.freshened(stale.as_ref(), (as_of, born_at, None), answer)
-            }
-            Some(Confirmed::Another) | None => None,
-        };
-        if let Some(freshened) = freshened {
-            return fetch.keep_freshened(writer, freshened, answer);
-        }
-        route = fetch.route();
-        answered = route::first_answer(&world, request, None, &mut route).await;
-    }
-    let mut answer = match answered {
-        Err(failure) => return writer.fail(failure),
-        Ok(answer) if answer.head.status == StatusCode::NOT_MODIFIED => {
-            return writer.fail(Failure::Unreachable);
-        }
-        Ok(answer) => answer,
-    };
-    if let Some(kept) = fetch.kept_instead(stale.as_ref(), &mut answer) {
-        return fetch.keep_freshened(writer, kept, &answer);
-    }
-    match fetch.slices_of(&mut answer) {
-        Some(slices) => fetch.take_slices(writer, *answer, slices, share),
-        None => fetch.take(writer, route, answer).await,
-    }
+    key: FillKey,
+    /// Whether other requests find the fill under `key`.
+    is_shared: bool,
+    /// Where they find it too, if the response turns out to be a variant.
+    variant: Option<FillKey>,
+    transitions: Transitions,
+    resources: Resources,
+    budget: MemoryBudget<'a>,
+    /// Set while the sources are asked whether the stale copy is still good.
+    revalidation: Option<Revalidation<'a>>,
+    /// Whether the answer is from a peer's cache, where it has had a request before.
+    is_handed_over: bool,
 }
 
-impl Fetch<'_> {
-    /// Streams a response into the fill, and stores it if it may be stored and is still completely
-    /// in memory at the end.
-    async fn take(&mut self, writer: Writer, route: Route, mut answer: Box<Answered>) {
-        if writer.readers() >= CROWD_MIN
-            && let Body::Stream { stream, bytes } = answer.body
-        {
-            let stream = crowd::gather(stream, self.world.host.sleep(CROWD_PAUSE)).await;
-            answer.body = Body::Stream { stream, bytes };
-        }
-        let Head { status, headers, .. } = &answer.head;
-        let judge = || self.request.storability(*status, headers);
-        let storability = answer.storability.unwrap_or_else(judge);
-        self.may_withhold = storability.may_withhold;
-        let mut terms = self.terms(&answer.head, &storability, answer.privacy);
-        if *status == StatusCode::PARTIAL_CONTENT {
-            // A part that is no slice marks its URL only if the whole is uncacheable too.
-            terms = terms.and(Err(Unstorable::Partial));
-        }
-        let sharing = self.sharing(&answer.head, &answer, terms);
-        if answer.head.status.is_server_error() {
-            let waiters = writer.readers().saturating_sub(1);
-            let error = ServerError::new(self.request, &answer.head, waiters);
-            self.fill.server_error.get_or_init(|| error);
-        }
-        let tags = self.tags(&answer.head, storability.states_lifetime || terms.is_err());
-        let Answered { head, body_bytes, trail, source, bypass, body, .. } = *answer;
-        let mut keeping = match (terms, sharing) {
-            (Ok(terms), Sharing::Variant(key)) => Some(Keeping { key, terms, tags: tags.clone() }),
-            (Ok(_) | Err(_), _) => None,
-        };
-        let mut opening = Opening {
-            is_stored: self.will_store(sharing, &head, body_bytes),
-            head,
-            tags,
-            bypass,
-            body_bytes,
-            trail,
-            source,
-            sharing,
-            revalidated: false,
-            is_stale: self.is_stale,
-            storability: Some(storability),
-            brings: Brings::Whole,
-        };
-        // A body that is here already needs no budget, and no reader waits for its pieces.
-        if keeping.is_some()
-            && self.expected.is_none()
-            && let Some(blocks) = whole(&opening.head, &body)
-            && let Some(kept) = self.keep_whole(&mut keeping, &opening.head, Some(blocks))
-        {
-            return writer.open_complete(opening, kept);
-        }
-        let mut body = body.into_stream();
-        if let Some(key) = self.comparable {
-            let head = (&opening.head, body_bytes);
-            body = cookies::sample(self.world, self.request, key, head, body);
-        }
-        let is_wanted = terms.is_ok() && body_bytes.unwrap_or(0) <= OBJECT_BYTES_MAX;
-        let mut budget = match is_wanted {
-            true => {
-                MemoryBudget::wanted(&self.world.fills, self.request.site(), &writer, body_bytes)
-            }
-            false => MemoryBudget::none(&self.world.fills, self.request.site(), &writer),
-        };
-        opening.is_stored &= budget.is_wanted();
-        let opening = writer.open(opening);
-        let pumped = self.pump(&writer, &mut budget, &mut keeping, route, &opening, body);
-        let pumped = pumped.await;
-        if let (Sharing::Variant(key), None) = (sharing, body_bytes) {
-            self.world.fills.note_size(key, writer.written_bytes(), self.world.host.now());
-        }
-        match pumped {
-            Ok(()) => writer.complete(),
-            Err(Unfinished::GivenUp) => writer.give_up(),
-            Err(Unfinished::Broken) => {}
-        }
-    }
-
-    /// Moves the body into the fill. The object is stored before its last byte is sent, so a client
-    /// that has all of it finds it in the cache.
-    async fn pump(
-        &self,
-        writer: &Writer,
-        budget: &mut MemoryBudget<'_>,
-        keeping: &mut Option<Keeping>,
-        mut route: Route,
-        Opening { head, source, sharing, .. }: &Opening,
-        mut body: BodyStream,
-    ) -> Result<(), Unfinished> {
-        let expected = caching::stated_length(&head.headers);
-        let mut weakened: Option<Box<Head>> = None;
-        // The origin is not asked again for what it has made for one request.
-        let is_final =
-            matches!(sharing, Sharing::Private(_)) || head.status == StatusCode::PARTIAL_CONTENT;
-        let mut resumes = if is_final { 0 } else { resume::ATTEMPTS_MAX };
-        let (unfinished, occasion) = match source {
-            Source::Origin => (Unfinished::GivenUp, Occasion::Completion),
-            Source::Here | Source::Peer(..) => (Unfinished::Broken, Occasion::Wish),
-        };
-        loop {
-            let head = weakened.as_deref().unwrap_or(head);
-            let broken = match body.next().await {
-                Some(Ok(Chunk::Data(chunk))) => {
-                    if !self.is_worth_it(writer, &chunk, expected) {
-                        writer.abandon().map_err(|_| Unfinished::Broken)?;
-                    }
-                    budget.take(writer, chunk.len() as u64);
-                    if expected == Some(writer.written_bytes() + chunk.len() as u64)
-                        && let Some(kept) =
-                            self.keep_whole(keeping, head, writer.collected_and(&chunk))
-                    {
-                        writer.complete_with(kept);
-                        // Reads trailers and the end of the body, so that the connection is
-                        // released.
-                        while let Some(Ok(Chunk::Trailers(_))) = body.next().await {}
-                        return Ok(());
-                    }
-                    writer.push(chunk).await.map_err(|_| Unfinished::Broken)?;
-                    false
-                }
-                Some(Ok(Chunk::Trailers(_))) => false,
-                end @ (None | Some(Err(_))) => {
-                    let is_whole = match expected {
-                        Some(bytes) => bytes == writer.written_bytes(),
-                        None => end.is_none(),
-                    };
-                    if is_whole {
-                        let kept = self.keep_whole(keeping, head, writer.collected());
-                        kept.into_iter().for_each(|kept| writer.complete_with(kept));
-                        return Ok(());
-                    }
-                    if matches!(end, Some(Err(BodyError::GivenUp))) {
-                        return Err(Unfinished::GivenUp);
-                    }
-                    true
-                }
-            };
-            if broken {
-                resumes = resumes.checked_sub(1).ok_or(unfinished)?;
-                route.note_broken(source);
-                let mut request = Box::new(CacheRequest { occasion, ..self.request.clone() });
-                if let Sharing::Variant(_) = sharing {
-                    *request = request.without_credentials_for(head);
-                }
-                let rest = Box::pin(resume::rest(self.world, &request, writer, head, &mut route));
-                let rest = rest.await.ok_or(unfinished)?;
-                // Rule R3: the whole body is only as recent, and as well proven, as its oldest
-                // part.
-                let mut head = Box::new(Head { as_of: head.as_of.min(rest.as_of), ..head.clone() });
-                rest.proof.weaken(&mut head, self.world.host.now());
-                (weakened, body) = (Some(head), rest.body);
-            }
-        }
-    }
-
-    /// Whether to take `chunk`: for the fill's readers, or for the cache alone.
-    fn is_worth_it(&self, writer: &Writer, chunk: &Bytes, expected: Option<u64>) -> bool {
-        let CacheRequest { party, is_unasked, .. } = *self.request;
-        let left = expected.map(|bytes| bytes.saturating_sub(writer.written_bytes()));
-        let (bytes, now) = (chunk.len() as u64, self.world.host.now());
-        is_unasked
-            || writer.readers() > 0
-            || self.world.fills.leftovers.take(party, bytes, left, now)
-    }
-
-    /// Stores the object if it may be stored and is still completely in memory.
-    fn keep_whole(
-        &self,
-        keeping: &mut Option<Keeping>,
-        head: &Head,
-        blocks: Option<Vec<Bytes>>,
-    ) -> Option<Loan> {
-        let (Keeping { key, terms, tags }, blocks) = keeping.take().zip(blocks)?;
-        if self.expected.as_ref().is_some_and(|it| !cookies::has_body(it, &blocks)) {
-            return None;
-        }
-        let object =
-            Object::new(self.request.resolved.kept.clone(), tags, &self.reusable(head), blocks);
-        let entry = Arc::new(Entry::Object(CachedResponse::new(object, terms)));
-        self.keep(key, &entry);
-        Some(Loan::of(&self.world.host, &entry))
-    }
+/// A state with what it works on.
+enum Step {
+    Ask,
+    Classify(Box<Answered>),
+    Freshen(Box<Answered>, Box<Freshened>),
+    Split(Box<Answered>, Slices),
+    Stream(Box<Transfer>),
+    Resume(Box<Transfer>),
+    /// With the body's stream, if its end has not been read.
+    Store(Arc<Entry>, Arc<Opening>, Option<BodyStream>),
+    Done,
+    Abort(Abort),
 }
 
-/// The pieces of `body` as they are stored, if it has arrived whole, and as long as `head` says.
-fn whole(head: &Head, body: &Body) -> Option<Vec<Bytes>> {
-    let Body::Whole { chunks, bytes } = body else { return None };
-    // A piece would keep the connection's buffer in memory. A small one is copied when it is stored.
-    let own = |piece: &Bytes| match Object::packs(*bytes) {
-        true => piece.clone(),
-        false => Bytes::copy_from_slice(piece),
-    };
-    (caching::stated_length(&head.headers) == Some(*bytes))
-        .then(|| chunks.iter().map(own).collect())
-}
-
-/// Why a body is incomplete.
+/// Why a fill has no complete response.
 #[derive(Clone, Copy)]
-enum Unfinished {
-    /// It broke off on the way, or it has no readers any more.
+enum Abort {
+    Absent(Absent),
+    /// It cannot be stored, and has no readers any more.
+    Abandoned,
+    /// The body broke off on the way.
     Broken,
     /// The origin broke it off, and could not send the rest when asked again.
     GivenUp,
 }
 
-/// Where an object is to be stored, and on what terms.
-struct Keeping {
-    key: CacheKey,
-    terms: Terms,
-    tags: Tags,
+impl Fetch<'_> {
+    async fn run(&mut self) {
+        let stale = self.stale().and_then(|entry| entry.copy());
+        self.revalidation = stale.and_then(|it| revalidate::begin(self.world, self.request, it));
+        let mut step = Step::Ask;
+        loop {
+            step = match step {
+                Step::Ask => self.enter(State::Ask).ask().await,
+                Step::Classify(answer) => self.enter(State::Classify).classify(answer).await,
+                Step::Freshen(answer, copy) => self.enter(State::Freshen).freshen(*answer, *copy),
+                Step::Split(answer, slices) => self.enter(State::Split).split(*answer, slices),
+                Step::Stream(transfer) => self.enter(State::Stream).stream(transfer).await,
+                Step::Resume(rest) => Box::pin(self.enter(State::Resume).resume(rest)).await,
+                Step::Store(entry, opening, end) => {
+                    self.enter(State::Store).store(&entry, opening, end).await
+                }
+                Step::Done => return self.enter(State::Done).writer.complete(),
+                Step::Abort(reason) => return self.enter(State::Abort).abort(reason),
+            };
+        }
+    }
+
+    fn enter(&mut self, state: State) -> &mut Self {
+        self.transitions.enter(state);
+        self
+    }
+
+    async fn ask(&mut self) -> Step {
+        match &mut self.sources {
+            Sources::Route(route) => {
+                let Some(upstream) = route.next_upstream(self.world.tiers) else {
+                    return Step::fail(Failure::Unreachable);
+                };
+                self.transitions.explain(|| upstream.to_string());
+                self.is_handed_over = matches!(upstream, Upstream::PeerCache(_));
+                let copy = self.revalidation.as_ref();
+                let known = copy.map_or(Known::Nothing, |it| Known::Copy(&it.validators));
+                let reply = ask::one(self.world, self.request, known, route, upstream).await;
+                reply.map_or(Step::Ask, |reply| reply.map_or_else(Step::fail, Step::Classify))
+            }
+            Sources::Download(part) => {
+                let Some(body) = part.open().await else { return Step::Abort(Abort::Broken) };
+                let manifest = &part.download.manifest;
+                let opening =
+                    slice::opening(manifest, part.number, manifest.head.with(HeaderMap::new()));
+                let parts = EntryParts::Slice(manifest.copy().terms);
+                self.open(opening, body, Some(parts))
+            }
+            Sources::Compute(result) => {
+                let Some(Computed { key, kind, lineage, body }) = result.await else {
+                    return Step::fail(Failure::NotCached);
+                };
+                let Lineage { head, tags, .. } = &lineage;
+                let opening = Opening::shared(key, head.clone(), tags.clone(), body.bytes());
+                let parts = EntryParts::Derived(kind, Box::new(lineage));
+                self.open(opening, body.into_stream(), Some(parts))
+            }
+        }
+    }
+
+    async fn classify(&mut self, answer: Box<Answered>) -> Step {
+        self.transitions.explain(|| answer.head.status.as_str().to_owned());
+        match self.target {
+            Target::Slice(manifest, number) => {
+                Box::pin(self.classify_slice(manifest, *number, answer)).await
+            }
+            Target::Object { .. } | Target::Derived { .. } => self.classify_object(answer).await,
+        }
+    }
+
+    /// Stores `entry` before its last byte is sent, so that a client that has all of it finds it in
+    /// the cache.
+    async fn store(
+        &mut self,
+        entry: &Arc<Entry>,
+        opening: Arc<Opening>,
+        end: Option<BodyStream>,
+    ) -> Step {
+        let readers = self.writer.readers() + usize::from(self.is_handed_over);
+        // Its manifest decides for how long a slice is served stale.
+        let is_stale = opening.is_stale && entry.is_object();
+        if let Sharing::Variant(key) = opening.sharing {
+            let role = self.role(entry);
+            keep::fetched(self.world, self.request, key, entry, role, readers, is_stale);
+        }
+        self.writer.complete_with(opening, Loan::of(&self.world.host, entry));
+        // Reading the end of the body releases its connection.
+        if let Some(mut body) = end {
+            while let Some(Ok(Chunk::Trailers(_))) = body.next().await {}
+        }
+        Step::Done
+    }
+
+    fn role(&self, entry: &Entry) -> Role {
+        let Fetch { world, request, .. } = *self;
+        match (self.target, &self.sources, entry) {
+            (Target::Object { .. }, _, Entry::Manifest(_)) => Role::of_manifest(world, request),
+            (Target::Object { .. }, ..) => Role::of_object(world, request),
+            // The object's owner has it until the owner of its run asks for it.
+            (Target::Slice(manifest, number), Sources::Download(_), _) => {
+                Role::of_slice(world, request, manifest, *number)
+                    .max(Role::of_object(world, request))
+            }
+            (Target::Slice(manifest, number), ..) => {
+                Role::of_slice(world, request, manifest, *number)
+            }
+            (Target::Derived { .. }, ..) => Role::Intermediate,
+        }
+    }
+
+    /// In the other cases, dropping the writer tells the readers.
+    fn abort(&self, reason: Abort) {
+        match (reason, &self.sources) {
+            (Abort::Absent(absent), _) => self.writer.fail(absent),
+            (Abort::GivenUp, _) => self.writer.break_off(|| BodyError::GivenUp),
+            (Abort::Broken, Sources::Download(part)) => part.break_off(),
+            (Abort::Broken | Abort::Abandoned, _) => {}
+        }
+    }
+}
+
+impl Drop for Fetch<'_> {
+    fn drop(&mut self) {
+        for key in self.is_shared.then_some(self.key).into_iter().chain(self.variant) {
+            self.world.fills.leave(key, self.writer.fill());
+        }
+    }
+}
+
+impl Step {
+    fn fail(reason: impl Into<Absent>) -> Step {
+        Step::Abort(Abort::Absent(reason.into()))
+    }
 }

@@ -30,7 +30,7 @@ use wire::exchange::Failure;
 use crate::cache_request::CacheBypass;
 use crate::fill::content::Content;
 use crate::fill::download::Download;
-use crate::fill::passing::Place;
+use crate::fill::passing::Cursor;
 use crate::fill::server_error::ServerError;
 use crate::manifest::Manifest;
 
@@ -64,6 +64,29 @@ pub(crate) struct Opening {
 }
 
 impl Opening {
+    /// Of a slice or a derived object, which anybody may read who has found its `key`.
+    pub(crate) fn shared(
+        key: CacheKey,
+        head: Head,
+        tags: Tags,
+        body_bytes: Option<u64>,
+    ) -> Opening {
+        Opening {
+            head,
+            tags,
+            bypass: CacheBypass::None,
+            body_bytes,
+            trail: String::new(),
+            source: Source::Here,
+            sharing: Sharing::Variant(key),
+            is_stored: true,
+            revalidated: false,
+            is_stale: false,
+            storability: None,
+            brings: Brings::Whole,
+        }
+    }
+
     /// Whether the origin has made it for the request that started the fetch, and for no other.
     pub(crate) fn is_private(&self) -> bool {
         matches!(self.sharing, Sharing::Private(_))
@@ -96,8 +119,7 @@ enum Stage {
     Open(Arc<Opening>),
     Complete(Arc<Opening>),
     Broken(Arc<Opening>, BodyError),
-    Failed(Failure),
-    Overtaken,
+    Absent(Absent),
 }
 
 /// Why there is no response.
@@ -107,6 +129,14 @@ pub(crate) enum Absent {
     Failed(Failure),
     /// A purge covered the copy that it was based on: start over.
     Overtaken,
+    /// The slice that has arrived is not of the manifest's version.
+    OtherVersion,
+}
+
+impl From<Failure> for Absent {
+    fn from(failure: Failure) -> Absent {
+        if failure == Failure::Overtaken { Absent::Overtaken } else { Absent::Failed(failure) }
+    }
 }
 
 #[derive(Debug)]
@@ -121,7 +151,7 @@ struct Inner {
 
 #[derive(Debug, Default)]
 struct Slot {
-    place: Place,
+    cursor: Cursor,
     waker: Option<Waker>,
 }
 
@@ -150,7 +180,7 @@ impl Inner {
     /// The reader with this number needs nothing more.
     fn leave(&mut self, reader: u64) {
         if let Some(slot) = self.readers.remove(&reader) {
-            self.content.leave(&slot.place);
+            self.content.leave(&slot.cursor);
         }
         self.drop_read();
     }
@@ -159,8 +189,8 @@ impl Inner {
 /// A response that is arriving.
 #[derive(Debug)]
 pub(crate) struct Fill {
-    /// The log position that this node had applied when it began.
-    pub(crate) started: LogPosition,
+    /// What is known of its content before the head arrives.
+    pub(crate) started: Provenance,
     /// When it began.
     pub(crate) began_at: Moment,
     /// Which caches it bypasses.
@@ -173,7 +203,7 @@ pub(crate) struct Fill {
 }
 
 /// What is known of the content of a fill.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Provenance {
     /// The log position that it reflects at least: that of the response, or that of the fill's
     /// start until the head has arrived.
@@ -182,6 +212,12 @@ pub(crate) struct Provenance {
     pub(crate) tags: Tags,
     /// Its proof; until the head has arrived, the time of the fill's start.
     pub(crate) proof: Proof,
+}
+
+impl Provenance {
+    pub(crate) fn of(head: &Head, tags: &Tags) -> Provenance {
+        Provenance { as_of: head.as_of, tags: tags.clone(), proof: Proof::of(head) }
+    }
 }
 
 impl Fill {
@@ -194,14 +230,9 @@ impl Fill {
     /// What is known of its content.
     pub(crate) fn provenance(&self) -> Provenance {
         match &self.lock().stage {
-            Stage::Waiting | Stage::Failed(_) | Stage::Overtaken => Provenance {
-                as_of: self.started,
-                tags: Tags::NONE,
-                proof: Proof::at(self.began_at),
-            },
+            Stage::Waiting | Stage::Absent(_) => self.started.clone(),
             Stage::Open(opening) | Stage::Complete(opening) | Stage::Broken(opening, _) => {
-                let (as_of, tags) = (opening.head.as_of, opening.tags.clone());
-                Provenance { as_of, tags, proof: Proof::of(&opening.head) }
+                Provenance::of(&opening.head, &opening.tags)
             }
         }
     }

@@ -3,10 +3,12 @@
 //!
 //! This crate knows no sockets, clocks or files: they are the ports of a [`World`]. It leaves HTTP
 //! rules to `caching`, owners to `placement`, and purges to `control`. Its main modules are `cache`
-//! (what is stored, and whether it may be served), `fetch` (from the next tier, once for all waiting
-//! requests), `slice` (large objects), [`origin`] and [`respond`].
+//! (what is stored, and whether it may be served), `fetch` (the driver of all fills), `slice` (large
+//! objects), `derived` (what is computed from objects), [`origin`] and [`respond`]. `states` has the
+//! states of `obtain` and `fetch` on one screen.
 
 // Data, and the state of a node. None of them imports a step.
+mod states;
 mod quota;
 mod refusal;
 mod race;
@@ -17,6 +19,7 @@ mod lend;
 mod manifest;
 mod shares;
 mod shields;
+mod lineage;
 mod fill;
 mod world;
 mod route;
@@ -33,6 +36,7 @@ mod legacy;
 mod fetch;
 mod slice;
 mod obtain;
+mod derived;
 pub mod respond;
 pub mod post;
 pub mod pass;
@@ -42,7 +46,7 @@ pub mod peer;
 
 pub use cache::describe::{delete_if, describe, find, rewritten_to, stored_as};
 pub use cache::inventory::{Search, Swept, is_purged, judge, sweep};
-pub use cache_request::{Asker, CacheBypass, CacheRequest, Consistency, Occasion};
+pub use cache_request::{CacheBypass, CacheRequest, Consistency, Occasion, Purpose};
 pub use delivery::recall::Parts;
 pub use delivery::traffic::Traffic;
 pub use delivery::{Delivery, Recorder};
@@ -59,8 +63,9 @@ pub use refusal::{ALLOWED, Refusal, RuleAnswer};
 pub use respond::guard::stop_old;
 pub use shares::{Share, Shares};
 pub use world::World;
-pub use world::fills::{Credentials, Fills};
+pub use world::fills::Fills;
 pub use world::flights::Flights;
 pub use world::limiter::Limiter;
+pub use world::marks::Credentials;
 pub use world::permit::{OriginClient, OriginPermit};
 pub use world::standing::{Mark, Sight, Standings, lock};

@@ -1,58 +1,55 @@
-//! Obtains a response from the cache, or else from the next tier. One request fetches it, and all
-//! others for the same response read it while it arrives.
+//! The driver of a request in the cache. It finds a copy, or else waits for a fill, which all
+//! requests for the same response share. [`crate::states`] has the order.
 
 pub(crate) mod pending;
+mod attempt;
+mod collapse;
+mod wait;
 mod compare;
-mod cookies;
 
+use std::borrow::Cow;
 use std::sync::Arc;
+use std::time::Duration;
 
-use caching::{Plan, RequestDirectives};
-use futures_util::future::Either;
+use caching::{Plan, RequestDirectives, Why};
+use futures_util::future::BoxFuture;
 use model::CacheKey;
-use model::limits::{COMPARISON_WAIT, RESTARTS_MAX};
+use model::limits::origins::RELOAD_WINDOW;
 use ports::Account;
-use ports::account::Verdict;
-use wire::exchange::{AcceptStale, Failure, Mode};
+use ports::account::{StateLog, Verdict};
+use wire::exchange::{AcceptStale, Mode};
 
 use crate::cache::lookup::{self, Found};
-use crate::cache_request::{Asker, CacheBypass, CacheRequest};
-use crate::fetch::collapse::{self, Coalescing, Turn};
-use crate::fetch::outcome::{self, FetchOutcome};
-use crate::fetch::{refresh, share, uncacheable};
+use crate::cache_request::{CacheBypass, CacheRequest};
+use crate::fetch::collapse::{Collapsed, Lead};
+use crate::fetch::{share, uncacheable};
+use crate::fill::reader::Reader;
 use crate::limits;
 use crate::race::within;
 use crate::refusal::Refusal;
 use crate::representation::Representation;
 use crate::route::Route;
-use crate::slice::{self, Entered, excerpt};
+use crate::shares::Share;
+use crate::slice::{self, Closed, excerpt};
+use crate::states::{State, Transitions};
 use crate::world::World;
 
+use attempt::{Attempt, Coalescing, Recovery, RetryReason};
+use collapse::NoFill;
+
+/// How many entries one look-up may have to read from disk: the list of a resource's `Vary` fields,
+/// and the variant that it selects.
+const LOADS_MAX: usize = 2;
+
 /// Why there is no representation.
-pub(crate) enum Miss {
+pub(crate) enum Unserved {
     /// No shared copy can answer the request, and it [may pass](CacheRequest::may_pass).
     Pass,
     /// It is refused, or has failed.
     Refused(Refusal),
 }
 
-impl Miss {
-    fn into_refusal(self) -> Refusal {
-        match self {
-            Miss::Pass => Refusal::Restarted,
-            Miss::Refused(refusal) => refusal,
-        }
-    }
-}
-
-impl From<Refusal> for Miss {
-    fn from(refusal: Refusal) -> Miss {
-        Miss::Refused(refusal)
-    }
-}
-
-/// The response for `request`, from the cache or while it arrives. For a large object, it starts
-/// with the slice that the request needs first.
+/// The response for a `request` that may not pass, from the cache or while it arrives.
 pub(crate) async fn obtain(
     world: &Arc<World>,
     request: &CacheRequest,
@@ -61,7 +58,10 @@ pub(crate) async fn obtain(
     if let Probe::Hit(representation) = probe(world, request, account) {
         return Ok(representation);
     }
-    Box::pin(bring(world, request, account)).await.map_err(Miss::into_refusal)
+    Box::pin(run(world, request, account)).await.map_err(|unserved| match unserved {
+        Unserved::Pass => unreachable!("the request may not pass"),
+        Unserved::Refused(refusal) => refusal,
+    })
 }
 
 /// The result of one look-up that waits for nothing.
@@ -104,231 +104,228 @@ pub(crate) fn probe(
 pub(crate) fn must_pass(world: &World, request: &CacheRequest, found: &Found) -> bool {
     request.may_pass
         && (uncacheable::is_known(world, request, found.key) || request.must_go_as_sent())
-        && found.is_absent(world)
+        && found.copy.is_none()
+        && !found.is_on_disk(world)
         && !request.directives().only_if_cached
 }
 
-/// The response from a disk or from the next tier.
-pub(crate) async fn bring(
+/// Takes a request that [`probe`] has not answered through its states.
+pub(crate) async fn run(
     world: &Arc<World>,
     request: &CacheRequest,
     account: &mut Account,
-) -> Result<Representation, Miss> {
-    let mut settled = None;
-    for _ in 0..RESTARTS_MAX {
-        let request = settled.as_deref().unwrap_or(request);
-        let representation = find_or_fetch(world, request, account).await?;
-        if !representation.is_sliced() {
-            return Ok(representation);
-        }
-        // A missing slice would be fetched with another range.
-        if request.has_range() && request.must_go_as_sent() {
-            return Err(Miss::Pass);
-        }
-        match Box::pin(slice::enter(world, request, representation, account)).await {
-            Entered::Here(representation) => return Ok(representation),
-            Entered::Again => settled = Some(Box::new(request.settled())),
-            Entered::Failed(failure) => return Err(Refusal::Failed(failure).into()),
-        }
-    }
-    Err(Refusal::Restarted.into())
-}
-
-/// How many entries one look-up may have to read from disk: the list of a resource's `Vary` fields,
-/// and the variant that it selects.
-const LOADS_MAX: usize = 2;
-
-/// Like [`bring`], but does not load the slices of a large object.
-pub(crate) async fn find_or_fetch(
-    world: &Arc<World>,
-    request: &CacheRequest,
-    account: &mut Account,
-) -> Result<Representation, Miss> {
-    let mut progress = Progress::of(request);
-    let mut revised = None;
-    for _ in 0..RESTARTS_MAX {
-        let request = revised.as_deref().unwrap_or(request);
-        let mut found = match from_cache(world, request, account).await? {
-            Either::Left(representation) => return Ok(representation),
-            Either::Right(found) => found,
+) -> Result<Representation, Unserved> {
+    let mut cx = Context {
+        world,
+        request: Cow::Borrowed(request),
+        attempt: Attempt::new(request.mode),
+        found: lookup::find(world, request),
+        transitions: Transitions::new(
+            account.record.as_ref().and_then(|it| it.cache_states.clone()),
+        ),
+        account,
+    };
+    let mut step = Step::Lookup;
+    loop {
+        step = match step {
+            Step::Lookup => cx.enter(State::Lookup).lookup(),
+            Step::Load => Box::pin(cx.enter(State::Load).load()).await,
+            Step::Miss => cx.enter(State::Miss).miss().await.unwrap_or_else(Step::Fail),
+            Step::Compare(result, timeout) => {
+                within(&*cx.enter(State::Compare).world.host, timeout, result).await;
+                Step::Retry(RetryReason::CacheChanged)
+            }
+            Step::Join { reader, may_read } => {
+                Box::pin(cx.enter(State::Join).join(reader, may_read)).await
+            }
+            Step::Lead(lead, share) => cx.enter(State::Lead).lead(lead, share).await,
+            Step::Slice(sliced) => Box::pin(cx.enter(State::Slice).open_slice(sliced)).await,
+            Step::Retry(reason) => cx.enter(State::Retry).retry(reason),
+            Step::Serve(representation) => return cx.end(State::Serve, Ok(representation)),
+            Step::Pass => return cx.end(State::Pass, Err(Unserved::Pass)),
+            Step::Fail(refusal) => return cx.end(State::Fail, Err(Unserved::Refused(refusal))),
         };
-        let outcome = fetch(world, request, &found, &mut progress, account).await?;
-        match outcome.or_stale(world, &mut found, request) {
-            FetchOutcome::Response(representation) => return Ok(representation),
-            FetchOutcome::ServeStale => {
-                return Ok(Representation::found(found, world, request, account, Verdict::Stale));
-            }
-            FetchOutcome::LookAgain => {}
-            FetchOutcome::Overtaken if request.asker == Asker::Peer => {
-                return Err(Refusal::Failed(Failure::Overtaken).into());
-            }
-            FetchOutcome::Overtaken => revised = Some(Box::new(request.settled())),
-            FetchOutcome::BypassCaches => {
-                let bypass = CacheBypass::All;
-                revised = Some(Box::new(CacheRequest { bypass, ..request.clone() }));
-            }
-            // The next fetch is likelier to suit. If it does not either, requests would queue.
-            FetchOutcome::Unsuitable if !progress.has_waited_in_vain => {
-                progress.has_waited_in_vain = true;
-            }
-            FetchOutcome::Late if request.may_pass => return Err(Miss::Pass),
-            FetchOutcome::Unsuitable | FetchOutcome::Late => {
-                progress.coalescing = Coalescing::Alone;
-            }
-            FetchOutcome::NotShared(error) if !progress.has_seen_error() => {
-                progress.coalescing = Coalescing::AfterError(error);
-            }
-            FetchOutcome::NotShared(_) => return Err(Refusal::Failed(Failure::ServerError).into()),
-            // The viewer address that started the fetch has used up its share of connections. This
-            // request may have joined it from another address, so it tries again.
-            FetchOutcome::Failed(Failure::Crowded) if request.asker == Asker::Viewer => {}
-            // The fetch that it joined may have been that of an unknown viewer.
-            FetchOutcome::Failed(Failure::OverBudget)
-                if account.collapsed && !request.is_of_unknown_viewer() =>
+    }
+}
+
+/// A state with what it works on.
+enum Step {
+    Lookup,
+    Load,
+    Miss,
+    Compare(BoxFuture<'static, ()>, Duration),
+    Join { reader: Reader, may_read: bool },
+    Lead(Lead, Option<Share>),
+    Slice(Representation),
+    Retry(RetryReason),
+    Serve(Representation),
+    Pass,
+    Fail(Refusal),
+}
+
+impl Step {
+    fn serve(response: Representation) -> Step {
+        if response.is_sliced() { Step::Slice(response) } else { Step::Serve(response) }
+    }
+}
+
+/// What the states of one request work on.
+struct Context<'a> {
+    world: &'a Arc<World>,
+    /// Only [`Context::retry`] changes it.
+    request: Cow<'a, CacheRequest>,
+    attempt: Attempt,
+    /// The result of the last look-up.
+    found: Found,
+    transitions: Transitions,
+    /// It gets what has happened, and decides nothing.
+    account: &'a mut Account,
+}
+
+impl Context<'_> {
+    fn enter(&mut self, state: State) -> &mut Self {
+        self.transitions.enter(state);
+        self
+    }
+
+    fn end<T>(&mut self, state: State, result: T) -> T {
+        self.enter(state);
+        result
+    }
+
+    fn lookup(&mut self) -> Step {
+        let Context { world, request, found, .. } = &*self;
+        if self.attempt.loads < LOADS_MAX && found.is_on_disk(world) {
+            return Step::Load;
+        }
+        let now = world.host.now();
+        let stored = found.facts(now);
+        let is_limited = caching::is_reload(&request.directives(), stored) && {
+            let key = (found.key, Route::plan(world, request).rank());
+            let reloads = &world.fills.marks.reloads;
+            !reloads
+                .update(key, now, RELOAD_WINDOW, |it| it.copied().unwrap_or_default().and_one(now))
+        };
+        let mut directives =
+            if is_limited { RequestDirectives::default() } else { request.directives() };
+        // What a peer gets, it shares with other viewers.
+        directives.max_stale.take_if(|_| !request.purpose.is_for_viewer());
+        let verdict = match caching::plan(&directives, stored) {
+            Plan::Serve => Verdict::Hit,
+            Plan::ServeStale(_)
+                if request.accept_stale != AcceptStale::Never && !request.must_go_as_sent() =>
             {
-                (progress.coalescing, account.collapsed) = (Coalescing::Alone, false);
+                collapse::refresh(world, request, found);
+                Verdict::Stale
             }
-            FetchOutcome::Failed(failure) => return Err(Refusal::Failed(failure).into()),
-        }
-    }
-    Err(Refusal::Restarted.into())
-}
-
-/// What a request has tried.
-struct Progress {
-    coalescing: Coalescing,
-    /// Its `hedge_id`, until it has started a fetch.
-    hedge_id: Option<u64>,
-    /// Whether it has waited for a response that was not for it.
-    has_waited_in_vain: bool,
-    /// Whether it has waited for a comparison.
-    has_compared: bool,
-}
-
-impl Progress {
-    fn of(request: &CacheRequest) -> Progress {
-        Progress {
-            coalescing: match request.mode {
-                Mode::Legacy | Mode::Collapse | Mode::Run | Mode::Cached | Mode::Delta => {
-                    Coalescing::Allowed
-                }
-                Mode::Alone | Mode::PassGet | Mode::PassHead => Coalescing::Alone,
-            },
-            hedge_id: request.hedge_id,
-            has_waited_in_vain: false,
-            has_compared: false,
-        }
+            Plan::Revalidate(why) | Plan::Fetch(why)
+                if request.accept_stale == AcceptStale::AlsoOnError
+                    && found.is_excused(why, now) =>
+            {
+                Verdict::Stale
+            }
+            Plan::Refuse => return Step::Fail(Refusal::OnlyIfCached),
+            Plan::ServeStale(why) | Plan::Revalidate(why) | Plan::Fetch(why) => {
+                self.account.verdict = Verdict::Forwarded(found.why(why));
+                return Step::Miss;
+            }
+        };
+        let step = self.serve_copy(verdict);
+        self.account.detail = self.account.detail.or(is_limited.then_some("reload-limit"));
+        step
     }
 
-    /// Whether it has waited for a fetch that ended in a 5xx.
-    fn has_seen_error(&self) -> bool {
-        matches!(self.coalescing, Coalescing::AfterError(_))
-    }
-}
-
-/// The response from memory or from a disk, or else what the cache has instead.
-async fn from_cache(
-    world: &Arc<World>,
-    request: &CacheRequest,
-    account: &mut Account,
-) -> Result<Either<Representation, Found>, Refusal> {
-    let mut found = lookup::find(world, request);
-    for _ in 0..LOADS_MAX {
+    async fn load(&mut self) -> Step {
+        let Context { world, request, found, account, attempt, .. } = self;
+        attempt.loads += 1;
         if let Some(outline) = found.outline(world, request) {
             match Box::pin(excerpt::serve(world, request, (found.key, outline), account)).await {
-                Some(representation) => return Ok(Either::Left(representation)),
-                None => found = lookup::find(world, request),
+                Some(sliced) => return Step::Slice(sliced),
+                None => *found = lookup::find(world, request),
             }
         }
-        let Some(load) = found.load(world) else { break };
-        load.await;
-        found = lookup::find(world, request);
+        if let Some(load) = found.load(world) {
+            load.await;
+        }
+        *found = lookup::find(world, request);
+        Step::Lookup
     }
-    let now = world.host.now();
-    let (mut directives, stored) = (request.directives(), found.facts(now));
-    let is_limited = caching::is_reload(&directives, stored)
-        && !world.fills.allows_reload(found.key, Route::plan(world, request).rank(), now);
-    if is_limited {
-        directives = RequestDirectives::default();
-    }
-    // What a peer gets, it shares with other viewers.
-    directives.max_stale.take_if(|_| request.asker == Asker::Peer);
-    let verdict = match caching::plan(&directives, stored) {
-        Plan::Serve => Verdict::Hit,
-        Plan::ServeStale(_)
-            if request.accept_stale != AcceptStale::Never && !request.must_go_as_sent() =>
-        {
-            refresh::later(world, request, &found);
-            Verdict::Stale
-        }
-        Plan::Revalidate(why) | Plan::Fetch(why)
-            if request.accept_stale == AcceptStale::AlsoOnError && found.is_excused(why, now) =>
-        {
-            Verdict::Stale
-        }
-        Plan::Refuse => return Err(Refusal::OnlyIfCached),
-        Plan::ServeStale(why) | Plan::Revalidate(why) | Plan::Fetch(why) => {
-            account.verdict = Verdict::Forwarded(found.why(why));
-            return Ok(Either::Right(found));
-        }
-    };
-    let representation = Representation::found(found, world, request, account, verdict);
-    account.detail = account.detail.or(is_limited.then_some("reload-limit"));
-    Ok(Either::Left(representation))
-}
 
-/// Joins a fetch or starts one, and waits for its head.
-async fn fetch(
-    world: &Arc<World>,
-    request: &CacheRequest,
-    found: &Found,
-    progress: &mut Progress,
-    account: &mut Account,
-) -> Result<FetchOutcome, Miss> {
-    // A stale manifest is revalidated if that saves fetching the slice again.
-    if request.mode == Mode::Cached && !slice::is_available(world, request, found) {
-        return Err(Refusal::OnlyIfCached.into());
-    }
-    limits::check_miss(world, request.miss_limits.as_ref(), account)?;
-    if request.must_go_as_sent() {
-        return Err(Miss::Pass);
-    }
-    if uncacheable::is_known(world, request, found.key) {
-        if request.may_pass {
-            return Err(Miss::Pass);
+    async fn miss(&mut self) -> Result<Step, Refusal> {
+        let Context { world, request, found, account, attempt, .. } = self;
+        // A stale manifest is revalidated if that saves fetching the slice again.
+        if request.mode == Mode::Cached && !slice::is_available(world, request, found) {
+            return Err(Refusal::OnlyIfCached);
         }
-        progress.coalescing = Coalescing::Alone;
-    }
-    if !progress.has_compared
-        && let Some((comparison, timeout)) = cookies::begin(world, request, found)
-            .or_else(|| Some((compare::begin(world, request, found)?, COMPARISON_WAIT)))
-    {
-        progress.has_compared = true;
-        within(&*world.host, timeout, comparison).await;
-        return Ok(FetchOutcome::LookAgain);
-    }
-    let share = share::of(world, request).await?;
-    Ok(match collapse::join(world, request, found, &progress.coalescing, progress.hedge_id) {
-        Turn::LookAgain => FetchOutcome::LookAgain,
-        Turn::Duplicate => FetchOutcome::Failed(Failure::Crowded),
-        Turn::Denied => FetchOutcome::Failed(Failure::ServerError),
-        Turn::Await(reader) | Turn::Follow(reader)
-            if !collapse::is_in_time(world, request, found, &reader).await =>
+        limits::check_miss(world, request.miss_limits.as_ref(), account)?;
+        let is_uncacheable = uncacheable::is_known(world, request, found.key);
+        if request.must_go_as_sent() || is_uncacheable && request.may_pass {
+            return Ok(Step::Pass);
+        }
+        if is_uncacheable {
+            attempt.coalescing = Coalescing::Alone;
+        }
+        if !attempt.has_compared
+            && let Some((result, timeout)) = compare::begin(world, request, found)
         {
-            match progress.has_seen_error() {
-                true => FetchOutcome::Failed(Failure::ServerError),
-                false => FetchOutcome::Late,
+            attempt.has_compared = true;
+            return Ok(Step::Compare(result, timeout));
+        }
+        let share = share::of(world, request).await?;
+        let hedge_id = request.hedge_id.filter(|_| !attempt.has_led);
+        Ok(match collapse::join(world, request, found, &attempt.coalescing, hedge_id) {
+            Ok(Collapsed::Join(reader)) => Step::Join { reader, may_read: true },
+            Ok(Collapsed::Lead(lead)) => Step::Lead(lead, share),
+            Err(NoFill::TooEarly(reader)) => Step::Join { reader, may_read: false },
+            Err(NoFill::Retry(reason)) => Step::Retry(reason),
+        })
+    }
+
+    async fn open_slice(&mut self, mut response: Representation) -> Step {
+        // A missing slice would be fetched with another range.
+        if self.request.has_range() && self.request.must_go_as_sent() {
+            return Step::Pass;
+        }
+        if let Representation::Sliced(sliced, permit) = &mut response {
+            match slice::open_first(self.world, &self.request, sliced, permit, self.fill_log())
+                .await
+            {
+                Ok(()) => {}
+                Err(Closed::Another) => return Step::Retry(RetryReason::OtherVersion),
+                Err(Closed::Failed(failure)) => return Step::Fail(Refusal::Failed(failure)),
             }
         }
-        Turn::Await(reader) => {
-            drop(reader.opening().await);
-            FetchOutcome::LookAgain
+        if !response.is_cached() && self.account.verdict == Verdict::Hit {
+            self.account.verdict = Verdict::Forwarded(Why::Partial);
         }
-        Turn::Follow(reader) => outcome::follow(world, request, reader, account).await,
-        Turn::Lead(lead) => {
-            progress.hedge_id = None;
-            let reader = refresh::begin(world, request, lead, found, share);
-            outcome::lead(world, request, reader, account).await
+        Step::Serve(response)
+    }
+
+    fn retry(&mut self, reason: RetryReason) -> Step {
+        self.transitions.explain(|| reason.as_str().to_owned());
+        if let Some(step) = reason.failure().and_then(|failure| self.stale_after(failure)) {
+            return step;
         }
-    })
+        let CacheRequest { purpose, may_pass, .. } = *self.request;
+        match self.attempt.after(reason, purpose, may_pass, self.request.is_of_unknown_viewer()) {
+            Recovery::Restart => {}
+            Recovery::AcceptNext => self.request = Cow::Owned(self.request.settled()),
+            Recovery::BypassCaches => self.request.to_mut().bypass = CacheBypass::All,
+            Recovery::Pass => return Step::Pass,
+            Recovery::Fail(refusal) => return Step::Fail(refusal),
+        }
+        self.account.collapsed = false;
+        self.found = lookup::find(self.world, &self.request);
+        Step::Lookup
+    }
+
+    /// Serves the copy that was found.
+    fn serve_copy(&mut self, verdict: Verdict) -> Step {
+        let found = self.found.take();
+        Step::serve(Representation::found(found, self.world, &self.request, self.account, verdict))
+    }
+
+    fn fill_log(&self) -> Option<StateLog> {
+        self.account.record.as_ref()?.fill_states.clone()
+    }
 }

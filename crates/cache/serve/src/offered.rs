@@ -2,15 +2,11 @@
 
 use std::sync::Arc;
 
-use http::{HeaderName, HeaderValue};
+use http::HeaderValue;
 use model::RequestHeaders;
 use policy::dictionary::Available;
 use ports::Entry;
 use ports::resolved::Resolved;
-
-/// In the answer and the entry with a delta: the size of the new file with ordinary compression.
-pub(crate) const ORDINARY_BYTES: HeaderName =
-    HeaderName::from_static("x-forwarded-shoal-delta-instead");
 
 /// A dictionary that a viewer has, and that this edge knows.
 pub struct Dictionary {

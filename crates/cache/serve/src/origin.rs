@@ -16,10 +16,10 @@ pub(crate) mod behalf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use caching::{Storability, Validators};
+use caching::{Missing, Storability, Validators};
 use control::lease::wait_for;
 use http::header::{CACHE_CONTROL, RANGE};
-use http::{HeaderMap, HeaderValue, StatusCode};
+use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use model::limits::CHUNK_BYTES_MAX;
 use model::object::Head;
 use model::{Distribution, Fields, LogPosition, Moment, Origin};
@@ -30,7 +30,7 @@ use ports::resolved::Resolved;
 use ports::{Body, OriginAnswer, OriginError, OriginRequest};
 use wire::exchange::{Failure, Privacy};
 
-use crate::cache_request::{Asker, CacheBypass, CacheRequest};
+use crate::cache_request::{CacheBypass, CacheRequest, Occasion, Purpose};
 use crate::world::World;
 
 pub use check::works;
@@ -63,16 +63,26 @@ pub struct Answered {
     pub body: Body,
 }
 
+/// What a fill has of the response already.
+#[derive(Clone, Copy)]
+pub(crate) enum Known<'a> {
+    Nothing,
+    /// A copy with these validators.
+    Copy(&'a Validators),
+    /// The start of a body that has broken off.
+    Start(&'a Missing, Occasion),
+}
+
 /// Asks the origin for the response to `request`.
 pub(crate) async fn ask(
     world: &World,
     request: &CacheRequest,
-    validators: Option<&Validators>,
+    known: Known<'_>,
 ) -> Result<Box<Answered>, Failure> {
     if request.resolved.distribution.origin_of(request.behavior()).is_none() {
         return Err(Failure::Misdirected);
     }
-    let outgoing = outgoing(world, request, validators);
+    let outgoing = outgoing(world, request, known);
     // Rule R1: this is read before the request is sent, so a purge that is applied meanwhile covers
     // the response.
     let (as_of, newer_site) = position_and_newer_site(world, request);
@@ -89,7 +99,7 @@ pub(crate) async fn ask(
     if answered.body_bytes.is_none_or(|bytes| bytes > CHUNK_BYTES_MAX as u64) {
         head.headers = Fields::pack(&head.headers).unpack();
     }
-    if let (Some(missing), StatusCode::PARTIAL_CONTENT) = (&request.missing, head.status)
+    if let (Known::Start(missing, _), StatusCode::PARTIAL_CONTENT) = (known, head.status)
         && let Some(whole) = missing.whole(&head.headers)
     {
         (head.status, head.headers) = (StatusCode::OK, whole);
@@ -146,7 +156,7 @@ fn is_versioned(request: &CacheRequest, head: &Head, storability: &Storability) 
 
 /// What the origin is asked first if `request` is a miss.
 pub fn first_request(world: &World, request: &CacheRequest) -> Outgoing {
-    behalf::first(world, request, outgoing(world, request, None))
+    behalf::first(world, request, outgoing(world, request, Known::Nothing))
 }
 
 /// The first origin of `resolved`, what it would get for `outgoing`, and how its response would be
@@ -161,24 +171,26 @@ pub fn preview<'a>(
     Some((origin, outgoing.address(world, origin, resolved), changes))
 }
 
-fn outgoing(world: &World, request: &CacheRequest, validators: Option<&Validators>) -> Outgoing {
+fn outgoing(world: &World, request: &CacheRequest, known: Known<'_>) -> Outgoing {
     let mut headers = request.upward_headers();
-    if let Some(validators) = validators {
+    if let Known::Copy(validators) = known {
         validators.add_to(&mut headers);
     }
     if let Some(number) = request.slice {
         add_range(world, request, number, &mut headers);
     }
-    if let Some(missing) = &request.missing {
+    if let Known::Start(missing, _) = known {
         missing.add_to(&mut headers);
     }
     if request.bypass != CacheBypass::None {
         headers.append(CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     }
-    let mut outgoing = Outgoing::new(request.method(), headers, request.party);
+    let mut outgoing = Outgoing::new(Method::GET, headers, request.party);
     outgoing.interim = request.interim.clone();
     outgoing.behalf = Behalf::of(request.behavior());
-    outgoing.occasion = request.occasion;
+    if let Known::Start(_, occasion) = known {
+        outgoing.occasion = occasion;
+    }
     outgoing
 }
 
@@ -189,7 +201,7 @@ fn add_range(world: &World, request: &CacheRequest, number: u64, headers: &mut H
         return caching::ask_for_slice(headers, number);
     }
     request.add_range(headers);
-    if !world.fills.is_unsliceable(&request.key, world.host.now())
+    if !world.fills.marks.unsliceable.has(request.key, world.host.now())
         && let Some(widened) = caching::widened_range(headers)
     {
         headers.insert(RANGE, widened);
@@ -266,7 +278,7 @@ fn applied_before(world: &World, requested_at: Moment, age: Duration) -> LogPosi
 pub(crate) fn failure_for(request: &CacheRequest, error: OriginError) -> Failure {
     match error {
         // The peer then asks the next node, which may have a share.
-        OriginError::NotEntitled if request.asker == Asker::Peer => Failure::Misdirected,
+        OriginError::NotEntitled if request.purpose == Purpose::Peer => Failure::Misdirected,
         other => failure_of(other),
     }
 }

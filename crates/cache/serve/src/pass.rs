@@ -10,12 +10,12 @@ use futures_util::future::BoxFuture;
 use http::Method;
 use model::limits::{HIT_FOR_MISS, RELAY_MEMORY};
 use model::origin::ShieldChoice;
-use model::{Origin, Tier};
+use model::{CacheKey, Origin, Tier};
 use ports::OriginError;
 use wire::exchange::{Failure, Mode};
 
 use crate::cache_request::CacheRequest;
-use crate::fetch::route;
+use crate::fetch::ask;
 use crate::origin::{self, Answered, Outgoing, shields};
 use crate::refusal::Refusal;
 use crate::world::World;
@@ -61,8 +61,10 @@ async fn ask(
     origin: &Origin,
     outgoing: Outgoing,
 ) -> Result<Box<Answered>, Failure> {
+    let relayed = &world.fills.marks.relayed;
+    let server = || CacheKey::of(&[origin.server().as_bytes()]);
     let prefers_shield = matches!(origin.shield, Some(ShieldChoice::In(_) | ShieldChoice::Auto))
-        || world.fills.needs_relay(origin, world.host.now());
+        || !relayed.is_unused() && relayed.has(server(), world.host.now());
     if prefers_shield && let Some(answered) = through_shield(world, request, origin).await {
         return answered;
     }
@@ -83,7 +85,7 @@ async fn ask(
     };
     let answered = through_shield(world, request, origin).await;
     if let (Some(Ok(_)), Some(memory)) = (&answered, memory) {
-        world.fills.relay_until(origin, world.host.now().plus(memory));
+        relayed.set(server(), (), world.host.now(), memory);
     }
     answered.unwrap_or(Err(origin::failure_of(error)))
 }
@@ -94,13 +96,13 @@ fn through_shield<'a>(
     world: &'a World,
     request: &'a CacheRequest,
     origin: &'a Origin,
-) -> BoxFuture<'a, route::Verdict> {
+) -> BoxFuture<'a, ask::Reply> {
     let mode = if request.asked == Method::HEAD { Mode::PassHead } else { Mode::PassGet };
     Box::pin(async move {
         for name in shields::relays(world, origin, &request.key) {
             let headers = request.headers.clone();
-            let question = route::question(world, request, headers, Tier::Shield, mode);
-            if let Some(answered) = route::ask_peer(world, request, name, question).await {
+            let question = ask::question(world, request, headers, Tier::Shield, mode);
+            if let Some(answered) = ask::peer(world, request, name, question).await {
                 return Some(answered);
             }
         }

@@ -13,7 +13,7 @@ use ports::resolved::{Detour, Resolved};
 use ports::{Account, Body, Interim};
 use wire::exchange::{Answer, Failure, Mode, Question};
 
-use crate::cache_request::{Asker, CacheBypass, CacheRequest, Consistency, Occasion};
+use crate::cache_request::{CacheBypass, CacheRequest, Consistency, Purpose};
 use crate::delivery::Delivery;
 use crate::obtain::obtain;
 use crate::refusal::Refusal;
@@ -63,7 +63,7 @@ async fn find_answer(
         Mode::PassGet | Mode::PassHead => Box::pin(pass::for_peer(world, &request))
             .await
             .map(|answer| respond::passed::to_peer(world, *answer, &mut account)),
-        Mode::Delta => return Box::pin(dictionary::answer(world, *request, delta)).await,
+        Mode::Delta => return Box::pin(dictionary::answer(world, &request, delta)).await,
         Mode::Legacy | Mode::Collapse | Mode::Alone | Mode::Run | Mode::Cached => {
             obtain(world, &request, &mut account).await.map(|representation| {
                 respond::to_peer(world, &request, representation, &mut account)
@@ -106,10 +106,9 @@ fn cache_request(
     Some(Box::new(CacheRequest {
         key: resolved.key(&headers),
         tier: question.tier,
-        asker: Asker::Peer,
+        purpose: Purpose::Peer,
         accept_stale: question.accept_stale,
         party: question.party,
-        is_unasked: false,
         resolved,
         headers,
         applied: question.applied,
@@ -124,8 +123,6 @@ fn cache_request(
         may_pass: false,
         hedge_id: question.hedge_id,
         slice: question.slice,
-        missing: None,
-        occasion: Occasion::Wish,
         coding: None,
         dictionary: None,
         miss_limits: None,

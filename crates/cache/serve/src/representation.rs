@@ -12,7 +12,7 @@ use model::object::Head;
 use model::{LogPosition, Moment, Tags};
 use ports::account::{Reading, Verdict};
 use ports::body::Cut;
-use ports::{Account, Body, CachedResponse, Entry};
+use ports::{Account, Body, CachedResponse, Entry, entry};
 
 use crate::cache::gate::{Judge, ServePermit};
 use crate::cache::lookup::Found;
@@ -21,6 +21,7 @@ use crate::fill::download::Download;
 use crate::fill::reader::Reader;
 use crate::fill::{Opening, Sharing};
 use crate::lend;
+use crate::lineage::Lineage;
 use crate::manifest::Manifest;
 use crate::world::World;
 
@@ -104,28 +105,6 @@ impl Representation {
                 unpacked.map_or_else(|| stored.headers.unpack(), |head| head.headers)
             }
             Representation::Filling(..) | Representation::Sliced(..) => self.head().headers.clone(),
-        }
-    }
-
-    /// The representation for a request that did not start its fetch: without fields that must not
-    /// be reused.
-    pub(crate) fn for_others(self, request: &CacheRequest) -> Representation {
-        let Some(headers) = request.reusable(self.head()) else { return self };
-        let less = |opening: &Opening| {
-            let mut opening = opening.clone();
-            opening.head.headers = headers;
-            opening.storability = None;
-            Arc::new(opening)
-        };
-        match self {
-            Representation::Stored(..) => self,
-            Representation::Filling(opening, reader, permit) => {
-                Representation::Filling(less(&opening), reader, permit)
-            }
-            Representation::Sliced(sliced, permit) => {
-                let opening = sliced.opening.as_deref().map(less);
-                Representation::Sliced(Sliced { opening, ..sliced }, permit)
-            }
         }
     }
 
@@ -216,9 +195,30 @@ impl Representation {
         }
     }
 
-    /// Whether a higher tier has served it stale.
-    pub(crate) fn has_arrived_stale(&self) -> bool {
-        self.opening().is_some_and(|opening| opening.is_stale)
+    /// What an object that is derived from it inherits.
+    pub(crate) fn lineage(&self, request: &CacheRequest) -> Lineage {
+        let head = self.head();
+        let terms = request.shared_terms(&request.storability(head.status, &head.headers));
+        let copy = self.kept().and_then(Entry::copy);
+        Lineage {
+            url: request.resolved.kept.clone(),
+            other_urls: request.resolved.other_urls().cloned().collect(),
+            tags: self.tags().clone(),
+            head: head.with(HeaderMap::new()),
+            born_at: copy.map_or_else(|| entry::born_at(head), |copy| copy.born_at),
+            terms: terms.ok().filter(|_| self.is_shared()),
+        }
+    }
+
+    /// Whether it needs no fetch to begin.
+    pub(crate) fn is_cached(&self) -> bool {
+        let is_coming = |sliced: &Sliced| matches!(sliced.start, Some((_, Opened::Coming(..))));
+        self.kept().is_some() && !matches!(self, Representation::Sliced(it, _) if is_coming(it))
+    }
+
+    /// Whether this tier or a higher one serves it stale.
+    pub(crate) fn is_stale(&self) -> bool {
+        self.permit().is_stale || self.opening().is_some_and(|opening| opening.is_stale)
     }
 
     /// Whether its body consists of slices.
@@ -277,6 +277,8 @@ pub(crate) struct Sliced {
     pub(crate) manifest: Manifest,
     /// What is known of the fetch that brought it; `None` if the manifest was in the cache.
     pub(crate) opening: Option<Arc<Opening>>,
+    /// Whether the request has started that fetch.
+    pub(crate) is_own_fetch: bool,
     /// The response that is arriving with slices that the request needs, if there is one.
     pub(crate) download: Option<Arc<Download>>,
     /// The slice with which the response begins, if it has any content; it is already open.
@@ -286,7 +288,7 @@ pub(crate) struct Sliced {
 impl Sliced {
     /// An object whose manifest was in the cache.
     pub(crate) fn kept(manifest: Manifest) -> Sliced {
-        Sliced { manifest, opening: None, download: None, start: None }
+        Sliced { manifest, opening: None, is_own_fetch: false, download: None, start: None }
     }
 
     /// The byte range of the open slice.

@@ -131,7 +131,9 @@ fn evaluated(
         };
     }
     if let Some(coding) = coding {
-        if let Some(entry) = encode::kept(world, request, &representation, coding) {
+        if let Some(entry) =
+            crate::derived::find(world, request, &encode::key(request, &representation, coding))
+        {
             headers.insert(CONTENT_LENGTH, HeaderValue::from(entry.content_bytes()));
         }
         return match *method {
@@ -317,7 +319,11 @@ fn encoded(
     coding: Coding,
 ) -> (Body, Recall) {
     let (tags, version) = (representation.tags().clone(), representation.version());
-    let (body, permit) = match encode::kept(world, request, &representation, coding) {
+    let (body, permit) = match crate::derived::find(
+        world,
+        request,
+        &encode::key(request, &representation, coding),
+    ) {
         Some(entry) => (lend::body(&world.host, &entry, Cut::Whole), representation.into_permit()),
         None => encode::begin(world, request, representation, coding),
     };

@@ -2,9 +2,10 @@
 
 mod run;
 
+use std::fmt;
 use std::sync::Arc;
 
-use model::{CacheKey, Member, NodeName, Tier};
+use model::{CacheKey, Member, NodeName, Tier, Tiers};
 use placement::{Hop, Walk};
 use ports::Mesh;
 use ports::account::Source;
@@ -102,7 +103,7 @@ impl Route {
 
     /// The first shield on the route, if it is another node.
     pub(crate) fn shield(mut self) -> Option<NodeName> {
-        while let Some(Next::Peer(name, tier)) = self.next() {
+        while let Some(Upstream::Parent(name, tier)) = self.next() {
             if tier == Tier::Shield {
                 return Some(name);
             }
@@ -114,25 +115,57 @@ impl Route {
     pub(crate) fn successor(&mut self) -> Option<NodeName> {
         match self.hops.clone().next()? {
             Hop::Peer { tier: Tier::Regional, .. } => match self.next()? {
-                Next::Peer(name, _) => Some(name),
-                Next::Origin => None,
+                Upstream::Parent(name, _) => Some(name),
+                _ => None,
             },
             Hop::Peer { .. } | Hop::Origin => None,
         }
     }
 
-    pub(crate) fn next(&mut self) -> Option<Next> {
+    /// The next source to ask, by a node with these `tiers`.
+    pub(crate) fn next_upstream(&mut self, tiers: Tiers) -> Option<Upstream> {
+        if let Some(owner) = self.object_owner.take() {
+            return Some(Upstream::PeerCache(owner));
+        }
+        self.next().map(|next| match next {
+            Upstream::Origin if self.lost_shield && tiers.contains(Tier::Shield) => {
+                Upstream::OwnShield
+            }
+            next => next,
+        })
+    }
+
+    /// The next owner, or the origin.
+    pub(crate) fn next(&mut self) -> Option<Upstream> {
         Some(match self.hops.next()? {
-            Hop::Origin => Next::Origin,
+            Hop::Origin => Upstream::Origin,
             Hop::Peer { seat, tier } => {
                 let Member { name, .. } = self.mesh.view.member(seat);
-                Next::Peer(name.clone(), tier)
+                Upstream::Parent(name.clone(), tier)
             }
         })
     }
 }
 
-pub(crate) enum Next {
-    Peer(NodeName, Tier),
+/// A source of a fill on the way to the origin.
+pub(crate) enum Upstream {
+    /// A node of the same tier, which only looks into its cache.
+    PeerCache(NodeName),
+    /// The owner in a higher tier.
+    Parent(NodeName, Tier),
+    /// This node as a shield, since all before it have failed. Other nodes now ask it too, and all
+    /// of them share one request.
+    OwnShield,
     Origin,
+}
+
+impl fmt::Display for Upstream {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Upstream::PeerCache(name) => write!(f, "cache of {name}"),
+            Upstream::Parent(name, tier) => write!(f, "{tier} {name}"),
+            Upstream::OwnShield => f.write_str("this node as a shield"),
+            Upstream::Origin => f.write_str("origin"),
+        }
+    }
 }

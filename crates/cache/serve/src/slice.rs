@@ -8,7 +8,6 @@
 //! strong validator, or the manifest is dropped (rule R3).
 
 mod download;
-pub(crate) mod fetch;
 pub(crate) mod assemble;
 pub(crate) mod excerpt;
 
@@ -16,29 +15,29 @@ use std::sync::Arc;
 
 use caching::{ByteRange, Condition, Part, Ranged};
 use control::Standing;
-use futures_util::FutureExt;
-use http::Method;
+use futures_util::future::Either;
 use model::limits::{SLICE_ATTEMPTS_MAX, SLICE_BYTES};
-use model::{CacheKey, Tier};
-use ports::account::Verdict;
-use ports::{Account, CachedResponse, Entry, Ownership};
-use wire::exchange::{Failure, Mode};
+use model::{CacheKey, Object, Tier};
+use ports::account::StateLog;
+use ports::{CachedResponse, Entry, Ownership};
+use wire::exchange::{AcceptStale, Failure, Mode};
 
-use crate::cache::gate::{Arrival, Gate, Judge};
+use crate::cache::gate::{Arrival, Gate, Judge, ServePermit};
 use crate::cache::lookup::Found;
 use crate::cache::ownership::Role;
 use crate::cache::slices::{has_download, is_stored};
-use crate::cache_request::{Asker, CacheBypass, CacheRequest};
+use crate::cache_request::{CacheBypass, CacheRequest};
+use crate::fetch::collapse::{Collapsed, Wanted};
 use crate::fetch::memory_budget::Reservation;
-use crate::fetch::share;
+use crate::fetch::{self, Resources, Sources, Target, share};
+use crate::fill::Absent;
 use crate::fill::download::Download;
 use crate::fill::reader::Reader;
-use crate::fill::{Absent, Fill};
 use crate::manifest::Manifest;
-use crate::representation::{Opened, Representation, Sliced};
+use crate::representation::{Opened, Sliced};
 use crate::route::Route;
-use crate::shares::Share;
 use crate::world::World;
+use crate::world::fills::FillKey;
 
 /// Why there is no slice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,63 +48,35 @@ pub(crate) enum Closed {
     Failed(Failure),
 }
 
-/// The result of opening the first slice.
-#[expect(clippy::large_enum_variant, reason = "one is made for each answer, and never kept")]
-pub(crate) enum Entered {
-    /// The response can begin.
-    Here(Representation),
-    /// The object has changed or was purged meanwhile: start over.
-    Again,
-    /// The slice could not be fetched.
-    Failed(Failure),
-}
-
 /// Opens the slice with which the response begins. Nothing has been sent yet, so if the object has
 /// changed, the request can start over.
-pub(crate) async fn enter(
+pub(crate) async fn open_first(
     world: &Arc<World>,
     request: &CacheRequest,
-    representation: Representation,
-    account: &mut Account,
-) -> Entered {
-    let Representation::Sliced(mut sliced, permit) = representation else {
-        return Entered::Here(representation);
-    };
-    let first = first_slice(&sliced.manifest, request);
-    let download =
-        sliced.download.take().or_else(|| Download::find(world, request, &sliced.manifest));
-    sliced.download = download.filter(|it| first.is_some_and(|first| it.is_near(first)));
-    if let Some(number) = first {
-        match open(world, request, (&sliced.manifest, sliced.download.as_ref()), number).await {
-            Ok(opened) => {
-                if let (Opened::Coming(..), Verdict::Hit) = (&opened, account.verdict) {
-                    account.verdict = Verdict::Forwarded(caching::Why::Partial);
-                }
-                sliced.start = Some((number, opened));
-            }
-            Err(Closed::Another) => return Entered::Again,
-            Err(Closed::Failed(failure)) => return Entered::Failed(failure),
-        }
-        let tags = &sliced.manifest.copy().object.tags;
-        let standing = request.standing(&world.ledger.state(), tags, permit.judged_at());
-        if standing == Standing::Old {
-            return Entered::Again;
-        }
+    sliced: &mut Sliced,
+    permit: &ServePermit,
+    log: Option<StateLog>,
+) -> Result<(), Closed> {
+    let Sliced { manifest, download, start, .. } = sliced;
+    let own = download.take();
+    let Some(range) = ranges(manifest, request).into_iter().next() else { return Ok(()) };
+    let number = caching::slice_of(range.first);
+    *download =
+        own.or_else(|| Download::find(world, request, manifest)).filter(|it| it.is_near(number));
+    *start =
+        Some((number, open(world, request, (manifest, download.as_ref()), number, log).await?));
+    let tags = &manifest.copy().object.tags;
+    match request.standing(&world.ledger.state(), tags, permit.judged_at()) {
+        Standing::Good | Standing::Softened => Ok(()),
+        Standing::Old => Err(Closed::Another),
     }
-
-    Entered::Here(Representation::Sliced(sliced, permit))
-}
-
-/// The slice with which the response to `request` begins; `None` if it has no content.
-fn first_slice(manifest: &Manifest, request: &CacheRequest) -> Option<u64> {
-    ranges(manifest, request).first().map(|range| caching::slice_of(range.first))
 }
 
 /// The bytes that the response to `request` contains.
 fn ranges(manifest: &Manifest, request: &CacheRequest) -> Vec<ByteRange> {
     let (head, length) = (&manifest.head, manifest.length());
     let condition = caching::evaluate(&request.asked, &request.headers, head.status, &head.headers);
-    if request.asked != Method::GET || condition != Condition::Proceed {
+    if !request.wants_body() || condition != Condition::Proceed {
         return Vec::new();
     }
     let whole = Part::whole(length).range;
@@ -121,7 +92,7 @@ fn ranges(manifest: &Manifest, request: &CacheRequest) -> Vec<ByteRange> {
         Ranged::Parts(ranges) => ranges,
         Ranged::Unsatisfiable => Vec::new(),
     };
-    if request.asker == Asker::Viewer {
+    if request.purpose.is_for_viewer() {
         return ranges;
     }
     // A peer gets whole slices, and at least one.
@@ -139,15 +110,10 @@ fn ranges(manifest: &Manifest, request: &CacheRequest) -> Vec<ByteRange> {
 /// The bytes that a peer gets in one response, if that is more than one slice: those of a download,
 /// which the origin may be unable to send again. An older node cannot join slices by a date.
 /// A peer that joins the download of a range gets one slice, and the rest from the owners of runs.
-pub(crate) fn streamed_to_peer(
-    request: &CacheRequest,
-    sliced: &Sliced,
-    account: &Account,
-) -> Option<ByteRange> {
+pub(crate) fn streamed_to_peer(request: &CacheRequest, sliced: &Sliced) -> Option<ByteRange> {
     let wanted = *ranges(&sliced.manifest, request).first()?;
     let (first, last) = (caching::slice_of(wanted.first), caching::slice_of(wanted.last));
-    let has_joined =
-        request.mode != Mode::Legacy && (account.collapsed || sliced.opening.is_none());
+    let has_joined = request.mode != Mode::Legacy && !sliced.is_own_fetch;
     let is_arriving = sliced
         .download
         .as_ref()
@@ -172,6 +138,7 @@ pub(crate) async fn open(
     request: &CacheRequest,
     (manifest, download): (&Manifest, Option<&Arc<Download>>),
     number: u64,
+    log: Option<StateLog>,
 ) -> Result<Opened, Closed> {
     if let Some(opened) = download.and_then(|download| download.open(world, number)) {
         return Ok(opened);
@@ -191,11 +158,8 @@ pub(crate) async fn open(
         world
             .store
             .set_ownership(&key, Role::of_slice(world, &request, manifest, number).ownership());
-        let judge = Judge::new(world, &request);
-        let is_good =
-            |entry: &Arc<Entry>| entry.copy().is_some_and(|it| is_usable(&judge, manifest, it));
-        let entry = world.store.find(&key).filter(is_good);
-        return entry.map(Opened::Kept).ok_or(Closed::Failed(Failure::Unreachable));
+        let entry = stored(world, &Judge::new(world, &request), manifest, key);
+        return entry.map(Opened::Kept).ok_or(Closed::Failed(Failure::NotCached));
     }
     let earlier = manifest_fetch(world, &request, manifest, number);
     if let Some(earlier) = &earlier {
@@ -211,12 +175,13 @@ pub(crate) async fn open(
                 share::of(world, &request).await.map_err(|_| Closed::Failed(Failure::Crowded))?
             }
         };
-        let reader = match turn(world, &request, manifest, number, (share, None)) {
-            Turn::Kept(entry) => {
+        let resources = Resources { share, reservation: None, log: log.clone() };
+        let reader = match find_or_fill(world, &request, manifest, number, resources) {
+            Either::Left(entry) => {
                 note_hit(world, &request, (manifest, number), &entry);
                 return Ok(Opened::Kept(entry));
             }
-            Turn::Read(reader) => reader,
+            Either::Right(reader) => reader,
         };
         request.bypass = match reader.opening().await {
             Ok(opening) => match Judge::new(world, &request).arrival(reader.fill(), &opening) {
@@ -228,8 +193,8 @@ pub(crate) async fn open(
                 Arrival::FromBefore => CacheBypass::All,
             },
             Err(Absent::Failed(failure)) => return Err(Closed::Failed(failure)),
-            Err(Absent::Overtaken) if request.bypass == CacheBypass::All => break,
-            Err(Absent::Overtaken) => CacheBypass::All,
+            Err(_) if request.bypass == CacheBypass::All => break,
+            Err(Absent::Overtaken | Absent::OtherVersion) => CacheBypass::All,
         };
     }
     world.store.drop_if(&manifest.key, manifest.entry());
@@ -271,7 +236,8 @@ pub(crate) fn fetch_ahead(
         && manifest_fetch(world, &request, manifest, number).is_none()
         && from_any_download(world, &request, manifest, number).is_none()
     {
-        drop(turn(world, &request, manifest, number, (share, Some(memory))));
+        let resources = Resources { share, reservation: Some(memory), log: None };
+        drop(find_or_fill(world, &request, manifest, number, resources));
     }
 }
 
@@ -283,7 +249,7 @@ fn manifest_fetch(
     manifest: &Manifest,
     number: u64,
 ) -> Option<Reader> {
-    let reader = world.fills.join_awaited((manifest.key, Tier::Shield, request.audience()))?;
+    let reader = world.fills.join_awaited(FillKey::new(manifest.key, Tier::Shield, request))?;
     let is_shield = Route::of_slice(world, request, manifest, number).rank() == Tier::Shield;
     (is_shield && !is_stored(world, manifest, number)).then_some(reader)
 }
@@ -304,64 +270,51 @@ fn from_any_download(
     tiers.find_map(|tier| Download::find_in(world, request, manifest, tier)?.open(world, number))
 }
 
-/// Where a slice comes from.
-enum Turn {
-    Kept(Arc<Entry>),
-    Read(Reader),
-}
-
-fn turn(
+/// The stored slice, or else a reader of its fill.
+fn find_or_fill(
     world: &Arc<World>,
     request: &CacheRequest,
     manifest: &Manifest,
     number: u64,
-    (share, memory): (Option<Share>, Option<Reservation>),
-) -> Turn {
+    resources: Resources,
+) -> Either<Arc<Entry>, Reader> {
     let key = manifest.slice_key(number);
     let judge = Judge::new(world, request);
-    let (mut bypass, mut is_old) = (request.bypass, false);
-    let mut kept = || {
-        let entry = world.store.find(&key)?;
-        is_old = !is_usable(&judge, manifest, entry.copy()?);
-        (!is_old).then_some(entry)
-    };
-    if let Some(entry) = kept() {
-        return Turn::Kept(entry);
+    if let Some(entry) = stored(world, &judge, manifest, key) {
+        return Either::Left(entry);
     }
-    if is_old {
-        bypass = bypass.max(CacheBypass::OriginSide);
-    }
+    let was_purged = world.store.find(&key).is_some();
+    let bypass =
+        if was_purged { request.bypass.max(CacheBypass::OriginSide) } else { request.bypass };
     let route = Route::of_slice(world, request, manifest, number);
-    // A fetch from the run's owner in the request's own tier joins none of a lower tier, since
-    // those may be waiting for this request.
-    let place = match route.rank() < request.tier {
-        true => (CacheKey::of(&[b"same tier", key.as_bytes()]), request.tier, request.audience()),
-        false => (key, route.rank(), request.audience()),
+    let wanted =
+        Wanted { bypass, ..Wanted::new(request, FillKey::new(key, route.rank(), request)) };
+    let is_missing = |_: Option<&_>| stored(world, &judge, manifest, key).map_or(Ok(()), Err);
+    let lead = match wanted.join_or_lead(world, &judge, |_, _| true, is_missing) {
+        Err(entry) => return Either::Left(entry),
+        Ok(Collapsed::Join(reader)) => return Either::Right(reader),
+        Ok(Collapsed::Lead(lead)) => lead,
     };
-    let mut begun = None;
-    let reader = world.fills.join_or_start(
-        place,
-        |fill| judge.lets_join(fill),
-        || {
-            let (started, began_at) = (world.ledger.state().applied(), world.host.now());
-            let (fill, writer) = Fill::start(started, began_at, bypass, request.headers.clone());
-            begun = Some(writer);
-            fill
-        },
-    );
-    let Some(writer) = begun else { return Turn::Read(reader) };
-    // A fetch may have ended since the look-up; it stores its slice before it leaves its place.
-    if let Some(entry) = world.store.find(&key)
-        && entry.copy().is_some_and(|slice| is_usable(&judge, manifest, slice))
-    {
-        world.fills.leave(place, writer.fill());
-        return Turn::Kept(entry);
+    let mut request =
+        Box::new(request.for_copy(&manifest.head.headers).without_credentials_for(&manifest.head));
+    request.bypass = bypass;
+    // A stale copy in a higher tier may be an earlier version.
+    let CachedResponse { object: Object { head, tags, .. }, terms, .. } = manifest.copy();
+    if terms.is_fresh_at(head.age_at(judge.now())) && judge.is_good(head.as_of, tags) {
+        request.accept_stale = AcceptStale::Never;
     }
-    let request = CacheRequest { bypass, ..request.clone() };
-    let (slice, route) = ((manifest.clone(), number), (route, place));
-    let task = fetch::fetch(world.clone(), request, slice, writer, route, memory);
-    world.host.spawn(task.map(move |()| drop(share)).boxed());
-    Turn::Read(reader)
+    let route = if bypass == CacheBypass::All { Route::straight(world, &request) } else { route };
+    let target = Target::Slice(manifest.clone(), number);
+    Either::Right(fetch::start(world, request, lead, target, Sources::Route(route), resources))
+}
+
+fn stored(
+    world: &World,
+    judge: &Judge<'_>,
+    manifest: &Manifest,
+    key: CacheKey,
+) -> Option<Arc<Entry>> {
+    world.store.find(&key).filter(|it| it.copy().is_some_and(|it| is_usable(judge, manifest, it)))
 }
 
 /// Whether a stored slice may be sent as a part of `manifest`. A date says nothing about a purge

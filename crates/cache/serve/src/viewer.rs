@@ -4,28 +4,28 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use caching::{Storability, Terms, Unstorable};
-use futures_util::StreamExt;
 use model::limits::origins::PREFETCH_BYTES_MAX;
 use model::object::Head;
 use model::{CacheKey, Tier};
 use ports::account::{Reading, Verdict};
 use ports::body::Cut;
-use ports::{Account, Chunk, Entry};
+use ports::{Account, Entry};
 
 use crate::cache::lookup;
 use crate::cache_request::CacheRequest;
 use crate::fetch::uncacheable;
+use crate::fill::reader::discard;
 use crate::message::Response;
-use crate::obtain::{self, Miss};
+use crate::obtain::{self, Unserved};
 use crate::refusal::Refusal;
 use crate::representation::Representation;
 use crate::respond::{self, canary};
 use crate::slice::assemble;
 use crate::world::World;
-use crate::world::fills::Credentials;
+use crate::world::marks::Credentials;
 
 pub use crate::cache::gate::{is_fresh, refuses};
-pub use crate::fetch::cookies::is_comparable;
+pub use crate::fetch::sample::is_comparable;
 pub use crate::obtain::Probe;
 pub use crate::obtain::pending::catch_up;
 
@@ -56,12 +56,12 @@ pub async fn fetch(
     request: &CacheRequest,
     account: &mut Account,
 ) -> Result<Fetched, Refusal> {
-    match obtain::bring(world, request, account).await {
+    match obtain::run(world, request, account).await {
         Ok(found) if respond::partial::suffices(request, &found) => {
             Ok(Fetched::Response(Obtained(found)))
         }
-        Ok(_) | Err(Miss::Pass) => Ok(Fetched::Pass(lookup::find(world, request).key)),
-        Err(Miss::Refused(refusal)) => Err(refusal),
+        Ok(_) | Err(Unserved::Pass) => Ok(Fetched::Pass(lookup::find(world, request).key)),
+        Err(Unserved::Refused(refusal)) => Err(refusal),
     }
 }
 
@@ -76,20 +76,14 @@ pub fn stale(world: &World, request: &CacheRequest, account: &mut Account) -> Op
 /// Reads the response to its end, as a viewer would, so that every tier stores it.
 pub async fn prefetch(world: &Arc<World>, request: &mut CacheRequest) {
     catch_up(world, request).await;
-    let mut account = Account::open(world.host.now(), Tier::Edge, request.method());
+    let mut account = Account::open(world.host.now(), Tier::Edge, request.asked.clone());
     let Ok(representation) = obtain::obtain(world, request, &mut account).await else { return };
     let is_small = representation.body_bytes().unwrap_or_default() <= PREFETCH_BYTES_MAX;
-    if account.is_hit() || !representation.is_shared() || !is_small {
+    if representation.is_cached() || !representation.is_shared() || !is_small {
         return;
     }
     let (body, _permit) = assemble::body(world, request, representation, Cut::Whole);
-    let mut body = body.into_stream();
-    let mut bytes = 0;
-    while bytes <= PREFETCH_BYTES_MAX
-        && let Some(Ok(Chunk::Data(data))) = body.next().await
-    {
-        bytes += data.len() as u64;
-    }
+    discard(body.into_stream(), PREFETCH_BYTES_MAX).await;
 }
 
 /// Judges the `head` of a passed response, and renews or clears the mark of `key`.

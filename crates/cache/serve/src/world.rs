@@ -1,11 +1,11 @@
 //! The world of a node: its identity, its ports, and the work in progress.
 
 pub(crate) mod load;
-mod marks;
+pub(crate) mod marks;
 pub(crate) mod leftovers;
 mod peer_limit;
 pub(crate) mod fills;
-pub(crate) mod cookies;
+pub(crate) mod comparison;
 pub(crate) mod flights;
 pub(crate) mod permit;
 pub(crate) mod refetches;

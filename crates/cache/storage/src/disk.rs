@@ -44,7 +44,7 @@ use crate::Weigh;
 use crate::occupancy::{MeanAge, Tally};
 use admission::Admission;
 use content::Context;
-pub(crate) use content::url_mark;
+pub(crate) use content::{SEVERAL_PATHS, url_mark};
 use device::CacheFile;
 use format::{Row, print};
 use reader::Room;
@@ -149,7 +149,7 @@ impl Disk {
             return false;
         };
         let is_needed = match entry {
-            Entry::Encoded(_) => return false,
+            Entry::Derived(derived) => return derived.is_persistent,
             // They are tiny, and others are found only through them.
             Entry::Varies(_) | Entry::Manifest(_) => true,
             Entry::Object(_) | Entry::Slice(_) => entry.is_versioned() || self.has(key),

@@ -21,7 +21,8 @@ use tokio::task::spawn_blocking;
 use wire::caches::{Occupancy, Urls};
 
 use crate::disk::{
-    Disk, DiskOptions, DiskStatus, Occasion, Shares, Surroundings, Verified, url_mark,
+    Disk, DiskOptions, DiskStatus, Occasion, SEVERAL_PATHS, Shares, Surroundings, Verified,
+    url_mark,
 };
 use crate::promotion::Promotion;
 use crate::{Memory, Weigh, occupancy};
@@ -60,7 +61,7 @@ impl Weigh for Entry {
     }
 
     fn counts_hits(&self) -> bool {
-        !matches!(self, Entry::Varies(_) | Entry::Encoded(_))
+        !matches!(self, Entry::Varies(_) | Entry::Derived(_))
     }
 
     fn hits(&self) -> u8 {
@@ -190,14 +191,16 @@ impl Store {
         found
     }
 
-    /// Overwrites all that the disks have of one URL, and returns the number of records.
+    /// Overwrites all that the disks have of one URL, and what may be derived from it. Returns the
+    /// number of records.
     pub async fn erase(&self, url: &Urls) -> io::Result<u64> {
-        let Some(mark) = self.mark_of(url) else {
+        let derived = Urls { path: SEVERAL_PATHS.to_owned(), ..url.clone() };
+        let Some((own, derived)) = self.mark_of(url).zip(self.mark_of(&derived)) else {
             return Err(io::Error::other("only single URLs can be erased"));
         };
         let mut erased = 0;
         for disk in &self.disks {
-            erased += disk.erase(mark).await?;
+            erased += disk.erase(own).await? + disk.erase(derived).await?;
         }
         Ok(erased)
     }

@@ -18,7 +18,7 @@ use ports::resolved::{Resolved, Target};
 use ports::{
     Body, BodyStream, Channel, Handshake, Interim, ViewerConnection, authenticates_connection,
 };
-use serve::{Asker, CacheBypass, CacheRequest, Consistency, Dictionary, MissLimits, Occasion};
+use serve::{CacheBypass, CacheRequest, Consistency, Dictionary, MissLimits, Purpose};
 use wire::exchange::Mode;
 
 /// Where a request comes from. Each step names the kinds for which it runs.
@@ -243,9 +243,8 @@ impl ViewerRequest {
             may_pass: matches!(self.kind, Kind::Viewer | Kind::Own | Kind::Fragment),
             hedge_id: None,
             tier: Tier::Edge,
-            asker: Asker::Viewer,
+            purpose: if self.kind == Kind::Prefetch { Purpose::Prefetch } else { Purpose::Viewer },
             party: self.party(),
-            is_unasked: false,
             resolved: self.resolved.clone(),
             key: self.resolved.key(&headers),
             headers,
@@ -260,8 +259,6 @@ impl ViewerRequest {
             },
             interim: self.interim.clone(),
             asked: self.method.clone(),
-            missing: None,
-            occasion: Occasion::Wish,
             slice: slice.filter(|number| *number < SLICED_BYTES_MAX / SLICE_BYTES),
             coding,
             dictionary: self.dictionary.clone(),

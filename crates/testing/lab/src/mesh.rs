@@ -205,7 +205,7 @@ impl Lab {
         let entry = self.world(name).store.find(&key_of(target));
         entry.and_then(|entry| match entry.as_ref() {
             Entry::Object(copy) | Entry::Manifest(copy) => Some(copy.object.head.as_of),
-            Entry::Slice(_) | Entry::Encoded(_) | Entry::Varies(_) => None,
+            Entry::Slice(_) | Entry::Derived(_) | Entry::Varies(_) => None,
         })
     }
 

@@ -110,7 +110,7 @@ impl MemoryStore {
             Entry::Object(copy) => Arc::new(Entry::Object(unproven(copy))),
             Entry::Manifest(copy) => Arc::new(Entry::Manifest(unproven(copy))),
             Entry::Slice(copy) => Arc::new(Entry::Slice(unproven(copy))),
-            Entry::Encoded(copy) => Arc::new(Entry::Encoded(unproven(copy))),
+            Entry::Derived(it) => Arc::new(Entry::Derived(it.with_copy(unproven(&it.copy)))),
         });
     }
 

@@ -1,7 +1,12 @@
 //! What each step did with a request. Only `explain`, `trace` and rehearsals ask for it.
 
+use std::sync::{Arc, Mutex};
+
 use model::Path;
 use model::explanation::{MatchedRule, Step};
+
+/// The states that were entered, in words. A fill outlives its request, so this is shared.
+pub type StateLog = Arc<Mutex<Vec<String>>>;
 
 /// The steps of one request so far.
 #[derive(Clone, Debug, Default)]
@@ -12,6 +17,10 @@ pub struct Record {
     pub current_step: &'static str,
     /// The steps that have done something.
     pub steps: Vec<Step>,
+    /// Gets its states in the cache.
+    pub cache_states: Option<StateLog>,
+    /// Gets those of the fills that it starts.
+    pub fill_states: Option<StateLog>,
     /// The rules that it meets, also those after one that refuses it.
     pub rules: Vec<MatchedRule>,
     /// The path to which one of these rewrites it.

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use http::HeaderName;
 use model::Attributes;
 
-use crate::entry::{CachedResponse, Entry, Selectors};
+use crate::entry::{CachedResponse, Derived, Entry, Selectors};
 
 /// The reference counters of an `Arc`.
 const ARC_BYTES: usize = 16;
@@ -33,18 +33,17 @@ impl Entry {
                 taken(size_of::<HeaderName>() * names.len())
                     + names.iter().map(spelled).sum::<u64>()
             }
-            Entry::Object(copy)
-            | Entry::Manifest(copy)
-            | Entry::Slice(copy)
-            | Entry::Encoded(copy) => of_parts(copy),
+            Entry::Object(copy) | Entry::Manifest(copy) | Entry::Slice(copy) => of_parts(copy),
+            Entry::Derived(derived) => {
+                let urls = derived.other_urls.iter().map(|url| of_url(url));
+                taken(size_of::<Derived>()) + of_parts(&derived.copy) + urls.sum::<u64>()
+            }
         }
     }
 }
 
 fn of_parts(copy: &CachedResponse) -> u64 {
     let object = &copy.object;
-    let Attributes { host, path, .. } = &*object.attributes;
-    let words = [host.as_str(), path.as_str()].map(|word| taken(ARC_BYTES + word.len()));
     let tags = match object.tags.marks().len() {
         0 => 0,
         marks => taken(ARC_BYTES + marks * size_of::<u64>()),
@@ -58,7 +57,12 @@ fn of_parts(copy: &CachedResponse) -> u64 {
             list + pieces.iter().map(piece).sum::<u64>()
         }
     };
-    taken(ARC_BYTES + size_of::<Attributes>()) + words.iter().sum::<u64>() + tags + packed + pieces
+    of_url(&object.attributes) + tags + packed + pieces
+}
+
+fn of_url(Attributes { host, path, .. }: &Attributes) -> u64 {
+    let words = [host.as_str(), path.as_str()].map(|word| taken(ARC_BYTES + word.len()));
+    taken(ARC_BYTES + size_of::<Attributes>()) + words.iter().sum::<u64>()
 }
 
 #[cfg(test)]

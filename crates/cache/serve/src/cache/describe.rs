@@ -3,14 +3,13 @@
 use std::sync::Arc;
 
 use control::Standing;
-use http::header::{CONTENT_LOCATION, ETAG};
+use http::header::ETAG;
 use model::{Attributes, Host, Object, Path};
-use ports::Entry;
 use ports::resolved::Resolved;
+use ports::{DerivedKind, Entry};
 use wire::caches::{Held, Tagged, Urls};
 
 use crate::cache::rewritten;
-use crate::offered::ORDINARY_BYTES;
 use crate::world::World;
 
 /// The number of entries read at a time.
@@ -77,21 +76,24 @@ pub fn describe(
 ) -> Option<Tagged> {
     let copy = entry.copy()?;
     let rewritten_from = rewritten::urls(&copy.object).find(|url| urls.include(url));
-    if rewritten_from.is_none() && !urls.include(&copy.object.attributes) {
+    let Object { attributes, tags, head, body_bytes, .. } = &copy.object;
+    let all =
+        || entry.other_urls().iter().chain([attributes]).map(Arc::as_ref).chain(&rewritten_from);
+    if !all().any(|url| urls.include(url)) {
         return None;
     }
-    let Object { attributes, tags, head, body_bytes, .. } = &copy.object;
     let state = world.ledger.state();
-    let all = || [&**attributes].into_iter().chain(&rewritten_from);
     let standing = all().map(|url| state.standing(url, tags, head.as_of)).max()?;
     let last_purge = all().map(|url| state.last_hard_purge(url, tags)).max();
     let age = head.age_at(world.host.now());
     let kind = match entry {
         Entry::Manifest(_) => "large object",
         Entry::Slice(_) => "part",
-        Entry::Encoded(_) if head.headers.get(&ORDINARY_BYTES).is_some() => "delta",
-        Entry::Encoded(_) if head.headers.get(&CONTENT_LOCATION).is_some() => "dictionary hash",
-        Entry::Encoded(_) => "compressed",
+        Entry::Derived(derived) => match derived.kind {
+            DerivedKind::Compressed => "compressed",
+            DerivedKind::DictionaryHash => "dictionary hash",
+            DerivedKind::Delta { .. } => "delta",
+        },
         Entry::Object(_) | Entry::Varies(_) => "object",
     };
     let held = Held {

@@ -20,9 +20,9 @@ use model::object::Head;
 use model::{Attributes, LogPosition, Moment, Tags, WhenFenced};
 use ports::entry::proof::Proof;
 use ports::resolved::Resolved;
-use ports::{CachedResponse, Knowledge};
+use ports::{CachedResponse, Derived, Entry, Knowledge};
 
-use crate::cache_request::{Asker, CacheBypass, CacheRequest, Consistency};
+use crate::cache_request::{CacheBypass, CacheRequest, Consistency};
 use crate::fill::{Fill, Opening, Provenance};
 use crate::manifest::Manifest;
 use crate::world::World;
@@ -85,9 +85,9 @@ pub fn is_fresh(known: &Knowledge, now: Moment, consistency: Consistency) -> boo
 }
 
 /// Whether no purge at all covers the dictionary at `resolved`, and this node would know of one.
-pub(crate) fn vouches_for(world: &World, resolved: &Resolved, dictionary: &CachedResponse) -> bool {
+pub(crate) fn vouches_for(world: &World, resolved: &Resolved, dictionary: &Entry) -> bool {
     let known = world.ledger.knowledge();
-    let CachedResponse { object, born_at, .. } = dictionary;
+    let Some(CachedResponse { object, born_at, .. }) = dictionary.copy() else { return false };
     let is_good = |url: &Arc<Attributes>| {
         let standing = known.state.standing(url, &object.tags, object.head.as_of);
         let heard = known.unsettled().map(|it| it.standing(url, &object.tags, *born_at));
@@ -95,6 +95,7 @@ pub(crate) fn vouches_for(world: &World, resolved: &Resolved, dictionary: &Cache
     };
     is_fresh(&known, world.host.now(), Consistency::Leased)
         && resolved.other_urls().chain([&resolved.kept, &object.attributes]).all(is_good)
+        && dictionary.other_urls().iter().all(is_good)
 }
 
 /// Judges responses for one request, by the purges known at one moment.
@@ -227,6 +228,19 @@ impl<'a> Judge<'a> {
         self.standing_of(slice)
     }
 
+    /// Whether no hard purge covers a derived object. Its inputs decide the rest (rule R16).
+    pub(crate) fn lets_use(&self, Derived { copy, other_urls, .. }: &Derived) -> bool {
+        let CachedResponse { object, checked, born_at, .. } = copy;
+        let reached = checked.reached();
+        let is_purged = |url: &Arc<Attributes>| {
+            let heard = self.known.unsettled().map(|it| it.standing(url, &object.tags, *born_at));
+            heard == Some(Standing::Old)
+                || reached < self.applied()
+                    && self.known.state.standing(url, &object.tags, reached) == Standing::Old
+        };
+        !other_urls.iter().any(is_purged) && self.standing_of(copy) != Standing::Old
+    }
+
     fn standing_of(&self, copy: &CachedResponse) -> Standing {
         let CachedResponse { object, checked, born_at, .. } = copy;
         let (attributes, tags) = (&object.attributes, &object.tags);
@@ -330,7 +344,7 @@ impl<'a> Judge<'a> {
             && !tags.is_kept()
             && self.request.standing(&self.known.state, tags, head.as_of) == Standing::Softened;
         if !is_softened && !self.is_current(head.as_of, tags) {
-            let raced = !self.is_good(fill.started, tags);
+            let raced = !self.is_good(fill.started.as_of, tags);
             return match (is_anew, raced) {
                 (true, false) => Arrival::Admitted(self.exception(proof)),
                 (true, true) if self.request.settles_for.is_some() => {
@@ -368,7 +382,14 @@ impl<'a> Judge<'a> {
     fn exception(&self, proof: Proof) -> ServePermit {
         let vouched_until = self.known.valid_until.unwrap_or(Moment::START);
         let (judged_at, runs_from) = (self.applied(), Proof::at(self.now));
-        ServePermit { judged_at, proof, runs_from, vouched_until, is_private: false }
+        ServePermit {
+            judged_at,
+            proof,
+            runs_from,
+            vouched_until,
+            is_private: false,
+            is_stale: false,
+        }
     }
 
     fn permit(&self, judged_at: LogPosition, own: Proof) -> ServePermit {
@@ -396,7 +417,14 @@ impl<'a> Judge<'a> {
         // A slow origin's response may take a whole recheck to arrive; it gets another to be sent.
         let is_spent = age > self.known.state.times().recheck();
         let runs_from = if is_spent { Proof::at(self.now) } else { proof };
-        ServePermit { judged_at, proof, runs_from, vouched_until, is_private: false }
+        ServePermit {
+            judged_at,
+            proof,
+            runs_from,
+            vouched_until,
+            is_private: false,
+            is_stale: false,
+        }
     }
 
     /// Whether `proof` is older than a recheck.
@@ -409,7 +437,7 @@ impl<'a> Judge<'a> {
     fn leaves_no_time<F>(&self, head: &Head<F>) -> bool {
         let was_slow =
             head.received_at.since(head.requested_at) > self.known.state.times().recheck();
-        let is_checked = self.request.asker == Asker::Viewer && self.confirmed_at.is_none();
+        let is_checked = self.request.purpose.is_for_viewer() && self.confirmed_at.is_none();
         is_checked && self.needs_proof() && self.is_spent(Proof::of(head)) && !was_slow
     }
 
@@ -457,10 +485,17 @@ impl<'a> Judge<'a> {
     }
 
     /// Whether a response that reflects `as_of`, and was made at `born_at`, may be stored: no known
-    /// purge, not even a tentative one, has removed it.
-    pub(crate) fn lets_keep(&self, as_of: LogPosition, tags: &Tags, born_at: Moment) -> bool {
+    /// purge, not even a tentative one, has removed it. One that `is_stale` under a soft purge may
+    /// not either, since its time for that would begin again here.
+    pub(crate) fn lets_keep(
+        &self,
+        as_of: LogPosition,
+        tags: &Tags,
+        born_at: Moment,
+        is_stale: bool,
+    ) -> bool {
         let standing = self.request.standing(&self.known.state, tags, as_of);
         let tentative = self.request.tentative_standing(&self.known.tentative, tags, born_at);
-        standing.max(tentative) != Standing::Old
+        standing.max(tentative) != Standing::Old && (!is_stale || standing == Standing::Good)
     }
 }

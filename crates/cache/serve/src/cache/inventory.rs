@@ -106,10 +106,14 @@ impl Iterator for Search {
 
 /// Whether a purge covers `entry`, so that it may never be served again.
 pub fn is_purged(world: &World, entry: &Entry) -> bool {
-    let state = world.ledger.state();
+    is_purged_in(&world.ledger.state(), entry)
+}
+
+fn is_purged_in(state: &State, entry: &Entry) -> bool {
     entry.copy().is_some_and(|copy| {
         let Object { attributes, tags, head, .. } = &copy.object;
-        state.standing(attributes, tags, head.as_of) == Standing::Old
+        let mut urls = entry.other_urls().iter().chain([attributes]);
+        urls.any(|url| state.standing(url, tags, head.as_of) == Standing::Old)
     })
 }
 
@@ -132,10 +136,7 @@ pub fn sweep(world: &World, after: Option<CacheKey>) -> Swept {
     let mut swept = Swept { next, copies: 0, bytes: 0 };
     let state = world.ledger.state();
     for (key, entry) in &page {
-        let Some(copy) = entry.copy() else { continue };
-        let object = &copy.object;
-        let standing = state.standing(&object.attributes, &object.tags, object.head.as_of);
-        if standing == Standing::Old {
+        if is_purged_in(&state, entry) {
             world.store.drop_if(key, entry);
             swept.copies += u64::from(entry.is_object());
             swept.bytes += entry.content_bytes();

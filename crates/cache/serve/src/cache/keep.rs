@@ -13,7 +13,7 @@ use ports::{Demand, Entry, Selectors};
 use crate::cache::gate::Judge;
 use crate::cache::lookup;
 use crate::cache::ownership::Role;
-use crate::cache_request::{Asker, CacheRequest};
+use crate::cache_request::{CacheRequest, Purpose};
 use crate::world::World;
 use crate::world::refetches::Fetched;
 
@@ -25,31 +25,23 @@ pub(crate) fn fetched(
     entry: &Arc<Entry>,
     role: Role,
     readers: usize,
+    is_stale: bool,
 ) {
-    if !may_keep(world, request, key, entry) {
+    if !may_keep(world, request, key, entry, is_stale) {
         return world.store.lend(entry.clone());
     }
     if role == Role::BeforeOrigin && world.fills.refetches.watches(&key) {
         sample(world, request, key, entry);
     }
     // The viewer's request follows as a hit here. Higher tiers see only this one.
-    let is_prefetch = request.asker == Asker::Viewer
-        && policy::prefetch::is_prefetch(request.behavior(), &request.headers);
+    let is_prefetch = request.purpose == Purpose::Prefetch;
     let requests = readers.saturating_sub(is_prefetch.into());
     world.store.keep(key, entry.clone(), Demand { ownership: role.ownership(), requests });
 }
 
-/// Stores `entry`, which was made here, or else only holds it for its current readers.
-pub(crate) fn or_lend(world: &World, request: &CacheRequest, key: CacheKey, entry: &Arc<Entry>) {
-    match may_keep(world, request, key, entry) {
-        true => made_here(world, request, key, entry.clone()),
-        false => world.store.lend(entry.clone()),
-    }
-}
-
-/// The same for one that has no readers.
+/// Stores `entry`, which was made here and has no readers.
 pub(crate) fn or_drop(world: &World, request: &CacheRequest, key: CacheKey, entry: Entry) {
-    if may_keep(world, request, key, &entry) {
+    if may_keep(world, request, key, &entry, false) {
         made_here(world, request, key, Arc::new(entry));
     }
 }
@@ -87,13 +79,21 @@ fn sample(world: &World, request: &CacheRequest, key: CacheKey, entry: &Entry) {
     });
 }
 
-fn may_keep(world: &World, request: &CacheRequest, key: CacheKey, entry: &Entry) -> bool {
+fn may_keep(
+    world: &World,
+    request: &CacheRequest,
+    key: CacheKey,
+    entry: &Entry,
+    is_stale: bool,
+) -> bool {
     let Some(copy) = entry.copy() else { return false };
     let object = &copy.object;
     let is_worse = is_worse(world, request, key, object.head.status)
         || matches!(entry, Entry::Object(_)) && lookup::awaits_lease(world, request, key, object);
     let judge = Judge::new(world, request);
-    !is_worse && judge.lets_keep(object.head.as_of, &object.tags, copy.born_at)
+    !is_worse
+        && judge.lets_keep(object.head.as_of, &object.tags, copy.born_at, is_stale)
+        && !matches!(entry, Entry::Derived(derived) if !judge.lets_use(derived))
 }
 
 /// Whether a response with `status` would replace a copy that may be served instead of it.

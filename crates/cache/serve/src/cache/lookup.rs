@@ -21,7 +21,7 @@ use ports::{Account, CachedResponse, Entry, Outline, Selectors};
 use crate::cache::gate::{Gate, Judge, ServePermit};
 use crate::cache::ownership::Role;
 use crate::cache::slices;
-use crate::cache_request::{Asker, CacheBypass, CacheRequest};
+use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::manifest::Manifest;
 use crate::world::World;
 use crate::world::load::Load;
@@ -51,6 +51,12 @@ pub(crate) struct Found {
 }
 
 impl Found {
+    /// Moves the copy out, with its permit.
+    pub(crate) fn take(&mut self) -> Found {
+        let gate = std::mem::replace(&mut self.gate, Gate::Old);
+        Found { copy: self.copy.take(), gate, signpost: None, ..*self }
+    }
+
     /// Whether both look-ups found the same copy under the same key.
     pub(crate) fn is_same(&self, other: &Found) -> bool {
         let same = match (&self.copy, &other.copy) {
@@ -71,9 +77,9 @@ impl Found {
         matches!(self.copy.as_deref(), Some(Entry::Object(_))).then_some(self)
     }
 
-    /// Whether neither memory nor a disk has a copy.
-    pub(crate) fn is_absent(&self, world: &World) -> bool {
-        self.copy.is_none() && !(self.is_missing && world.store.load(&self.key).is_some())
+    /// Whether a disk has an entry that memory lacks.
+    pub(crate) fn is_on_disk(&self, world: &World) -> bool {
+        self.is_missing && world.store.load(&self.key).is_some()
     }
 
     /// The read from disk that may find a copy, if there is none in memory.
@@ -87,7 +93,7 @@ impl Found {
         world: &World,
         request: &CacheRequest,
     ) -> Option<BoxFuture<'static, Option<Outline>>> {
-        let wants_range = request.asker == Asker::Viewer && request.headers.contains_key(RANGE);
+        let wants_range = request.purpose.is_for_viewer() && request.headers.contains_key(RANGE);
         (self.is_missing && wants_range).then(|| world.store.outline(&self.key))?
     }
 
@@ -196,8 +202,9 @@ impl Found {
             Gate::Unproven | Gate::Old => (None, None),
         };
         account.detail = detail;
-        let (entry, permit) =
+        let (entry, mut permit) =
             self.copy.zip(permit).expect("a plan to serve is only made for what passed the gate");
+        permit.is_stale = verdict == Verdict::Stale;
         if entry.hits() == 0 && matches!(*entry, Entry::Object(_)) {
             world.store.set_ownership(&self.key, Role::of_object(world, request).ownership());
         }
@@ -242,7 +249,7 @@ fn select(
             signpost = entry.clone();
             (key, true, stored(&key))
         }
-        Some(Entry::Object(_) | Entry::Manifest(_) | Entry::Slice(_) | Entry::Encoded(_))
+        Some(Entry::Object(_) | Entry::Manifest(_) | Entry::Slice(_) | Entry::Derived(_))
         | None => (request.key, false, entry),
     };
     let is_missing = entry.is_none();
@@ -307,7 +314,7 @@ pub(crate) fn selectors(world: &World, key: &CacheKey) -> Vec<HeaderName> {
 fn fields_of(entry: Option<&Entry>) -> &[HeaderName] {
     match entry {
         Some(Entry::Varies(Selectors { fields, .. })) => fields,
-        Some(Entry::Object(_) | Entry::Manifest(_) | Entry::Slice(_) | Entry::Encoded(_))
+        Some(Entry::Object(_) | Entry::Manifest(_) | Entry::Slice(_) | Entry::Derived(_))
         | None => &[],
     }
 }

@@ -6,7 +6,7 @@ use ports::Ownership;
 
 use crate::cache_request::CacheRequest;
 use crate::manifest::Manifest;
-use crate::route::{Next, Route};
+use crate::route::{Route, Upstream};
 use crate::world::World;
 
 /// A node's role for one key, in the order of what a miss there costs.
@@ -58,7 +58,7 @@ impl Role {
             return Role::BeforeOrigin;
         }
         let mut route = Route::of_key(world, request, key, Tier::Edge);
-        let Some(Next::Peer(owner, _)) = route.next() else { return Role::BeforeOrigin };
+        let Some(Upstream::Parent(owner, _)) = route.next() else { return Role::BeforeOrigin };
         let is_near = || match world.peers.rtt(&owner) {
             Some(rtt) => rtt <= NEAR,
             None => mesh.view.region_of(&owner) == mesh.view.region_of(&world.name),

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use http::Method;
 use model::CacheKey;
 use model::limits::RESUMED_SLICES_MIN;
 use ports::Entry;
@@ -22,7 +21,7 @@ pub(crate) fn is_barely_begun(
     entry: &Arc<Entry>,
 ) -> bool {
     let Entry::Manifest(_) = **entry else { return false };
-    if request.asked != Method::GET || request.speaks_of_a_copy() || request.slice.is_some() {
+    if !request.wants_body() || request.speaks_of_a_copy() || request.slice.is_some() {
         return false;
     }
     let Some(manifest) = Manifest::of(key, entry) else { return false };

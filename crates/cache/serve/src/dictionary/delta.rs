@@ -4,39 +4,28 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use caching::Coding;
-use control::Standing;
-use futures_channel::oneshot;
 use futures_util::{FutureExt, StreamExt};
+use http::StatusCode;
 use http::header::CONTENT_LENGTH;
-use http::{HeaderMap, StatusCode};
 use model::limits::versioned::DICTIONARY_BYTES_MAX;
 use model::object::Head;
 use model::{CacheKey, LogPosition, Tier};
-use placement::Shields;
 use policy::dictionary::{self, Hash};
 use ports::body::Cut;
-use ports::{Body, Chunk, Encoders, Entry};
-use wire::exchange::{Answer, AnswerHead, DeltaRequest, Failure, Mode, Privacy};
+use ports::{Body, DerivedKind, Encoders, Entry};
+use wire::exchange::{Answer, AnswerHead, DeltaRequest, Failure, Mode, Privacy, internal};
 
-use super::content::{self, Encoded};
-use crate::cache::gate::Judge;
-use crate::cache::keep;
-use crate::cache_request::{Asker, CacheRequest};
-use crate::fetch::route;
+use crate::cache_request::{CacheRequest, Purpose};
+use crate::derived::input::{self, Encoded};
+use crate::derived::{self, DELTA, DELTA_COPY};
+use crate::fetch::{Computed, ask};
+use crate::fill::reader::discard;
 use crate::lend;
-use crate::offered::{Dictionary, ORDINARY_BYTES};
-use crate::origin::shields::living;
+use crate::lineage::Lineage;
+use crate::offered::Dictionary;
 use crate::representation::Representation;
 use crate::world::World;
-
-/// After how long an edge asks again for a delta that it has not got.
-const ASK_EVERY: Duration = Duration::from_secs(3);
-/// After how long a shield tries again to compute one.
-const COMPUTE_EVERY: Duration = Duration::from_secs(60);
-/// The same while an attempt still runs, or waits for those before it.
-const COMPUTING_MAX: Duration = Duration::from_secs(60 * 60);
 
 /// The delta from `old` to `representation`, if this edge has it, and it is worth sending. If it has
 /// none, it gets it for later requests.
@@ -48,157 +37,123 @@ pub(super) fn find(
 ) -> Option<Arc<Entry>> {
     let head = representation.head();
     let key = edge_key(request, head, representation.body_bytes().unwrap_or_default(), old);
-    if let Some(entry) = stored(world, request, &key) {
+    if let Some(entry) = derived::find(world, request, &key) {
         return (entry.content_bytes() > 0).then_some(entry);
     }
-    let permit = world.fills.versioned.begin(request.site(), key, world.host.now(), ASK_EVERY)?;
-    let request = content::request_for(request, head);
-    let own = world.clone();
-    let old = old.clone();
-    world
-        .host
-        .spawn(async move { fetch(&own, &request, &old).await }.map(|_| drop(permit)).boxed());
+    let copy = || from_owner(world.clone(), input::request_for(request, head), old.clone()).boxed();
+    DELTA_COPY.fill(world, request, key, None, copy);
     None
 }
 
 /// By how many bytes the delta in `entry` is smaller than ordinary compression.
 pub(crate) fn saved_bytes(entry: &Entry) -> u64 {
-    let written = entry.copy().and_then(|copy| copy.object.head.headers.get(&ORDINARY_BYTES));
-    let ordinary = written.and_then(|it| std::str::from_utf8(it).ok()?.parse::<u64>().ok());
-    ordinary.unwrap_or_default().saturating_sub(entry.content_bytes())
+    ordinary_bytes(entry).unwrap_or_default().saturating_sub(entry.content_bytes())
+}
+
+fn ordinary_bytes(entry: &Entry) -> Option<u64> {
+    let Entry::Derived(derived) = entry else { return None };
+    let DerivedKind::Delta { ordinary_bytes } = derived.kind else { return None };
+    Some(ordinary_bytes)
 }
 
 /// Answers an edge's question for a delta. An empty body says that it is not worth sending.
 pub(crate) async fn answer(
     world: &Arc<World>,
-    request: CacheRequest,
+    request: &CacheRequest,
     wanted: Option<Box<DeltaRequest>>,
 ) -> (Answer, Body) {
-    let entry = match wanted {
-        Some(wanted) => own_in_task(world, request, *wanted).await,
-        None => None,
-    };
-    let Some((entry, copy)) = entry.as_ref().and_then(|entry| Some((entry, entry.copy()?))) else {
+    let Some((ordinary, body)) = async { as_owner(world, request, *wanted?).await }.await else {
         return (Answer::Failed(Failure::NotCached), Body::Empty);
     };
-    let mut headers = copy.object.head.headers.unpack();
-    headers.insert(CONTENT_LENGTH, entry.content_bytes().into());
+    let mut headers = internal::delta_headers(ordinary);
+    headers.extend(body.bytes().map(|bytes| (CONTENT_LENGTH, bytes.into())));
     let head = AnswerHead {
         status: StatusCode::OK,
         headers,
         as_of: LogPosition::ZERO,
         age: Duration::ZERO,
         proof_age: Duration::ZERO,
-        body_bytes: Some(entry.content_bytes()),
+        body_bytes: body.bytes(),
         trail: String::new(),
         privacy: Privacy::Unshared,
     };
-    (Answer::Response(head), lend::body(&world.host, entry, Cut::Whole))
+    (Answer::Response(head), body)
 }
 
-/// Gets the delta from its owner, and stores it at this edge.
-async fn fetch(world: &Arc<World>, request: &CacheRequest, old: &Dictionary) -> Option<()> {
-    let new = content::read(world, request).await?;
-    let hashes = [old.available.hash, new.hash(world).await?];
+/// Gets the delta for this edge. Its inputs are the edge's own copies, which have the same hashes.
+async fn from_owner(
+    world: Arc<World>,
+    request: CacheRequest,
+    old: Arc<Dictionary>,
+) -> Option<Computed> {
+    let new = input::read(&world, &request).await?;
+    let hashes = [old.available.hash, new.hash(&world).await?];
     let wanted = DeltaRequest { old_path: old.resolved.asked.path.clone(), hashes };
-    let owner = {
-        let mesh = world.members.mesh();
-        let seat = living(world, &mesh, Shields::All, &owner_key(request, &wanted)).next();
-        seat.map(|seat| mesh.view.member(seat).name.clone()).filter(|name| *name != world.name)
-    };
-    let (ordinary, body) = match owner {
-        None => {
-            let entry = own(world, request, &wanted).await?;
-            let object = &entry.copy()?.object;
-            (object.head.headers.unpack().remove(ORDINARY_BYTES)?, object.body().to_vec())
-        }
+    let (ordinary_bytes, body) = match DELTA.owner(&world, &owner_key(&request, &wanted)) {
+        None => as_owner(&world, &request, wanted).await?,
         Some(owner) => {
-            let mut question =
-                route::question(world, request, request.headers.clone(), Tier::Shield, Mode::Delta);
+            let headers = request.headers.clone();
+            let mut question = ask::question(&world, &request, headers, Tier::Shield, Mode::Delta);
             question.delta = Some(Box::new(wanted));
-            let mut answer = route::ask_peer(world, request, owner, question).await?.ok()?;
-            (
-                answer.head.headers.remove(ORDINARY_BYTES)?,
-                collect(answer.body, answer.body_bytes?).await?,
-            )
+            let answer = ask::peer(&world, &request, owner, question).await?.ok()?;
+            answer.body_bytes.filter(|bytes| *bytes <= DICTIONARY_BYTES_MAX as u64)?;
+            (internal::ordinary_bytes(&answer.head.headers)?, answer.body)
         }
     };
-    let key = edge_key(request, &new.head, new.body.len() as u64, old);
-    let headers = HeaderMap::from_iter([(ORDINARY_BYTES, ordinary)]);
-    keep::or_drop(world, request, key, new.derived(request, headers, body));
-    Some(())
+    let key = edge_key(&request, &new.head, new.body.len() as u64, &old);
+    let old = Lineage::of_entry(&old.entry)?;
+    let lineage = new.lineage.merge(old, &world.ledger.state(), world.host.now());
+    Some(Computed { key, kind: DerivedKind::Delta { ordinary_bytes }, lineage, body })
 }
 
-async fn collect(body: Body, bytes: u64) -> Option<Vec<Bytes>> {
-    let bytes = usize::try_from(bytes).ok().filter(|bytes| *bytes <= DICTIONARY_BYTES_MAX)?;
-    let mut whole = Vec::with_capacity(bytes);
-    let mut stream = body.into_stream();
-    while let Some(chunk) = stream.next().await.filter(|_| whole.len() <= bytes) {
-        if let Chunk::Data(piece) = chunk.ok()? {
-            whole.extend_from_slice(&piece);
-        }
-    }
-    (whole.len() == bytes).then(|| pieces(whole))
-}
-
-/// [`own`] in a task, so that the delta is stored even if the edge's question times out: those of a
-/// large release wait for each other.
-async fn own_in_task(
+/// The size of the new file with ordinary compression, and the delta. It is stored even if the
+/// edge's question times out: those of a large release wait for each other.
+async fn as_owner(
     world: &Arc<World>,
+    request: &CacheRequest,
+    wanted: DeltaRequest,
+) -> Option<(u64, Body)> {
+    let key = owner_key(request, &wanted);
+    if world.store.find(&key).is_none()
+        && let Some(load) = world.load(&key)
+    {
+        load.await;
+    }
+    if derived::find(world, request, &key).is_none() {
+        let compute = || compute(world.clone(), request.clone(), wanted).boxed();
+        discard(DELTA.fill(world, request, key, None, compute)?.boxed(), u64::MAX).await;
+    }
+    let entry = derived::find(world, request, &key)?;
+    Some((ordinary_bytes(&entry)?, lend::body(&world.host, &entry, Cut::Whole)))
+}
+
+async fn compute(
+    world: Arc<World>,
     request: CacheRequest,
     wanted: DeltaRequest,
-) -> Option<Arc<Entry>> {
-    let (sender, result) = oneshot::channel();
-    let owner = world.clone();
-    let task = async move { drop(sender.send(own(&owner, &request, &wanted).await)) };
-    world.host.spawn(task.boxed());
-    result.await.ok()?
-}
-
-/// The delta as its owner has it, or computes it now.
-async fn own(
-    world: &Arc<World>,
-    request: &CacheRequest,
-    wanted: &DeltaRequest,
-) -> Option<Arc<Entry>> {
-    let key = owner_key(request, wanted);
-    if let Some(entry) = stored(world, request, &key) {
-        return Some(entry);
-    }
-    let versioned = &world.fills.versioned;
-    let _permit = versioned.begin(request.site(), key, world.host.now(), COMPUTING_MAX)?;
-    let entry = compute(world, request, wanted, key).await;
-    versioned.pause(key, world.host.now().plus(COMPUTE_EVERY));
-    entry
-}
-
-/// Computes the delta, and stores it under `key`.
-async fn compute(
-    world: &Arc<World>,
-    request: &CacheRequest,
-    wanted: &DeltaRequest,
-    key: CacheKey,
-) -> Option<Arc<Entry>> {
+) -> Option<Computed> {
+    let key = owner_key(&request, &wanted);
+    let DeltaRequest { old_path, hashes } = wanted;
     // Each file comes from this node, or from the shield that owns it.
     let for_new = CacheRequest {
         tier: Tier::Regional,
-        asker: Asker::Peer,
+        purpose: Purpose::Input,
         mode: Mode::Collapse,
-        ..request.clone()
+        ..request
     };
-    let resolved = request.resolved.beside(wanted.old_path.clone())?;
-    let for_old = CacheRequest { key: resolved.key(&request.headers), resolved, ..for_new.clone() };
-    let old = content::read(world, &for_old).await?;
-    let new = content::read(world, &for_new).await?;
-    let bodies = [old.body.clone(), new.body.clone()];
-    let hashes = wanted.hashes;
-    let (ordinary, delta) = content::compute(world, move |it| encode(it, &bodies, hashes)).await?;
-    world.fills.versioned.count(request.site(), |counts| counts.computed += 1);
-    let headers = HeaderMap::from_iter([(ORDINARY_BYTES, ordinary.into())]);
-    let body = if delta.len() < ordinary { pieces(delta) } else { Vec::new() };
-    let entry = Arc::new(new.derived(request, headers, body));
-    keep::or_lend(world, request, key, &entry);
-    Some(entry)
+    let resolved = for_new.resolved.beside(old_path)?;
+    let for_old = CacheRequest { key: resolved.key(&for_new.headers), resolved, ..for_new.clone() };
+    let old = input::read(&world, &for_old).await?;
+    let new = input::read(&world, &for_new).await?;
+    let bodies = [old.body, new.body];
+    let (ordinary, delta) = input::compute(&world, move |it| encode(it, &bodies, hashes)).await?;
+    world.fills.versioned.count(for_new.site(), |counts| counts.computed += 1);
+    Some(Computed {
+        key,
+        kind: DerivedKind::Delta { ordinary_bytes: ordinary as u64 },
+        lineage: new.lineage.merge(old.lineage, &world.ledger.state(), world.host.now()),
+        body: if delta.len() < ordinary { Body::from_bytes(delta.into()) } else { Body::Empty },
+    })
 }
 
 /// The size of the new file with ordinary compression, and its delta; `None` unless both files have
@@ -221,16 +176,6 @@ fn encode(
         }
     };
     Some((ordinary, dictionary::dcz(&hashes[0], &encoders.delta(dictionary, content).ok()?)))
-}
-
-fn pieces(body: Vec<u8>) -> Vec<Bytes> {
-    body.chunks(model::limits::CHUNK_BYTES_MAX).map(Bytes::copy_from_slice).collect()
-}
-
-/// Like a compressed body, a delta is only checked for hard purges (rule R16).
-fn stored(world: &World, request: &CacheRequest, key: &CacheKey) -> Option<Arc<Entry>> {
-    let entry = world.store.find(key)?;
-    (Judge::new(world, request).slice(entry.copy()?) != Standing::Old).then_some(entry)
 }
 
 fn edge_key(request: &CacheRequest, head: &Head, bytes: u64, old: &Dictionary) -> CacheKey {

@@ -6,19 +6,18 @@ use std::sync::Arc;
 
 use caching::{Terms, Unstorable};
 use model::fields::stored;
+use model::limits::COOKIE_COMPARISON_MEMORY;
 use model::object::Head;
 use model::{LogPosition, Moment, Tags};
-use ports::Entry;
 use ports::entry::proof::Proof;
+use ports::{Entry, entry};
 
-use crate::fetch::cookies;
-use crate::fetch::task::Fetch;
-use crate::fill::writer::Writer;
-use crate::fill::{Brings, Opening, Sharing};
-use crate::lend::Loan;
+use super::revalidate::{self, Confirmed, Revalidation};
+use super::{Fetch, Sources, Step, object, sample};
+use crate::fill::{Absent, Brings, Sharing};
 use crate::manifest::Manifest;
 use crate::origin::Answered;
-use crate::world::cookies::CookieComparison;
+use crate::world::comparison::{Comparison, Subject};
 
 /// A stored copy, updated after a 304.
 pub(super) struct Freshened {
@@ -30,16 +29,40 @@ pub(super) struct Freshened {
 }
 
 impl Fetch<'_> {
-    /// Updates the stored `entry` after a 304 (RFC 9111 §4.3.4). The 304 proves the content, unless
+    /// If a 304 does not confirm the stale copy, the sources are asked again, without validators.
+    pub(super) fn classify_not_modified(
+        &mut self,
+        revalidation: Revalidation<'_>,
+        answer: Box<Answered>,
+    ) -> Step {
+        let Fetch { world, request, .. } = *self;
+        let freshened = match revalidate::confirmed(world, request, revalidation, &answer) {
+            Confirmed::Purged => return Step::fail(Absent::Overtaken),
+            Confirmed::Good(copy, proof) => {
+                let as_of = copy.object.head.as_of.min(answer.head.as_of);
+                self.freshened((as_of, copy.born_at, proof), &answer)
+            }
+            Confirmed::GoodAgain(as_of) => {
+                self.freshened((as_of, entry::born_at(&answer.head), None), &answer)
+            }
+            Confirmed::Another => None,
+        };
+        if let Some(freshened) = freshened {
+            return Step::Freshen(answer, freshened);
+        }
+        self.sources = Sources::Route(object::route(world, request, self.key, self.is_shared));
+        Step::Ask
+    }
+
+    /// Updates the stale copy after a 304 (RFC 9111 §4.3.4). The 304 proves the content, unless
     /// there is only an older `proof`. Returns `None` if the slices of a large object could not be
     /// found under the new head.
     pub(super) fn freshened(
         &self,
-        entry: Option<&Arc<Entry>>,
         (as_of, born_at, proof): (LogPosition, Moment, Option<Proof>),
         answer: &Answered,
-    ) -> Option<Freshened> {
-        let entry = entry?;
+    ) -> Option<Box<Freshened>> {
+        let entry = self.stale()?;
         let object = &entry.copy()?.object;
         let stored = object.head.unpacked();
         let mut head = Head { as_of, ..caching::freshen(&stored, &answer.head) };
@@ -60,48 +83,35 @@ impl Fetch<'_> {
         }
         // Rule R3: the union of both, since the content is old and the tags are new.
         let tags = self.tags(&head, storability.states_lifetime).union(&object.tags);
-        Some(Freshened { entry: entry.clone(), head, tags, terms, born_at })
+        Some(Box::new(Freshened { entry: entry.clone(), head, tags, terms, born_at }))
     }
 
-    /// Stores the updated copy, and passes it to the waiting requests.
-    pub(super) fn keep_freshened(
-        &mut self,
-        writer: Writer,
-        freshened: Freshened,
-        answer: &Answered,
-    ) {
+    pub(super) fn freshen(&mut self, answer: Answered, freshened: Freshened) -> Step {
         let Freshened { mut entry, head, tags, terms, born_at } = freshened;
         let old = &entry.copy().expect("only copies are freshened").object;
-        let sharing = match self.sharing(&head, answer, terms) {
-            Sharing::Nobody(_) | Sharing::Private(_) => Sharing::Nobody("not-storable-any-more"),
-            sharing @ Sharing::Variant(_) => sharing,
-        };
-        if let Some(key) = self.comparable {
+        let revalidated = answer.head.status == http::StatusCode::NOT_MODIFIED;
+        let answer =
+            Answered { head, body_bytes: Some(old.body_bytes), storability: None, ..answer };
+        if let Some(key) = self.mark(&answer, terms) {
             // The origin has confirmed the copy for a viewer with a cookie.
-            cookies::note(self.world, key, CookieComparison::Same);
+            sample::note(
+                self.world,
+                (key, Subject::Cookie),
+                Comparison::Same,
+                COOKIE_COMPARISON_MEMORY,
+            );
         }
-        let mut opening = Opening {
-            head: head.clone(),
-            tags: tags.clone(),
-            bypass: answer.bypass,
-            body_bytes: Some(old.body_bytes),
-            trail: answer.trail.clone(),
-            source: answer.source.clone(),
-            sharing,
-            is_stored: true,
-            revalidated: answer.head.status == http::StatusCode::NOT_MODIFIED,
-            is_stale: self.is_stale,
-            storability: None,
-            brings: Brings::Whole,
-        };
-        if let (Ok(terms), Sharing::Variant(key)) = (terms, sharing) {
-            entry = Arc::new(entry.under(&self.reusable(&head), tags, terms, born_at));
+        let mut opening = self.opening(answer, tags, terms);
+        opening.revalidated = revalidated;
+        if let (Ok(terms), Sharing::Variant(key)) = (terms, opening.sharing) {
+            let head = self.stored_head(&opening, &opening.head);
+            entry = Arc::new(entry.under(&head, opening.tags.clone(), terms, born_at));
             if let Some(manifest) = Manifest::of(key, &entry) {
                 opening.brings = Brings::Slices(manifest, None);
             }
-            self.keep(key, &entry);
+        } else {
+            opening.sharing = Sharing::Nobody("not-storable-any-more");
         }
-        writer.open(opening);
-        writer.complete_with(Loan::of(&self.world.host, &entry));
+        Step::Store(entry, Arc::new(opening), None)
     }
 }

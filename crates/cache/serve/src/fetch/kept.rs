@@ -6,8 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use caching::Vary;
 use http::StatusCode;
-use http::header::VARY;
 use model::limits::versioned::KEEP_SECONDS;
 use policy::versioned::{self, Hashed};
 use ports::Entry;
@@ -15,22 +15,18 @@ use ports::account::Source;
 use wire::exchange::Privacy;
 
 use crate::cache::gate::{Gate, Judge};
+use crate::fetch::Fetch;
 use crate::fetch::freshen::Freshened;
-use crate::fetch::task::Fetch;
 use crate::origin::Answered;
 
 impl Fetch<'_> {
-    /// The `stale` copy with a new lifetime, if it is served in place of `answer`. That then has the
+    /// The stale copy with a new lifetime, if it is served in place of `answer`. That then has the
     /// fields that renew it.
     #[inline]
-    pub(super) fn kept_instead(
-        &self,
-        stale: Option<&Arc<Entry>>,
-        answer: &mut Answered,
-    ) -> Option<Freshened> {
+    pub(super) fn kept_instead(&self, answer: &mut Answered) -> Option<Box<Freshened>> {
         let site = &self.request.resolved.distribution;
         if site.versioned_files.is_on() {
-            return self.renewed(stale?, answer);
+            return self.renewed(self.stale()?, answer);
         }
         let path = &self.request.resolved.kept.path;
         if answer.source == Source::Origin && self.is_missing(answer) && Hashed::of(path).is_some()
@@ -40,14 +36,14 @@ impl Fetch<'_> {
         None
     }
 
-    fn renewed(&self, stale: &Arc<Entry>, answer: &mut Answered) -> Option<Freshened> {
+    fn renewed(&self, stale: &Arc<Entry>, answer: &mut Answered) -> Option<Box<Freshened>> {
         let Entry::Object(copy) = &**stale else { return None };
         let is_gone = answer.head.status == StatusCode::GONE;
         if !copy.object.tags.is_versioned() || !is_gone && !self.is_missing(answer) {
             return None;
         }
         // A backup or a drained member of a pool answers for one viewer only.
-        if answer.head.headers.get_all(VARY).iter().any(|value| value == "*") {
+        if caching::vary(&answer.head.headers) == Vary::Any {
             return None;
         }
         let seconds = self.request.resolved.distribution.keep_versioned_files_seconds;
@@ -60,7 +56,7 @@ impl Fetch<'_> {
         let renewal = caching::kept::renewal(&stored, self.world.host.wall(), keep);
         let Some(renewal) = renewal.filter(|_| !is_gone) else {
             // The answer may not replace it, and a later 404 must not bring it back.
-            self.world.store.drop_if(&self.places.looked_at.0, stale);
+            self.world.store.drop_if(&self.key.key, stale);
             return None;
         };
         let judge = Judge::new(self.world, self.request);
@@ -71,7 +67,7 @@ impl Fetch<'_> {
         answer.head.initial_age = Duration::ZERO;
         answer.privacy = Privacy::Shared;
         let provenance = (copy.object.head.as_of, copy.born_at, Some(permit.proof()));
-        self.freshened(Some(stale), provenance, answer)
+        self.freshened(provenance, answer)
     }
 
     fn is_missing(&self, answer: &Answered) -> bool {

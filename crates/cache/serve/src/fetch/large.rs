@@ -3,24 +3,22 @@
 //! No response is thrown away. One that cannot be cut into slices is passed on as it came, be it
 //! the whole object or a range of it.
 
+use std::mem;
 use std::sync::Arc;
 
 use caching::{Part, Ranged, Terms, Validators};
 use http::{Method, StatusCode};
-use model::Object;
-use model::limits::SLICED_BYTES_MIN;
+use model::limits::{HIT_FOR_MISS, SLICED_BYTES_MIN};
 use model::object::Head;
 use ports::account::Source;
-use ports::{CachedResponse, Entry};
+use ports::{Body, Entry};
 use wire::exchange::{Failure, Privacy};
 
-use crate::fetch::task::Fetch;
+use crate::fetch::{Fetch, Step};
 use crate::fill::download::Download;
-use crate::fill::writer::Writer;
-use crate::fill::{Brings, Opening, Sharing};
+use crate::fill::{Brings, Sharing};
 use crate::manifest::Manifest;
 use crate::origin::Answered;
-use crate::shares::Share;
 
 /// The slices of a large object that an answer contains.
 pub(super) struct Slices {
@@ -40,7 +38,8 @@ impl Fetch<'_> {
     }
 
     fn slices_of_whole(&self, answer: &Answered) -> Option<Slices> {
-        let (fills, request, head) = (&self.world.fills, self.request, &answer.head);
+        let request = self.request;
+        let head = &answer.head;
         if !caching::is_better_sliced(head.status, &head.headers, answer.body_bytes) {
             return None;
         }
@@ -49,9 +48,9 @@ impl Fetch<'_> {
             caching::resolve(&Method::GET, &request.headers, head.status, &head.headers, length);
         let is_whole_due = request.has_range() && ranged == Ranged::Whole;
         if request.slice.is_some() && !is_whole_due {
-            fills.mark_unsliceable(request.key, self.world.host.now());
+            self.mark_unsliceable();
         }
-        if fills.is_unsliceable(&request.key, self.world.host.now()) {
+        if self.world.fills.marks.unsliceable.has(request.key, self.world.host.now()) {
             return None;
         }
         self.slices(head, answer.privacy, Part::whole(length))
@@ -63,7 +62,7 @@ impl Fetch<'_> {
             && (answer.source == Source::Origin || answer.privacy == Privacy::Private);
         caching::stated_part(&answer.head.headers).filter(|_| !is_unasked)?;
         let Some(part) = caching::part(&answer.head.headers, answer.body_bytes) else {
-            self.world.fills.mark_unsliceable(request.key, self.world.host.now());
+            self.mark_unsliceable();
             return None;
         };
         let headers = caching::fields_of_whole(&answer.head.headers, part.length);
@@ -80,13 +79,13 @@ impl Fetch<'_> {
             answer.body_bytes = Some(part.length);
             answer.storability = None;
         } else if answer.source == Source::Origin && !self.has_version(&whole, part.length) {
-            self.world.fills.mark_unsliceable(request.key, self.world.host.now());
+            self.mark_unsliceable();
         }
         slices
     }
 
     fn slices(&self, whole: &Head, privacy: Privacy, part: Part) -> Option<Slices> {
-        if self.expected.as_ref().is_some_and(|expected| expected.needs_body()) {
+        if self.expected().is_some_and(|expected| expected.needs_body()) {
             return None;
         }
         let terms = match privacy {
@@ -108,51 +107,31 @@ impl Fetch<'_> {
             && !(is_dated && self.request.has_origin_group())
     }
 
-    /// Stores the manifest, and hands the body to the waiting requests, which read on as they need.
-    pub(super) fn take_slices(
-        &mut self,
-        writer: Writer,
-        answer: Answered,
-        Slices { part, terms }: Slices,
-        share: Option<Share>,
-    ) {
-        let (world, request) = (self.world, self.request);
-        let policy = &request.behavior().cache_policy;
+    /// Remembers that the origin does not serve this resource in slices.
+    pub(super) fn mark_unsliceable(&self) {
+        let now = self.world.host.now();
+        self.world.fills.marks.unsliceable.set(self.request.key, (), now, HIT_FOR_MISS);
+    }
+
+    /// Makes the manifest, and hands the body to the waiting requests, which read on as they need.
+    pub(super) fn split(&mut self, mut answer: Answered, Slices { part, terms }: Slices) -> Step {
+        let policy = &self.request.behavior().cache_policy;
         let tags = self.tags(&answer.head, caching::states_lifetime(&answer.head.headers, policy));
-        let sharing = self.sharing(&answer.head, &answer, Ok(terms));
-        let Answered { head, trail, source, bypass, body, .. } = answer;
-        let Sharing::Variant(key) = sharing else { return writer.fail(Failure::Unreachable) };
-        let kept = request.resolved.kept.clone();
-        let mut object = Object::new(kept, tags.clone(), &self.reusable(&head), Vec::new());
-        object.body_bytes = part.length;
-        let entry = Arc::new(Entry::Manifest(CachedResponse::new(object, terms)));
+        let body = mem::replace(&mut answer.body, Body::Empty).into_stream();
+        self.mark(&answer, Ok(terms));
+        let mut opening = self.opening(answer, tags, Ok(terms));
+        let mut copy = self.copy(&opening, &opening.head, terms, Vec::new());
+        copy.object.body_bytes = part.length;
+        let entry = Arc::new(Entry::Manifest(copy));
+        let Sharing::Variant(key) = opening.sharing else { unreachable!("it has terms") };
         let Some(manifest) = Manifest::of(key, &entry) else {
-            return writer.fail(Failure::Unreachable);
+            return Step::fail(Failure::Unreachable);
         };
-        let (_, rank, _) = self.places.looked_at;
-        let download = Download::begin(
-            &world.fills.downloads,
-            request,
-            (manifest.clone(), rank),
-            part,
-            body.into_stream(),
-            share,
-        );
-        self.keep(key, &entry);
-        writer.open(Opening {
-            head,
-            tags,
-            bypass,
-            body_bytes: Some(part.length),
-            trail,
-            source,
-            sharing,
-            is_stored: true,
-            revalidated: false,
-            is_stale: self.is_stale,
-            storability: None,
-            brings: Brings::Slices(manifest, Some(download)),
-        });
-        writer.complete();
+        let downloads = &self.world.fills.downloads;
+        let object = (manifest.clone(), self.key.tier);
+        let share = self.resources.share.take();
+        let download = Download::begin(downloads, self.request, object, part, body, share);
+        opening.brings = Brings::Slices(manifest, Some(download));
+        Step::Store(entry, Arc::new(opening), None)
     }
 }

@@ -25,32 +25,24 @@ pub(crate) struct MemoryBudget<'a> {
 }
 
 impl<'a> MemoryBudget<'a> {
-    /// For a body that may be stored, and has `expected` bytes, if known. `writer` only streams it
-    /// if there is not enough memory.
-    pub(crate) fn wanted(
-        fills: &'a Fills,
-        site: &'a DistributionName,
-        writer: &Writer,
-        expected: Option<u64>,
-    ) -> MemoryBudget<'a> {
-        let mut budget = MemoryBudget { fills, site, bytes: 0, ahead: 0, is_wanted: true };
-        budget.take(writer, expected.unwrap_or_default());
-        budget.ahead = budget.bytes;
-        budget
-    }
-
-    /// For a body that is not stored: reserves nothing, and `writer` only streams it.
-    pub(crate) fn none(
-        fills: &'a Fills,
-        site: &'a DistributionName,
-        writer: &Writer,
-    ) -> MemoryBudget<'a> {
-        writer.stop_retaining();
+    pub(crate) fn new(fills: &'a Fills, site: &'a DistributionName) -> MemoryBudget<'a> {
         MemoryBudget { fills, site, bytes: 0, ahead: 0, is_wanted: false }
     }
 
-    /// Whether the body is still collected.
-    pub(crate) fn is_wanted(&self) -> bool {
+    /// Reserves the `expected` bytes of a body that `is_wanted` for the store, and returns whether
+    /// `writer` collects it.
+    pub(crate) fn begin(
+        &mut self,
+        writer: &Writer,
+        is_wanted: bool,
+        expected: Option<u64>,
+    ) -> bool {
+        self.is_wanted = is_wanted;
+        match is_wanted {
+            true => self.take(writer, expected.unwrap_or_default()),
+            false => writer.stop_retaining(),
+        }
+        self.ahead = self.bytes;
         self.is_wanted
     }
 
@@ -74,7 +66,9 @@ impl<'a> MemoryBudget<'a> {
 
 impl Drop for MemoryBudget<'_> {
     fn drop(&mut self) {
-        self.fills.release(self.site, self.bytes);
+        if self.bytes > 0 {
+            self.fills.release(self.site, self.bytes);
+        }
     }
 }
 

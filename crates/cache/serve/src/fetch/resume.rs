@@ -19,10 +19,10 @@ use ports::entry::proof::Proof;
 use ports::{BodyStream, Chunk};
 
 use crate::cache::gate::Judge;
-use crate::cache_request::CacheRequest;
-use crate::fetch::route;
+use crate::cache_request::{CacheRequest, Occasion};
+use crate::fetch::ask;
 use crate::fill::writer::Writer;
-use crate::origin::Answered;
+use crate::origin::{Answered, Known};
 use crate::route::Route;
 use crate::world::World;
 
@@ -52,19 +52,17 @@ pub(crate) async fn rest(
     writer: &Writer,
     head: &Head,
     route: &mut Route,
+    occasion: Occasion,
 ) -> Option<Rest> {
     // The head may have been sent already, so the rest must reflect at least its log position.
     let from = if head.status == StatusCode::OK { writer.written_bytes() } else { 0 };
-    let missing = Some(Missing::after(from, &head.headers));
+    let missing = Missing::after(from, &head.headers);
+    let start = Known::Start(&missing, occasion);
     let applied = request.applied.max(head.as_of);
-    let request =
-        &CacheRequest { applied, slice: None, missing, ..request.for_copy(&head.headers) };
-    let answered = match route::first_answer(world, request, None, route).await {
-        Ok(answered) => answered,
-        Err(_) => {
-            let mut straight = Route::straight(world, request);
-            route::first_answer(world, request, None, &mut straight).await.ok()?
-        }
+    let request = &CacheRequest { applied, slice: None, ..request.for_copy(&head.headers) };
+    let answered = match first_answer(world, request, start, route).await {
+        Some(answered) => answered,
+        None => first_answer(world, request, start, &mut Route::straight(world, request)).await?,
     };
     let same = is_same_response(head, &answered.head);
     // Rule R3: purges find the body by the first response's tags, so the rest may have no others.
@@ -84,6 +82,20 @@ pub(crate) async fn rest(
         Some(written) => after(answered, written).await,
         None if has_strong_etag(head) => after_bytes(answered, writer.written_bytes()).await,
         None => None,
+    }
+}
+
+async fn first_answer(
+    world: &Arc<World>,
+    request: &CacheRequest,
+    known: Known<'_>,
+    route: &mut Route,
+) -> Option<Box<Answered>> {
+    loop {
+        let upstream = route.next_upstream(world.tiers)?;
+        if let Some(reply) = ask::one(world, request, known, route, upstream).await {
+            return reply.ok();
+        }
     }
 }
 

@@ -17,7 +17,7 @@ use crate::origin::Answered;
 use crate::world::World;
 
 /// A request to revalidate a copy.
-pub(crate) struct Question<'a> {
+pub(crate) struct Revalidation<'a> {
     copy: &'a CachedResponse,
     /// The validators to send.
     pub(crate) validators: Validators,
@@ -48,11 +48,11 @@ pub(crate) enum Confirmed<'a> {
 }
 
 /// The request to revalidate `copy`; `None` if it was purged or has no validators (rule R14).
-pub(crate) fn question<'a>(
+pub(crate) fn begin<'a>(
     world: &World,
     request: &CacheRequest,
     copy: &'a CachedResponse,
-) -> Option<Question<'a>> {
+) -> Option<Revalidation<'a>> {
     // If the origin has the file again, the copy must lose its tag.
     if copy.object.tags.is_kept() {
         return None;
@@ -70,18 +70,18 @@ pub(crate) fn question<'a>(
         Gate::Softened(..) | Gate::Unproven => (Validators::strong(headers), Strength::Strong),
         Gate::Old => return None,
     };
-    (!validators.is_none()).then_some(Question { copy, validators, strength })
+    (!validators.is_none()).then_some(Revalidation { copy, validators, strength })
 }
 
-/// What `answer`, a 304 to `question`, means. It asks the gate again, since a purge may have
+/// What `answer`, a 304 to `revalidation`, means. It asks the gate again, since a purge may have
 /// arrived meanwhile (rule R14).
 pub(crate) fn confirmed<'a>(
     world: &World,
     request: &CacheRequest,
-    question: Question<'a>,
+    revalidation: Revalidation<'a>,
     answer: &Answered,
 ) -> Confirmed<'a> {
-    let Question { copy, strength, .. } = question;
+    let Revalidation { copy, strength, .. } = revalidation;
     let (ours, theirs) = (&copy.object.head.headers.unpack(), &answer.head.headers);
     let judge = Judge::new(world, request);
     let gate = judge.copy(copy);

@@ -4,7 +4,7 @@ use http::HeaderMap;
 use http::header::ACCEPT;
 use model::{DistributionName, Party};
 
-use crate::cache_request::{Asker, CacheRequest};
+use crate::cache_request::CacheRequest;
 use crate::refusal::Refusal;
 use crate::shares::Share;
 use crate::world::World;
@@ -44,7 +44,7 @@ pub(crate) fn spare(world: &World, request: &CacheRequest) -> Result<Option<Shar
 }
 
 fn counts(request: &CacheRequest) -> bool {
-    request.asker == Asker::Viewer && request.party != Party::NOBODY
+    request.purpose.is_for_viewer() && request.party != Party::NOBODY
 }
 
 /// The address has no share left.

@@ -10,9 +10,9 @@ use model::CacheKey;
 use model::limits::HIT_FOR_MISS;
 
 use crate::cache_request::CacheRequest;
-use crate::fetch::cookies;
+use crate::fetch::sample;
 use crate::world::World;
-use crate::world::fills::{Credentials, Uncacheable};
+use crate::world::marks::{Credentials, Uncacheable};
 
 impl Credentials {
     fn of(request: &CacheRequest) -> Credentials {
@@ -32,8 +32,8 @@ pub(crate) fn is_known(world: &World, request: &CacheRequest, key: CacheKey) -> 
     if request.behavior().cache_policy.is_disabled() {
         return true;
     }
-    let found = world.fills.shard(&key).uncacheable.get(&mark, world.host.now()).copied();
-    found.is_some_and(|it| it.only_for.is_none_or(|viewer| viewer == cookies::viewer(request)))
+    let found = world.fills.marks.uncacheable.get(mark, world.host.now());
+    found.is_some_and(|it| it.only_for.is_none_or(|viewer| viewer == sample::viewer(request)))
 }
 
 /// Why the last response under `key` was not stored, and for which requests. Those like `request`
@@ -44,22 +44,21 @@ pub(crate) fn reason(
     key: CacheKey,
 ) -> Option<(Credentials, Unstorable)> {
     let now = world.host.now();
-    let marks = &world.fills.shard(&key).uncacheable;
+    let marks = &world.fills.marks.uncacheable;
     let all = [Credentials::None, Credentials::Cookie, Credentials::Authorization];
     let mut candidates = [Credentials::of(request)].into_iter().chain(all);
-    candidates.find_map(|it| Some((it, marks.get(&(key, it), now)?.reason)))
+    candidates.find_map(|it| Some((it, marks.get((key, it), now)?.reason)))
 }
 
 /// Marks `key` after a response that may be the same without the request's cookie. The first such
 /// mark only holds for its viewer, so that the next one reaches the node that compares.
 pub(super) fn note_comparable(world: &World, request: &CacheRequest, key: CacheKey) {
     let mark = (key, Credentials::Cookie);
-    let viewer = Some(cookies::viewer(request));
-    let now = world.host.now();
-    let marks = &mut world.fills.shard(&key).uncacheable;
-    let is_first = marks.get(&mark, now).is_none_or(|it| it.only_for == viewer);
-    let only_for = viewer.filter(|_| is_first);
-    marks.set(mark, Uncacheable { reason: Unstorable::Cookie, only_for }, now.plus(HIT_FOR_MISS));
+    let viewer = Some(sample::viewer(request));
+    world.fills.marks.uncacheable.update(mark, world.host.now(), HIT_FOR_MISS, |old| {
+        let only_for = viewer.filter(|_| old.is_none_or(|it| it.only_for == viewer));
+        Some(Uncacheable { reason: Unstorable::Cookie, only_for })
+    });
 }
 
 /// Sets or clears the mark of `key` after a response with `status`, which has these `terms`.
@@ -79,16 +78,12 @@ pub(super) fn note(
         || (terms == Err(Unstorable::VaryAny) || status.is_client_error())
             && request.names_spare_member();
     match terms {
-        Ok(_) | Err(Unstorable::Partial) => world.fills.shard(&key).uncacheable.clear(&mark),
+        Ok(_) | Err(Unstorable::Partial) => world.fills.marks.uncacheable.clear(mark),
         Err(Unstorable::Disabled) => {}
         Err(_) if says_nothing => {}
         Err(reason) => {
-            let until = world.host.now().plus(HIT_FOR_MISS);
-            world.fills.shard(&key).uncacheable.set(
-                mark,
-                Uncacheable { reason, only_for: None },
-                until,
-            );
+            let value = Uncacheable { reason, only_for: None };
+            world.fills.marks.uncacheable.set(mark, value, world.host.now(), HIT_FOR_MISS);
         }
     }
 }

@@ -8,7 +8,7 @@ use model::Object;
 use ports::BodyError;
 
 use crate::fill::blocks::Blocks;
-use crate::fill::passing::{Passing, Place};
+use crate::fill::passing::{Cursor, Passing};
 use crate::lend::Loan;
 
 /// A body that is arriving.
@@ -32,11 +32,11 @@ impl Content {
         }
     }
 
-    /// Stops collecting the body; from now on it is only streamed, to readers at these places.
-    pub(super) fn pass<'a>(&mut self, places: impl Iterator<Item = &'a Place>) {
+    /// Stops collecting the body; from now on it is only streamed, to readers at these cursors.
+    pub(super) fn pass<'a>(&mut self, cursors: impl Iterator<Item = &'a Cursor>) {
         if let Content::Collected(blocks) = self {
             let pieces = std::mem::take(blocks).finish();
-            *self = Content::Passing(Passing::of(pieces, places));
+            *self = Content::Passing(Passing::of(pieces, cursors));
         }
     }
 
@@ -80,10 +80,10 @@ impl Content {
         }
     }
 
-    /// The reader at `place` needs nothing more.
-    pub(super) fn leave(&mut self, place: &Place) {
+    /// The reader at `cursor` needs nothing more.
+    pub(super) fn leave(&mut self, cursor: &Cursor) {
         if let Content::Passing(passing) = self {
-            passing.leave(place);
+            passing.leave(cursor);
         }
     }
 
@@ -94,22 +94,23 @@ impl Content {
         }
     }
 
-    /// The next bytes at `place`; `None` if no more have arrived.
-    pub(super) fn read(&mut self, place: &mut Place) -> Result<Option<Bytes>, BodyError> {
+    /// The next bytes at `cursor`; `None` if no more have arrived.
+    pub(super) fn read(&mut self, cursor: &mut Cursor) -> Result<Option<Bytes>, BodyError> {
         let piece = match self {
-            Content::Lent(loan) => loan.piece(&mut place.bookmark, place.bytes)?,
+            Content::Lent(loan) => loan.piece(&mut cursor.bookmark, cursor.bytes)?,
             Content::Collected(blocks) => {
-                if blocks.is_whole(place.piece) && blocks.piece(place.piece, place.within).is_none()
+                if blocks.is_whole(cursor.piece)
+                    && blocks.piece(cursor.piece, cursor.within).is_none()
                 {
-                    (place.piece, place.within) = (place.piece + 1, 0);
+                    (cursor.piece, cursor.within) = (cursor.piece + 1, 0);
                 }
-                let piece = blocks.piece(place.piece, place.within);
-                place.within += piece.as_ref().map_or(0, Bytes::len);
+                let piece = blocks.piece(cursor.piece, cursor.within);
+                cursor.within += piece.as_ref().map_or(0, Bytes::len);
                 piece
             }
-            Content::Passing(passing) => passing.read(place),
+            Content::Passing(passing) => passing.read(cursor),
         };
-        place.bytes += piece.as_ref().map_or(0, |piece| piece.len() as u64);
+        cursor.bytes += piece.as_ref().map_or(0, |piece| piece.len() as u64);
         Ok(piece)
     }
 }

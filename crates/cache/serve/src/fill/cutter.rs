@@ -2,7 +2,8 @@
 
 use bytes::Bytes;
 use caching::ByteRange;
-use futures_util::StreamExt;
+use futures_channel::oneshot;
+use futures_util::{StreamExt, stream};
 use ports::{BodyStream, Chunk};
 
 /// A body that is a range of a large object.
@@ -22,8 +23,23 @@ impl Cutter {
         Cutter { body, rest: Bytes::new(), at: range.first, last: range.last, is_broken: false }
     }
 
+    /// The next `bytes`. When that stream ends or is dropped, `successor` gets the rest, unless the
+    /// body has broken off.
+    pub(crate) fn cut(self, bytes: u64, successor: Option<oneshot::Sender<Cutter>>) -> BodyStream {
+        let end = self.at + bytes;
+        let next = move |mut held: Held| async move {
+            let cutter = held.cutter.as_mut()?;
+            if cutter.at == end {
+                cutter.release().await;
+                return None;
+            }
+            Some((Ok(Chunk::Data(cutter.next(end - cutter.at).await?)), held))
+        };
+        stream::unfold(Held { cutter: Some(self), successor }, next).boxed()
+    }
+
     /// The next bytes, at most so many; `None` if the body has broken off.
-    pub(crate) async fn next(&mut self, bytes_max: u64) -> Option<Bytes> {
+    async fn next(&mut self, bytes_max: u64) -> Option<Bytes> {
         while self.rest.is_empty() && !self.is_broken {
             match self.body.next().await {
                 Some(Ok(Chunk::Data(data))) => self.rest = data,
@@ -47,14 +63,24 @@ impl Cutter {
     }
 
     /// Reads the end of the body if all bytes were taken, so that its connection is used again.
-    pub(crate) async fn release(&mut self) {
+    async fn release(&mut self) {
         if self.at > self.last {
             while let Some(Ok(Chunk::Trailers(_))) = self.body.next().await {}
         }
     }
+}
 
-    /// Whether the body has ended early.
-    pub(crate) fn is_broken(&self) -> bool {
-        self.is_broken
+/// A body while one fill reads it.
+struct Held {
+    cutter: Option<Cutter>,
+    successor: Option<oneshot::Sender<Cutter>>,
+}
+
+impl Drop for Held {
+    fn drop(&mut self) {
+        let rest = self.cutter.take().filter(|it| !it.is_broken && it.at <= it.last);
+        if let Some((rest, successor)) = rest.zip(self.successor.take()) {
+            drop(successor.send(rest));
+        }
     }
 }

@@ -5,38 +5,36 @@
 //! ones find their slices in the cache. It ends when the last request that holds it is gone. The
 //! origin need not be able to send any of it again.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use caching::Part;
-use http::HeaderMap;
-use model::limits::SLICES_AHEAD_MAX;
-use model::object::Head;
+use futures_channel::oneshot;
+use model::limits::{SLICE_BYTES, SLICES_AHEAD_MAX};
 use model::{CacheKey, Tier};
 use ports::BodyStream;
 
 use crate::cache_request::CacheRequest;
 use crate::fill::Fill;
 use crate::fill::cutter::Cutter;
-use crate::fill::writer::Writer;
 use crate::manifest::Manifest;
 use crate::shares::Share;
 
 /// The version of an object, and the tier in which this node fetches it: as a shield, it must not
 /// read what it gets from itself as an edge.
-type Place = (CacheKey, Tier);
+type DownloadKey = (CacheKey, Tier);
 
 /// The downloads on one node.
 #[derive(Clone, Default)]
-pub(crate) struct Downloads(Arc<Mutex<BTreeMap<Place, Weak<Download>>>>);
+pub(crate) struct Downloads(Arc<Mutex<BTreeMap<DownloadKey, Weak<Download>>>>);
 
 impl Downloads {
-    pub(crate) fn get(&self, place: Place) -> Option<Weak<Download>> {
-        self.lock().get(&place).cloned()
+    pub(crate) fn get(&self, key: DownloadKey) -> Option<Weak<Download>> {
+        self.lock().get(&key).cloned()
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Place, Weak<Download>>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<DownloadKey, Weak<Download>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -46,24 +44,52 @@ pub(crate) struct Download {
     downloads: Downloads,
     pub(crate) request: CacheRequest,
     pub(crate) manifest: Manifest,
-    place: Place,
-    /// Its provenance, without fields.
-    pub(crate) head: Head,
+    key: DownloadKey,
     /// The number after that of its last slice.
     pub(crate) end: u64,
-    state: Mutex<State>,
+    progress: Mutex<Progress>,
     _share: Option<Share>,
 }
 
-pub(crate) struct State {
+pub(crate) struct Progress {
     /// The first slice that nobody has asked for; `end` once the body has broken off.
     pub(crate) next: u64,
-    /// The slices that were asked for and are not complete, in order.
-    pub(crate) pending: VecDeque<(u64, Arc<Fill>)>,
-    /// The writers of those that have not begun.
-    pub(crate) writers: VecDeque<Writer>,
-    /// The rest of the body, unless a task is reading it.
-    pub(crate) body: Option<Cutter>,
+    /// The slices that were asked for and are not complete.
+    pub(crate) pending: BTreeMap<u64, Arc<Fill>>,
+    /// The rest of the body, once all of these have had their part.
+    pub(crate) rest: oneshot::Receiver<Cutter>,
+}
+
+/// A download as the source of one slice. Its fills read the body one after another.
+pub(crate) struct DownloadPart {
+    pub(crate) download: Arc<Download>,
+    pub(crate) number: u64,
+    pub(crate) body: oneshot::Receiver<Cutter>,
+    pub(crate) successor: Option<oneshot::Sender<Cutter>>,
+}
+
+impl DownloadPart {
+    /// Waits for the earlier slices, and returns this one; `None` if the body has broken off.
+    pub(crate) async fn open(&mut self) -> Option<BodyStream> {
+        let mut body = (&mut self.body).await.ok()?;
+        let bytes = self.download.manifest.slice_bytes(self.number);
+        body.skip_to(self.number * SLICE_BYTES)
+            .await
+            .then(|| body.cut(bytes, self.successor.take()))
+    }
+
+    /// Leaves this slice and all later ones to other sources.
+    pub(crate) fn break_off(&self) {
+        let mut progress = self.download.lock();
+        progress.next = self.download.end;
+        progress.pending.clear();
+    }
+}
+
+impl Drop for DownloadPart {
+    fn drop(&mut self) {
+        self.download.lock().pending.remove(&self.number);
+    }
 }
 
 impl Download {
@@ -76,33 +102,30 @@ impl Download {
         body: BodyStream,
         share: Option<Share>,
     ) -> Arc<Download> {
-        let (slices, place) = (part.slices(), (manifest.version(), rank));
-        let state = State {
-            next: slices.start,
-            pending: VecDeque::new(),
-            writers: VecDeque::new(),
-            body: Some(Cutter::new(body, part.range)),
-        };
+        let slices = part.slices();
+        let key = (manifest.version(), rank);
+        let (sender, rest) = oneshot::channel();
+        drop(sender.send(Cutter::new(body, part.range)));
+        let progress = Progress { next: slices.start, pending: BTreeMap::new(), rest };
         let download = Arc::new(Download {
             downloads: downloads.clone(),
             request: CacheRequest { interim: None, ..request.clone() },
-            head: manifest.head.with(HeaderMap::new()),
             manifest,
-            place,
+            key,
             end: slices.end,
-            state: Mutex::new(state),
+            progress: Mutex::new(progress),
             _share: share,
         });
         let mut all = downloads.lock();
-        if slices.end - slices.start > 1 || !all.contains_key(&place) {
-            all.insert(place, Arc::downgrade(&download));
+        if slices.end - slices.start > 1 || !all.contains_key(&key) {
+            all.insert(key, Arc::downgrade(&download));
         }
         drop(all);
         download
     }
 
-    pub(crate) fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(crate) fn lock(&self) -> MutexGuard<'_, Progress> {
+        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Whether a reader who begins with slice `number` gains anything from it.
@@ -122,8 +145,8 @@ impl Download {
 
     /// Whether slice `number` is arriving or still to come.
     pub(crate) fn brings(&self, number: u64) -> bool {
-        let state = self.lock();
-        let first = state.pending.front().map_or(state.next, |(first, _)| *first);
+        let progress = self.lock();
+        let first = progress.pending.first_key_value().map_or(progress.next, |(first, _)| *first);
         (first..self.end).contains(&number)
     }
 }
@@ -131,14 +154,14 @@ impl Download {
 impl Drop for Download {
     fn drop(&mut self) {
         let mut all = self.downloads.lock();
-        if all.get(&self.place).is_some_and(|there| there.strong_count() == 0) {
-            all.remove(&self.place);
+        if all.get(&self.key).is_some_and(|there| there.strong_count() == 0) {
+            all.remove(&self.key);
         }
     }
 }
 
 impl fmt::Debug for Download {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("Download").field(&self.place).finish()
+        f.debug_tuple("Download").field(&self.key).finish()
     }
 }

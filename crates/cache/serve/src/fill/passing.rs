@@ -11,7 +11,7 @@ use crate::lend::Bookmark;
 
 /// A reader's position.
 #[derive(Debug, Default)]
-pub(super) struct Place {
+pub(super) struct Cursor {
     /// Bytes read.
     pub(super) bytes: u64,
     pub(super) piece: usize,
@@ -30,10 +30,10 @@ pub(super) struct Passing {
 }
 
 impl Passing {
-    /// The first `pieces`, for readers at these places.
-    pub(super) fn of<'a>(pieces: Vec<Bytes>, places: impl Iterator<Item = &'a Place>) -> Passing {
+    /// The first `pieces`, for readers at these cursors.
+    pub(super) fn of<'a>(pieces: Vec<Bytes>, cursors: impl Iterator<Item = &'a Cursor>) -> Passing {
         let mut arriving = vec![0; pieces.len() + 1];
-        places.for_each(|place| arriving[place.piece.min(pieces.len())] += 1);
+        cursors.for_each(|cursor| arriving[cursor.piece.min(pieces.len())] += 1);
         let (mut passing, mut readers) = (Passing::default(), 0);
         for (piece, arriving) in pieces.into_iter().zip(arriving) {
             readers += arriving;
@@ -58,19 +58,19 @@ impl Passing {
         self.pieces.iter_mut().for_each(|(_, readers)| *readers += 1);
     }
 
-    /// The reader at `place` needs nothing more.
-    pub(super) fn leave(&mut self, place: &Place) {
-        let read = place.piece.saturating_sub(self.dropped);
+    /// The reader at `cursor` needs nothing more.
+    pub(super) fn leave(&mut self, cursor: &Cursor) {
+        let read = cursor.piece.saturating_sub(self.dropped);
         self.pieces.iter_mut().skip(read).for_each(|(_, readers)| *readers -= 1);
     }
 
-    /// The next bytes at `place`; `None` if no more have arrived.
-    pub(super) fn read(&mut self, place: &mut Place) -> Option<Bytes> {
+    /// The next bytes at `cursor`; `None` if no more have arrived.
+    pub(super) fn read(&mut self, cursor: &mut Cursor) -> Option<Bytes> {
         loop {
-            let (piece, readers) = self.pieces.get_mut(place.piece - self.dropped)?;
+            let (piece, readers) = self.pieces.get_mut(cursor.piece - self.dropped)?;
             *readers -= 1;
-            let rest = piece.slice(place.within..);
-            (place.piece, place.within) = (place.piece + 1, 0);
+            let rest = piece.slice(cursor.within..);
+            (cursor.piece, cursor.within) = (cursor.piece + 1, 0);
             if !rest.is_empty() {
                 return Some(rest);
             }

@@ -7,13 +7,13 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
-use futures_util::Stream;
 use futures_util::future::poll_fn;
+use futures_util::{Stream, StreamExt};
 use model::CacheKey;
 use model::limits::FILL_READERS_MAX;
 use model::object::Head;
 use ports::account::Reading;
-use ports::{Body, BodyError, Chunk};
+use ports::{Body, BodyError, BodyStream, Chunk};
 
 use crate::fill::content::Content;
 use crate::fill::{Absent, Fill, Inner, Opening, Sharing, Slot, Stage};
@@ -47,7 +47,7 @@ impl Fill {
                 Sharing::Variant(key) => fits(&opening.head, key),
                 Sharing::Nobody(_) | Sharing::Private(_) => false,
             },
-            Stage::Complete(_) | Stage::Broken(..) | Stage::Failed(_) | Stage::Overtaken => false,
+            Stage::Complete(_) | Stage::Broken(..) | Stage::Absent(_) => false,
         };
         if !open || !inner.content.has_its_beginning() || inner.readers.len() >= FILL_READERS_MAX {
             return None;
@@ -95,8 +95,7 @@ impl Reader {
                 Stage::Open(opening) | Stage::Complete(opening) | Stage::Broken(opening, _) => {
                     Poll::Ready(Ok(opening.clone()))
                 }
-                Stage::Failed(failure) => Poll::Ready(Err(Absent::Failed(*failure))),
-                Stage::Overtaken => Poll::Ready(Err(Absent::Overtaken)),
+                Stage::Absent(absent) => Poll::Ready(Err(*absent)),
                 Stage::Waiting => {
                     self.sleep(&mut inner, context);
                     Poll::Pending
@@ -113,6 +112,16 @@ impl Reader {
     }
 }
 
+/// Waits until a body has arrived, or more than `bytes_max` of it.
+pub(crate) async fn discard(mut body: BodyStream, bytes_max: u64) {
+    let mut bytes = 0;
+    while bytes <= bytes_max
+        && let Some(Ok(Chunk::Data(data))) = body.next().await
+    {
+        bytes += data.len() as u64;
+    }
+}
+
 impl Stream for Reader {
     type Item = Result<Chunk, BodyError>;
 
@@ -120,7 +129,7 @@ impl Stream for Reader {
         let mut inner = self.fill.lock();
         let Inner { content, readers, .. } = &mut *inner;
         let Some(slot) = readers.get_mut(&self.id) else { return Poll::Ready(None) };
-        match content.read(&mut slot.place) {
+        match content.read(&mut slot.cursor) {
             Ok(Some(piece)) => {
                 if !inner.content.is_collected() {
                     inner.drop_read();
@@ -138,18 +147,17 @@ impl Stream for Reader {
                 return Poll::Ready(Some(Err(error)));
             }
         }
-        match &inner.stage {
-            Stage::Complete(_) | Stage::Failed(_) | Stage::Overtaken => Poll::Ready(None),
-            Stage::Broken(_, error) => {
-                let error = error.clone();
-                inner.leave(self.id);
-                Poll::Ready(Some(Err(error)))
-            }
+        let error = match &inner.stage {
+            Stage::Complete(_) => return Poll::Ready(None),
+            Stage::Broken(_, error) => error.clone(),
+            Stage::Absent(_) => BodyError::Broken("the fetch has failed".into()),
             Stage::Waiting | Stage::Open(_) => {
                 self.sleep(&mut inner, context);
-                Poll::Pending
+                return Poll::Pending;
             }
-        }
+        };
+        inner.leave(self.id);
+        Poll::Ready(Some(Err(error)))
     }
 }
 

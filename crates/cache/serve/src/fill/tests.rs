@@ -21,24 +21,12 @@ fn opening(sharing: Sharing) -> Opening {
         initial_age: Duration::ZERO,
         proof_age: Duration::ZERO,
     };
-    Opening {
-        head,
-        tags: Tags::NONE,
-        bypass: CacheBypass::None,
-        body_bytes: None,
-        trail: String::new(),
-        source: Source::Origin,
-        sharing,
-        is_stored: true,
-        revalidated: false,
-        is_stale: false,
-        storability: None,
-        brings: Brings::Whole,
-    }
+    Opening { sharing, ..Opening::shared(CacheKey::of(&[]), head, Tags::NONE, None) }
 }
 
 fn start(applied: u64) -> (Arc<Fill>, Writer) {
-    let started = LogPosition::new(0, applied);
+    let as_of = LogPosition::new(0, applied);
+    let started = Provenance { as_of, tags: Tags::NONE, proof: Proof::at(Moment::START) };
     Fill::start(started, Moment::START, CacheBypass::None, Default::default())
 }
 
@@ -91,8 +79,9 @@ fn a_writer_that_vanishes_breaks_the_body_and_never_completes_it() {
 #[test]
 fn a_writer_that_vanishes_before_the_head_fails_everyone() {
     let (fill, writer) = start(0);
-    let reader = fill.join().unwrap();
+    let mut reader = fill.join().unwrap();
     drop(writer);
+    assert!(read(&mut reader).unwrap().unwrap().is_err(), "no body looks complete");
     assert_eq!(
         reader.opening().now_or_never().unwrap().err(),
         Some(Absent::Failed(Failure::Unreachable))

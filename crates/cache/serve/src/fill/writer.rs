@@ -7,14 +7,14 @@ use std::task::Poll;
 use bytes::Bytes;
 use futures_util::future::poll_fn;
 use model::limits::FILL_WINDOW_BYTES;
-use model::{LogPosition, Moment, RequestHeaders};
+use model::{Moment, RequestHeaders};
 use ports::BodyError;
 use wire::exchange::Failure;
 
 use crate::cache_request::CacheBypass;
 use crate::fill::blocks::Blocks;
 use crate::fill::content::Content;
-use crate::fill::{Fill, Inner, Opening, Stage};
+use crate::fill::{Absent, Fill, Inner, Opening, Provenance, Stage};
 use crate::lend::Loan;
 
 /// Why a write failed: nobody needs the rest of the body.
@@ -22,10 +22,9 @@ use crate::lend::Loan;
 pub(crate) struct Abandoned;
 
 impl Fill {
-    /// A fill that starts at `began_at`, on a node that has applied `started`, for a request with
-    /// the fields `asked`.
+    /// A fill that starts at `began_at`, for a request with the fields `asked`.
     pub(crate) fn start(
-        started: LogPosition,
+        started: Provenance,
         began_at: Moment,
         bypass: CacheBypass,
         asked: RequestHeaders,
@@ -69,19 +68,11 @@ impl Writer {
         opening
     }
 
-    /// Publishes the head together with the stored body.
-    pub(crate) fn open_complete(self, opening: Opening, loan: Loan) {
-        let mut inner = self.fill.lock();
-        inner.content = Content::Lent(loan);
-        inner.stage = Stage::Complete(Arc::new(opening));
-        inner.wake_readers();
-    }
-
     /// Stops collecting the body; from now on only a bounded window is held.
     pub(crate) fn stop_retaining(&self) {
         let mut inner = self.fill.lock();
         let Inner { content, readers, .. } = &mut *inner;
-        content.pass(readers.values().map(|slot| &slot.place));
+        content.pass(readers.values().map(|slot| &slot.cursor));
         inner.drop_read();
     }
 
@@ -145,7 +136,7 @@ impl Writer {
     }
 
     /// Marks the body as complete.
-    pub(crate) fn complete(self) {
+    pub(crate) fn complete(&self) {
         let mut inner = self.fill.lock();
         if let Stage::Open(opening) = &inner.stage {
             inner.stage = Stage::Complete(opening.clone());
@@ -156,60 +147,35 @@ impl Writer {
     /// Marks the body as complete, and lets readers continue with the stored one. From now on, no
     /// request can join: a viewer who has the last byte may send the next request at once, and that
     /// one must look into the cache.
-    pub(crate) fn complete_with(&self, loan: Loan) {
+    pub(crate) fn complete_with(&self, opening: Arc<Opening>, loan: Loan) {
         let mut inner = self.fill.lock();
         inner.content = Content::Lent(loan);
-        if let Stage::Open(opening) = &inner.stage {
-            inner.stage = Stage::Complete(opening.clone());
-        }
-        inner.wake_readers();
-    }
-
-    /// Ends the fill without a response, since a purge covered the copy that it was based on.
-    pub(crate) fn overtaken(self) {
-        let mut inner = self.fill.lock();
-        if let Stage::Waiting = inner.stage {
-            inner.stage = Stage::Overtaken;
-        }
-        inner.wake_readers();
-    }
-
-    /// Marks the body as broken, since the origin cannot send the rest.
-    pub(crate) fn give_up(self) {
-        let mut inner = self.fill.lock();
-        if let Stage::Open(opening) = &inner.stage {
-            inner.stage = Stage::Broken(opening.clone(), BodyError::GivenUp);
-        }
+        inner.stage = Stage::Complete(opening);
         inner.wake_readers();
     }
 
     /// Ends the fill without a response.
-    pub(crate) fn fail(self, failure: Failure) {
+    pub(crate) fn fail(&self, absent: Absent) {
         let mut inner = self.fill.lock();
         if let Stage::Waiting = inner.stage {
-            inner.stage = match failure {
-                Failure::Overtaken => Stage::Overtaken,
-                failure => Stage::Failed(failure),
-            };
+            inner.stage = Stage::Absent(absent);
+            inner.wake_readers();
         }
-        inner.wake_readers();
+    }
+
+    /// Marks the body as broken.
+    pub(crate) fn break_off(&self, error: impl FnOnce() -> BodyError) {
+        let mut inner = self.fill.lock();
+        if let Stage::Open(opening) = &inner.stage {
+            inner.stage = Stage::Broken(opening.clone(), error());
+            inner.wake_readers();
+        }
     }
 }
 
 impl Drop for Writer {
     fn drop(&mut self) {
-        let mut inner = self.fill.lock();
-        let end = match &inner.stage {
-            Stage::Waiting => Some(Stage::Failed(Failure::Unreachable)),
-            Stage::Open(opening) => {
-                let early = BodyError::Broken("the fetch ended early".into());
-                Some(Stage::Broken(opening.clone(), early))
-            }
-            Stage::Complete(_) | Stage::Broken(..) | Stage::Failed(_) | Stage::Overtaken => None,
-        };
-        if let Some(end) = end {
-            inner.stage = end;
-            inner.wake_readers();
-        }
+        self.fail(Absent::Failed(Failure::Unreachable));
+        self.break_off(|| BodyError::Broken("the fetch ended early".into()));
     }
 }

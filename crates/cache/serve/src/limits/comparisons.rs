@@ -37,8 +37,7 @@ pub(crate) struct ComparisonPermit<'a> {
 
 /// Whether the origin has recently refused a comparison in the directory of `request`.
 pub(crate) fn is_directory_refused(world: &World, request: &CacheRequest) -> bool {
-    let key = directory(request);
-    world.fills.shard(&key).refused.has(&key, world.host.now())
+    world.fills.marks.refused.has(directory(request), world.host.now())
 }
 
 /// Waits until `request` may be sent; `None` if it may not within `wait_max`.
@@ -75,23 +74,26 @@ pub(super) fn decide(
 ) -> Grant {
     let key = address(site, party);
     let now = world.host.now();
-    let shard = &mut *world.fills.shard(&key);
-    let (running, since) = shard.comparing.get(&key, now).copied().unwrap_or((0, now));
-    let running = match step {
-        ComparisonStep::Begin if shard.refused.has(&key, now) => Err(BACKOFF),
-        ComparisonStep::Begin if running >= CONCURRENT_MAX => {
-            Err(if now > since.plus(STALLED) { BACKOFF } else { POLL })
-        }
-        ComparisonStep::Begin => Ok(running + 1),
-        ComparisonStep::Passed | ComparisonStep::Refused => Ok(running.saturating_sub(1)),
-    };
+    let marks = &world.fills.marks;
     if step == ComparisonStep::Refused {
-        shard.refused.set(key, (), now.plus(BACKOFF));
+        marks.refused.set(key, (), now, BACKOFF);
     }
+    let mut wait = Ok(Duration::ZERO);
     // One whose end is never reported may have been refused, so it counts for as long.
-    let granted =
-        running.map(|running| shard.comparing.set(key, (running, now), now.plus(BACKOFF)));
-    Grant { wait: granted.map(|()| Duration::ZERO), is_calm: false }
+    marks.comparing.update(key, now, BACKOFF, |mark| {
+        let (running, since) = mark.copied().unwrap_or((0, now));
+        let running = match step {
+            ComparisonStep::Begin if marks.refused.has(key, now) => Err(BACKOFF),
+            ComparisonStep::Begin if running >= CONCURRENT_MAX => {
+                Err(if now > since.plus(STALLED) { BACKOFF } else { POLL })
+            }
+            ComparisonStep::Begin => Ok(running + 1),
+            ComparisonStep::Passed | ComparisonStep::Refused => Ok(running.saturating_sub(1)),
+        };
+        wait = running.and(wait);
+        Some((running.ok()?, now))
+    });
+    Grant { wait, is_calm: false }
 }
 
 impl ComparisonPermit<'_> {
@@ -99,7 +101,7 @@ impl ComparisonPermit<'_> {
     pub(crate) fn answered(mut self, status: StatusCode) {
         if status.is_client_error() {
             let key = directory(self.request);
-            self.world.fills.shard(&key).refused.set(key, (), self.world.host.now().plus(BACKOFF));
+            self.world.fills.marks.refused.set(key, (), self.world.host.now(), BACKOFF);
             self.end = ComparisonStep::Refused;
         }
     }

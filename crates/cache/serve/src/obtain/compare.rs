@@ -1,141 +1,241 @@
-//! Fetches a response once without a viewer's own headers, and stores it for all values of them if
-//! its content equals the candidate's that [`crate::fetch::compare`] has noted.
+//! Finds out whether a viewer's cookie or its own headers make a difference to a response that does
+//! not say so. The node that has a [`Sample`] fetches the response once without them. If that is the
+//! same, it serves all viewers. A sample itself is never shared.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
-use http::header::ORIGIN;
+use http::header::{COOKIE, ORIGIN};
 use http::{HeaderName, Method};
 use model::CacheKey;
-use model::fields::stored;
-use model::limits::{HIT_FOR_MISS, OBJECT_BYTES_MAX};
-use ports::{Account, BodyStream, CachedResponse, Chunk, Entry, Selectors};
+use model::fields::stored::{self, CONTEXT};
+use model::limits::{COMPARISON_WAIT, COOKIE_COMPARISON_MEMORY, HIT_FOR_MISS, OBJECT_BYTES_MAX};
+use ports::{Account, CachedResponse};
 
+use super::collapse;
 use crate::cache::keep;
-use crate::cache::lookup::Found;
+use crate::cache::lookup::{self, Found};
 use crate::cache_request::CacheRequest;
-use crate::fetch::compare::{bare, content_headers};
-use crate::limits::comparisons;
-use crate::obtain;
+use crate::fetch::{Resources, object, sample};
+use crate::fill::reader::discard;
+use crate::fill::{Brings, Sharing};
+use crate::limits::comparisons::{self, BACKGROUND_WAIT, ComparisonPermit, VIEWER_WAIT};
 use crate::world::World;
-use crate::world::fills::{Candidate, Comparison};
+use crate::world::comparison::{Comparison, Digest, Expected, Sample, Subject};
+use crate::world::marks::Credentials;
 
-/// Starts or joins the comparison after which a copy may answer `request`, for which none was
-/// `found`.
-pub(crate) fn begin(
+/// Starts or joins the comparison after which a copy may answer `request`, which cannot use what
+/// was `found`. Returns how long the request waits for it.
+pub(super) fn begin(
     world: &Arc<World>,
     request: &CacheRequest,
     found: &Found,
-) -> Option<BoxFuture<'static, ()>> {
-    let Some(Entry::Varies(Selectors { fields, .. })) = found.signpost.as_deref() else {
-        return None;
-    };
-    if found.copy.is_some() || request.directives().no_cache {
-        return None;
-    }
-    let (now, mut shard) = (world.host.now(), world.fills.shard(&request.key));
-    let (candidate, running) = match shard.comparisons.get(&request.key, now)?.clone() {
-        Comparison::Due(candidate) => (candidate, None),
-        Comparison::Running(candidate, running) => (candidate, Some(running)),
-        Comparison::Different => return None,
-    };
-    let bare = bare(request, fields, &candidate.names);
-    // Another name is like another value: each would otherwise get a copy of its own.
-    let is_new = |name: &HeaderName| !fields.contains(name) && name != ORIGIN;
-    let has_new_name = || request.shared().selecting().iter().any(is_new);
-    let is_third = ![candidate.key, candidate.bare_key].contains(&found.key)
-        || candidate.names != [stored::CONTEXT] && has_new_name();
-    if !is_third || bare.variant_by(fields, &bare.headers) != candidate.bare_key {
-        return None;
-    }
-    if let Some(running) = running {
-        return Some(running.boxed());
-    }
-    let running = compare(world.clone(), bare, candidate.clone()).shared();
-    let comparison = Comparison::Running(candidate, running.clone());
-    shard.comparisons.set(request.key, comparison, now.plus(HIT_FOR_MISS));
-    drop(shard);
-    world.host.spawn(running.clone().boxed());
-    Some(running.boxed())
+) -> Option<(BoxFuture<'static, ()>, Duration)> {
+    let for_cookie = request.headers.contains_key(COOKIE).then_some((found.key, Subject::Cookie));
+    let for_headers =
+        (found.varies && found.copy.is_none()).then_some((request.key, Subject::Headers));
+    for_cookie.into_iter().chain(for_headers).find_map(|key| {
+        let result = join_or_start(world, request, found, key)?;
+        let timeout = match key.1 == Subject::Headers || request.shared().is_for_subresource() {
+            true => COMPARISON_WAIT,
+            false => request.behavior().cache_policy.collapse_timeout().min(COMPARISON_WAIT),
+        };
+        Some((result, timeout))
+    })
 }
 
-/// With a named type, since the steps of a fetch lead here.
-fn compare(
-    world: Arc<World>,
-    bare: CacheRequest,
-    candidate: Arc<Candidate>,
-) -> BoxFuture<'static, ()> {
-    let compare = async move {
-        let is_shared = share_if_same(&world, &bare, &candidate).await.is_some();
-        let (now, comparisons) = (world.host.now(), &mut world.fills.shard(&bare.key).comparisons);
-        let until = if is_shared { now } else { now.plus(HIT_FOR_MISS) };
-        comparisons.set(bare.key, Comparison::Different, until);
-    };
-    compare.boxed()
-}
-
-/// Fetches the `bare` copy, and stores it for all values if it equals the candidate.
-async fn share_if_same(
+fn join_or_start(
     world: &Arc<World>,
-    bare: &CacheRequest,
-    candidate: &Candidate,
-) -> Option<()> {
-    if comparisons::is_directory_refused(world, bare) {
-        return None;
+    request: &CacheRequest,
+    found: &Found,
+    key @ (_, subject): (CacheKey, Subject),
+) -> Option<BoxFuture<'static, ()>> {
+    let mut result = None;
+    let is_new =
+        world.fills.marks.comparisons.update(key, world.host.now(), ttl(subject), |known| {
+            let (sample, running) = match known.filter(|_| !request.directives().no_cache)?.clone()
+            {
+                Comparison::Due(sample) => (Some(sample), None),
+                Comparison::Running(sample, running) => (sample, Some(running)),
+                Comparison::Same if found.copy.is_some() => (None, None),
+                Comparison::Same | Comparison::Different => return None,
+            };
+            let fields = lookup::selectors(world, &request.key);
+            let names = sample.as_ref().map_or_else(|| vec![CONTEXT], |it| it.names.clone());
+            let mut anonymous = sample::anonymous(request, &fields, &names);
+            let concerns = match (subject, &sample) {
+                (Subject::Headers, Some(sample)) => {
+                    has_other_values(request, found, &fields, sample)
+                        && anonymous.variant_by(&fields, &anonymous.headers) == sample.anonymous_key
+                }
+                (_, own) => {
+                    anonymous.slice = request.slice;
+                    let is_other =
+                        own.as_ref().is_none_or(|it| it.viewer != sample::viewer(request));
+                    (is_other || running.is_some())
+                        && policy::beyond_the_key(request.behavior(), &request.headers)
+                            .contains_key(COOKIE)
+                }
+            };
+            result = concerns.then_some(running)?;
+            result.is_none().then(|| {
+                let job =
+                    Job { world: world.clone(), request: anonymous, key, sample: sample.clone() };
+                Comparison::Running(sample, result.insert(job.run(VIEWER_WAIT).shared()).clone())
+            })
+        });
+    if is_new {
+        world.host.spawn(result.clone()?.boxed());
     }
-    let permit = comparisons::permit(world, bare, comparisons::VIEWER_WAIT).await?;
-    let mut account = Account::open(world.host.now(), bare.tier, Method::GET);
-    let representation = obtain::find_or_fetch(world, bare, &mut account).await.ok()?;
-    permit.answered(representation.head().status);
-    if !representation.is_shared() {
-        return None;
-    }
-    read_to_end(representation.into_body(world).into_stream()).await;
-    if let Some(reader) = candidate.fill.upgrade().and_then(|fill| fill.join()) {
-        read_to_end(reader.boxed()).await;
-    }
-    let (own, entry) = (world.store.find(&candidate.key)?, world.store.find(&candidate.bare_key)?);
-    if content(&own)? != content(&entry)? {
-        return None;
-    }
-    let mut head = entry.copy()?.object.head.unpacked();
-    let mut implicit = caching::implicit_vary(&head.headers);
-    implicit.retain(|name| !candidate.names.contains(name));
-    stored::set_implicit_vary(&mut head.headers, &implicit);
-    let CachedResponse { object, terms, born_at, .. } = entry.copy()?;
-    let shared = entry.under(&head, object.tags.clone(), *terms, *born_at);
-    keep::or_drop(world, bare, bare.variant(&head), shared);
-    let fields = caching::selectors(&head.headers).into_fields();
-    if !fields.is_empty() {
-        keep::signpost(world, bare, fields);
-    }
-    Some(())
+    Some(result?.boxed())
 }
 
-/// Waits until a body has arrived, or is too large to be stored.
-pub(super) async fn read_to_end(mut body: BodyStream) {
-    let mut bytes = 0;
-    while bytes <= OBJECT_BYTES_MAX
-        && let Some(Ok(Chunk::Data(data))) = body.next().await
-    {
-        bytes += data.len() as u64;
+/// Whether `request` would get a third copy, beside that of `sample` and the anonymous one.
+fn has_other_values(
+    request: &CacheRequest,
+    found: &Found,
+    fields: &[HeaderName],
+    sample: &Sample,
+) -> bool {
+    let is_new = |name: &HeaderName| !fields.contains(name) && name != ORIGIN;
+    ![sample.viewer, sample.anonymous_key].contains(&found.key)
+        || sample.names != [CONTEXT] && request.shared().selecting().iter().any(is_new)
+}
+
+/// How long a result is remembered.
+fn ttl(subject: Subject) -> Duration {
+    match subject {
+        Subject::Cookie => COOKIE_COMPARISON_MEMORY,
+        Subject::Headers => HIT_FOR_MISS,
     }
 }
 
-/// A hash of the content. That of a large object is known by its version.
-fn content(entry: &Entry) -> Option<blake3::Hash> {
-    let object = &entry.copy()?.object;
-    let headers = object.head.headers.unpack();
-    let mut hasher = blake3::Hasher::new();
-    hasher.update(object.head.status.as_str().as_bytes());
-    hasher.update(content_headers(&headers).as_bytes());
-    if let Entry::Manifest(_) = entry {
-        hasher
-            .update(caching::version(&CacheKey::of(&[]), &headers, object.body_bytes)?.as_bytes());
+/// One comparison, or without a sample the refresh of a copy that was found the same.
+struct Job {
+    world: Arc<World>,
+    /// Without what may make a difference.
+    request: CacheRequest,
+    key: (CacheKey, Subject),
+    sample: Option<Arc<Sample>>,
+}
+
+impl Job {
+    /// Waits for at most `wait` for the other comparisons under the viewer's address.
+    fn run(mut self, wait: Duration) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let mut digest = None;
+            if let Some(sample) = &self.sample {
+                let Some(known) = sample.digest.clone().await else { return self.note(None) };
+                digest = Some(known);
+            }
+            self.request.slice.take_if(|_| matches!(digest, Some(Digest::Whole(..))));
+            let Job { world, request, sample, .. } = &self;
+            if (sample.is_none() || !comparisons::is_directory_refused(world, request))
+                && let Some(permit) = comparisons::permit(world, request, wait).await
+            {
+                return self.compare(Expected::new(digest), permit).await;
+            }
+            match wait {
+                VIEWER_WAIT => world.host.clone().spawn(self.run(BACKGROUND_WAIT)),
+                // It is left to a later viewer.
+                _ => self.note(Some(sample.clone().map_or(Comparison::Same, Comparison::Due))),
+            }
+        })
     }
-    for piece in object.body().iter() {
-        hasher.update(piece);
+
+    async fn compare(&self, expected: Arc<Expected>, permit: ComparisonPermit<'_>) {
+        if self.key.1 == Subject::Headers {
+            let is_same = self.share_for_all_values(&expected, permit).await.is_some();
+            return self.note((!is_same).then_some(Comparison::Different));
+        }
+        match self.store_if_expected(&expected, permit).await {
+            _ if expected.differs() => self.note(Some(Comparison::Different)),
+            Some((variant, lifetime)) => {
+                let marks = &self.world.fills.marks;
+                let ttl = ttl(Subject::Cookie).saturating_add(lifetime);
+                self.note(None);
+                marks.comparisons.set(
+                    (variant, Subject::Cookie),
+                    Comparison::Same,
+                    self.world.host.now(),
+                    ttl,
+                );
+                marks.uncacheable.clear((self.key.0, Credentials::Cookie));
+            }
+            None => self.note(expected.is_refresh().then_some(Comparison::Same)),
+        }
     }
-    Some(hasher.finalize())
+
+    /// Any copy would answer viewers with cookies, so the fill checks the response before it stores
+    /// it. Returns the key and the lifetime of the copy.
+    async fn store_if_expected(
+        &self,
+        expected: &Arc<Expected>,
+        permit: ComparisonPermit<'_>,
+    ) -> Option<(CacheKey, Duration)> {
+        let Job { world, request, .. } = self;
+        let found = lookup::find(world, request);
+        let lead = collapse::wanted(world, request, &found).lead_alone(world);
+        let own = Box::new(request.clone());
+        let reader =
+            object::start(world, own, lead, &found, Some(expected.clone()), Resources::default());
+        let opening = reader.opening().await.ok()?;
+        match opening.head.status.as_u16() {
+            // Without a sample, nothing says that the viewer's own request would fare better.
+            400 | 404 | 410 | 416 if expected.is_refresh() => drop(permit),
+            _ => permit.answered(opening.head.status),
+        }
+        let Sharing::Variant(key) = opening.sharing else { return None };
+        let lifetime = request.anonymous_terms(&opening.head).ok()?.lifetime;
+        if expected.needs_body() {
+            discard(reader.boxed(), OBJECT_BYTES_MAX).await;
+            lookup::find(world, request).copy?;
+        } else if let Brings::Slices(_, Some(download)) = opening.brings.clone() {
+            // A download ends with its last reader, and the waiting requests have yet to find it.
+            let pause = world.host.sleep(COMPARISON_WAIT);
+            world.host.spawn(pause.map(move |()| drop(download)).boxed());
+        }
+        Some((key, lifetime))
+    }
+
+    /// The response without the headers is an ordinary variant, which may be cached already. If it
+    /// is the expected one, they no longer select it.
+    async fn share_for_all_values(
+        &self,
+        expected: &Expected,
+        permit: ComparisonPermit<'_>,
+    ) -> Option<()> {
+        let Job { world, request, sample: Some(sample), .. } = self else { return None };
+        let mut account = Account::open(world.host.now(), request.tier, Method::GET);
+        let response = super::run(world, request, &mut account).await.ok()?;
+        permit.answered(response.head().status);
+        let body = response.is_shared().then(|| response.into_body(world))?;
+        discard(body.into_stream(), OBJECT_BYTES_MAX).await;
+        let entry = world
+            .store
+            .find(&sample.anonymous_key)
+            .filter(|it| Digest::of_entry(it) == expected.digest)?;
+        let CachedResponse { object, terms, born_at, .. } = entry.copy()?;
+        let mut head = object.head.unpacked();
+        let mut implicit = caching::implicit_vary(&head.headers);
+        implicit.retain(|name| !sample.names.contains(name));
+        stored::set_implicit_vary(&mut head.headers, &implicit);
+        let shared = entry.under(&head, object.tags.clone(), *terms, *born_at);
+        keep::or_drop(world, request, request.variant(&head), shared);
+        let fields = caching::selectors(&head.headers).into_fields();
+        if !fields.is_empty() {
+            keep::signpost(world, request, fields);
+        }
+        Some(())
+    }
+
+    fn note(&self, result: Option<Comparison>) {
+        let marks = &self.world.fills.marks.comparisons;
+        match result {
+            Some(result) => marks.set(self.key, result, self.world.host.now(), ttl(self.key.1)),
+            None => marks.clear(self.key),
+        }
+    }
 }

@@ -11,7 +11,7 @@ use model::limits::CHANGES_WAIT;
 
 use crate::cache::gate;
 use crate::cache::lookup::Found;
-use crate::cache_request::{Asker, CacheBypass, CacheRequest, Consistency};
+use crate::cache_request::{CacheBypass, CacheRequest, Consistency};
 use crate::fetch::uncacheable;
 use crate::world::World;
 
@@ -23,7 +23,7 @@ pub(crate) fn unless_covered(
     mut found: Found,
 ) -> Option<Found> {
     let tags = &found.copy()?.object.tags;
-    if request.asker == Asker::Viewer && !covering(world, request, Some(tags)).is_empty() {
+    if request.purpose.is_for_viewer() && !covering(world, request, Some(tags)).is_empty() {
         return None;
     }
     found.judge_again(world, request);

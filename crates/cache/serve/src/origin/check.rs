@@ -61,7 +61,7 @@ pub fn tend(world: Arc<World>) -> BoxFuture<'static, ()> {
 
 /// The checks that became due between two moments. Each distribution has its own: its
 /// `Host` and headers differ, and the result only concerns its own breaker.
-fn due(world: &World, since: Moment, now: Moment) -> Vec<Place> {
+fn due(world: &World, since: Moment, now: Moment) -> Vec<SiteOrigin> {
     each_once(&world.ledger.state(), |distribution, origin| {
         let check = origin.health_check.as_ref()?;
         let parts = [distribution.name.as_str(), &origin.route(), check.path.as_str()];
@@ -72,13 +72,13 @@ fn due(world: &World, since: Moment, now: Moment) -> Vec<Place> {
 }
 
 /// An origin: its distribution, and its place in the list there.
-type Place = (Arc<Distribution>, usize);
+type SiteOrigin = (Arc<Distribution>, usize);
 
 /// The origins for which `key_of` returns a key: one for each key.
 fn each_once(
     state: &State,
     key_of: impl Fn(&Distribution, &Origin) -> Option<CacheKey>,
-) -> Vec<Place> {
+) -> Vec<SiteOrigin> {
     let mut seen = BTreeSet::new();
     let mut places = Vec::new();
     for distribution in state.distributions() {

@@ -13,7 +13,7 @@ use crate::origin::response::Changes;
 use crate::origin::signing;
 use crate::world::World;
 use crate::world::permit::OriginPermit;
-use crate::world::standing::limit::Place;
+use crate::world::standing::limit::RequestPermit;
 use crate::world::standing::{UnderWay, fault_of};
 
 /// What a request to an origin is for.
@@ -109,7 +109,7 @@ struct Watch {
     host: Arc<dyn Host>,
     journal: Arc<dyn Journal>,
     under_way: UnderWay,
-    _place: Option<Place>,
+    _place: Option<RequestPermit>,
 }
 
 impl Watch {

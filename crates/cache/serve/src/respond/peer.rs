@@ -5,7 +5,6 @@ use std::sync::Arc;
 use http::header::{CONTENT_LENGTH, CONTENT_RANGE};
 use http::{HeaderValue, StatusCode};
 use model::fields::stored;
-use ports::account::Verdict;
 use ports::{Account, Body};
 use wire::exchange::{Answer, AnswerHead, Failure, Mode, Privacy};
 
@@ -39,7 +38,7 @@ pub(crate) fn to_peer(
         account.status = said.status;
         return (Answer::Response(said), representation.into_body(world));
     };
-    let streamed = slice::streamed_to_peer(request, sliced, account);
+    let streamed = slice::streamed_to_peer(request, sliced);
     let Some(range) = streamed.or(sliced.range_at_hand()) else {
         return (Answer::Failed(Failure::Unreachable), Body::Empty);
     };
@@ -73,7 +72,7 @@ fn head(
         Privacy::Private
     } else if !representation.is_shared() {
         Privacy::Unshared
-    } else if account.verdict == Verdict::Stale || representation.has_arrived_stale() {
+    } else if representation.is_stale() {
         Privacy::Stale
     } else {
         Privacy::Shared

@@ -12,7 +12,7 @@ use wire::exchange::Mode;
 
 use crate::cache_request::CacheRequest;
 use crate::manifest::Manifest;
-use crate::route::{Next, Route};
+use crate::route::{Route, Upstream};
 use crate::world::World;
 
 impl Route {
@@ -43,8 +43,8 @@ impl Route {
         let owns_run = rank >= request.tier.max(Tier::Regional);
         let first = owns_run.then(|| Route::of_key(world, request, &request.key, below(rank)));
         let object_owner = match first.and_then(|mut route| route.next()) {
-            Some(Next::Peer(name, tier)) if tier == rank => Some(name),
-            Some(Next::Peer(..) | Next::Origin) | None => None,
+            Some(Upstream::Parent(name, tier)) if tier == rank => Some(name),
+            Some(_) | None => None,
         };
         Route { mode: Mode::Run, object_owner, ..route }
     }

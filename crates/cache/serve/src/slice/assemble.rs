@@ -18,7 +18,7 @@ use ports::{Body, BodyError, BodyStream, Chunk};
 use wire::exchange::Failure;
 
 use crate::cache::gate::ServePermit;
-use crate::cache_request::{Asker, CacheRequest};
+use crate::cache_request::CacheRequest;
 use crate::fill::download::Download;
 use crate::lend;
 use crate::manifest::Manifest;
@@ -218,13 +218,13 @@ impl Assembly {
         let Assembly { world, request, manifest, download, .. } = self;
         // A slice from elsewhere is checked against the purges that this node knows.
         let is_downloaded = download.as_ref().is_some_and(|download| download.brings(number));
-        if request.asker == Asker::Peer
+        if !request.purpose.is_for_viewer()
             && !is_downloaded
             && !world.ledger.reach(manifest.head.as_of, CATCH_UP).await
         {
             return Err(Closed::Failed(Failure::Overtaken));
         }
-        slice::open(world, request, (manifest, download.as_ref()), number).await
+        slice::open(world, request, (manifest, download.as_ref()), number, None).await
     }
 
     fn fetch_ahead(&mut self, number: u64) {

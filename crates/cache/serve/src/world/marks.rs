@@ -1,51 +1,58 @@
-//! Marks: what a node remembers about some keys for a short while.
+//! Marks: all that a node remembers about some keys for a short while.
 
-use std::collections::{BTreeMap, VecDeque};
+mod table;
 
-use model::Moment;
+use caching::Unstorable;
+use flow::Reloads;
+use model::{CacheKey, Moment, Tier};
 
-/// Marks of one kind in one shard: 65,536 on a node, of about a hundred bytes each.
-const MARKS_MAX: usize = 4_096;
+use crate::world::comparison::{Comparison, Subject};
 
-/// Keys that were marked a short while ago; the oldest are dropped when there are too many.
-pub(crate) struct Marks<K, V = ()> {
-    marks: BTreeMap<K, (Moment, V)>,
-    order: VecDeque<K>,
+use table::MarkTable;
+
+/// The marks of a node, by their meaning.
+#[derive(Default)]
+pub(crate) struct Marks {
+    /// The keys whose responses cannot be shared.
+    pub(crate) uncacheable: MarkTable<(CacheKey, Credentials), Uncacheable>,
+    /// The resources that the origin does not serve in slices.
+    pub(crate) unsliceable: MarkTable<CacheKey>,
+    /// The keys whose last body of unknown length was too large to be stored.
+    pub(crate) too_large: MarkTable<CacheKey>,
+    /// The keys whose responses may not depend on a cookie or on headers.
+    pub(crate) comparisons: MarkTable<(CacheKey, Subject), Comparison>,
+    /// The viewers' addresses under which comparisons run, with their number and its last change.
+    pub(crate) comparing: MarkTable<CacheKey, (u8, Moment)>,
+    /// The addresses and directories for which the origin has refused a comparison.
+    pub(crate) refused: MarkTable<CacheKey>,
+    /// The `hedge_id`s of the requests that the origin was asked for.
+    pub(crate) hedged: MarkTable<(CacheKey, u64)>,
+    /// The segments that were prefetched, and that no viewer has had from the cache yet.
+    pub(crate) prefetched: MarkTable<CacheKey>,
+    /// By tier, since one reload may pass this node twice.
+    pub(crate) reloads: MarkTable<(CacheKey, Tier), Reloads>,
+    /// The origins that this node cannot connect to, and shields can.
+    pub(crate) relayed: MarkTable<CacheKey>,
+    /// The derived objects that were just computed in the background, or tried.
+    pub(crate) derived: MarkTable<CacheKey>,
 }
 
-impl<K, V> Default for Marks<K, V> {
-    fn default() -> Self {
-        Marks { marks: BTreeMap::new(), order: VecDeque::new() }
-    }
+/// The mark of a key whose last response could not be stored.
+#[derive(Clone, Copy)]
+pub(crate) struct Uncacheable {
+    pub(crate) reason: Unstorable,
+    /// With a hash of cookies, it only holds for that viewer: the next one is to start a
+    /// comparison.
+    pub(crate) only_for: Option<CacheKey>,
 }
 
-impl<K: Ord + Copy, V> Marks<K, V> {
-    /// Whether `key` is marked at `now`.
-    pub(crate) fn has(&self, key: &K, now: Moment) -> bool {
-        self.get(key, now).is_some()
-    }
-
-    /// The value of the mark that `key` has at `now`.
-    pub(crate) fn get(&self, key: &K, now: Moment) -> Option<&V> {
-        self.marks.get(key).filter(|(until, _)| now < *until).map(|(_, value)| value)
-    }
-
-    /// Marks `key` with `value` until that time.
-    pub(crate) fn set(&mut self, key: K, value: V, until: Moment) {
-        if self.marks.insert(key, (until, value)).is_none() {
-            self.order.push_back(key);
-        }
-        if self.order.len() > MARKS_MAX
-            && let Some(oldest) = self.order.pop_front()
-        {
-            self.marks.remove(&oldest);
-        }
-    }
-
-    /// Removes the mark of `key`.
-    pub(crate) fn clear(&mut self, key: &K) {
-        if let Some((until, _)) = self.marks.get_mut(key) {
-            *until = Moment::START;
-        }
-    }
+/// Requests that share a mark. A page may be private only for those who are logged in.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Credentials {
+    /// Those without any.
+    None,
+    /// Those with a cookie.
+    Cookie,
+    /// Those with `Authorization`, which has rules of its own (RFC 9111 §3.5).
+    Authorization,
 }

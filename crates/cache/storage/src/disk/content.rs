@@ -15,7 +15,7 @@ use model::object::Head;
 use model::{
     Attributes, CacheKey, DistributionName, Host, LogPosition, Moment, Object, Path, Secret, Tags,
 };
-use ports::{CachedResponse, Entry, Selectors};
+use ports::{CachedResponse, Derived, DerivedKind, Entry, Selectors};
 use serde::{Deserialize, Serialize};
 
 use crate::disk::record::Record;
@@ -25,6 +25,10 @@ const AGES: Duration = Duration::from_secs(100 * 365 * 86_400);
 
 /// The bytes of the fields and the small body of one entry, with all names.
 const ABOUT_BYTES_MAX: usize = 1024 * 1024;
+
+/// A record is found by one URL. That of a derived object with several has this path instead, and
+/// is erased with any URL of its host.
+pub(crate) const SEVERAL_PATHS: &str = "";
 
 /// What is the same for all entries: the mesh, and the clocks.
 pub struct Context {
@@ -59,6 +63,15 @@ enum Content {
     Manifest(Copied),
     Slice(Copied),
     VariesIn(DistributionName, Vec<String>),
+    Derived(Copied, #[serde(with = "StoredKind")] DerivedKind, Vec<(Host, Path)>),
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "DerivedKind")]
+enum StoredKind {
+    Compressed,
+    DictionaryHash,
+    Delta { ordinary_bytes: u64 },
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -109,8 +122,17 @@ impl Context {
                 };
                 (content, 0, Vec::new())
             }
-            // It is quicker to compress a body again than to read it.
-            Entry::Encoded(_) => return None,
+            Entry::Derived(derived) if !derived.is_persistent => return None,
+            Entry::Derived(derived) => {
+                let Derived { copy, kind, other_urls, .. } = &**derived;
+                let host = copy.object.attributes.host.as_str();
+                let url = match other_urls.is_empty() {
+                    true => self.url(copy),
+                    false => url_mark(&(self.secret)(), host, SEVERAL_PATHS),
+                };
+                let others = other_urls.iter().map(|url| (url.host.clone(), url.path.clone()));
+                (Content::Derived(Copied::of(copy), *kind, others.collect()), url, body(copy))
+            }
         };
         let about = About { mesh: self.mesh(), written: self.stamp(), content };
         Some(Record { key, url, about: wire::codec::encode(&about), body })
@@ -140,6 +162,14 @@ impl Context {
             Content::Object(copied) => Entry::Object(copy(copied)?),
             Content::Manifest(copied) => Entry::Manifest(copy(copied)?),
             Content::Slice(copied) => Entry::Slice(copy(copied)?),
+            Content::Derived(copied, kind, others) => {
+                let url = |(host, path)| {
+                    Arc::new(Attributes { distribution: copied.distribution.clone(), host, path })
+                };
+                let other_urls = others.into_iter().map(url).collect();
+                let copy = copy(copied)?;
+                Entry::Derived(Box::new(Derived { copy, kind, other_urls, is_persistent: true }))
+            }
         })
     }
 }
@@ -155,9 +185,10 @@ pub(crate) fn distribution_of(record: &Record) -> Option<DistributionName> {
     match about.content {
         Content::Varies(_) => None,
         Content::VariesIn(distribution, _) => Some(distribution),
-        Content::Object(copied) | Content::Manifest(copied) | Content::Slice(copied) => {
-            Some(copied.distribution)
-        }
+        Content::Object(copied)
+        | Content::Manifest(copied)
+        | Content::Slice(copied)
+        | Content::Derived(copied, ..) => Some(copied.distribution),
     }
 }
 

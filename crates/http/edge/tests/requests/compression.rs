@@ -29,7 +29,7 @@ fn ask(lab: &Lab, accept: &str) -> Viewer {
 /// How many compressed bodies the node `e1` stores.
 fn encoded(lab: &Lab) -> usize {
     let page = lab.world("e1").store.page(None, 1_000);
-    page.iter().filter(|(_, entry)| matches!(**entry, Entry::Encoded(_))).count()
+    page.iter().filter(|(_, entry)| matches!(**entry, Entry::Derived(_))).count()
 }
 
 #[test]

@@ -43,7 +43,7 @@ impl ports::Store for Altered {
             Entry::Object(copy) => altered(copy).map(Entry::Object),
             Entry::Manifest(copy) => altered(copy).map(Entry::Manifest),
             Entry::Slice(copy) => altered(copy).map(Entry::Slice),
-            Entry::Encoded(copy) => altered(copy).map(Entry::Encoded),
+            Entry::Derived(it) => altered(&it.copy).map(|copy| Entry::Derived(it.with_copy(copy))),
         }
         .map(Arc::new)
     }

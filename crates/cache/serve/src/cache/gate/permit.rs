@@ -12,6 +12,8 @@ pub(crate) struct ServePermit {
     pub(super) runs_from: Proof,
     pub(super) vouched_until: Moment,
     pub(super) is_private: bool,
+    /// Whether it is for a copy of this node that is served stale.
+    pub(crate) is_stale: bool,
 }
 
 impl ServePermit {

@@ -111,12 +111,12 @@ impl Shares {
 }
 
 /// A place among the requests in progress. It is free again once this is dropped.
-pub(crate) struct Place {
+pub(crate) struct RequestPermit {
     limit: Arc<Limit>,
     host: Arc<dyn Host>,
 }
 
-impl Drop for Place {
+impl Drop for RequestPermit {
     fn drop(&mut self) {
         self.limit.lock().in_progress -= 1;
         self.limit.admit(&self.host);
@@ -231,7 +231,7 @@ impl Limit {
         self: Arc<Self>,
         host: &Arc<dyn Host>,
         party: Party,
-    ) -> Result<Place, OriginError> {
+    ) -> Result<RequestPermit, OriginError> {
         let ticket = self.enter(host.now(), party)?;
         self.admit(host);
         match select(pin!(ticket.result()), host.sleep(ORIGIN_QUEUE)).await {
@@ -281,7 +281,7 @@ impl Limit {
             if is_awaited(&next) {
                 record.in_progress += 1;
                 drop(record);
-                next.decide(Some(Place { limit: self.clone(), host: host.clone() }));
+                next.decide(Some(RequestPermit { limit: self.clone(), host: host.clone() }));
             }
         }
     }

@@ -5,7 +5,7 @@ use std::task::{Poll, Waker};
 
 use futures_util::future::poll_fn;
 
-use crate::world::standing::limit::Place;
+use crate::world::standing::limit::RequestPermit;
 
 /// What becomes of one request in the queue. If nobody takes the place in it, the place is free
 /// again when the ticket is dropped.
@@ -14,7 +14,7 @@ pub(super) struct Ticket(Mutex<Fate>);
 
 #[derive(Default)]
 struct Fate {
-    decided: Option<Option<Place>>,
+    decided: Option<Option<RequestPermit>>,
     waker: Option<Waker>,
 }
 
@@ -24,14 +24,14 @@ impl Ticket {
     }
 
     /// Gives the request a place, or sends it away.
-    pub(super) fn decide(&self, place: Option<Place>) {
+    pub(super) fn decide(&self, place: Option<RequestPermit>) {
         let mut fate = self.lock();
         fate.decided = Some(place);
         fate.waker.take().into_iter().for_each(Waker::wake);
     }
 
     /// Waits for the decision.
-    pub(super) async fn result(&self) -> Option<Place> {
+    pub(super) async fn result(&self) -> Option<RequestPermit> {
         poll_fn(|context| {
             let mut fate = self.lock();
             if let Some(place) = fate.decided.take() {

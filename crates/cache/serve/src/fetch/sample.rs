@@ -1,26 +1,28 @@
-//! Finds out whether a cookie makes a difference to a response that does not say so.
-//!
-//! Such a response goes only to its own viewer, and the node that asked the origin keeps a hash of
-//! it. When a second viewer comes, `obtain::cookies` fetches it without credentials. Only that
-//! response is ever stored, and only if it is the same.
+//! Takes a sample of an origin's response that may not depend on its viewer's cookie or headers.
+//! When a second viewer comes, `obtain::compare` fetches it without them.
 
-use bytes::Bytes;
-use caching::Unstorable;
+use std::sync::Arc;
+use std::time::Duration;
+
+use caching::{Terms, Unstorable};
 use futures_channel::oneshot;
 use futures_util::{FutureExt, StreamExt, stream};
-use http::header::{AUTHORIZATION, COOKIE, ORIGIN};
-use http::{HeaderMap, StatusCode};
+use http::header::{AUTHORIZATION, CACHE_CONTROL, COOKIE, ORIGIN};
+use http::{HeaderName, Method, StatusCode};
 use model::CacheKey;
-use model::limits::COOKIE_COMPARISON_MEMORY;
+use model::fields::stored::CONTEXT;
+use model::limits::{COOKIE_COMPARISON_MEMORY, OBJECT_BYTES_MAX};
 use model::object::Head;
 use model::policy::ShareDespiteCookie;
 use ports::{BodyStream, Chunk};
+use wire::exchange::Mode;
 
 use crate::cache::{keep, lookup};
-use crate::cache_request::CacheRequest;
-use crate::fetch::compare::content_headers;
+use crate::cache_request::{CacheRequest, Purpose};
+use crate::fill::reader::discard;
+use crate::fill::{Fill, Opening};
 use crate::world::World;
-use crate::world::cookies::{Content, CookieComparison, Expected, Sample};
+use crate::world::comparison::{Comparison, Digest, Expected, Sample, Subject, content_headers};
 
 /// A body up to this size is read at once. A larger one arrives at its viewer's speed, so it is
 /// known by its validator and length if it has them.
@@ -61,12 +63,70 @@ pub(super) fn variant(world: &World, request: &CacheRequest, head: &Head) -> Cac
     lookup::find(world, request).key
 }
 
-/// Lets the next viewer compare the origin's response under `key`. Returns its `body`.
-pub(super) fn sample(
+/// `request` without credentials, and selecting by those of `fields` that are not among `names`.
+pub(crate) fn anonymous(
+    request: &CacheRequest,
+    fields: &[HeaderName],
+    names: &[HeaderName],
+) -> CacheRequest {
+    let kept = fields.iter().filter(|name| !names.contains(name)).cloned();
+    let mut plain = request.selecting_only(&Vec::from_iter(kept.chain([ORIGIN])));
+    plain.headers.remove(CACHE_CONTROL);
+    policy::drop_credentials(request.behavior(), &mut plain.headers);
+    CacheRequest {
+        purpose: Purpose::Comparison,
+        mode: Mode::Collapse,
+        may_pass: false,
+        hedge_id: None,
+        interim: None,
+        asked: Method::GET,
+        slice: None,
+        ..plain
+    }
+}
+
+/// Samples the response in `fill`, which is stored under `key` for its viewer's headers. The origin
+/// must call it public, unless only the context selects it: without that, the request is one that
+/// any anonymous viewer sends.
+pub(super) fn with_headers(
     world: &World,
     request: &CacheRequest,
     key: CacheKey,
-    (head, body_bytes): (&Head, Option<u64>),
+    head: &Head,
+    terms: Terms,
+    fill: &Arc<Fill>,
+) {
+    let mut names = caching::implicit_vary(&head.headers);
+    if names.is_empty() || head.status != StatusCode::OK || terms.no_cache {
+        return;
+    }
+    let sent = request.shared().selecting();
+    names.retain(|name| name != ORIGIN && sent.contains(name));
+    let fields = caching::selectors(&head.headers).into_fields();
+    let is_public = caching::is_public(&head.headers, &request.behavior().cache_policy);
+    let is_personal = fields.contains(&COOKIE) || fields.contains(&AUTHORIZATION);
+    if names.is_empty() || is_personal || !(is_public || names == [CONTEXT]) {
+        return;
+    }
+    let anonymous_key = request.variant_by(&fields, &anonymous(request, &fields, &names).headers);
+    let fill = Arc::downgrade(fill);
+    let store = world.store.clone();
+    let digest = async move {
+        if let Some(reader) = fill.upgrade().and_then(|fill| fill.join()) {
+            discard(reader.boxed(), OBJECT_BYTES_MAX).await;
+        }
+        Digest::of_entry(&*store.find(&key)?)
+    };
+    let sample = Sample { viewer: key, names, anonymous_key, digest: digest.boxed().shared() };
+    note(world, (request.key, Subject::Headers), Comparison::Due(Arc::new(sample)), terms.lifetime);
+}
+
+/// Samples a response that is not stored, and returns its `body`. Only hashes of it are kept.
+pub(super) fn with_cookie(
+    world: &World,
+    request: &CacheRequest,
+    key: CacheKey,
+    &Opening { ref head, body_bytes, .. }: &Opening,
     body: BodyStream,
 ) -> BodyStream {
     let is_part = head.status == StatusCode::PARTIAL_CONTENT;
@@ -74,10 +134,15 @@ pub(super) fn sample(
         true => caching::part(&head.headers, body_bytes).map(|part| part.length),
         false => body_bytes.filter(|bytes| *bytes > READ_AHEAD_BYTES),
     };
-    let version = length.and_then(|length| version(&head.headers, length));
-    let (sender, content) = oneshot::channel();
-    let due = CookieComparison::Due(Sample { viewer: viewer(request), content: content.shared() });
-    if is_part && version.is_none() || !note(world, key, due) {
+    let version = length.and_then(|length| Digest::of_version(&head.headers, length));
+    let (sender, digest) = oneshot::channel();
+    let digest = digest.map(Result::ok).boxed().shared();
+    let sample =
+        Sample { viewer: viewer(request), names: vec![CONTEXT], anonymous_key: key, digest };
+    let due = Comparison::Due(Arc::new(sample));
+    if is_part && version.is_none()
+        || !note(world, (key, Subject::Cookie), due, COOKIE_COMPARISON_MEMORY)
+    {
         return body;
     }
     match version {
@@ -90,27 +155,25 @@ pub(super) fn sample(
 }
 
 /// Notes how far the comparison under `key` is, unless one is running or has found a difference.
-pub(super) fn note(world: &World, key: CacheKey, comparison: CookieComparison) -> bool {
-    let now = world.host.now();
-    let marks = &mut world.fills.shard(&key).cookies;
-    let is_open = matches!(
-        marks.get(&key, now),
-        None | Some(CookieComparison::Due(_) | CookieComparison::Same)
-    );
-    if is_open {
-        marks.set(key, comparison, now.plus(COOKIE_COMPARISON_MEMORY));
-    }
-    is_open
+pub(super) fn note(
+    world: &World,
+    key: (CacheKey, Subject),
+    new: Comparison,
+    ttl: Duration,
+) -> bool {
+    world.fills.marks.comparisons.update(key, world.host.now(), ttl, |old| {
+        matches!(old, None | Some(Comparison::Due(_) | Comparison::Same)).then_some(new)
+    })
 }
 
 /// Whether the `head` of a response without credentials is the expected one.
 pub(super) fn has_head(expected: &Expected, request: &CacheRequest, head: &Head) -> bool {
     let length = caching::stated_length(&head.headers);
-    let is_same = match expected.content {
+    let is_same = match expected.digest {
         None => true,
-        Some(Content::Whole(headers, _)) => headers == content_headers(&head.headers),
-        known @ Some(Content::Version(_)) => {
-            known == length.and_then(|length| version(&head.headers, length))
+        Some(Digest::Whole(headers, _)) => headers == content_headers(&head.headers),
+        known @ Some(Digest::Version(_)) => {
+            known == length.and_then(|length| Digest::of_version(&head.headers, length))
         }
     };
     // A failing origin says nothing about cookies.
@@ -118,26 +181,12 @@ pub(super) fn has_head(expected: &Expected, request: &CacheRequest, head: &Head)
     !has_failed && expected.check(is_same && is_useful(request, head))
 }
 
-/// The same for its body.
-pub(super) fn has_body(expected: &Expected, blocks: &[Bytes]) -> bool {
-    let Some(Content::Whole(_, body)) = expected.content else { return true };
-    let mut hasher = blake3::Hasher::new();
-    for block in blocks {
-        hasher.update(block);
-    }
-    expected.check(hasher.finalize() == body)
-}
-
-fn version(response: &HeaderMap, length: u64) -> Option<Content> {
-    caching::version(&content_headers(response), response, length).map(Content::Version)
-}
-
-/// `body`, whose content goes to `sender` at its end. A small one is read before its first byte is
+/// `body`, whose digest goes to `sender` at its end. A small one is read before its first byte is
 /// passed on, since its viewer may leave after the head.
 fn hashed(
     body: BodyStream,
     (headers, length): (CacheKey, Option<u64>),
-    sender: oneshot::Sender<Content>,
+    sender: oneshot::Sender<Digest>,
 ) -> BodyStream {
     let step = move |(mut body, mut state): (BodyStream, Option<Hashing>)| async move {
         let piece = body.next().await;
@@ -149,7 +198,7 @@ fn hashed(
             _ => false,
         };
         if let Some(Hashing { hasher, sender }) = state.take_if(|_| is_whole) {
-            _ = sender.send(Content::Whole(headers, hasher.finalize()));
+            _ = sender.send(Digest::Whole(headers, hasher.finalize()));
         }
         let state = state.filter(|_| !matches!(piece, Some(Err(_))));
         piece.map(|piece| (piece, (body, state)))
@@ -164,7 +213,7 @@ fn hashed(
 
 struct Hashing {
     hasher: Box<blake3::Hasher>,
-    sender: oneshot::Sender<Content>,
+    sender: oneshot::Sender<Digest>,
 }
 
 /// The same body, once `length` bytes of it have arrived, or it has broken off.

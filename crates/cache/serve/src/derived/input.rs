@@ -1,44 +1,44 @@
-//! Reads a whole public response for work in the background.
+//! Reads a whole public response as the input of a recipe.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
-use caching::{Coding, Terms};
+use caching::Coding;
 use futures_channel::oneshot;
 use futures_util::StreamExt;
 use http::header::{CACHE_CONTROL, CONTENT_ENCODING, PRAGMA};
-use http::{HeaderMap, Method, StatusCode};
+use http::{Method, StatusCode};
+use model::Party;
 use model::limits::versioned::DICTIONARY_BYTES_MAX;
 use model::object::Head;
-use model::{Object, Party, Tags};
 use policy::dictionary::{self, AVAILABLE_DICTIONARY, DICTIONARY_ID, Hash};
 use ports::body::Cut;
-use ports::{Account, CachedResponse, Chunk, Encoders, Entry};
+use ports::{Account, Chunk, Encoders};
 
-use crate::cache_request::CacheRequest;
+use crate::cache_request::{CacheRequest, Purpose};
+use crate::lineage::Lineage;
 use crate::obtain::obtain;
 use crate::quota::QuotaPermit;
 use crate::slice::assemble;
 use crate::world::World;
 
 /// A response with its whole body.
-pub(super) struct Content {
-    pub(super) head: Head,
-    pub(super) tags: Tags,
-    terms: Terms,
-    pub(super) body: Encoded,
+pub(crate) struct Input {
+    pub(crate) head: Head,
+    pub(crate) lineage: Lineage,
+    pub(crate) body: Encoded,
     _memory: Vec<QuotaPermit>,
 }
 
 /// A body as it is stored.
 #[derive(Clone)]
-pub(super) struct Encoded {
+pub(crate) struct Encoded {
     pieces: Vec<Bytes>,
-    pub(super) coding: Option<Coding>,
+    pub(crate) coding: Option<Coding>,
 }
 
 /// The request for the response with `head`, without anything of the viewer who sent `request`.
-pub(super) fn request_for(request: &CacheRequest, head: &Head) -> CacheRequest {
+pub(crate) fn request_for(request: &CacheRequest, head: &Head) -> CacheRequest {
     let mut plain = request.for_copy(&head.headers).without_credentials_for(head);
     for name in [CACHE_CONTROL, PRAGMA, AVAILABLE_DICTIONARY, DICTIONARY_ID] {
         plain.headers.remove(name);
@@ -46,6 +46,7 @@ pub(super) fn request_for(request: &CacheRequest, head: &Head) -> CacheRequest {
     policy::encoding::normalise(&request.behavior().cache_policy, &mut plain.headers);
     CacheRequest {
         key: plain.resolved.key(&plain.headers),
+        purpose: Purpose::Input,
         may_pass: false,
         party: Party::NOBODY,
         interim: None,
@@ -58,7 +59,7 @@ pub(super) fn request_for(request: &CacheRequest, head: &Head) -> CacheRequest {
 }
 
 /// The response to `request`; `None` unless it is a public 200, and there is memory for it.
-pub(super) async fn read(world: &Arc<World>, request: &CacheRequest) -> Option<Content> {
+pub(crate) async fn read(world: &Arc<World>, request: &CacheRequest) -> Option<Input> {
     let mut account = Account::open(world.host.now(), request.tier, Method::GET);
     let found = obtain(world, request, &mut account).await.ok()?;
     let head = found.head().clone();
@@ -73,8 +74,7 @@ pub(super) async fn read(world: &Arc<World>, request: &CacheRequest) -> Option<C
         ),
         None => None,
     };
-    let terms = request.anonymous_terms(&head).ok()?;
-    let tags = found.tags().clone();
+    let lineage = Some(found.lineage(request)).filter(|it| it.terms.is_some())?;
     let mut stream = assemble::body(world, request, found, Cut::Whole).0.into_stream();
     let mut body = Encoded { pieces: Vec::new(), coding };
     let mut memory = Vec::new();
@@ -88,11 +88,11 @@ pub(super) async fn read(world: &Arc<World>, request: &CacheRequest) -> Option<C
             return None;
         }
     }
-    Some(Content { head, tags, terms, body, _memory: memory })
+    Some(Input { head, lineage, body, _memory: memory })
 }
 
 /// The result of `job`, which runs within the node's budget of CPU time.
-pub(super) async fn compute<T: Send + 'static>(
+pub(crate) async fn compute<T: Send + 'static>(
     world: &World,
     job: impl FnOnce(&dyn Encoders) -> Option<T> + Send + 'static,
 ) -> Option<T> {
@@ -102,32 +102,20 @@ pub(super) async fn compute<T: Send + 'static>(
     result.await.ok()?
 }
 
-impl Content {
+impl Input {
     /// The hash of the decoded body.
-    pub(super) async fn hash(&self, world: &World) -> Option<Hash> {
+    pub(crate) async fn hash(&self, world: &World) -> Option<Hash> {
         let body = self.body.clone();
         compute(world, move |encoders| Some(dictionary::hash(&body.decode(encoders)?))).await
-    }
-
-    /// An entry with `headers` and `body` that the same purges cover.
-    pub(super) fn derived(
-        &self,
-        request: &CacheRequest,
-        headers: HeaderMap,
-        body: Vec<Bytes>,
-    ) -> Entry {
-        let head = self.head.with(headers);
-        let object = Object::new(request.resolved.kept.clone(), self.tags.clone(), &head, body);
-        Entry::Encoded(CachedResponse::new(object, self.terms))
     }
 }
 
 impl Encoded {
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.pieces.iter().map(Bytes::len).sum()
     }
 
-    pub(super) fn decode(&self, encoders: &dyn Encoders) -> Option<Vec<u8>> {
+    pub(crate) fn decode(&self, encoders: &dyn Encoders) -> Option<Vec<u8>> {
         let whole = self.pieces.concat();
         match self.coding {
             Some(coding) => encoders.decode(coding, &whole, DICTIONARY_BYTES_MAX).ok(),

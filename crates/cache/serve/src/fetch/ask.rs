@@ -1,15 +1,12 @@
-//! Follows a [`Route`] to the origin: one hop after another is asked, until one answers.
+//! Asks the sources on a [`Route`].
 //!
 //! If a peer fails before the first byte, the next successor is asked, then the tier above, and
-//! finally the origin itself. So viewers do not notice a failed node, and hardly a slow one. If all
-//! shields before this node have failed, this node is the shield now, and others ask it too: then
-//! it asks itself, so that all of them share one request. If a tier above reports that the origin
-//! failed, the origin is not asked again.
+//! finally the origin itself. So viewers do not notice a failed node, and hardly a slow one. If a
+//! tier above reports that the origin failed, the origin is not asked again.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use caching::Validators;
 use futures_util::FutureExt;
 use futures_util::future::Either;
 use http::StatusCode;
@@ -22,53 +19,45 @@ use wire::exchange::{AcceptStale, Answer, AnswerHead, Failure, Mode, Privacy, Qu
 
 use crate::cache_request::{CacheBypass, CacheRequest, Occasion};
 use crate::legacy;
-use crate::origin::{self, Answered};
+use crate::origin::{self, Answered, Known};
 use crate::race::{best, within};
-use crate::route::{Next, Route};
+use crate::route::{Route, Upstream};
 use crate::world::World;
 
 /// How long the owner of a run waits for the object's owner. It is long, since giving up on a
 /// busy node costs a second origin fetch.
 const CACHE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Asks one hop after another, and returns the first answer.
-pub(crate) async fn first_answer(
+/// What a source answered; `None` means that the next one must be asked.
+pub(crate) type Reply = Option<Result<Box<Answered>, Failure>>;
+
+/// Asks `upstream`, which was the next on `route`.
+pub(super) async fn one(
     world: &Arc<World>,
     request: &CacheRequest,
-    validators: Option<&Validators>,
+    known: Known<'_>,
     route: &mut Route,
-) -> Result<Box<Answered>, Failure> {
-    if let Some(owner) = route.object_owner.take() {
-        let question = next_question(route, world, request, validators, route.rank());
-        if let Some(answer) = Box::pin(ask_cache(world, request, owner, question)).await {
-            return Ok(answer);
+    upstream: Upstream,
+) -> Reply {
+    let question = |tier| next_question(route, world, request, known, tier);
+    match upstream {
+        Upstream::PeerCache(name) => {
+            Box::pin(ask_cache(world, request, name, question(route.rank()))).await.map(Ok)
         }
-    }
-    while let Some(next) = route.next() {
-        match next {
-            Next::Origin if route.lost_shield && world.tiers.contains(Tier::Shield) => {
-                let question = next_question(route, world, request, validators, Tier::Shield);
-                return Box::pin(ask_itself(world, request, question)).await;
-            }
-            Next::Origin => return origin::ask(world, request, validators).await,
-            Next::Peer(name, tier) => {
-                let question = next_question(route, world, request, validators, tier);
-                // The first peer may have asked the origin, and the next one must be able to.
-                route.hedge_id = None;
-                let verdict = match tier {
-                    Tier::Regional => Box::pin(hedged(world, request, route, name, question)).await,
-                    Tier::Edge | Tier::Shield => {
-                        Box::pin(ask_peer(world, request, name, question)).await
-                    }
-                };
-                if let Some(verdict) = verdict {
-                    return verdict;
-                }
-                route.lost_shield |= tier == Tier::Shield;
-            }
+        Upstream::Parent(name, tier) => {
+            let question = question(tier);
+            // This peer may ask the origin, and the next one must be able to.
+            route.hedge_id = None;
+            let reply = match tier {
+                Tier::Regional => Box::pin(hedged(world, request, route, name, question)).await,
+                Tier::Edge | Tier::Shield => Box::pin(peer(world, request, name, question)).await,
+            };
+            route.lost_shield |= reply.is_none() && tier == Tier::Shield;
+            reply
         }
+        Upstream::OwnShield => Box::pin(ask_itself(world, request, question(Tier::Shield))).await,
+        Upstream::Origin => Some(origin::ask(world, request, known).await),
     }
-    Err(Failure::Unreachable)
 }
 
 /// The question for the next peer, which is asked in `tier`.
@@ -76,11 +65,13 @@ fn next_question(
     route: &Route,
     world: &World,
     request: &CacheRequest,
-    validators: Option<&Validators>,
+    known: Known<'_>,
     tier: Tier,
 ) -> Question {
     let mut headers = request.upward_headers();
-    validators.inspect(|validators| validators.add_to(&mut headers));
+    if let Known::Copy(validators) = known {
+        validators.add_to(&mut headers);
+    }
     if request.has_range() {
         request.add_range(&mut headers);
     }
@@ -99,13 +90,10 @@ async fn ask_cache(
     question: Question,
 ) -> Option<Box<Answered>> {
     let question = Question { mode: Mode::Cached, hedge_id: None, ..question };
-    let answer = ask_peer(world, request, owner, question).await?.ok()?;
+    let answer = peer(world, request, owner, question).await?.ok()?;
     matches!(answer.head.status, StatusCode::PARTIAL_CONTENT | StatusCode::NOT_MODIFIED)
         .then_some(answer)
 }
-
-/// What a peer answered; `None` means that the next hop must be asked.
-pub(crate) type Verdict = Option<Result<Box<Answered>, Failure>>;
 
 /// Awaits the answer of a regional owner. If that takes longer than nearly all of them, its
 /// successor is asked, too, and the first answer counts. The origin does not notice, since both ask
@@ -116,22 +104,22 @@ async fn hedged(
     route: &mut Route,
     name: NodeName,
     mut question: Question,
-) -> Verdict {
+) -> Reply {
     let regionals = &world.standings.regionals;
     let sent = regionals.send(world.host.now(), Occasion::Wish);
-    let verdict = match regionals.hedge_after(world.host.now()) {
-        None => ask_peer(world, request, name, question).await,
-        Some(patience) => {
+    let reply = match regionals.hedge_after(world.host.now()) {
+        None => peer(world, request, name, question).await,
+        Some(timeout) => {
             question.hedge_id = Some(world.host.dice() as u64 ^ world.fills.next_hedge());
-            let first = ask_peer(world, request, name, question.clone()).boxed();
-            match within(&*world.host, patience, first).await {
-                Either::Left(verdict) => verdict,
+            let first = peer(world, request, name, question.clone()).boxed();
+            match within(&*world.host, timeout, first).await {
+                Either::Left(reply) => reply,
                 Either::Right(first) => match route.successor() {
                     Some(name) if regionals.allows_extra() => {
-                        let other = ask_peer(world, request, name, question).boxed();
-                        let is_final = |verdict: &Verdict| {
+                        let other = peer(world, request, name, question).boxed();
+                        let is_final = |reply: &Reply| {
                             !matches!(
-                                verdict,
+                                reply,
                                 None | Some(Err(Failure::Crowded | Failure::Duplicate))
                             )
                         };
@@ -143,30 +131,25 @@ async fn hedged(
         }
     };
     sent.map(|sent| sent.ended(world.host.now(), Ok(()), 0));
-    verdict
+    reply
 }
 
 /// Asks this node in the role of a shield.
-async fn ask_itself(
-    world: &Arc<World>,
-    request: &CacheRequest,
-    question: Question,
-) -> Result<Box<Answered>, Failure> {
+async fn ask_itself(world: &Arc<World>, request: &CacheRequest, question: Question) -> Reply {
     let requested_at = world.host.now();
     let (answer, body) = (world.ask_self)(world.clone(), question, request.interim.clone()).await;
     let answer = PeerAnswer { answer, body: body.into_stream() };
     let name = world.name.clone();
-    let verdict = verdict(world, request, answer, (name, Tier::Shield), requested_at);
-    verdict.unwrap_or(Err(Failure::Unreachable))
+    reply(world, request, answer, (name, Tier::Shield), requested_at)
 }
 
 /// Asks a peer.
-pub(crate) async fn ask_peer(
+pub(crate) async fn peer(
     world: &World,
     request: &CacheRequest,
     name: NodeName,
     question: Question,
-) -> Verdict {
+) -> Reply {
     let tier = question.tier;
     let Some(_permit) = world.fills.by_peer.permit(&*world.host, &name, request.site()).await
     else {
@@ -178,7 +161,7 @@ pub(crate) async fn ask_peer(
         false => origin::peer_timeout(&request.resolved, &request.headers),
     };
     match world.peers.ask(&name, question, timeout, request.interim.clone()).await {
-        Ok(answer) => verdict(world, request, answer, (name, tier), requested_at),
+        Ok(answer) => reply(world, request, answer, (name, tier), requested_at),
         Err(PeerError::Unreachable(_)) => {
             world.members.doubt(&name);
             None
@@ -215,13 +198,13 @@ pub(crate) fn question(
     }
 }
 
-fn verdict(
+fn reply(
     world: &World,
     request: &CacheRequest,
     answer: PeerAnswer,
     (name, tier): (NodeName, Tier),
     requested_at: Moment,
-) -> Verdict {
+) -> Reply {
     match answer.answer {
         Answer::Behind(_) | Answer::Failed(Failure::Misdirected) => None,
         Answer::Failed(failure) => Some(Err(failure)),

@@ -1,0 +1,132 @@
+//! Derived objects: what a node computes from cached objects, once for all requests.
+//!
+//! The key of one names the exact content of its inputs. The gate decides by these whether it may be
+//! served, and its [`Lineage`](crate::lineage::Lineage) makes each of their hard purges cover it.
+
+pub(crate) mod input;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use model::{CacheKey, NodeName};
+use placement::Shields;
+use ports::Entry;
+
+use crate::cache::gate::Judge;
+use crate::cache_request::CacheRequest;
+use crate::fetch::collapse::{Collapsed, Wanted};
+use crate::fetch::{self, Computed, Resources, Sources, Target};
+use crate::fill::Provenance;
+use crate::fill::reader::Reader;
+use crate::origin::shields::living;
+use crate::world::World;
+use crate::world::fills::FillKey;
+
+/// It is quicker to compress a body again than to read it from a disk.
+pub(crate) const COMPRESSED: Recipe =
+    Recipe { runs_at: RunsAt::Edge, schedule: Schedule::ViewersWait, is_persistent: false };
+/// A file that is requested is hashed again now and then, in case that its entry was evicted.
+pub(crate) const DICTIONARY_HASH: Recipe =
+    Recipe { runs_at: RunsAt::Edge, schedule: Schedule::every(600), is_persistent: false };
+pub(crate) const DELTA: Recipe =
+    Recipe { runs_at: RunsAt::Shield, schedule: Schedule::every(60), is_persistent: true };
+/// An edge's copy of that.
+pub(crate) const DELTA_COPY: Recipe =
+    Recipe { runs_at: RunsAt::Edge, schedule: Schedule::every(3), is_persistent: false };
+
+/// How one kind of derived object is made.
+pub(crate) struct Recipe {
+    runs_at: RunsAt,
+    schedule: Schedule,
+    /// Whether the result goes to disk.
+    is_persistent: bool,
+}
+
+enum RunsAt {
+    /// Each edge that needs it.
+    Edge,
+    /// The shield that owns its key.
+    Shield,
+}
+
+enum Schedule {
+    /// They read the result while it is made.
+    ViewersWait,
+    /// For later viewers, within the limit on such jobs, and with this pause between two attempts.
+    Background(Duration),
+}
+
+impl Schedule {
+    const fn every(seconds: u64) -> Schedule {
+        Schedule::Background(Duration::from_secs(seconds))
+    }
+}
+
+/// The derived object in memory under `key`, unless a purge covers it.
+pub(crate) fn find(world: &World, request: &CacheRequest, key: &CacheKey) -> Option<Arc<Entry>> {
+    let entry = world.store.find(key)?;
+    let Entry::Derived(derived) = &*entry else { return None };
+    Judge::new(world, request).lets_use(derived).then_some(entry)
+}
+
+impl Recipe {
+    /// The node that makes the object with `key`, unless it is this one.
+    pub(crate) fn owner(&self, world: &World, key: &CacheKey) -> Option<NodeName> {
+        let RunsAt::Shield = self.runs_at else { return None };
+        let mesh = world.members.mesh();
+        let name = &mesh.view.member(living(world, &mesh, Shields::All, key).next()?).name;
+        (*name != world.name).then(|| name.clone())
+    }
+
+    /// A reader of the fill for `key`, which is started with `compute` unless it runs. In the
+    /// background, only the request that starts it gets one. `provenance` is that of the inputs, if
+    /// they are at hand.
+    pub(crate) fn fill(
+        &self,
+        world: &Arc<World>,
+        request: &CacheRequest,
+        key: CacheKey,
+        provenance: Option<Provenance>,
+        compute: impl FnOnce() -> BoxFuture<'static, Option<Computed>>,
+    ) -> Option<Reader> {
+        let background = match self.schedule {
+            Schedule::ViewersWait => None,
+            Schedule::Background(_) if world.fills.marks.derived.has(key, world.host.now()) => {
+                return None;
+            }
+            Schedule::Background(pause) => {
+                Some((pause, world.fills.versioned.jobs.permit(request.site())?))
+            }
+        };
+        let wanted =
+            Wanted { request, key: FillKey::of_derived(key), bypass: request.bypass, provenance };
+        let may_lead = |running: Option<&_>| {
+            if running.is_some() && background.is_some() { Err(()) } else { Ok(()) }
+        };
+        let lead = match wanted
+            .join_or_lead(world, &Judge::new(world, request), |_, _| true, may_lead)
+            .ok()?
+        {
+            Collapsed::Join(reader) => return background.is_none().then_some(reader),
+            Collapsed::Lead(lead) => lead,
+        };
+        let own = world.clone();
+        let result = compute().inspect(move |_| {
+            if let Some((pause, _permit)) = background {
+                own.fills.marks.derived.set(key, (), own.host.now(), pause);
+            }
+        });
+        let target = Target::Derived { is_persistent: self.is_persistent };
+        let sources = Sources::Compute(result.boxed());
+        Some(fetch::start(
+            world,
+            request.clone().into(),
+            lead,
+            target,
+            sources,
+            Resources::default(),
+        ))
+    }
+}

@@ -1,0 +1,283 @@
+//! The fill of an object: where it asks, what an answer is, and who may read it.
+
+use std::borrow::Cow;
+use std::mem;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use caching::{Storability, Terms, Unstorable};
+use http::StatusCode;
+use model::fields::stored;
+use model::limits::{CROWD_MIN, CROWD_PAUSE};
+use model::object::Head;
+use model::{CacheKey, Guessed, Object, Tags};
+use ports::account::Source;
+use ports::resolved::Resolved;
+use ports::{Body, CachedResponse, Entry};
+use wire::exchange::{AcceptStale, Failure, Privacy};
+
+use super::collapse::Lead;
+use super::stream::EntryParts;
+use super::{Fetch, Resources, Sources, Step, Target, crowd, sample, uncacheable};
+use crate::cache::keep;
+use crate::cache::lookup::Found;
+use crate::cache_request::{CacheBypass, CacheRequest};
+use crate::fill::reader::Reader;
+use crate::fill::server_error::ServerError;
+use crate::fill::{Brings, Opening, Sharing};
+use crate::origin::Answered;
+use crate::route::Route;
+use crate::world::World;
+use crate::world::comparison::Expected;
+use crate::world::fills::FillKey;
+
+/// Starts the fill that replaces what was `found`.
+pub(crate) fn start(
+    world: &Arc<World>,
+    mut request: Box<CacheRequest>,
+    lead: Lead,
+    found: &Found,
+    expected: Option<Arc<Expected>>,
+    resources: Resources,
+) -> Reader {
+    let has_own = found.facts_for_serving(found.judged_at).is_some_and(caching::may_serve_on_error);
+    request.accept_stale = match request.accept_stale {
+        AcceptStale::Never => AcceptStale::Never,
+        _ if request.purpose.is_for_cache() => AcceptStale::Never,
+        _ if has_own => AcceptStale::WhileRevalidating,
+        _ => AcceptStale::AlsoOnError,
+    };
+    request.bypass = lead.writer.fill().bypass;
+    // A 304 would leave nothing to compare.
+    let stale = found.copy.clone().filter(|_| expected.as_ref().is_none_or(|it| it.is_refresh()));
+    // What is stored whole is small, and is fetched whole again.
+    request.slice.take_if(|_| matches!(stale.as_deref(), Some(Entry::Object(_))));
+    let route = route(world, &request, lead.key, lead.is_shared).hedged_as(request.hedge_id);
+    let target = Target::Object { stale, expected };
+    super::start(world, request, lead, target, Sources::Route(route), resources)
+}
+
+/// A fill that others can join only asks tiers above the one in which they find it, even if an
+/// owner has come back since: else its own question could wait for it.
+pub(super) fn route(world: &World, request: &CacheRequest, key: FillKey, is_shared: bool) -> Route {
+    match request.bypass {
+        CacheBypass::All => Route::straight(world, request),
+        _ if is_shared => Route::above(world, request, key.tier),
+        _ => Route::plan(world, request).alone(),
+    }
+}
+
+impl<'a> Fetch<'a> {
+    pub(super) fn stale(&self) -> Option<&'a Arc<Entry>> {
+        if let Target::Object { stale, .. } = self.target { stale.as_ref() } else { None }
+    }
+
+    pub(super) fn expected(&self) -> Option<&'a Expected> {
+        if let Target::Object { expected, .. } = self.target { expected.as_deref() } else { None }
+    }
+
+    pub(super) async fn classify_object(&mut self, mut answer: Box<Answered>) -> Step {
+        if answer.head.status == StatusCode::NOT_MODIFIED {
+            return match self.revalidation.take() {
+                Some(revalidation) => self.classify_not_modified(revalidation, answer),
+                None => Step::fail(Failure::Unreachable),
+            };
+        }
+        if let Some(kept) = self.kept_instead(&mut answer) {
+            return Step::Freshen(answer, kept);
+        }
+        if let Some(slices) = self.slices_of(&mut answer) {
+            return Step::Split(answer, slices);
+        }
+        if self.writer.readers() >= CROWD_MIN
+            && let Body::Stream { stream, bytes } = answer.body
+        {
+            let stream = crowd::gather(stream, self.world.host.sleep(CROWD_PAUSE)).await;
+            answer.body = Body::Stream { stream, bytes };
+        }
+        self.classify_whole(*answer)
+    }
+
+    /// Takes a response as it is.
+    fn classify_whole(&mut self, mut answer: Answered) -> Step {
+        let Fetch { world, request, .. } = *self;
+        let body = mem::replace(&mut answer.body, Body::Empty);
+        let Head { status, headers, .. } = &answer.head;
+        let storability =
+            *answer.storability.get_or_insert_with(|| request.storability(*status, headers));
+        let mut terms = self.terms(&answer.head, &storability, answer.privacy);
+        if *status == StatusCode::PARTIAL_CONTENT {
+            // A part that is no slice marks its URL only if the whole is uncacheable too.
+            terms = terms.and(Err(Unstorable::Partial));
+        }
+        if status.is_server_error() {
+            let error =
+                ServerError::new(request, &answer.head, self.writer.readers().saturating_sub(1));
+            self.writer.fill().server_error.get_or_init(|| error);
+        }
+        let tags = self.tags(&answer.head, storability.states_lifetime || terms.is_err());
+        let comparable = self.mark(&answer, terms);
+        let mut opening = self.opening(answer, tags, terms);
+        opening.is_stored = self.will_store(&opening);
+        // A body that is here already needs no budget, and no reader waits for its pieces.
+        if let (Ok(terms), None) = (terms, self.expected())
+            && let Some(blocks) = whole(&opening.head, &body)
+        {
+            let entry = Entry::Object(self.copy(&opening, &opening.head, terms, blocks));
+            return Step::Store(Arc::new(entry), Arc::new(opening), None);
+        }
+        let body = match comparable {
+            Some(key) => sample::with_cookie(world, request, key, &opening, body.into_stream()),
+            None => body.into_stream(),
+        };
+        self.open(opening, body, terms.ok().map(EntryParts::Object))
+    }
+
+    /// The tags that the origin gave a response, and its marks unless it `states_lifetime`.
+    pub(super) fn tags(&self, head: &Head, states_lifetime: bool) -> Tags {
+        let state = self.world.ledger.state();
+        let Resolved { asked, kept, .. } = &self.request.resolved;
+        let tags = caching::tags(state.secret(), &asked.host, &head.headers).unwrap_or_default();
+        match states_lifetime {
+            true => tags,
+            false => tags.union(&Tags::from_marks(Guessed::marks_of(state.secret(), kept))),
+        }
+    }
+
+    /// Whether a response may be stored, and on what terms. A copy that a higher tier shares does
+    /// not depend on the credentials of this request.
+    pub(super) fn terms(
+        &self,
+        head: &Head,
+        storability: &Storability,
+        privacy: Privacy,
+    ) -> Result<Terms, Unstorable> {
+        if self.expected().is_some_and(|it| !sample::has_head(it, self.request, head)) {
+            return Err(Unstorable::Cookie);
+        }
+        match privacy {
+            Privacy::Private => self.request.terms_by(storability).and(Err(Unstorable::Partial)),
+            Privacy::Shared | Privacy::Stale => self.request.shared_terms(storability),
+            Privacy::Unshared | Privacy::Unknown => self.request.terms_by(storability),
+        }
+    }
+
+    /// Notes whether the resource is cacheable, before anybody reads `answer`. Returns its key if it
+    /// is the origin's, and may be the same without the request's cookie.
+    pub(super) fn mark(
+        &self,
+        answer: &Answered,
+        terms: Result<Terms, Unstorable>,
+    ) -> Option<CacheKey> {
+        let Fetch { world, request, .. } = *self;
+        if terms == Err(Unstorable::Cookie) && sample::is_comparable(request, &answer.head) {
+            let key = sample::variant(world, request, &answer.head);
+            uncacheable::note_comparable(world, request, key);
+            return (answer.source == Source::Origin).then_some(key);
+        }
+        if self.expected().is_none() {
+            uncacheable::note(world, request, self.key.key, answer.head.status, terms);
+        }
+        None
+    }
+
+    /// What the readers learn of `answer`.
+    pub(super) fn opening(
+        &mut self,
+        answer: Answered,
+        tags: Tags,
+        terms: Result<Terms, Unstorable>,
+    ) -> Opening {
+        let sharing = match (terms, answer.privacy) {
+            (Ok(terms), _) => Sharing::Variant(self.share_variant(&answer, terms)),
+            (Err(reason), Privacy::Private) => Sharing::Private(reason.as_str()),
+            (Err(reason), _) => Sharing::Nobody(reason.as_str()),
+        };
+        let Answered { head, body_bytes, trail, source, bypass, privacy, storability, .. } = answer;
+        Opening {
+            head,
+            tags,
+            bypass,
+            body_bytes,
+            trail,
+            source,
+            sharing,
+            is_stored: true,
+            revalidated: false,
+            is_stale: privacy == Privacy::Stale,
+            storability,
+            brings: Brings::Whole,
+        }
+    }
+
+    /// Lets requests for the variant in `answer` find the fill, and returns its key.
+    fn share_variant(&mut self, answer: &Answered, terms: Terms) -> CacheKey {
+        let Fetch { world, request, .. } = *self;
+        let fields = caching::selectors(&answer.head.headers).into_fields();
+        let key = request.variant_by(&fields, &request.headers);
+        if !fields.is_empty() {
+            if answer.source == Source::Origin {
+                sample::with_headers(world, request, key, &answer.head, terms, self.writer.fill());
+            }
+            keep::signpost(world, request, fields);
+        }
+        let is_open_now = match self.expected() {
+            Some(expected) => !expected.needs_body(),
+            None => self.is_shared && key != request.key && key != self.key.key,
+        };
+        if is_open_now {
+            world.fills.also_at(*self.variant.insert(self.key.with_key(key)), self.writer.fill());
+        }
+        key
+    }
+
+    /// Whether a response for which there is memory is going to be stored. Of one whose length is
+    /// unknown, the last one tells.
+    fn will_store(&self, opening: &Opening) -> bool {
+        let Fetch { world, request, .. } = *self;
+        let Sharing::Variant(key) = opening.sharing else { return false };
+        let is_too_large =
+            opening.body_bytes.is_none() && world.fills.marks.too_large.has(key, world.host.now());
+        !is_too_large && !keep::is_worse(world, request, key, opening.head.status)
+    }
+
+    /// The response as it is stored.
+    pub(super) fn copy(
+        &self,
+        opening: &Opening,
+        head: &Head,
+        terms: Terms,
+        body: Vec<Bytes>,
+    ) -> CachedResponse {
+        let url = self.request.resolved.kept.clone();
+        let head = self.stored_head(opening, head);
+        CachedResponse::new(Object::new(url, opening.tags.clone(), &head, body), terms)
+    }
+
+    /// `head` without the fields that must not be reused.
+    pub(super) fn stored_head<'h>(&self, opening: &Opening, head: &'h Head) -> Cow<'h, Head> {
+        let resolved = &self.request.resolved;
+        let may_withhold = opening.storability.is_none_or(|it| it.may_withhold);
+        let mut head = match may_withhold.then(|| self.request.reusable(head)).flatten() {
+            Some(headers) => Cow::Owned(head.with(headers)),
+            None => Cow::Borrowed(head),
+        };
+        if resolved.viewer_path().is_some() {
+            let paths = Vec::from_iter(resolved.earlier_paths());
+            stored::set_rewritten_from(&mut head.to_mut().headers, &paths);
+        }
+        head
+    }
+}
+
+/// The pieces of `body` as they are stored, if it has arrived whole, and as long as `head` says.
+fn whole(head: &Head, body: &Body) -> Option<Vec<Bytes>> {
+    let Body::Whole { chunks, bytes } = body else { return None };
+    // A piece would keep the connection's buffer in memory. A small one is copied when it is stored.
+    let own = |piece: &Bytes| match Object::packs(*bytes) {
+        true => piece.clone(),
+        false => Bytes::copy_from_slice(piece),
+    };
+    (caching::stated_length(&head.headers) == Some(*bytes))
+        .then(|| chunks.iter().map(own).collect())
+}

@@ -1,0 +1,173 @@
+//! The loop that moves a body into a fill, and collects it for the store.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use caching::Terms;
+use futures_util::StreamExt;
+use http::{HeaderMap, StatusCode};
+use model::Object;
+use model::limits::HIT_FOR_MISS;
+use model::object::Head;
+use ports::account::Source;
+use ports::{BodyError, BodyStream, CachedResponse, Chunk, DerivedKind, Entry};
+
+use super::{Abort, Fetch, Sources, Step, Target, resume};
+use crate::cache_request::{CacheRequest, Occasion};
+use crate::fill::{Opening, Sharing};
+use crate::lineage::Lineage;
+
+/// A body that is arriving.
+pub(super) struct Transfer {
+    opening: Arc<Opening>,
+    body: BodyStream,
+    expected_bytes: Option<u64>,
+    /// `None` if it is not to be stored.
+    parts: Option<EntryParts>,
+    /// The head to store, if the body was resumed.
+    weakened: Option<Box<Head>>,
+    resumes_left: u32,
+}
+
+/// What an entry needs besides head and body.
+pub(super) enum EntryParts {
+    Object(Terms),
+    Slice(Terms),
+    Derived(DerivedKind, Box<Lineage>),
+}
+
+impl Fetch<'_> {
+    /// Publishes the head, and reserves the memory for a body that is to be stored.
+    pub(super) fn open(
+        &mut self,
+        mut opening: Opening,
+        body: BodyStream,
+        parts: Option<EntryParts>,
+    ) -> Step {
+        self.resources.reservation = None;
+        opening.is_stored &= self.budget.begin(&self.writer, parts.is_some(), opening.body_bytes);
+        let Opening { head, body_bytes, .. } = &opening;
+        let expected_bytes =
+            if self.is_object() { caching::stated_length(&head.headers) } else { *body_bytes };
+        // The origin is not asked again for what it has made for one request.
+        let may_resume =
+            self.is_object() && !opening.is_private() && head.status != StatusCode::PARTIAL_CONTENT;
+        Step::Stream(Box::new(Transfer {
+            opening: self.writer.open(opening),
+            body,
+            expected_bytes,
+            parts,
+            weakened: None,
+            resumes_left: if may_resume { resume::ATTEMPTS_MAX } else { 0 },
+        }))
+    }
+
+    pub(super) async fn stream(&mut self, mut transfer: Box<Transfer>) -> Step {
+        let expected = transfer.expected_bytes;
+        let end = loop {
+            let chunk = match transfer.body.next().await {
+                Some(Ok(Chunk::Data(chunk))) => chunk,
+                Some(Ok(Chunk::Trailers(_))) => continue,
+                Some(Err(BodyError::GivenUp)) => break Err(Abort::GivenUp),
+                Some(Err(_)) => break Err(Abort::Broken),
+                None => break Ok(()),
+            };
+            if !self.is_wanted(&chunk, expected) && self.writer.abandon().is_err() {
+                break Err(Abort::Abandoned);
+            }
+            self.budget.take(&self.writer, chunk.len() as u64);
+            if expected == Some(self.writer.written_bytes() + chunk.len() as u64)
+                && let Some(entry) = self.collect(&mut transfer, &chunk)
+            {
+                return Step::Store(entry, transfer.opening, Some(transfer.body));
+            }
+            if self.writer.push(chunk).await.is_err() {
+                break Err(Abort::Abandoned);
+            }
+        };
+        self.note_size(&transfer.opening);
+        match end {
+            _ if expected.map_or(end.is_ok(), |bytes| bytes == self.writer.written_bytes()) => {
+                let entry = self.collect(&mut transfer, &Bytes::new());
+                entry.map_or(Step::Done, |entry| Step::Store(entry, transfer.opening, None))
+            }
+            Ok(()) | Err(Abort::Broken) => Step::Resume(transfer),
+            Err(reason) => Step::Abort(reason),
+        }
+    }
+
+    pub(super) async fn resume(&mut self, mut transfer: Box<Transfer>) -> Step {
+        let Opening { head, source, sharing, .. } = &*transfer.opening;
+        let is_from_origin = *source == Source::Origin;
+        let failed = Step::Abort(if is_from_origin { Abort::GivenUp } else { Abort::Broken });
+        let (Sources::Route(route), 1..) = (&mut self.sources, transfer.resumes_left) else {
+            return failed;
+        };
+        route.note_broken(source);
+        let head = transfer.weakened.as_deref().unwrap_or(head);
+        let request = match sharing {
+            Sharing::Variant(_) => &self.request.clone().without_credentials_for(head),
+            Sharing::Nobody(_) | Sharing::Private(_) => self.request,
+        };
+        let occasion = if is_from_origin { Occasion::Completion } else { Occasion::Wish };
+        let rest = resume::rest(self.world, request, &self.writer, head, route, occasion);
+        let Some(rest) = rest.await else { return failed };
+        // Rule R3: the whole body is only as recent, and as well proven, as its oldest part.
+        let mut head = Box::new(Head { as_of: head.as_of.min(rest.as_of), ..head.clone() });
+        rest.proof.weaken(&mut head, self.world.host.now());
+        transfer.weakened = Some(head);
+        transfer.body = rest.body;
+        transfer.resumes_left -= 1;
+        Step::Stream(transfer)
+    }
+
+    fn is_object(&self) -> bool {
+        matches!(self.target, Target::Object { .. })
+    }
+
+    /// Whether to take `chunk`: for the fill's readers, or for the cache alone.
+    fn is_wanted(&self, chunk: &Bytes, expected: Option<u64>) -> bool {
+        let CacheRequest { party, purpose, .. } = *self.request;
+        if !self.is_object() || purpose.is_for_cache() || self.writer.readers() > 0 {
+            return true;
+        }
+        let left = expected.map(|bytes| bytes.saturating_sub(self.writer.written_bytes()));
+        self.world.fills.leftovers.take(party, chunk.len() as u64, left, self.world.host.now())
+    }
+
+    /// Remembers whether a body whose length was unknown is too large to be stored.
+    fn note_size(&self, opening: &Opening) {
+        let (Sharing::Variant(key), None) = (opening.sharing, opening.body_bytes) else { return };
+        let fills = &self.world.fills;
+        match self.writer.written_bytes() > fills.body_bytes_max() {
+            true => fills.marks.too_large.set(key, (), self.world.host.now(), HIT_FOR_MISS),
+            false => fills.marks.too_large.clear(key),
+        }
+    }
+
+    /// The entry for the body that ends with `last`, if it may be stored and is still in memory.
+    fn collect(&self, transfer: &mut Transfer, last: &Bytes) -> Option<Arc<Entry>> {
+        let parts = transfer.parts.take()?;
+        let blocks = self.writer.collected_and(last)?;
+        let Opening { head, tags, .. } = &*transfer.opening;
+        let head = transfer.weakened.as_deref().unwrap_or(head);
+        Some(Arc::new(match parts {
+            EntryParts::Object(_) if self.expected().is_some_and(|it| !it.has_body(&blocks)) => {
+                return None;
+            }
+            EntryParts::Object(terms) => {
+                Entry::Object(self.copy(&transfer.opening, head, terms, blocks))
+            }
+            EntryParts::Slice(terms) => {
+                // Purges match the manifest's URL and tags (rule R16).
+                let url = self.request.resolved.kept.clone();
+                let object = Object::new(url, tags.clone(), &head.with(HeaderMap::new()), blocks);
+                Entry::Slice(CachedResponse::new(object, terms))
+            }
+            EntryParts::Derived(kind, lineage) => {
+                let is_persistent = matches!(self.target, Target::Derived { is_persistent: true });
+                lineage.into_entry(kind, is_persistent, blocks)?
+            }
+        }))
+    }
+}

@@ -1,0 +1,163 @@
+//! A request waits for the head of a fill. The gate judges the response on arrival.
+//!
+//! The request that started the fill takes any response. A request that joined it only takes a
+//! shareable response of its own variant, or the 5xx for an equal request. An error may be replaced
+//! by a stale copy, at the lowest tier that has one.
+
+use std::mem;
+use std::sync::Arc;
+
+use futures_util::FutureExt;
+use futures_util::future::Either;
+use http::StatusCode;
+use ports::account::Verdict;
+use ports::entry;
+use wire::exchange::{AcceptStale, Failure};
+
+use super::attempt::RetryReason;
+use super::{Context, Step};
+use crate::cache::gate::{Arrival, Judge};
+use crate::cache_request::CacheRequest;
+use crate::fetch::collapse::Lead;
+use crate::fetch::{Resources, object};
+use crate::fill::reader::Reader;
+use crate::fill::{Absent, Brings, Opening, Sharing};
+use crate::race::within;
+use crate::refusal::Refusal;
+use crate::representation::{Representation, Sliced};
+use crate::shares::Share;
+
+impl Context<'_> {
+    pub(super) async fn lead(&mut self, lead: Lead, share: Option<Share>) -> Step {
+        let mut request = Box::new(CacheRequest::clone(&self.request));
+        if mem::replace(&mut self.attempt.has_led, true) {
+            request.hedge_id = None;
+        }
+        let resources = Resources { share, reservation: None, log: self.fill_log() };
+        let reader = object::start(self.world, request, lead, &self.found, None, resources);
+        match reader.opening().await {
+            Ok(opening) => self.admit(reader, opening, None).await,
+            Err(absent) => Step::Retry(absent.into()),
+        }
+    }
+
+    pub(super) async fn join(&mut self, reader: Reader, may_read: bool) -> Step {
+        if !self.is_in_time(&reader).await {
+            return Step::Retry(match self.attempt.has_seen_error() {
+                true => RetryReason::Failed(Failure::ServerError),
+                false => RetryReason::Timeout,
+            });
+        }
+        self.attempt.has_joined = may_read;
+        self.account.collapsed = may_read;
+        let mut opening = match reader.opening().await {
+            _ if !may_read => return Step::Retry(RetryReason::CacheChanged),
+            Ok(opening) => opening,
+            Err(absent) => return Step::Retry(absent.into()),
+        };
+        let request = &*self.request;
+        let error = reader.fill().server_error.get().cloned();
+        let suits = match opening.sharing {
+            Sharing::Variant(key) => {
+                request.selects(&opening.head, key) && (!opening.is_stale || request.shares_stale())
+            }
+            Sharing::Nobody(_) | Sharing::Private(_) => {
+                error.as_ref().is_some_and(|error| error.is_shared_with(request))
+            }
+        };
+        if !suits {
+            let objection = error.map_or(RetryReason::NotShared, RetryReason::ServerError);
+            return self.admit(reader, opening, Some(objection)).await;
+        }
+        // Rule R28 only exempts the request that started the fill from purges.
+        if let Sharing::Private(reason) = opening.sharing {
+            Arc::make_mut(&mut opening).sharing = Sharing::Nobody(reason);
+        }
+        self.admit(reader, opening, None).await
+    }
+
+    /// Waits for the head of another request's fill, if the request may not wait long.
+    ///
+    /// Nothing is known about the URL, so the fill may be another viewer's long poll. Only those
+    /// with credentials stop waiting, and not for subresources, which are nearly always shared.
+    async fn is_in_time(&self, reader: &Reader) -> bool {
+        let Context { world, request, found, .. } = self;
+        let shared = request.shared();
+        let is_unknown = reader.fill().is_awaited() && !found.is_known();
+        if !is_unknown || !shared.has_credentials() || shared.is_for_subresource() {
+            return true;
+        }
+        let waited = world.host.now().since(request.arrived_at);
+        let timeout = request.behavior().cache_policy.collapse_timeout().saturating_sub(waited);
+        match within(&*world.host, timeout, reader.opening().boxed()).await {
+            Either::Left(Err(Absent::Failed(Failure::TimedOut))) | Either::Right(_) => false,
+            Either::Left(_) => true,
+        }
+    }
+
+    /// Serves the response, unless the gate or the request has an `objection`.
+    async fn admit(
+        &mut self,
+        reader: Reader,
+        mut opening: Arc<Opening>,
+        objection: Option<RetryReason>,
+    ) -> Step {
+        let judge = Judge::of_arrival(self.world, &self.request, &opening).await;
+        let account = &mut *self.account;
+        account.collapsed = false;
+        let permit = match (judge.arrival(reader.fill(), &opening), objection) {
+            (Arrival::Overtaken, _) => return Step::Retry(RetryReason::Purged),
+            (Arrival::FromBefore, _) => return Step::Retry(RetryReason::TooOld),
+            (Arrival::Admitted(_), Some(objection)) => return Step::Retry(objection),
+            (Arrival::Admitted(permit), None) => permit,
+        };
+        let Opening { head, tags, is_stale, .. } = &*opening;
+        let is_kept = judge.lets_keep(head.as_of, tags, entry::born_at(head), *is_stale);
+        account.collapsed = self.attempt.has_joined;
+        account.source = opening.source.clone();
+        match opening.sharing {
+            Sharing::Variant(_) => account.stored = is_kept && opening.is_stored,
+            Sharing::Nobody(reason) | Sharing::Private(reason) => account.detail = Some(reason),
+        }
+        if let (true, Verdict::Forwarded(why)) = (opening.revalidated, account.verdict) {
+            account.verdict = Verdict::Revalidated(why);
+        }
+        if let Some(step) = self.stale_instead_of(head.status) {
+            return step;
+        }
+        let is_own_fetch = !self.attempt.has_joined;
+        // Some fields are only for the request that has started the fill.
+        if !is_own_fetch && let Some(headers) = self.request.reusable(head) {
+            let own = Arc::make_mut(&mut opening);
+            own.head.headers = headers;
+            own.storability = None;
+        }
+        Step::serve(match opening.brings.clone() {
+            Brings::Whole => Representation::Filling(opening, reader, permit),
+            Brings::Slices(manifest, download) => {
+                let opening = Some(opening);
+                let sliced = Sliced { manifest, opening, is_own_fetch, download, start: None };
+                Representation::Sliced(sliced, permit)
+            }
+        })
+    }
+
+    /// A peer shares a stale copy with other viewers, so it takes a failure of the origin itself.
+    pub(super) fn stale_after(&mut self, failure: Failure) -> Option<Step> {
+        let is_for_all = !matches!(failure, Failure::Crowded | Failure::Duplicate);
+        let is_allowed = is_for_all || self.request.purpose.is_for_viewer();
+        is_allowed.then(|| self.stale_instead_of(Refusal::Failed(failure).status()))?
+    }
+
+    /// Replaces an error by the stored copy, if its terms allow it (RFC 5861 §4). For a peer, the
+    /// origin must have said so.
+    fn stale_instead_of(&mut self, status: StatusCode) -> Option<Step> {
+        let Context { world, request, found, .. } = self;
+        let is_allowed = caching::is_failure(status)
+            && request.accept_stale == AcceptStale::AlsoOnError
+            && (request.purpose.is_for_viewer() || found.copy()?.terms.stale_if_error.is_some())
+            && found.survives_failure(world, request);
+        is_allowed.then(|| found.excuse(request, status, world.host.now()))?;
+        Some(self.serve_copy(Verdict::Stale))
+    }
+}

@@ -1,0 +1,130 @@
+//! The states of a request in the cache (`obtain`) and of a fill (`fetch`), in their order.
+
+use std::sync::PoisonError;
+
+use ports::account::StateLog;
+
+/// Defines each state with those that may follow it.
+macro_rules! states {
+    ($(#[$doc:meta] $state:ident => $($next:ident)|*;)+) => {
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub(crate) enum State {
+            $(#[$doc] $state,)+
+        }
+
+        const TRANSITIONS: &[(State, &[State])] = &[$((State::$state, &[$(State::$next),*]),)+];
+    };
+}
+
+states! {
+    /// A request begins here: it looks for a copy in memory.
+    Lookup => Load | Miss | Slice | Serve | Fail;
+    /// It waits for a disk.
+    Load => Lookup | Slice;
+    /// It meets the limits on misses, and looks for a fill.
+    Miss => Compare | Join | Lead | Retry | Pass | Fail;
+    /// It waits to learn whether its cookie or its headers make a difference.
+    Compare => Retry;
+    /// It waits for the head of another request's fill.
+    Join => Slice | Retry | Serve;
+    /// It starts a fill, and waits for its head.
+    Lead => Slice | Retry | Serve;
+    /// It opens the first slice of a large object.
+    Slice => Retry | Serve | Pass | Fail;
+    /// It has got no response: it takes a stale copy, starts over, or gives up.
+    Retry => Lookup | Slice | Serve | Pass | Fail;
+    /// It has a response that the gate has admitted.
+    Serve => ;
+    /// It goes to the origin for its viewer alone.
+    Pass => ;
+    /// It gets an error.
+    Fail => ;
+    /// A fill begins here: it asks the next of its sources.
+    Ask => Ask | Classify | Stream | Abort;
+    /// It decides what an answer is, and who may read it.
+    Classify => Ask | Freshen | Split | Stream | Store | Abort;
+    /// It gives the stale copy a new head.
+    Freshen => Store;
+    /// It makes the manifest of a large object, and leaves the body to the fills of its slices.
+    Split => Store | Abort;
+    /// It passes the body to its readers.
+    Stream => Resume | Store | Done | Abort;
+    /// It asks for the rest of a body that has broken off.
+    Resume => Stream | Abort;
+    /// It stores the entry, if the gate allows that.
+    Store => Done;
+    /// Its readers have all of the response.
+    Done => ;
+    /// They get an error.
+    Abort => ;
+}
+
+/// Checks the transitions of one request or fill, and tells them to `trace`.
+pub(crate) struct Transitions {
+    current: Option<State>,
+    log: Option<StateLog>,
+}
+
+impl Transitions {
+    pub(crate) fn new(log: Option<StateLog>) -> Transitions {
+        Transitions { current: None, log }
+    }
+
+    #[inline]
+    pub(crate) fn enter(&mut self, next: State) {
+        if let Some(state) = self.current.replace(next) {
+            debug_assert!(TRANSITIONS[state as usize].1.contains(&next), "{state:?} to {next:?}");
+        }
+        self.write(|log| log.push(name(next)));
+    }
+
+    /// Adds a `detail` to the current state.
+    #[inline]
+    pub(crate) fn explain(&self, detail: impl FnOnce() -> String) {
+        self.write(|log| {
+            if let Some(last) = log.last_mut() {
+                *last += &format!(" ({})", detail());
+            }
+        });
+    }
+
+    #[inline]
+    fn write(&self, change: impl FnOnce(&mut Vec<String>)) {
+        if let Some(log) = &self.log {
+            change(&mut log.lock().unwrap_or_else(PoisonError::into_inner));
+        }
+    }
+}
+
+fn name(state: State) -> String {
+    format!("{state:?}").to_lowercase()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn architecture_document_shows_the_states() {
+        let lines = TRANSITIONS.iter().filter(|(_, next)| !next.is_empty()).map(|(state, next)| {
+            let title = match state {
+                State::Lookup => "request  ",
+                State::Ask => "\nfill     ",
+                _ => "         ",
+            };
+            let next = Vec::from_iter(next.iter().copied().map(name)).join(" | ");
+            format!("{title}{:8} ──► {next}\n", name(*state))
+        });
+        let diagram = format!("```text\n{}```", String::from_iter(lines));
+        assert!(include_str!("../../../README.md").contains(&diagram), "it lacks\n{diagram}");
+    }
+
+    #[test]
+    #[cfg(debug_assertions)]
+    #[should_panic = "Ask to Store"]
+    fn transition_outside_the_diagram_panics() {
+        let mut transitions = Transitions::new(None);
+        transitions.enter(State::Ask);
+        transitions.enter(State::Store);
+    }
+}
