@@ -11,7 +11,7 @@ use serve::Headers;
 use crate::names::Present;
 use crate::refusal::Refusal;
 use crate::response::{self, Delimiter};
-use crate::{recent_heads, target};
+use crate::target;
 
 /// The host of a request. If there are both `:authority` and `Host`, they must be equal (RFC 9113
 /// §8.3.1, RFC 9114 §4.3.1).
@@ -80,9 +80,7 @@ pub(crate) fn settle(method: &Method, answer: serve::Response) -> serve::Respons
     };
     let delimiter = response::delimiter(method, Version::HTTP_2, status, &body);
     let headers = match headers {
-        Headers::Patched(head) if response::is_settled(&head, status, delimiter) => {
-            recent_heads::unpack(head)
-        }
+        Headers::Patched(head) if response::is_settled(&head, status, delimiter) => head.unpack(),
         headers => settled(headers.into_map(), method, status, &body, delimiter),
     };
     let body = match delimiter {

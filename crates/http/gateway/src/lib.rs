@@ -29,7 +29,6 @@ mod target;
 mod output;
 mod huffman;
 mod response;
-mod recent_heads;
 mod http1;
 mod http2;
 mod http3;

@@ -236,12 +236,6 @@ impl Fields {
         self.0.first().copied().unwrap_or_default().into()
     }
 
-    /// The packed form without the body.
-    #[inline]
-    fn head(&self) -> &[u8] {
-        &self.0[..self.end()]
-    }
-
     #[inline]
     fn parts(&self) -> impl Iterator<Item = (Name<'_>, &[u8])> {
         parts(self.0.get(START..self.end()).unwrap_or_default())

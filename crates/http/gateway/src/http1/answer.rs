@@ -5,7 +5,6 @@ use http::header::DATE;
 use http::{HeaderMap, StatusCode, Version};
 use model::fields::Patched;
 
-use crate::recent_heads;
 use crate::response::{After, Delimiter, date};
 
 /// Writes the final head.
@@ -36,9 +35,7 @@ pub(crate) fn write_patched(
     after: After,
 ) {
     status_line(out, status);
-    recent_heads::write(out, head, |out, head| {
-        head.lines().for_each(|(name, value)| field(out, name, value));
-    });
+    head.lines().for_each(|(name, value)| field(out, name, value));
     end(out, version, after);
 }
 

@@ -150,21 +150,6 @@ impl Patched {
         headers
     }
 
-    /// Where the stored fields are in memory, which is the same in each hit of an object.
-    pub fn address(&self) -> usize {
-        self.stored.packed().as_ptr().addr()
-    }
-
-    /// A copy that does not keep the stored object in memory.
-    pub fn detached(&self) -> Patched {
-        Patched { stored: Fields(Bytes::copy_from_slice(self.stored.head())), ..self.clone() }
-    }
-
-    /// Bytes of all fields in packed form, hidden ones included.
-    pub fn packed_bytes(&self) -> usize {
-        self.stored.end() + self.added.len()
-    }
-
     #[inline(always)]
     fn push(&mut self, name: Common, value: &str) {
         self.added.push(name.0);
@@ -199,15 +184,6 @@ fn is_printable(text: &[u8]) -> bool {
     }
 }
 
-/// Equal stored fields with equal changes, whatever the bodies that lie with them.
-impl PartialEq for Patched {
-    #[inline]
-    fn eq(&self, other: &Patched) -> bool {
-        let Patched { stored, hidden, added, length: _ } = self;
-        *hidden == other.hidden && *added == other.added && stored.head() == other.stored.head()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use http::HeaderValue;
@@ -239,7 +215,6 @@ mod tests {
         assert_eq!([AGE, CONTENT_LENGTH].map(|name| stored.first(name)), [Some(&b"1"[..]), None]);
         let mut few = Patched::of(stored);
         few.keep_only(&[VIA]);
-        assert_eq!(few.detached(), few);
         assert_eq!(few.unpack(), HeaderMap::from_iter([line(("via", "a"))]));
     }
 
