@@ -158,6 +158,6 @@ impl Obtained {
         account: &mut Account,
     ) -> Response {
         canary::offer(world, request, &self.0);
-        respond::to_viewer(world, &request.asked, request, self.0, account)
+        respond::to_viewer(world, request, self.0, account)
     }
 }

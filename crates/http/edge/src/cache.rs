@@ -71,20 +71,17 @@ pub(crate) async fn fetch(
 }
 
 /// A stale copy in place of a failure on the pass path, if it allows that (RFC 5861 §4).
-pub(crate) fn or_stale(
+pub(crate) fn stale(
     edge: &Edge,
     lookup: &mut Lookup,
-    passed: Result<Response, Refusal>,
+    passed: &Result<Response, Refusal>,
     account: &mut Account,
-) -> Result<Response, Refusal> {
+) -> Option<Response> {
     let status = passed.as_ref().map_or_else(Refusal::status, |response| response.status);
-    if caching::is_failure(status)
-        && let Some(stale) = viewer::stale(&edge.world, &lookup.request, account)
-    {
-        account.source = Source::Here;
-        return Ok(respond(edge, lookup, stale, account));
-    }
-    passed
+    let find = || viewer::stale(&edge.world, &lookup.request, account);
+    let stale = caching::is_failure(status).then(find)??;
+    account.source = Source::Here;
+    Some(respond(edge, lookup, stale, account))
 }
 
 /// An error page is no part of a video, even if its path has a number.

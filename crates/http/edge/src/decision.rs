@@ -28,6 +28,16 @@ pub(crate) enum Decision {
     Lookup(Box<Lookup>),
 }
 
+/// Who has answered a request in the end.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Handler {
+    Edge,
+    /// With a copy, or with a fill.
+    Cache,
+    /// On the pass path.
+    Origin,
+}
+
 /// Why no cache answers a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PassReason {

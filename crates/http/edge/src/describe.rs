@@ -70,6 +70,7 @@ pub(crate) fn describe(
         allowed_io: Io::ALL,
         may_meet_rollout: state.has_rollouts(),
         may_be_blocked: state.has_blocked(),
+        version: request.version,
         method: request.method,
         scheme: request.scheme,
         port: Authority::port_in(&request.host),

@@ -7,7 +7,7 @@ use ports::Account;
 use serve::{Refusal, Response};
 
 use crate::cache::{self, Outcome};
-use crate::decision::{Decision, Lookup, PassReason};
+use crate::decision::{Decision, Handler, Lookup, PassReason};
 use crate::request::ViewerRequest;
 use crate::{Edge, pass, purge};
 
@@ -39,7 +39,7 @@ pub(crate) async fn execute(
 ) -> Result<Response, Refusal> {
     match begin(edge, request, decision, account) {
         Execution::Done(answered) => answered,
-        Execution::Waiting(rest) => rest.run(edge, account).await,
+        Execution::Waiting(rest) => rest.run(edge, &mut Handler::Edge, account).await,
     }
 }
 
@@ -74,6 +74,7 @@ impl Rest {
     pub(crate) async fn run(
         self,
         edge: &Arc<Edge>,
+        handler: &mut Handler,
         account: &mut Account,
     ) -> Result<Response, Refusal> {
         let Rest { request, work } = self;
@@ -90,12 +91,14 @@ impl Rest {
             Work::Pass(reason, lookup) => (reason, lookup),
         };
         let passed = pass::send(edge, request, reason, lookup.as_deref_mut(), account).await;
-        match &mut lookup {
-            Some(lookup) if matches!(reason, PassReason::NotShared | PassReason::AsSent) => {
-                cache::or_stale(edge, lookup, passed, account)
-            }
-            _ => passed,
+        if matches!(reason, PassReason::NotShared | PassReason::AsSent)
+            && let Some(lookup) = &mut lookup
+            && let Some(stale) = cache::stale(edge, lookup, &passed, account)
+        {
+            return Ok(stale);
         }
+        *handler = Handler::Origin;
+        passed
     }
 }
 

@@ -54,7 +54,12 @@ pub fn trace<'a>(edge: &'a Arc<Edge>, url: &'a Url, id: u128) -> BoxFuture<'a, T
         let host = url.authority.to_string();
         let request = warm::request(Method::GET, (scheme(url), &host, &url.target), None);
         let mut account = open_account(&edge.world, &request);
-        account.record = Some(Box::new(Record { trace_id: Some(id), ..Record::default() }));
+        account.record = Some(Box::new(Record {
+            trace_id: Some(id),
+            cache_states: Some(Arc::default()),
+            fill_states: Some(Arc::default()),
+            ..Record::default()
+        }));
         let mut response = handle_as(edge, account, request, Kind::Own).await;
         let account = response.delivery.account().expect("nothing has been sent yet");
         let mut not_cached = not_cached::after(account);
@@ -78,6 +83,7 @@ pub fn trace<'a>(edge: &'a Arc<Edge>, url: &'a Url, id: u128) -> BoxFuture<'a, T
         }
         let status = response.status.as_u16();
         let (bytes, _) = warm::read(response).await;
+        record.add_states();
         TracedSteps { status, bytes, steps: record.steps, not_cached }
     })
 }

@@ -168,11 +168,6 @@ impl FunctionInput {
         }
     }
 
-    /// Whether a function gets `response`: neither errors nor what another function has written.
-    pub(crate) fn concerns(response: &Response, account: &Account) -> bool {
-        response.status < StatusCode::BAD_REQUEST && account.detail != Some(GENERATED)
-    }
-
     /// Runs the function for responses, which may change `response`.
     pub(crate) async fn on_response(
         self,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use caching::Expectation;
 use http::header::RANGE;
-use http::{HeaderMap, Method};
+use http::{HeaderMap, Method, Version};
 use model::fields::HeadSize;
 use model::limits::{SLICE_BYTES, SLICED_BYTES_MAX};
 use model::rule::Variables;
@@ -65,6 +65,7 @@ pub(crate) struct ViewerRequest {
     pub(crate) may_meet_rollout: bool,
     /// The same for blocked addresses.
     pub(crate) may_be_blocked: bool,
+    pub(crate) version: Version,
     pub(crate) method: Method,
     pub(crate) scheme: Scheme,
     /// The port in its `Host`, if there is one.
@@ -139,6 +140,7 @@ impl ViewerRequest {
             allowed_io: Io::ALL,
             may_meet_rollout: true,
             may_be_blocked: true,
+            version: Version::HTTP_11,
             method: Method::GET,
             scheme,
             port: None,

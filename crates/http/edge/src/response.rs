@@ -1,126 +1,161 @@
-//! The steps of a response at the viewer's own edge: an error page in place of an error, or else
-//! ESI; then the site's headers, and its function.
+//! The one list of steps that every response takes at the viewer's own edge.
 //!
 //! The tiers above do none of this, and pass errors on unchanged.
 
+mod actions;
 mod error_page;
 
 use std::sync::Arc;
 
-use caching::Why;
-use http::header::{LOCATION, SET_COOKIE, VARY};
-use http::{HeaderValue, StatusCode, Version};
-use model::Path;
-use model::fields::Common;
-use model::rule::REDIRECT_STATUSES;
-use policy::campaign::with_ignored_parameters;
-use policy::{CacheDetail, Dressing, ErrorPage, Timing};
+use futures_util::future::BoxFuture;
+use http::StatusCode;
+use policy::ErrorPage;
 use ports::Account;
-use ports::account::{Source, Verdict};
-use ports::resolved::Resolved;
-use serve::{Refusal, Response, World, respond};
+use serve::{Refusal, Response, respond};
 
-use crate::functions::FunctionInput;
+use crate::Edge;
+use crate::decision::Handler;
 use crate::snapshot::Snapshot;
-use crate::{Edge, esi};
+use crate::steps::Progress;
 
-const ALT_SVC: Common = Common::named("alt-svc");
-
-/// The steps of a response that have to wait.
-pub(crate) struct Rest {
-    page: Option<(Path, StatusCode)>,
-    function: Option<Box<FunctionInput>>,
-}
-
-/// Runs the steps. If one has to wait, that and the later ones are returned with the response.
+/// The steps in their order. A prepared head is unpacked by the first one that needs a map.
 #[inline(always)]
-pub(crate) fn begin(
-    world: &World,
-    request: &mut Snapshot,
-    mut answered: Result<Response, Refusal>,
-    account: &mut Account,
-) -> (Response, Option<Rest>) {
-    if answered.as_ref().is_ok_and(|it| looks_like_websocket(request, it.status, account)) {
-        answered = Err(Refusal::NoWebSocket);
-    }
-    request.wants_page = request.wants_page.filter(|_| is_missing(&answered, account));
-    let page = page(request, &answered).map(|page| (page.path.clone(), page.status));
-    let mut response = answered.unwrap_or_else(|it| respond::refuse(world, &it, account));
-    if REDIRECT_STATUSES.contains(&response.status.as_u16()) {
-        keep_ignored_parameters(request, &mut response, account);
-    }
-    let function = request.function.take().filter(|_| FunctionInput::concerns(&response, account));
-    if page.is_some() || function.is_some() || is_template(request, &response) {
-        return (response, Some(Rest { page, function }));
-    }
-    add_headers(world, request, &mut response, account);
-    (response, None)
+fn list(steps: &mut impl Steps) {
+    steps.pure("redirect", actions::redirect);
+    steps.io("error-page", |request, _| request.page.is_some(), actions::error_page);
+    steps.io("esi", actions::is_template, actions::esi);
+    steps.pure("headers", actions::headers);
+    steps.io("function", |request, _| request.function.is_some(), actions::function);
+    steps.pure("rule", actions::rules);
+    steps.pure("cloudfront", actions::cloudfront);
+    steps.pure("logs", actions::logs);
 }
 
-impl Rest {
-    pub(crate) async fn run(
-        self,
-        edge: &Arc<Edge>,
-        request: &mut Snapshot,
-        mut response: Response,
-        account: &mut Account,
-    ) -> Response {
-        let page = self.page.as_ref().map(|(path, status)| ErrorPage { path, status: *status });
-        if let Some(page) = page
-            && let Some(shown) =
-                Box::pin(error_page::load(edge, request, page, &mut response, account)).await
-        {
-            response = shown;
-        } else if is_template(request, &response) {
-            response = Box::pin(assemble(edge, request, response, account)).await;
+/// What lasts from the arrival of a request until the head of its response.
+pub(crate) struct Exchange {
+    pub(crate) edge: Arc<Edge>,
+    pub(crate) account: Box<Account>,
+    pub(crate) progress: Progress,
+    pub(crate) handler: Handler,
+}
+
+impl Exchange {
+    /// The response that the steps begin with. Conditions of rules, error pages and functions are
+    /// decided by this one.
+    #[inline(always)]
+    pub(crate) fn first_response(&mut self, mut answered: Result<Response, Refusal>) -> Response {
+        let Exchange { edge, account, progress: Progress { rules, snapshot, .. }, handler } = self;
+        if let Some(rules) = rules {
+            answered = rules.judge(&edge.world, answered, account);
         }
-        add_headers(&edge.world, request, &mut response, account);
-        if let Some(function) = self.function {
-            account.begin_step("function");
-            response = Box::pin(function.on_response(edge, response, account)).await;
+        if let Some(request) = snapshot {
+            if request.success_opens_websocket
+                && answered.as_ref().is_ok_and(|it| it.status.is_success())
+            {
+                answered = Err(Refusal::NoWebSocket);
+            }
+            request.wants_page.take_if(|_| *handler == Handler::Edge || !is_missing(&answered));
+            let of_rule = rules.as_mut().and_then(|rules| rules.take_page());
+            let of_site = || page(request, &answered).map(|page| (page.path.clone(), page.status));
+            request.page = of_rule.or_else(of_site).map(Box::new);
+            let status = || answered.as_ref().map_or_else(Refusal::status, |it| it.status);
+            request.function.take_if(|_| status() >= StatusCode::BAD_REQUEST);
+        }
+        answered.unwrap_or_else(|refusal| respond::refuse(&edge.world, &refusal, account))
+    }
+
+    /// Runs the steps, unless one has to wait. Returns whether it has.
+    #[inline(always)]
+    pub(crate) fn run_now(&mut self, response: &mut Response) -> bool {
+        if let Some(request) = &self.progress.snapshot {
+            let mut check = NeedsIo { request, response, is_needed: false };
+            list(&mut check);
+            if check.is_needed {
+                return false;
+            }
+        }
+        list(&mut RunPure(self, response));
+        true
+    }
+
+    /// Runs the steps.
+    pub(crate) async fn run(&mut self, mut response: Response) -> Response {
+        let mut all = Vec::new();
+        list(&mut all);
+        for (name, action) in all {
+            self.account.begin_step(name);
+            match (action, &mut self.progress.snapshot) {
+                (Action::Pure(run), _) => run(self, &mut response),
+                (Action::Io(applies, run), Some(request)) if applies(request, &response) => {
+                    response = run(&self.edge, request, response, &mut self.account).await;
+                }
+                (Action::Io(..), _) => {}
+            }
         }
         response
     }
 }
 
-/// On the pass path, the origin has got them and has decided.
-fn keep_ignored_parameters(request: &Snapshot, response: &mut Response, account: &Account) {
-    let is_for_cache =
-        !matches!(account.verdict, Verdict::None | Verdict::Forwarded(Why::Bypass | Why::Method));
-    let Resolved { distribution, asked, .. } = &request.resolved;
-    if is_for_cache
-        && let Some(location) = response.headers.unpacked().get_mut(LOCATION)
-        && let Some(longer) =
-            with_ignored_parameters(distribution, request.resolved.behavior(), asked, location)
-    {
-        *location = longer;
+type PureAction = fn(&mut Exchange, &mut Response);
+type Applies = fn(&Snapshot, &Response) -> bool;
+type IoAction = for<'a> fn(
+    &'a Arc<Edge>,
+    &'a mut Snapshot,
+    Response,
+    &'a mut Account,
+) -> BoxFuture<'a, Response>;
+
+enum Action {
+    Pure(PureAction),
+    Io(Applies, IoAction),
+}
+
+/// Is given the steps of the [`list`], one after another.
+trait Steps {
+    fn pure(&mut self, _name: &'static str, _run: PureAction) {}
+    fn io(&mut self, _name: &'static str, _applies: Applies, _run: IoAction) {}
+}
+
+struct NeedsIo<'a> {
+    request: &'a Snapshot,
+    response: &'a Response,
+    is_needed: bool,
+}
+
+impl Steps for NeedsIo<'_> {
+    #[inline(always)]
+    fn io(&mut self, _: &'static str, applies: Applies, _: IoAction) {
+        self.is_needed |= applies(self.request, self.response);
     }
 }
 
-fn is_template(request: &Snapshot, response: &Response) -> bool {
-    request.resolved.behavior().esi && esi::is_template(response)
+struct RunPure<'a>(&'a mut Exchange, &'a mut Response);
+
+impl Steps for RunPure<'_> {
+    #[inline(always)]
+    fn pure(&mut self, _: &'static str, run: PureAction) {
+        run(self.0, self.1);
+    }
 }
 
-/// Whether the viewer would take a response with `status` for a WebSocket: since HTTP/2, any
-/// success opens one (RFC 8441 §4).
-fn looks_like_websocket(request: &Snapshot, status: StatusCode, account: &Account) -> bool {
-    request.is_websocket
-        && status.is_success()
-        && account.protocol.is_some_and(|version| version > Version::HTTP_11)
+impl Steps for Vec<(&'static str, Action)> {
+    fn pure(&mut self, name: &'static str, run: PureAction) {
+        self.push((name, Action::Pure(run)));
+    }
+
+    fn io(&mut self, name: &'static str, applies: Applies, run: IoAction) {
+        self.push((name, Action::Io(applies, run)));
+    }
 }
 
 /// Whether the origin says that it has no such file. S3 says so with a 403.
-fn is_missing(answered: &Result<Response, Refusal>, account: &Account) -> bool {
+fn is_missing(answered: &Result<Response, Refusal>) -> bool {
     let status = answered.as_ref().map(|response| response.status);
     matches!(status, Ok(StatusCode::FORBIDDEN | StatusCode::NOT_FOUND))
-        && account.verdict != Verdict::None
 }
 
 /// The fallback page or error page in place of the response.
 fn page<'a>(request: &'a Snapshot, answered: &Result<Response, Refusal>) -> Option<ErrorPage<'a>> {
-    if let Some((path, status)) = request.rule_page.as_deref() {
-        return Some(ErrorPage { path, status: *status });
-    }
     if request.wants_page == Some(true) && !request.is_websocket {
         let path = request.resolved.behavior().fallback_page.as_ref()?;
         return Some(ErrorPage { path, status: StatusCode::OK });
@@ -131,57 +166,16 @@ fn page<'a>(request: &'a Snapshot, answered: &Result<Response, Refusal>) -> Opti
     }
 }
 
-async fn assemble(
-    edge: &Arc<Edge>,
-    request: &mut Snapshot,
-    template: Response,
-    account: &mut Account,
-) -> Response {
-    let Some(original) = request.original.take() else { return template };
-    account.begin_step("esi");
-    account.explain(|| "assembles the page from its template".into());
-    let context = esi::Context {
-        resolved: request.resolved.clone(),
-        scheme: request.scheme,
-        port: request.port,
-        viewer: original.viewer,
-        headers: original.headers,
-        handshake: original.handshake,
-    };
-    let page = context.assemble(edge, template, account).await;
-    page.unwrap_or_else(|refusal| respond::refuse(&edge.world, &refusal, account))
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-/// Adds the headers of the distribution and of this edge.
-fn add_headers(world: &World, request: &Snapshot, response: &mut Response, account: &Account) {
-    if request.wants_page.is_some() {
-        response.headers.unpacked().append(VARY, HeaderValue::from_static("Accept"));
+    #[test]
+    fn architecture_document_shows_the_steps() {
+        let rows = include_str!("../../../README.md").lines();
+        let shown = rows.filter_map(|row| row.strip_prefix("| edge | `")?.split('`').next());
+        let mut listed = Vec::new();
+        list(&mut listed);
+        assert_eq!(Vec::from_iter(shown), Vec::from_iter(listed.iter().map(|(name, _)| *name)));
     }
-    if let Some(cookie) = &request.pool_cookie {
-        response.headers.unpacked().append(SET_COOKIE, HeaderValue::clone(cookie));
-    }
-    if request.offers_http3 {
-        response.headers.replace(ALT_SVC, policy::http3_offer(world.https_port));
-    }
-    let policy = &request.resolved.behavior().response_headers_policy;
-    if !policy.changes_nothing() {
-        let timing = request.tells_timing.then(|| timing(world, account));
-        let dressing = Dressing { asked: &request.asked, timing };
-        policy::dress(policy, &dressing, response.headers.unpacked());
-    }
-}
-
-fn timing<'a>(world: &'a World, account: &Account) -> Timing<'a> {
-    let detail = match account.verdict {
-        Verdict::Hit | Verdict::Stale => CacheDetail::Hit(account.tier),
-        Verdict::Revalidated(_) => CacheDetail::Refresh,
-        Verdict::None | Verdict::Forwarded(_) => CacheDetail::Miss,
-    };
-    let upstream = match &account.source {
-        Source::Here => None,
-        Source::Peer(_, tier) => Some(policy::upstream(Some(*tier))),
-        Source::Origin => Some(policy::upstream(None)),
-    };
-    let first_byte = world.host.now().since(account.began);
-    Timing { detail, node: world.name.as_str(), upstream, first_byte }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use http::{HeaderValue, Method, StatusCode};
+use http::{HeaderValue, Method, StatusCode, Version};
 use model::{CacheKey, Path, RequestHeaders, Viewer};
 use policy::{Asked, ErrorPage, Scheme};
 use ports::resolved::Resolved;
@@ -21,12 +21,14 @@ pub(crate) struct Snapshot {
     pub(crate) port: Option<u16>,
     pub(crate) asked: Asked,
     pub(crate) is_websocket: bool,
+    /// Since HTTP/2, any success opens the WebSocket that a viewer asks for (RFC 8441 §4).
+    pub(crate) success_opens_websocket: bool,
     pub(crate) tells_timing: bool,
     pub(crate) offers_http3: bool,
     /// If the behavior has a fallback page: whether the viewer wants a page.
     pub(crate) wants_page: Option<bool>,
-    /// The page that a rule sends, and its status.
-    pub(crate) rule_page: Option<Box<(Path, StatusCode)>>,
+    /// The page that is sent instead of the response, and its status.
+    pub(crate) page: Option<Box<(Path, StatusCode)>>,
     /// The `Set-Cookie` for the viewer's member of a pool.
     pub(crate) pool_cookie: Option<Box<HeaderValue>>,
     /// Set if fragments or a guarded error page may need it.
@@ -66,12 +68,14 @@ impl Snapshot {
             port: request.port,
             asked: Asked::of(&request.method, &request.headers),
             is_websocket: request.websocket.is_some(),
+            success_opens_websocket: request.websocket.is_some()
+                && request.version > Version::HTTP_11,
             tells_timing: timing.is_some()
                 && policy::is_told(timing, &request.headers, timing_draw(request, account)),
             offers_http3: request.handshake.is_some()
                 && request.site().http_version.is_some_and(|it| it.has_http3()),
             wants_page: has_fallback.then(|| policy::accept::wants_page(&request.headers)),
-            rule_page: None,
+            page: None,
             pool_cookie: None,
             original: request.viewer.filter(|_| behavior.esi || may_guard_page(request)).map(copy),
             function: FunctionInput::of(edge, request, account),

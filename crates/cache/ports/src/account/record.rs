@@ -38,4 +38,16 @@ impl Record {
     pub fn add(&mut self, effect: String) {
         self.steps.push(Step { step: self.current_step.to_owned(), effect });
     }
+
+    /// Adds the states so far as steps, after the decision to look the request up.
+    pub fn add_states(&mut self) {
+        let logs = [("cache", &self.cache_states), ("fill", &self.fill_states)];
+        let steps = logs.into_iter().filter_map(|(name, log)| {
+            let effect = log.as_ref()?.lock().ok()?.join(" → ");
+            (!effect.is_empty()).then(|| Step { step: name.to_owned(), effect })
+        });
+        if let Some(at) = self.steps.iter().position(|it| it.step == "decision") {
+            self.steps.splice(at + 1..at + 1, steps);
+        }
+    }
 }

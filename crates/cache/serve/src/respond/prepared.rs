@@ -1,19 +1,18 @@
-//! Prepared: the head of a plain hit, which is the stored one with a few fields patched.
+//! The steps of a response as a patch of its stored head. Each returns `None` if it needs more.
 //!
 //! What a stored head needs is decided once, at its first hit, since most objects never get one.
-//! So is the 304 for a viewer who has its entity tag. Other conditions, ranges, compression,
-//! policies and functions work on a map of the fields instead. Both ways give the same fields.
+
+use std::time::Duration;
 
 use caching::Encoding;
 use http::header::{DATE, IF_MATCH, IF_NONE_MATCH, IF_UNMODIFIED_SINCE};
 use http::{HeaderMap, StatusCode};
-use model::fields::stored;
-use model::fields::{Common, Patched};
+use model::fields::{Common, Patched, stored};
 use model::object::Head;
-use model::{Fields, RequestHeaders};
+use model::{Fields, Object, RequestHeaders};
 use policy::dictionary::USE_AS_DICTIONARY;
-use ports::Account;
 use ports::entry::Preparation;
+use ports::{Account, CachedResponse};
 
 use crate::cache_request::CacheRequest;
 use crate::origin;
@@ -42,53 +41,105 @@ const VARY: Common = Common::named("vary");
 const VIA: Common = Common::named("via");
 const X_CACHE: Common = Common::named("x-cache");
 
-/// The head of a 200 with the whole stored body as it is, or of a 304 in its place, if that is the
-/// answer to `request`.
-pub(super) fn head(
-    world: &World,
-    request: &CacheRequest,
-    representation: &Representation,
-    account: &Account,
-) -> Option<(StatusCode, Patched)> {
-    let copy = representation.stored().filter(|_| is_plain(request))?;
-    let (stored, bytes) = (&copy.object.head, copy.object.body_bytes);
-    if request.resolved.distribution.versioned_files.is_on()
-        && (copy.object.tags.is_versioned() || stored.headers.get(&USE_AS_DICTIONARY).is_some())
-    {
-        return None;
+/// The head of a hit while the steps work on it.
+pub(super) struct Prepared<'a> {
+    world: &'a World,
+    request: &'a CacheRequest,
+    account: &'a Account,
+    copy: &'a CachedResponse,
+    preparation: Preparation,
+    age: Duration,
+    pub(super) status: StatusCode,
+    pub(super) head: Patched,
+}
+
+impl<'a> Prepared<'a> {
+    #[inline]
+    pub(super) fn new(
+        world: &'a World,
+        request: &'a CacheRequest,
+        representation: &'a Representation,
+        account: &'a Account,
+    ) -> Option<Prepared<'a>> {
+        let copy = representation.stored()?;
+        let Object { head, body_bytes, .. } = &copy.object;
+        let preparation = copy.preparation(|| prepare(representation.head(), *body_bytes));
+        let age = head.age_at(world.host.now());
+        let head = Patched::of(head.headers.clone());
+        Some(Prepared {
+            world,
+            request,
+            account,
+            copy,
+            preparation,
+            age,
+            status: StatusCode::OK,
+            head,
+        })
     }
-    let status = match has_same_tag(&request.headers, &stored.headers) {
-        true => StatusCode::NOT_MODIFIED,
-        false if request.speaks_of_a_copy() => return None,
-        false => StatusCode::OK,
-    };
-    let adds_vary = match copy.preparation(|| prepare(representation.head(), bytes)) {
-        Preparation::Unfit => return None,
-        Preparation::Plain => false,
-        _ if !encode::is_enabled(world, request) => false,
-        _ if request.coding.is_some() => return None,
-        Preparation::Encodable => true,
-        Preparation::EncodableWithVary => false,
-    };
-    let age = stored.age_at(world.host.now());
-    let mut head = Patched::of(stored.headers.clone());
-    if !request.resolved.distribution.purging.expose_tags {
-        TAGS.into_iter().for_each(|name| head.hide(name));
+
+    pub(super) fn internal(&mut self) -> Option<()> {
+        (self.preparation != Preparation::Unfit).then_some(())
     }
-    if adds_vary {
-        head.append(VARY, "Accept-Encoding");
+
+    pub(super) fn tags(&mut self) -> Option<()> {
+        if !self.request.resolved.distribution.purging.expose_tags {
+            TAGS.into_iter().for_each(|name| self.head.hide(name));
+        }
+        Some(())
     }
-    if status == StatusCode::OK {
-        head.set_length(bytes);
-        head.replace(ACCEPT_RANGES, "bytes");
-    } else {
-        head.keep_only(&OF_A_304);
+
+    pub(super) fn age(&mut self) -> Option<()> {
+        self.head.set_number(AGE, self.age.as_secs());
+        Some(())
     }
-    head.set_number(AGE, age.as_secs());
-    head.append(VIA, &origin::via_text(world));
-    head.replace(X_CACHE, cache_status::x_cache(account, stored.status));
-    head.append(CACHE_STATUS, &cache_status::of_hit(world, account, Some(copy.terms.ttl_at(age)))?);
-    Some((status, head))
+
+    pub(super) fn browser_ttl(&mut self) -> Option<()> {
+        (!self.request.resolved.origin_rules().has_browser_ttl()).then_some(())
+    }
+
+    pub(super) fn compression(&mut self) -> Option<()> {
+        if self.preparation == Preparation::Plain || !encode::is_enabled(self.world, self.request) {
+            return Some(());
+        }
+        if self.preparation == Preparation::Encodable {
+            self.head.append(VARY, "Accept-Encoding");
+        }
+        self.request.coding.is_none().then_some(())
+    }
+
+    pub(super) fn versioned(&mut self) -> Option<()> {
+        let Object { tags, head, .. } = &self.copy.object;
+        let may_be_dictionary = self.request.resolved.distribution.versioned_files.is_on()
+            && (tags.is_versioned() || head.headers.get(&USE_AS_DICTIONARY).is_some());
+        (!may_be_dictionary).then_some(())
+    }
+
+    /// Any other condition, or a range, needs a map.
+    pub(super) fn conditions(&mut self) -> Option<()> {
+        if !has_same_tag(&self.request.headers, &self.copy.object.head.headers) {
+            return (!self.request.speaks_of_a_copy()).then_some(());
+        }
+        self.status = StatusCode::NOT_MODIFIED;
+        self.head.keep_only(&OF_A_304);
+        Some(())
+    }
+
+    pub(super) fn cache_status(&mut self) -> Option<()> {
+        let ttl = Some(self.copy.terms.ttl_at(self.age));
+        self.head.append(VIA, &origin::via_text(self.world));
+        self.head.replace(X_CACHE, cache_status::x_cache(self.account, self.status));
+        self.head.append(CACHE_STATUS, &cache_status::of_hit(self.world, self.account, ttl)?);
+        Some(())
+    }
+
+    pub(super) fn ranges(&mut self) -> Option<()> {
+        if self.status == StatusCode::OK {
+            self.head.set_length(self.copy.object.body_bytes);
+            self.head.replace(ACCEPT_RANGES, "bytes");
+        }
+        Some(())
+    }
 }
 
 /// Whether the `request` has the entity tag of the `stored` response, and no condition before that.
@@ -97,14 +148,6 @@ fn has_same_tag(request: &RequestHeaders, stored: &Fields) -> bool {
         && !request.contains_key(IF_MATCH)
         && !request.contains_key(IF_UNMODIFIED_SINCE)
         && stored.first(ETAG).is_some_and(|etag| caching::has_tag(request, etag))
-}
-
-/// Whether no later step needs a map of the fields, which is made sooner without a patch.
-fn is_plain(request: &CacheRequest) -> bool {
-    let behavior = request.behavior();
-    behavior.response_headers_policy.changes_nothing()
-        && behavior.functions.is_none()
-        && !request.resolved.origin_rules().has_browser_ttl()
 }
 
 fn prepare(head: &Head, body_bytes: u64) -> Preparation {

@@ -26,7 +26,6 @@ pub(super) async fn load(
     account: &mut Account,
 ) -> Option<Response> {
     let shown = request(edge, parent, &page, account).await;
-    account.begin_step("error-page");
     account.explain(|| match shown {
         Some(_) => format!("{} is sent with {}", page.path, page.status.as_u16()),
         None => format!("{} cannot be loaded, or is not for this viewer", page.path),

@@ -50,7 +50,7 @@ impl Rules {
     }
 
     /// Counts the response by its status, changes its headers, and limits its speed.
-    pub(crate) fn finish(self, world: &Arc<World>, mut response: Response) -> Response {
+    pub(crate) fn finish(self, world: &Arc<World>, response: &mut Response) {
         let rules = &self.distribution.rules;
         let missed = self.miss_limits.iter().filter(|it| it.are_checked.load(Ordering::Relaxed));
         let is_refused = self.own_headers.is_some() && response.status.as_u16() == 429;
@@ -88,7 +88,6 @@ impl Rules {
         if let Some(limit) = bandwidth_limit {
             response.throttle(world, limit);
         }
-        response
     }
 
     /// The answer of the first rule that replaces the origin's response, or its failure. What a guard

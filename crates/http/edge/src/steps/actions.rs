@@ -140,7 +140,11 @@ pub(super) fn function<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
     let call = async move {
         match functions::on_request(cx.edge, cx.request, cx.account).await {
             Ok(None) => NEXT,
-            Ok(Some(response)) => Flow::Break(Decision::Answer(Box::new(response))),
+            Ok(Some(response)) => {
+                // No function gets what another has written.
+                cx.progress.snapshot.iter_mut().for_each(|snapshot| snapshot.function = None);
+                Flow::Break(Decision::Answer(Box::new(response)))
+            }
             Err(refusal) => refuse(refusal),
         }
     };

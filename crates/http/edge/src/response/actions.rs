@@ -1,0 +1,146 @@
+//! What each step of a response does.
+
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use http::HeaderValue;
+use http::header::{LOCATION, SET_COOKIE, VARY};
+use model::fields::Common;
+use model::rule::REDIRECT_STATUSES;
+use policy::campaign::with_ignored_parameters;
+use policy::{CacheDetail, Dressing, ErrorPage, Timing};
+use ports::Account;
+use ports::account::{Source, Verdict};
+use serve::{Response, World, respond};
+
+use super::{Exchange, error_page};
+use crate::decision::Handler;
+use crate::snapshot::Snapshot;
+use crate::{Edge, access_log, cloudfront, esi, rehearsal, rollout};
+
+const ALT_SVC: Common = Common::named("alt-svc");
+
+/// Gives a redirect the parameters back that the cache ignores. On the pass path, the origin has
+/// got them and has decided.
+pub(super) fn redirect(cx: &mut Exchange, response: &mut Response) {
+    if REDIRECT_STATUSES.contains(&response.status.as_u16())
+        && cx.handler == Handler::Cache
+        && let Some(Snapshot { resolved: url, .. }) = &cx.progress.snapshot
+        && let Some(location) = response.headers.unpacked().get_mut(LOCATION)
+        && let Some(longer) =
+            with_ignored_parameters(&url.distribution, url.behavior(), &url.asked, location)
+    {
+        *location = longer;
+    }
+}
+
+pub(super) fn error_page<'a>(
+    edge: &'a Arc<Edge>,
+    request: &'a mut Snapshot,
+    mut error: Response,
+    account: &'a mut Account,
+) -> BoxFuture<'a, Response> {
+    Box::pin(async move {
+        let Some((path, status)) = request.page.as_deref() else { return error };
+        let page = ErrorPage { path, status: *status };
+        error_page::load(edge, request, page, &mut error, account).await.unwrap_or(error)
+    })
+}
+
+pub(super) fn is_template(request: &Snapshot, response: &Response) -> bool {
+    request.resolved.behavior().esi && esi::is_template(response)
+}
+
+pub(super) fn esi<'a>(
+    edge: &'a Arc<Edge>,
+    request: &'a mut Snapshot,
+    template: Response,
+    account: &'a mut Account,
+) -> BoxFuture<'a, Response> {
+    Box::pin(async move {
+        let Some(original) = request.original.take() else { return template };
+        account.explain(|| "assembles the page from its template".into());
+        let context = esi::Context {
+            resolved: request.resolved.clone(),
+            scheme: request.scheme,
+            port: request.port,
+            viewer: original.viewer,
+            headers: original.headers,
+            handshake: original.handshake,
+        };
+        let page = context.assemble(edge, template, account).await;
+        page.unwrap_or_else(|refusal| respond::refuse(&edge.world, &refusal, account))
+    })
+}
+
+/// Adds the headers of the distribution and of this edge.
+pub(super) fn headers(cx: &mut Exchange, response: &mut Response) {
+    let Some(request) = &cx.progress.snapshot else { return };
+    let world = &cx.edge.world;
+    if request.wants_page.is_some() {
+        response.headers.unpacked().append(VARY, HeaderValue::from_static("Accept"));
+    }
+    if let Some(cookie) = &request.pool_cookie {
+        response.headers.unpacked().append(SET_COOKIE, HeaderValue::clone(cookie));
+    }
+    if request.offers_http3 {
+        response.headers.replace(ALT_SVC, policy::http3_offer(world.https_port));
+    }
+    let policy = &request.resolved.behavior().response_headers_policy;
+    if !policy.changes_nothing() {
+        let timing = request.tells_timing.then(|| timing(world, &cx.account));
+        let dressing = Dressing { asked: &request.asked, timing };
+        policy::dress(policy, &dressing, response.headers.unpacked());
+    }
+}
+
+fn timing<'a>(world: &'a World, account: &Account) -> Timing<'a> {
+    let detail = match account.verdict {
+        Verdict::Hit | Verdict::Stale => CacheDetail::Hit(account.tier),
+        Verdict::Revalidated(_) => CacheDetail::Refresh,
+        Verdict::None | Verdict::Forwarded(_) => CacheDetail::Miss,
+    };
+    let upstream = match &account.source {
+        Source::Here => None,
+        Source::Peer(_, tier) => Some(policy::upstream(Some(*tier))),
+        Source::Origin => Some(policy::upstream(None)),
+    };
+    let first_byte = world.host.now().since(account.began);
+    Timing { detail, node: world.name.as_str(), upstream, first_byte }
+}
+
+pub(super) fn function<'a>(
+    edge: &'a Arc<Edge>,
+    request: &'a mut Snapshot,
+    response: Response,
+    account: &'a mut Account,
+) -> BoxFuture<'a, Response> {
+    Box::pin(async move {
+        let Some(function) = request.function.take() else { return response };
+        function.on_response(edge, response, account).await
+    })
+}
+
+pub(super) fn rules(cx: &mut Exchange, response: &mut Response) {
+    if let Some(rules) = cx.progress.rules.take() {
+        rules.finish(&cx.edge.world, response);
+    }
+}
+
+pub(super) fn cloudfront(cx: &mut Exchange, response: &mut Response) {
+    if cx.account.request_id.is_some() {
+        cloudfront::finish(&cx.edge.world, response, &cx.account);
+    }
+}
+
+/// Tells the account, rollouts, rehearsals and the access log what is sent.
+pub(super) fn logs(Exchange { edge, account, .. }: &mut Exchange, response: &mut Response) {
+    account.answered(edge.world.host.now(), response.status);
+    if account.staging.is_some() || account.observation.is_some() {
+        rollout::count(edge, response, account);
+        rehearsal::observe::passed(response, account);
+    }
+    if let Some(said) = &mut account.said {
+        access_log::finish(said, response.status, &response.headers);
+    }
+}
