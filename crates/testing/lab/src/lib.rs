@@ -8,15 +8,17 @@ mod viewer;
 mod origin;
 mod wires;
 mod stand_ins;
+mod large;
 mod store;
 mod functions;
 mod node;
 mod mesh;
 
+pub use large::{Large, Ranges};
 pub use mesh::{ALIAS, Lab, SECRET, attributes};
 pub use node::{NodeParts, node};
 pub use origin::{Gate, Reply, Script, Seen};
-pub use stand_ins::{Granted, Stamps};
+pub use stand_ins::{Capitals, Granted, Stamps};
 pub use store::MemoryStore;
 pub use viewer::{Ask, Viewer, fields};
 pub use wires::{Asked, Fault, Wires, head};

@@ -120,7 +120,7 @@ impl ports::SiteKeys for Stamps {
 }
 
 /// A stand-in encoder whose output can be read: it writes capital letters.
-pub(crate) struct Capitals;
+pub struct Capitals;
 
 impl ports::Encoders for Capitals {
     fn begin(&self, _: Coding) -> io::Result<Box<dyn ports::Encoder>> {

@@ -4,11 +4,9 @@ use std::collections::BTreeSet;
 
 use futures_util::{StreamExt, stream};
 use http::Method;
-use lab::{Ask, Gate, Lab, Reply, Seen, Viewer};
+use lab::{Ask, Gate, Lab, Large, Reply, Seen, Viewer};
 use ports::{Body, Chunk, OriginError};
 use serde_json::{Value, json};
-
-use super::large_origin::Large;
 
 const PRIVATE: &str = "cache-control:no-store";
 

@@ -4,11 +4,9 @@
 //! wherever in the mesh it is requested.
 
 use http::header::RANGE;
-use lab::{Ask, Fault, Gate, Lab, Reply, Viewer};
+use lab::{Ask, Fault, Gate, Lab, Large, Ranges, Reply, Viewer};
 use model::limits::{SLICE_BYTES, SLICES_AHEAD_MAX};
 use ports::Entry;
-
-use super::large_origin::{Large, Ranges};
 
 const GIB: u64 = 1024 * 1024 * 1024;
 

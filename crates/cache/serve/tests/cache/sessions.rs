@@ -1,11 +1,9 @@
 //! Viewers with a session: what the origin has made for one of them reaches no other, and static
 //! files are hits all the same.
 
-use lab::{Ask, Gate, Lab, Reply, Seen, Viewer};
+use lab::{Ask, Gate, Lab, Large, Reply, Seen, Viewer};
 use model::limits::{COOKIE_COMPARISON_MEMORY, SLICE_BYTES};
 use serde_json::json;
-
-use super::large_origin::Large;
 
 const BARE: &str = "cache-control:max-age=600";
 /// As nginx and Apache send a file.

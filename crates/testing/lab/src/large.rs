@@ -5,8 +5,9 @@
 
 use bytes::Bytes;
 use http::header::RANGE;
-use lab::{Reply, Seen};
 use model::limits::SLICE_BYTES;
+
+use crate::origin::{Reply, Seen};
 
 /// The content repeats after this many bytes. It does not divide the size of a slice.
 const PERIOD: u64 = 23;
@@ -15,20 +16,20 @@ const CHUNK: u64 = 4_096 * PERIOD;
 
 /// A large object at its origin.
 #[derive(Clone)]
-pub(super) struct Large {
+pub struct Large {
     /// Its header fields.
-    pub(super) lines: String,
+    pub lines: String,
     /// Its size in bytes.
-    pub(super) length: u64,
+    pub length: u64,
     /// The version, which decides its letters.
-    pub(super) version: u8,
+    pub version: u8,
     /// How the origin responds to ranges.
-    pub(super) ranges: Ranges,
+    pub ranges: Ranges,
 }
 
 /// How an origin responds to `Range`.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Ranges {
+pub enum Ranges {
     /// It serves ranges.
     Served,
     /// It claims to, but sends the whole object.
@@ -37,26 +38,26 @@ pub(super) enum Ranges {
 
 impl Large {
     /// An object of `slices` slices and 99 bytes more.
-    pub(super) fn of_slices(slices: u64) -> Large {
+    pub fn of_slices(slices: u64) -> Large {
         let lines = "cache-control:max-age=60|etag:\"1\"|accept-ranges:bytes|surrogate-key:film";
         let length = slices * SLICE_BYTES + 99;
         Large { lines: lines.into(), length, version: 0, ranges: Ranges::Served }
     }
 
     /// The object after it was replaced by `version`.
-    pub(super) fn version(&self, version: u8) -> Large {
+    pub fn version(&self, version: u8) -> Large {
         let lines = self.lines.replace("\"1\"", &format!("\"{}\"", version + 1));
         Large { lines, version, ..self.clone() }
     }
 
     /// The bytes from `first` to `last`.
-    pub(super) fn content(&self, first: u64, last: u64) -> String {
+    pub fn content(&self, first: u64, last: u64) -> String {
         let letter = |at: u64| char::from(b'a' + ((at + u64::from(self.version)) % PERIOD) as u8);
         (first..=last).map(letter).collect()
     }
 
     /// The origin's response.
-    pub(super) fn reply(&self, seen: &Seen) -> Reply {
+    pub fn reply(&self, seen: &Seen) -> Reply {
         let range = seen.headers.get(RANGE).filter(|_| self.ranges == Ranges::Served);
         let Some(range) = range else {
             return self.send(Reply::new(&self.lines, ""), 0, self.length - 1);

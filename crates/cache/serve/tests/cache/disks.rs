@@ -1,10 +1,8 @@
 //! A store that has to read from a disk: which requests wait for a read, and how many reads there
 //! are.
 
-use lab::{Ask, Lab, MemoryStore, Reply};
+use lab::{Ask, Lab, Large, MemoryStore, Reply};
 use model::limits::SLICE_BYTES;
-
-use super::large_origin::Large;
 
 const FRESH: &str = "cache-control:max-age=600|etag:\"1\"";
 

@@ -1,11 +1,9 @@
 //! What stores are told about their copies: whose they are, and how often they were requested.
 
-use lab::{Ask, Gate, Lab, Reply};
+use lab::{Ask, Gate, Lab, Large, Reply};
 use model::limits::SLICE_BYTES;
 use ports::Demand;
 use ports::Ownership::{Duplicate, Owned};
-
-use super::large_origin::Large;
 
 #[test]
 fn only_an_edge_near_the_owner_has_a_duplicate() {

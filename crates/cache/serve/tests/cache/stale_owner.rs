@@ -1,8 +1,6 @@
 //! Stale content when only a higher tier has the copy.
 
-use lab::{Ask, Gate, Lab, Reply};
-
-use super::large_origin::Large;
+use lab::{Ask, Gate, Lab, Large, Reply};
 
 const REVALIDATE: &str = "cache-control:max-age=10, stale-while-revalidate=100";
 const IF_ERROR: &str = "cache-control:max-age=10, stale-if-error=100";

@@ -4,13 +4,11 @@
 
 use std::time::Duration;
 
-use lab::{Ask, Fault, Gate, Lab, Reply, Viewer};
+use lab::{Ask, Fault, Gate, Lab, Large, Reply, Viewer};
 use model::Tier;
 use model::limits::{SLICE_BYTES, SLICES_AHEAD_MAX};
 use placement::RUN_SLICES;
 use ports::Entry;
-
-use super::large_origin::Large;
 
 const REGIONALS: [&str; 3] = ["r1", "r2", "r3"];
 const SHIELDS: [&str; 3] = ["s1", "s2", "s3"];
