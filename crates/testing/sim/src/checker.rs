@@ -30,6 +30,7 @@ pub(crate) mod versioned;
 pub(crate) mod stable_leader;
 pub(crate) mod secrets;
 pub(crate) mod durable;
+pub(crate) mod derived;
 mod places;
 
 use std::fmt;
@@ -103,11 +104,13 @@ pub enum Promise {
     Secrets,
     /// No process starts with an older configuration than its node has applied.
     Durable,
+    /// Every purge of an input covers what is derived from it.
+    Derived,
 }
 
 impl Promise {
     /// All promises.
-    pub const ALL: [Promise; 29] = [
+    pub const ALL: [Promise; 30] = [
         Promise::Fenced,
         Promise::Stops,
         Promise::Monotonic,
@@ -137,6 +140,7 @@ impl Promise {
         Promise::StableLeader,
         Promise::Secrets,
         Promise::Durable,
+        Promise::Derived,
     ];
 
     /// The checker's name.
@@ -171,6 +175,7 @@ impl Promise {
             Promise::StableLeader => "stable_leader",
             Promise::Secrets => "secrets",
             Promise::Durable => "durable",
+            Promise::Derived => "derived",
         }
     }
 
@@ -205,6 +210,7 @@ impl Promise {
             Promise::StableLeader => stable_leader::check(case),
             Promise::Secrets => secrets::check(case),
             Promise::Durable => durable::check(case),
+            Promise::Derived => derived::check(case),
         }
     }
 }

@@ -1,16 +1,21 @@
 //! A site with `versioned_files`, in runs with that profile. Each release renames its script, and
 //! the origin has only the newest. Its pages are purged, and now and then an old script is.
 //!
-//! Each response has the time at which the origin made it as its version.
+//! Each response has the time at which the origin made it as its version. The page also has it in
+//! its body, under an `ETag` that never changes, so only a purge ends its compressed copy. Viewers
+//! have the previous script as a dictionary.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use control::Command;
-use http::header::CACHE_CONTROL;
+use futures_util::StreamExt;
+use http::header::{ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYPE, ETAG};
 use http::{HeaderMap, HeaderValue, StatusCode};
 use model::{Distribution, DistributionName, Effect, Host, Invalidation, Scope, VersionedFiles};
-use ports::{Body, OriginAnswer};
+use policy::dictionary::{self, AVAILABLE_DICTIONARY, Hash};
+use ports::{Body, Chunk, OriginAnswer};
 
 use crate::dice::Dice;
 use crate::history::{DeployPurge, DeployResponse, Sighting, StrictPurge};
@@ -26,11 +31,14 @@ const RELEASES: usize = 3;
 
 /// The command that creates the site.
 pub(crate) fn founding() -> Command {
-    Command::PutDistribution(Distribution {
+    let mut site = Distribution {
         aliases: vec![Host::parse(HOST).expect("a host name")],
         versioned_files: VersionedFiles::Hashed(true),
         ..Distribution::of_origin(name(), "http://app.example").expect("the URL of an origin")
-    })
+    };
+    site.default_cache_behavior.compress = true;
+    site.default_cache_behavior.cache_policy.enable_accept_encoding_gzip = true;
+    Command::PutDistribution(site)
 }
 
 /// What its origin answers at `now`.
@@ -42,7 +50,24 @@ pub(crate) fn answer(target: &str, now: Duration) -> OriginAnswer {
     };
     let made = HeaderValue::from(u64::try_from(now.as_micros()).unwrap_or(u64::MAX));
     let headers = [(X_VERSION, made), (CACHE_CONTROL, HeaderValue::from_static(lifetime))];
-    OriginAnswer { status, headers: HeaderMap::from_iter(headers), body: Body::Empty }
+    let mut headers = HeaderMap::from_iter(headers);
+    headers.insert("surrogate-key", HeaderValue::try_from(target).expect("a path"));
+    let mut body = content(target);
+    if target == PAGE {
+        headers.insert(ETAG, HeaderValue::from_static("\"page\""));
+        headers.insert(CONTENT_TYPE, HeaderValue::from_static("text/html"));
+        body = format!("{:01000}", now.as_micros());
+    }
+    OriginAnswer { status, headers, body: Body::from_bytes(body.into()) }
+}
+
+/// The hash of the script at `path`.
+pub(crate) fn hash(path: &str) -> Hash {
+    dictionary::hash(content(path).as_bytes())
+}
+
+fn content(script: &str) -> String {
+    format!("{script:>200}")
 }
 
 /// Sends requests to all edges, and purges, until the time `until`.
@@ -86,12 +111,28 @@ fn visit(stage: &Arc<Stage>, node: usize, target: String) {
     let own = stage.clone();
     stage.setting.clock.spawn(process.owner, async move {
         let at = own.setting.now();
-        let response = edge::handle(&process.edge, stale_if_error::request(HOST, &target)).await;
+        let world = &process.edge.world;
+        let has_lease = world.ledger.knowledge().valid_until >= Some(world.host.now());
+        let mut request = stale_if_error::request(HOST, &target);
+        let previous = format!(":{}:", BASE64_STANDARD.encode(hash(&script(at, 1))));
+        request.headers.insert(ACCEPT_ENCODING, HeaderValue::from_static("gzip, dcz"));
+        request.headers.insert(AVAILABLE_DICTIONARY, previous.try_into().expect("Base64"));
+        let response = edge::handle(&process.edge, request).await;
+        let mut body = response.body.into_stream();
         let is_content = response.status == StatusCode::OK;
         let headers = response.headers.into_map();
         let Some(made) = viewers::version_of(&headers).filter(|_| is_content) else { return };
         let seen = Sighting { at, node, made: Duration::from_micros(made) };
         let response = DeployResponse { target, is_kept: headers.contains_key("sunset"), seen };
         own.setting.history.write().deploy_responses.push(response);
+        // Without a lease, a node has to believe a strong `ETag` (rule R14).
+        if has_lease
+            && headers.get(CONTENT_ENCODING).is_some_and(|coding| coding == "gzip")
+            && let Some(Ok(Chunk::Data(digits))) = body.next().await
+            && let Ok(made @ 1..) = String::from_utf8_lossy(&digits).parse()
+        {
+            let seen = Sighting { at, node, made: Duration::from_micros(made) };
+            own.setting.history.write().derived.compressed_pages.push(seen);
+        }
     });
 }

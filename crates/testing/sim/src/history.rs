@@ -5,6 +5,7 @@
 //! on what nodes claim, except receipts, which are promises themselves.
 
 mod crowd;
+mod derived;
 pub(crate) mod limited;
 pub(crate) mod management;
 pub(crate) mod staged;
@@ -330,6 +331,7 @@ pub(crate) struct Records {
     /// Those of the site with versioned files.
     pub(crate) deploy_purges: Vec<DeployPurge>,
     pub(crate) deploy_responses: Vec<DeployResponse>,
+    pub(crate) derived: derived::DerivedRecords,
     /// Requests under a rate limit.
     pub(crate) limited: Vec<limited::Limited>,
     /// The site that rollouts change.

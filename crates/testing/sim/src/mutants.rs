@@ -160,6 +160,10 @@ mutants! {
     AllVersioned: "all-versioned", "R31", Versioned, L0, Deploys;
     /// A file that the origin has lost counts as just fetched, whatever was purged since.
     KeptAnew: "kept-anew", "R31", Versioned, L0, Deploys;
+    /// A derived object does not get the position of its inputs.
+    YoungDerived: "young-derived", "R3", Derived, L0, Deploys;
+    /// A derived object only gets the URL of its first input.
+    FirstInput: "first-input", "R3", Derived, L0, Deploys;
     /// Every pre-vote counts as granted.
     NoPreVote: "no-pre-vote", "", StableLeader, L1, Distance;
     /// A voter stops being a candidate before its demotion is committed.

@@ -310,7 +310,7 @@ impl Stage {
             members: dress.members(under.placing.clone()),
             ledger: dress.ledger(&follow),
             journal: Arc::new(dress.journal(setting.clone())),
-            encoders: None,
+            encoders: (scenario.profile == Profile::Deploys).then(|| Arc::new(lab::Capitals) as _),
             standings: self.standings(node, &follow),
             retained_bytes_max: 4 * OBJECT_BYTES_MAX,
         };

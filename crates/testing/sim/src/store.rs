@@ -10,7 +10,7 @@ use ports::Entry;
 
 use crate::history::Kept;
 use crate::setting::Setting;
-use crate::viewers;
+use crate::{deploys, viewers};
 
 /// A store that records its copies, so that the positions that they claim can be checked.
 pub(crate) struct Watched {
@@ -44,6 +44,17 @@ impl ports::Store for Watched {
             if let Some((page, version)) = page.zip(viewers::version_of(&head.headers.unpack())) {
                 let kept = Kept { at, node, as_of };
                 self.setting.history.write().keep(page, version, kept);
+            }
+        }
+        if let Some(Object { attributes, tags, .. }) = entry.copy().map(|copy| &copy.object)
+            && attributes.host.as_str() == deploys::HOST
+        {
+            let now = self.setting.now();
+            let records = &mut self.setting.history.write().derived;
+            if let Entry::Derived(_) = *entry {
+                records.stored.push((now, self.node, entry.clone()));
+            } else {
+                records.tags.entry(attributes.path.to_string()).or_insert_with(|| tags.clone());
             }
         }
         self.inner.keep(key, entry, demand);

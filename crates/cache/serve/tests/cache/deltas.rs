@@ -107,6 +107,34 @@ fn purge_of_either_file_ends_the_delta_and_one_of_pages_does_not() {
     }
 }
 
+fn stored_deltas(lab: &Lab, node: &str, path: &str) -> usize {
+    let urls = wire::caches::Urls { host: None, path: path.to_owned(), is_prefix: false };
+    serve::find(lab.world(node), &urls, 9).iter().filter(|(held, _)| held.kind == "delta").count()
+}
+
+#[test]
+fn delta_is_listed_and_deleted_with_either_file() {
+    for path in [OLD, NEW] {
+        let lab = lab(json!({}), YEAR);
+        assert!(gets_delta(&lab, NEW, ""));
+        lab.log_scope(Scope::parse(path).unwrap(), Effect::Hard);
+        lab.catch_up_all();
+        for node in ["e1", "s1"] {
+            assert_eq!(stored_deltas(&lab, node, path), 1, "{node} {path}");
+            serve::sweep(lab.world(node), None);
+            assert_eq!(stored_deltas(&lab, node, path), 0, "{node} {path}");
+        }
+    }
+}
+
+#[test]
+fn purge_of_the_new_file_before_its_fetch_does_not_prevent_the_delta() {
+    let lab = lab(json!({}), YEAR);
+    lab.log_scope(Scope::parse(NEW).unwrap(), Effect::Hard);
+    lab.catch_up_all();
+    assert!(gets_delta(&lab, NEW, ""));
+}
+
 #[test]
 fn delta_is_only_for_those_who_may_have_and_read_both() {
     let cors = "sec-fetch-site:cross-site|sec-fetch-mode:cors|origin:https://a.example";

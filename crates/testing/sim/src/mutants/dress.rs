@@ -164,7 +164,11 @@ impl Dress {
                 replica,
             })
         } else if self.is(Mutant::EverProven) {
-            Arc::new(memory::EverProven(inner))
+            Arc::new(memory::Replacing(inner, memory::ever_proven))
+        } else if self.is(Mutant::YoungDerived) {
+            Arc::new(memory::Replacing(inner, memory::young_derived))
+        } else if self.is(Mutant::FirstInput) {
+            Arc::new(memory::Replacing(inner, memory::first_input))
         } else if self.is(Mutant::ForgetfulStore) {
             Arc::new(memory::Forgetful)
         } else {

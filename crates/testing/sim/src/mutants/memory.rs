@@ -90,10 +90,40 @@ pub(super) fn sweep_all(replica: &Replica, copy: &CachedResponse) -> Option<Cach
     (object.head.as_of >= replica.applied()).then(|| CachedResponse::new(object, copy.terms))
 }
 
-/// Stores every copy as if it had been validated forever.
-pub(super) struct EverProven(pub(super) Arc<dyn ports::Store>);
+/// Stores a copy as if it had been validated forever.
+pub(super) fn ever_proven(entry: &Entry) -> Option<Entry> {
+    let Entry::Object(copy) = entry else { return None };
+    let mut object = copy.object.clone();
+    // A time in the future is never too old.
+    object.head.requested_at = Moment::at(AGES);
+    object.head.proof_age = Duration::ZERO;
+    Some(Entry::Object(CachedResponse::new(object, copy.terms)))
+}
 
-impl ports::Store for EverProven {
+/// Stores a derived object as newer than any purge.
+pub(super) fn young_derived(entry: &Entry) -> Option<Entry> {
+    let Entry::Derived(derived) = entry else { return None };
+    let mut object = derived.copy.object.clone();
+    object.head.as_of = LogPosition::new(u16::MAX, 0);
+    Some(Entry::Derived(derived.with_copy(CachedResponse::new(object, derived.copy.terms))))
+}
+
+/// Stores a derived object without its other URLs.
+pub(super) fn first_input(entry: &Entry) -> Option<Entry> {
+    let Entry::Derived(derived) = entry else { return None };
+    let CachedResponse { object, terms, .. } = &derived.copy;
+    let mut changed = derived.with_copy(CachedResponse::new(object.clone(), *terms));
+    changed.other_urls.clear();
+    Some(Entry::Derived(changed))
+}
+
+/// A store that replaces entries when they are written.
+pub(super) struct Replacing(
+    pub(super) Arc<dyn ports::Store>,
+    pub(super) fn(&Entry) -> Option<Entry>,
+);
+
+impl ports::Store for Replacing {
     fn find(&self, key: &CacheKey) -> Option<Arc<Entry>> {
         self.0.find(key)
     }
@@ -103,12 +133,7 @@ impl ports::Store for EverProven {
     }
 
     fn keep(&self, key: CacheKey, entry: Arc<Entry>, demand: ports::Demand) {
-        let Entry::Object(copy) = entry.as_ref() else { return self.0.keep(key, entry, demand) };
-        let mut object = copy.object.clone();
-        // A time in the future is never too old.
-        (object.head.requested_at, object.head.proof_age) = (Moment::at(AGES), Duration::ZERO);
-        let proven = CachedResponse::new(object, copy.terms);
-        self.0.keep(key, Arc::new(Entry::Object(proven)), demand);
+        self.0.keep(key, self.1(&entry).map_or(entry, Arc::new), demand);
     }
 
     fn lend(&self, entry: Arc<Entry>) {
