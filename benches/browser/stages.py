@@ -30,7 +30,7 @@ PATTERNS = {
     "key, look-up, gate": r"policy::(key|(ignored_)?cookies)|edge::decision::Lookup::of"
     r"|serve::cache::(lookup|gate)|serve::world::(marks|flights)",
     "unknown headers": r"policy::behalf|serve::origin::behalf",
-    "fill, store": r"serve::(fill|fetch|cache::keep|world::fills)|ports::entry",
+    "fill, store": r"serve::(fill|fetch|derived|cache::keep|world::fills)|ports::entry",
     "origin choice, shares": r"serve::(origin|shares|quota|race|route|world::standing)",
     "origin client": r"origins::(http1|http2|connection|message|replay)",
     "pool": r"origins::",

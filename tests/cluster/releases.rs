@@ -36,6 +36,11 @@ checks! {
 }
 
 checks! {
+    "mixed.py":
+    delta_survives_a_restart_and_is_erased_with_its_dictionary,
+}
+
+checks! {
     "version.py":
     installed_profiles_follow_the_commit,
     commit_rebuilds_nothing_in_other_profiles,

@@ -65,8 +65,13 @@ def version_of(path: str, version: int) -> int:
 
 
 def content(path: str, version: int) -> bytes:
-    """What the origin sends: 9 MiB below /large, 3 MiB below /medium, and otherwise one line."""
+    """What the origin sends: 9 MiB below /large, 3 MiB below /medium, and otherwise one line.
+
+    Below /scripts, that follows a text which all of them share.
+    """
     line = f"{path} version {version_of(path, version)}\n".encode()
+    if path.startswith("/scripts/"):
+        return random.Random(0).randbytes(20_000).hex().encode() + line
     size = {"large": 9 * MIB, "medium": 3 * MIB}.get(path.split("/")[1], len(line))
     return (line * (size // len(line) + 1))[:size]
 

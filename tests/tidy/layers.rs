@@ -1,42 +1,10 @@
-//! Layers: a crate imports only crates of lower layers.
+//! Layers: a crate imports only crates of lower layers. The architecture document has the table.
 
 use super::report::Report;
 use super::sizes::{TestModules, lines_without_tests};
 use super::tree::{self, File};
 use super::workspace::{Crate, crates, fake};
 
-/// The crates of each layer, from the bottom.
-const LAYERS: &[&[&str]] = &[
-    &["model"],
-    &["caching", "policy", "placement", "flow", "advice", "lint", "control", "wire"],
-    &["ports"],
-    &["serve", "follow"],
-    &["edge"],
-    &["manage", "lab"],
-    &["cloudfront"],
-    &["allocator", "offload", "text", "http-core", "http-client", "terminal"],
-    &["sitefile"],
-    &[
-        "acme",
-        "admin",
-        "consensus",
-        "dns",
-        "encoding",
-        "functions",
-        "gateway",
-        "keys",
-        "membership",
-        "netlink",
-        "origins",
-        "storage",
-        "telemetry",
-        "transport",
-    ],
-    &["adapters"],
-    &["node", "local"],
-    &["cli", "sim"],
-    &["shoal", "testbed", "fuzz", "workspace-hack"],
-];
 /// So many layers at the bottom have no I/O, clock, randomness or runtime.
 const PURE_LAYERS: usize = 7;
 /// What else runs in the simulator, which replaces the network and the disks of these crates.
@@ -51,7 +19,24 @@ pub(super) fn is_pure(name: &str) -> bool {
 }
 
 fn layer_of(name: &str) -> Option<usize> {
-    LAYERS.iter().position(|layer| layer.contains(&name))
+    row_of(name).map(|(_, layer)| layer)
+}
+
+/// The folder and the layer of a crate.
+fn row_of(name: &str) -> Option<(&'static str, usize)> {
+    let lines = tree::file(ARCHITECTURE).expect(ARCHITECTURE).text.lines();
+    let table = lines.skip_while(|line| !line.starts_with("| folder |")).skip(2);
+    let mut folder = "";
+    for row in table.take_while(|line| line.starts_with('|')) {
+        let cells = Vec::from_iter(row.split('|').map(str::trim));
+        if !cells[1].is_empty() {
+            folder = cells[1].trim_matches('`');
+        }
+        if cells[3].contains(&format!("`{name}`")) {
+            return Some((folder, cells[2].parse().ok()?));
+        }
+    }
+    None
 }
 
 #[test]
@@ -67,11 +52,11 @@ fn only_the_demo_command_uses_local() {
 
 #[test]
 fn the_architecture_document_names_every_crate() {
-    let text = &tree::file(ARCHITECTURE).expect(ARCHITECTURE).text;
     let mut report = Report::default();
     for Crate { name, .. } in crates() {
-        if !text.contains(&format!("`{name}`")) {
-            report.add(ARCHITECTURE, 1, format!("`{name}` is missing: add it to the table"));
+        let manifest = row_of(name).map(|(folder, _)| format!("crates/{folder}{name}/Cargo.toml"));
+        if !manifest.is_some_and(|path| tree::root().join(path).exists()) {
+            report.add(ARCHITECTURE, 1, format!("list `{name}` under its folder in the table"));
         }
     }
     report.finish();
@@ -81,7 +66,7 @@ fn check_imports(crates: &[Crate]) -> Report {
     let mut report = Report::default();
     for Crate { name, manifest, dependencies, .. } in crates {
         let Some(layer) = layer_of(name) else {
-            report.add(manifest, 1, format!("`{name}` has no layer in tests/tidy/layers.rs"));
+            report.add(manifest, 1, format!("`{name}` has no layer in {ARCHITECTURE}"));
             continue;
         };
         for used in dependencies {

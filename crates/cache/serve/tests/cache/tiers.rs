@@ -184,3 +184,25 @@ fn a_viewer_cannot_tell_the_next_tier_which_behavior_to_use() {
     assert_eq!(lab.origin.askers(), ["s1"], "a regional would refuse an unknown behavior");
     assert_eq!(lab.accounts("r1").len(), 1);
 }
+
+#[test]
+fn internal_headers_of_viewers_and_origins_reach_nobody() {
+    let sent = "shoal-version:7|shoal-origin:{}|shoal-context:a|shoal-prefetch:1|shoal-port:1\
+        |x-forwarded-shoal-rules:x-user=YQ|x-forwarded-shoal-member:1";
+    let lab = Lab::three_tiers();
+    let head = "cache-control:max-age=60|shoal-vary:*|shoal-esi:1|shoal-rewritten-from:/b";
+    lab.origin.on("/a", Reply::new(head, "hello"));
+    for method in [http::Method::GET, http::Method::GET, http::Method::PUT] {
+        let viewer = lab.ask("e1", Ask::with_method(method, "/a").with(sent));
+        assert_eq!(viewer.body(), "hello");
+        assert_eq!(
+            ["shoal-vary", "shoal-esi", "shoal-rewritten-from"].map(|it| viewer.header(it)),
+            [""; 3]
+        );
+    }
+    assert_eq!(lab.origin.count(), 2);
+    for seen in lab.origin.seen() {
+        let mut names = seen.headers.keys().map(|name| name.as_str());
+        assert_eq!(names.find(|name| name.contains("shoal") || *name == "x-user"), None);
+    }
+}

@@ -397,6 +397,24 @@ fn trace_shows_where_a_redirect_leads_and_names_a_loop() {
     }
 }
 
+#[test]
+fn trace_shows_the_states_of_the_request_and_its_fill() {
+    let lab = lab(&(json!({}), json!({})), "cache-control:max-age=60|etag:\"1\"");
+    let states = || {
+        let steps = trace(&lab).steps.into_iter();
+        Vec::from_iter(
+            steps.filter(|it| ["cache", "fill"].contains(&&*it.step)).map(|it| it.effect),
+        )
+    };
+    let miss = "lookup → miss → lead → serve";
+    lab.wires.spoil("r1", lab::Fault::Broken);
+    let fill = "ask (regional r1) → ask (shield s1) → classify (200) → stream → store → done";
+    assert_eq!(states(), [miss, fill]);
+    assert!(states().is_empty(), "a hit");
+    lab.wait(100);
+    assert_eq!(states(), [miss, "ask (regional r1) → classify (304) → freshen → store → done"]);
+}
+
 fn trace(lab: &Lab) -> TracedSteps {
     let edge = lab.edge("e1").clone();
     let url = Url::parse("https://shop.example/a").unwrap();
