@@ -69,12 +69,12 @@ def delta_survives_a_restart_and_is_erased_with_its_dictionary(program: str) -> 
         node.stop()
         assert is_on_disk(node, body)
         node.start().leased()
-        eventually("the disk is loaded", lambda: "delta" in node.shoal("cache", "ls", f"{HOST}/*"))
+        eventually("the disk is loaded", lambda: "delta" in node.shoal("explain", HOST + OLD))
         assert delta(node) == body
         assert computed(node) == 0
         node.shoal("cache", "erase", HOST + OLD)
         assert not is_on_disk(node, body)
-        assert "delta" not in node.shoal("cache", "ls", f"{HOST}/*")
+        assert "delta" not in node.shoal("explain", HOST + OLD)
 
 
 def in_both_directions(old: str, new: str) -> None:

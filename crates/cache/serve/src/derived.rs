@@ -113,10 +113,10 @@ impl Recipe {
             Collapsed::Lead(lead) => lead,
         };
         let own = world.clone();
-        let result = compute().inspect(move |_| {
-            if let Some((pause, _permit)) = background {
-                own.fills.marks.derived.set(key, (), own.host.now(), pause);
-            }
+        let result = compute().map(move |computed| {
+            let Some((pause, permit)) = background else { return computed };
+            own.fills.marks.derived.set(key, (), own.host.now(), pause);
+            computed.map(|it| Computed { body: it.body.holding(permit, |_| {}), ..it })
         });
         let target = Target::Derived { is_persistent: self.is_persistent };
         let sources = Sources::Compute(result.boxed());

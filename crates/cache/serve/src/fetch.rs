@@ -7,7 +7,6 @@
 
 pub(crate) mod share;
 pub(crate) mod uncacheable;
-pub(crate) mod memory_budget;
 pub(crate) mod collapse;
 pub(crate) mod ask;
 pub(crate) mod object;
@@ -42,6 +41,7 @@ use crate::lend::Loan;
 use crate::lineage::Lineage;
 use crate::manifest::Manifest;
 use crate::origin::{Answered, Known};
+use crate::quota::QuotaPermit;
 use crate::route::{Route, Upstream};
 use crate::shares::Share;
 use crate::states::{State, Transitions};
@@ -52,7 +52,6 @@ use crate::world::fills::FillKey;
 use collapse::Lead;
 use freshen::Freshened;
 use large::Slices;
-use memory_budget::{MemoryBudget, Reservation};
 use revalidate::Revalidation;
 use stream::{EntryParts, Transfer};
 
@@ -95,8 +94,8 @@ pub(crate) struct Computed {
 pub(crate) struct Resources {
     /// Its viewer's share of fetches, until the end.
     pub(crate) share: Option<Share>,
-    /// The memory for read-ahead, until the body has a budget of its own.
-    pub(crate) reservation: Option<Reservation>,
+    /// The memory for the body. It is held until the end, since slow readers may hold the bytes.
+    pub(crate) memory: Option<QuotaPermit>,
     pub(crate) log: Option<StateLog>,
 }
 
@@ -123,8 +122,8 @@ pub(crate) fn start(
             variant: None,
             transitions: Transitions::new(resources.log.take()),
             resources,
-            budget: MemoryBudget::new(&own.fills, request.site()),
             revalidation: None,
+            has_asked_again: false,
             is_handed_over: false,
         };
         fetch.run().await;
@@ -147,9 +146,10 @@ struct Fetch<'a> {
     variant: Option<FillKey>,
     transitions: Transitions,
     resources: Resources,
-    budget: MemoryBudget<'a>,
     /// Set while the sources are asked whether the stale copy is still good.
     revalidation: Option<Revalidation<'a>>,
+    /// Whether they have sent a 304 that confirms nothing.
+    has_asked_again: bool,
     /// Whether the answer is from a peer's cache, where it has had a request before.
     is_handed_over: bool,
 }
@@ -235,7 +235,7 @@ impl Fetch<'_> {
                 let Lineage { head, tags, .. } = &lineage;
                 let opening = Opening::shared(key, head.clone(), tags.clone(), body.bytes());
                 let parts = EntryParts::Derived(kind, Box::new(lineage));
-                self.open(opening, body.into_stream(), Some(parts))
+                self.take_body(opening, body, Some(parts))
             }
         }
     }
@@ -277,7 +277,6 @@ impl Fetch<'_> {
         let Fetch { world, request, .. } = *self;
         match (self.target, &self.sources, entry) {
             (Target::Object { .. }, _, Entry::Manifest(_)) => Role::of_manifest(world, request),
-            (Target::Object { .. }, ..) => Role::of_object(world, request),
             // The object's owner has it until the owner of its run asks for it.
             (Target::Slice(manifest, number), Sources::Download(_), _) => {
                 Role::of_slice(world, request, manifest, *number)
@@ -286,7 +285,8 @@ impl Fetch<'_> {
             (Target::Slice(manifest, number), ..) => {
                 Role::of_slice(world, request, manifest, *number)
             }
-            (Target::Derived { .. }, ..) => Role::Intermediate,
+            (Target::Derived { is_persistent: true }, ..) => Role::Intermediate,
+            (Target::Object { .. } | Target::Derived { .. }, ..) => Role::of_object(world, request),
         }
     }
 

@@ -15,7 +15,7 @@ use caching::ByteRange;
 use futures_util::{Stream, StreamExt};
 use model::limits::CHUNK_BYTES_MAX;
 use ports::body::Cut;
-use ports::{Body, BodyError, BodyStream, Chunk, Entry, Host};
+use ports::{Body, BodyError, Chunk, Entry, Host};
 
 /// A reader's access to a cached body.
 #[derive(Clone)]
@@ -98,11 +98,6 @@ pub(crate) fn body(host: &Arc<dyn Host>, entry: &Arc<Entry>, cut: Cut) -> Body {
     let loan = Loan::of(host, entry);
     let reading = Reading { loan, bookmark: Bookmark::default(), parts: parts.into(), end };
     Body::Stream { stream: reading.boxed(), bytes: Some(bytes) }
-}
-
-/// The bytes `range` of the body of `entry`.
-pub(crate) fn range(host: &Arc<dyn Host>, entry: &Arc<Entry>, range: ByteRange) -> BodyStream {
-    body(host, entry, Cut::Part(range)).into_stream()
 }
 
 /// The ranges of a body that a reader wants, in order, with the bytes to send before each and after

@@ -23,14 +23,15 @@ use crate::cache::lookup::{self, Found};
 use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::fetch::collapse::{Collapsed, Lead};
 use crate::fetch::{share, uncacheable};
+use crate::fill::Absent;
 use crate::fill::reader::Reader;
 use crate::limits;
 use crate::race::within;
 use crate::refusal::Refusal;
-use crate::representation::Representation;
+use crate::representation::{Form, Representation};
 use crate::route::Route;
 use crate::shares::Share;
-use crate::slice::{self, Closed, excerpt};
+use crate::slice::{self, excerpt};
 use crate::states::{State, Transitions};
 use crate::world::World;
 
@@ -42,9 +43,9 @@ use collapse::NoFill;
 const LOADS_MAX: usize = 2;
 
 /// Why there is no representation.
-pub(crate) enum Unserved {
-    /// No shared copy can answer the request, and it [may pass](CacheRequest::may_pass).
-    Pass,
+pub enum Unserved {
+    /// No shared copy can answer the request, which selects this key, and it may pass.
+    Pass(CacheKey),
     /// It is refused, or has failed.
     Refused(Refusal),
 }
@@ -59,15 +60,16 @@ pub(crate) async fn obtain(
         return Ok(representation);
     }
     Box::pin(run(world, request, account)).await.map_err(|unserved| match unserved {
-        Unserved::Pass => unreachable!("the request may not pass"),
+        Unserved::Pass(_) => unreachable!("the request may not pass"),
         Unserved::Refused(refusal) => refusal,
     })
 }
 
 /// The result of one look-up that waits for nothing.
-pub enum Probe<T> {
+#[expect(clippy::large_enum_variant, reason = "one is made for each request, and never kept")]
+pub enum Probe {
     /// A copy may be served as it is.
-    Hit(T),
+    Hit(Representation),
     /// There is no copy under this key, and no fetch for the cache would answer the request.
     Pass(CacheKey),
     /// A disk or the next tier has to be asked.
@@ -76,11 +78,7 @@ pub enum Probe<T> {
 
 /// Looks `request` up in memory. Most requests need no more. The others look again, which takes a
 /// hundredth of the time that a fetch takes.
-pub(crate) fn probe(
-    world: &World,
-    request: &CacheRequest,
-    account: &mut Account,
-) -> Probe<Representation> {
+pub fn probe(world: &World, request: &CacheRequest, account: &mut Account) -> Probe {
     let has_pending = world.ledger.has_pending_changes();
     let found = lookup::peek(world, request);
     if found.copy.is_none() && must_pass(world, request, &found) {
@@ -125,6 +123,7 @@ pub(crate) async fn run(
         ),
         account,
     };
+    let key = || lookup::find(world, request).key;
     let mut step = Step::Lookup;
     loop {
         step = match step {
@@ -142,7 +141,7 @@ pub(crate) async fn run(
             Step::Slice(sliced) => Box::pin(cx.enter(State::Slice).open_slice(sliced)).await,
             Step::Retry(reason) => cx.enter(State::Retry).retry(reason),
             Step::Serve(representation) => return cx.end(State::Serve, Ok(representation)),
-            Step::Pass => return cx.end(State::Pass, Err(Unserved::Pass)),
+            Step::Pass => return cx.end(State::Pass, Err(Unserved::Pass(key()))),
             Step::Fail(refusal) => return cx.end(State::Fail, Err(Unserved::Refused(refusal))),
         };
     }
@@ -286,13 +285,15 @@ impl Context<'_> {
         if self.request.has_range() && self.request.must_go_as_sent() {
             return Step::Pass;
         }
-        if let Representation::Sliced(sliced, permit) = &mut response {
+        if let Representation { form: Form::Sliced(sliced), permit } = &mut response {
             match slice::open_first(self.world, &self.request, sliced, permit, self.fill_log())
                 .await
             {
                 Ok(()) => {}
-                Err(Closed::Another) => return Step::Retry(RetryReason::OtherVersion),
-                Err(Closed::Failed(failure)) => return Step::Fail(Refusal::Failed(failure)),
+                Err(Absent::OtherVersion | Absent::Overtaken) => {
+                    return Step::Retry(RetryReason::OtherVersion);
+                }
+                Err(Absent::Failed(failure)) => return Step::Fail(Refusal::Failed(failure)),
             }
         }
         if !response.is_cached() && self.account.verdict == Verdict::Hit {

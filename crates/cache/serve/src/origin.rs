@@ -22,7 +22,7 @@ use http::header::{CACHE_CONTROL, RANGE};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use model::limits::CHUNK_BYTES_MAX;
 use model::object::Head;
-use model::{Distribution, Fields, LogPosition, Moment, Origin};
+use model::{Distribution, Fields, LogPosition, Moment, Origin, Tier};
 use policy::Behalf;
 use policy::origin_response::Rules;
 use ports::account::Source;
@@ -30,7 +30,7 @@ use ports::resolved::Resolved;
 use ports::{Body, OriginAnswer, OriginError, OriginRequest};
 use wire::exchange::{Failure, Privacy};
 
-use crate::cache_request::{CacheBypass, CacheRequest, Occasion, Purpose};
+use crate::cache_request::{CacheBypass, CacheRequest, Occasion};
 use crate::world::World;
 
 pub use check::works;
@@ -278,7 +278,7 @@ fn applied_before(world: &World, requested_at: Moment, age: Duration) -> LogPosi
 pub(crate) fn failure_for(request: &CacheRequest, error: OriginError) -> Failure {
     match error {
         // The peer then asks the next node, which may have a share.
-        OriginError::NotEntitled if request.purpose == Purpose::Peer => Failure::Misdirected,
+        OriginError::NotEntitled if request.tier != Tier::Edge => Failure::Misdirected,
         other => failure_of(other),
     }
 }

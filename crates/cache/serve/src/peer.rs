@@ -134,30 +134,7 @@ fn failure_of(refusal: &Refusal) -> Failure {
         Refusal::Failed(failure) => *failure,
         Refusal::OnlyIfCached => Failure::NotCached,
         Refusal::Restarted | Refusal::Fenced => Failure::Overloaded,
-        Refusal::Host
-        | Refusal::Target
-        | Refusal::Token
-        | Refusal::Purge(_)
-        | Refusal::Esi(_)
-        | Refusal::Method
-        | Refusal::Disabled
-        | Refusal::Loop
-        | Refusal::Expectation
-        | Refusal::Headers
-        | Refusal::Body
-        | Refusal::Denied(_)
-        | Refusal::Country
-        | Refusal::Blocked
-        | Refusal::BlockedByRule
-        | Refusal::Rule(_)
-        | Refusal::NoAccess(_)
-        | Refusal::Unencryptable(_)
-        | Refusal::Function(_)
-        | Refusal::NotAnEdge
-        | Refusal::Misdirected
-        | Refusal::Streams
-        | Refusal::WebSockets
-        | Refusal::NoWebSocket
-        | Refusal::UnknownHost => Failure::Misdirected,
+        // Only the steps of an edge refuse for other reasons.
+        _ => Failure::Misdirected,
     }
 }

@@ -22,6 +22,7 @@ use ports::{BodyStream, CachedResponse, Chunk, Entry, Noted};
 use crate::cache::keep;
 use crate::cache_request::CacheRequest;
 use crate::fill::blocks::Blocks;
+use crate::quota::QuotaPermit;
 use crate::world::World;
 
 /// A `POST` request that is being sent to the origin.
@@ -74,8 +75,9 @@ impl Posted {
         let proof_age = Duration::ZERO;
         let head =
             Head { status, headers, as_of, requested_at, received_at, initial_age, proof_age };
+        let memory = world.fills.memory.empty_permit(request.site());
         let world = world.clone();
-        Some(Keepsake { world, request, head, terms, tags, blocks: Blocks::default() })
+        Some(Keepsake { world, request, head, terms, tags, blocks: Blocks::default(), memory })
     }
 }
 
@@ -100,6 +102,7 @@ pub struct Keepsake {
     terms: Terms,
     tags: Tags,
     blocks: Blocks,
+    memory: QuotaPermit,
 }
 
 impl Keepsake {
@@ -125,10 +128,8 @@ impl Keepsake {
 
     /// Adds a chunk; `None` once the body is complete, or if it is too large.
     fn and(mut self, chunk: &[u8], expected: Option<u64>) -> Option<Keepsake> {
-        let length = chunk.len() as u64;
-        let fits = self.blocks.bytes() + length <= OBJECT_BYTES_MAX
-            && self.world.fills.reserve(self.request.site(), length);
-        if !fits {
+        let bytes = self.blocks.bytes() + chunk.len() as u64;
+        if bytes > OBJECT_BYTES_MAX || !self.memory.resize(bytes) {
             return None;
         }
         self.blocks.add(chunk);
@@ -140,7 +141,7 @@ impl Keepsake {
     }
 
     fn keep(&self) {
-        let Keepsake { world, request, head, terms, tags, blocks } = self;
+        let Keepsake { world, request, head, terms, tags, blocks, .. } = self;
         // The response's own purge was received before this time, and so does not cover the copy.
         let born_at = head.received_at;
         let blocks = blocks.clone().finish();
@@ -148,11 +149,5 @@ impl Keepsake {
         let mut copy = CachedResponse::new(object, *terms);
         copy.born_at = born_at;
         keep::or_drop(world, request, request.key, Entry::Object(copy));
-    }
-}
-
-impl Drop for Keepsake {
-    fn drop(&mut self) {
-        self.world.fills.release(self.request.site(), self.blocks.bytes());
     }
 }

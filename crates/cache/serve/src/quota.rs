@@ -33,41 +33,13 @@ impl<K: Ord + Clone> Quota<K> {
 
     /// One unit for `site`, if it may have one more.
     pub fn permit(self: &Arc<Self>, site: &K) -> Option<QuotaPermit<K>> {
-        self.permit_for(site, 1)
+        let mut permit = self.empty_permit(site);
+        permit.resize(1).then_some(permit)
     }
 
-    /// The same for any `amount`.
-    pub(crate) fn permit_for(self: &Arc<Self>, site: &K, amount: u64) -> Option<QuotaPermit<K>> {
-        self.reserve(site, amount).then(|| QuotaPermit {
-            quota: self.clone(),
-            site: site.clone(),
-            amount,
-        })
-    }
-
-    /// Reserves `amount` for `site`, and returns whether it may have that much more.
-    pub(crate) fn reserve(&self, site: &K, amount: u64) -> bool {
-        let mut usage = self.lock();
-        let own = usage.by_site.get(site).copied().unwrap_or_default();
-        let fits = flow::quota::admits(self.limit, usage.total, own, amount);
-        if fits && amount > 0 {
-            usage.total += amount;
-            usage.by_site.insert(site.clone(), own + amount);
-        }
-        fits
-    }
-
-    /// Releases `amount` of what `site` has reserved.
-    pub(crate) fn release(&self, site: &K, amount: u64) {
-        if amount == 0 {
-            return;
-        }
-        let mut usage = self.lock();
-        usage.total -= amount;
-        match usage.by_site.get_mut(site) {
-            Some(own) if *own > amount => *own -= amount,
-            Some(_) | None => drop(usage.by_site.remove(site)),
-        }
+    /// A permit for nothing yet.
+    pub fn empty_permit(self: &Arc<Self>, site: &K) -> QuotaPermit<K> {
+        QuotaPermit { quota: self.clone(), site: site.clone(), amount: 0 }
     }
 
     /// What all sites hold together.
@@ -80,8 +52,30 @@ impl<K: Ord + Clone> Quota<K> {
     }
 }
 
+impl<K: Ord + Clone> QuotaPermit<K> {
+    /// Makes it one for `amount`, if its site may have that much.
+    pub fn resize(&mut self, amount: u64) -> bool {
+        if amount == self.amount {
+            return true;
+        }
+        let mut usage = self.quota.lock();
+        let own = usage.by_site.get(&self.site).copied().unwrap_or_default();
+        let more = amount.saturating_sub(self.amount);
+        if more > 0 && !flow::quota::admits(self.quota.limit, usage.total, own, more) {
+            return false;
+        }
+        usage.total = usage.total - self.amount + amount;
+        match own - self.amount + amount {
+            0 => usage.by_site.remove(&self.site),
+            own => usage.by_site.insert(self.site.clone(), own),
+        };
+        self.amount = amount;
+        true
+    }
+}
+
 impl<K: Ord + Clone> Drop for QuotaPermit<K> {
     fn drop(&mut self) {
-        self.quota.release(&self.site, self.amount);
+        self.resize(0);
     }
 }

@@ -4,7 +4,7 @@
 use std::mem;
 use std::sync::{Arc, OnceLock};
 
-use caching::{ByteRange, Storability, Validators};
+use caching::{ByteRange, Storability, Terms, Validators};
 use control::Standing;
 use futures_util::StreamExt;
 use http::HeaderMap;
@@ -26,13 +26,19 @@ use crate::manifest::Manifest;
 use crate::world::World;
 
 /// A response to send: from the cache, or while it arrives.
-pub(crate) enum Representation {
+pub struct Representation {
+    pub(crate) form: Form,
+    pub(crate) permit: ServePermit,
+}
+
+/// Where its head and body are.
+pub(crate) enum Form {
     /// From the cache. Its head is unpacked when it is first needed.
-    Stored(Arc<Entry>, OnceLock<Head>, ServePermit),
+    Stored(Arc<Entry>, OnceLock<Head>),
     /// From a fetch, while it arrives.
-    Filling(Arc<Opening>, Reader, ServePermit),
+    Filling(Arc<Opening>, Reader),
     /// A large object, whose slices come from the cache or from fetches.
-    Sliced(Sliced, ServePermit),
+    Sliced(Sliced),
 }
 
 /// What identifies content byte by byte. Few responses need it, so it is not read before.
@@ -41,20 +47,14 @@ pub(crate) enum Version {
     Of(Arc<Entry>),
     /// That of a response that is arriving.
     Arriving(Arc<Opening>),
-    /// These strong validators.
-    Known(Validators),
 }
 
 impl Version {
     /// The strong validators.
     pub(crate) fn read(self) -> Validators {
         match self {
-            Version::Of(entry) => {
-                let copy = entry.copy().expect("only objects are represented");
-                Validators::strong(&copy.object.head.headers.unpack())
-            }
+            Version::Of(entry) => Validators::strong(&copy(&entry).object.head.headers.unpack()),
             Version::Arriving(opening) => Validators::strong(&opening.head.headers),
-            Version::Known(validators) => validators,
         }
     }
 }
@@ -70,24 +70,19 @@ impl Representation {
     ) -> Representation {
         let key = found.key;
         let (entry, permit) = found.admit(world, request, account, verdict);
-        match Manifest::of(key, &entry) {
-            Some(manifest) => Representation::Sliced(Sliced::kept(manifest), permit),
-            None => Representation::Stored(entry, OnceLock::new(), permit),
-        }
-    }
-
-    fn copy(entry: &Entry) -> &CachedResponse {
-        entry.copy().expect("only objects are represented")
+        let form = match Manifest::of(key, &entry) {
+            Some(manifest) => Form::Sliced(Sliced::kept(manifest)),
+            None => Form::Stored(entry, OnceLock::new()),
+        };
+        Representation { form, permit }
     }
 
     /// Status, header fields and provenance.
-    pub(crate) fn head(&self) -> &Head {
-        match self {
-            Representation::Stored(entry, head, _) => {
-                head.get_or_init(|| Representation::copy(entry).object.head.unpacked())
-            }
-            Representation::Filling(opening, ..) => &opening.head,
-            Representation::Sliced(sliced, _) => match &sliced.opening {
+    pub fn head(&self) -> &Head {
+        match &self.form {
+            Form::Stored(entry, head) => head.get_or_init(|| copy(entry).object.head.unpacked()),
+            Form::Filling(opening, ..) => &opening.head,
+            Form::Sliced(sliced) => match &sliced.opening {
                 Some(opening) => &opening.head,
                 None => &sliced.manifest.head,
             },
@@ -97,83 +92,82 @@ impl Representation {
     /// Takes the header fields, to turn them into those sent. A cached head was unpacked for this
     /// response only, and has no fields afterwards. Other heads are shared, and are copied.
     pub(crate) fn take_headers(&mut self) -> HeaderMap {
-        match self {
-            Representation::Stored(entry, head, _) => {
-                let stored = &Representation::copy(entry).object.head;
+        match &mut self.form {
+            Form::Stored(entry, head) => {
+                let stored = &copy(entry).object.head;
                 let bare = OnceLock::from(stored.with(HeaderMap::new()));
                 let unpacked = mem::replace(head, bare).into_inner();
                 unpacked.map_or_else(|| stored.headers.unpack(), |head| head.headers)
             }
-            Representation::Filling(..) | Representation::Sliced(..) => self.head().headers.clone(),
+            Form::Filling(..) | Form::Sliced(..) => self.head().headers.clone(),
         }
     }
 
     /// The size of the whole body in bytes, if known.
-    pub(crate) fn body_bytes(&self) -> Option<u64> {
-        match self {
-            Representation::Stored(entry, ..) => {
-                Some(Representation::copy(entry).object.body_bytes)
-            }
-            Representation::Filling(opening, ..) => opening.body_bytes,
-            Representation::Sliced(sliced, _) => Some(sliced.manifest.length()),
+    pub fn body_bytes(&self) -> Option<u64> {
+        match &self.form {
+            Form::Stored(entry, ..) => Some(copy(entry).object.body_bytes),
+            Form::Filling(opening, ..) => opening.body_bytes,
+            Form::Sliced(sliced) => Some(sliced.manifest.length()),
         }
     }
 
     /// Has the body hashed while it is read, if it is arriving as a whole.
-    pub(crate) fn read_along(&mut self) -> Option<Arc<Reading>> {
-        match self {
-            Representation::Filling(_, reader, _) => Some(reader.along()),
-            Representation::Stored(..) | Representation::Sliced(..) => None,
+    pub fn read_along(&mut self) -> Option<Arc<Reading>> {
+        match &mut self.form {
+            Form::Filling(_, reader) => Some(reader.along()),
+            Form::Stored(..) | Form::Sliced(..) => None,
         }
     }
 
     /// Whether its body can only be read once, from the first byte to the last.
     pub(crate) fn is_arriving(&self) -> bool {
-        match self {
-            Representation::Stored(..) | Representation::Sliced(..) => false,
-            Representation::Filling(..) => true,
-        }
+        matches!(self.form, Form::Filling(..))
     }
 
     fn opening(&self) -> Option<&Opening> {
-        match self {
-            Representation::Stored(..) => None,
-            Representation::Filling(opening, ..) => Some(opening),
-            Representation::Sliced(sliced, _) => sliced.opening.as_deref(),
+        match &self.form {
+            Form::Stored(..) => None,
+            Form::Filling(opening, ..) => Some(opening),
+            Form::Sliced(sliced) => sliced.opening.as_deref(),
         }
     }
 
     /// What identifies the content byte by byte.
     pub(crate) fn version(&self) -> Version {
-        match self {
-            Representation::Stored(entry, ..) => Version::Of(entry.clone()),
-            Representation::Filling(opening, ..) => Version::Arriving(opening.clone()),
-            Representation::Sliced(..) => Version::Known(Validators::strong(&self.head().headers)),
+        match &self.form {
+            Form::Stored(entry, ..) => Version::Of(entry.clone()),
+            Form::Filling(opening, ..) => Version::Arriving(opening.clone()),
+            Form::Sliced(sliced) => Version::Of(sliced.manifest.entry().clone()),
         }
     }
 
     /// The cached response, if its body is stored with it.
-    pub(crate) fn stored(&self) -> Option<&CachedResponse> {
-        match self {
-            Representation::Stored(entry, ..) => entry.copy(),
-            Representation::Filling(..) | Representation::Sliced(..) => None,
+    pub fn stored(&self) -> Option<&CachedResponse> {
+        match &self.form {
+            Form::Stored(entry, ..) => entry.copy(),
+            Form::Filling(..) | Form::Sliced(..) => None,
         }
     }
 
     /// The cached entry, if it was in the cache before the request.
     pub(crate) fn kept(&self) -> Option<&Entry> {
-        match self {
-            Representation::Stored(entry, ..) => Some(entry),
-            Representation::Sliced(sliced, _) if sliced.opening.is_none() => {
-                Some(sliced.manifest.entry())
-            }
-            Representation::Filling(..) | Representation::Sliced(..) => None,
+        match &self.form {
+            Form::Stored(entry, ..) => Some(entry),
+            Form::Sliced(sliced) if sliced.opening.is_none() => Some(sliced.manifest.entry()),
+            Form::Filling(..) | Form::Sliced(..) => None,
         }
     }
 
-    /// For which requests it may be stored, if its fetch has found that.
-    pub(crate) fn storability(&self) -> Option<Storability> {
-        self.opening()?.storability
+    /// The terms of its copy, if that was in the cache before the request.
+    pub fn cached_terms(&self) -> Option<Terms> {
+        self.kept().map(|entry| copy(entry).terms)
+    }
+
+    /// For which requests it may be stored.
+    pub fn storability(&self, request: &CacheRequest) -> Storability {
+        let judge = || request.storability(self.head().status, &self.head().headers);
+        self.opening().and_then(|opening| opening.storability).unwrap_or_else(judge)
     }
 
     /// The `Cache-Status` members of the tiers above.
@@ -183,12 +177,12 @@ impl Representation {
 
     /// For how many seconds a cached response stays fresh.
     pub(crate) fn ttl(&self, now: Moment) -> Option<i64> {
-        let copy = Representation::copy(self.kept()?);
+        let copy = copy(self.kept()?);
         Some(copy.terms.ttl_at(copy.object.head.age_at(now)))
     }
 
     /// Whether other requests may get it too.
-    pub(crate) fn is_shared(&self) -> bool {
+    pub fn is_shared(&self) -> bool {
         match self.opening().map(|opening| opening.sharing) {
             None | Some(Sharing::Variant(_)) => true,
             Some(Sharing::Nobody(_) | Sharing::Private(_)) => false,
@@ -198,7 +192,7 @@ impl Representation {
     /// What an object that is derived from it inherits.
     pub(crate) fn lineage(&self, request: &CacheRequest) -> Lineage {
         let head = self.head();
-        let terms = request.shared_terms(&request.storability(head.status, &head.headers));
+        let terms = request.shared_terms(&self.storability(request));
         let copy = self.kept().and_then(Entry::copy);
         Lineage {
             url: request.resolved.kept.clone(),
@@ -213,43 +207,34 @@ impl Representation {
     /// Whether it needs no fetch to begin.
     pub(crate) fn is_cached(&self) -> bool {
         let is_coming = |sliced: &Sliced| matches!(sliced.start, Some((_, Opened::Coming(..))));
-        self.kept().is_some() && !matches!(self, Representation::Sliced(it, _) if is_coming(it))
+        self.kept().is_some() && !matches!(&self.form, Form::Sliced(it) if is_coming(it))
     }
 
     /// Whether this tier or a higher one serves it stale.
     pub(crate) fn is_stale(&self) -> bool {
-        self.permit().is_stale || self.opening().is_some_and(|opening| opening.is_stale)
+        self.permit.is_stale || self.opening().is_some_and(|opening| opening.is_stale)
     }
 
     /// Whether its body consists of slices.
     pub(crate) fn is_sliced(&self) -> bool {
-        matches!(self, Representation::Sliced(..))
+        matches!(&self.form, Form::Sliced(..))
     }
 
     /// The tags that the origin gave it.
     pub(crate) fn tags(&self) -> &Tags {
-        match self {
-            Representation::Stored(entry, ..) => &Representation::copy(entry).object.tags,
-            Representation::Filling(opening, ..) => &opening.tags,
-            Representation::Sliced(sliced, _) => &sliced.manifest.copy().object.tags,
-        }
-    }
-
-    /// The permission to send it.
-    pub(crate) fn permit(&self) -> &ServePermit {
-        match self {
-            Representation::Stored(_, _, permit)
-            | Representation::Filling(_, _, permit)
-            | Representation::Sliced(_, permit) => permit,
+        match &self.form {
+            Form::Stored(entry, ..) => &copy(entry).object.tags,
+            Form::Filling(opening, ..) => &opening.tags,
+            Form::Sliced(sliced) => &sliced.manifest.copy().object.tags,
         }
     }
 
     /// The body for a peer, which judges it on arrival. Of a large object, this is the open slice.
     pub(crate) fn into_body(self, world: &World) -> Body {
-        match self {
-            Representation::Stored(entry, ..) => lend::body(&world.host, &entry, Cut::Whole),
-            Representation::Filling(opening, reader, _) => reader.into_body(opening.body_bytes),
-            Representation::Sliced(Sliced { manifest, start, .. }, _) => match start {
+        match self.form {
+            Form::Stored(entry, ..) => lend::body(&world.host, &entry, Cut::Whole),
+            Form::Filling(opening, reader) => reader.into_body(opening.body_bytes),
+            Form::Sliced(Sliced { manifest, start, .. }) => match start {
                 Some((_, Opened::Kept(slice))) => lend::body(&world.host, &slice, Cut::Whole),
                 Some((number, Opened::Coming(reader, _))) => {
                     let bytes = Some(manifest.slice_bytes(number));
@@ -259,15 +244,10 @@ impl Representation {
             },
         }
     }
+}
 
-    /// The permission to send it, without the response.
-    pub(crate) fn into_permit(self) -> ServePermit {
-        match self {
-            Representation::Stored(_, _, permit)
-            | Representation::Filling(_, _, permit)
-            | Representation::Sliced(_, permit) => permit,
-        }
-    }
+fn copy(entry: &Entry) -> &CachedResponse {
+    entry.copy().expect("only objects are represented")
 }
 
 /// A large object as a response.

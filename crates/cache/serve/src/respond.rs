@@ -15,7 +15,7 @@ pub mod passed;
 mod peer;
 pub mod encode;
 pub mod fixed;
-pub(crate) mod canary;
+mod canary;
 
 use std::sync::Arc;
 
@@ -40,13 +40,14 @@ use crate::world::World;
 
 pub(crate) use peer::to_peer;
 
-/// The response to a viewer, by the list in [`steps`].
-pub(crate) fn to_viewer(
+/// The response to a viewer, by the list in `steps`.
+pub fn to_viewer(
     world: &Arc<World>,
     request: &CacheRequest,
     representation: Representation,
     account: &mut Account,
 ) -> Response {
+    canary::offer(world, request, &representation);
     let Some((status, head)) = steps::patch(world, request, &representation, account) else {
         return steps::evaluate(world, request, representation, account);
     };

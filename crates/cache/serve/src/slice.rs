@@ -28,7 +28,6 @@ use crate::cache::ownership::Role;
 use crate::cache::slices::{has_download, is_stored};
 use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::fetch::collapse::{Collapsed, Wanted};
-use crate::fetch::memory_budget::Reservation;
 use crate::fetch::{self, Resources, Sources, Target, share};
 use crate::fill::Absent;
 use crate::fill::download::Download;
@@ -39,15 +38,6 @@ use crate::route::Route;
 use crate::world::World;
 use crate::world::fills::FillKey;
 
-/// Why there is no slice.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Closed {
-    /// The object has another version now, so the manifest is useless.
-    Another,
-    /// The fetch failed.
-    Failed(Failure),
-}
-
 /// Opens the slice with which the response begins. Nothing has been sent yet, so if the object has
 /// changed, the request can start over.
 pub(crate) async fn open_first(
@@ -56,7 +46,7 @@ pub(crate) async fn open_first(
     sliced: &mut Sliced,
     permit: &ServePermit,
     log: Option<StateLog>,
-) -> Result<(), Closed> {
+) -> Result<(), Absent> {
     let Sliced { manifest, download, start, .. } = sliced;
     let own = download.take();
     let Some(range) = ranges(manifest, request).into_iter().next() else { return Ok(()) };
@@ -68,7 +58,7 @@ pub(crate) async fn open_first(
     let tags = &manifest.copy().object.tags;
     match request.standing(&world.ledger.state(), tags, permit.judged_at()) {
         Standing::Good | Standing::Softened => Ok(()),
-        Standing::Old => Err(Closed::Another),
+        Standing::Old => Err(Absent::Overtaken),
     }
 }
 
@@ -139,12 +129,12 @@ pub(crate) async fn open(
     (manifest, download): (&Manifest, Option<&Arc<Download>>),
     number: u64,
     log: Option<StateLog>,
-) -> Result<Opened, Closed> {
+) -> Result<Opened, Absent> {
     if let Some(opened) = download.and_then(|download| download.open(world, number)) {
         return Ok(opened);
     }
     if manifest.is_on_disk() {
-        return excerpt::open(world, manifest, number).await.ok_or(Closed::Another);
+        return excerpt::open(world, manifest, number).await.ok_or(Absent::OtherVersion);
     }
     let mut request = CacheRequest { slice: Some(number), ..request.clone() };
     let key = manifest.slice_key(number);
@@ -159,7 +149,7 @@ pub(crate) async fn open(
             .store
             .set_ownership(&key, Role::of_slice(world, &request, manifest, number).ownership());
         let entry = stored(world, &Judge::new(world, &request), manifest, key);
-        return entry.map(Opened::Kept).ok_or(Closed::Failed(Failure::NotCached));
+        return entry.map(Opened::Kept).ok_or(Absent::Failed(Failure::NotCached));
     }
     let earlier = manifest_fetch(world, &request, manifest, number);
     if let Some(earlier) = &earlier {
@@ -172,10 +162,10 @@ pub(crate) async fn open(
         let share = match world.store.find(&key) {
             Some(_) => None,
             None => {
-                share::of(world, &request).await.map_err(|_| Closed::Failed(Failure::Crowded))?
+                share::of(world, &request).await.map_err(|_| Absent::Failed(Failure::Crowded))?
             }
         };
-        let resources = Resources { share, reservation: None, log: log.clone() };
+        let resources = Resources { share, memory: None, log: log.clone() };
         let reader = match find_or_fill(world, &request, manifest, number, resources) {
             Either::Left(entry) => {
                 note_hit(world, &request, (manifest, number), &entry);
@@ -192,13 +182,13 @@ pub(crate) async fn open(
                 }
                 Arrival::FromBefore => CacheBypass::All,
             },
-            Err(Absent::Failed(failure)) => return Err(Closed::Failed(failure)),
+            Err(Absent::Failed(failure)) => return Err(Absent::Failed(failure)),
             Err(_) if request.bypass == CacheBypass::All => break,
             Err(Absent::Overtaken | Absent::OtherVersion) => CacheBypass::All,
         };
     }
     world.store.drop_if(&manifest.key, manifest.entry());
-    Err(Closed::Another)
+    Err(Absent::OtherVersion)
 }
 
 /// Tells the store of a request for a slice. A player that reads it in several ranges counts once.
@@ -232,11 +222,12 @@ pub(crate) fn fetch_ahead(
     }
     let request = CacheRequest { slice: Some(number), ..request.clone() };
     if let Ok(share) = share::spare(world, &request)
-        && let Some(memory) = Reservation::take(world, request.site(), manifest.slice_bytes(number))
+        && let Some(memory) =
+            world.fills.reserve_ahead(request.site(), manifest.slice_bytes(number))
         && manifest_fetch(world, &request, manifest, number).is_none()
         && from_any_download(world, &request, manifest, number).is_none()
     {
-        let resources = Resources { share, reservation: Some(memory), log: None };
+        let resources = Resources { share, memory: Some(memory), log: None };
         drop(find_or_fill(world, &request, manifest, number, resources));
     }
 }

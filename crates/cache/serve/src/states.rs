@@ -40,7 +40,7 @@ states! {
     /// It gets an error.
     Fail => ;
     /// A fill begins here: it asks the next of its sources.
-    Ask => Ask | Classify | Stream | Abort;
+    Ask => Ask | Classify | Stream | Store | Abort;
     /// It decides what an answer is, and who may read it.
     Classify => Ask | Freshen | Split | Stream | Store | Abort;
     /// It gives the stale copy a new head.

@@ -280,11 +280,11 @@ impl Disk {
         if is_sent { erased.await.map_err(|_| gone())? } else { Err(gone()) }
     }
 
-    /// Up to `max` entries that `wants` selects. `url` is the mark of their URL, if they have one
+    /// Up to `max` entries that `wants` selects. `marks` are those of their URL, if they have one
     /// in common; without it, everything on the disk is read. This blocks.
     pub(crate) fn search(
         &self,
-        url: Option<u64>,
+        marks: Option<[u64; 2]>,
         max: usize,
         wants: impl Fn(&Entry) -> bool,
     ) -> io::Result<Vec<Entry>> {
@@ -294,7 +294,7 @@ impl Disk {
             if found.len() == max {
                 break;
             }
-            let is_of = |row: &Row| url.is_none_or(|url| row.url == url);
+            let is_of = |row: &Row| marks.is_none_or(|marks| marks.contains(&row.url));
             volume.visit(segment, is_of, |record| {
                 let entry = record.and_then(|record| self.shared.context.read(record));
                 found.extend(entry.filter(&wants));

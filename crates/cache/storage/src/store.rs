@@ -174,13 +174,14 @@ impl Store {
     /// Up to `max` entries on disk whose URL is one of `urls`, with the directories of the disks.
     /// This blocks.
     pub fn search_disks(&self, urls: &Urls, max: usize) -> Vec<(PathBuf, Entry)> {
-        let url = self.mark_of(urls);
+        let marks = self.marks_of(urls);
         let mut found = Vec::new();
         for disk in &self.disks {
             let wants = |entry: &Entry| {
                 entry.attributes().is_some_and(|attributes| urls.include(attributes))
+                    || entry.other_urls().iter().any(|url| urls.include(url))
             };
-            match disk.search(url, max - found.len(), wants) {
+            match disk.search(marks, max - found.len(), wants) {
                 Ok(entries) => {
                     let directory = disk.status().directory;
                     found.extend(entries.into_iter().map(|entry| (directory.clone(), entry)));
@@ -194,8 +195,7 @@ impl Store {
     /// Overwrites all that the disks have of one URL, and what may be derived from it. Returns the
     /// number of records.
     pub async fn erase(&self, url: &Urls) -> io::Result<u64> {
-        let derived = Urls { path: SEVERAL_PATHS.to_owned(), ..url.clone() };
-        let Some((own, derived)) = self.mark_of(url).zip(self.mark_of(&derived)) else {
+        let Some([own, derived]) = self.marks_of(url) else {
             return Err(io::Error::other("only single URLs can be erased"));
         };
         let mut erased = 0;
@@ -205,10 +205,12 @@ impl Store {
         Ok(erased)
     }
 
-    fn mark_of(&self, urls: &Urls) -> Option<u64> {
+    /// The marks of the records that may belong to a single URL.
+    fn marks_of(&self, urls: &Urls) -> Option<[u64; 2]> {
         let Urls { host, path, is_prefix } = urls;
         let surroundings = self.surroundings.as_ref().filter(|_| !is_prefix)?;
-        Some(url_mark(&(surroundings.secret)(), host.as_ref()?.as_str(), path))
+        let host = host.as_ref()?.as_str();
+        Some([path, SEVERAL_PATHS].map(|path| url_mark(&(surroundings.secret)(), host, path)))
     }
 
     /// Forgets the entries in part `segment` of disk number `disk` that `is_gone` selects; their

@@ -14,14 +14,14 @@ use ports::account::Verdict;
 use ports::account::clue::{Clue, Content, Reading, hash};
 use ports::{Account, Body};
 use serve::origin::Answered;
-use serve::viewer::{Obtained, is_comparable};
+use serve::viewer::{Representation, is_comparable};
 use serve::{CacheRequest, World};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use crate::request::ViewerRequest;
 
 /// That of a response which is arriving.
-fn content_of(request: &CacheRequest, obtained: &mut Obtained) -> Content {
+fn content_of(request: &CacheRequest, obtained: &mut Representation) -> Content {
     labelled(request, obtained.head()).unwrap_or_else(|| {
         let fields = told(request, obtained.head());
         obtained.read_along().map_or(Content::Unknown, |it| Content::Read(fields, it))
@@ -59,7 +59,7 @@ pub(crate) fn complete(
     world: &World,
     request: &CacheRequest,
     account: &Account,
-    obtained: Option<&mut Obtained>,
+    obtained: Option<&mut Representation>,
 ) -> Option<Box<Clue>> {
     match account.verdict {
         Verdict::Hit if !is_chosen(world, &clue) => return None,

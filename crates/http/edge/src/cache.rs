@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ports::Account;
 use ports::account::Source;
-use serve::viewer::{self, Fetched, Obtained, Probe};
+use serve::viewer::{self, Probe, Representation, Unserved};
 use serve::{Refusal, Response};
 
 use crate::decision::{Lookup, PassReason};
@@ -52,17 +52,17 @@ pub(crate) async fn fetch(
         prefetch::next(edge, &lookup.request);
     }
     match viewer::fetch(world, &lookup.request, account).await {
-        Ok(Fetched::Response(obtained)) => {
+        Ok(obtained) => {
             if prefetches(lookup) && obtained.is_shared() {
                 prefetch::after_shared(edge, &lookup.request, &obtained);
             }
             Ok(Outcome::Response(respond(edge, lookup, obtained, account)))
         }
-        Ok(Fetched::Pass(key)) => {
+        Err(Unserved::Pass(key)) => {
             lookup.variant = key;
             Ok(Outcome::Pass(PassReason::NotShared.unless_as_sent(&lookup.request)))
         }
-        Err(refusal) => {
+        Err(Unserved::Refused(refusal)) => {
             let complete = |clue| advice::complete(clue, world, &lookup.request, account, None);
             account.clue = lookup.clue.take().and_then(complete);
             Err(refusal)
@@ -93,7 +93,7 @@ fn prefetches(lookup: &Lookup) -> bool {
 fn respond(
     edge: &Edge,
     lookup: &mut Lookup,
-    mut obtained: Obtained,
+    mut obtained: Representation,
     account: &mut Account,
 ) -> Response {
     let world = &edge.world;
@@ -103,5 +103,5 @@ fn respond(
     if let Some(observation) = &mut account.observation {
         rehearsal::observe::cached(world, &mut obtained, observation);
     }
-    obtained.respond(world, &lookup.request, account)
+    viewer::respond(world, &lookup.request, obtained, account)
 }

@@ -201,7 +201,11 @@ impl FunctionInput {
         let before = FunctionResponse::of(status, headers);
         let (returned, _, flawed) = self.call(edge, "viewer-response", Some(&before)).await?;
         match returned {
-            Returned::Response(now) => before.changed(&now, headers).map_err(flawed),
+            Returned::Response(now) => {
+                let mut changed = before.changed(&now, headers).map_err(flawed)?;
+                stored::remove_internal(&mut changed.headers);
+                Ok(changed)
+            }
             Returned::Request(_) => Err(flawed(Flaw::Shape("a request".into()))),
         }
     }

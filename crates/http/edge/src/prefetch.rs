@@ -12,7 +12,7 @@ use model::Tier;
 use policy::{Scheme, prefetch};
 use ports::Account;
 use serve::CacheRequest;
-use serve::viewer::{self, Obtained};
+use serve::viewer::{self, Representation};
 
 use crate::Edge;
 use crate::decision::Decision;
@@ -20,14 +20,14 @@ use crate::request::{Kind, ViewerRequest};
 use crate::steps::{Context, Progress};
 
 /// Goes on if the hit for `request` is the first on a prefetched segment.
-pub(crate) fn after_hit(edge: &Arc<Edge>, request: &CacheRequest, hit: &Obtained) {
+pub(crate) fn after_hit(edge: &Arc<Edge>, request: &CacheRequest, hit: &Representation) {
     if edge.world.fills.take_prefetched(&request.key, edge.world.host.now()) {
         after_shared(edge, request, hit);
     }
 }
 
 /// Prefetches the segment after the shared `segment`, with no more credentials than that may have.
-pub(crate) fn after_shared(edge: &Arc<Edge>, request: &CacheRequest, segment: &Obtained) {
+pub(crate) fn after_shared(edge: &Arc<Edge>, request: &CacheRequest, segment: &Representation) {
     next(edge, &request.clone().without_credentials_for(segment.head()));
 }
 

@@ -1,10 +1,11 @@
 //! Describe: what operators see of the entries in a cache.
 
+use std::iter;
 use std::sync::Arc;
 
 use control::Standing;
 use http::header::ETAG;
-use model::{Attributes, Host, Object, Path};
+use model::{Attributes, CacheKey, Host, Object, Path};
 use ports::resolved::Resolved;
 use ports::{DerivedKind, Entry};
 use wire::caches::{Held, Tagged, Urls};
@@ -33,17 +34,12 @@ pub fn stored_as(world: &World, host: &Host, path: Path) -> Urls {
 
 /// Up to `max` entries in memory whose URL is one of `urls`.
 pub fn find(world: &World, urls: &Urls, max: usize) -> Vec<Tagged> {
-    let (mut after, mut found) = (None, Vec::new());
-    loop {
-        let page = world.store.page(after, PAGE);
-        let Some((last, _)) = page.last() else { return found };
-        after = Some(*last);
-        let described = page.iter().filter_map(|(_, entry)| describe(world, None, urls, entry));
-        found.extend(described.take(max - found.len()));
-        if found.len() == max {
-            return found;
-        }
-    }
+    entries(world).filter_map(|(_, entry)| describe(world, None, urls, &entry)).take(max).collect()
+}
+
+fn entries(world: &World) -> impl Iterator<Item = (CacheKey, Arc<Entry>)> {
+    let first = Some(world.store.page(None, PAGE));
+    iter::successors(first, |page| Some(world.store.page(Some(page.last()?.0), PAGE))).flatten()
 }
 
 /// The URL under which `entry` is stored, if it was fetched for one of `urls` by a rewrite.
@@ -56,14 +52,8 @@ pub fn rewritten_to(urls: &Urls, entry: &Entry) -> Option<Urls> {
 
 /// Calls `see` with the entries in memory, and deletes those for which it returns true.
 pub fn delete_if(world: &World, mut see: impl FnMut(&Entry) -> bool) {
-    let mut after = None;
-    loop {
-        let page = world.store.page(after, PAGE);
-        let Some((last, _)) = page.last() else { return };
-        after = Some(*last);
-        for (key, entry) in page.iter().filter(|(_, entry)| see(entry)) {
-            world.store.drop_if(key, entry);
-        }
+    for (key, entry) in entries(world).filter(|(_, entry)| see(entry)) {
+        world.store.drop_if(&key, &entry);
     }
 }
 

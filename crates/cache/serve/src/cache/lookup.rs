@@ -44,8 +44,6 @@ pub(crate) struct Found {
     is_lenient: bool,
     /// The key of the variant that the request selects, as far as it is known.
     pub(crate) key: CacheKey,
-    /// Whether the resource is known to vary.
-    pub(crate) varies: bool,
     /// The list of the resource's `Vary` fields, if there is one.
     pub(crate) signpost: Option<Arc<Entry>>,
 }
@@ -59,17 +57,13 @@ impl Found {
 
     /// Whether both look-ups found the same copy under the same key.
     pub(crate) fn is_same(&self, other: &Found) -> bool {
-        let same = match (&self.copy, &other.copy) {
-            (Some(one), Some(two)) => Arc::ptr_eq(one, two),
-            (None, None) => true,
-            (Some(_), None) | (None, Some(_)) => false,
-        };
-        same && self.key == other.key
+        let address = |found: &Found| found.copy.as_ref().map(Arc::as_ptr);
+        address(self) == address(other) && self.key == other.key
     }
 
     /// Whether the resource has had a response that could be stored.
     pub(crate) fn is_known(&self) -> bool {
-        !self.is_missing || self.varies
+        !self.is_missing || self.signpost.is_some()
     }
 
     /// The same if it has a copy of an object that is not stored in slices.
@@ -145,20 +139,7 @@ impl Found {
 
     /// Whether the copy is stale, but served all the same because the origin has just failed.
     pub(crate) fn is_excused(&self, why: Why, now: Moment) -> bool {
-        let is_stale = match why {
-            Why::Stale | Why::Softened => true,
-            Why::Missing
-            | Why::VaryMissing
-            | Why::Unusable
-            | Why::Unproven
-            | Why::Partial
-            | Why::NoCache
-            | Why::RequestNoCache
-            | Why::RequestMaxAge
-            | Why::RequestMinFresh
-            | Why::Method
-            | Why::Bypass => false,
-        };
+        let is_stale = matches!(why, Why::Stale | Why::Softened);
         let has_excuse = self.copy().is_some_and(|copy| copy.is_excused_at(now));
         is_stale && has_excuse && self.facts(now).is_some_and(caching::may_serve_on_error)
     }
@@ -184,7 +165,7 @@ impl Found {
 
     /// The reason for a fetch, with its own value if only the variant is missing.
     pub(crate) fn why(&self, why: Why) -> Why {
-        if self.varies && why == Why::Missing { Why::VaryMissing } else { why }
+        if self.signpost.is_some() && why == Why::Missing { Why::VaryMissing } else { why }
     }
 
     /// Counts the copy as served, and returns it with the permission to send it.
@@ -241,19 +222,15 @@ fn select(
     request: &CacheRequest,
     stored: impl Fn(&CacheKey) -> Option<Arc<Entry>>,
 ) -> Found {
-    let entry = stored(&request.key);
-    let mut signpost = None;
-    let (key, varies, entry) = match entry.as_deref() {
-        Some(Entry::Varies(Selectors { fields, .. })) => {
-            let key = request.variant_by(fields, &request.headers);
-            signpost = entry.clone();
-            (key, true, stored(&key))
-        }
-        Some(Entry::Object(_) | Entry::Manifest(_) | Entry::Slice(_) | Entry::Derived(_))
-        | None => (request.key, false, entry),
-    };
-    let is_missing = entry.is_none();
+    let mut entry = stored(&request.key);
+    let signpost = entry.take_if(|entry| matches!(**entry, Entry::Varies(_)));
     let fields = fields_of(signpost.as_deref());
+    let mut key = request.key;
+    if signpost.is_some() {
+        key = request.variant_by(fields, &request.headers);
+        entry = stored(&key);
+    }
+    let is_missing = entry.is_none();
     let copy = entry.filter(|entry| {
         entry.copy().is_some_and(|copy| is_for(copy, request, fields))
             && !slices::is_barely_begun(world, request, key, entry)
@@ -266,7 +243,6 @@ fn select(
         is_missing,
         is_lenient: false,
         key,
-        varies,
         signpost,
     };
     if found.copy.is_some() {

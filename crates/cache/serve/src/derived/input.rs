@@ -27,7 +27,7 @@ pub(crate) struct Input {
     pub(crate) head: Head,
     pub(crate) lineage: Lineage,
     pub(crate) body: Encoded,
-    _memory: Vec<QuotaPermit>,
+    _memory: QuotaPermit,
 }
 
 /// A body as it is stored.
@@ -77,14 +77,11 @@ pub(crate) async fn read(world: &Arc<World>, request: &CacheRequest) -> Option<I
     let lineage = Some(found.lineage(request)).filter(|it| it.terms.is_some())?;
     let mut stream = assemble::body(world, request, found, Cut::Whole).0.into_stream();
     let mut body = Encoded { pieces: Vec::new(), coding };
-    let mut memory = Vec::new();
+    let mut memory = world.fills.versioned.input_bytes.empty_permit(request.site());
     while let Some(chunk) = stream.next().await {
         let Chunk::Data(piece) = chunk.ok()? else { continue };
-        memory.push(
-            world.fills.versioned.input_bytes.permit_for(request.site(), piece.len() as u64)?,
-        );
         body.pieces.push(piece);
-        if body.len() > DICTIONARY_BYTES_MAX {
+        if body.len() > DICTIONARY_BYTES_MAX || !memory.resize(body.len() as u64) {
             return None;
         }
     }

@@ -11,8 +11,9 @@ use model::object::Head;
 use model::{LogPosition, Moment, Tags};
 use ports::entry::proof::Proof;
 use ports::{Entry, entry};
+use wire::exchange::Failure;
 
-use super::revalidate::{self, Confirmed, Revalidation};
+use super::revalidate::{self, Confirmed};
 use super::{Fetch, Sources, Step, object, sample};
 use crate::fill::{Absent, Brings, Sharing};
 use crate::manifest::Manifest;
@@ -30,13 +31,10 @@ pub(super) struct Freshened {
 
 impl Fetch<'_> {
     /// If a 304 does not confirm the stale copy, the sources are asked again, without validators.
-    pub(super) fn classify_not_modified(
-        &mut self,
-        revalidation: Revalidation<'_>,
-        answer: Box<Answered>,
-    ) -> Step {
+    pub(super) fn classify_not_modified(&mut self, answer: Box<Answered>) -> Step {
         let Fetch { world, request, .. } = *self;
-        let freshened = match revalidate::confirmed(world, request, revalidation, &answer) {
+        let confirm = |asked| revalidate::confirmed(world, request, asked, &answer);
+        let freshened = match self.revalidation.take().map_or(Confirmed::Another, confirm) {
             Confirmed::Purged => return Step::fail(Absent::Overtaken),
             Confirmed::Good(copy, proof) => {
                 let as_of = copy.object.head.as_of.min(answer.head.as_of);
@@ -45,12 +43,14 @@ impl Fetch<'_> {
             Confirmed::GoodAgain(as_of) => {
                 self.freshened((as_of, entry::born_at(&answer.head), None), &answer)
             }
+            Confirmed::Another if self.has_asked_again => return Step::fail(Failure::Unreachable),
             Confirmed::Another => None,
         };
         if let Some(freshened) = freshened {
             return Step::Freshen(answer, freshened);
         }
         self.sources = Sources::Route(object::route(world, request, self.key, self.is_shared));
+        self.has_asked_again = true;
         Step::Ask
     }
 

@@ -14,7 +14,7 @@ use model::{CacheKey, Guessed, Object, Tags};
 use ports::account::Source;
 use ports::resolved::Resolved;
 use ports::{Body, CachedResponse, Entry};
-use wire::exchange::{AcceptStale, Failure, Privacy};
+use wire::exchange::{AcceptStale, Privacy};
 
 use super::collapse::Lead;
 use super::stream::EntryParts;
@@ -78,10 +78,7 @@ impl<'a> Fetch<'a> {
 
     pub(super) async fn classify_object(&mut self, mut answer: Box<Answered>) -> Step {
         if answer.head.status == StatusCode::NOT_MODIFIED {
-            return match self.revalidation.take() {
-                Some(revalidation) => self.classify_not_modified(revalidation, answer),
-                None => Step::fail(Failure::Unreachable),
-            };
+            return self.classify_not_modified(answer);
         }
         if let Some(kept) = self.kept_instead(&mut answer) {
             return Step::Freshen(answer, kept);
@@ -119,18 +116,11 @@ impl<'a> Fetch<'a> {
         let comparable = self.mark(&answer, terms);
         let mut opening = self.opening(answer, tags, terms);
         opening.is_stored = self.will_store(&opening);
-        // A body that is here already needs no budget, and no reader waits for its pieces.
-        if let (Ok(terms), None) = (terms, self.expected())
-            && let Some(blocks) = whole(&opening.head, &body)
-        {
-            let entry = Entry::Object(self.copy(&opening, &opening.head, terms, blocks));
-            return Step::Store(Arc::new(entry), Arc::new(opening), None);
+        if let Some(key) = comparable {
+            let body = sample::with_cookie(world, request, key, &opening, body.into_stream());
+            return self.open(opening, body, None);
         }
-        let body = match comparable {
-            Some(key) => sample::with_cookie(world, request, key, &opening, body.into_stream()),
-            None => body.into_stream(),
-        };
-        self.open(opening, body, terms.ok().map(EntryParts::Object))
+        self.take_body(opening, body, terms.ok().map(EntryParts::Object))
     }
 
     /// The tags that the origin gave a response, and its marks unless it `states_lifetime`.
@@ -268,16 +258,4 @@ impl<'a> Fetch<'a> {
         }
         head
     }
-}
-
-/// The pieces of `body` as they are stored, if it has arrived whole, and as long as `head` says.
-fn whole(head: &Head, body: &Body) -> Option<Vec<Bytes>> {
-    let Body::Whole { chunks, bytes } = body else { return None };
-    // A piece would keep the connection's buffer in memory. A small one is copied when it is stored.
-    let own = |piece: &Bytes| match Object::packs(*bytes) {
-        true => piece.clone(),
-        false => Bytes::copy_from_slice(piece),
-    };
-    (caching::stated_length(&head.headers) == Some(*bytes))
-        .then(|| chunks.iter().map(own).collect())
 }

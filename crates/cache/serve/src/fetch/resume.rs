@@ -8,19 +8,17 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use caching::Missing;
-use futures_util::{StreamExt, stream};
+use caching::{ByteRange, Missing};
 use http::header::{AGE, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, DATE, ETAG, VIA};
 use http::{HeaderName, StatusCode};
-use model::LogPosition;
 use model::fields::stored;
 use model::object::Head;
-use ports::entry::proof::Proof;
-use ports::{BodyStream, Chunk};
+use ports::BodyStream;
 
 use crate::cache::gate::Judge;
 use crate::cache_request::{CacheRequest, Occasion};
 use crate::fetch::ask;
+use crate::fill::cutter::Cutter;
 use crate::fill::writer::Writer;
 use crate::origin::{Answered, Known};
 use crate::route::Route;
@@ -29,23 +27,8 @@ use crate::world::World;
 /// How often one body may be resumed.
 pub(crate) const ATTEMPTS_MAX: u32 = 3;
 
-/// The rest of a body.
-pub(crate) struct Rest {
-    /// The log position that the new response reflects.
-    pub(crate) as_of: LogPosition,
-    /// The proof of the new response.
-    pub(crate) proof: Proof,
-    /// The bytes after those already written.
-    pub(crate) body: BodyStream,
-}
-
-impl Rest {
-    fn of(head: &Head, body: BodyStream) -> Rest {
-        Rest { as_of: head.as_of, proof: Proof::of(head), body }
-    }
-}
-
-/// The rest of the body that `writer` has begun; `None` if the same response is not available.
+/// The rest of the body that `writer` has begun, with its own head; `None` if the same response is
+/// not available.
 pub(crate) async fn rest(
     world: &Arc<World>,
     request: &CacheRequest,
@@ -53,7 +36,7 @@ pub(crate) async fn rest(
     head: &Head,
     route: &mut Route,
     occasion: Occasion,
-) -> Option<Rest> {
+) -> Option<(Head, BodyStream)> {
     // The head may have been sent already, so the rest must reflect at least its log position.
     let from = if head.status == StatusCode::OK { writer.written_bytes() } else { 0 };
     let missing = Missing::after(from, &head.headers);
@@ -75,14 +58,15 @@ pub(crate) async fn rest(
     if !Judge::new(world, request).is_current(answered.head.as_of, &tags) {
         return None;
     }
-    if answered.begins_at > 0 {
-        return Some(Rest::of(&answered.head, answered.body.into_stream()));
+    let range = ByteRange { first: answered.begins_at, last: u64::MAX };
+    let mut body = Cutter::new(answered.body.into_stream(), range);
+    let written = writer.collected_and(&Bytes::new()).filter(|_| range.first == 0);
+    let mut is_same = written.is_some() || range.first > 0 || has_strong_etag(head);
+    for piece in written.iter().flatten() {
+        is_same = is_same && body.skip_same(piece).await;
     }
-    match writer.collected() {
-        Some(written) => after(answered, written).await,
-        None if has_strong_etag(head) => after_bytes(answered, writer.written_bytes()).await,
-        None => None,
-    }
+    (is_same && body.skip_to(writer.written_bytes()).await)
+        .then_some((answered.head, body.into_rest()))
 }
 
 async fn first_answer(
@@ -116,53 +100,4 @@ pub(crate) fn is_same_response(first: &Head, second: &Head) -> bool {
 
 fn has_strong_etag(head: &Head) -> bool {
     head.headers.get(ETAG).is_some_and(|etag| etag.as_bytes().starts_with(b"\""))
-}
-
-/// Skips the bytes `written` in the new body; `None` if they differ.
-async fn after(answered: Box<Answered>, written: Vec<Bytes>) -> Option<Rest> {
-    let mut body = answered.body.into_stream();
-    let mut left = Bytes::new();
-    for expected in written {
-        let mut expected = expected.as_ref();
-        while !expected.is_empty() {
-            if left.is_empty() {
-                left = next_data(&mut body).await?;
-                continue;
-            }
-            let length = expected.len().min(left.len());
-            let (head, tail) = expected.split_at(length);
-            if head != left.split_to(length) {
-                return None;
-            }
-            expected = tail;
-        }
-    }
-    Some(Rest::of(&answered.head, prepend(left, body)))
-}
-
-async fn after_bytes(answered: Box<Answered>, mut skip: u64) -> Option<Rest> {
-    let mut body = answered.body.into_stream();
-    loop {
-        let mut chunk = next_data(&mut body).await?;
-        let skipped = skip.min(chunk.len() as u64);
-        let left = chunk.split_off(usize::try_from(skipped).ok()?);
-        skip -= skipped;
-        if skip == 0 {
-            return Some(Rest::of(&answered.head, prepend(left, body)));
-        }
-    }
-}
-
-async fn next_data(body: &mut BodyStream) -> Option<Bytes> {
-    loop {
-        match body.next().await? {
-            Ok(Chunk::Data(data)) => return Some(data),
-            Ok(Chunk::Trailers(_)) => {}
-            Err(_) => return None,
-        }
-    }
-}
-
-fn prepend(left: Bytes, body: BodyStream) -> BodyStream {
-    if left.is_empty() { body } else { stream::iter([Ok(Chunk::Data(left))]).chain(body).boxed() }
 }

@@ -7,10 +7,11 @@ use caching::Terms;
 use futures_util::StreamExt;
 use http::{HeaderMap, StatusCode};
 use model::Object;
-use model::limits::HIT_FOR_MISS;
+use model::limits::{CHUNK_BYTES_MAX, HIT_FOR_MISS, OBJECT_BYTES_MAX};
 use model::object::Head;
 use ports::account::Source;
-use ports::{BodyError, BodyStream, CachedResponse, Chunk, DerivedKind, Entry};
+use ports::entry::proof::Proof;
+use ports::{Body, BodyError, BodyStream, CachedResponse, Chunk, DerivedKind, Entry};
 
 use super::{Abort, Fetch, Sources, Step, Target, resume};
 use crate::cache_request::{CacheRequest, Occasion};
@@ -21,7 +22,6 @@ use crate::lineage::Lineage;
 pub(super) struct Transfer {
     opening: Arc<Opening>,
     body: BodyStream,
-    expected_bytes: Option<u64>,
     /// `None` if it is not to be stored.
     parts: Option<EntryParts>,
     /// The head to store, if the body was resumed.
@@ -37,25 +37,45 @@ pub(super) enum EntryParts {
 }
 
 impl Fetch<'_> {
+    /// A body that is here already needs no reservation, and no reader waits for its pieces.
+    pub(super) fn take_body(
+        &mut self,
+        opening: Opening,
+        body: Body,
+        mut parts: Option<EntryParts>,
+    ) -> Step {
+        if let Body::Whole { chunks, bytes } = &body
+            && self.expected_bytes(&opening) == Some(*bytes)
+            && let Some(parts) = parts.take()
+        {
+            // A piece would keep its whole buffer in memory. A small one is copied anyway.
+            let pieces = chunks.iter().flat_map(|it| it.chunks(CHUNK_BYTES_MAX));
+            let copies = || pieces.map(Bytes::copy_from_slice).collect();
+            let blocks = if Object::packs(*bytes) { chunks.to_vec() } else { copies() };
+            if let Some(entry) = self.entry(parts, &opening, &opening.head, blocks) {
+                return Step::Store(entry, Arc::new(opening), None);
+            }
+        }
+        self.open(opening, body.into_stream(), parts)
+    }
+
     /// Publishes the head, and reserves the memory for a body that is to be stored.
     pub(super) fn open(
         &mut self,
         mut opening: Opening,
         body: BodyStream,
-        parts: Option<EntryParts>,
+        mut parts: Option<EntryParts>,
     ) -> Step {
-        self.resources.reservation = None;
-        opening.is_stored &= self.budget.begin(&self.writer, parts.is_some(), opening.body_bytes);
-        let Opening { head, body_bytes, .. } = &opening;
-        let expected_bytes =
-            if self.is_object() { caching::stated_length(&head.headers) } else { *body_bytes };
+        // All of it at once, so that collecting it does not fail half-way.
+        self.reserve(&mut parts, opening.body_bytes.unwrap_or_default());
+        opening.is_stored &= parts.is_some();
         // The origin is not asked again for what it has made for one request.
-        let may_resume =
-            self.is_object() && !opening.is_private() && head.status != StatusCode::PARTIAL_CONTENT;
+        let may_resume = self.is_object()
+            && !opening.is_private()
+            && opening.head.status != StatusCode::PARTIAL_CONTENT;
         Step::Stream(Box::new(Transfer {
             opening: self.writer.open(opening),
             body,
-            expected_bytes,
             parts,
             weakened: None,
             resumes_left: if may_resume { resume::ATTEMPTS_MAX } else { 0 },
@@ -63,7 +83,7 @@ impl Fetch<'_> {
     }
 
     pub(super) async fn stream(&mut self, mut transfer: Box<Transfer>) -> Step {
-        let expected = transfer.expected_bytes;
+        let expected = self.expected_bytes(&transfer.opening);
         let end = loop {
             let chunk = match transfer.body.next().await {
                 Some(Ok(Chunk::Data(chunk))) => chunk,
@@ -75,8 +95,11 @@ impl Fetch<'_> {
             if !self.is_wanted(&chunk, expected) && self.writer.abandon().is_err() {
                 break Err(Abort::Abandoned);
             }
-            self.budget.take(&self.writer, chunk.len() as u64);
-            if expected == Some(self.writer.written_bytes() + chunk.len() as u64)
+            let bytes = self.writer.written_bytes() + chunk.len() as u64;
+            if transfer.parts.is_some() && transfer.opening.body_bytes < Some(bytes) {
+                self.reserve(&mut transfer.parts, bytes);
+            }
+            if expected == Some(bytes)
                 && let Some(entry) = self.collect(&mut transfer, &chunk)
             {
                 return Step::Store(entry, transfer.opening, Some(transfer.body));
@@ -111,14 +134,28 @@ impl Fetch<'_> {
         };
         let occasion = if is_from_origin { Occasion::Completion } else { Occasion::Wish };
         let rest = resume::rest(self.world, request, &self.writer, head, route, occasion);
-        let Some(rest) = rest.await else { return failed };
+        let Some((rest, body)) = rest.await else { return failed };
         // Rule R3: the whole body is only as recent, and as well proven, as its oldest part.
         let mut head = Box::new(Head { as_of: head.as_of.min(rest.as_of), ..head.clone() });
-        rest.proof.weaken(&mut head, self.world.host.now());
+        Proof::of(&rest).weaken(&mut head, self.world.host.now());
         transfer.weakened = Some(head);
-        transfer.body = rest.body;
+        transfer.body = body;
         transfer.resumes_left -= 1;
         Step::Stream(transfer)
+    }
+
+    /// Reserves `bytes` in all for a body that is to be stored. Otherwise it is only streamed.
+    fn reserve(&mut self, parts: &mut Option<EntryParts>, bytes: u64) {
+        let empty = || self.world.fills.memory.empty_permit(self.request.site());
+        let memory = self.resources.memory.get_or_insert_with(empty);
+        parts.take_if(|_| bytes > OBJECT_BYTES_MAX || !memory.resize(bytes));
+        if parts.is_none() {
+            self.writer.stop_retaining();
+        }
+    }
+
+    fn expected_bytes(&self, Opening { head, body_bytes, .. }: &Opening) -> Option<u64> {
+        if self.is_object() { caching::stated_length(&head.headers) } else { *body_bytes }
     }
 
     fn is_object(&self) -> bool {
@@ -149,19 +186,27 @@ impl Fetch<'_> {
     fn collect(&self, transfer: &mut Transfer, last: &Bytes) -> Option<Arc<Entry>> {
         let parts = transfer.parts.take()?;
         let blocks = self.writer.collected_and(last)?;
-        let Opening { head, tags, .. } = &*transfer.opening;
-        let head = transfer.weakened.as_deref().unwrap_or(head);
+        let head = transfer.weakened.as_deref().unwrap_or(&transfer.opening.head);
+        self.entry(parts, &transfer.opening, head, blocks)
+    }
+
+    fn entry(
+        &self,
+        parts: EntryParts,
+        opening: &Opening,
+        head: &Head,
+        blocks: Vec<Bytes>,
+    ) -> Option<Arc<Entry>> {
         Some(Arc::new(match parts {
             EntryParts::Object(_) if self.expected().is_some_and(|it| !it.has_body(&blocks)) => {
                 return None;
             }
-            EntryParts::Object(terms) => {
-                Entry::Object(self.copy(&transfer.opening, head, terms, blocks))
-            }
+            EntryParts::Object(terms) => Entry::Object(self.copy(opening, head, terms, blocks)),
             EntryParts::Slice(terms) => {
                 // Purges match the manifest's URL and tags (rule R16).
                 let url = self.request.resolved.kept.clone();
-                let object = Object::new(url, tags.clone(), &head.with(HeaderMap::new()), blocks);
+                let head = head.with(HeaderMap::new());
+                let object = Object::new(url, opening.tags.clone(), &head, blocks);
                 Entry::Slice(CachedResponse::new(object, terms))
             }
             EntryParts::Derived(kind, lineage) => {

@@ -6,7 +6,7 @@ use futures_channel::oneshot;
 use futures_util::{StreamExt, stream};
 use ports::{BodyStream, Chunk};
 
-/// A body that is a range of a large object.
+/// A body that is a range of an object.
 pub(crate) struct Cutter {
     body: BodyStream,
     /// What has arrived and was not taken yet.
@@ -60,6 +60,23 @@ impl Cutter {
     pub(crate) async fn skip_to(&mut self, offset: u64) -> bool {
         while self.at < offset && self.next(offset - self.at).await.is_some() {}
         !self.is_broken
+    }
+
+    /// Discards the `known` bytes, and returns whether the body goes on with just these.
+    pub(crate) async fn skip_same(&mut self, mut known: &[u8]) -> bool {
+        while !known.is_empty()
+            && let Some(piece) = self.next(known.len() as u64).await
+            && let Some(rest) = known.strip_prefix(&*piece)
+        {
+            known = rest;
+        }
+        known.is_empty()
+    }
+
+    /// All that was not taken yet.
+    pub(crate) fn into_rest(self) -> BodyStream {
+        let first = (!self.rest.is_empty()).then_some(Ok(Chunk::Data(self.rest)));
+        stream::iter(first).chain(self.body).boxed()
     }
 
     /// Reads the end of the body if all bytes were taken, so that its connection is used again.

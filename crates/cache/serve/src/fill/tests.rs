@@ -103,7 +103,7 @@ fn without_retention_the_writer_waits_for_the_slowest_reader() {
     assert!(read(&mut slow).is_some());
     assert_eq!(push(&writer, "b"), Some(Ok(())));
     assert!(fill.join().is_none(), "bytes are gone");
-    assert!(writer.collected().is_none());
+    assert!(writer.collected_and(&Bytes::new()).is_none());
 }
 
 #[test]

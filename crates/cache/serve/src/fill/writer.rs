@@ -102,12 +102,8 @@ impl Writer {
         Ok(())
     }
 
-    /// Everything written so far, if all of it is still collected.
-    pub(crate) fn collected(&self) -> Option<Vec<Bytes>> {
-        self.collected_and(&Bytes::new())
-    }
-
-    /// Like [`Writer::collected`], with one more chunk that no reader has seen yet.
+    /// Everything written so far, if all of it is still collected, and `last`, which no reader has
+    /// seen yet.
     pub(crate) fn collected_and(&self, last: &Bytes) -> Option<Vec<Bytes>> {
         self.fill.lock().content.whole_with(last)
     }

@@ -45,7 +45,7 @@ pub(super) enum RetryReason {
     Purged,
     /// The response was cached upstream before the fill began.
     TooOld,
-    /// The first slice is not of the manifest's version.
+    /// The first slice is not of the manifest's version, or that was purged meanwhile.
     OtherVersion,
     /// The response is for another request only, or is another variant.
     NotShared,

@@ -12,7 +12,7 @@ use http::{HeaderName, Method};
 use model::CacheKey;
 use model::fields::stored::{self, CONTEXT};
 use model::limits::{COMPARISON_WAIT, COOKIE_COMPARISON_MEMORY, HIT_FOR_MISS, OBJECT_BYTES_MAX};
-use ports::{Account, CachedResponse};
+use ports::{Account, CachedResponse, Entry};
 
 use super::collapse;
 use crate::cache::keep;
@@ -34,8 +34,8 @@ pub(super) fn begin(
     found: &Found,
 ) -> Option<(BoxFuture<'static, ()>, Duration)> {
     let for_cookie = request.headers.contains_key(COOKIE).then_some((found.key, Subject::Cookie));
-    let for_headers =
-        (found.varies && found.copy.is_none()).then_some((request.key, Subject::Headers));
+    let for_headers = (found.signpost.is_some() && found.copy.is_none())
+        .then_some((request.key, Subject::Headers));
     for_cookie.into_iter().chain(for_headers).find_map(|key| {
         let result = join_or_start(world, request, found, key)?;
         let timeout = match key.1 == Subject::Headers || request.shared().is_for_subresource() {
@@ -125,31 +125,34 @@ impl Job {
     /// Waits for at most `wait` for the other comparisons under the viewer's address.
     fn run(mut self, wait: Duration) -> BoxFuture<'static, ()> {
         Box::pin(async move {
+            if self.key.1 == Subject::Headers {
+                let is_same = self.share_for_all_values().await.is_some();
+                return self.note((!is_same).then_some(Comparison::Different));
+            }
             let mut digest = None;
             if let Some(sample) = &self.sample {
                 let Some(known) = sample.digest.clone().await else { return self.note(None) };
                 digest = Some(known);
             }
             self.request.slice.take_if(|_| matches!(digest, Some(Digest::Whole(..))));
-            let Job { world, request, sample, .. } = &self;
-            if (sample.is_none() || !comparisons::is_directory_refused(world, request))
-                && let Some(permit) = comparisons::permit(world, request, wait).await
-            {
-                return self.compare(Expected::new(digest), permit).await;
+            if let Some(permit) = self.permit(wait).await {
+                return self.share_despite_cookie(Expected::new(digest), permit).await;
             }
             match wait {
-                VIEWER_WAIT => world.host.clone().spawn(self.run(BACKGROUND_WAIT)),
+                VIEWER_WAIT => self.world.host.clone().spawn(self.run(BACKGROUND_WAIT)),
                 // It is left to a later viewer.
-                _ => self.note(Some(sample.clone().map_or(Comparison::Same, Comparison::Due))),
+                _ => self.note(Some(self.sample.clone().map_or(Comparison::Same, Comparison::Due))),
             }
         })
     }
 
-    async fn compare(&self, expected: Arc<Expected>, permit: ComparisonPermit<'_>) {
-        if self.key.1 == Subject::Headers {
-            let is_same = self.share_for_all_values(&expected, permit).await.is_some();
-            return self.note((!is_same).then_some(Comparison::Different));
-        }
+    async fn permit(&self, wait: Duration) -> Option<ComparisonPermit<'_>> {
+        let Job { world, request, sample, .. } = self;
+        let is_refused = sample.is_some() && comparisons::is_directory_refused(world, request);
+        if is_refused { None } else { comparisons::permit(world, request, wait).await }
+    }
+
+    async fn share_despite_cookie(&self, expected: Arc<Expected>, permit: ComparisonPermit<'_>) {
         match self.store_if_expected(&expected, permit).await {
             _ if expected.differs() => self.note(Some(Comparison::Different)),
             Some((variant, lifetime)) => {
@@ -202,21 +205,17 @@ impl Job {
 
     /// The response without the headers is an ordinary variant, which may be cached already. If it
     /// is the expected one, they no longer select it.
-    async fn share_for_all_values(
-        &self,
-        expected: &Expected,
-        permit: ComparisonPermit<'_>,
-    ) -> Option<()> {
+    async fn share_for_all_values(&self) -> Option<()> {
+        let permit = self.permit(VIEWER_WAIT).await?;
         let Job { world, request, sample: Some(sample), .. } = self else { return None };
         let mut account = Account::open(world.host.now(), request.tier, Method::GET);
         let response = super::run(world, request, &mut account).await.ok()?;
         permit.answered(response.head().status);
         let body = response.is_shared().then(|| response.into_body(world))?;
         discard(body.into_stream(), OBJECT_BYTES_MAX).await;
-        let entry = world
-            .store
-            .find(&sample.anonymous_key)
-            .filter(|it| Digest::of_entry(it) == expected.digest)?;
+        let expected = sample.digest.clone().await?;
+        let is_same = |entry: &Arc<Entry>| Digest::of_entry(entry) == Some(expected);
+        let entry = world.store.find(&sample.anonymous_key).filter(is_same)?;
         let CachedResponse { object, terms, born_at, .. } = entry.copy()?;
         let mut head = object.head.unpacked();
         let mut implicit = caching::implicit_vary(&head.headers);

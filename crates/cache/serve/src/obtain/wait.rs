@@ -24,7 +24,7 @@ use crate::fill::reader::Reader;
 use crate::fill::{Absent, Brings, Opening, Sharing};
 use crate::race::within;
 use crate::refusal::Refusal;
-use crate::representation::{Representation, Sliced};
+use crate::representation::{Form, Representation, Sliced};
 use crate::shares::Share;
 
 impl Context<'_> {
@@ -33,7 +33,7 @@ impl Context<'_> {
         if mem::replace(&mut self.attempt.has_led, true) {
             request.hedge_id = None;
         }
-        let resources = Resources { share, reservation: None, log: self.fill_log() };
+        let resources = Resources { share, memory: None, log: self.fill_log() };
         let reader = object::start(self.world, request, lead, &self.found, None, resources);
         match reader.opening().await {
             Ok(opening) => self.admit(reader, opening, None).await,
@@ -132,14 +132,14 @@ impl Context<'_> {
             own.head.headers = headers;
             own.storability = None;
         }
-        Step::serve(match opening.brings.clone() {
-            Brings::Whole => Representation::Filling(opening, reader, permit),
+        let form = match opening.brings.clone() {
+            Brings::Whole => Form::Filling(opening, reader),
             Brings::Slices(manifest, download) => {
                 let opening = Some(opening);
-                let sliced = Sliced { manifest, opening, is_own_fetch, download, start: None };
-                Representation::Sliced(sliced, permit)
+                Form::Sliced(Sliced { manifest, opening, is_own_fetch, download, start: None })
             }
-        })
+        };
+        Step::serve(Representation { form, permit })
     }
 
     /// A peer shares a stale copy with other viewers, so it takes a failure of the origin itself.

@@ -30,7 +30,7 @@ pub(crate) fn offer(world: &Arc<World>, request: &CacheRequest, representation: 
         path: object.attributes.path.clone(),
         tags: object.tags.marks().to_vec(),
         as_of: object.head.as_of,
-        applied: representation.permit().judged_at(),
+        applied: representation.permit.judged_at(),
         etag: etag.map_or(Bytes::new(), Bytes::copy_from_slice),
     };
     world.journal.sample(owner, sample);

@@ -215,14 +215,14 @@ impl<'a> Evaluated<'a> {
             }
             Payload::Compressed(entry) | Payload::Delta(entry) => {
                 let body = lend::body(&world.host, &entry, Cut::Whole);
-                guard::guard(world, request, content, representation.into_permit(), body)
+                guard::guard(world, request, content, representation.permit, body)
             }
         };
         Response { status, headers: headers.into(), body, delivery: Delivery::of(recall) }
     }
 
     fn is_private(&self) -> bool {
-        self.representation.permit().is_private()
+        self.representation.permit.is_private()
     }
 
     /// What to send, and which part of the whole the body is; `None` if its length is unknown.

@@ -26,7 +26,7 @@ pub(crate) fn suffices(request: &CacheRequest, representation: &Representation) 
 /// What the viewer of `request` gets of the representation.
 pub(super) fn narrow(request: &CacheRequest, representation: &Representation) -> Narrowed {
     let head = representation.head();
-    let is_unasked = !request.has_range() && representation.permit().is_private();
+    let is_unasked = !request.has_range() && representation.permit.is_private();
     if head.status != StatusCode::PARTIAL_CONTENT || is_unasked {
         return Narrowed::AsItIs;
     }

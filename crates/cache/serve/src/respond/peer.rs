@@ -10,7 +10,7 @@ use wire::exchange::{Answer, AnswerHead, Failure, Mode, Privacy};
 
 use crate::cache_request::CacheRequest;
 use crate::legacy;
-use crate::representation::Representation;
+use crate::representation::{Form, Representation};
 use crate::respond::cache_status;
 use crate::slice::{self, assemble};
 use crate::world::World;
@@ -25,7 +25,7 @@ pub(crate) fn to_peer(
     account: &mut Account,
 ) -> (Answer, Body) {
     let mut said = head(world, request, &mut representation, account);
-    if !representation.permit().is_private()
+    if !representation.permit.is_private()
         && caching::confirms(&request.headers, said.status, &said.headers)
     {
         // The 304 has all fields, so that the peer updates its copy with what the origin has sent
@@ -34,7 +34,7 @@ pub(crate) fn to_peer(
         account.status = said.status;
         return (Answer::Response(said), Body::Empty);
     }
-    let Representation::Sliced(sliced, _) = &representation else {
+    let Form::Sliced(sliced) = &representation.form else {
         account.status = said.status;
         return (Answer::Response(said), representation.into_body(world));
     };
@@ -48,7 +48,7 @@ pub(crate) fn to_peer(
     said.headers.insert(CONTENT_LENGTH, HeaderValue::from(range.bytes()));
     account.status = said.status;
     let body = match (streamed, representation) {
-        (Some(range), Representation::Sliced(sliced, _)) => {
+        (Some(range), Representation { form: Form::Sliced(sliced), .. }) => {
             assemble::for_peer(world, request, sliced, range)
         }
         (_, representation) => representation.into_body(world),
@@ -68,7 +68,7 @@ fn head(
     let privacy = if request.mode == Mode::Legacy {
         legacy::make_vary_explicit(request, &mut headers);
         Privacy::Unknown
-    } else if representation.permit().is_private() {
+    } else if representation.permit.is_private() {
         Privacy::Private
     } else if !representation.is_shared() {
         Privacy::Unshared
@@ -83,7 +83,7 @@ fn head(
         headers,
         as_of: head.as_of,
         age: head.age_at(now),
-        proof_age: representation.permit().proof().age_at(now),
+        proof_age: representation.permit.proof().age_at(now),
         body_bytes: representation.body_bytes(),
         trail: cache_status::trail(world, request, representation, account, now),
         privacy,

@@ -18,7 +18,7 @@ use crate::cache_request::CacheRequest;
 use crate::fetch::resume;
 use crate::fill::Opening;
 use crate::obtain::obtain;
-use crate::representation::Representation;
+use crate::representation::{Form, Representation};
 use crate::slice::assemble;
 use crate::world::World;
 
@@ -41,16 +41,14 @@ enum First {
 impl Steady {
     /// Notes this for a response that is about to be sent, if its body may be evicted meanwhile.
     pub(crate) fn of(representation: &Representation, cut: &Cut) -> Option<Steady> {
-        let head = match representation {
-            Representation::Stored(entry, ..) if entry.is_lent() => {
+        let head = match &representation.form {
+            Form::Stored(entry, ..) if entry.is_lent() => {
                 First::Stored(entry.copy()?.object.head.clone())
             }
-            Representation::Filling(opening, ..) if representation.is_shared() => {
+            Form::Filling(opening, ..) if representation.is_shared() => {
                 First::Filling(opening.clone())
             }
-            Representation::Stored(..)
-            | Representation::Filling(..)
-            | Representation::Sliced(..) => return None,
+            Form::Stored(..) | Form::Filling(..) | Form::Sliced(..) => return None,
         };
         let (first, last) = match cut {
             Cut::Whole => (0, None),
@@ -113,14 +111,11 @@ impl Held {
         let Held { world, request, steady, .. } = self;
         let mut account = Account::open(world.host.now(), Tier::Edge, Method::GET);
         let representation = obtain(world, request, &mut account).await.ok()?;
-        let is_same = match &steady.head {
-            First::Stored(head) => {
-                resume::is_same_response(&head.unpacked(), representation.head())
-            }
-            First::Filling(opening) => {
-                resume::is_same_response(&opening.head, representation.head())
-            }
+        let first = match &steady.head {
+            First::Stored(head) => &head.unpacked(),
+            First::Filling(opening) => &opening.head,
         };
+        let is_same = resume::is_same_response(first, representation.head());
         // Rule R3: purges find the body by the tags it began with, so the rest may have no others.
         if !is_same || steady.tags.union(representation.tags()) != steady.tags {
             return None;

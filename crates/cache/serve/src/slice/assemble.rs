@@ -9,21 +9,19 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use caching::{ByteRange, Multipart};
+use caching::{ByteRange, Multipart, Part};
 use futures_util::StreamExt;
 use futures_util::stream::{self, BoxStream};
 use model::limits::{CATCH_UP, SLICE_ATTEMPTS_MAX, SLICE_BYTES, SLICES_AHEAD_MAX, SLICES_BEYOND};
 use ports::body::Cut;
 use ports::{Body, BodyError, BodyStream, Chunk};
-use wire::exchange::Failure;
 
 use crate::cache::gate::ServePermit;
 use crate::cache_request::CacheRequest;
-use crate::fill::download::Download;
+use crate::fill::Absent;
 use crate::lend;
-use crate::manifest::Manifest;
-use crate::representation::{Opened, Representation, Sliced};
-use crate::slice::{self, Closed};
+use crate::representation::{Form, Opened, Representation, Sliced};
+use crate::slice;
 use crate::world::World;
 
 /// The part of the body that `cut` selects, and the permission to send it.
@@ -33,26 +31,17 @@ pub(crate) fn body(
     representation: Representation,
     cut: Cut,
 ) -> (Body, ServePermit) {
-    match representation {
-        Representation::Sliced(sliced, permit) => {
-            (sliced_body(world, request, sliced, cut), permit)
+    let body = match (representation.form, cut) {
+        (Form::Stored(entry, _), cut) => lend::body(&world.host, &entry, cut),
+        (Form::Filling(opening, reader), cut) => cut.of(reader.into_body(opening.body_bytes)),
+        (Form::Sliced(sliced), Cut::Whole) => {
+            let range = Part::whole(sliced.manifest.length()).range;
+            sliced_range(world, request, sliced, range)
         }
-        Representation::Stored(entry, _, permit) => (lend::body(&world.host, &entry, cut), permit),
-        Representation::Filling(opening, reader, permit) => {
-            (cut.of(reader.into_body(opening.body_bytes)), permit)
-        }
-    }
-}
-
-fn sliced_body(world: &Arc<World>, request: &CacheRequest, sliced: Sliced, cut: Cut) -> Body {
-    match cut {
-        Cut::Whole => {
-            let last = sliced.manifest.length() - 1;
-            sliced_range(world, request, sliced, ByteRange { first: 0, last })
-        }
-        Cut::Part(range) => sliced_range(world, request, sliced, range),
-        Cut::Parts(frame) => sliced_parts(world, request, sliced, frame),
-    }
+        (Form::Sliced(sliced), Cut::Part(range)) => sliced_range(world, request, sliced, range),
+        (Form::Sliced(sliced), Cut::Parts(frame)) => sliced_parts(world, request, sliced, frame),
+    };
+    (body, representation.permit)
 }
 
 /// The bytes `range` of a large object for a peer, which takes all of them to be as recent as the
@@ -75,10 +64,22 @@ fn sliced_range(
     sliced: Sliced,
     range: ByteRange,
 ) -> Body {
-    let Sliced { manifest, download, start, .. } = sliced;
-    let bytes = Some(range.bytes());
-    let stream = Assembly::new(world, request, (manifest, download), start, range).into_stream();
-    Body::Stream { stream, bytes }
+    let before = caching::slice_of(range.first).checked_sub(1);
+    let is_stored = |number| world.store.find(&sliced.manifest.slice_key(number)).is_some();
+    let beyond = if before.is_some_and(is_stored) { SLICES_BEYOND } else { 0 };
+    let assembly = Box::new(Assembly {
+        world: world.clone(),
+        request: request.clone(),
+        horizon: (caching::slice_of(range.last) + beyond).min(sliced.manifest.last_slice()),
+        // The head of its fill would keep a download open that this range does not need.
+        object: Sliced { opening: None, ..sliced },
+        slice: None,
+        left: Some(range),
+        ahead: placement::RUN_SLICES,
+        attempts: SLICE_ATTEMPTS_MAX,
+    });
+    let next = |mut it: Box<Assembly>| async move { Some((it.next().await?.map(Chunk::Data), it)) };
+    Body::Stream { stream: stream::unfold(assembly, next).boxed(), bytes: Some(range.bytes()) }
 }
 
 /// Several ranges of a large object, as a multipart body.
@@ -91,8 +92,10 @@ fn sliced_parts(
     let Sliced { manifest, download, mut start, .. } = sliced;
     let (world, request) = (world.clone(), request.clone());
     let part = move |(head, range): (Bytes, ByteRange)| -> BodyStream {
-        let object = (manifest.clone(), download.clone());
-        let assembly = Assembly::new(&world, &request, object, start.take(), range);
+        let mut object = Sliced::kept(manifest.clone());
+        object.download.clone_from(&download);
+        object.start = start.take();
+        let assembly = sliced_range(&world, &request, object, range);
         stream::iter([Ok(Chunk::Data(head))]).chain(assembly.into_stream()).boxed()
     };
     let end = stream::iter([Ok(Chunk::Data(frame.end))]);
@@ -105,9 +108,7 @@ fn sliced_parts(
 struct Assembly {
     world: Arc<World>,
     request: CacheRequest,
-    manifest: Manifest,
-    download: Option<Arc<Download>>,
-    start: Option<(u64, Opened)>,
+    object: Sliced,
     slice: Option<BodyStream>,
     left: Option<ByteRange>,
     /// The last slice that may be fetched in advance.
@@ -117,42 +118,6 @@ struct Assembly {
 }
 
 impl Assembly {
-    fn new(
-        world: &Arc<World>,
-        request: &CacheRequest,
-        (manifest, download): (Manifest, Option<Arc<Download>>),
-        start: Option<(u64, Opened)>,
-        range: ByteRange,
-    ) -> Assembly {
-        let first = caching::slice_of(range.first);
-        let came_before = |first: u64| {
-            let before = first.checked_sub(1).map(|number| manifest.slice_key(number));
-            before.is_some_and(|key| world.store.find(&key).is_some())
-        };
-        let beyond = if came_before(first) { SLICES_BEYOND } else { 0 };
-        let horizon = (caching::slice_of(range.last) + beyond).min(manifest.last_slice());
-        Assembly {
-            world: world.clone(),
-            request: request.clone(),
-            manifest,
-            download,
-            start,
-            slice: None,
-            left: Some(range),
-            horizon,
-            ahead: placement::RUN_SLICES,
-            attempts: SLICE_ATTEMPTS_MAX,
-        }
-    }
-
-    fn into_stream(self) -> BodyStream {
-        let next = |mut assembly: Box<Assembly>| async move {
-            let piece = assembly.next().await?;
-            Some((piece.map(Chunk::Data), assembly))
-        };
-        stream::unfold(Box::new(self), next).boxed()
-    }
-
     async fn next(&mut self) -> Option<Result<Bytes, BodyError>> {
         loop {
             let left = self.left?;
@@ -195,52 +160,49 @@ impl Assembly {
     /// The wanted part of the slice in which `left` begins.
     async fn open(&mut self, left: ByteRange) -> Result<BodyStream, BodyError> {
         let number = caching::slice_of(left.first);
-        let opened = match self.start.take() {
+        let opened = match self.object.start.take() {
             Some((at_hand, opened)) if at_hand == number => opened,
-            Some(_) | None => self
-                .open_slice(number)
-                .await
-                .map_err(|closed| BodyError::Broken(sentence(closed).into()))?,
+            Some(_) | None => self.open_slice(number).await.map_err(broken)?,
         };
         self.fetch_ahead(number);
         let start = number * SLICE_BYTES;
-        let end = start + self.manifest.slice_bytes(number) - 1;
+        let end = start + self.object.manifest.slice_bytes(number) - 1;
         let part = ByteRange { first: left.first - start, last: left.last.min(end) - start };
-        Ok(match opened {
-            Opened::Kept(entry) => lend::range(&self.world.host, &entry, part),
-            Opened::Coming(reader, _) => {
-                Body::Stream { stream: reader.boxed(), bytes: None }.slice(part).into_stream()
-            }
-        })
+        let body = match opened {
+            Opened::Kept(entry) => lend::body(&self.world.host, &entry, Cut::Part(part)),
+            Opened::Coming(reader, _) => reader.into_body(None).slice(part),
+        };
+        Ok(body.into_stream())
     }
 
-    async fn open_slice(&mut self, number: u64) -> Result<Opened, Closed> {
-        let Assembly { world, request, manifest, download, .. } = self;
+    async fn open_slice(&mut self, number: u64) -> Result<Opened, Absent> {
+        let Assembly { world, request, object: Sliced { manifest, download, .. }, .. } = self;
         // A slice from elsewhere is checked against the purges that this node knows.
         let is_downloaded = download.as_ref().is_some_and(|download| download.brings(number));
         if !request.purpose.is_for_viewer()
             && !is_downloaded
             && !world.ledger.reach(manifest.head.as_of, CATCH_UP).await
         {
-            return Err(Closed::Failed(Failure::Overtaken));
+            return Err(Absent::Overtaken);
         }
         slice::open(world, request, (manifest, download.as_ref()), number, None).await
     }
 
     fn fetch_ahead(&mut self, number: u64) {
-        let is_downloaded = |next: &u64| self.download.as_ref().is_some_and(|it| it.brings(*next));
+        let is_downloaded =
+            |next: &u64| self.object.download.as_ref().is_some_and(|it| it.brings(*next));
         for next in
             (number + 1..=self.horizon.min(number + self.ahead)).filter(|it| !is_downloaded(it))
         {
-            slice::fetch_ahead(&self.world, &self.request, &self.manifest, next);
+            slice::fetch_ahead(&self.world, &self.request, &self.object.manifest, next);
         }
         self.ahead = (self.ahead * 2).min(SLICES_AHEAD_MAX);
     }
 }
 
-fn sentence(closed: Closed) -> &'static str {
-    match closed {
-        Closed::Another => "the object was replaced by another version",
-        Closed::Failed(_) => "a slice of the object cannot be had",
-    }
+fn broken(absent: Absent) -> BodyError {
+    BodyError::Broken(String::from(match absent {
+        Absent::OtherVersion => "the object was replaced by another version",
+        Absent::Failed(_) | Absent::Overtaken => "a slice of the object cannot be had",
+    }))
 }

@@ -15,7 +15,7 @@ use ports::{Account, Outline};
 use crate::cache::lookup::{self, Found};
 use crate::cache_request::CacheRequest;
 use crate::manifest::Manifest;
-use crate::representation::{Opened, Representation, Sliced};
+use crate::representation::{Form, Opened, Representation, Sliced};
 use crate::slice;
 use crate::world::World;
 
@@ -41,7 +41,7 @@ pub(crate) async fn serve(
     // A purge may have come meanwhile.
     let (_, permit) =
         servable(world, request, &manifest)?.admit(world, request, account, Verdict::Hit);
-    Some(Representation::Sliced(Sliced::kept(manifest), permit))
+    Some(Representation { form: Form::Sliced(Sliced::kept(manifest)), permit })
 }
 
 /// Opens a slice from memory or from the disk. The gate has judged it with its head.

@@ -13,7 +13,7 @@ use crate::cache_request::{Audience, CacheRequest};
 use crate::fill::Fill;
 use crate::fill::download::Downloads;
 use crate::fill::reader::Reader;
-use crate::quota::Quota;
+use crate::quota::{Quota, QuotaPermit};
 use crate::shares::Shares;
 use crate::world::leftovers::Leftovers;
 use crate::world::load::Loads;
@@ -59,7 +59,8 @@ type Running = BTreeMap<FillKey, Arc<Fill>>;
 pub struct Fills {
     shards: [Mutex<Running>; SHARDS],
     pub(crate) marks: Marks,
-    retained_bytes: Quota,
+    /// The memory for bodies that are arriving.
+    pub memory: Arc<Quota>,
     retained_bytes_max: u64,
     /// Limits the fetches in progress for each viewer address.
     pub(crate) by_viewer: Arc<Shares>,
@@ -85,7 +86,7 @@ impl Fills {
         let shards = std::array::from_fn(|_| Mutex::default());
         Fills {
             shards,
-            retained_bytes: Quota::new(retained_bytes_max),
+            memory: Arc::new(Quota::new(retained_bytes_max)),
             retained_bytes_max,
             by_viewer: Shares::with_streams(VIEWER_FETCHES_MAX, VIEWER_STREAMS_OPEN_MAX),
             by_peer: PeerLimits::default(),
@@ -122,24 +123,11 @@ impl Fills {
         self.shards.iter().map(locked).sum()
     }
 
-    /// Reserves memory for `bytes` of a body that arrives for `site`, if there is enough.
-    pub fn reserve(&self, site: &DistributionName, bytes: u64) -> bool {
-        self.retained_bytes.reserve(site, bytes)
-    }
-
-    /// The same for read-ahead, which leaves a quarter of the memory to what readers wait for.
-    pub(crate) fn reserve_ahead(&self, site: &DistributionName, bytes: u64) -> bool {
-        let headroom = self.retained_bytes_max / 4;
-        let is_reserved = self.reserve(site, bytes + headroom);
-        if is_reserved {
-            self.release(site, headroom);
-        }
-        is_reserved
-    }
-
-    /// Releases memory that is reserved for `site`.
-    pub fn release(&self, site: &DistributionName, bytes: u64) {
-        self.retained_bytes.release(site, bytes);
+    /// Memory for read-ahead, which leaves a quarter to what readers wait for.
+    pub(crate) fn reserve_ahead(&self, site: &DistributionName, bytes: u64) -> Option<QuotaPermit> {
+        let mut memory = self.memory.empty_permit(site);
+        (memory.resize(bytes + self.retained_bytes_max / 4) && memory.resize(bytes))
+            .then_some(memory)
     }
 
     /// Bytes of the largest body that can be stored.

@@ -166,3 +166,10 @@ fn when_the_origin_fails_a_peer_is_told_the_truth() {
         assert_eq!(found, expect, "{status}");
     }
 }
+
+#[test]
+fn a_304_that_nobody_has_asked_for_is_retried_once() {
+    let lab = Lab::three_tiers();
+    lab.origin.on("/a", Reply::status(304, "", ""));
+    assert_eq!((lab.get("e1", "/a").status(), lab.origin.count()), (502, 2));
+}

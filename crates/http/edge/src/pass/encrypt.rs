@@ -16,7 +16,7 @@ use model::{DefinitionName, DistributionName};
 use policy::Unencryptable;
 use policy::encryption::{self, Sealer};
 use ports::{Account, Body, Chunk};
-use serve::{Refusal, World};
+use serve::{QuotaPermit, Refusal, World};
 use wire::exchange::Failure;
 
 use crate::Edge;
@@ -54,7 +54,7 @@ pub(super) async fn fields(
 }
 
 async fn read(world: &Arc<World>, site: DistributionName, body: Body) -> Result<Held, Refusal> {
-    let mut held = Held { world: world.clone(), site, reserved: 0, content: Vec::new() };
+    let mut held = Held { memory: world.fills.memory.empty_permit(&site), content: Vec::new() };
     let mut pieces = body.into_stream();
     while let Some(piece) = pieces.next().await {
         match piece {
@@ -68,21 +68,19 @@ async fn read(world: &Arc<World>, site: DistributionName, body: Body) -> Result<
 
 /// A body, with the memory that is reserved for it.
 struct Held {
-    world: Arc<World>,
-    site: DistributionName,
-    reserved: u64,
+    memory: QuotaPermit,
     content: Vec<u8>,
 }
 
 impl Held {
     fn add(&mut self, data: &[u8]) -> Result<(), Refusal> {
-        if self.content.len() + data.len() > ENCRYPTED_BODY_BYTES_MAX {
+        let bytes = self.content.len() + data.len();
+        if bytes > ENCRYPTED_BODY_BYTES_MAX {
             return Err(Refusal::Unencryptable(Unencryptable::Long));
         }
-        if !self.world.fills.reserve(&self.site, data.len() as u64) {
+        if !self.memory.resize(bytes as u64) {
             return Err(Refusal::Failed(Failure::Overloaded));
         }
-        self.reserved += data.len() as u64;
         self.content.extend_from_slice(data);
         Ok(())
     }
@@ -91,11 +89,5 @@ impl Held {
 impl AsRef<[u8]> for Held {
     fn as_ref(&self) -> &[u8] {
         &self.content
-    }
-}
-
-impl Drop for Held {
-    fn drop(&mut self) {
-        self.world.fills.release(&self.site, self.reserved);
     }
 }

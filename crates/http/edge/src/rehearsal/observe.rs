@@ -10,7 +10,7 @@ use model::Host;
 use model::limits::rollouts::HASHED_BYTES_MAX;
 use ports::account::{Observation, ObservedBody, ObservedResponse, Outcome, Reading};
 use ports::{Account, Body};
-use serve::viewer::Obtained;
+use serve::viewer::Representation;
 use serve::{Request, Response, World};
 
 use super::Rehearsals;
@@ -42,9 +42,9 @@ impl Rehearsals {
 }
 
 /// Notes a response from a cache or a fetch.
-pub(crate) fn cached(world: &World, found: &mut Obtained, observation: &mut Observation) {
+pub(crate) fn cached(world: &World, found: &mut Representation, observation: &mut Observation) {
     let body_bytes = found.body_bytes();
-    let body = match found.cached_body() {
+    let body = match found.stored().map(|copy| copy.object.body()) {
         _ if is_large(body_bytes) => ObservedBody::Unknown,
         Some(body) => ObservedBody::Whole(body),
         None => found.read_along().map_or(ObservedBody::Unknown, ObservedBody::Read),
