@@ -105,10 +105,8 @@ impl Recipe {
         let may_lead = |running: Option<&_>| {
             if running.is_some() && background.is_some() { Err(()) } else { Ok(()) }
         };
-        let lead = match wanted
-            .join_or_lead(world, &Judge::new(world, request), |_, _| true, may_lead)
-            .ok()?
-        {
+        let judge = Judge::new(world, request);
+        let lead = match wanted.join_or_lead(world, &judge, |_, _| true, may_lead).ok()? {
             Collapsed::Join(reader) => return background.is_none().then_some(reader),
             Collapsed::Lead(lead) => lead,
         };
@@ -120,13 +118,7 @@ impl Recipe {
         });
         let target = Target::Derived { is_persistent: self.is_persistent };
         let sources = Sources::Compute(result.boxed());
-        Some(fetch::start(
-            world,
-            request.clone().into(),
-            lead,
-            target,
-            sources,
-            Resources::default(),
-        ))
+        let request = Box::new(request.clone());
+        Some(fetch::start(world, request, lead, target, sources, Resources::default()))
     }
 }

@@ -45,10 +45,12 @@ pub fn to_viewer(
     world: &Arc<World>,
     request: &CacheRequest,
     representation: Representation,
+    needs_map: bool,
     account: &mut Account,
 ) -> Response {
     canary::offer(world, request, &representation);
-    let Some((status, head)) = steps::patch(world, request, &representation, account) else {
+    let patch = || steps::patch(world, request, &representation, account);
+    let Some((status, head)) = (if needs_map { None } else { patch() }) else {
         return steps::evaluate(world, request, representation, account);
     };
     let (body, recall) = match status == StatusCode::OK && request.asked != Method::HEAD {

@@ -103,5 +103,5 @@ fn respond(
     if let Some(observation) = &mut account.observation {
         rehearsal::observe::cached(world, &mut obtained, observation);
     }
-    viewer::respond(world, &lookup.request, obtained, account)
+    viewer::respond(world, &lookup.request, obtained, lookup.needs_map, account)
 }

@@ -65,6 +65,8 @@ pub(crate) struct Lookup {
     pub(crate) request: CacheRequest,
     /// The key of its variant, as far as the cache has told.
     pub(crate) variant: CacheKey,
+    /// Whether a step of its response would unpack a prepared head.
+    pub(crate) needs_map: bool,
     /// Set if the URL is in the sample for advice.
     pub(crate) clue: Option<Clue>,
     /// The lines of `Cookie`, `Cache-Control` and `Pragma` as they were sent, if the cache ignores
@@ -152,7 +154,7 @@ impl Lookup {
         let headers = mem::take(&mut request.headers);
         let request = request.cache_request(headers, account.began);
         let clue = viewer.and_then(|viewer| advice::begin(world, &request, viewer, account));
-        Box::new(Lookup { variant: request.key, request, clue, sent })
+        Box::new(Lookup { variant: request.key, request, needs_map: false, clue, sent })
     }
 
     /// Gives the request the cookies and directives back that the cache ignores.

@@ -15,7 +15,7 @@ use crate::decision::{Decision, Handler};
 use crate::describe::{Described, describe};
 use crate::execute::{self, Execution};
 use crate::request::{Kind, ViewerRequest};
-use crate::response::Exchange;
+use crate::response::{self, Exchange};
 use crate::steps::{Context, Progress};
 use crate::{Edge, health, rollout};
 
@@ -67,8 +67,9 @@ impl Exchange {
         }))
     }
 
-    fn execute(mut self, request: Box<ViewerRequest>, decision: Decision) -> ResponseFuture {
-        if let Decision::Lookup(_) = decision {
+    fn execute(mut self, request: Box<ViewerRequest>, mut decision: Decision) -> ResponseFuture {
+        if let Decision::Lookup(lookup) = &mut decision {
+            lookup.needs_map = response::needs_map(lookup.request.behavior());
             self.handler = Handler::Cache;
         }
         match execute::begin(&self.edge, request, decision, &mut self.account) {

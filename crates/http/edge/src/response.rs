@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use http::StatusCode;
+use model::CacheBehavior;
 use policy::ErrorPage;
 use ports::Account;
 use serve::{Refusal, Response, respond};
@@ -24,11 +25,21 @@ fn list(steps: &mut impl Steps) {
     steps.pure("redirect", actions::redirect);
     steps.io("error-page", |request, _| request.page.is_some(), actions::error_page);
     steps.io("esi", actions::is_template, actions::esi);
+    steps.needs_map(|behavior| !behavior.response_headers_policy.changes_nothing());
     steps.pure("headers", actions::headers);
+    steps.needs_map(|behavior| behavior.functions.is_some());
     steps.io("function", |request, _| request.function.is_some(), actions::function);
     steps.pure("rule", actions::rules);
     steps.pure("cloudfront", actions::cloudfront);
     steps.pure("logs", actions::logs);
+}
+
+/// Whether a step is known to need a map of the headers, which is made sooner without a patch.
+#[inline]
+pub(crate) fn needs_map(behavior: &CacheBehavior) -> bool {
+    let mut check = NeedsMap(behavior, false);
+    list(&mut check);
+    check.1
 }
 
 /// What lasts from the arrival of a request until the head of its response.
@@ -114,6 +125,17 @@ enum Action {
 trait Steps {
     fn pure(&mut self, _name: &'static str, _run: PureAction) {}
     fn io(&mut self, _name: &'static str, _applies: Applies, _run: IoAction) {}
+    /// Says when the next step does. This only saves time.
+    fn needs_map(&mut self, _holds: fn(&CacheBehavior) -> bool) {}
+}
+
+struct NeedsMap<'a>(&'a CacheBehavior, bool);
+
+impl Steps for NeedsMap<'_> {
+    #[inline(always)]
+    fn needs_map(&mut self, holds: fn(&CacheBehavior) -> bool) {
+        self.1 |= holds(self.0);
+    }
 }
 
 struct NeedsIo<'a> {

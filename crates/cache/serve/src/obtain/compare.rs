@@ -53,55 +53,56 @@ fn join_or_start(
     key @ (_, subject): (CacheKey, Subject),
 ) -> Option<BoxFuture<'static, ()>> {
     let mut result = None;
-    let is_new =
-        world.fills.marks.comparisons.update(key, world.host.now(), ttl(subject), |known| {
-            let (sample, running) = match known.filter(|_| !request.directives().no_cache)?.clone()
-            {
-                Comparison::Due(sample) => (Some(sample), None),
-                Comparison::Running(sample, running) => (sample, Some(running)),
-                Comparison::Same if found.copy.is_some() => (None, None),
-                Comparison::Same | Comparison::Different => return None,
-            };
-            let fields = lookup::selectors(world, &request.key);
-            let names = sample.as_ref().map_or_else(|| vec![CONTEXT], |it| it.names.clone());
-            let mut anonymous = sample::anonymous(request, &fields, &names);
-            let concerns = match (subject, &sample) {
-                (Subject::Headers, Some(sample)) => {
-                    has_other_values(request, found, &fields, sample)
-                        && anonymous.variant_by(&fields, &anonymous.headers) == sample.anonymous_key
-                }
-                (_, own) => {
-                    anonymous.slice = request.slice;
-                    let is_other =
-                        own.as_ref().is_none_or(|it| it.viewer != sample::viewer(request));
-                    (is_other || running.is_some())
-                        && policy::beyond_the_key(request.behavior(), &request.headers)
-                            .contains_key(COOKIE)
-                }
-            };
-            result = concerns.then_some(running)?;
-            result.is_none().then(|| {
-                let job =
-                    Job { world: world.clone(), request: anonymous, key, sample: sample.clone() };
-                Comparison::Running(sample, result.insert(job.run(VIEWER_WAIT).shared()).clone())
-            })
-        });
-    if is_new {
+    let start = |known: Option<&Comparison>| {
+        let (sample, running) = match known.filter(|_| !request.directives().no_cache)?.clone() {
+            Comparison::Due(sample) => (Some(sample), None),
+            Comparison::Running(sample, running) => (sample, Some(running)),
+            Comparison::Same if found.copy.is_some() => (None, None),
+            Comparison::Same | Comparison::Different => return None,
+        };
+        let fields = lookup::selectors(world, &request.key);
+        let request = match (subject, sample.as_deref()) {
+            (Subject::Headers, own) => without_headers(request, found, &fields, own?)?,
+            (Subject::Cookie, own) => {
+                without_cookie(request, &fields, own.filter(|_| running.is_none()))?
+            }
+        };
+        result = running;
+        result.is_none().then(|| {
+            let job = Job { world: world.clone(), request, key, sample: sample.clone() };
+            Comparison::Running(sample, result.insert(job.run(VIEWER_WAIT).shared()).clone())
+        })
+    };
+    if world.fills.marks.comparisons.update(key, world.host.now(), ttl(subject), start) {
         world.host.spawn(result.clone()?.boxed());
     }
     Some(result?.boxed())
 }
 
-/// Whether `request` would get a third copy, beside that of `sample` and the anonymous one.
-fn has_other_values(
+/// The request to compare with, unless `request` is by the viewer of `sample`.
+fn without_cookie(
+    request: &CacheRequest,
+    fields: &[HeaderName],
+    sample: Option<&Sample>,
+) -> Option<CacheRequest> {
+    let is_other = sample.is_none_or(|it| it.viewer != sample::viewer(request))
+        && policy::beyond_the_key(request.behavior(), &request.headers).contains_key(COOKIE);
+    let slice = request.slice;
+    is_other.then(|| CacheRequest { slice, ..sample::anonymous(request, fields, &[CONTEXT]) })
+}
+
+/// The same, if `request` would get a third copy beside that of `sample` and the anonymous one.
+fn without_headers(
     request: &CacheRequest,
     found: &Found,
     fields: &[HeaderName],
     sample: &Sample,
-) -> bool {
+) -> Option<CacheRequest> {
     let is_new = |name: &HeaderName| !fields.contains(name) && name != ORIGIN;
-    ![sample.viewer, sample.anonymous_key].contains(&found.key)
-        || sample.names != [CONTEXT] && request.shared().selecting().iter().any(is_new)
+    let is_third = ![sample.viewer, sample.anonymous_key].contains(&found.key)
+        || sample.names != [CONTEXT] && request.shared().selecting().iter().any(is_new);
+    let anonymous = is_third.then(|| sample::anonymous(request, fields, &sample.names));
+    anonymous.filter(|it| it.variant_by(fields, &it.headers) == sample.anonymous_key)
 }
 
 /// How long a result is remembered.
@@ -159,12 +160,8 @@ impl Job {
                 let marks = &self.world.fills.marks;
                 let ttl = ttl(Subject::Cookie).saturating_add(lifetime);
                 self.note(None);
-                marks.comparisons.set(
-                    (variant, Subject::Cookie),
-                    Comparison::Same,
-                    self.world.host.now(),
-                    ttl,
-                );
+                let now = self.world.host.now();
+                marks.comparisons.set((variant, Subject::Cookie), Comparison::Same, now, ttl);
                 marks.uncacheable.clear((self.key.0, Credentials::Cookie));
             }
             None => self.note(expected.is_refresh().then_some(Comparison::Same)),

@@ -67,14 +67,8 @@ impl Download {
         for (lead, part) in new {
             let target = Target::Slice(manifest.clone(), part.number);
             let sources = Sources::Download(part);
-            fetch::start(
-                world,
-                request.clone().into(),
-                lead,
-                target,
-                sources,
-                Resources::default(),
-            );
+            let request = Box::new(request.clone());
+            fetch::start(world, request, lead, target, sources, Resources::default());
         }
         Some(Opened::Coming(reader?, manifest.head.as_of))
     }
