@@ -72,6 +72,8 @@ def delta_survives_a_restart_and_is_erased_with_its_dictionary(program: str) -> 
         eventually("the disk is loaded", lambda: "delta" in node.shoal("explain", HOST + OLD))
         assert delta(node) == body
         assert computed(node) == 0
+        node.shoal("cache", "erase", f"{HOST}/other")
+        assert is_on_disk(node, body)
         node.shoal("cache", "erase", HOST + OLD)
         assert not is_on_disk(node, body)
         assert "delta" not in node.shoal("explain", HOST + OLD)

@@ -36,6 +36,9 @@ pub(crate) const DELTA: Recipe =
 pub(crate) const DELTA_COPY: Recipe =
     Recipe { runs_at: RunsAt::Edge, schedule: Schedule::every(3), is_persistent: false };
 
+/// After how long an object is made again that was purged or evicted.
+const PAUSE_AFTER_SUCCESS: Duration = Duration::from_secs(3);
+
 /// How one kind of derived object is made.
 pub(crate) struct Recipe {
     runs_at: RunsAt,
@@ -54,7 +57,8 @@ enum RunsAt {
 enum Schedule {
     /// They read the result while it is made.
     ViewersWait,
-    /// For later viewers, within the limit on such jobs, and with this pause between two attempts.
+    /// For later viewers, within the limit on such jobs, and with this pause after an attempt
+    /// that leaves nothing under its key.
     Background(Duration),
 }
 
@@ -113,6 +117,8 @@ impl Recipe {
         let own = world.clone();
         let result = compute().map(move |computed| {
             let Some((pause, permit)) = background else { return computed };
+            let is_made = computed.as_ref().is_some_and(|it| it.key == key);
+            let pause = if is_made { PAUSE_AFTER_SUCCESS } else { pause };
             own.fills.marks.derived.set(key, (), own.host.now(), pause);
             computed.map(|it| Computed { body: it.body.holding(permit, |_| {}), ..it })
         });

@@ -121,10 +121,10 @@ mod tests {
 
     #[test]
     #[cfg(debug_assertions)]
-    #[should_panic = "Ask to Store"]
+    #[should_panic = "Ask to Done"]
     fn transition_outside_the_diagram_panics() {
         let mut transitions = Transitions::new(None);
         transitions.enter(State::Ask);
-        transitions.enter(State::Store);
+        transitions.enter(State::Done);
     }
 }

@@ -39,12 +39,13 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use model::{CacheKey, DistributionName, Moment, Secret};
 use ports::{Demand, Entry, Host, Ownership};
 use tokio::sync::oneshot;
+use wire::caches::Urls;
 
 use crate::Weigh;
 use crate::occupancy::{MeanAge, Tally};
 use admission::Admission;
 use content::Context;
-pub(crate) use content::{SEVERAL_PATHS, url_mark};
+pub(crate) use content::{SEVERAL_PATHS, has_url, url_mark};
 use device::CacheFile;
 use format::{Row, print};
 use reader::Room;
@@ -271,11 +272,12 @@ impl Disk {
         }
     }
 
-    /// Overwrites all that it has of the URL with this mark, and returns the number of records.
-    pub(crate) async fn erase(&self, url: u64) -> io::Result<u64> {
+    /// Overwrites all that it has of `url`, which has these marks, and counts the records.
+    pub(crate) async fn erase(&self, url: Urls, marks: [u64; 2]) -> io::Result<u64> {
         let (answer, erased) = oneshot::channel();
         let queue = lock(&self.queue).clone();
-        let is_sent = queue.is_some_and(|queue| queue.send(Work::Erase(url, answer)).is_ok());
+        let is_sent =
+            queue.is_some_and(|queue| queue.send(Work::Erase(url, marks, answer)).is_ok());
         let gone = || io::Error::other("the node stops");
         if is_sent { erased.await.map_err(|_| gone())? } else { Err(gone()) }
     }

@@ -22,7 +22,7 @@ use wire::caches::{Occupancy, Urls};
 
 use crate::disk::{
     Disk, DiskOptions, DiskStatus, Occasion, SEVERAL_PATHS, Shares, Surroundings, Verified,
-    url_mark,
+    has_url, url_mark,
 };
 use crate::promotion::Promotion;
 use crate::{Memory, Weigh, occupancy};
@@ -177,11 +177,7 @@ impl Store {
         let marks = self.marks_of(urls);
         let mut found = Vec::new();
         for disk in &self.disks {
-            let wants = |entry: &Entry| {
-                entry.attributes().is_some_and(|attributes| urls.include(attributes))
-                    || entry.other_urls().iter().any(|url| urls.include(url))
-            };
-            match disk.search(marks, max - found.len(), wants) {
+            match disk.search(marks, max - found.len(), |entry| has_url(entry, urls)) {
                 Ok(entries) => {
                     let directory = disk.status().directory;
                     found.extend(entries.into_iter().map(|entry| (directory.clone(), entry)));
@@ -192,15 +188,15 @@ impl Store {
         found
     }
 
-    /// Overwrites all that the disks have of one URL, and what may be derived from it. Returns the
+    /// Overwrites all that the disks have of one URL, and what is derived from it. Returns the
     /// number of records.
     pub async fn erase(&self, url: &Urls) -> io::Result<u64> {
-        let Some([own, derived]) = self.marks_of(url) else {
+        let Some(marks) = self.marks_of(url) else {
             return Err(io::Error::other("only single URLs can be erased"));
         };
         let mut erased = 0;
         for disk in &self.disks {
-            erased += disk.erase(own).await? + disk.erase(derived).await?;
+            erased += disk.erase(url.clone(), marks).await?;
         }
         Ok(erased)
     }

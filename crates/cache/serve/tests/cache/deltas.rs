@@ -128,6 +128,17 @@ fn delta_is_listed_and_deleted_with_either_file() {
 }
 
 #[test]
+fn purged_delta_is_made_again_within_seconds() {
+    let lab = lab(json!({}), YEAR);
+    assert!(gets_delta(&lab, NEW, ""));
+    lab.log_scope(Scope::parse(NEW).unwrap(), Effect::Hard);
+    lab.catch_up_all();
+    lab.wait(4);
+    assert!(gets_delta(&lab, NEW, ""));
+    assert_eq!(computed(&lab), 2);
+}
+
+#[test]
 fn purge_of_the_new_file_before_its_fetch_does_not_prevent_the_delta() {
     let lab = lab(json!({}), YEAR);
     lab.log_scope(Scope::parse(NEW).unwrap(), Effect::Hard);

@@ -17,6 +17,7 @@ use model::{
 };
 use ports::{CachedResponse, Derived, DerivedKind, Entry, Selectors};
 use serde::{Deserialize, Serialize};
+use wire::caches::Urls;
 
 use crate::disk::record::Record;
 
@@ -27,7 +28,7 @@ const AGES: Duration = Duration::from_secs(100 * 365 * 86_400);
 const ABOUT_BYTES_MAX: usize = 1024 * 1024;
 
 /// A record is found by one URL. That of a derived object with several has this path instead, and
-/// is erased with any URL of its host.
+/// is read to learn them.
 pub(crate) const SEVERAL_PATHS: &str = "";
 
 /// What is the same for all entries: the mesh, and the clocks.
@@ -190,6 +191,11 @@ pub(crate) fn distribution_of(record: &Record) -> Option<DistributionName> {
         | Content::Slice(copied)
         | Content::Derived(copied, ..) => Some(copied.distribution),
     }
+}
+
+/// Whether one of `urls` is that of `entry`, or of one of its inputs.
+pub(crate) fn has_url(entry: &Entry, urls: &Urls) -> bool {
+    entry.other_urls().iter().map(Arc::as_ref).chain(entry.attributes()).any(|it| urls.include(it))
 }
 
 /// The mark by which all records of a URL are found.

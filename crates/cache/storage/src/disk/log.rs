@@ -252,6 +252,16 @@ impl<D: Device> Log<D> {
     /// Overwrites all records of a URL, older versions included, and returns their number. Their
     /// first blocks stay, so that later records are still found. It waits for the device.
     pub(crate) fn erase(&mut self, url: u64) -> io::Result<u64> {
+        self.erase_if(url, None)
+    }
+
+    /// The same for a mark that several URLs share: a record that can be read is only overwritten
+    /// and counted if the `filter` selects it.
+    pub(crate) fn erase_if(
+        &mut self,
+        url: u64,
+        filter: Option<&dyn Fn(Record) -> bool>,
+    ) -> io::Result<u64> {
         self.flush()?;
         self.zero_rest()?;
         self.zero_cut_segment()?;
@@ -259,10 +269,17 @@ impl<D: Device> Log<D> {
         for segment in 0..volume.layout.segments {
             for row in volume.rows_at(segment)?.iter().filter(|row| row.url == url) {
                 let place = volume.place_of(segment, row);
+                let is_selected = match filter {
+                    Some(filter) => volume.record_at(place)?.map(filter),
+                    None => Some(true),
+                };
+                if is_selected == Some(false) {
+                    continue;
+                }
                 volume.places.remove_at(row.print, place.at());
                 let zeros = vec![0; (place.bytes() - BLOCK) as usize];
                 volume.device.write(place.at() + BLOCK, &zeros)?;
-                erased += 1;
+                erased += u64::from(is_selected.is_some());
             }
         }
         volume.device.sync()?;

@@ -10,8 +10,9 @@ use std::time::Duration;
 use model::CacheKey;
 use ports::{Entry, Ownership};
 use tokio::sync::oneshot;
+use wire::caches::Urls;
 
-use crate::disk::content::distribution_of;
+use crate::disk::content::{distribution_of, has_url};
 use crate::disk::device::CacheFile;
 use crate::disk::log::{Evictions, Log};
 use crate::disk::record::Record;
@@ -27,8 +28,8 @@ const AGE_WINDOW: f32 = 4.0;
 /// Work for the thread that writes.
 pub(super) enum Work {
     Write(Offer),
-    /// Overwrites all that it has of the URL with this mark.
-    Erase(u64, oneshot::Sender<io::Result<u64>>),
+    /// Overwrites all that it has of the URL with these marks.
+    Erase(Urls, [u64; 2], oneshot::Sender<io::Result<u64>>),
     /// The shares have changed.
     SetShares,
 }
@@ -118,8 +119,14 @@ impl Shared {
                 Work::SetShares => {
                     log.set_shares(&self.shares.load(), Box::new(distribution_of))?
                 }
-                // Nobody may be waiting any more.
-                Work::Erase(url, answer) => drop(answer.send(log.erase(url))),
+                Work::Erase(url, [own, derived], answer) => {
+                    let is_input =
+                        |record| self.context.read(record).is_none_or(|it| has_url(&it, &url));
+                    let mut erase =
+                        || Ok(log.erase(own)? + log.erase_if(derived, Some(&is_input))?);
+                    // Nobody may be waiting any more.
+                    drop(answer.send(erase()));
+                }
             }
         }
     }
@@ -163,7 +170,7 @@ impl Shared {
             }
             // They are read when the disk is opened again.
             Work::SetShares => {}
-            Work::Erase(_, answer) => {
+            Work::Erase(.., answer) => {
                 drop(answer.send(Err(io::Error::other("the disk does not work"))));
             }
         }
