@@ -9,6 +9,7 @@
 //! wait for such nodes (R23, R25).
 
 mod permit;
+mod softened;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -198,29 +199,6 @@ impl<'a> Judge<'a> {
             Standing::Good | Standing::Old => Gate::Serve(permit),
             Standing::Softened => Gate::Softened(permit, self.now.since(self.softened_since(copy))),
         }
-    }
-
-    /// Since when a soft purge has made `copy` stale. One from a disk has forgotten that, so it is
-    /// the time at which this node applied the purge, or else that at which the copy was made.
-    fn softened_since(&self, copy: &CachedResponse) -> Moment {
-        if !copy.is_restored() {
-            return copy.softened_since(self.now);
-        }
-        let mut before = copy.born_at;
-        let mut after = self.now;
-        let mut known = before;
-        while after.since(before) > Duration::from_secs(1) {
-            let middle = before.plus(after.since(before) / 2);
-            match self.world.ledger.applied_at(middle) {
-                LogPosition::ZERO => before = middle,
-                applied if self.is_good(applied, &copy.object.tags) => after = middle,
-                _ => {
-                    before = middle;
-                    known = middle;
-                }
-            }
-        }
-        known
     }
 
     /// Whether purges cover a slice. Its manifest decides whether it may be served.
