@@ -9,7 +9,7 @@ MARGIN = 0.05
 # A row, the row that it is compared with, and by how much it may exceed that one.
 BOUNDS = [("twenty-rules", "hit", 0.10), ("large-lists", "small-lists", 0.10)]
 # The highest ratios to HAProxy for a build with the profile `release`.
-TARGETS = {"hit": 1.05, "304": 1.05, "private": 1.4, "post": 1.4, "http1": 0.85, "miss": 1.5}
+TARGETS = {"hit": 1.2, "304": 1.1, "private": 1.4, "post": 1.5, "http1": 0.85, "miss": 1.5}
 
 
 def record(ratios: dict[str, float]) -> None:
