@@ -22,6 +22,6 @@ pub use policy::{Scheme, TlsTerms};
 pub use traits::{
     Authenticator, Countries, Demand, Encoder, Encoders, FunctionCall, FunctionFault, Functions,
     Host, Interim, Journal, JwtKey, Knowledge, Ledger, Members, Mesh, Mirrored, NoCountries, Noted,
-    OriginAnswer, OriginError, OriginReport, OriginRequest, Origins, Outline, Ownership,
+    OriginAnswer, OriginError, OriginReport, OriginRequest, Origins, Outline, Ownership, Page,
     PeerAnswer, PeerError, Peers, Purged, Purger, SiteKeys, Store,
 };

@@ -28,6 +28,7 @@ use placement::{Seat, View};
 use policy::access::Claim;
 use wire::exchange::{Answer, Question, Sample};
 use wire::limits::{Grant, LimitMessage};
+use wire::transfer;
 
 use crate::account::Account;
 use crate::body::BodyStream;
@@ -35,7 +36,7 @@ use crate::body::BodyStream;
 pub use authenticator::{Authenticator, JwtKey};
 pub use function::{FunctionCall, FunctionFault, Functions};
 pub use origins::{Interim, OriginAnswer, OriginError, OriginRequest, Origins};
-pub use store::{Demand, Mirrored, Outline, Ownership, Store};
+pub use store::{Demand, Mirrored, Outline, Ownership, Page, Store};
 
 /// The clock, randomness and tasks of the process.
 pub trait Host: Send + Sync {
@@ -109,6 +110,14 @@ pub trait Peers: Send + Sync {
         patience: Duration,
         interim: Option<Interim>,
     ) -> BoxFuture<'static, Result<PeerAnswer, PeerError>>;
+    /// Sends `request` to the cache of `to`. The caller limits the time.
+    fn transfer(
+        &self,
+        _to: &NodeName,
+        _request: transfer::Request,
+    ) -> BoxFuture<'static, Option<(transfer::Response, BodyStream)>> {
+        Box::pin(std::future::ready(None))
+    }
     /// The RTT to `to`, if it has been measured.
     fn rtt(&self, _to: &NodeName) -> Option<Duration> {
         None

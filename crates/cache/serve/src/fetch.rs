@@ -10,6 +10,7 @@ pub(crate) mod uncacheable;
 pub(crate) mod collapse;
 pub(crate) mod ask;
 pub(crate) mod object;
+mod previous;
 mod revalidate;
 mod freshen;
 mod kept;
@@ -97,6 +98,8 @@ pub(crate) struct Resources {
     /// The memory for the body. It is held until the end, since slow readers may hold the bytes.
     pub(crate) memory: Option<QuotaPermit>,
     pub(crate) log: Option<StateLog>,
+    /// Whether it has had enough from previous owners.
+    pub(crate) skips_search: bool,
 }
 
 /// Runs the fill of `lead`, and returns the leader's reader.
@@ -124,6 +127,7 @@ pub(crate) fn start(
             resources,
             revalidation: None,
             has_asked_again: false,
+            has_searched: false,
             is_handed_over: false,
         };
         fetch.run().await;
@@ -150,6 +154,8 @@ struct Fetch<'a> {
     revalidation: Option<Revalidation<'a>>,
     /// Whether they have sent a 304 that confirms nothing.
     has_asked_again: bool,
+    /// Whether the previous owners have had their turn.
+    has_searched: bool,
     /// Whether the answer is from a peer's cache, where it has had a request before.
     is_handed_over: bool,
 }
@@ -208,6 +214,9 @@ impl Fetch<'_> {
     }
 
     async fn ask(&mut self) -> Step {
+        if let Some(search) = self.next_search() {
+            return Box::pin(self.search(search)).await.unwrap_or(Step::Ask);
+        }
         match &mut self.sources {
             Sources::Route(route) => {
                 let Some(upstream) = route.next_upstream(self.world.tiers) else {
@@ -264,6 +273,7 @@ impl Fetch<'_> {
         if let Sharing::Variant(key) = opening.sharing {
             let role = self.role(entry);
             keep::fetched(self.world, self.request, key, entry, role, readers, is_stale);
+            self.replicate(key, entry, &opening);
         }
         self.writer.complete_with(opening, Loan::of(&self.world.host, entry));
         // Reading the end of the body releases its connection.

@@ -131,6 +131,8 @@ pub(crate) enum Absent {
     Overtaken,
     /// The slice that has arrived is not of the manifest's version.
     OtherVersion,
+    /// A previous owner's entry is in the cache now: look again.
+    Moved,
 }
 
 impl From<Failure> for Absent {

@@ -4,8 +4,8 @@
 //! This crate knows no sockets, clocks or files: they are the ports of a [`World`]. It leaves HTTP
 //! rules to `caching`, owners to `placement`, and purges to `control`. Its main modules are `cache`
 //! (what is stored, and whether it may be served), `fetch` (the driver of all fills), `slice` (large
-//! objects), `derived` (what is computed from objects), [`origin`] and [`respond`]. `states` has the
-//! states of `obtain` and `fetch` on one screen.
+//! objects), `derived` (what is computed from objects), [`transfer`] (between caches), [`origin`]
+//! and [`respond`]. `states` has the states of `obtain` and `fetch` on one screen.
 
 // Data, and the state of a node. None of them imports a step.
 mod states;
@@ -19,6 +19,7 @@ mod lend;
 mod manifest;
 mod shares;
 mod shields;
+mod outliers;
 mod lineage;
 mod fill;
 mod world;
@@ -33,6 +34,8 @@ pub mod trace;
 pub mod limits;
 pub mod origin;
 mod legacy;
+pub mod transfer;
+mod upkeep;
 mod fetch;
 mod slice;
 mod obtain;
@@ -57,11 +60,14 @@ pub use offered::Dictionary;
 pub use origin::check::tend;
 pub use origin::nearest::time;
 pub use origin::shields::{shield_region, shields_before};
+pub use outliers::{Outliers, PeerMeter};
 pub use quota::{Quota, QuotaPermit};
 pub use race::within;
 pub use refusal::{ALLOWED, Refusal, RuleAnswer};
 pub use respond::guard::stop_old;
 pub use shares::{Share, Shares};
+pub use transfer::offer::hand_over;
+pub use upkeep::upkeep;
 pub use world::World;
 pub use world::fills::Fills;
 pub use world::flights::Flights;

@@ -230,7 +230,9 @@ impl Context<'_> {
             }
         };
         let step = self.serve_copy(verdict);
-        self.account.detail = self.account.detail.or(is_limited.then_some("reload-limit"));
+        let moved = (self.attempt.moves > 0).then_some("previous-owner");
+        self.account.detail =
+            self.account.detail.or(is_limited.then_some("reload-limit")).or(moved);
         step
     }
 
@@ -290,7 +292,7 @@ impl Context<'_> {
                 .await
             {
                 Ok(()) => {}
-                Err(Absent::OtherVersion | Absent::Overtaken) => {
+                Err(Absent::OtherVersion | Absent::Overtaken | Absent::Moved) => {
                     return Step::Retry(RetryReason::OtherVersion);
                 }
                 Err(Absent::Failed(failure)) => return Step::Fail(Refusal::Failed(failure)),

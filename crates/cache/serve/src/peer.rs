@@ -4,10 +4,12 @@
 //! the log, it waits a moment, and then says that it is behind.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use http::Method;
+use model::LogPosition;
 use model::limits::CATCH_UP;
 use ports::resolved::{Detour, Resolved};
 use ports::{Account, Body, Interim};
@@ -19,6 +21,29 @@ use crate::obtain::obtain;
 use crate::refusal::Refusal;
 use crate::world::World;
 use crate::{dictionary, pass, respond, trace};
+
+/// By then a new process has heard of all nodes that are alive.
+const START_TIME: Duration = Duration::from_secs(3);
+
+/// The answer of a process that is starting or stopping, which sends the asker to the next owner.
+/// It would ask the origin for what the mesh holds: without a lease, or without knowing its peers.
+pub fn decline(world: &World, question: &Question, uptime: Duration) -> Option<Answer> {
+    let known = world.ledger.knowledge();
+    let mesh = world.members.mesh();
+    let mut others = mesh
+        .view
+        .members()
+        .iter()
+        .filter(|it| it.name != world.name && it.tiers.contains(question.tier));
+    let is_unready = match known.valid_until {
+        None => others.next().is_some(),
+        Some(_) => uptime < START_TIME && others.any(|it| !mesh.lives(&it.name)),
+    };
+    // If the asker has no lease either, the next owner probably has none.
+    let has_better =
+        matches!(question.mode, Mode::Collapse | Mode::Run) && question.since != LogPosition::NEVER;
+    (is_unready && has_better).then(|| Answer::Behind(known.state.applied()))
+}
 
 /// Answers a peer's question. Interim responses before the answer go to `interim`.
 pub fn answer(

@@ -1,4 +1,4 @@
-//! The route to the origin: the owners of a key in the tiers above, without dead nodes.
+//! The route to the origin: the owners of a key in the tiers above, without dead and slow nodes.
 
 mod run;
 
@@ -56,8 +56,14 @@ impl Route {
         });
         let shares = origin.and_then(|origin| Some(world.limit(request.site(), origin)?.shares()));
         let may_ask = |seat| shares.as_ref().is_none_or(|shares| shares.entitle(seat));
+        // A slow shield may be the only node with a share of the origin's limit.
+        let is_slow = |seat, tier| {
+            world.avoids(&mesh.view.member(seat).name, key)
+                && (tier != Tier::Shield || me.is_none_or(may_ask))
+        };
         let able = |seat, tier| {
-            (Some(seat) == me || mesh.is_alive(seat)) && (tier != Tier::Shield || may_ask(seat))
+            (Some(seat) == me || mesh.is_alive(seat) && !is_slow(seat, tier))
+                && (tier != Tier::Shield || may_ask(seat))
         };
         let region = me.map_or(&world.region, |seat| &mesh.view.member(seat).region);
         let shields = shields.as_shields();
@@ -86,6 +92,11 @@ impl Route {
     /// one that it owns itself. Requests of viewers and of other nodes share a fetch there.
     pub(crate) fn rank(&self) -> Tier {
         self.hops.rank()
+    }
+
+    /// Whether no peer is left.
+    pub(crate) fn is_at_origin(&self) -> bool {
+        self.hops.clone().next() == Some(Hop::Origin)
     }
 
     /// A route that only contains the origin.

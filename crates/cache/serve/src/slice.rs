@@ -22,10 +22,10 @@ use ports::account::StateLog;
 use ports::{CachedResponse, Entry, Ownership};
 use wire::exchange::{AcceptStale, Failure, Mode};
 
-use crate::cache::gate::{Arrival, Gate, Judge, ServePermit};
+use crate::cache::gate::{Arrival, Judge, ServePermit};
 use crate::cache::lookup::Found;
 use crate::cache::ownership::Role;
-use crate::cache::slices::{has_download, is_stored};
+use crate::cache::slices::{has_download, is_stored, is_usable};
 use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::fetch::collapse::{Collapsed, Wanted};
 use crate::fetch::{self, Resources, Sources, Target, share};
@@ -165,7 +165,7 @@ pub(crate) async fn open(
                 share::of(world, &request).await.map_err(|_| Absent::Failed(Failure::Crowded))?
             }
         };
-        let resources = Resources { share, memory: None, log: log.clone() };
+        let resources = Resources { share, log: log.clone(), ..Resources::default() };
         let reader = match find_or_fill(world, &request, manifest, number, resources) {
             Either::Left(entry) => {
                 note_hit(world, &request, (manifest, number), &entry);
@@ -184,7 +184,7 @@ pub(crate) async fn open(
             },
             Err(Absent::Failed(failure)) => return Err(Absent::Failed(failure)),
             Err(_) if request.bypass == CacheBypass::All => break,
-            Err(Absent::Overtaken | Absent::OtherVersion) => CacheBypass::All,
+            Err(Absent::Overtaken | Absent::OtherVersion | Absent::Moved) => CacheBypass::All,
         };
     }
     world.store.drop_if(&manifest.key, manifest.entry());
@@ -227,7 +227,7 @@ pub(crate) fn fetch_ahead(
         && manifest_fetch(world, &request, manifest, number).is_none()
         && from_any_download(world, &request, manifest, number).is_none()
     {
-        let resources = Resources { share, memory: Some(memory), log: None };
+        let resources = Resources { share, memory: Some(memory), ..Resources::default() };
         drop(find_or_fill(world, &request, manifest, number, resources));
     }
 }
@@ -306,14 +306,4 @@ fn stored(
     key: CacheKey,
 ) -> Option<Arc<Entry>> {
     world.store.find(&key).filter(|it| it.copy().is_some_and(|it| is_usable(judge, manifest, it)))
-}
-
-/// Whether a stored slice may be sent as a part of `manifest`. A date says nothing about a purge
-/// that this node has missed, so then the slice needs a proof of its own (rule R14).
-fn is_usable(judge: &Judge<'_>, manifest: &Manifest, slice: &CachedResponse) -> bool {
-    if !manifest.is_dated() {
-        return judge.slice(slice) != Standing::Old;
-    }
-    matches!(judge.copy(slice), Gate::Serve(_) | Gate::Softened(..))
-        && judge.joins(manifest, slice.object.head.as_of)
 }

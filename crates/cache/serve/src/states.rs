@@ -49,13 +49,13 @@ states! {
     Split => Store | Abort;
     /// It passes the body to its readers.
     Stream => Resume | Store | Done | Abort;
-    /// It asks for the rest of a body that has broken off.
+    /// It asks for the rest of a body that has broken off, or whose peer is slow.
     Resume => Stream | Abort;
     /// It stores the entry, if the gate allows that.
     Store => Done;
     /// Its readers have all of the response.
     Done => ;
-    /// They get an error.
+    /// They get an error, or look into the cache again.
     Abort => ;
 }
 

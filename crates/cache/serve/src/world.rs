@@ -9,6 +9,7 @@ pub(crate) mod comparison;
 pub(crate) mod flights;
 pub(crate) mod permit;
 pub(crate) mod refetches;
+pub(crate) mod searches;
 pub(crate) mod standing;
 pub(crate) mod limiter;
 pub(crate) mod versioned;
@@ -22,6 +23,7 @@ use ports::{Body, Encoders, Host, Interim, Journal, Ledger, Members, Peers, Stor
 use wire::exchange::{Answer, Question};
 
 use crate::manifest::Manifest;
+use crate::outliers::Outliers;
 use crate::shields::Chosen;
 use crate::world::fills::Fills;
 use crate::world::flights::Flights;
@@ -50,6 +52,8 @@ pub struct World {
     pub store: Arc<dyn Store>,
     /// The connections to other nodes.
     pub peers: Arc<dyn Peers>,
+    /// Which of them are slow. The connections measure that.
+    pub outliers: Arc<Outliers>,
     /// Answers what this node asks itself in another tier: [`crate::peer::answer_self`].
     pub ask_self: AskSelf,
     /// The connections to origin servers.
@@ -88,6 +92,11 @@ impl World {
         let key = manifest.slice_key(number);
         let Some(outline) = &manifest.outline else { return self.load(&key) };
         Some(self.fills.loads.begin(&*self.host, key, (outline.load)(number, key)))
+    }
+
+    /// Whether `peer` is not asked for `key`, since it is slow.
+    pub(crate) fn avoids(&self, peer: &NodeName, key: &CacheKey) -> bool {
+        self.outliers.avoids(peer, key, || self.host.now())
     }
 
     /// The shields before `origin`.

@@ -326,6 +326,45 @@ impl Disk {
         Ok(is_ready)
     }
 
+    pub(crate) fn has_room(&self) -> bool {
+        self.shared.volume.load().as_ref().is_some_and(|it| it.has_room(Ownership::Owned))
+    }
+
+    /// The number of its segments; none if it has failed.
+    pub(crate) fn segments(&self) -> io::Result<u64> {
+        if *self.shared.condition() == Condition::Loading {
+            return Err(io::Error::other("its index is still loading"));
+        }
+        Ok(self.shared.volume.load().as_ref().map_or(0, |volume| volume.segments()))
+    }
+
+    /// See [`ports::Store::disk_page`]. This blocks.
+    pub(crate) fn page(
+        &self,
+        segment: u64,
+        after: Option<CacheKey>,
+        max: usize,
+    ) -> io::Result<ports::Page> {
+        let mut page = Vec::new();
+        let Some(volume) = self.shared.volume.load_full() else { return Ok(page) };
+        let mut rows = volume.rows_at(segment)?;
+        rows.retain(|row| Some(row.print) > after.as_ref().map(print));
+        rows.sort_by_key(|row| row.print);
+        for place in rows.iter().filter_map(|row| volume.live_place(segment, row)) {
+            let Some(start) = volume.start_of(place)? else { continue };
+            let key = start.record.key;
+            let Some(entry) = self.shared.context.read(start.record) else { continue };
+            if place.uses() > 0 {
+                entry.note_hit();
+            }
+            page.push((key, Arc::new(entry)));
+            if page.len() == max {
+                break;
+            }
+        }
+        Ok(page)
+    }
+
     /// Forgets the entries in one segment that `is_gone` selects; their bodies may be missing.
     /// Returns whether there are more segments. This blocks.
     pub(crate) fn sweep(&self, segment: u64, is_gone: impl Fn(&Entry) -> bool) -> io::Result<bool> {

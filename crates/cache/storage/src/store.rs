@@ -16,7 +16,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use model::limits::SLICE_BYTES;
 use model::{CacheKey, CacheShare, DistributionName};
-use ports::{Demand, Entry, Mirrored, Outline, Ownership};
+use ports::{Demand, Entry, Mirrored, Outline, Ownership, Page};
 use tokio::task::spawn_blocking;
 use wire::caches::{Occupancy, Urls};
 
@@ -336,6 +336,30 @@ impl ports::Store for Store {
 
     fn page(&self, after: Option<CacheKey>, max: usize) -> Vec<(CacheKey, Arc<Entry>)> {
         self.memory.page(after, max)
+    }
+
+    fn disk_page(
+        &self,
+        mut segment: u64,
+        after: Option<CacheKey>,
+        max: usize,
+    ) -> BoxFuture<'static, io::Result<Option<Page>>> {
+        let disks = self.disks.clone();
+        let read = move || {
+            for disk in disks {
+                match segment.checked_sub(disk.segments()?) {
+                    Some(later) => segment = later,
+                    None => return disk.page(segment, after, max).map(Some),
+                }
+            }
+            Ok(None)
+        };
+        async move { spawn_blocking(read).await? }.boxed()
+    }
+
+    fn has_room(&self, key: &CacheKey) -> bool {
+        self.disk_for(key).is_some_and(|disk| disk.has_room())
+            || self.memory.occupancy().owned.bytes < self.memory.bytes_max() / 10 * 9
     }
 
     fn drop_if(&self, key: &CacheKey, entry: &Arc<Entry>) {

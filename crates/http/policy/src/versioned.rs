@@ -85,6 +85,11 @@ pub fn is_versioned(
     is_named && !is_page(response)
 }
 
+/// Whether any response for `path` can be one.
+pub fn may_be_versioned(files: &VersionedFiles, path: &Path) -> bool {
+    is_versioned(files, path, &HeaderMap::new(), LONG_LIFETIME)
+}
+
 /// Whether an answer says that `origin` has no such file: a 404, its fallback page, or the 403 with
 /// which S3 says so.
 pub fn is_missing(status: StatusCode, response: &HeaderMap, origin: Option<&Origin>) -> bool {

@@ -14,7 +14,7 @@ use model::origin::ORIGIN_ID;
 use model::traffic::{Counts, Period, Refusals, Times};
 
 pub use refusals::Refused;
-pub use setup::{CertificateError, OriginDetail, Setup};
+pub use setup::{CertificateError, OriginDetail, Setup, SlowNode};
 
 /// Requests of a minute from which shares are computed.
 const REQUESTS_MIN: u64 = 20;
@@ -93,6 +93,8 @@ pub enum Trouble {
         /// The distributions.
         distributions: Vec<String>,
     },
+    /// Nodes avoid a slow peer.
+    SlowNode(SlowNode),
     /// Shoal itself refuses many requests.
     Refused(Refused),
     /// So many more troubles of one kind are not named.
@@ -114,6 +116,7 @@ impl Trouble {
             | Trouble::Slow { since, .. }
             | Trouble::Errors { since } => Some(*since),
             Trouble::Silence(_)
+            | Trouble::SlowNode(_)
             | Trouble::Certificate(_)
             | Trouble::NoCountries { .. }
             | Trouble::Refused(_)
@@ -137,6 +140,13 @@ impl fmt::Display for Trouble {
             }
             Trouble::Slow { region: None, .. } => f.write_str("responses are slow"),
             Trouble::Silence(who) => write!(f, "{who} does not answer"),
+            Trouble::SlowNode(SlowNode { node, reason, avoided_by }) => {
+                write!(
+                    f,
+                    "the node {node} is slow ({reason}), and is avoided by {}",
+                    few(avoided_by)
+                )
+            }
             Trouble::Certificate(error) => error.fmt(f),
             Trouble::NoCountries { edges, distributions } => write!(
                 f,
@@ -167,6 +177,7 @@ pub fn diagnose(nodes: &[Figures<'_>], setup: &Setup) -> Vec<Trouble> {
     }
     let has_overload = !busy.is_empty();
     troubles.extend(busy);
+    troubles.extend(first(setup.slow_nodes.iter().cloned().map(Trouble::SlowNode), "slow nodes"));
     troubles.extend(setup.troubles());
     let refused = refusals::many(nodes, &troubles);
     let refuses_with_errors = refused.iter().any(|one| one.cause.status >= 500);

@@ -1,6 +1,6 @@
 //! The mesh as this node sees it: its members, the rings of owners, and which members are alive.
 //!
-//! The rings only change with the roster and the sizes of the caches, and large ones are built on
+//! The rings only change with the roster and the weights of its members, and large ones are built on
 //! another thread. Liveness is stored next to them, and replaced when it changes. Readers only
 //! load one pointer. Writers hold the lock on [`Liveness`], so no change is lost. Nothing here
 //! decides where a request or command goes.
@@ -12,7 +12,7 @@ use arc_swap::{ArcSwap, Guard};
 use control::State;
 use follow::{Peer, Replica};
 use model::{Instance, Member, NodeName};
-use placement::{CacheSizes, View};
+use placement::{View, Weights};
 use ports::Mesh;
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
@@ -25,8 +25,8 @@ use crate::members::Gossip;
 
 /// Largest number of members whose rings are built directly in a task, in a few milliseconds.
 const MEMBERS_INLINE_MAX: usize = 64;
-/// The first protocol in which ownership follows the sizes of the caches.
-const SIZES_PROTOCOL: u16 = 6;
+/// The first protocol in which ownership follows the sizes of the caches, and drains.
+const WEIGHTS_PROTOCOL: u16 = 6;
 
 /// The members of the mesh, for requests ([`ports::Members`]) and commands ([`follow::Members`]).
 pub struct Neighbours {
@@ -79,12 +79,12 @@ impl Neighbours {
     }
 
     /// Updates the mesh from `state` and gossip. Rings are only built for a newer roster, or for
-    /// other sizes.
+    /// other weights.
     pub async fn rebuild(&self, state: &State) {
-        let sizes = self.read_gossip();
+        let weights = self.read_gossip(state);
         let held = Arc::clone(&self.mesh.load().view);
-        let fresh = match state.roster_version() > held.version() || sizes != *held.sizes() {
-            true => build(state, sizes).await,
+        let fresh = match state.roster_version() > held.version() || weights != *held.weights() {
+            true => build(state, weights).await,
             false => None,
         };
         let mut liveness = self.lock();
@@ -96,27 +96,27 @@ impl Neighbours {
         self.refresh(&liveness, view);
     }
 
-    /// Notes the oldest protocol, and returns the sizes of the caches if all members go by them.
-    fn read_gossip(&self) -> CacheSizes {
+    /// Notes the oldest protocol, and returns the weights if all members go by them.
+    fn read_gossip(&self, state: &State) -> Weights {
         let heard = self.gossip.heard();
         let own = self.gossip.said();
         let others = heard.iter().map(|(name, heard)| (name, &heard.facts));
         let all = others.chain([(self.gossip.name(), &own)]);
         let oldest = all.clone().filter_map(|(_, facts)| facts.protocol).min();
         self.protocol.store(oldest.unwrap_or(0), Ordering::Relaxed);
-        if oldest < Some(SIZES_PROTOCOL) {
-            return CacheSizes::new();
+        if oldest < Some(WEIGHTS_PROTOCOL) {
+            return Weights::default();
         }
         let mesh = self.mesh.load();
         let sizes = all.filter_map(|(name, facts)| {
             let bytes = match facts.protocol {
                 Some(_) => facts.cache_bytes?,
                 // It is starting, and has published nothing yet.
-                None => *mesh.view.sizes().get(name)?,
+                None => *mesh.view.weights().sizes.get(name)?,
             };
             Some((name.clone(), bytes))
         });
-        sizes.collect()
+        Weights { sizes: sizes.collect(), drained: state.drained().cloned().collect() }
     }
 
     /// Records that a connection to `node` has just succeeded. It says nothing about a member that
@@ -207,9 +207,9 @@ fn alive(liveness: &Liveness, view: &View, heard: &Hearsay) -> Box<[bool]> {
     names.map(|name| liveness.is_alive(name, sign(name))).collect()
 }
 
-async fn build(state: &State, sizes: CacheSizes) -> Option<Arc<View>> {
+async fn build(state: &State, weights: Weights) -> Option<Arc<View>> {
     let (version, members) = (state.roster_version(), state.roster().cloned().collect::<Vec<_>>());
-    let build = move || Arc::new(View::weighted(version, members, sizes));
+    let build = move || Arc::new(View::weighted(version, members, weights));
     if state.roster().count() <= MEMBERS_INLINE_MAX {
         return Some(build());
     }

@@ -22,4 +22,4 @@ pub use run::{RUN_SLICES, is_spread, run_key};
 pub use seat::Seat;
 pub use view::View;
 pub use walk::{Hop, Walk, walk};
-pub use weighted::{CacheSizes, Owners};
+pub use weighted::{CacheSizes, Owners, Weights};

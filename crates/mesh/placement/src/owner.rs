@@ -8,6 +8,7 @@
 //! The shields of each region also have a ring of their own, for origins that only use those of one
 //! region. Liveness is only considered to find a region that has any shield left.
 
+use std::collections::BTreeSet;
 use std::ops::Bound;
 
 use model::{CacheKey, Region, Tier};
@@ -56,6 +57,24 @@ impl View {
         };
         let mut owners = self.shields_from(first).map(|(_, ring)| ring.owners(key));
         owners.find(|owners| owners.iter().any(|seat| alive(*seat))).unwrap_or_default()
+    }
+
+    /// The regionals and shields that may have owned one of `keys`, for a node in `region`: each
+    /// once, the likeliest first. A member that joins or returns comes just before the previous
+    /// owner, so this needs no history, which a new node would lack.
+    pub fn previous_owners(&self, region: &Region, keys: &[CacheKey]) -> Vec<Seat> {
+        let by_region = self.regional.iter().chain(&self.shields);
+        let rings = by_region.map(|(it, ring)| (it != region, ring)).chain([(false, &self.shield)]);
+        let mut ranked = Vec::new();
+        for (is_elsewhere, ring) in rings {
+            for owners in keys.iter().flat_map(|key| ring.past_owners(key)) {
+                // On its own rings, the node that asks has the first place itself.
+                ranked.extend((2 * usize::from(is_elsewhere)..).zip(owners));
+            }
+        }
+        ranked.sort_by_key(|(rank, _)| *rank);
+        let mut seen = BTreeSet::new();
+        ranked.into_iter().map(|(_, seat)| seat).filter(|seat| seen.insert(*seat)).collect()
     }
 
     /// The region whose shields are used for `region`: itself, or the next one that has any.

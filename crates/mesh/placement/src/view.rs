@@ -11,13 +11,13 @@ use model::limits::MEMBERS_MAX;
 use model::{LogPosition, Member, NodeName, Region, Tier};
 
 use crate::seat::Seat;
-use crate::weighted::{CacheSizes, WeightedRing};
+use crate::weighted::{WeightedRing, Weights};
 
 /// The members of the mesh, and the rings that determine the owners.
 pub struct View {
     version: LogPosition,
     members: Vec<Member>,
-    sizes: CacheSizes,
+    weights: Weights,
     pub(crate) regional: BTreeMap<Region, WeightedRing>,
     /// All shields.
     pub(crate) shield: WeightedRing,
@@ -29,14 +29,14 @@ impl View {
     /// Builds the view of the roster as of `version`. The log accepts each name once and at most
     /// [`MEMBERS_MAX`] of them; any excess is dropped here too.
     pub fn build(version: LogPosition, members: impl IntoIterator<Item = Member>) -> View {
-        View::weighted(version, members, CacheSizes::new())
+        View::weighted(version, members, Weights::default())
     }
 
-    /// The same with shares of the keys that follow `sizes`.
+    /// The same with shares of the keys that follow `weights`.
     pub fn weighted(
         version: LogPosition,
         members: impl IntoIterator<Item = Member>,
-        sizes: CacheSizes,
+        weights: Weights,
     ) -> View {
         let mut members: Vec<Member> = members.into_iter().collect();
         members.sort_by(|a, b| (&a.name, a.instance).cmp(&(&b.name, b.instance)));
@@ -51,13 +51,13 @@ impl View {
                 regions.entry(&member.region).or_default().push((seat, member));
             }
             let ring = |(region, members): (&Region, _)| {
-                (region.clone(), WeightedRing::build(members, &sizes))
+                (region.clone(), WeightedRing::build(members, &weights))
             };
             regions.into_iter().map(ring).collect()
         };
         let (regional, shields) = (by_region(Tier::Regional), by_region(Tier::Shield));
-        let shield = WeightedRing::build(serving(Tier::Shield).collect(), &sizes);
-        View { version, members, sizes, regional, shield, shields }
+        let shield = WeightedRing::build(serving(Tier::Shield).collect(), &weights);
+        View { version, members, weights, regional, shield, shields }
     }
 
     /// The log position of this view's roster.
@@ -65,9 +65,14 @@ impl View {
         self.version
     }
 
-    /// The sizes that it was built with.
-    pub fn sizes(&self) -> &CacheSizes {
-        &self.sizes
+    /// The weights that it was built with.
+    pub fn weights(&self) -> &Weights {
+        &self.weights
+    }
+
+    /// Whether the member with this name has given up its keys.
+    pub fn is_drained(&self, name: &NodeName) -> bool {
+        self.weights.drained.contains(name)
     }
 
     /// All members, by name; a [`Seat`] is an index into this list.

@@ -3,9 +3,9 @@
 //! The owner of a key is the member with the least distance to its next token, divided by its size
 //! (Schindelhauer and Schomaker, SPAA 2005). Sizes may differ a thousandfold without more tokens.
 //! Equal members own what they would on a plain ring, and a member that joins or changes its size
-//! moves no key between others.
+//! moves no key between others. A drained member comes after all that are not.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use arrayvec::ArrayVec;
 use model::limits::OWNERS_MAX;
@@ -23,30 +23,62 @@ pub type CacheSizes = BTreeMap<NodeName, u64>;
 /// The owner of a key, then its successors.
 pub type Owners = ArrayVec<Seat, OWNERS_MAX>;
 
-/// A ring for each size.
-pub(crate) struct WeightedRing(Vec<(u64, Ring)>);
+/// What decides about the members' shares of the keys, besides the roster.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Weights {
+    /// The sizes of their caches.
+    pub sizes: CacheSizes,
+    /// Those that only own what no other can take.
+    pub drained: BTreeSet<NodeName>,
+}
+
+/// A ring for each weight.
+pub(crate) struct WeightedRing(Vec<(Weight, Ring)>);
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Weight {
+    size: u64,
+    is_drained: bool,
+}
 
 impl WeightedRing {
-    pub(crate) fn build(members: Vec<(Seat, &Member)>, sizes: &CacheSizes) -> WeightedRing {
+    pub(crate) fn build(members: Vec<(Seat, &Member)>, weights: &Weights) -> WeightedRing {
+        let Weights { sizes, drained } = weights;
         let known = members.iter().filter_map(|(_, member)| sizes.get(&member.name).copied());
         let mean = known.clone().fold(0, u64::saturating_add) / known.count().max(1) as u64;
-        let mut by_size = BTreeMap::<u64, Vec<_>>::new();
+        let mut by_weight = BTreeMap::<Weight, Vec<_>>::new();
         for (seat, member) in members {
             let size = sizes.get(&member.name).copied().unwrap_or(mean).max(1);
             let dropped_bits = (size.ilog2() + 1).saturating_sub(SIZE_BITS);
-            by_size.entry(size >> dropped_bits << dropped_bits).or_default().push((seat, member));
+            let size = size >> dropped_bits << dropped_bits;
+            let weight = Weight { size, is_drained: drained.contains(&member.name) };
+            by_weight.entry(weight).or_default().push((seat, member));
         }
-        WeightedRing(by_size.into_iter().map(|(size, all)| (size, Ring::build(all))).collect())
+        WeightedRing(by_weight.into_iter().map(|(it, all)| (it, Ring::build(all))).collect())
     }
 
     pub(crate) fn owners(&self, key: &CacheKey) -> Owners {
+        self.owners_by(key, |weight| weight)
+    }
+
+    /// The owners as they are, as they were before any drain, and as they were with equal sizes.
+    pub(crate) fn past_owners(&self, key: &CacheKey) -> [Owners; 3] {
+        [
+            self.owners(key),
+            self.owners_by(key, |weight| Weight { is_drained: false, ..weight }),
+            self.owners_by(key, |_| Weight { size: 1, is_drained: false }),
+        ]
+    }
+
+    fn owners_by(&self, key: &CacheKey, change: impl Fn(Weight) -> Weight) -> Owners {
         if let [(_, ring)] = &self.0[..] {
             return ring.owners(key).iter().copied().collect();
         }
-        let mut nearest = ArrayVec::<(f64, Seat), { OWNERS_MAX + 1 }>::new();
-        for (size, ring) in &self.0 {
+        let mut nearest = ArrayVec::<((bool, f64), Seat), { OWNERS_MAX + 1 }>::new();
+        for (weight, ring) in &self.0 {
+            let Weight { size, is_drained } = change(*weight);
             for (seat, distance) in ring.distances(key) {
-                let cost = f64::from(distance) / *size as f64;
+                let cost = (is_drained, f64::from(distance) / size as f64);
                 nearest.insert(nearest.partition_point(|(other, _)| *other <= cost), (cost, seat));
                 nearest.truncate(OWNERS_MAX);
             }
@@ -64,12 +96,34 @@ mod tests {
 
     /// The owners of many keys, among members with these sizes in MiB; 0 is an unknown one.
     fn owners(sizes: &[u64]) -> Vec<Owners> {
+        let ring = ring(sizes, 0);
+        keys().map(|key| ring.owners(&key)).collect()
+    }
+
+    fn keys() -> impl Iterator<Item = CacheKey> {
+        (0..KEYS).map(|number| CacheKey::of(&[&number.to_le_bytes()]))
+    }
+
+    /// The first members are `drained`.
+    fn ring(sizes: &[u64], drained: usize) -> WeightedRing {
         let members = (0..sizes.len()).map(|at| member(&format!("node-{at}"), "eu", "shield", 100));
         let members: Vec<_> = members.collect();
         let known = members.iter().zip(sizes).filter(|(_, size)| **size > 0);
         let sizes = known.map(|(member, size)| (member.name.clone(), size << 20)).collect();
-        let ring = WeightedRing::build((0..).map(Seat).zip(&members).collect(), &sizes);
-        (0..KEYS).map(|number| ring.owners(&CacheKey::of(&[&number.to_le_bytes()]))).collect()
+        let drained = members[..drained].iter().map(|it| it.name.clone()).collect();
+        WeightedRing::build((0..).map(Seat).zip(&members).collect(), &Weights { sizes, drained })
+    }
+
+    #[test]
+    fn drained_members_own_nothing_while_there_is_another() {
+        let sizes = [1, 9, 1, 1, 1, 1];
+        let [before, most, all] = [0, 5, 6].map(|drained| ring(&sizes, drained));
+        let equal = ring(&[0; 6], 0);
+        for key in keys().take(500) {
+            assert_eq!(all.owners(&key), before.owners(&key));
+            let firsts = [Seat(5), before.owners(&key)[0], equal.owners(&key)[0]];
+            assert_eq!(most.past_owners(&key).map(|it| it[0]), firsts);
+        }
     }
 
     #[test]

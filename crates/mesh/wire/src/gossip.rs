@@ -3,6 +3,8 @@
 //! Gossip may be outdated: it only decides which nodes are tried first. Unknown keys are skipped,
 //! so that newer nodes can publish more.
 
+mod slow_peer;
+
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
@@ -10,10 +12,12 @@ use model::limits::origins::ORIGINS_FAILING_MAX;
 use model::limits::routing::{EDGE_ADDRESSES_MAX, UNREACHED_MAX};
 use model::limits::secrets::CERTIFICATES_LACKING_MAX;
 use model::limits::tunnels::TUNNELS_HELD_MAX;
-use model::{CertificateName, LogPosition, PriceClass, Tier};
+use model::{CertificateName, LogPosition, NodeName, PriceClass, Tier};
 use serde::{Deserialize, Serialize};
 
 use crate::regions::PeerRtt;
+
+pub use slow_peer::Slowness;
 
 /// Requests answered by one tier of one node, and how many of them from its own cache.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -196,6 +200,8 @@ pub struct Facts {
     pub log_fault: Option<LogFault>,
     /// The [marks](crate::tunnel::mark) of the tunnels whose connectors it holds.
     pub tunnels: Vec<u32>,
+    /// The peers that it avoids.
+    pub slow_peers: Vec<(NodeName, Slowness)>,
 }
 
 impl Facts {
@@ -236,6 +242,7 @@ impl Facts {
             ("dns", write_addresses(&self.name_server)),
             ("log", self.log_fault.map_or("", LogFault::as_str).to_owned()),
             ("tunnels", write_tunnels(&self.tunnels)),
+            ("slow", slow_peer::write(&self.slow_peers)),
         ]
     }
 
@@ -268,6 +275,7 @@ impl Facts {
                 "dns" => facts.name_server = read_addresses(value),
                 "log" => facts.log_fault = (!value.is_empty()).then(|| LogFault::named(value)),
                 "tunnels" => facts.tunnels = read_tunnels(value),
+                "slow" => facts.slow_peers = slow_peer::read(value),
                 "certificate" => facts.certificate_expires = value.parse().ok(),
                 _ => {}
             }
@@ -365,6 +373,9 @@ mod tests {
             unreached: vec![1, u32::MAX],
             name_server: vec![[192, 0, 2, 53].into()],
             log_fault: Some(LogFault::Full),
+            slow_peers: [Slowness::Latency(90), Slowness::Throughput(800)]
+                .map(|it| ("node-3".parse().unwrap(), it))
+                .into(),
             tunnels: vec![1, 0xff_ffff],
         };
         let pairs = facts.pairs();

@@ -104,11 +104,13 @@ pub enum Kind {
     Query,
     /// A connection to an origin for another node, since protocol 5.
     Dial,
+    /// One request about an entry of a cache, since protocol 6.
+    Transfer,
 }
 
 impl Kind {
     /// All kinds, in the order of their bytes.
-    pub const ALL: [Kind; 14] = [
+    pub const ALL: [Kind; 15] = [
         Kind::Gossip,
         Kind::Raft,
         Kind::Submit,
@@ -123,6 +125,7 @@ impl Kind {
         Kind::Routing,
         Kind::Query,
         Kind::Dial,
+        Kind::Transfer,
     ];
 
     /// The byte that opens a stream of this kind.
@@ -142,6 +145,7 @@ impl Kind {
             Kind::Routing => 13,
             Kind::Query => 14,
             Kind::Dial => 15,
+            Kind::Transfer => 16,
         }
     }
 
@@ -166,7 +170,7 @@ impl Kind {
             | Kind::Traffic
             | Kind::Routing
             | Kind::Query => Lane::Control,
-            Kind::Exchange | Kind::Dial => Lane::Bulk,
+            Kind::Exchange | Kind::Dial | Kind::Transfer => Lane::Bulk,
         }
     }
 
@@ -184,7 +188,7 @@ impl Kind {
             | Kind::Traffic
             | Kind::Routing
             | Kind::Query => Shape::Call,
-            Kind::Follow | Kind::Exchange | Kind::Dial => Shape::Channel,
+            Kind::Follow | Kind::Exchange | Kind::Dial | Kind::Transfer => Shape::Channel,
         }
     }
 }
@@ -206,6 +210,7 @@ impl fmt::Display for Kind {
             Kind::Routing => "routing",
             Kind::Query => "query",
             Kind::Dial => "dial",
+            Kind::Transfer => "transfer",
         })
     }
 }
@@ -420,7 +425,7 @@ mod tests {
         for kind in Kind::ALL {
             assert_eq!(
                 kind.lane() == Lane::Bulk,
-                matches!(kind, Kind::Exchange | Kind::Dial),
+                matches!(kind, Kind::Exchange | Kind::Dial | Kind::Transfer),
                 "{kind}"
             );
         }

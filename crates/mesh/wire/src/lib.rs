@@ -6,6 +6,7 @@
 
 pub mod codec;
 pub mod exchange;
+pub mod transfer;
 pub mod gossip;
 pub mod tickets;
 pub mod traffic;

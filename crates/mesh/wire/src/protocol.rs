@@ -29,7 +29,8 @@ impl Protocols {
     /// The protocols that this program supports. Since 3, hellos contain a range. Since 4,
     /// questions for objects have a mode, and all queries share one kind of stream. Since 5, a
     /// question can name the viewer's URL, resources have owners, and nodes connect to origins for
-    /// each other. Since 6, voters ask for pre-votes, and origins get their nearest shields.
+    /// each other. Since 6, voters ask for pre-votes, origins get their nearest shields, and
+    /// entries move between caches.
     pub const ALL: Protocols = Protocols { oldest: 2, newest: 6 };
 
     /// The range from `oldest` to `newest`; none if it is empty.

@@ -142,6 +142,11 @@ impl Wires {
         self.change(|matrix| matrix.ways.insert((from.clone(), to.clone()), Shape::delay(time)));
     }
 
+    /// Adds `shape` to all that `node` sends and receives.
+    pub fn burden(&self, node: &NodeName, shape: Shape) {
+        self.change(|matrix| matrix.burdens.insert(node.clone(), shape));
+    }
+
     /// Sets the delay of all other directed pairs.
     pub fn delay_all(&self, time: Duration) {
         self.change(|matrix| matrix.usual = Shape::delay(time));

@@ -155,6 +155,7 @@ impl Services {
         let origins: Arc<dyn ports::Origins> = Arc::new(outbound.clone());
         let journal = journal(config, &foundation.me, &metrics, &canary, origins.clone())?;
         let store = Arc::new(store(&config.cache, &foundation.replica)?);
+        let outliers = Arc::<serve::Outliers>::default();
         let world = Arc::new(World {
             name: foundation.me.name.clone(),
             region: foundation.me.region.clone(),
@@ -162,7 +163,12 @@ impl Services {
             https_port: https_port.unwrap_or(443),
             host: Arc::new(Machine),
             store: store.clone(),
-            peers: Arc::new(Exchange { links: foundation.links.clone(), nodes: nodes.clone() }),
+            peers: Arc::new(Exchange {
+                links: foundation.links.clone(),
+                nodes: nodes.clone(),
+                outliers: outliers.clone(),
+            }),
+            outliers,
             origins: serve::OriginClient::new(origins),
             members: neighbours.clone(),
             ledger: Arc::new(Ledger(follow.clone())),

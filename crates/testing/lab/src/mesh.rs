@@ -21,7 +21,7 @@ use model::{
     Attributes, CacheBehavior, CacheKey, Distribution, Host, Instance, Invalidation, LogPosition,
     Member, NodeName, Origin, Party, Path, Purging, Secret, Tier,
 };
-use placement::View;
+use placement::{View, Weights};
 use ports::{Account, Entry, Mesh};
 use serve::{Standings, World};
 use wire::exchange::{Answer, Mode, Question};
@@ -183,6 +183,17 @@ impl Lab {
     pub fn revive(&self, name: &str) {
         let name = name.parse().unwrap();
         self.nodes.values().for_each(|node| node.roster.set_alive(&name, true));
+    }
+
+    /// Gives every node rings on which the node `name` is drained.
+    pub fn drain(&self, name: &str) {
+        let weights = Weights { drained: [name.parse().unwrap()].into(), ..Weights::default() };
+        let view =
+            Arc::new(View::weighted(LogPosition::ZERO, self.view.members().to_vec(), weights));
+        for Node { roster, .. } in self.nodes.values() {
+            let alive = roster.mesh.load().alive.clone();
+            roster.mesh.store(Arc::new(Mesh { view: view.clone(), alive }));
+        }
     }
 
     /// Makes gossip report everywhere that the oldest node speaks `protocol`.

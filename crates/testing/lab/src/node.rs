@@ -56,6 +56,7 @@ pub fn node(member: &Member, parts: NodeParts) -> Arc<Edge> {
         fills: Fills::new(parts.retained_bytes_max),
         flights: Default::default(),
         limiter: Default::default(),
+        outliers: Default::default(),
     };
     let ports = edge::Ports {
         countries: Arc::new(Atlas),

@@ -10,10 +10,11 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, ready};
 use futures_util::{FutureExt, StreamExt, stream};
 use model::{NodeName, Tier};
-use ports::{Body, BodyError, Chunk, PeerAnswer, PeerError};
+use ports::{Body, BodyError, BodyStream, Chunk, PeerAnswer, PeerError};
 use serve::World;
 use wire::exchange::{Answer, Question};
 use wire::limits::{Grant, LimitMessage};
+use wire::{codec, transfer};
 
 use crate::origin::Gate;
 use crate::viewer::fields;
@@ -24,6 +25,10 @@ pub struct Wires {
     worlds: Mutex<BTreeMap<NodeName, Arc<World>>>,
     faults: Mutex<BTreeMap<String, VecDeque<Fault>>>,
     asked: Mutex<Vec<Asked>>,
+    /// The requests about entries, each with the node that it was sent to.
+    pub transfers: Mutex<Vec<(String, transfer::Request)>>,
+    /// The nodes that leave these unanswered.
+    pub stalled: Mutex<Vec<String>>,
     /// How long each asker would wait for the head.
     pub timeouts: Mutex<Vec<Duration>>,
     /// What an exchange between two regions takes.
@@ -110,6 +115,32 @@ impl ports::Peers for End {
             self.wires.upgrade().filter(|_| matches!(message, LimitMessage::Comparison(..)));
         let world = wires.map(|wires| wires.worlds.lock().unwrap()[to].clone());
         async move { Some(serve::receive_limits(&world?, message)) }.boxed()
+    }
+
+    fn rtt(&self, to: &NodeName) -> Option<Duration> {
+        let wires = self.wires.upgrade()?;
+        let worlds = wires.worlds.lock().unwrap();
+        let is_near = worlds[&self.from.parse::<NodeName>().unwrap()].region == worlds[to].region;
+        is_near.then_some(Duration::from_millis(1))
+    }
+
+    fn transfer(
+        &self,
+        to: &NodeName,
+        request: transfer::Request,
+    ) -> BoxFuture<'static, Option<(transfer::Response, BodyStream)>> {
+        let wires = self.wires.upgrade().expect("the lab still stands");
+        wires.transfers.lock().unwrap().push((to.to_string(), request));
+        if wires.stalled.lock().unwrap().contains(&to.to_string()) {
+            return std::future::pending().boxed();
+        }
+        let world = wires.worlds.lock().unwrap()[to].clone();
+        let from = self.from.parse().unwrap();
+        Box::pin(async move {
+            let (response, body) = serve::transfer::answer(&world, from, request).await;
+            let frame = codec::encode(&response);
+            Some((codec::decode(&frame, frame.len()).unwrap(), body.into_stream()))
+        })
     }
 
     fn ask(

@@ -3,7 +3,9 @@
 use std::fmt;
 
 /// A cache key: 256 bits, so that no viewer can find two URLs with the same key.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(
+    Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize,
+)]
 pub struct CacheKey([u8; 32]);
 
 impl CacheKey {

@@ -1,14 +1,17 @@
 //! The port to the cache: entries in memory, and those that a disk can bring there.
 
-use std::fmt;
 use std::os::fd::OwnedFd;
 use std::sync::Arc;
+use std::{fmt, io};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use model::CacheKey;
 
 use crate::entry::Entry;
+
+/// Some entries with their keys.
+pub type Page = Vec<(CacheKey, Arc<Entry>)>;
 
 /// The cache of this node. It may return purged entries; the gate decides what may be served.
 pub trait Store: Send + Sync {
@@ -49,7 +52,21 @@ pub trait Store: Send + Sync {
     /// room.
     fn lend(&self, entry: Arc<Entry>);
     /// Up to `max` entries that follow the key `after`, in an order that never changes.
-    fn page(&self, after: Option<CacheKey>, max: usize) -> Vec<(CacheKey, Arc<Entry>)>;
+    fn page(&self, after: Option<CacheKey>, max: usize) -> Page;
+    /// The same for one `segment` of the disks, without bodies; `None` after the last one. An entry
+    /// that was requested lately has a hit.
+    fn disk_page(
+        &self,
+        _segment: u64,
+        _after: Option<CacheKey>,
+        _max: usize,
+    ) -> BoxFuture<'static, io::Result<Option<Page>>> {
+        Box::pin(std::future::ready(Ok(None)))
+    }
+    /// Whether an entry under `key` would evict hardly any that this node owns.
+    fn has_room(&self, _key: &CacheKey) -> bool {
+        true
+    }
     /// Removes `entry`, if it is still stored under `key`.
     fn drop_if(&self, key: &CacheKey, entry: &Arc<Entry>);
 }

@@ -8,6 +8,7 @@
 //! On a node that the log does not list as running, it may not be older at all, since purges do not
 //! wait for such nodes (R23, R25).
 
+pub(crate) mod moving;
 mod permit;
 mod softened;
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use http::{HeaderName, StatusCode};
 use model::CacheKey;
-use ports::{Demand, Entry, Selectors};
+use ports::{Demand, Entry, Ownership, Selectors};
 
 use crate::cache::gate::Judge;
 use crate::cache::lookup;
@@ -16,6 +16,9 @@ use crate::cache::ownership::Role;
 use crate::cache_request::{CacheRequest, Purpose};
 use crate::world::World;
 use crate::world::refetches::Fetched;
+
+/// The requests after which every disk admits an entry.
+const ADMITTED_REQUESTS: usize = 3;
 
 /// Stores `entry`, which has arrived for so many `readers`, or else only holds it for them.
 pub(crate) fn fetched(
@@ -36,7 +39,26 @@ pub(crate) fn fetched(
     // The viewer's request follows as a hit here. Higher tiers see only this one.
     let is_prefetch = request.purpose == Purpose::Prefetch;
     let requests = readers.saturating_sub(is_prefetch.into());
-    world.store.keep(key, entry.clone(), Demand { ownership: role.ownership(), requests });
+    world.store.keep(
+        key,
+        entry.clone(),
+        Demand { ownership: role.ownership_of(world, entry), requests },
+    );
+}
+
+/// Stores `entry`, which comes from another cache and has passed the gate. If it `is_in_demand`, it
+/// has earned its place there, and gets one on a full disk here.
+pub(crate) fn moved(world: &World, key: CacheKey, entry: Arc<Entry>, is_in_demand: bool) {
+    let requests = if is_in_demand { ADMITTED_REQUESTS } else { 0 };
+    world.store.keep(key, entry, Demand { ownership: Ownership::Owned, requests });
+}
+
+/// Notes that other nodes rely on the stored `entry`, which may have been a duplicate in memory.
+pub(crate) fn own(world: &World, key: CacheKey, entry: Arc<Entry>) {
+    world.store.set_ownership(&key, Ownership::Owned);
+    if world.store.load(&key).is_none() {
+        moved(world, key, entry, false);
+    }
 }
 
 /// Stores `entry`, which was made here and has no readers.

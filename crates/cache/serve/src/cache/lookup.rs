@@ -187,7 +187,8 @@ impl Found {
             self.copy.zip(permit).expect("a plan to serve is only made for what passed the gate");
         permit.is_stale = verdict == Verdict::Stale;
         if entry.hits() == 0 && matches!(*entry, Entry::Object(_)) {
-            world.store.set_ownership(&self.key, Role::of_object(world, request).ownership());
+            let ownership = Role::of_object(world, request).ownership_of(world, &entry);
+            world.store.set_ownership(&self.key, ownership);
         }
         world.store.note_hit(&self.key, &entry);
         (entry, permit)

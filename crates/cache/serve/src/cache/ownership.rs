@@ -2,7 +2,7 @@
 
 use model::{CacheKey, Tier};
 use placement::regions::NEAR;
-use ports::Ownership;
+use ports::{Entry, Ownership};
 
 use crate::cache_request::CacheRequest;
 use crate::manifest::Manifest;
@@ -50,6 +50,12 @@ impl Role {
             Role::NearOwner => Ownership::Duplicate,
             Role::Intermediate | Role::BeforeOrigin => Ownership::Owned,
         }
+    }
+
+    /// The same for `entry`. A versioned file on a regional or shield may be the second copy.
+    pub(crate) fn ownership_of(self, world: &World, entry: &Entry) -> Ownership {
+        let is_versioned = matches!(entry, Entry::Object(copy) if copy.object.tags.is_versioned());
+        if is_versioned && world.tiers.may_vote() { Ownership::Owned } else { self.ownership() }
     }
 
     fn of_key(world: &World, request: &CacheRequest, key: &CacheKey) -> Role {

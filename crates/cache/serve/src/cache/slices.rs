@@ -2,10 +2,12 @@
 
 use std::sync::Arc;
 
+use control::Standing;
 use model::CacheKey;
 use model::limits::RESUMED_SLICES_MIN;
-use ports::Entry;
+use ports::{CachedResponse, Entry};
 
+use crate::cache::gate::{Gate, Judge};
 use crate::cache_request::CacheRequest;
 use crate::manifest::Manifest;
 use crate::route::Route;
@@ -40,4 +42,14 @@ pub(crate) fn is_stored(world: &World, manifest: &Manifest, number: u64) -> bool
 /// Whether the version of `manifest` is being downloaded. Asking does not keep that open.
 pub(crate) fn has_download(world: &World, request: &CacheRequest, manifest: &Manifest) -> bool {
     world.fills.downloads.get((manifest.version(), Route::plan(world, request).rank())).is_some()
+}
+
+/// Whether a stored slice may be sent as a part of `manifest`. A date says nothing about a purge
+/// that this node has missed, so then the slice needs a proof of its own (rule R14).
+pub(crate) fn is_usable(judge: &Judge<'_>, manifest: &Manifest, slice: &CachedResponse) -> bool {
+    if !manifest.is_dated() {
+        return judge.slice(slice) != Standing::Old;
+    }
+    matches!(judge.copy(slice), Gate::Serve(_) | Gate::Softened(..))
+        && judge.joins(manifest, slice.object.head.as_of)
 }

@@ -7,14 +7,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::FutureExt;
 use futures_util::future::Either;
+use futures_util::{FutureExt, StreamExt};
 use http::StatusCode;
 use model::object::Head;
 use model::{Moment, NodeName, RequestHeaders, Tier};
 use ports::account::Source;
 use ports::resolved::Detour;
-use ports::{Body, PeerAnswer, PeerError};
+use ports::{Body, BodyError, BodyStream, PeerAnswer, PeerError};
 use wire::exchange::{AcceptStale, Answer, AnswerHead, Failure, Mode, Privacy, Question};
 
 use crate::cache_request::{CacheBypass, CacheRequest, Occasion};
@@ -223,14 +223,16 @@ fn reply(
                 initial_age: age,
                 proof_age,
             };
-            let (source, bypass) = (Source::Peer(name, tier), CacheBypass::None);
-            let body = Body::Stream { stream: answer.body, bytes: body_bytes };
+            let has_slices = status == StatusCode::PARTIAL_CONTENT && privacy == Privacy::Shared;
+            let stream =
+                if has_slices { until_ejected(world, &name, answer.body) } else { answer.body };
+            let body = Body::Stream { stream, bytes: body_bytes };
             Some(Ok(Box::new(Answered {
                 head,
                 body_bytes,
                 trail,
-                source,
-                bypass,
+                source: Source::Peer(name, tier),
+                bypass: CacheBypass::None,
                 begins_at: 0,
                 storability: None,
                 privacy,
@@ -238,4 +240,19 @@ fn reply(
             })))
         }
     }
+}
+
+/// Breaks `slices` off when their `peer` is ejected. Their readers then get them elsewhere.
+fn until_ejected(world: &World, peer: &NodeName, slices: BodyStream) -> BodyStream {
+    let outliers = world.outliers.clone();
+    let peer = peer.clone();
+    // If it was asked all the same, there is no other.
+    if outliers.is_ejected(&peer) {
+        return slices;
+    }
+    let check = move |chunk| match outliers.is_ejected(&peer) {
+        true => Err(BodyError::Broken(format!("{peer} is too slow"))),
+        false => chunk,
+    };
+    slices.map(check).boxed()
 }

@@ -83,6 +83,11 @@ impl<'a> Fetch<'a> {
         if let Some(kept) = self.kept_instead(&mut answer) {
             return Step::Freshen(answer, kept);
         }
+        if let Some(search) = self.search_for_lost(&answer)
+            && let Some(step) = Box::pin(self.find_lost(search, answer.head.status)).await
+        {
+            return step;
+        }
         if let Some(slices) = self.slices_of(&mut answer) {
             return Step::Split(answer, slices);
         }

@@ -27,6 +27,9 @@ pub(super) struct Transfer {
     /// The head to store, if the body was resumed.
     weakened: Option<Box<Head>>,
     resumes_left: u32,
+    /// Whether the rest is asked for elsewhere once its peer is ejected.
+    may_switch: bool,
+    is_broken: bool,
 }
 
 /// What an entry needs besides head and body.
@@ -74,6 +77,10 @@ impl Fetch<'_> {
             && !opening.is_private()
             && opening.head.status != StatusCode::PARTIAL_CONTENT;
         Step::Stream(Box::new(Transfer {
+            may_switch: may_resume
+                && matches!(opening.sharing, Sharing::Variant(_))
+                && !self.has_slow_source(&opening),
+            is_broken: false,
             opening: self.writer.open(opening),
             body,
             parts,
@@ -107,7 +114,14 @@ impl Fetch<'_> {
             if self.writer.push(chunk).await.is_err() {
                 break Err(Abort::Abandoned);
             }
+            if transfer.may_switch
+                && expected != Some(bytes)
+                && self.has_slow_source(&transfer.opening)
+            {
+                return Step::Resume(transfer);
+            }
         };
+        transfer.is_broken = true;
         self.note_size(&transfer.opening);
         match end {
             _ if expected.map_or(end.is_ok(), |bytes| bytes == self.writer.written_bytes()) => {
@@ -134,7 +148,11 @@ impl Fetch<'_> {
         };
         let occasion = if is_from_origin { Occasion::Completion } else { Occasion::Wish };
         let rest = resume::rest(self.world, request, &self.writer, head, route, occasion);
-        let Some((rest, body)) = rest.await else { return failed };
+        transfer.may_switch = false;
+        let Some((rest, body)) = rest.await else {
+            // A slow body is better than none.
+            return if transfer.is_broken { failed } else { Step::Stream(transfer) };
+        };
         // Rule R3: the whole body is only as recent, and as well proven, as its oldest part.
         let mut head = Box::new(Head { as_of: head.as_of.min(rest.as_of), ..head.clone() });
         Proof::of(&rest).weaken(&mut head, self.world.host.now());
@@ -156,6 +174,10 @@ impl Fetch<'_> {
 
     fn expected_bytes(&self, Opening { head, body_bytes, .. }: &Opening) -> Option<u64> {
         if self.is_object() { caching::stated_length(&head.headers) } else { *body_bytes }
+    }
+
+    fn has_slow_source(&self, opening: &Opening) -> bool {
+        matches!(&opening.source, Source::Peer(name, _) if self.world.outliers.is_ejected(name))
     }
 
     fn is_object(&self) -> bool {

@@ -17,6 +17,8 @@ pub(super) struct Attempt {
     restarts: usize,
     /// Reads from a disk since the last restart.
     pub(super) loads: usize,
+    /// The entries that previous owners have sent for it.
+    pub(super) moves: usize,
     pub(super) coalescing: Coalescing,
     /// Whether it has joined a fill since the last restart.
     pub(super) has_joined: bool,
@@ -41,6 +43,8 @@ pub(super) enum Coalescing {
 pub(super) enum RetryReason {
     /// A fill or a comparison has ended, and may have stored a copy.
     CacheChanged,
+    /// A previous owner has sent an entry.
+    Moved,
     /// A purge has covered the response.
     Purged,
     /// The response was cached upstream before the fill began.
@@ -91,6 +95,7 @@ impl Attempt {
         let mut recovery = Recovery::Restart;
         match reason {
             RetryReason::CacheChanged => {}
+            RetryReason::Moved => self.moves += 1,
             // Only the viewer's own edge starts over.
             RetryReason::Purged if !purpose.is_for_viewer() => return fail(Failure::Overtaken),
             RetryReason::Purged | RetryReason::OtherVersion => recovery = Recovery::AcceptNext,
@@ -131,6 +136,7 @@ impl RetryReason {
     pub(super) fn as_str(&self) -> &'static str {
         match self {
             RetryReason::CacheChanged => "cache-changed",
+            RetryReason::Moved => "moved",
             RetryReason::Purged => "purged",
             RetryReason::TooOld => "too-old",
             RetryReason::OtherVersion => "other-version",
@@ -148,6 +154,7 @@ impl From<Absent> for RetryReason {
             Absent::Failed(failure) => RetryReason::Failed(failure),
             Absent::Overtaken => RetryReason::Purged,
             Absent::OtherVersion => RetryReason::OtherVersion,
+            Absent::Moved => RetryReason::Moved,
         }
     }
 }

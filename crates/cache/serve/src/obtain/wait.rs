@@ -27,13 +27,17 @@ use crate::refusal::Refusal;
 use crate::representation::{Form, Representation, Sliced};
 use crate::shares::Share;
 
+/// A request may need the list of `Vary` fields, get a stale copy, and then a better one.
+const MOVES_MAX: usize = 3;
+
 impl Context<'_> {
     pub(super) async fn lead(&mut self, lead: Lead, share: Option<Share>) -> Step {
         let mut request = Box::new(CacheRequest::clone(&self.request));
         if mem::replace(&mut self.attempt.has_led, true) {
             request.hedge_id = None;
         }
-        let resources = Resources { share, memory: None, log: self.fill_log() };
+        let skips_search = self.attempt.moves >= MOVES_MAX;
+        let resources = Resources { share, skips_search, memory: None, log: self.fill_log() };
         let reader = object::start(self.world, request, lead, &self.found, None, resources);
         match reader.opening().await {
             Ok(opening) => self.admit(reader, opening, None).await,

@@ -41,8 +41,11 @@ pub(crate) fn relays(world: &World, origin: &Origin, key: &CacheKey) -> Vec<Node
     if chosen == Chosen::Nobody || is_here && world.tiers.contains(Tier::Shield) {
         return Vec::new();
     }
-    let owners = living(world, &mesh, chosen.as_shields(), key).take(TIER_ATTEMPTS_MAX);
-    owners.map(|seat| mesh.view.member(seat).name.clone()).collect()
+    let owners = living(world, &mesh, chosen.as_shields(), key);
+    let mut owners = Vec::from_iter(owners.map(|seat| mesh.view.member(seat).name.clone()));
+    owners.sort_by_cached_key(|name| world.avoids(name, key));
+    owners.truncate(TIER_ATTEMPTS_MAX);
+    owners
 }
 
 /// The living owners of `key` among `shields`, in their order. This node counts as alive.

@@ -203,6 +203,8 @@ impl Assembly {
 fn broken(absent: Absent) -> BodyError {
     BodyError::Broken(String::from(match absent {
         Absent::OtherVersion => "the object was replaced by another version",
-        Absent::Failed(_) | Absent::Overtaken => "a slice of the object cannot be had",
+        Absent::Failed(_) | Absent::Overtaken | Absent::Moved => {
+            "a slice of the object cannot be had"
+        }
     }))
 }

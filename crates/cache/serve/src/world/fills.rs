@@ -1,7 +1,7 @@
 //! The fetches in progress on one node, so that requests for the same response can share one.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -20,6 +20,7 @@ use crate::world::load::Loads;
 use crate::world::marks::Marks;
 use crate::world::peer_limit::PeerLimits;
 use crate::world::refetches::Refetches;
+use crate::world::searches::Searches;
 use crate::world::versioned::Versioned;
 
 const SHARDS: usize = 16;
@@ -76,6 +77,9 @@ pub struct Fills {
     pub versioned: Versioned,
     /// What a larger cache would not have fetched.
     pub refetches: Refetches,
+    pub(crate) searches: Searches,
+    /// Whether a versioned file has not got its second copy.
+    pub(crate) needs_repair: AtomicBool,
     hedges: AtomicU64,
 }
 
@@ -95,6 +99,8 @@ impl Fills {
             refetches: Refetches::default(),
             downloads: Downloads::default(),
             versioned: Versioned::default(),
+            searches: Searches::default(),
+            needs_repair: AtomicBool::new(false),
             hedges: AtomicU64::new(0),
             marks: Marks::default(),
         }

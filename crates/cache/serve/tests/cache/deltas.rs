@@ -225,3 +225,19 @@ fn origin_with_own_deltas_gets_only_the_hashes_of_what_it_has_offered() {
     assert!(seen[1].headers["accept-encoding"].to_str().unwrap().contains("dcz"));
     assert!(!seen[2].headers.contains_key("available-dictionary"));
 }
+
+#[test]
+fn new_owner_of_a_delta_does_not_compute_it_again() {
+    let lab = crate::previous_owners::lab();
+    lab.configure(|shop| shop.versioned_files = model::VersionedFiles::Hashed(true));
+    lab.origin.on(OLD, Reply::new(YEAR, &script("old")));
+    lab.origin.on(NEW, Reply::new(YEAR, &script("new")));
+    for node in crate::previous_owners::OWNERS {
+        lab.drain(node);
+        lab.store("e1").wipe();
+        lab.wait(601);
+        lab.ask("e1", Ask::get(OLD).with("accept-encoding:gzip, dcz"));
+        assert!(gets_delta(&lab, NEW, ""));
+    }
+    assert_eq!(computed(&lab), 1);
+}

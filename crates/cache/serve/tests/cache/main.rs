@@ -42,3 +42,6 @@ mod versioned;
 mod deltas;
 mod shields;
 mod sessions;
+mod previous_owners;
+mod second_copies;
+mod slow_peers;

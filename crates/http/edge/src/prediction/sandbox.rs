@@ -63,6 +63,7 @@ pub(crate) fn sandbox(
         fills: Fills::new(0),
         standings: Default::default(),
         limiter: Default::default(),
+        outliers: Default::default(),
         flights: Default::default(),
     };
     let functions = functions.map(|engine| Arc::new(Retrying(engine)) as Arc<dyn Functions>);

@@ -15,6 +15,19 @@ pub struct Setup {
     pub edges_without_countries: Vec<String>,
     /// What nodes know of origins, while any fails.
     pub origins: Vec<OriginDetail>,
+    /// The nodes that others avoid.
+    pub slow_nodes: Vec<SlowNode>,
+}
+
+/// A node that others have ejected as an outlier.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SlowNode {
+    /// Its name.
+    pub node: String,
+    /// What one of them has measured.
+    pub reason: wire::gossip::Slowness,
+    /// Their names.
+    pub avoided_by: Vec<String>,
 }
 
 /// The address of an origin, and its fault.

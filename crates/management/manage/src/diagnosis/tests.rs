@@ -183,6 +183,7 @@ fn long_lists_of_troubles_say_how_many_are_left_out() {
         let names = || (0..count).map(|at| format!("s{at}"));
         let error = |name| CertificateError { name, is_ordered: true, error: "no proof".into() };
         let setup = Setup {
+            slow_nodes: Vec::new(),
             origins: Vec::new(),
             certificates: names().map(error).collect(),
             geo_restricted: names().collect(),

@@ -15,7 +15,7 @@ use wire::traffic::{
     GetEnded, GetFigures, GetHealth, GetHops, GetKeyErrors, GetRuleMatches, SendTraced, Wanted,
 };
 
-use crate::diagnosis::{CertificateError, OriginDetail, Setup};
+use crate::diagnosis::{CertificateError, OriginDetail, Setup, SlowNode};
 use crate::error::{Error, check_range};
 use crate::session::Session;
 use crate::view::{
@@ -235,7 +235,22 @@ impl Session {
             geo_restricted: restricted.map(|one| one.name.to_string()).collect(),
             edges_without_countries,
             origins: Vec::new(),
+            slow_nodes: self.slow_nodes(),
         }
+    }
+
+    fn slow_nodes(&self) -> Vec<SlowNode> {
+        let mut live = self.process.facts();
+        live.retain(|_, (_, is_alive)| *is_alive);
+        let mut slow = BTreeMap::new();
+        for (reporter, (facts, _)) in &live {
+            for (name, reason) in facts.slow_peers.iter().filter(|(it, _)| live.contains_key(it)) {
+                let new =
+                    SlowNode { node: name.to_string(), reason: *reason, avoided_by: Vec::new() };
+                slow.entry(name).or_insert(new).avoided_by.push(reporter.to_string());
+            }
+        }
+        slow.into_values().collect()
     }
 
     async fn origin_details(&self) -> Vec<OriginDetail> {

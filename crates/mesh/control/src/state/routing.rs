@@ -18,6 +18,11 @@ impl State {
         self.draining.get(node).copied()
     }
 
+    /// The nodes that are drained.
+    pub fn drained(&self) -> impl Iterator<Item = &NodeName> {
+        self.draining.keys()
+    }
+
     /// The distribution that `host` names in the zone.
     pub(super) fn named_in_zone(&self, host: &Host) -> Option<&Arc<Distribution>> {
         self.distribution(&self.zone.as_ref()?.distribution_at(host)?)

@@ -11,7 +11,7 @@ use model::limits::{
 use model::test_switches::scaled;
 use quinn::RecvStream;
 use tokio::select;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use wire::hello::Kind;
 
 use crate::channel::{GIVEN_UP, Verdict};
@@ -35,6 +35,7 @@ pub struct Receiver {
     /// What QUIC has delivered beyond that.
     arrived: Bytes,
     ended: bool,
+    frame_time: Duration,
     /// The reports of the connection, if it has any.
     pub(crate) outbox: Option<Arc<Outbox>>,
     grant: Option<Box<Grant>>,
@@ -66,6 +67,12 @@ impl Receiver {
             Verdict::Admitted => Ok(frame),
             Verdict::Refused => Err(LinkError::Refused(text(&frame.unwrap_or_default()))),
         }
+    }
+
+    /// How long it waited between the first and the last byte of the last frame. A peer only sends
+    /// whole frames, so that does not include its wait for an origin.
+    pub fn frame_time(&self) -> Duration {
+        self.frame_time
     }
 
     /// The counterpart of [`Sender::begin_large_body`](super::Sender::begin_large_body).
@@ -101,6 +108,7 @@ impl Receiver {
             partial: BytesMut::new(),
             arrived: Bytes::new(),
             ended: false,
+            frame_time: Duration::ZERO,
             outbox: None,
             grant: None,
         }
@@ -131,7 +139,9 @@ impl Receiver {
             let _ = self.stream.read_chunk(1, true).now_or_never();
             return Ok(None);
         }
+        let began = (self.arrived.len() < length).then(Instant::now);
         let frame = self.take(length).await?;
+        self.frame_time = began.map_or(Duration::ZERO, |began| began.elapsed());
         self.length = None;
         if let Some(grant) = &mut self.grant {
             grant.consume(length);

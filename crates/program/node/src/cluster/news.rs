@@ -62,6 +62,22 @@ pub(crate) async fn tell(follow: Arc<Follow>, neighbours: Arc<Neighbours>, me: N
     }
 }
 
+/// Logs which peers this node ejects, for as long as it runs.
+pub(crate) async fn log_outliers(outliers: Arc<serve::Outliers>) {
+    let mut logged = BTreeMap::new();
+    loop {
+        tokio::time::sleep(HOLDS).await;
+        let ejected = BTreeMap::from_iter(outliers.ejected());
+        for (name, reason) in ejected.iter().filter(|(name, _)| !logged.contains_key(*name)) {
+            tracing::warn!("{name} is slow ({reason}): other nodes take its keys");
+        }
+        for name in logged.keys().filter(|name| !ejected.contains_key(*name)) {
+            tracing::info!("{name} is no longer avoided");
+        }
+        logged = ejected;
+    }
+}
+
 fn loss(leader: Option<&NodeName>) -> String {
     match leader {
         Some(leader) => format!("lease expired, no contact with the leader {leader}"),

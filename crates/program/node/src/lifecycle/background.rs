@@ -88,6 +88,8 @@ pub(crate) fn start(
     }
     endless(supervise_rollouts(follow.clone(), services.nodes.clone()).boxed());
     endless(serve::tend(world.clone()).boxed());
+    endless(offload::run(serve::upkeep(world.clone())).boxed());
+    endless(news::log_outliers(world.outliers.clone()).boxed());
     endless(crate::serving::shields::keep(follow.clone(), services.relay.clone()).boxed());
     endless(hear_of_origins(world.clone(), gossip.clone()).boxed());
     endless(services.journal.origins.clone().watch(replica.clone()).boxed());
@@ -137,6 +139,7 @@ fn counted(
     let certificate_wait = services.certificate_wait.clone();
     let connectors = services.relay.connectors.clone();
     move |facts| {
+        facts.slow_peers = world.outliers.ejected();
         facts.tunnels = connectors.marks();
         (facts.http, facts.admin, facts.protocol) = (Some(http), Some(admin), Some(protocol));
         facts.rtts = rtts.load().to_vec();

@@ -98,6 +98,7 @@ impl Service for Dispatcher {
             | Kind::Ask
             | Kind::Exchange
             | Kind::Dial
+            | Kind::Transfer
             | Kind::Certify
             | Kind::Origins
             | Kind::Caches
@@ -150,7 +151,7 @@ impl Service for Dispatcher {
                 response.map_err(|error| Refused(error.to_string()))
             }
             .boxed(),
-            Kind::Gossip | Kind::Follow | Kind::Exchange | Kind::Dial => {
+            Kind::Gossip | Kind::Follow | Kind::Exchange | Kind::Dial | Kind::Transfer => {
                 async { Err(Refused("that is not a call".into())) }.boxed()
             }
         }
@@ -159,7 +160,11 @@ impl Service for Dispatcher {
     fn channel(&self, from: PeerIdentity, kind: Kind, channel: Channel) -> BoxFuture<'static, ()> {
         match self.parts.get() {
             Some(parts) if kind == Kind::Exchange => {
-                exchange::answer(parts.world.clone(), channel).boxed()
+                exchange::answer(parts.world.clone(), channel, parts.gossip.now().since_start())
+                    .boxed()
+            }
+            Some(parts) if kind == Kind::Transfer => {
+                exchange::answer_transfer(parts.world.clone(), from.name, channel).map(drop).boxed()
             }
             Some(parts) if kind == Kind::Follow => {
                 offload::run(commands::feed(parts.follow.clone(), from, channel).boxed()).boxed()

@@ -9,18 +9,20 @@ use std::time::Duration;
 
 use follow::nodes::Nodes;
 use futures_util::future::BoxFuture;
-use futures_util::{FutureExt, StreamExt, poll};
+use futures_util::{FutureExt, StreamExt, poll, stream};
 use gateway::Interims;
 use model::NodeName;
 use model::limits::{ADMISSION_DELAY, CONNECT_PATIENCE, HINTS_MAX, SLICE_BYTES};
 use model::test_switches::scaled;
 use ports::{Body, BodyError, BodyStream, Chunk, Interim, PeerAnswer, PeerError};
-use serve::World;
+use serve::{Outliers, PeerMeter, World};
 use tokio::time::{Instant, sleep_until, timeout_at};
 use transport::{Channel, LinkError, Links, Receiver, Sender, Target};
-use wire::exchange::{Answer, Hint, Opening, Question};
+use wire::codec;
+use wire::exchange::{Answer, Hint, Mode, Opening, Question};
 use wire::hello::Kind;
 use wire::limits::{Grant, LimitMessage};
+use wire::transfer::{self, TRANSFERS_PROTOCOL};
 
 /// How long a peer may take to send its question after opening a stream.
 const QUESTION: Duration = Duration::from_secs(5);
@@ -30,6 +32,7 @@ pub(crate) struct Exchange {
     /// The connections to them.
     pub(crate) links: Links,
     pub(crate) nodes: Arc<dyn Nodes>,
+    pub(crate) outliers: Arc<Outliers>,
 }
 
 impl ports::Peers for Exchange {
@@ -40,8 +43,27 @@ impl ports::Peers for Exchange {
         patience: Duration,
         interim: Option<Interim>,
     ) -> BoxFuture<'static, Result<PeerAnswer, PeerError>> {
-        let (links, target) = (self.links.clone(), Target::Node(to.clone()));
-        ask(links, target, question, patience, interim).boxed()
+        let meter = self.outliers.meter(to);
+        ask(self.links.clone(), Target::Node(to.clone()), meter, question, patience, interim)
+            .boxed()
+    }
+
+    fn transfer(
+        &self,
+        to: &NodeName,
+        request: transfer::Request,
+    ) -> BoxFuture<'static, Option<(transfer::Response, BodyStream)>> {
+        let links = self.links.clone();
+        let to = Target::Node(to.clone());
+        Box::pin(async move {
+            let Channel { sender, mut receiver } = links.open(&to, Kind::Transfer).await.ok()?;
+            if sender.protocol() < TRANSFERS_PROTOCOL {
+                return Some((transfer::Response::Unsupported, stream::empty().boxed()));
+            }
+            sender.message(codec::encode(&request)).await.ok()?;
+            let frame = receiver.next().await.ok()??;
+            Some((codec::decode(&frame, frame.len()).ok()?, body_of(receiver, None)))
+        })
     }
 
     fn rtt(&self, to: &NodeName) -> Option<Duration> {
@@ -61,6 +83,7 @@ impl ports::Peers for Exchange {
 async fn ask(
     links: Links,
     to: Target,
+    meter: Arc<PeerMeter>,
     question: Question,
     patience: Duration,
     interim: Option<Interim>,
@@ -71,10 +94,14 @@ async fn ask(
         until(began + scaled(CONNECT_PATIENCE), pin!(links.open(&to, Kind::Exchange))).await;
     let opening = opening.unwrap_or(Err(LinkError::Silent(CONNECT_PATIENCE)));
     let Channel { sender, mut receiver } = opening.map_err(failure)?;
+    // Such a body is read at the pace of its viewer.
+    let is_passed = matches!(question.mode, Mode::PassGet | Mode::PassHead);
     let question = question.encode_for(sender.protocol());
     let question = question.ok_or_else(|| PeerError::Broken("its protocol is too old".into()))?;
     until(due, pin!(sender.message(question))).await.ok_or_else(late)?.map_err(failure)?;
+    let timer = AdmissionTimer(&meter, Instant::now());
     receiver.admitted().await.map_err(failure)?;
+    drop(timer);
     for _ in 0..=HINTS_MAX {
         let frame = until(due, pin!(receiver.next())).await.ok_or_else(late)?.map_err(failure)?;
         let frame = frame.ok_or_else(|| PeerError::Broken("an empty answer".into()))?;
@@ -83,7 +110,10 @@ async fn ask(
                 if is_large(&answer) {
                     receiver.begin_large_body();
                 }
-                return Ok(PeerAnswer { answer, body: body_of(receiver) });
+                return Ok(PeerAnswer {
+                    answer,
+                    body: body_of(receiver, (!is_passed).then(|| meter.clone())),
+                });
             }
             Opening::Hint(Hint { status, headers }) => {
                 interim.iter().for_each(|interim| interim(status, headers.clone()));
@@ -91,6 +121,15 @@ async fn ask(
         }
     }
     Err(PeerError::Broken("hints without an answer".into()))
+}
+
+/// Notes the wait for an admission, also if a hedged request ends it.
+struct AdmissionTimer<'a>(&'a PeerMeter, Instant);
+
+impl Drop for AdmissionTimer<'_> {
+    fn drop(&mut self) {
+        self.0.note_admission(self.1.elapsed());
+    }
 }
 
 /// Whether the body may be larger than a slice. Both nodes must decide alike.
@@ -107,13 +146,19 @@ async fn until<F: Future>(due: Instant, mut step: Pin<&mut F>) -> Option<F::Outp
 }
 
 /// The body in the frames until the END frame. A stream that stops without one is an error.
-fn body_of(receiver: Receiver) -> BodyStream {
-    let data = |frame: Result<_, LinkError>| match frame {
-        Ok(data) => Ok(Chunk::Data(data)),
-        Err(LinkError::GivenUp) => Err(BodyError::GivenUp),
-        Err(error) => Err(BodyError::Broken(error.to_string())),
+fn body_of(receiver: Receiver, meter: Option<Arc<PeerMeter>>) -> BodyStream {
+    let next = |state: Option<(Receiver, Option<Arc<PeerMeter>>)>| async move {
+        let (mut receiver, meter) = state?;
+        Some(match receiver.next().await.transpose()? {
+            Ok(data) => {
+                meter.iter().for_each(|it| it.note_frame(data.len(), receiver.frame_time()));
+                (Ok(Chunk::Data(data)), Some((receiver, meter)))
+            }
+            Err(LinkError::GivenUp) => (Err(BodyError::GivenUp), None),
+            Err(error) => (Err(BodyError::Broken(error.to_string())), None),
+        })
     };
-    super::frames(receiver).map(data).boxed()
+    stream::unfold(Some((receiver, meter)), next).fuse().boxed()
 }
 
 /// Whether the error suggests that the peer is unreachable, or only that this exchange failed.
@@ -140,21 +185,42 @@ fn failure(error: LinkError) -> PeerError {
 }
 
 /// Answers one question, unless the peer cancels it first.
-pub(crate) async fn answer(world: Arc<World>, mut channel: Channel) {
-    if let Some((answer, body)) = prepare(&world, &mut channel).await
+pub(crate) async fn answer(world: Arc<World>, mut channel: Channel, uptime: Duration) {
+    if let Some((answer, body)) = prepare(&world, &mut channel, uptime).await
         && let Err(error) = send(channel.sender, answer, body).await
     {
         tracing::debug!(%error, "the asker left before the end of the body");
     }
 }
 
+/// Answers one request of the node `from` about an entry of the cache.
+pub(crate) async fn answer_transfer(
+    world: Arc<World>,
+    from: NodeName,
+    channel: Channel,
+) -> Option<()> {
+    let Channel { mut sender, mut receiver } = channel;
+    let frame = until(Instant::now() + QUESTION, pin!(receiver.message())).await?.ok()?;
+    let request = codec::decode(&frame, frame.len()).ok()?;
+    let (response, body) = serve::transfer::answer(&world, from, request).await;
+    sender.feed(codec::encode(&response)).await.ok()?;
+    send_body(sender, body).await.ok()
+}
+
 /// Finds the answer. Meanwhile it passes on hints, and admits the stream if that takes a while.
-async fn prepare(world: &Arc<World>, channel: &mut Channel) -> Option<(Answer, Body)> {
+async fn prepare(
+    world: &Arc<World>,
+    channel: &mut Channel,
+    uptime: Duration,
+) -> Option<(Answer, Body)> {
     let (Channel { sender, receiver }, began) = (channel, Instant::now());
     let frame = until(began + QUESTION, pin!(receiver.message())).await?.ok()?;
     let mut interims = Interims::default();
     let mut answering = pin!(match Question::decode(&frame) {
-        Ok(question) => serve::peer::answer(world, question, Some(interims.teller())),
+        Ok(question) => match serve::peer::decline(world, &question, uptime) {
+            Some(answer) => return Some((answer, Body::Empty)),
+            None => serve::peer::answer(world, question, Some(interims.teller())),
+        },
         Err(error) => {
             tracing::debug!(%error, "a question that does not decode");
             return None;
@@ -191,6 +257,10 @@ async fn send(mut sender: Sender, answer: Answer, body: Body) -> Result<(), Link
     if is_large {
         sender.begin_large_body();
     }
+    send_body(sender, body).await
+}
+
+async fn send_body(mut sender: Sender, body: Body) -> Result<(), LinkError> {
     let mut body = body.into_stream();
     loop {
         let piece = match poll!(body.next()) {

@@ -17,6 +17,7 @@ use wire::caches::{
     GetOccupancy, GetStat, GetUsage, Hits, IsCopyOnWrite, NAMES_BYTES_MAX, PlanPurge, SiteUsage,
     Stat, Tagged, Urls,
 };
+use wire::transfer::{HandOver, HandedOver};
 
 use super::Sources;
 
@@ -39,6 +40,14 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
     });
     handlers.add(node, |node, Explain { urls, max }| async move {
         Ok(shortened(find(node, urls, max).await))
+    });
+    handlers.add(node, |node, request: HandOver| async move {
+        if node.world.ledger.state().draining_since(&node.world.name).is_none() {
+            return Err(wire::query::QueryError::Refused("it is not drained".into()));
+        }
+        let Stat { entries, disks, .. } = stat(&node.store);
+        let entries = entries + disks.iter().map(|disk| disk.entries).sum::<u64>();
+        Ok(HandedOver { entries, ..serve::hand_over(&node.world, request).await })
     });
     handlers.add(node, |node, Erase(urls)| async move { Ok(erase::url(node, urls).await) });
     handlers.add(node, |node, PlanPurge(purge)| async move {

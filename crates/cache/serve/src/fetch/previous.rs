@@ -1,0 +1,111 @@
+//! The previous owners as a source of a fill.
+//!
+//! A slice or a derived object is passed on to the readers. An object is only stored, and they look
+//! it up again: it may be stale, or be the list of the fields that select its variants.
+
+use std::sync::Arc;
+
+use model::Tier;
+use model::limits::RESUMED_SLICES_MIN;
+use ports::{CachedResponse, Entry};
+use wire::transfer::Filter;
+
+use super::{Fetch, Sources, Step, Target};
+use crate::cache::gate::Judge;
+use crate::cache::{keep, lookup, slices};
+use crate::cache_request::CacheBypass;
+use crate::fill::{Absent, Opening};
+use crate::manifest::Manifest;
+use crate::transfer::may_mean_missing;
+use crate::transfer::search::{Fallback, Search};
+
+impl Fetch<'_> {
+    /// The search, if it is the next source. An owner asks before it turns to the next tier.
+    pub(super) fn next_search(&mut self) -> Option<Search> {
+        if self.has_searched || !self.is_shared || !self.may_search() {
+            return None;
+        }
+        let fallback = match (&self.sources, self.target) {
+            (Sources::Route(route), _) if route.object_owner.is_some() => return None,
+            (Sources::Route(route), _) if route.is_at_origin() => Fallback::Origin,
+            (Sources::Route(route), _) if route.rank() >= self.request.tier.max(Tier::Regional) => {
+                Fallback::Parent
+            }
+            (Sources::Compute(_), Target::Derived { is_persistent: true }) => Fallback::Compute,
+            _ => return None,
+        };
+        self.has_searched = true;
+        if self.stale().and_then(|it| it.copy()).is_some_and(|it| !self.may_be_fresher(it)) {
+            return None;
+        }
+        Search::plan(self.world, self.request, self.key.key, fallback)
+    }
+
+    pub(super) fn may_search(&self) -> bool {
+        !self.resources.skips_search
+            && self.request.bypass != CacheBypass::All
+            && self.expected().is_none()
+    }
+
+    /// Whether another node's copy could save the revalidation of this one.
+    fn may_be_fresher(&self, CachedResponse { object, terms, .. }: &CachedResponse) -> bool {
+        let age = object.head.age_at(self.world.host.now());
+        !terms.no_cache && !terms.lifetime.is_zero() && !terms.is_fresh_at(age)
+    }
+
+    /// The next step, if a node has the entry.
+    pub(super) async fn search(&mut self, search: Search) -> Option<Step> {
+        let Fetch { world, request, .. } = *self;
+        let key = self.key.key;
+        self.transitions.explain(|| "previous owners".to_owned());
+        let filter = if self.stale().is_some() { Filter::Fresh } else { Filter::Any };
+        let entry = search.find(world, key, filter).await?;
+        let copy = match (self.target, &*entry) {
+            (Target::Object { .. }, Entry::Varies(_)) if self.stale().is_some() => return None,
+            (Target::Object { .. }, _) if self.may_be_versioned() && may_mean_missing(&entry) => {
+                return None;
+            }
+            (Target::Object { .. }, _) => {
+                self.move_last_slice(&search, &entry).await;
+                return self.store_moved(entry);
+            }
+            (Target::Slice(manifest, _), Entry::Slice(copy))
+                if slices::is_usable(&Judge::new(world, request), manifest, copy) =>
+            {
+                copy
+            }
+            (Target::Derived { .. }, Entry::Derived(derived)) => &derived.copy,
+            (Target::Slice(..) | Target::Derived { .. }, _) => return None,
+        };
+        let object = &copy.object;
+        let opening = Opening::shared(
+            key,
+            object.head.unpacked(),
+            object.tags.clone(),
+            Some(object.body_bytes),
+        );
+        self.is_handed_over = true;
+        Some(Step::Store(entry, Arc::new(opening), None))
+    }
+
+    /// Stores `entry`, and ends the fill if the request now finds something new.
+    pub(super) fn store_moved(&self, entry: Arc<Entry>) -> Option<Step> {
+        let before = lookup::find(self.world, self.request);
+        keep::moved(self.world, self.key.key, entry, true);
+        (!lookup::find(self.world, self.request).is_same(&before))
+            .then(|| Step::fail(Absent::Moved))
+    }
+
+    /// Without one of two slices, a manifest would count as a download that has barely begun.
+    async fn move_last_slice(&mut self, search: &Search, entry: &Arc<Entry>) {
+        let Some(manifest) = Manifest::of(self.key.key, entry) else { return };
+        for number in [manifest.last_slice(), RESUMED_SLICES_MIN] {
+            let key = manifest.slice_key(number);
+            if slices::is_barely_begun(self.world, self.request, manifest.key, entry)
+                && let Some(slice) = search.find(self.world, key, Filter::Any).await
+            {
+                keep::moved(self.world, key, slice, true);
+            }
+        }
+    }
+}

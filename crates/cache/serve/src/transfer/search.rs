@@ -1,0 +1,194 @@
+//! Asks the nodes that probably have an entry, all at once, and gets it from the first that does.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
+use model::origin::ShieldChoice;
+use model::{CacheKey, Member, NodeName, Origin, Tier};
+use placement::regions::NEAR;
+use ports::{Entry, Mesh};
+use wire::transfer::{Filter, Request, Response};
+
+use super::targets::{COPIES, holders};
+use super::{Timeouts, before, get};
+use crate::cache_request::CacheRequest;
+use crate::world::World;
+use crate::world::searches::SearchKey;
+
+/// The nodes that one search asks; twice as many for a file that the origin has lost.
+const PEERS_MAX: usize = 8;
+/// Of these, the ones that no ring names: any node of the region may have had a viewer for it.
+const OTHERS_MIN: usize = 2;
+
+/// What a fill does if no node has the entry. That decides how far it pays to ask.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Fallback {
+    /// It asks the next tier.
+    Parent,
+    /// It asks the origin.
+    Origin,
+    /// It computes the entry, and no viewer waits.
+    Compute,
+    /// It fails: the origin has lost the file.
+    Nothing,
+}
+
+/// The nodes to ask.
+pub(crate) struct Search {
+    peers: Vec<NodeName>,
+    origin: SearchKey,
+    timeouts: Timeouts,
+}
+
+impl Search {
+    /// The search for the entry of `request` under `key`, if one is worth it.
+    pub(crate) fn plan(
+        world: &World,
+        request: &CacheRequest,
+        key: CacheKey,
+        fallback: Fallback,
+    ) -> Option<Search> {
+        let mesh = world.members.mesh();
+        if mesh.view.members().len() == 1 || !world.tiers.may_vote() {
+            return None;
+        }
+        let origin = request.resolved.distribution.origin_of(request.behavior())?;
+        let id = (request.site().clone(), origin.id.clone());
+        let searches = &world.fills.searches;
+        searches.observe(&mesh, world.host.now());
+        let is_lost = fallback == Fallback::Nothing;
+        let mut peers = if is_lost { holders(world, &key, Some(origin)) } else { Vec::new() };
+        peers.truncate(COPIES);
+        peers.retain(|it| *it != world.name);
+        if searches.begin(&id, world.host.now()) {
+            let mut keys = vec![key, request.key];
+            keys.dedup();
+            keys.extend(request.slice.map(|number| placement::run_key(&request.key, number)));
+            let pays = pays(world, &mesh, request, origin, fallback);
+            add_candidates(
+                &mut peers,
+                world,
+                &mesh,
+                &keys,
+                PEERS_MAX << usize::from(is_lost),
+                &pays,
+            );
+        }
+        let timeouts = if is_lost { Timeouts::LONG } else { Timeouts::SHORT };
+        (!peers.is_empty()).then_some(Search { peers, origin: id, timeouts })
+    }
+
+    /// The first entry under `key` that passes `filter`. It is not stored yet.
+    pub(crate) async fn find(
+        &self,
+        world: &World,
+        key: CacheKey,
+        filter: Filter,
+    ) -> Option<Arc<Entry>> {
+        let ask = |peer| self.has(world, peer, Request::Has(key, filter)).boxed();
+        let mut answers = FuturesUnordered::from_iter(self.peers.iter().map(ask));
+        while let Some(answer) = answers.next().await {
+            if let Some(peer) = answer
+                && let Some(entry) = get(world, peer, key, filter, self.timeouts).await
+            {
+                let now = world.host.now();
+                let age = entry.copy().map(|copy| copy.object.head.age_at(now));
+                world.fills.searches.note_hit(
+                    &self.origin,
+                    peer.clone(),
+                    age.unwrap_or_default(),
+                    now,
+                );
+                return Some(entry);
+            }
+        }
+        None
+    }
+
+    async fn has<'a>(
+        &self,
+        world: &World,
+        peer: &'a NodeName,
+        request: Request,
+    ) -> Option<&'a NodeName> {
+        let timeout = self.timeouts.of(world, peer, 0);
+        let answer =
+            before(world, timeout, world.peers.transfer(peer, request).map(Some).boxed()).await;
+        if answer.is_none() {
+            // A shield sends nothing else to the other shields.
+            world.outliers.meter(peer).note_admission(timeout);
+        }
+        (answer??.0 == Response::Present).then_some(peer)
+    }
+}
+
+/// Whether it pays to ask a node.
+fn pays<'a>(
+    world: &'a World,
+    mesh: &'a Mesh,
+    request: &CacheRequest,
+    origin: &Origin,
+    fallback: Fallback,
+) -> impl Fn(&Member) -> bool + use<'a> {
+    let latency = world.standings.sight(request.site(), origin, world.host.now()).latency;
+    let rtt_max = rtt_max(fallback, latency.map(|[median, _]| median));
+    let asks_all_shields = asks_all_shields(fallback, origin);
+    move |peer| {
+        let is_near = || match world.peers.rtt(&peer.name) {
+            Some(rtt) => rtt <= rtt_max,
+            None => mesh.view.region_of(&world.name) == Some(&peer.region),
+        };
+        let is_asked_anyway =
+            fallback == Fallback::Nothing || asks_all_shields && peer.tiers.contains(Tier::Shield);
+        (is_asked_anyway || is_near()) && !world.outliers.is_ejected(&peer.name)
+    }
+}
+
+/// Two nodes of a region are up to twice [`NEAR`] apart. A farther one pays if its two round trips
+/// take half as long as the origin does.
+fn rtt_max(fallback: Fallback, origin_latency: Option<Duration>) -> Duration {
+    let latency = origin_latency.filter(|_| fallback == Fallback::Origin);
+    (NEAR * 2).max(latency.unwrap_or_default() / 4)
+}
+
+/// Whether distance does not count: the site has chosen to spare its origin instead.
+fn asks_all_shields(fallback: Fallback, origin: &Origin) -> bool {
+    match fallback {
+        Fallback::Parent => false,
+        Fallback::Origin => {
+            origin.requests_max.is_some() || origin.shield == Some(ShieldChoice::All)
+        }
+        Fallback::Compute | Fallback::Nothing => true,
+    }
+}
+
+/// Adds the previous owners of `keys`, the last node that had a copy, and some others of the region.
+fn add_candidates(
+    peers: &mut Vec<NodeName>,
+    world: &World,
+    mesh: &Mesh,
+    keys: &[CacheKey],
+    max: usize,
+    pays: &dyn Fn(&Member) -> bool,
+) {
+    let view = &mesh.view;
+    let region = view.region_of(&world.name).unwrap_or(&world.region);
+    let is_source = |it: &&Member| {
+        it.name != world.name && it.tiers.may_vote() && mesh.lives(&it.name) && pays(it)
+    };
+    let owners = view.previous_owners(region, keys).into_iter().map(|seat| view.member(seat));
+    let last = world.fills.searches.last_source().and_then(|name| view.seat_of(&name));
+    let mut others = Vec::from_iter(view.members().iter().filter(|it| it.region == *region));
+    others
+        .sort_by_cached_key(|it| CacheKey::of(&[it.name.as_str().as_bytes(), keys[0].as_bytes()]));
+    let others = last.map(|seat| view.member(seat)).into_iter().chain(others).filter(is_source);
+    for Member { name, .. } in owners.filter(is_source).take(max - OTHERS_MIN).chain(others) {
+        if peers.len() == max {
+            break;
+        } else if !peers.contains(name) {
+            peers.push(name.clone());
+        }
+    }
+}

@@ -1,0 +1,142 @@
+//! What a cache does in the background about its peers: it judges their speed, notices when
+//! owners change, and restores the second copies of versioned files.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, join3};
+use model::NodeName;
+use wire::transfer::{Cursor, HandOver, TRANSFERS_PROTOCOL};
+
+use crate::shields::Chosen;
+use crate::transfer;
+use crate::transfer::offer::{self, Reason};
+use crate::world::World;
+use crate::world::searches::SearchKey;
+
+const TICK: Duration = Duration::from_secs(1);
+/// A later tick shows that this node did not run.
+const TICK_DELAY_MAX: Duration = Duration::from_millis(100);
+/// An ejected peer must pass so many probes in a row. They span more than the time for which a
+/// stalling node runs.
+const PROBES: usize = 16;
+const PROBE_PAUSE: Duration = Duration::from_millis(170);
+/// How long a repair waits after a node has gone, which may only restart, or after a failure.
+const REPAIR_DELAY: Duration = Duration::from_secs(60);
+/// Copies may also be evicted.
+const REPAIR_INTERVAL: Duration = Duration::from_secs(60 * 60);
+const REPAIR_BYTES_PER_TICK: u64 = 8 << 20;
+
+/// Runs until the future is dropped.
+pub fn upkeep(world: Arc<World>) -> BoxFuture<'static, ()> {
+    async move { join3(judge_peers(&world), watch_owners(&world), repair_when_due(&world)).await.0 }
+        .boxed()
+}
+
+async fn judge_peers(world: &Arc<World>) {
+    loop {
+        let due = world.host.now().plus(TICK);
+        world.host.sleep(TICK).await;
+        let now = world.host.now();
+        if now.since(due) > TICK_DELAY_MAX {
+            world.outliers.discard_interval();
+        }
+        let mesh = world.members.mesh();
+        for (peer, timeout) in world.outliers.review(&mesh, now, |it| world.peers.rtt(it)) {
+            world.host.spawn(probe(world.clone(), peer, timeout).boxed());
+        }
+    }
+}
+
+async fn probe(world: Arc<World>, peer: NodeName, timeout: Duration) {
+    let mut passed = 0;
+    while passed < PROBES && transfer::probe(&world, &peer, timeout).await {
+        passed += 1;
+        world.host.sleep(PROBE_PAUSE).await;
+    }
+    world.outliers.note_probes(&peer, passed == PROBES, world.host.now());
+}
+
+/// Notices the changes that no miss sees: those that are undone before the next one, a pause of this
+/// node, and other shields.
+async fn watch_owners(world: &World) {
+    let mut known = shields(world);
+    while world.tiers.may_vote() {
+        let due = world.host.now().plus(TICK);
+        world.host.sleep(TICK).await;
+        let now = world.host.now();
+        world.fills.searches.observe(&world.members.mesh(), now);
+        let shields = shields(world);
+        let has_other_shields =
+            shields.iter().any(|(it, new)| known.get(it).is_some_and(|old| old != new));
+        if has_other_shields || now.since(due) > TICK {
+            world.fills.searches.restart(now);
+            world.fills.needs_repair.store(true, Ordering::Relaxed);
+        }
+        known = shields;
+    }
+}
+
+fn shields(world: &World) -> BTreeMap<SearchKey, Chosen> {
+    if world.members.mesh().view.members().len() == 1 {
+        return BTreeMap::new();
+    }
+    let state = world.ledger.state();
+    let origins =
+        state.distributions().flat_map(|site| site.origins.iter().map(|it| (&site.name, it)));
+    origins.map(|(site, it)| ((site.clone(), it.id.clone()), world.shields(it))).collect()
+}
+
+async fn repair_when_due(world: &World) {
+    let mut known = BTreeMap::new();
+    let mut due = world.host.now();
+    let mut back_off = REPAIR_DELAY;
+    while world.tiers.may_vote() {
+        world.host.sleep(TICK).await;
+        let now = world.host.now();
+        let running = running_owners(world);
+        if running.iter().any(|(name, process)| known.get(name) != Some(process)) {
+            due = due.min(now.plus(TICK));
+        } else if running != known || world.fills.needs_repair.swap(false, Ordering::Relaxed) {
+            due = due.min(now.plus(REPAIR_DELAY));
+        }
+        known = running;
+        if due <= now {
+            let is_done = known.keys().all(|it| *it == world.name) || repair(world).await;
+            due = world.host.now().plus(if is_done { REPAIR_INTERVAL } else { back_off });
+            back_off = if is_done { REPAIR_DELAY } else { REPAIR_INTERVAL.min(back_off * 2) };
+        }
+    }
+}
+
+/// The regionals and shields that can hold copies, with the ids of their processes. A new process
+/// may have an empty cache.
+fn running_owners(world: &World) -> BTreeMap<NodeName, u64> {
+    let mesh = world.members.mesh();
+    let state = world.ledger.state();
+    let owners = mesh.view.members().iter().filter(|it| it.tiers.may_vote()).map(|it| &it.name);
+    let running = owners.filter(|name| mesh.lives(name) && !mesh.view.is_drained(name));
+    running.filter_map(|name| Some((name.clone(), state.processes().of(name)?))).collect()
+}
+
+/// Offers all versioned files to the nodes that should have them. Returns whether they do.
+async fn repair(world: &World) -> bool {
+    if !world.ledger.state().distributions().any(|site| site.versioned_files.is_on()) {
+        return true;
+    }
+    if world.members.oldest_protocol().is_some_and(|oldest| oldest < TRANSFERS_PROTOCOL) {
+        return false;
+    }
+    let mut request = HandOver { cursor: Cursor::default(), bytes_max: REPAIR_BYTES_PER_TICK };
+    let mut is_done = true;
+    loop {
+        let step = offer::step(world, request, Reason::Repair).await;
+        is_done &= step.failed == 0;
+        let Some(cursor) = step.next else { return is_done };
+        request.cursor = cursor;
+        world.host.sleep(TICK).await;
+    }
+}
