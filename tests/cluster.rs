@@ -30,6 +30,8 @@ mod silence;
 mod quorum;
 mod recovery;
 mod regions;
+mod retirement;
+mod slow_nodes;
 mod lost_logs;
 mod copied_logs;
 mod log_space;

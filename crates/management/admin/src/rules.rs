@@ -64,6 +64,7 @@ pub(crate) const RULES: &[(&str, &str, Rule)] = &[
     ("PUT", "/v1/mesh-settings", Mesh(Admin)),
     ("DELETE", "/v1/nodes/{name}", Mesh(Admin)),
     ("PUT DELETE", "/v1/nodes/{name}/drain", Mesh(Admin)),
+    ("POST", "/v1/nodes/{name}/hand-over", Mesh(Admin)),
     ("PUT", "/v1/nodes/{name}/region", Mesh(Admin)),
     ("GET", "/v1/origins", Site(Read)),
     ("POST", "/v1/password-hash", Site(Write)),

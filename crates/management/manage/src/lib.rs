@@ -18,6 +18,7 @@ mod functions;
 mod addresses;
 mod purges;
 mod members;
+mod retirement;
 mod invites;
 mod regions;
 mod access_keys;

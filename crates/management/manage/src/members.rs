@@ -44,7 +44,7 @@ impl Session {
         Ok(Receipt { exposed_certificates, reissued_certificates, ..receipt })
     }
 
-    /// Sends no new viewers to a node.
+    /// Sends no new viewers to a node, and gives its keys to others.
     pub async fn drain(&self, name: NodeName, query: WaitQuery) -> Result<Receipt, Error> {
         self.submit(Command::Drain(name), &WriteOptions::of(query)?).await
     }

@@ -54,7 +54,7 @@ impl Session {
             }
             Some(_) => {}
         }
-        if let Some(site) = site_losing_via(&self.state(), member, region) {
+        if let Some(site) = site_losing_via(&self.state(), member, Some(region)) {
             return refuse(&format!(
                 "the site {site} reaches an origin via {}, which would have no node. Add {name} to \
                  that `via` first",
@@ -101,12 +101,16 @@ impl Session {
     }
 }
 
-/// A site with an origin that no node may connect to once `member` is in `region`.
-fn site_losing_via(state: &State, member: &Member, region: &Region) -> Option<DistributionName> {
-    let moved = Member { region: region.clone(), ..member.clone() };
+/// A site with an origin that no node may connect to once `member` is in `region`, or in none.
+pub(crate) fn site_losing_via(
+    state: &State,
+    member: &Member,
+    region: Option<&Region>,
+) -> Option<DistributionName> {
+    let moved = region.map(|region| Member { region: region.clone(), ..member.clone() });
     let is_lost = |via: &[NodeName]| {
         let others = state.roster().filter(|it| it.name != member.name);
-        member.is_among(via) && !others.chain([&moved]).any(|it| it.is_among(via))
+        member.is_among(via) && !others.chain(&moved).any(|it| it.is_among(via))
     };
     let mut sites = state.served_distributions();
     let site = sites.find(|site| site.origins.iter().any(|origin| is_lost(&origin.via)))?;

@@ -13,8 +13,8 @@ use crate::client::{Globals, Refused, Unfinished};
 use crate::command::{
     addresses, advise, announce, apply, audit, backup, ca, cache, completions, decrypt, delete,
     drain, explain, function, get, history, import, invalidations, invite, kv, man, move_node,
-    purge, recover, reload, renew, restart, restore, rollout, route, run_node, serve, sign, status,
-    tail, token, top, trace, tunnel, warm,
+    purge, recover, reload, renew, restart, restore, retire, rollout, route, run_node, serve, sign,
+    status, tail, token, top, trace, tunnel, warm,
 };
 use local::demo;
 use model::redact;
@@ -75,6 +75,7 @@ enum Command {
     Explain(explain::Arguments),
     Advise(advise::Arguments),
     Route(route::Arguments),
+    Retire(retire::Arguments),
     Drain(drain::Arguments),
     Undrain(drain::UndrainArguments),
     Announce(announce::Arguments),
@@ -193,6 +194,7 @@ fn run(command: Command, globals: &Globals) -> Running<'_> {
         Command::Decrypt(arguments) => done(async move { decrypt::run(&arguments, globals) }),
         Command::Explain(arguments) => done(explain::run(arguments, globals)),
         Command::Advise(arguments) => done(advise::run(arguments, globals)),
+        Command::Retire(arguments) => done(retire::run(arguments, globals)),
         Command::Drain(arguments) => done(drain::run(arguments, globals)),
         Command::Undrain(arguments) => done(drain::undrain(arguments, globals)),
         Command::Announce(arguments) => done(announce::run(arguments)),

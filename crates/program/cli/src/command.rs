@@ -14,6 +14,7 @@ pub(crate) mod completions;
 pub(crate) mod decrypt;
 pub(crate) mod delete;
 pub(crate) mod drain;
+pub(crate) mod retire;
 pub(crate) mod explain;
 pub(crate) mod get;
 pub(crate) mod function;

@@ -3,8 +3,8 @@
 use axum::Json;
 use http::StatusCode;
 use manage::view::{
-    Invite, InviteRequest, MoveRequest, Moved, Process, Receipt, Reloaded, Route, RouteQuery,
-    Status, WaitQuery,
+    HandOver, HandOverRequest, Invite, InviteRequest, MoveRequest, Moved, Process, Receipt,
+    Reloaded, Route, RouteQuery, Status, WaitQuery,
 };
 use model::{Level, NodeName};
 use serde::Deserialize;
@@ -21,6 +21,7 @@ pub(super) fn routes() -> Routes {
         invite_node,
         remove_node,
         move_node,
+        hand_over,
         route,
         drain_node,
         undrain_node,
@@ -156,6 +157,26 @@ async fn move_node(
     Ok(Json(session.move_node(name, request, query.idempotency_key).await?))
 }
 
+/// Copy a part of a drained node's cache to the new owners
+///
+/// Repeat the request with `next` as the `cursor`, until that is null. The node can then be stopped,
+/// unless a copy has `failed`. Every step is safe to repeat.
+#[utoipa::path(
+    post,
+    path = "/v1/nodes/{name}/hand-over",
+    tag = "mesh",
+    params(("name" = String, Path, description = "The node's name")),
+    request_body = HandOverRequest,
+    responses((status = 200, description = "What this step has done", body = HandOver), ReadProblems)
+)]
+async fn hand_over(
+    session: Authorized,
+    Named(name): Named<NodeName>,
+    Given(request): Given<HandOverRequest>,
+) -> Reply<HandOver> {
+    Ok(Json(session.hand_over(name, request).await?))
+}
+
 /// Where a viewer is sent, and why
 #[utoipa::path(
     get,
@@ -171,7 +192,7 @@ async fn route(session: Authorized, Asked(query): Asked<RouteQuery>) -> Reply<Ro
 /// Send no new viewers to a node
 ///
 /// DNS answers no longer name it, and `shoal announce` makes its addresses the last resort. It
-/// keeps serving until it is stopped.
+/// gives up its keys, and keeps serving until it is stopped.
 #[utoipa::path(
     put,
     path = "/v1/nodes/{name}/drain",

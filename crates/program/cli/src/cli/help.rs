@@ -25,7 +25,7 @@ const EVERYDAY: [(&str, &str); 12] = [
 
 /// The other commands, in groups, in the order in which people need them.
 const GROUPS: [(&str, &[&str]); 7] = [
-    ("Run a mesh", &["demo", "node", "reload", "restart", "move", "ca", "recover"]),
+    ("Run a mesh", &["demo", "node", "reload", "restart", "move", "retire", "ca", "recover"]),
     (
         "Serve sites",
         &["tunnel", "import", "renew", "delete", "function", "kv", "warm", "sign", "decrypt"],

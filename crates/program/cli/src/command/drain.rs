@@ -1,4 +1,4 @@
-//! `shoal drain` and `shoal undrain`: send viewers to other edges, and back.
+//! `shoal drain` and `shoal undrain`: send viewers and keys to other nodes, and back.
 
 use std::time::Duration;
 
@@ -11,11 +11,11 @@ use crate::client::{Change, Globals, Retry};
 
 const DEADLINE: Duration = Duration::from_secs(30);
 
-/// Send new viewers to other edges, before this one is stopped.
+/// Send a node's viewers and keys to other nodes.
 ///
 /// The node is left out of DNS answers, and a little later its anycast routes get the lowest
-/// priority. It keeps serving until you stop it. The command returns when the DNS TTL has passed;
-/// `shoal undrain` reverts it.
+/// priority. Others take its keys, and get its copies when they need them. It keeps serving until
+/// you stop it. The command returns when the DNS TTL has passed; `shoal undrain` reverts it.
 #[derive(clap::Args)]
 pub(crate) struct Arguments {
     /// The node.
@@ -27,7 +27,7 @@ pub(crate) struct Arguments {
     retry: Retry,
 }
 
-/// Send viewers to a drained edge again.
+/// Give a drained node its viewers and keys back.
 #[derive(clap::Args)]
 pub(crate) struct UndrainArguments {
     /// The node.
@@ -39,13 +39,9 @@ pub(crate) struct UndrainArguments {
 /// Runs `shoal drain`.
 pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Result<()> {
     let Arguments { name, no_wait, retry } = arguments;
-    // Asked first, so that nothing can fail after the change.
-    let status: Value = globals.admin.get("/v1/status", DEADLINE).await?;
-    let receipt = change(Method::PUT, &name, &retry, globals).await?;
-    let ttl = status["dns_ttl_seconds"].as_u64().unwrap_or_default();
-    for left in (1..=ttl).rev().take_while(|_| !no_wait) {
-        output::progress(format!("resolvers forget {name} within {left} s"));
-        tokio::time::sleep(Duration::from_secs(1)).await;
+    let (receipt, ttl) = begin(&name, &retry, globals).await?;
+    if !no_wait {
+        wait_for_resolvers(&name, ttl).await;
     }
     globals.show(&receipt, || match no_wait {
         true => format!("{name} drains: resolvers forget it within {ttl} s\n"),
@@ -54,6 +50,25 @@ pub(crate) async fn run(arguments: Arguments, globals: &Globals) -> anyhow::Resu
              first.\n"
         ),
     })
+}
+
+/// Drains the node. Returns the receipt, and the DNS TTL in seconds.
+pub(super) async fn begin(
+    name: &NodeName,
+    retry: &Retry,
+    globals: &Globals,
+) -> anyhow::Result<(Value, u64)> {
+    // Asked first, so that nothing can fail after the change.
+    let status: Value = globals.admin.get("/v1/status", DEADLINE).await?;
+    let receipt = change(Method::PUT, name, retry, globals).await?;
+    Ok((receipt, status["dns_ttl_seconds"].as_u64().unwrap_or_default()))
+}
+
+pub(super) async fn wait_for_resolvers(name: &NodeName, seconds: u64) {
+    for left in (1..=seconds).rev() {
+        output::progress(format!("resolvers forget {name} within {left} s"));
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
 }
 
 /// Runs `shoal undrain`.
