@@ -5,6 +5,7 @@
 mod connectors;
 mod foundation;
 mod inject;
+mod retire;
 mod gauge;
 
 pub(crate) use foundation::{DISTRIBUTION, HOSTS, distribution};

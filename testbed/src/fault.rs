@@ -53,6 +53,8 @@ pub(crate) enum Fault {
     Rolling,
     /// The same, but starts another build of the program.
     Upgrade { program: std::path::PathBuf },
+    /// Each target hands its cache over, stops, is removed from the mesh, and joins again.
+    Retire,
     /// SIGKILL for all targets, and new processes at new addresses for peers.
     Move,
     /// SIGKILL, and a new process whose Raft log was cut short or deleted.
@@ -106,6 +108,7 @@ impl Fault {
             Fault::Link { .. } => "link",
             Fault::Restart => "restart",
             Fault::Rolling => "rolling",
+            Fault::Retire => "retire",
             Fault::Upgrade { .. } => "upgrade",
             Fault::Move => "move",
             Fault::DamageLog { .. } => "damage-log",
@@ -145,6 +148,7 @@ impl Fault {
             | Fault::Partition
             | Fault::Restart
             | Fault::Rolling
+            | Fault::Retire
             | Fault::DiskFull
             | Fault::ConnectorKill
             | Fault::OriginError => String::new(),
@@ -164,6 +168,7 @@ impl Fault {
             Fault::Pause
             | Fault::Restart
             | Fault::Rolling
+            | Fault::Retire
             | Fault::Upgrade { .. }
             | Fault::Move
             | Fault::DamageLog { .. }
@@ -190,6 +195,7 @@ impl Fault {
         match self {
             Fault::Restart
             | Fault::Rolling
+            | Fault::Retire
             | Fault::Upgrade { .. }
             | Fault::Move
             | Fault::ConnectorKill
@@ -240,6 +246,7 @@ impl Fault {
             | Fault::Pause
             | Fault::Restart
             | Fault::Rolling
+            | Fault::Retire
             | Fault::Upgrade { .. }
             | Fault::Move
             | Fault::DamageLog { .. }

@@ -42,6 +42,7 @@ impl Operator {
         headers.extend(self.authorization.as_deref().map(|value| ("authorization", value)));
         let body = match method {
             Method::GET => Bytes::new(),
+            _ if serde_json::to_value(body)?.is_null() => Bytes::new(),
             _ => Bytes::from(serde_json::to_vec(body)?),
         };
         let call = Call { method, host: "localhost", target, headers: &headers, body };

@@ -305,6 +305,28 @@ fn chaos_finds_nothing_while_connectors_are_killed() {
     assert!(outcome["faults"] == 4 && outcome["bound"].as_u64() > Some(0), "{outcome}");
 }
 
+/// Two owners retire and join again, one of them the first voter, and then one is slow.
+const RETIREMENTS: &str = r#"{ "seed": 7, "for_ms": 50000, "steps": [
+  { "at_ms": 1000, "last_ms": 0, "whom": ["mid-eu-2"], "fault": { "kind": "retire" } },
+  { "at_ms": 18000, "last_ms": 0, "whom": ["mid-eu-1"], "fault": { "kind": "retire" } },
+  { "at_ms": 35000, "last_ms": 10000, "whom": ["mid-eu-3"],
+    "fault": { "kind": "slow", "delay_ms": 150 } } ] }"#;
+
+#[test]
+fn chaos_finds_nothing_while_owners_retire_join_and_are_slow() {
+    let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+    let testbed = Testbed::new("process");
+    let file = |name: &str| testbed.directory.path().join(name);
+    let owner = |it| {
+        format!("[[node]]\nname = 'mid-eu-{it}'\nregion = 'eu'\ntiers = ['regional', 'shield']\n")
+    };
+    std::fs::write(file("five.toml"), format!("{THREE}{}{}", owner(2), owner(3))).expect("a file");
+    std::fs::write(file("faults.json"), RETIREMENTS).expect("a file");
+    let chaos = ["chaos", "--topology", "five.toml", "--schedule", "faults.json", "--out", "out"];
+    let outcome = testbed.well(&[&chaos[..], &["--rate", "30", "--replays", "0"]].concat());
+    assert!(outcome["faults"] == 3 && outcome["bound"].as_u64() > Some(0), "{outcome}");
+}
+
 /// Three faults, of which one matters.
 const FAULTS: &str = r#"{ "seed": 5, "for_ms": 9000, "steps": [
   { "at_ms": 500, "last_ms": 2500, "whom": ["origin"],

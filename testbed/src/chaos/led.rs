@@ -38,6 +38,7 @@ pub(super) fn is_deadly(fault: &Fault) -> bool {
         | Fault::OriginSlow { .. }
         | Fault::Restart
         | Fault::Rolling
+        | Fault::Retire
         | Fault::Upgrade { .. }
         | Fault::Move
         | Fault::DamageLog { .. }

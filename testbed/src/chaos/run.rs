@@ -288,6 +288,7 @@ fn touched(stage: &Stage, step: &Step) -> Option<Vec<NodeName>> {
             | Fault::Pause
             | Fault::Restart
             | Fault::Rolling
+            | Fault::Retire
             | Fault::Upgrade { .. }
             | Fault::Move
             | Fault::DamageLog { .. }

@@ -29,6 +29,9 @@ const CALM_MS: u64 = 5_000;
 /// and a mesh that loses most of its logs at once promises nothing.
 const DAMAGES_APART_MS: u64 = 120_000;
 
+/// The time for a retirement. Like an operator, it waits for a mesh without faults.
+const RETIREMENT_MS: u64 = 15_000;
+
 /// One fault.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Step {
@@ -64,7 +67,12 @@ impl Schedule {
                 }
                 damage_from_ms = at_ms + DAMAGES_APART_MS;
             }
+            let is_retirement = fault == Fault::Retire;
+            if is_retirement && steps.iter().any(|it: &Step| it.at_ms + it.last_ms > at_ms) {
+                continue;
+            }
             steps.push(Step { at_ms, last_ms, fault, whom });
+            at_ms += if is_retirement { RETIREMENT_MS } else { 0 };
             at_ms += dice.random_range(APART_MS);
         }
         Schedule { seed, for_ms, steps }
@@ -110,6 +118,9 @@ fn kinds(scene: &Scene) -> Vec<&'static str> {
     ];
     if scene.origins.first().is_some_and(|origin| origin.connectors > 1) {
         kinds.extend(["connector-kill"; 6]);
+    }
+    if voters(scene).len() > 1 {
+        kinds.extend(["retire"; 2]);
     }
     let offered = demanding(scene).into_iter().filter(|(_, lack)| lack.is_none());
     kinds.extend(offered.map(|(kind, _)| kind));
@@ -173,6 +184,8 @@ fn aim(kind: &str, scene: &Scene, dice: &mut StdRng) -> (Fault, Vec<NodeName>) {
         }
         "slow" => (Fault::Slow { delay_ms: dice.random_range(50..400) }, any(dice, false)),
         "loss" => (Fault::Loss { percent: dice.random_range(1.0..15.0) }, any(dice, false)),
+        // Origins may be reached via the first node.
+        "retire" => (Fault::Retire, voters(scene)[1..].choose(dice).cloned().into_iter().collect()),
         "move" => (Fault::Move, any(dice, false)),
         // These nodes get no new seeds, so they find each other only if one keeps its address.
         "move-voters" if scene.setup == Setup::Tutorial => {
@@ -207,6 +220,14 @@ mod tests {
         let topology = Topology::load(Path::new(topology)).unwrap();
         let scene = Scene::plan(&topology, Backend::Process, Path::new("state"));
         Schedule::draw(&scene, 1, Duration::from_secs(3_600)).steps
+    }
+
+    #[test]
+    fn nodes_retire_and_are_slow() {
+        let steps = hour_of("three-regions");
+        for word in ["retire", "slow", "loss"] {
+            assert!(steps.iter().any(|step| step.fault.word() == word), "{word}");
+        }
     }
 
     #[test]

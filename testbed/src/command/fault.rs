@@ -41,6 +41,8 @@ enum Kind {
     Rolling,
     /// Like rolling, but start another build: --program.
     Upgrade,
+    /// Hand the cache over, leave the mesh, and join again without it.
+    Retire,
     /// SIGKILL, and start again at new addresses for peers, as restarted pods do.
     Move,
     /// SIGKILL, cut the files of the Raft log short, and start again; see --delete.
@@ -140,6 +142,7 @@ impl Arguments {
                 let program = self.program.clone().context("upgrade needs --program FILE")?;
                 Fault::Upgrade { program: std::path::absolute(program)? }
             }
+            Kind::Retire => Fault::Retire,
             Kind::Move => Fault::Move,
             Kind::DamageLog => Fault::DamageLog { delete: self.delete },
             Kind::DiskFull => Fault::DiskFull,

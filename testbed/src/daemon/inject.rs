@@ -141,6 +141,10 @@ impl Daemon {
                 drop(processes);
                 self.roll_over(name).await
             }
+            Fault::Retire => {
+                drop(processes);
+                self.retire(name).await
+            }
             Fault::Upgrade { program } => {
                 processes.set_program(name, program)?;
                 drop(processes);
@@ -229,6 +233,7 @@ impl Daemon {
             | Fault::ConnectorKill
             | Fault::Restart
             | Fault::Rolling
+            | Fault::Retire
             | Fault::Upgrade { .. }
             | Fault::Partition
             | Fault::Isolate { .. }

@@ -1,5 +1,5 @@
 //! `shoal demo`: starts seven real nodes in two regions and an origin on this machine, and shows
-//! how the mesh caches, purges and survives dead nodes.
+//! how the mesh caches, grows, purges and survives dead nodes.
 //!
 //! With `--check` every step is an assertion. Without it, the mesh runs until Ctrl-C, so that
 //! people can try it and look at its console.
@@ -35,12 +35,11 @@ pub struct Arguments {
     json: bool,
 }
 
-fn cast() -> [Spec; 7] {
+fn cast() -> [Spec; 6] {
     [
         Spec::new("mid-eu-1", "eu", "regional,shield"),
         Spec::new("mid-eu-2", "eu", "regional,shield"),
         Spec::new("mid-us-1", "us", "regional,shield"),
-        Spec::new("mid-us-2", "us", "regional,shield"),
         Spec::new("edge-eu-1", "eu", "edge"),
         Spec::new("edge-eu-2", "eu", "edge"),
         Spec::new("edge-us-1", "us", "edge"),
@@ -55,10 +54,9 @@ pub fn run(arguments: Arguments) -> LocalBoxFuture<'static, anyhow::Result<ExitC
         let program = std::env::current_exe().context("cannot find this program's own file")?;
         let origin = Origin::start().await?;
         let mut stage = Stage::new(arguments.json);
-        let flags = ["--memory-mib=64", "--https=127.0.0.1:0"];
         let cast = cast();
-        let forming = LocalMesh::start(directory.path(), &program, &cast, &flags);
-        let forming = stage.step("seven nodes start and are ready", forming).await;
+        let forming = LocalMesh::start(directory.path(), &program, &cast, &story::FLAGS);
+        let forming = stage.step("six nodes start and are ready", forming).await;
         let Some(mut mesh) = forming else { return Ok(ExitCode::FAILURE) };
         let told = tokio::select! {
             told = story::tell(&mut stage, &mut mesh, &origin) => told,

@@ -93,6 +93,26 @@ impl LocalMesh {
         Ok(mesh)
     }
 
+    /// Lets another node join, and returns when it is ready.
+    pub async fn join(&mut self, program: &Path, spec: Spec, flags: &[&str]) -> anyhow::Result<()> {
+        let tls = self.directory.join("tls");
+        let name = spec.name.clone();
+        Authority::load(&tls)?
+            .issue(&name, &spec.region, spec.tiers, Validity::of_node(wall()))?
+            .save(&tls)?;
+        let seed = self.nodes.first().map(|node| node.mesh_address);
+        self.nodes.push(Process::new(
+            &self.directory,
+            program,
+            spec,
+            seed,
+            self.wires.as_ref(),
+            flags,
+        )?);
+        self.node_mut(&name).start()?;
+        self.ready(&name).await
+    }
+
     /// The directory with certificates, data directories and logs.
     pub fn directory(&self) -> &Path {
         &self.directory

@@ -170,6 +170,23 @@ impl Site {
         Site { pages: pages.collect(), made: Mutex::default() }
     }
 
+    /// Generates so many small pages that stay fresh for a whole run.
+    pub(crate) fn draw_lasting(count: usize, dice: &mut Dice) -> Site {
+        let pages = (0..count).map(|number| {
+            let page = page(Level::L0, number % PAGES, dice);
+            let path = Path::parse(&format!("/lasting/{number}")).expect("a path");
+            let attributes = Attributes { path, ..page.attributes };
+            Page {
+                attributes,
+                keeping: Keeping::MaxAge(3_600),
+                front: Front::None,
+                bytes: 1_000,
+                ..page
+            }
+        });
+        Site { pages: pages.collect(), made: Mutex::default() }
+    }
+
     /// The distributions with their hosts: [`DISTRIBUTIONS`], and those of further pages.
     pub(crate) fn distributions(&self) -> Vec<(DistributionName, Vec<Host>)> {
         let host = |host: &&str| Host::parse(host).expect("a host name");

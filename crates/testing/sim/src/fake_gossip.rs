@@ -4,7 +4,7 @@
 //! A node is considered alive if it was reachable within the last two seconds. Correctness must not
 //! depend on this: it is only used to skip owners and to choose parents.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
@@ -12,7 +12,7 @@ use std::time::Duration;
 use arc_swap::{ArcSwap, Guard};
 use follow::{Group, Peer, Replica};
 use model::{LogPosition, Member, NodeName};
-use placement::View;
+use placement::{View, Weights};
 use ports::Mesh;
 
 use crate::dice::Dice;
@@ -30,6 +30,9 @@ const FAITH: Duration = Duration::from_secs(2);
 const ERROR_MS: std::ops::RangeInclusive<usize> = 500..=6_000;
 /// The percentage of updates in which some node is wrong about another, in runs with faults.
 const ERRORS: usize = 4;
+
+/// The version of a roster, and its drained members.
+type ViewKey = (LogPosition, BTreeSet<NodeName>);
 
 /// What one node assumes about another.
 #[derive(Clone, Copy, Default)]
@@ -59,7 +62,7 @@ pub(crate) struct FakeGossip {
     network: Arc<Network>,
     beliefs: Mutex<Vec<Vec<Belief>>>,
     seen: Mutex<BTreeMap<usize, Seen>>,
-    views: Mutex<BTreeMap<LogPosition, Arc<View>>>,
+    views: Mutex<BTreeMap<ViewKey, Arc<View>>>,
     /// Whether errors have ended.
     settled: AtomicBool,
 }
@@ -161,8 +164,12 @@ impl FakeGossip {
     fn view(&self, replica: &Replica) -> Arc<View> {
         let state = replica.state();
         let mut views = self.views.lock().unwrap_or_else(PoisonError::into_inner);
-        let build = || Arc::new(View::build(state.roster_version(), state.roster().cloned()));
-        views.entry(state.roster_version()).or_insert_with(build).clone()
+        let build = |(version, drained): &ViewKey| {
+            let weights = Weights { drained: drained.clone(), ..Weights::default() };
+            Arc::new(View::weighted(*version, state.roster().cloned(), weights))
+        };
+        let key = (state.roster_version(), state.drained().cloned().collect());
+        views.entry(key).or_insert_with_key(build).clone()
     }
 
     fn place_of(&self, name: &NodeName) -> Option<usize> {

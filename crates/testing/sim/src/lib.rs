@@ -42,6 +42,7 @@ mod situations;
 mod tree;
 mod bandwidth;
 mod routing;
+mod replacement;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -53,6 +54,7 @@ pub use history::management::ManagementTally;
 pub use history::staged::RolloutTally;
 pub use mutants::Mutant;
 pub use network::{Flow, Traffic, Volume};
+pub use replacement::{Replaced, replace_a_tenth};
 pub use routing::{Guidance, Misled, guide};
 pub use scenario::{Level, Profile};
 pub use situations::Situation;

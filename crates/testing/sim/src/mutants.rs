@@ -164,6 +164,8 @@ mutants! {
     YoungDerived: "young-derived", "R3", Derived, L0, Deploys;
     /// A derived object only gets the URL of its first input.
     FirstInput: "first-input", "R3", Derived, L0, Deploys;
+    /// A copy that moves to another node gets the position that its sender has applied.
+    MovedAnew: "moved-anew", "R33", Earliest, L0, Moves;
     /// Every pre-vote counts as granted.
     NoPreVote: "no-pre-vote", "", StableLeader, L1, Distance;
     /// A voter stops being a candidate before its demotion is committed.

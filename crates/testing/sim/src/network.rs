@@ -97,6 +97,8 @@ enum Call {
     Ask,
     /// A message about rate limits.
     Limits,
+    /// About an entry of a cache.
+    Transfer,
     Follow,
     /// A Raft message of this instance.
     Raft(Instance),

@@ -77,6 +77,22 @@ pub(crate) async fn remove(stage: &Arc<Stage>, node: usize, sponsor: usize) {
     settle(stage, sponsor, Command::Leave { name, instance }).await;
 }
 
+/// Drains `node`, and gives it some seconds to hand its cache over.
+pub(crate) async fn retire(stage: &Arc<Stage>, node: usize, sponsor: usize) {
+    let clock = &stage.setting.clock;
+    settle(stage, sponsor, Command::Drain(stage.setting.name(node).clone())).await;
+    clock.sleep(Duration::from_secs(3)).await;
+    let Some(process) = stage.process(node) else { return };
+    clock.spawn(process.owner, async move {
+        let mut next = Some(wire::transfer::Cursor::default());
+        while let Some(cursor) = next {
+            let step = wire::transfer::HandOver { cursor, bytes_max: u64::MAX };
+            next = serve::hand_over(&process.world, step).await.next;
+        }
+    });
+    clock.sleep(Duration::from_secs(5)).await;
+}
+
 /// Starts a node that lost its disks, and lets it join the mesh through `sponsor`.
 pub(crate) async fn join_anew(stage: &Arc<Stage>, node: usize, sponsor: usize) {
     stage.start(node).await;

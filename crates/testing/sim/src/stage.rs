@@ -270,6 +270,9 @@ impl Stage {
         if scenario.profile.changes_members() {
             clock.spawn(owner, rejoining::stay_listed(station, process.follow.clone()));
         }
+        if [Profile::Moves, Profile::Deploys].contains(&scenario.profile) {
+            clock.spawn(owner, serve::upkeep(world.clone()));
+        }
         if scenario.has_limit() {
             clock.spawn(owner, serve::tend(world.clone()));
         }

@@ -16,8 +16,9 @@ use super::load::Load;
 use super::stage::Stage;
 use crate::client::{self, Answer, Call, problem};
 use crate::mesh::now;
-use crate::{LocalMesh, Origin};
+use crate::{LocalMesh, Origin, Spec};
 
+pub(super) const FLAGS: [&str; 2] = ["--memory-mib=64", "--https=127.0.0.1:0"];
 const DEADLINE: Duration = Duration::from_secs(10);
 pub(super) const SETTLE: Duration = Duration::from_secs(15);
 const MEBIBYTE: usize = 1024 * 1024;
@@ -33,6 +34,7 @@ pub(super) async fn tell(stage: &mut Stage, mesh: &mut LocalMesh, origin: &Origi
         .step("many viewers request the same new 1 MiB object at once", cold(mesh, origin))
         .await?;
     stage.step("each response says which caches it came through", sources(mesh, origin)).await?;
+    stage.step("a seventh node joins; the origin does not notice", joins(mesh, origin)).await?;
     stage
         .step("a purge is sent to a node that is neither leader nor voter", purged(mesh, origin))
         .await?;
@@ -198,6 +200,36 @@ async fn sources(mesh: &LocalMesh, origin: &Origin) -> anyhow::Result<String> {
     let requests = origin.requests("/where");
     ensure!(requests == 1, "{requests} origin requests, expected 1");
     Ok(told.join("\n"))
+}
+
+async fn joins(mesh: &mut LocalMesh, origin: &Origin) -> anyhow::Result<String> {
+    const NEW: &str = "mid-us-2";
+    let paths = Vec::from_iter((0..60).map(|number| format!("/held/{number}")));
+    let requests = || paths.iter().map(|path| origin.requests(path)).sum::<u64>();
+    for path in &paths {
+        get(mesh.node(&"edge-eu-1".parse()?).http, path).await?;
+    }
+    let before = requests();
+    mesh.join(&std::env::current_exe()?, Spec::new(NEW, "us", "regional,shield"), &FLAGS).await?;
+    settle(mesh, |it| {
+        it.nodes.iter().filter(|node| node.alive && !node.fenced).count() == mesh.nodes.len()
+    })
+    .await?;
+    let mut taken = 0;
+    for path in &paths {
+        let answer = get(mesh.node(&"edge-us-1".parse()?).http, path).await?;
+        taken += usize::from(header(&answer, "cache-status").contains(NEW));
+    }
+    let after = requests();
+    ensure!(
+        taken > 0 && after == before,
+        "{NEW} took {taken} objects; {} origin requests",
+        after - before
+    );
+    Ok(format!(
+        "{NEW} now owns {taken} of {} cached objects; origin requests: {before} before, {after} after",
+        paths.len()
+    ))
 }
 
 async fn purge(through: SocketAddr, path: &str) -> anyhow::Result<manage::view::Receipt> {

@@ -1,7 +1,7 @@
 //! Moves: a node leaves the mesh, and another one takes its name and place later, with empty disks.
 //!
 //! So the shares that nodes have in the limits of origins change again and again, while requests
-//! are in progress.
+//! and purges are in progress. So do the owners of keys. Half of the nodes retire first.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -32,6 +32,9 @@ pub(super) async fn reign(stage: Arc<Stage>, mut dice: Dice, until: Duration) {
             continue;
         }
         let (node, sponsor) = (*dice.pick(&movable), *dice.pick(&voters));
+        if dice.chance(50) {
+            operators::retire(&stage, node, sponsor).await;
+        }
         stage.lose(node);
         operators::remove(&stage, node, sponsor).await;
         clock.sleep(away).await;

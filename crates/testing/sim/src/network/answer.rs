@@ -7,10 +7,11 @@ use bytes::Bytes;
 use follow::{Channel, Disconnected};
 use futures_util::{SinkExt, StreamExt, sink};
 use model::{Instance, NodeName};
-use ports::{BodyError, Chunk};
+use ports::{Body, BodyError, Chunk};
 use wire::codec;
 use wire::exchange::Question;
 use wire::log::{Ask, Submission};
+use wire::transfer::Response;
 
 use super::pipe::Broken;
 use super::{Call, Line, Listener};
@@ -20,6 +21,7 @@ use crate::mutants::{Mutant, forget_the_dead};
 pub(super) async fn take(listener: Listener, caller: NodeName, call: Call, line: Line) {
     match call {
         Call::Exchange => question(&listener, line).await.unwrap_or_default(),
+        Call::Transfer => transfer(&listener, caller, line).await.unwrap_or_default(),
         Call::Ask => ask(&listener, line).await.unwrap_or_default(),
         Call::Limits => limits(&listener, line).await.unwrap_or_default(),
         Call::Submit => submission(&listener, line).await.unwrap_or_default(),
@@ -39,7 +41,21 @@ async fn question(listener: &Listener, mut line: Line) -> Option<()> {
     let frame = line.back.next().await?.ok()?;
     let question = Question::decode(&frame).ok()?;
     let (answer, body) = serve::peer::answer(&listener.world, question, None).await;
-    line.out.send(answer.encode()).await.ok()?;
+    respond(line, answer.encode(), body).await
+}
+
+async fn transfer(listener: &Listener, caller: NodeName, mut line: Line) -> Option<()> {
+    let frame = line.back.next().await?.ok()?;
+    let request = codec::decode(&frame, frame.len()).ok()?;
+    let (mut response, body) = serve::transfer::answer(&listener.world, caller, request).await;
+    if let (Some(Mutant::MovedAnew), Response::Copy(head)) = (listener.mutant, &mut response) {
+        head.as_of = listener.follow.replica.applied();
+    }
+    respond(line, codec::encode(&response), body).await
+}
+
+async fn respond(line: Line, head: Bytes, body: Body) -> Option<()> {
+    line.out.send(head).await.ok()?;
     let mut body = body.into_stream();
     while let Some(chunk) = body.next().await {
         match chunk {

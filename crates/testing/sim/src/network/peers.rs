@@ -11,12 +11,12 @@ use follow::{Channel, Disconnected};
 use futures_util::future::{self, BoxFuture, Either, select};
 use futures_util::{FutureExt, SinkExt, StreamExt, stream};
 use model::{NodeName, Path, Tier};
-use ports::{BodyError, Chunk, PeerAnswer, PeerError};
-use wire::codec;
+use ports::{BodyError, BodyStream, Chunk, PeerAnswer, PeerError};
 use wire::exchange::{Answer, Question};
 use wire::limits::{Grant, LimitMessage};
 use wire::log::{Ask, Down, Fate, Submission, Subscribe, Told, Up};
 use wire::query::Query;
+use wire::{codec, transfer};
 
 use super::pipe::Broken;
 use super::{Call, Line, Network, Way};
@@ -64,6 +64,22 @@ impl ports::Peers for Caller {
             answered
         }
         .boxed()
+    }
+
+    fn transfer(
+        &self,
+        to: &NodeName,
+        request: transfer::Request,
+    ) -> BoxFuture<'static, Option<(transfer::Response, BodyStream)>> {
+        let network = self.network.clone();
+        let way = self.way(to);
+        Box::pin(async move {
+            let Line { out, mut back } = dial(&network, way, Call::Transfer).await.ok()?;
+            out.send(codec::encode(&request)).await.ok()?;
+            out.finish();
+            let frame = back.next().await?.ok()?;
+            Some((codec::decode(&frame, frame.len()).ok()?, back.map(chunk).boxed()))
+        })
     }
 
     fn send_limits(
@@ -115,13 +131,14 @@ async fn ask(
     out.finish();
     let head = back.next().await.unwrap_or(Err(Broken::Off)).map_err(broken)?;
     let answer = Answer::decode(&head).map_err(|error| PeerError::Broken(error.to_string()))?;
-    let chunk = |frame: Result<_, Broken>| {
-        frame.map(Chunk::Data).map_err(|broken| match broken {
-            Broken::Off => BodyError::Broken(broken.to_string()),
-            Broken::GivenUp => BodyError::GivenUp,
-        })
-    };
     Ok(PeerAnswer { answer, body: back.map(chunk).boxed() })
+}
+
+fn chunk(frame: Result<Bytes, Broken>) -> Result<Chunk, BodyError> {
+    frame.map(Chunk::Data).map_err(|broken| match broken {
+        Broken::Off => BodyError::Broken(broken.to_string()),
+        Broken::GivenUp => BodyError::GivenUp,
+    })
 }
 
 impl follow::Peers for Caller {

@@ -134,6 +134,14 @@ fn an_origin_that_fails_is_not_flooded_and_its_substitute_answers() {
 }
 
 #[test]
+fn origin_does_not_notice_when_a_tenth_of_450_nodes_retire() {
+    let [retired, killed] = [true, false].map(|retire| sim::replace_a_tenth(1, retire).unwrap());
+    writeln!(std::io::stderr(), "NOTE retired: {retired:?}; killed: {killed:?}").unwrap();
+    assert_eq!((retired.nodes, retired.replaced), (450, 45));
+    assert!(retired.refetched * 100 <= retired.objects && killed.refetched * 10 > killed.objects);
+}
+
+#[test]
 fn a_checker_catches_every_mutant() {
     good("--mutants");
 }
