@@ -1,4 +1,4 @@
-//! The targets of `benches/offload`. The bench builds an optimized program first.
+//! The targets of `benches/offload`. `count` builds an optimized program first.
 
 use anyhow::ensure;
 use tokio::process::Command;
@@ -6,16 +6,25 @@ use tokio::process::Command;
 use crate::clients::with_all;
 use crate::cluster::stage;
 
-const BENCH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../benches/offload/count");
+const BENCHES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../benches/offload");
 
 #[test]
 fn offload_meets_its_targets() {
-    with_all(&["faketime", "/usr/sbin/nginx"], async || {
-        let _turn = stage::turn_alone().await?;
-        // As for the instruction budget, so that both share one build.
-        let output = Command::new(BENCH).env_remove("CARGO_INCREMENTAL").output().await?;
-        let [out, err] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
-        ensure!(output.status.success(), "{out}{err}");
-        Ok(())
-    });
+    with_all(&["faketime", "/usr/sbin/nginx"], async || bench("count", &[]).await);
+}
+
+#[test]
+fn changes_of_the_mesh_spare_the_origin() {
+    let program = ["--program", env!("CARGO_BIN_EXE_shoal")];
+    with_all(&["/usr/sbin/nginx"], async || bench("changes", &program).await);
+}
+
+async fn bench(name: &str, arguments: &[&str]) -> anyhow::Result<()> {
+    let _turn = stage::turn_alone().await?;
+    let mut command = Command::new(format!("{BENCHES}/{name}"));
+    // As for the instruction budget, so that both share one build.
+    let output = command.args(arguments).env_remove("CARGO_INCREMENTAL").output().await?;
+    let [out, err] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
+    ensure!(output.status.success(), "{out}{err}");
+    Ok(())
 }

@@ -1,16 +1,14 @@
 """The origin, and the two caches in front of it: a mesh of Shoal, and nginx."""
 
 import getpass
-import json
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
-from http.client import HTTPConnection
 from pathlib import Path
-from typing import Any
 
+from mesh import Mesh, get
 from processes import accepts, configure, free_port, program, run, running
 from workloads import FILM_BYTES, MIB, SIZES
 
@@ -85,42 +83,11 @@ def nginx_command(file: str) -> list[str]:
 
 @contextmanager
 def start_shoal(shoal: str, home: Path, origin: Origin, disks: list[int]) -> Iterator[Cache]:
-    """Nodes from `serve` and `invite`, with no settings but their ports and sizes."""
     # In the ratio of the default to a disk of 1 GiB, for each of five nodes.
     memory_mib = sum(disks) // MIB // 20
-    ports = [free_port() for _ in disks]
-    admins = [free_port() for _ in disks]
     with ExitStack() as stack:
-        for number, size in enumerate(disks):
-            data = home / f"node{number}"
-            command = [shoal, "serve", f"--data-dir={data}", f"--memory-mib={memory_mib}"]
-            command.append(f"--disk-gib={size / MIB / 1024}")
-            listeners = {"http": ports[number], "admin-listen": admins[number]}
-            listeners |= {"listen": free_port(), "https": free_port()}
-            command += [f"--{flag}=127.0.0.1:{port}" for flag, port in listeners.items()]
-            if number == 0:
-                command.append(f"--origin=127.0.0.1:{origin.port}")
-            else:
-                invite = run([shoal, f"--admin=http://127.0.0.1:{admins[0]}", "invite", "--json"])
-                command.append(f"--join={json.loads(invite)['token']}")
-            logs = home / f"log{number}"
-            logs.mkdir()
-            process = stack.enter_context(running(command, logs))
-            for admin in admins[: number + 1]:
-                process.wait_until(partial(is_ready, admin, number + 1))
+        mesh = Mesh(shoal, home, origin.port, stack)
+        for size in disks:
+            mesh.add(f"--memory-mib={memory_mib}", f"--disk-gib={size / MIB / 1024}")
         time.sleep(GOSSIP_SECONDS)
-        yield Cache(ports, admins[0])
-
-
-def is_ready(admin: int, nodes: int) -> bool:
-    try:
-        alive = [node for node in get(admin, "/v1/status")["nodes"] if node["alive"]]
-        return len(alive) == nodes and bool(get(admin, "/v1/distributions")["distributions"])
-    except (OSError, KeyError, ValueError):
-        return False
-
-
-def get(port: int, path: str) -> Any:
-    connection = HTTPConnection("127.0.0.1", port, timeout=30)
-    connection.request("GET", path)
-    return json.load(connection.getresponse())
+        yield Cache(mesh.ports(), mesh.nodes[0].admin)
