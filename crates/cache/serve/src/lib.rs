@@ -67,7 +67,7 @@ pub use refusal::{ALLOWED, Refusal, RuleAnswer};
 pub use respond::guard::stop_old;
 pub use shares::{Share, Shares};
 pub use transfer::offer::hand_over;
-pub use upkeep::upkeep;
+pub use upkeep::{prepare_stop, upkeep};
 pub use world::World;
 pub use world::fills::Fills;
 pub use world::flights::Flights;

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use caching::{ByteRange, Condition, Part, Ranged};
 use control::Standing;
 use futures_util::future::Either;
-use model::limits::{SLICE_ATTEMPTS_MAX, SLICE_BYTES};
+use model::limits::{HIT_FOR_MISS, SLICE_ATTEMPTS_MAX, SLICE_BYTES};
 use model::{CacheKey, Object, Tier};
 use ports::account::StateLog;
 use ports::{CachedResponse, Entry, Ownership};
@@ -187,6 +187,7 @@ pub(crate) async fn open(
             Err(Absent::Overtaken | Absent::OtherVersion | Absent::Moved) => CacheBypass::All,
         };
     }
+    world.fills.marks.replaced.set(manifest.version(), (), world.host.now(), HIT_FOR_MISS);
     world.store.drop_if(&manifest.key, manifest.entry());
     Err(Absent::OtherVersion)
 }

@@ -26,7 +26,7 @@ const PROBES: usize = 16;
 const PROBE_PAUSE: Duration = Duration::from_millis(170);
 /// How long a repair waits after a node has gone, which may only restart, or after a failure.
 const REPAIR_DELAY: Duration = Duration::from_secs(60);
-/// Copies may also be evicted.
+/// The longest wait after failures, and between two refreshes.
 const REPAIR_INTERVAL: Duration = Duration::from_secs(60 * 60);
 const REPAIR_BYTES_PER_TICK: u64 = 8 << 20;
 
@@ -34,6 +34,12 @@ const REPAIR_BYTES_PER_TICK: u64 = 8 << 20;
 pub fn upkeep(world: Arc<World>) -> BoxFuture<'static, ()> {
     async move { join3(judge_peers(&world), watch_owners(&world), repair_when_due(&world)).await.0 }
         .boxed()
+}
+
+/// Sees to it that no versioned file is only in the memory of this process, which is about to end.
+/// In a rolling restart, the node with the second copy may just have come back without it.
+pub fn prepare_stop(world: &World) -> BoxFuture<'_, bool> {
+    offer_versioned(world, Reason::Stop, Duration::ZERO).boxed()
 }
 
 async fn judge_peers(world: &Arc<World>) {
@@ -92,22 +98,30 @@ fn shields(world: &World) -> BTreeMap<SearchKey, Chosen> {
 
 async fn repair_when_due(world: &World) {
     let mut known = BTreeMap::new();
-    let mut due = world.host.now();
+    let mut due = None;
     let mut back_off = REPAIR_DELAY;
+    let mut refreshed_at = world.host.now();
     while world.tiers.may_vote() {
         world.host.sleep(TICK).await;
         let now = world.host.now();
         let running = running_owners(world);
         if running.iter().any(|(name, process)| known.get(name) != Some(process)) {
-            due = due.min(now.plus(TICK));
+            due = Some(now);
         } else if running != known || world.fills.needs_repair.swap(false, Ordering::Relaxed) {
-            due = due.min(now.plus(REPAIR_DELAY));
+            due = due.into_iter().chain([now.plus(REPAIR_DELAY)]).min();
         }
         known = running;
-        if due <= now {
-            let is_done = known.keys().all(|it| *it == world.name) || repair(world).await;
-            due = world.host.now().plus(if is_done { REPAIR_INTERVAL } else { back_off });
+        // The other caches evict about as fast as this one.
+        let has_evicted =
+            world.fills.stored_bytes.load(Ordering::Relaxed) > world.store.capacity_bytes() / 2;
+        if due.is_some_and(|due| due <= now) {
+            let is_done = offer_versioned(world, Reason::Repair, TICK).await;
+            due = (!is_done).then(|| world.host.now().plus(back_off));
             back_off = if is_done { REPAIR_DELAY } else { REPAIR_INTERVAL.min(back_off * 2) };
+        } else if due.is_none() && (has_evicted || now.since(refreshed_at) > REPAIR_INTERVAL) {
+            world.fills.stored_bytes.store(0, Ordering::Relaxed);
+            refreshed_at = now;
+            offer_versioned(world, Reason::Refresh, TICK).await;
         }
     }
 }
@@ -122,9 +136,9 @@ fn running_owners(world: &World) -> BTreeMap<NodeName, u64> {
     running.filter_map(|name| Some((name.clone(), state.processes().of(name)?))).collect()
 }
 
-/// Offers all versioned files to the nodes that should have them. Returns whether they do.
-async fn repair(world: &World) -> bool {
-    if !world.ledger.state().distributions().any(|site| site.versioned_files.is_on()) {
+/// Offers versioned files to the nodes that should have them. Returns whether they do.
+async fn offer_versioned(world: &World, reason: Reason, pause: Duration) -> bool {
+    if !offer::has_versioned_files(world) || world.members.mesh().view.members().len() == 1 {
         return true;
     }
     if world.members.oldest_protocol().is_some_and(|oldest| oldest < TRANSFERS_PROTOCOL) {
@@ -133,10 +147,10 @@ async fn repair(world: &World) -> bool {
     let mut request = HandOver { cursor: Cursor::default(), bytes_max: REPAIR_BYTES_PER_TICK };
     let mut is_done = true;
     loop {
-        let step = offer::step(world, request, Reason::Repair).await;
+        let step = offer::step(world, request, reason).await;
         is_done &= step.failed == 0;
         let Some(cursor) = step.next else { return is_done };
         request.cursor = cursor;
-        world.host.sleep(TICK).await;
+        world.host.sleep(pause).await;
     }
 }

@@ -108,8 +108,9 @@ pub(crate) fn site_losing_via(
     region: Option<&Region>,
 ) -> Option<DistributionName> {
     let moved = region.map(|region| Member { region: region.clone(), ..member.clone() });
+    let stays = |it: &Member| region.is_some() || state.draining_since(&it.name).is_none();
     let is_lost = |via: &[NodeName]| {
-        let others = state.roster().filter(|it| it.name != member.name);
+        let others = state.roster().filter(|it| it.name != member.name && stays(it));
         member.is_among(via) && !others.chain(&moved).any(|it| it.is_among(via))
     };
     let mut sites = state.served_distributions();

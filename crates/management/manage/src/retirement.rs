@@ -1,7 +1,7 @@
 //! Lets a drained node hand its cache over, in steps that the caller paces.
 
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine};
-use model::NodeName;
+use model::{NodeName, Tier};
 use wire::codec;
 use wire::transfer::{self, Cursor, HandedOver, TRANSFERS_PROTOCOL};
 
@@ -49,8 +49,12 @@ impl Session {
             )
         } else if let Some(older) = older {
             format!("{} speaks an older protocol. Upgrade it first", older.name)
-        } else if member.tiers.may_vote() && !others.any(|it| it.tiers.may_vote()) {
+        } else if member.tiers.may_vote() && !others.clone().any(|it| it.tiers.may_vote()) {
             "no other regional or shield can take its cache. Add one, or undrain one".to_owned()
+        } else if member.tiers.contains(Tier::Edge)
+            && !others.any(|it| it.tiers.contains(Tier::Edge))
+        {
+            "no other edge can take its viewers. Add one, or undrain one".to_owned()
         } else if let Some(site) = site_losing_via(&state, member, None) {
             format!("the site {site} reaches an origin only via this node. Change that `via` first")
         } else {

@@ -138,10 +138,24 @@ query!("cache.hand_over", HandOver => HandedOver, Limits {
 /// A position among the entries of a cache. The default is the start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cursor {
+    /// How often it has gone through them.
+    pub pass: Pass,
     /// The segment of the disks; memory comes first.
     pub segment: Option<u64>,
     /// The last key there.
     pub after: Option<CacheKey>,
+}
+
+/// The passes of a hand-over, in their order.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Pass {
+    /// All entries are offered.
+    #[default]
+    All,
+    /// Versioned files are offered again, since the others may have evicted them.
+    Versioned,
+    /// They are looked for, since they may have evicted each other.
+    Verify,
 }
 
 /// The result of one step.

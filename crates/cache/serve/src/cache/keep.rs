@@ -5,6 +5,7 @@
 //! it.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use http::{HeaderName, StatusCode};
 use model::CacheKey;
@@ -36,6 +37,7 @@ pub(crate) fn fetched(
     if role == Role::BeforeOrigin && world.fills.refetches.watches(&key) {
         sample(world, request, key, entry);
     }
+    world.fills.stored_bytes.fetch_add(entry.content_bytes(), Ordering::Relaxed);
     // The viewer's request follows as a hit here. Higher tiers see only this one.
     let is_prefetch = request.purpose == Purpose::Prefetch;
     let requests = readers.saturating_sub(is_prefetch.into());

@@ -60,6 +60,11 @@ impl Fetch<'_> {
         self.transitions.explain(|| "previous owners".to_owned());
         let filter = if self.stale().is_some() { Filter::Fresh } else { Filter::Any };
         let entry = search.find(world, key, filter).await?;
+        let replaced = &world.fills.marks.replaced;
+        if Manifest::of(key, &entry).is_some_and(|it| replaced.has(it.version(), world.host.now()))
+        {
+            return None;
+        }
         let copy = match (self.target, &*entry) {
             (Target::Object { .. }, Entry::Varies(_)) if self.stale().is_some() => return None,
             (Target::Object { .. }, _) if self.may_be_versioned() && may_mean_missing(&entry) => {

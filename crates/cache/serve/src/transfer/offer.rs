@@ -9,7 +9,7 @@ use futures_util::future::{BoxFuture, join_all};
 use http::header::{ETAG, LAST_MODIFIED};
 use model::{CacheKey, Moment, NodeName, Object};
 use ports::{Entry, Page};
-use wire::transfer::{Cursor, Filter, HandOver, HandedOver, Offer, Request, Response};
+use wire::transfer::{Cursor, Filter, HandOver, HandedOver, Offer, Pass, Request, Response};
 
 use super::targets::{COPIES, holders, origin_of, successors};
 use super::{Timeouts, before, get, is_intact, is_keepable, may_mean_missing, passes, stored};
@@ -26,8 +26,13 @@ const STEP_TIME: Duration = Duration::from_secs(1);
 /// Why a node goes through its cache.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Reason {
-    /// Versioned files may have lost their second copy.
+    /// Versioned files may have lost their second copy with a node.
     Repair,
+    /// Those in memory may have, and are about to lose this one.
+    Stop,
+    /// Second copies get no hits, so those of files in demand may have been evicted. The others
+    /// are left to that.
+    Refresh,
     Retirement,
 }
 
@@ -41,7 +46,8 @@ pub(crate) fn replicate(world: &Arc<World>, keys: Vec<CacheKey>) {
                 .into_iter()
                 .find(|it| *it != own.name);
             let Some(peer) = peer else { continue };
-            if send(&own, &peer, key, &entry, false).await == Response::Missing {
+            if send(&own, &peer, offer(&own, key, &entry, false), &entry).await == Response::Missing
+            {
                 own.fills.needs_repair.store(true, Ordering::Relaxed);
             }
         }
@@ -50,7 +56,21 @@ pub(crate) fn replicate(world: &Arc<World>, keys: Vec<CacheKey>) {
 
 /// One step of the hand-over of a drained node.
 pub fn hand_over(world: &World, request: HandOver) -> BoxFuture<'_, HandedOver> {
-    Box::pin(step(world, request, Reason::Retirement))
+    Box::pin(async move {
+        let mut done = step(world, request, Reason::Retirement).await;
+        let next = match request.cursor.pass {
+            Pass::All => has_versioned_files(world).then_some(Pass::Versioned),
+            Pass::Versioned => Some(Pass::Verify),
+            Pass::Verify => None,
+        };
+        done.next = done.next.or(next.map(|pass| Cursor { pass, ..Cursor::default() }));
+        done.checked *= u64::from(request.cursor.pass == Pass::All);
+        done
+    })
+}
+
+pub(crate) fn has_versioned_files(world: &World) -> bool {
+    world.ledger.state().distributions().any(|site| site.versioned_files.is_on())
 }
 
 /// Offers the entries after the cursor.
@@ -69,6 +89,7 @@ pub(crate) async fn step(world: &World, request: HandOver, reason: Reason) -> Ha
         if page.is_empty() {
             page = match cursor.segment {
                 None => world.store.page(cursor.after, PAGE),
+                Some(_) if matches!(reason, Reason::Stop | Reason::Refresh) => break,
                 Some(segment) => match world.store.disk_page(segment, cursor.after, PAGE).await {
                     Ok(Some(page)) => page,
                     Ok(None) => break,
@@ -77,7 +98,11 @@ pub(crate) async fn step(world: &World, request: HandOver, reason: Reason) -> Ha
             };
         }
         if page.is_empty() {
-            cursor = Cursor { segment: Some(cursor.segment.map_or(0, |it| it + 1)), after: None };
+            cursor = Cursor {
+                segment: Some(cursor.segment.map_or(0, |it| it + 1)),
+                after: None,
+                ..cursor
+            };
         }
         let mut offers = Vec::new();
         let mut bytes = offered_bytes;
@@ -85,7 +110,7 @@ pub(crate) async fn step(world: &World, request: HandOver, reason: Reason) -> Ha
             let (key, entry) = page.remove(0);
             cursor.after = Some(key);
             bytes += entry.content_bytes();
-            offers.push(place(world, key, entry, reason));
+            offers.push(place(world, key, entry, reason, cursor.pass));
         }
         done.checked += offers.len() as u64;
         for (response, bytes) in join_all(offers).await.into_iter().flatten() {
@@ -110,15 +135,21 @@ async fn place(
     key: CacheKey,
     entry: Arc<Entry>,
     reason: Reason,
+    pass: Pass,
 ) -> Vec<(Response, u64)> {
     let is_local = matches!(&*entry, Entry::Derived(derived) if !derived.is_persistent);
     let is_needed = needs_two_copies(world, &entry);
-    if is_local || reason == Reason::Repair && !is_needed || !passes(world, &entry, Filter::Any) {
+    let is_wanted = match reason {
+        Reason::Retirement if pass == Pass::All => !is_local,
+        Reason::Retirement | Reason::Repair | Reason::Stop => is_needed,
+        Reason::Refresh => is_needed && (entry.hits() > 0 || is_renewed(&entry, world.host.now())),
+    };
+    if !is_wanted || !passes(world, &entry, Filter::Any) {
         return Vec::new();
     }
     let targets = if is_needed { holders } else { successors };
     let mut peers = targets(world, &key, origin_of(world, &entry).as_ref());
-    peers.retain(|it| *it != world.name || reason == Reason::Repair);
+    peers.retain(|it| *it != world.name || reason != Reason::Retirement);
     peers.truncate(if is_needed { COPIES } else { 1 });
     let needs_room = !is_needed && entry.hits() == 0 && entry.content_bytes() > 0;
     let mut responses = Vec::new();
@@ -126,7 +157,11 @@ async fn place(
         responses.push((Response::Missing, 0));
     }
     for peer in peers.iter().filter(|it| **it != world.name) {
-        let response = match send(world, peer, key, &entry, needs_room).await {
+        let request = match pass {
+            Pass::All | Pass::Versioned => offer(world, key, &entry, needs_room),
+            Pass::Verify => Request::Has(key, Filter::Any),
+        };
+        let response = match send(world, peer, request, &entry).await {
             Response::NoRoom if is_needed => Response::Missing,
             // It was evicted or purged meanwhile.
             Response::Missing if stored(world, &key, Filter::Any).await.is_none() => continue,
@@ -134,7 +169,15 @@ async fn place(
         };
         responses.push((response, entry.content_bytes()));
     }
+    let has_later_pass = is_needed && reason == Reason::Retirement && pass != Pass::Verify;
+    responses.retain(|(response, _)| !has_later_pass || *response != Response::Missing);
     responses
+}
+
+/// Whether a request has lately renewed a kept file, which resets its hits.
+fn is_renewed(entry: &Entry, now: Moment) -> bool {
+    entry.copy().is_some_and(|it| it.object.tags.is_kept())
+        && age(entry, now) < Duration::from_secs(3_600)
 }
 
 /// Whether `entry` is a versioned file, or may be needed to find one.
@@ -145,22 +188,15 @@ fn needs_two_copies(world: &World, entry: &Entry) -> bool {
         && (matches!(entry, Entry::Varies(_)) || is_keepable(entry))
 }
 
-async fn send(
-    world: &World,
-    peer: &NodeName,
-    key: CacheKey,
-    entry: &Entry,
-    needs_room: bool,
-) -> Response {
-    let offer = Offer {
-        key,
-        needs_room,
-        is_keepable: is_intact(world, entry),
-        version: version(entry),
-        age: age(entry, world.host.now()),
-    };
+fn offer(world: &World, key: CacheKey, entry: &Entry, needs_room: bool) -> Request {
+    let is_keepable = is_intact(world, entry);
+    let age = age(entry, world.host.now());
+    Request::Offer(Offer { key, needs_room, is_keepable, version: version(entry), age })
+}
+
+async fn send(world: &World, peer: &NodeName, request: Request, entry: &Entry) -> Response {
     let timeout = Timeouts::LONG.of(world, peer, entry.content_bytes()) * 3;
-    let answer = before(world, timeout, world.peers.transfer(peer, Request::Offer(offer))).await;
+    let answer = before(world, timeout, world.peers.transfer(peer, request)).await;
     answer.map_or(Response::Missing, |(response, _)| response)
 }
 

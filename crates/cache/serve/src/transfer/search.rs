@@ -142,7 +142,12 @@ fn pays<'a>(
         };
         let is_asked_anyway =
             fallback == Fallback::Nothing || asks_all_shields && peer.tiers.contains(Tier::Shield);
-        (is_asked_anyway || is_near()) && !world.outliers.is_ejected(&peer.name)
+        // A shield is asked next in any case, and streams its answer.
+        let is_sibling = peer.tiers.contains(Tier::Regional)
+            && mesh.view.region_of(&world.name) == Some(&peer.region);
+        (fallback != Fallback::Parent || is_sibling)
+            && (is_asked_anyway || is_near())
+            && !world.outliers.is_ejected(&peer.name)
     }
 }
 

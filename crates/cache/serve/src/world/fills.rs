@@ -80,6 +80,8 @@ pub struct Fills {
     pub(crate) searches: Searches,
     /// Whether a versioned file has not got its second copy.
     pub(crate) needs_repair: AtomicBool,
+    /// What was stored since the second copies were last refreshed.
+    pub(crate) stored_bytes: AtomicU64,
     hedges: AtomicU64,
 }
 
@@ -101,6 +103,7 @@ impl Fills {
             versioned: Versioned::default(),
             searches: Searches::default(),
             needs_repair: AtomicBool::new(false),
+            stored_bytes: AtomicU64::new(0),
             hedges: AtomicU64::new(0),
             marks: Marks::default(),
         }

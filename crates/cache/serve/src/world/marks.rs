@@ -17,6 +17,8 @@ pub(crate) struct Marks {
     pub(crate) uncacheable: MarkTable<(CacheKey, Credentials), Uncacheable>,
     /// The resources that the origin does not serve in slices.
     pub(crate) unsliceable: MarkTable<CacheKey>,
+    /// The versions of large objects that the origin has replaced. Other nodes may still have them.
+    pub(crate) replaced: MarkTable<CacheKey>,
     /// The keys whose last body of unknown length was too large to be stored.
     pub(crate) too_large: MarkTable<CacheKey>,
     /// The keys whose responses may not depend on a cookie or on headers.

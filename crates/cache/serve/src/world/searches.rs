@@ -13,9 +13,9 @@ use crate::world::standing::lock;
 
 /// Every miss asks until there was no hit in so many, and for so long.
 const MISSES_MAX: u64 = 256;
-const TIME_MAX: Duration = Duration::from_secs(60);
+const TIME_MAX: Duration = Duration::from_secs(10 * 60);
 /// Those may have been a crawler's. So one in so many still asks, until there was no hit for a day.
-const SAMPLING: u64 = 32;
+const SAMPLING: u64 = 8;
 const SAMPLING_TIME_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// A site and the id of an origin. The misses of one do not end the searches of another.

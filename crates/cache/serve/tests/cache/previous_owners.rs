@@ -205,8 +205,8 @@ fn searches_end_without_hits_and_begin_again_when_an_owner_changes() {
         (0..misses).filter(|it| searches(&lab, &format!("/{name}/{it}"))).count()
     };
     assert_eq!(count("first", 1_000), 1_000);
-    lab.wait(60);
-    assert!((1..=6).contains(&count("sampled", 100)));
+    lab.wait(600);
+    assert!((10..=15).contains(&count("sampled", 100)));
     lab.wait(24 * 60 * 60);
     lab.bury("e2");
     assert_eq!(count("settled", 100), 0);

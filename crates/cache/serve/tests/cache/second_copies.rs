@@ -129,11 +129,11 @@ fn second_copy_is_restored_after_a_death_but_not_during_a_short_restart() {
 fn retirement_leaves_two_copies_or_fails() {
     let (lab, [first, second, third]) = lab();
     lab.drain(&first);
-    assert_eq!(hand_over(&lab, &first, u64::MAX)[0].failed, 0);
+    assert_eq!(hand_over(&lab, &first, u64::MAX).iter().map(|it| it.failed).sum::<u64>(), 0);
     assert!(has(&lab, &second) && has(&lab, &third));
     lab.bury(&second);
     lab.bury(&third);
-    assert_eq!(hand_over(&lab, &first, u64::MAX)[0].failed, 1);
+    assert_eq!(hand_over(&lab, &first, u64::MAX).iter().map(|it| it.failed).sum::<u64>(), 1);
 }
 
 #[test]
@@ -166,4 +166,47 @@ fn gone_for_one_session_ends_nothing() {
     assert_eq!(lab.purged(&first), []);
     answer_with(&lab, 404);
     assert_eq!(status(&lab), 200);
+}
+
+#[test]
+fn stopping_node_gives_its_file_to_one_that_has_just_restarted() {
+    let (lab, [first, second, third]) = lab();
+    lab.store(&second).wipe();
+    let world = lab.world(&first).clone();
+    assert!(lab.finish(async move { serve::prepare_stop(&world).await }));
+    assert!(has(&lab, &second) && !has(&lab, &third));
+}
+
+#[test]
+fn evicted_second_copy_is_restored_only_for_a_file_in_demand() {
+    let (lab, [first, second, _]) = lab();
+    lab.spawn(serve::upkeep(lab.world(&first).clone()));
+    lab.run();
+    for is_in_demand in [false, true] {
+        for second_of_hour in 0..3_602 {
+            if second_of_hour == 1_800 {
+                assert!(!is_in_demand || status(&lab) == 200);
+                lab.store(&second).wipe();
+            }
+            lab.wait(1);
+            lab.run();
+        }
+        assert_eq!(has(&lab, &second), is_in_demand);
+    }
+}
+
+#[test]
+fn retirement_copies_an_evicted_file_again_and_fails_if_it_does_not_stay() {
+    let (lab, [first, _, third]) = lab();
+    lab.drain(&first);
+    let mut cursor = Default::default();
+    let passes = [(); 3].map(|()| {
+        lab.store(&third).wipe();
+        let world = lab.world(&first).clone();
+        let request = wire::transfer::HandOver { cursor, bytes_max: u64::MAX };
+        let done = lab.finish(async move { serve::hand_over(&world, request).await });
+        cursor = done.next.unwrap_or_default();
+        (done.copied, done.failed)
+    });
+    assert_eq!(passes, [(1, 0), (1, 0), (0, 1)]);
 }

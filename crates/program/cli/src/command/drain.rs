@@ -74,7 +74,7 @@ pub(super) async fn wait_for_resolvers(name: &NodeName, seconds: u64) {
 /// Runs `shoal undrain`.
 pub(crate) async fn undrain(arguments: UndrainArguments, globals: &Globals) -> anyhow::Result<()> {
     let receipt = change(Method::DELETE, &arguments.name, &arguments.retry, globals).await?;
-    globals.show(&receipt, || format!("{} gets viewers again\n", arguments.name))
+    globals.show(&receipt, || format!("{} gets viewers again, and its keys\n", arguments.name))
 }
 
 async fn change(

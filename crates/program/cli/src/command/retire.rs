@@ -85,7 +85,8 @@ async fn hand_over(
             let failed = count(all.failed, "cache entry was", "cache entries were");
             ensure!(
                 all.failed == 0,
-                "{failed} not copied: see `shoal status` for nodes that are down or slow"
+                "{failed} not copied: a node is down or slow (`shoal status`), or has no room for \
+                 the versioned files (`shoal cache stat`)"
             );
             return Ok(all);
         }

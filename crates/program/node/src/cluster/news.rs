@@ -72,7 +72,7 @@ pub(crate) async fn log_outliers(outliers: Arc<serve::Outliers>) {
             tracing::warn!("{name} is slow ({reason}): other nodes take its keys");
         }
         for name in logged.keys().filter(|name| !ejected.contains_key(*name)) {
-            tracing::info!("{name} is no longer avoided");
+            tracing::warn!("{name} is no longer avoided");
         }
         logged = ejected;
     }

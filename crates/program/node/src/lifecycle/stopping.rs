@@ -23,6 +23,8 @@ const FAREWELL: Duration = Duration::from_millis(100);
 /// How long to wait until the log has recorded the stop. Without a quorum the process ends anyway,
 /// and purges wait for it as for a node that crashed.
 const GOODBYE: Duration = Duration::from_secs(2);
+/// How long other nodes get to take the versioned files that they lack.
+const SECOND_COPIES: Duration = Duration::from_secs(3);
 /// How long to wait for the disks.
 const LAST_WRITES: Duration = Duration::from_secs(5);
 /// How long admin requests may delay a handover, while viewers wait in the backlog.
@@ -69,6 +71,7 @@ impl Running {
                 (Stop::Exec, Err(Restart.into()))
             }
         };
+        drop(timeout(SECOND_COPIES, serve::prepare_stop(&services.world)).await);
         servers.stop(stop, &control).await;
         services.edge.tag_purges.flush(&services.edge.world);
         // Once this is in the log, purges no longer wait for this process (R25).
