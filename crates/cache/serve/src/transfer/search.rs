@@ -116,10 +116,7 @@ impl Search {
         let timeout = self.timeouts.of(world, peer, 0);
         let answer =
             before(world, timeout, world.peers.transfer(peer, request).map(Some).boxed()).await;
-        if answer.is_none() {
-            // A shield sends nothing else to the other shields.
-            world.outliers.meter(peer).note_admission(timeout);
-        }
+        world.fills.searches.note_answer(peer, answer.is_some(), world.host.now());
         (answer??.0 == Response::Present).then_some(peer)
     }
 }
@@ -148,6 +145,7 @@ fn pays<'a>(
         (fallback != Fallback::Parent || is_sibling)
             && (is_asked_anyway || is_near())
             && !world.outliers.is_ejected(&peer.name)
+            && !world.fills.searches.backs_off_from(&peer.name, world.host.now())
     }
 }
 

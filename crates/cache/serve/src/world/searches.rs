@@ -18,6 +18,10 @@ const TIME_MAX: Duration = Duration::from_secs(10 * 60);
 const SAMPLING: u64 = 8;
 const SAMPLING_TIME_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
+/// After so many timeouts in a row, a node is not asked for a while: every miss would wait for it.
+const TIMEOUTS_MAX: u32 = 3;
+const BACK_OFF: Duration = Duration::from_secs(30);
+
 /// A site and the id of an origin. The misses of one do not end the searches of another.
 pub(crate) type SearchKey = (DistributionName, String);
 
@@ -31,6 +35,8 @@ struct Yields {
     mesh: Option<Arc<Mesh>>,
     by_origin: BTreeMap<SearchKey, Yield>,
     last_source: Option<NodeName>,
+    /// Those in a row of each node, and the time of the last.
+    timeouts: BTreeMap<NodeName, (u32, Moment)>,
 }
 
 struct Yield {
@@ -52,6 +58,7 @@ impl Searches {
         let mut all = lock(&self.0);
         all.changed_at = Some(now);
         all.by_origin.clear();
+        all.timeouts.clear();
     }
 
     /// Counts a miss, and returns whether it asks.
@@ -78,6 +85,19 @@ impl Searches {
             known.hit_at = now;
             known.misses = 0;
         }
+    }
+
+    pub(crate) fn note_answer(&self, peer: &NodeName, is_in_time: bool, now: Moment) {
+        let timeouts = &mut lock(&self.0).timeouts;
+        let earlier = timeouts.remove(peer).map_or(0, |(count, _)| count);
+        if !is_in_time {
+            timeouts.insert(peer.clone(), (earlier.saturating_add(1), now));
+        }
+    }
+
+    pub(crate) fn backs_off_from(&self, peer: &NodeName, now: Moment) -> bool {
+        let last = lock(&self.0).timeouts.get(peer).copied();
+        last.is_some_and(|(count, at)| count >= TIMEOUTS_MAX && now.since(at) < BACK_OFF)
     }
 
     /// The node that had the last copy.
