@@ -1,6 +1,6 @@
 //! The latency of misses at two healthy nodes, before and from 15 s after the third has become slow.
 //!
-//! Prints Markdown. Run it with `cargo bench -p shoal --bench slow_peers`; it takes three minutes.
+//! Prints Markdown. `cargo test --workspace --bench slow_peers` runs it, for three minutes.
 
 use std::path::Path;
 use std::time::Duration;

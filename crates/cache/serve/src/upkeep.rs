@@ -114,11 +114,13 @@ async fn repair_when_due(world: &World) {
         // The other caches evict about as fast as this one.
         let has_evicted =
             world.fills.stored_bytes.load(Ordering::Relaxed) > world.store.capacity_bytes() / 2;
+        // A repair that keeps failing must not hold up the refreshes.
+        let may_be_restart = due.is_some() && back_off == REPAIR_DELAY;
         if due.is_some_and(|due| due <= now) {
             let is_done = offer_versioned(world, Reason::Repair, TICK).await;
             due = (!is_done).then(|| world.host.now().plus(back_off));
             back_off = if is_done { REPAIR_DELAY } else { REPAIR_INTERVAL.min(back_off * 2) };
-        } else if due.is_none() && (has_evicted || now.since(refreshed_at) > REPAIR_INTERVAL) {
+        } else if !may_be_restart && (has_evicted || now.since(refreshed_at) > REPAIR_INTERVAL) {
             world.fills.stored_bytes.store(0, Ordering::Relaxed);
             refreshed_at = now;
             offer_versioned(world, Reason::Refresh, TICK).await;
