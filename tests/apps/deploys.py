@@ -122,7 +122,8 @@ def visit(url, other, admin, program):
     pairs = [
         (predecessors[name], new) for new in renamed if (name := HASH.sub("", new)) in predecessors
     ]
-    expected = len(pairs)
+    # Two of the files are equal in both releases, and share one delta.
+    expected = len({(sha256(OLD, old), sha256(NEW, new)) for old, new in pairs})
     ordinary = sum(ordinary_bytes(other, path) for path in renamed)
 
     def has_progressed(before):
