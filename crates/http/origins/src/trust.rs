@@ -2,7 +2,7 @@
 //!
 //! A certificate must come from an authority that the system or the origin's own settings trust, or
 //! be one that these settings contain. As with CloudFront, it must name the `Host` that the origin
-//! gets, or its `domain_name`.
+//! gets, or its `domain_name`. One in the settings needs no names: appliances often have none.
 
 use std::fmt;
 use std::sync::Arc;
@@ -11,11 +11,14 @@ use std::time::{Duration, SystemTime};
 use http_core::tls::names;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{WebPkiServerVerifier, verify_server_name};
-use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
+use rustls::crypto::{
+    WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature,
+    verify_tls13_signature_with_raw_key,
+};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, Error, OtherError, SignatureScheme};
-use x509_parser::prelude::{ASN1Time, FromDer, X509Certificate};
+use x509_parser::prelude::{ASN1Time, FromDer, X509Certificate, X509Version};
 
 /// The certificates that one origin may show.
 #[derive(Debug)]
@@ -132,6 +135,7 @@ impl ServerCertVerifier for Trust {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         let vouched = match self.knows(leaf, now) {
+            true if has_no_names(leaf) => Ok(()),
             true => verify_name(leaf, asked),
             false => self.vouch(leaf, between, asked, now),
         };
@@ -157,7 +161,16 @@ impl ServerCertVerifier for Trust {
         leaf: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls12_signature(message, leaf, signed, &self.algorithms)
+        let Some(old) = version_1(leaf) else {
+            return verify_tls12_signature(message, leaf, signed, &self.algorithms);
+        };
+        let key = &old.public_key().subject_public_key.data;
+        let named = self.algorithms.mapping.iter().filter(|(scheme, _)| *scheme == signed.scheme);
+        let mut algorithms = named.flat_map(|(_, all)| *all);
+        match algorithms.any(|it| it.verify_signature(key, message, signed.signature()).is_ok()) {
+            true => Ok(HandshakeSignatureValid::assertion()),
+            false => Err(CertificateError::BadSignature.into()),
+        }
     }
 
     fn verify_tls13_signature(
@@ -166,12 +179,28 @@ impl ServerCertVerifier for Trust {
         leaf: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        verify_tls13_signature(message, leaf, signed, &self.algorithms)
+        let Some(old) = version_1(leaf) else {
+            return verify_tls13_signature(message, leaf, signed, &self.algorithms);
+        };
+        let key = old.public_key().raw.into();
+        verify_tls13_signature_with_raw_key(message, &key, signed, &self.algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         self.algorithms.supported_schemes()
     }
+}
+
+fn has_no_names(leaf: &[u8]) -> bool {
+    X509Certificate::from_der(leaf)
+        .is_ok_and(|(_, it)| matches!(it.subject_alternative_name(), Ok(None)))
+}
+
+/// `leaf`, if it has the format that `openssl x509 -req -signkey` writes, and webpki does not read.
+/// It is only ever accepted as one in the settings.
+fn version_1(leaf: &[u8]) -> Option<X509Certificate<'_>> {
+    let (_, leaf) = X509Certificate::from_der(leaf).ok()?;
+    (leaf.version() == X509Version::V1).then_some(leaf)
 }
 
 fn verify_name(leaf: &CertificateDer<'_>, name: &ServerName<'_>) -> Result<(), CertificateError> {

@@ -162,6 +162,16 @@ async fn a_self_signed_certificate_is_trusted_if_the_settings_have_it() {
 }
 
 #[tokio::test]
+async fn certificate_with_only_a_common_name_is_trusted_only_as_itself() {
+    let authority = Authority::new();
+    let papers = authority.issue(&[], [2020, 2090]);
+    for (roots, is_trusted) in [(&papers.chain, true), (&authority.pem, false)] {
+        let stage = secured(&papers, roots, &[], answer).await;
+        assert_eq!(ask(&Outbound::new(), &stage.origin, "nas.example").await.is_ok(), is_trusted);
+    }
+}
+
+#[tokio::test]
 async fn http2_is_agreed_on_or_its_absence_explained() {
     let authority = Authority::new();
     let papers = authority.issue(&["shop.example"], [2020, 2090]);
