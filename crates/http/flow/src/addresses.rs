@@ -31,7 +31,8 @@ struct Known {
 
 impl Addresses {
     /// Takes over what a lookup `found`. Addresses that were known before keep their failures.
-    pub fn renew(&mut self, found: impl IntoIterator<Item = IpAddr>) {
+    /// Returns whether they have changed.
+    pub fn renew(&mut self, found: impl IntoIterator<Item = IpAddr>) -> bool {
         let mut renewed: Vec<Known> = Vec::new();
         for address in found {
             if renewed.len() < ADDRESSES_MAX && renewed.iter().all(|one| one.address != address) {
@@ -40,7 +41,15 @@ impl Addresses {
                 renewed.push(known.copied().unwrap_or(new));
             }
         }
+        let is_same =
+            renewed.len() == self.0.len() && renewed.iter().all(|one| self.contains(one.address));
         self.0 = renewed;
+        !is_same
+    }
+
+    /// Whether `address` is one of them.
+    pub fn contains(&self, address: IpAddr) -> bool {
+        self.0.iter().any(|one| one.address == address)
     }
 
     /// Whether there are none.

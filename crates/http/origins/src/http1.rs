@@ -69,11 +69,11 @@ pub(super) async fn connect(
     host: &Host,
     timeouts: Timeouts,
 ) -> Result<Box<Link>, OriginError> {
-    let (stream, is_fallback) = dial::open(lane, host, timeouts.connection).await?;
+    let (stream, validity) = dial::open(lane, host, timeouts.connection).await?;
     Ok(Box::new(Link {
         host: lane.to.tls.then(|| host.clone()),
         owner: Owner::Shared,
-        is_fallback,
+        validity,
         connection: Connection::new(stream),
         deadline: Deadline::default(),
     }))

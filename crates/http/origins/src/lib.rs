@@ -116,6 +116,11 @@ impl Outbound {
         self.pool.fallbacks()
     }
 
+    /// Lets no further requests use the open connections to the origins with this `domain_name`.
+    pub fn retire_connections(&self, domain_name: &str) {
+        self.pool.retire_connections(domain_name);
+    }
+
     /// Does what needs no waiting, and returns the rest.
     fn begin(
         &self,

@@ -1,5 +1,5 @@
 //! The addresses of origins' names: looked up when a connection is opened, and again when their TTL
-//! has passed.
+//! has passed or no address answers.
 //!
 //! A name is looked up once for all connections that wait for it. If that fails or takes long, the
 //! last known addresses stay in use (RFC 8767). What can be found only by the system's own ways,
@@ -7,6 +7,7 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -30,6 +31,8 @@ const TTL_MAX: Duration = Duration::from_secs(60);
 const TTL_UNKNOWN: Duration = Duration::from_secs(10);
 /// The pause after a failed lookup.
 const RETRY: Duration = Duration::from_secs(1);
+/// The shortest time between two lookups while no address answers.
+const DOUBT_PAUSE: Duration = Duration::from_millis(200);
 /// How long one name server may take: two attempts fit into a connection timeout.
 const SERVER: Duration = Duration::from_secs(3);
 /// How long the answer for one family of addresses is awaited after that for the other one.
@@ -57,6 +60,8 @@ pub(crate) struct Name {
     directory: Directory,
     started: Instant,
     record: Mutex<Record>,
+    /// Counts the changes after which open connections get no further requests.
+    generation: AtomicU64,
     /// Held during a lookup.
     asking: tokio::sync::Mutex<()>,
 }
@@ -65,6 +70,8 @@ struct Record {
     addresses: Addresses,
     /// When the next lookup is due; never for an address.
     due: Option<Instant>,
+    /// When a failure has last brought that forward.
+    doubted_at: Option<Instant>,
     /// Why the last lookup failed, if it did.
     trouble: Option<String>,
     /// Counts connections, so that each begins with another address.
@@ -108,8 +115,15 @@ impl Name {
         rand::fill(&mut turn).expect("the system has random bytes");
         let due = fixed.is_none().then(Instant::now);
         let turn = u64::from_le_bytes(turn);
-        let record = Mutex::new(Record { addresses, due, trouble: None, turn });
-        Name { host, directory, started, record, asking: tokio::sync::Mutex::default() }
+        let record = Mutex::new(Record { addresses, due, doubted_at: None, trouble: None, turn });
+        Name {
+            host,
+            directory,
+            started,
+            record,
+            generation: AtomicU64::new(1),
+            asking: tokio::sync::Mutex::default(),
+        }
     }
 
     /// The addresses in the order in which a connection should try them; none if `until` comes
@@ -139,6 +153,33 @@ impl Name {
             (Some(trouble), true) => Err(trouble.clone()),
             (None | Some(_), _) => Ok(Some(record.addresses.order(now, record.turn))),
         }
+    }
+
+    /// The addresses after a lookup ahead of their TTL, since none of them answers.
+    pub(crate) async fn addresses_anew(self: &Arc<Self>, until: Instant) -> Vec<IpAddr> {
+        lock(&self.record).doubt(Instant::now());
+        self.addresses(until).await.ok().flatten().unwrap_or_default()
+    }
+
+    /// The lookup that is due for a name whose connections stay open.
+    pub(crate) fn renewal(self: &Arc<Self>) -> Option<impl Future<Output = ()> + use<>> {
+        let is_used = !lock(&self.record).addresses.is_empty();
+        (is_used && self.is_due() && self.asking.try_lock().is_ok()).then(|| self.clone().look())
+    }
+
+    pub(crate) fn generation(&self) -> u64 {
+        self.generation.load(Ordering::Relaxed)
+    }
+
+    /// That of a new connection to `address`, which the name may have lost meanwhile.
+    pub(crate) fn generation_of(&self, address: IpAddr) -> u64 {
+        let record = lock(&self.record);
+        self.generation() - u64::from(!record.addresses.contains(address))
+    }
+
+    /// Lets no further requests use the connections that are open.
+    pub(crate) fn retire_connections(&self) {
+        self.generation.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Notes that a connection to `address` was opened.
@@ -180,7 +221,9 @@ impl Name {
         let mut record = lock(&self.record);
         match found {
             Ok((addresses, ttl)) => {
-                record.addresses.renew(addresses);
+                if record.addresses.renew(addresses) {
+                    self.retire_connections();
+                }
                 record.trouble = None;
                 record.due = Some(Instant::now() + ttl.clamp(TTL_MIN, TTL_MAX));
             }
@@ -189,6 +232,15 @@ impl Name {
                 record.trouble = Some(trouble);
                 record.due = Some(Instant::now() + RETRY);
             }
+        }
+    }
+}
+
+impl Record {
+    fn doubt(&mut self, now: Instant) {
+        if self.trouble.is_none() && self.doubted_at.is_none_or(|at| now - at >= DOUBT_PAUSE) {
+            self.doubted_at = Some(now);
+            self.due = self.due.and(Some(now));
         }
     }
 }
@@ -338,5 +390,29 @@ mod tests {
         for (host, expect) in [("192.0.2.1", "192.0.2.1"), ("[::1]", "::1")] {
             assert_eq!(first(&names.of(host)).await.as_deref(), Ok(expect));
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn open_connections_are_retired_only_if_the_addresses_change() {
+        let answers = vec![is_at("1.1.1.1"), is_at("1.1.1.1"), is_at("2.2.2.2")];
+        let name = answering(answers).0.of("shop.example");
+        let opened = name.generation_of(first(&name).await.unwrap().parse().unwrap());
+        for is_valid in [true, false] {
+            assert!(name.renewal().is_none());
+            time::advance(TTL).await;
+            name.renewal().unwrap().await;
+            assert_eq!(name.generation() == opened, is_valid);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn dead_address_causes_one_lookup_before_the_ttl() {
+        let (names, asked) = answering(vec![is_at("1.1.1.1"), is_at("2.2.2.2")]);
+        let name = names.of("shop.example");
+        first(&name).await.unwrap();
+        for _ in 0..3 {
+            assert_eq!(name.addresses_anew(Instant::now() + TTL).await, [IpAddr::from([2; 4])]);
+        }
+        assert_eq!(asked.load(SeqCst), 2);
     }
 }

@@ -101,6 +101,11 @@ impl Pool {
         }
     }
 
+    pub(crate) fn retire_connections(&self, domain_name: &str) {
+        let lanes = lock(&self.lanes);
+        lanes.get(domain_name).into_iter().flatten().for_each(|it| it.name.retire_connections());
+    }
+
     pub(crate) fn fallbacks(&self) -> Vec<Fallback> {
         let of = |lane: &Arc<Lane>| {
             let through = lane.history.known().fallback()?.clone();
@@ -109,8 +114,8 @@ impl Pool {
         lock(&self.lanes).values().flatten().filter_map(of).collect()
     }
 
-    /// Regularly closes connections that were idle for too long, and rechecks lanes that have a
-    /// fallback. Never returns.
+    /// Regularly closes connections that were idle for too long, renews names, and rechecks lanes
+    /// that have a fallback. Never returns.
     pub(crate) async fn sweep(self: Arc<Self>) {
         let mut ticks = time::interval(SWEEP);
         let mut rechecks = JoinSet::new();
@@ -123,6 +128,9 @@ impl Pool {
                     lanes.iter().filter(|it| it.history.known().take_recheck(it.history.now()))
                 {
                     rechecks.spawn(fallback::recheck(lane.clone()));
+                }
+                if let Some(lookup) = lanes.first().and_then(|lane| lane.name.renewal()) {
+                    rechecks.spawn(lookup);
                 }
                 !lanes.is_empty()
             });
@@ -173,12 +181,9 @@ impl Lane {
         self.slots.sweep();
         self.streams.sweep();
         let mut idle = lock(&self.idle);
-        idle.retain(|kept| kept.is_usable_at(now));
-        if self.history.known().fallback().is_none() {
-            self.shared.retire_fallbacks();
-        }
+        idle.retain(|kept| kept.is_usable_at(self, now));
         let has_history = self.history.known().is_needed(self.history.now());
-        let has_shared = self.shared.close_idle(now);
+        let has_shared = self.shared.close_idle(self, now);
         // This cannot race: lanes are only handed out under the lock that the caller holds.
         Arc::strong_count(self) > 1 || !idle.is_empty() || has_shared || has_history
     }
@@ -201,8 +206,7 @@ impl Lane {
     pub(crate) fn reuse(&self, host: &Host, affinity: Affinity) -> Option<Box<Link>> {
         loop {
             let kept = self.take_idle(host, affinity)?;
-            let is_retired = kept.link.is_fallback && self.history.known().fallback().is_none();
-            if !is_retired && kept.is_usable_at(Instant::now()) {
+            if kept.is_usable_at(self, Instant::now()) {
                 return Some(kept.link);
             }
         }
@@ -254,7 +258,7 @@ pub(crate) struct Link {
     /// The host whose requests it is for; with TLS, other hosts may need another certificate.
     pub(crate) host: Option<Host>,
     pub(crate) owner: Owner,
-    pub(crate) is_fallback: bool,
+    pub(crate) validity: dial::Validity,
     pub(crate) connection: Connection,
     pub(crate) deadline: Deadline,
 }
@@ -298,7 +302,9 @@ struct Idle {
 }
 
 impl Idle {
-    fn is_usable_at(&self, now: Instant) -> bool {
-        now < self.until && self.link.connection.is_quiet()
+    fn is_usable_at(&self, lane: &Lane, now: Instant) -> bool {
+        now < self.until
+            && self.link.validity.holds(lane, self.link.owner)
+            && self.link.connection.is_quiet()
     }
 }

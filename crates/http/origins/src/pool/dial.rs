@@ -7,42 +7,74 @@
 //! between.
 
 use std::net::{IpAddr, SocketAddr};
+use std::pin::pin;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures_util::StreamExt;
-use futures_util::stream::FuturesUnordered;
+use futures_util::stream::{self, FusedStream, FuturesUnordered};
+use futures_util::{FutureExt, StreamExt};
 use model::Host;
 use model::limits::output::UNSENT_BYTES_MAX;
+use model::limits::tunnels::TUNNEL_IDLE;
 use ports::OriginError;
 use socket2::SockRef;
 use tokio::net::TcpStream;
 use tokio::time::{self, Instant};
 use tokio_util::either::Either;
 
+use crate::affinity::Owner;
 use crate::pool::{Lane, fallback};
 use crate::stream::{Plain, Relayed, Stream};
 
 /// How long one address is tried alone (RFC 8305 §5).
 const STAGGER: Duration = Duration::from_millis(250);
 
-/// Connects to the origin of `lane` within `patience`, for requests to `host`. Also returns whether
-/// the connection leads through a fallback.
+/// How long a relayed connection gets requests. Its other end resolves the name, and only for new
+/// connections.
+const RELAYED_AGE_MAX: Duration = Duration::from_secs(60);
+
+/// Until when a connection gets requests.
+#[derive(Clone, Copy)]
+pub(crate) struct Validity {
+    /// That of the origin's name.
+    generation: u64,
+    until: Option<Instant>,
+    is_fallback: bool,
+}
+
+impl Validity {
+    /// One that a viewer has authenticated has no maximum age.
+    pub(crate) fn holds(&self, lane: &Lane, owner: Owner) -> bool {
+        self.generation == lane.name.generation()
+            && self.until.is_none_or(|until| owner != Owner::Shared || Instant::now() < until)
+            && (!self.is_fallback || lane.history.known().fallback().is_some())
+    }
+}
+
+/// Connects to the origin of `lane` within `patience`, for requests to `host`.
 pub(crate) async fn open(
     lane: &Lane,
     host: &Host,
     patience: Duration,
-) -> Result<(Stream, bool), OriginError> {
+) -> Result<(Stream, Validity), OriginError> {
     let due = Instant::now() + patience;
-    if let Some(stream) = relayed(lane, due, patience).await? {
-        return Ok((
-            secure(lane, host, (None, Either::Right(stream)), due, patience).await?,
-            false,
-        ));
+    let until = Some(Instant::now() + RELAYED_AGE_MAX);
+    let generation = lane.name.generation();
+    // A connector has a connection timeout of its own, and its line may be silent for a while.
+    let extra = if lane.to.is_tunnel() { TUNNEL_IDLE } else { Duration::ZERO };
+    if let Some(stream) = relayed(lane, due + extra, patience + extra).await? {
+        let opened = (None, Either::Right(stream));
+        let stream = secure(lane, host, opened, due + extra, patience + extra).await?;
+        return Ok((stream, Validity { generation, until, is_fallback: false }));
     }
     let opened = fallback::connect(lane, due, patience).await?;
-    let is_fallback = opened.0.is_none();
-    Ok((secure(lane, host, opened, due, patience).await?, is_fallback))
+    let validity = match opened.0 {
+        Some(to) => {
+            Validity { generation: lane.name.generation_of(to), until: None, is_fallback: false }
+        }
+        None => Validity { generation: lane.name.generation(), until, is_fallback: true },
+    };
+    Ok((secure(lane, host, opened, due, patience).await?, validity))
 }
 
 /// Shakes hands if the origin uses TLS.
@@ -127,38 +159,55 @@ async fn reach(
         Ok(None) => return Err(late("the name lookup did not end for")),
         Err(why) => return Err(OriginError::Unreachable(format!("{}: {why}", lane.address))),
     };
-    let mut waiting = addresses.into_iter();
-    let mut trying = Vec::new();
+    // Once all have had their turn, the name is looked up again: it may have moved.
+    let others = async {
+        let mut all = lane.name.addresses_anew(due).await;
+        all.retain(|it| !addresses.contains(it));
+        stream::iter(all)
+    };
+    let mut waiting = pin!(stream::iter(addresses.clone()).chain(others.flatten_stream()).fuse());
+    let mut next_at = Instant::now();
+    let mut trying: Vec<IpAddr> = Vec::new();
     let mut attempts = FuturesUnordered::new();
     let mut refusal = format!("{}: its name has no address", lane.address);
     loop {
-        match waiting.next() {
-            Some(address) => {
-                trying.push(address);
-                attempts.push(attempt(lane, address));
-            }
-            None if attempts.is_empty() => return Err(OriginError::Unreachable(refusal)),
-            None => {}
+        if waiting.is_terminated() && attempts.is_empty() {
+            return Err(OriginError::Unreachable(refusal));
         }
-        let next = if waiting.len() == 0 { due } else { due.min(Instant::now() + STAGGER) };
-        match time::timeout_at(next, attempts.next()).await {
-            Ok(Some((address, Ok(stream)))) => {
-                // Those that began earlier and have not answered yet are slow or dead.
-                let slow = trying.iter().take_while(|one| **one != address);
-                slow.for_each(|slow| lane.name.failed(*slow));
-                lane.name.worked(address);
-                return Ok((address, stream));
+        let has_more = !waiting.is_terminated();
+        let next = async {
+            // A timer rounds up to the next millisecond.
+            if next_at > Instant::now() {
+                time::sleep_until(next_at).await;
             }
-            Ok(Some((address, Err(why)))) => {
-                trying.retain(|one| *one != address);
-                lane.name.failed(address);
-                refusal = why;
+            waiting.next().await
+        };
+        tokio::select! {
+            biased;
+            Some((address, outcome)) = attempts.next() => match outcome {
+                Ok(stream) => {
+                    // Those that began earlier and have not answered yet are slow or dead.
+                    let slow = trying.iter().take_while(|one| **one != address);
+                    slow.for_each(|slow| lane.name.failed(*slow));
+                    lane.name.worked(address);
+                    return Ok((address, stream));
+                }
+                Err(why) => {
+                    trying.retain(|one| *one != address);
+                    lane.name.failed(address);
+                    refusal = why;
+                    next_at = Instant::now();
+                }
+            },
+            address = next, if has_more => {
+                trying.extend(address);
+                attempts.extend(address.map(|address| attempt(lane, address)));
+                next_at = Instant::now() + STAGGER;
             }
-            Err(_) if next == due => {
+            () = time::sleep_until(due) => {
                 trying.iter().for_each(|slow| lane.name.failed(*slow));
                 return Err(late("no connection to"));
             }
-            Ok(None) | Err(_) => {}
         }
     }
 }

@@ -43,7 +43,7 @@ struct SharedLink {
     /// The host whose requests it is for, if it uses TLS.
     host: Option<Host>,
     owner: Owner,
-    is_fallback: bool,
+    validity: dial::Validity,
     sender: SendRequest<Bytes>,
     /// Requests in progress.
     seats: AtomicUsize,
@@ -69,7 +69,7 @@ impl SharedLinks {
         affinity: Affinity,
         timeouts: Timeouts,
     ) -> Result<Seat, OriginError> {
-        if let Some(seat) = self.free(host, affinity, timeouts.keepalive) {
+        if let Some(seat) = self.free(lane, host, affinity, timeouts.keepalive) {
             return Ok(seat);
         }
         let Ok(_turn) = time::timeout(timeouts.connection, self.opening.lock()).await else {
@@ -77,7 +77,7 @@ impl SharedLinks {
             let why = format!("no connection to {} within {seconds} s", lane.address);
             return Err(OriginError::Unconnected(why));
         };
-        if let Some(seat) = self.free(host, affinity, timeouts.keepalive) {
+        if let Some(seat) = self.free(lane, host, affinity, timeouts.keepalive) {
             return Ok(seat);
         }
         self.make_room(lane.connections_max);
@@ -87,9 +87,9 @@ impl SharedLinks {
         Ok(seat)
     }
 
-    fn free(&self, host: &Host, affinity: Affinity, keep: Duration) -> Option<Seat> {
+    fn free(&self, lane: &Lane, host: &Host, affinity: Affinity, keep: Duration) -> Option<Seat> {
         let mut open = lock(&self.open);
-        open.retain(|link| !link.is_closing());
+        open.retain(|link| !link.is_closing(lane));
         let has_room = |link: &&Arc<SharedLink>| {
             let max = link.sender.current_max_send_streams().min(ORIGIN_STREAMS_MAX);
             link.host.as_ref().is_none_or(|own| own == host) && link.seats.load(SeqCst) < max
@@ -113,25 +113,22 @@ impl SharedLinks {
         }
     }
 
-    /// Lets no further requests use the connections through a fallback.
-    pub(crate) fn retire_fallbacks(&self) {
-        lock(&self.open).retain(|link| !link.is_fallback);
-    }
-
     /// Closes connections that were unused for too long, and returns whether there are others.
-    pub(crate) fn close_idle(&self, now: Instant) -> bool {
+    pub(crate) fn close_idle(&self, lane: &Lane, now: Instant) -> bool {
         let mut open = lock(&self.open);
         open.retain(|link| {
             let is_used = link.seats.load(SeqCst) > 0 || now < *lock(&link.keep_until);
-            is_used && !link.is_closing()
+            is_used && !link.is_closing(lane)
         });
         !open.is_empty()
     }
 }
 
 impl SharedLink {
-    fn is_closing(&self) -> bool {
-        self.is_closing.load(SeqCst) || self.driver.is_finished()
+    fn is_closing(&self, lane: &Lane) -> bool {
+        self.is_closing.load(SeqCst)
+            || self.driver.is_finished()
+            || !self.validity.holds(lane, self.owner)
     }
 }
 
@@ -165,7 +162,7 @@ async fn open(
     owner: Owner,
     timeouts: Timeouts,
 ) -> Result<SharedLink, OriginError> {
-    let (stream, is_fallback) = dial::open(lane, host, timeouts.connection).await?;
+    let (stream, validity) = dial::open(lane, host, timeouts.connection).await?;
     let (sender, connection) = h2::client::Builder::new()
         .enable_push(false)
         .initial_window_size(ORIGIN_STREAM_WINDOW)
@@ -184,7 +181,7 @@ async fn open(
     Ok(SharedLink {
         host: lane.to.tls.then(|| host.clone()),
         owner,
-        is_fallback,
+        validity,
         sender,
         seats: AtomicUsize::new(0),
         keep_until: Mutex::new(Instant::now() + timeouts.keepalive),
