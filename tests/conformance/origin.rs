@@ -75,7 +75,7 @@ fn reply(scenes: &Scenes, received: Received) -> Reply {
     let mut scenes = scenes.lock().unwrap_or_else(PoisonError::into_inner);
     let place = format!("{host}{}", received.head.target());
     let known = if scenes.contains_key(&place) { &place } else { &host };
-    let Some(scene) = scenes.get_mut(known) else {
+    let Some(scene) = scenes.get_mut(known).filter(|it| !is_prefetch(&it.step, &received)) else {
         let Answer { bytes, then } = answer::unknown(&host);
         return Reply { delay: Duration::ZERO, bytes, then };
     };
@@ -84,4 +84,12 @@ fn reply(scenes: &Scenes, received: Received) -> Reply {
         answer::make(&scene.step, scene.number, scene.asked.len(), fill, &received.head);
     scene.asked.push(received);
     Reply { delay: Duration::from_millis(scene.step.origin_delay_ms), bytes, then }
+}
+
+/// Edges fetch error pages at any time. Such a request is no part of a step that expects none.
+fn is_prefetch(step: &Step, received: &Received) -> bool {
+    let target = received.head.target();
+    target.starts_with("/errors/")
+        && step.origin_next.is_empty()
+        && step.request.as_ref().is_none_or(|line| !line.contains(target))
 }

@@ -100,6 +100,7 @@ fn add_file_keys(objects: &mut Value) -> Result<()> {
         ("Jwt", "secret_file", "File with the secret, instead of `secret`."),
         ("NamedKey", "pem_file", "File with the key, instead of `pem`."),
         ("Origin", "ca_file", "PEM file with further CAs to trust, instead of `roots`."),
+        ("StoredPage", "file", "File with the page, instead of `html`."),
         ("Origin", "host_header", "Another name for `host`."),
         ("OriginHeader", "value_env", "Environment variable with the value, instead of `value`."),
         ("OriginHeader", "value_file", "File with the value, instead of `value`."),
@@ -129,6 +130,7 @@ fn add_file_keys(objects: &mut Value) -> Result<()> {
         ("BasicAuth", &["htpasswd_file", "users"][..]),
         ("Distribution", &["origin", "origins"]),
         ("NamedKey", &["pem", "pem_file"]),
+        ("StoredPage", &["html", "file"]),
         ("OriginHeader", &["value", "value_env", "value_file"]),
         ("RedirectList", &["csv_file", "file", "redirects"]),
     ] {

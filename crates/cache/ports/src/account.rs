@@ -201,6 +201,10 @@ pub struct Account {
     pub source: Source,
     /// Whether the request shared a fetch that another one had started.
     pub collapsed: bool,
+    /// Whether the viewer is a browser that loads a page.
+    pub is_navigation: bool,
+    /// The member of a pool that has answered this very request.
+    pub pool_member: Option<model::fields::stored::PoolMember>,
     /// Whether the response was stored.
     pub stored: bool,
     /// Why it was not stored, or why the request was refused, or who ended a WebSocket.
@@ -247,6 +251,8 @@ impl Account {
             verdict: Verdict::None,
             source: Source::Here,
             collapsed: false,
+            is_navigation: false,
+            pool_member: None,
             stored: false,
             detail: None,
             fault: None,

@@ -20,8 +20,8 @@ pub use entry::{CachedResponse, Derived, DerivedKind, Entry, HITS_MAX, Selectors
 pub use origin_headers::OriginHeaders;
 pub use policy::{Scheme, TlsTerms};
 pub use traits::{
-    Authenticator, Countries, Demand, Encoder, Encoders, FunctionCall, FunctionFault, Functions,
-    Host, Interim, Journal, JwtKey, Knowledge, Ledger, Members, Mesh, Mirrored, NoCountries, Noted,
-    OriginAnswer, OriginError, OriginReport, OriginRequest, Origins, Outline, Ownership, Page,
-    PeerAnswer, PeerError, Peers, Purged, Purger, SiteKeys, Store,
+    Authenticator, CheckOutcome, Countries, Demand, Encoder, Encoders, FunctionCall, FunctionFault,
+    Functions, Host, Interim, Journal, JwtKey, Knowledge, Ledger, Members, Mesh, Mirrored,
+    NoCountries, Noted, OriginAnswer, OriginError, OriginReport, OriginRequest, Origins, Outline,
+    Ownership, Page, PeerAnswer, PeerError, Peers, Purged, Purger, SiteKeys, Store,
 };

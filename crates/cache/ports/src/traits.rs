@@ -320,6 +320,20 @@ pub struct OriginReport<'a> {
     pub outcome: Result<StatusCode, &'a OriginError>,
 }
 
+/// What the health check of an origin says.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum CheckOutcome {
+    /// It passes.
+    #[default]
+    Up,
+    /// It passes only as a redirect to this URL with HTTPS.
+    Redirected(String),
+    /// It has failed once, for this cause.
+    Failed(String),
+    /// It keeps failing, for this cause.
+    Down(String),
+}
+
 /// Records every request, once the last byte of its response was sent, or the response has failed.
 pub trait Journal: Send + Sync {
     /// Records the account of one request.
@@ -328,6 +342,8 @@ pub trait Journal: Send + Sync {
     fn origin_answered(&self, _report: &OriginReport<'_>) {}
     /// Records that this node has stopped asking the origin at `address`, or asks it again.
     fn origin_changed(&self, _address: &str, _change: Change) {}
+    /// Records that the health check of an origin, by its id, has another outcome than before.
+    fn check_changed(&self, _site: &DistributionName, _origin: &str, _outcome: &CheckOutcome) {}
     /// Whether the next request of a viewer should be traced.
     fn wants_trace(&self) -> bool {
         false

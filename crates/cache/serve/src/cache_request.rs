@@ -203,6 +203,12 @@ impl CacheRequest {
         CacheRequest { settles_for: Some(self.since), bypass, ..self.clone() }
     }
 
+    /// Whether no viewer has asked for it.
+    pub(crate) fn is_background(&self) -> bool {
+        self.headers.metadata.is_background
+            || !matches!(self.purpose, Purpose::Viewer | Purpose::Peer)
+    }
+
     /// Whether it is refused beyond the origin's budget.
     pub(crate) fn is_of_unknown_viewer(&self) -> bool {
         self.headers.metadata.is_unknown_viewer
@@ -401,10 +407,12 @@ impl CacheRequest {
 
     /// Whether its viewer's cookie names a backup or a drained member of a pool.
     pub(crate) fn names_spare_member(&self) -> bool {
-        self.headers.metadata.pool_member.is_some_and(|mark| {
-            let mut members = self.resolved.distribution.origins_of(self.behavior());
-            members.any(|it| (it.backup || it.drain) && policy::pool::mark(it) == mark)
-        })
+        self.headers.metadata.pool_member.is_some_and(|mark| self.is_spare_member(mark))
+    }
+
+    pub(crate) fn is_spare_member(&self, mark: u64) -> bool {
+        let mut members = self.resolved.distribution.origins_of(self.behavior());
+        members.any(|it| (it.backup || it.drain) && policy::pool::mark(it) == mark)
     }
 
     /// The request for more of a shared response with the fields `response`, or for a newer version
@@ -412,7 +420,11 @@ impl CacheRequest {
     /// for the origin's budget, so that no download breaks off.
     pub(crate) fn for_copy(&self, response: &HeaderMap) -> CacheRequest {
         let mut request = self.selecting_only(&caching::selectors(response).into_fields());
-        request.headers.metadata.is_unknown_viewer = false;
+        let metadata = &mut request.headers.metadata;
+        metadata.is_unknown_viewer = false;
+        // Another member of a pool may have another `ETag` for the same bytes.
+        metadata.pool_member =
+            stored::pool_member(response).map(|it| it.mark).or(metadata.pool_member);
         request
     }
 

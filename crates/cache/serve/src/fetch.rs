@@ -29,7 +29,7 @@ use http::HeaderMap;
 use model::CacheKey;
 use ports::account::StateLog;
 use ports::{Body, BodyError, BodyStream, Chunk, DerivedKind, Entry};
-use wire::exchange::Failure;
+use wire::exchange::{Failure, Mode};
 
 use crate::cache::keep;
 use crate::cache::ownership::Role;
@@ -226,7 +226,10 @@ impl Fetch<'_> {
                 self.is_handed_over = matches!(upstream, Upstream::PeerCache(_));
                 let copy = self.revalidation.as_ref();
                 let known = copy.map_or(Known::Nothing, |it| Known::Copy(&it.validators));
-                let reply = ask::one(self.world, self.request, known, route, upstream).await;
+                let is_new =
+                    matches!(self.target, Target::Object { .. }) && self.request.mode != Mode::Run;
+                let fill = is_new.then(|| self.writer.fill());
+                let reply = ask::one(self.world, self.request, known, route, upstream, fill).await;
                 reply.map_or(Step::Ask, |reply| reply.map_or_else(Step::fail, Step::Classify))
             }
             Sources::Download(part) => {

@@ -19,6 +19,12 @@ pub(crate) struct Manifest {
     pub(crate) outline: Option<Arc<Outline>>,
 }
 
+/// Whether more of this `response` may be fetched later. Only such a copy remembers the
+/// member of its pool.
+pub(crate) fn may_have_slices(response: &http::HeaderMap) -> bool {
+    caching::stated_length(response).is_some_and(|bytes| caching::slice_of(bytes) > 0)
+}
+
 impl Manifest {
     /// The manifest in `entry`, if it is one.
     pub(crate) fn of(key: CacheKey, entry: &Arc<Entry>) -> Option<Manifest> {

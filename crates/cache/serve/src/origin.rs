@@ -6,6 +6,7 @@ mod outgoing;
 pub(crate) mod shields;
 mod response;
 mod signing;
+mod turn;
 mod exchange;
 mod choose;
 mod unsent;
@@ -30,8 +31,10 @@ use ports::resolved::Resolved;
 use ports::{Body, OriginAnswer, OriginError, OriginRequest};
 use wire::exchange::{Failure, Privacy};
 
-use crate::cache_request::{CacheBypass, CacheRequest, Occasion};
+use crate::cache_request::{CacheBypass, CacheRequest, Occasion, Purpose};
+use crate::fill::Fill;
 use crate::world::World;
+use crate::world::standing::queue::FillDemand;
 
 pub use check::works;
 pub(crate) use choose::peer_timeout;
@@ -73,16 +76,20 @@ pub(crate) enum Known<'a> {
     Start(&'a Missing, Occasion),
 }
 
-/// Asks the origin for the response to `request`.
+/// Asks the origin for the response to `request`. Without a `fill`, that continues another one.
 pub(crate) async fn ask(
     world: &World,
     request: &CacheRequest,
     known: Known<'_>,
+    fill: Option<&Arc<Fill>>,
 ) -> Result<Box<Answered>, Failure> {
     if request.resolved.distribution.origin_of(request.behavior()).is_none() {
         return Err(Failure::Misdirected);
     }
-    let outgoing = outgoing(world, request, known);
+    let mut outgoing = outgoing(world, request, known);
+    // Nobody reads a refresh.
+    let own_readers = usize::from(request.is_background() && request.purpose != Purpose::Refresh);
+    outgoing.demand = fill.map(|fill| FillDemand { fill: fill.clone(), own_readers });
     // Rule R1: this is read before the request is sent, so a purge that is applied meanwhile covers
     // the response.
     let (as_of, newer_site) = position_and_newer_site(world, request);

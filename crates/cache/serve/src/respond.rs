@@ -15,6 +15,7 @@ pub mod passed;
 mod peer;
 pub mod encode;
 pub mod fixed;
+pub mod html;
 mod canary;
 
 use std::sync::Arc;
@@ -98,6 +99,14 @@ pub fn hide_tags(distribution: &Distribution, headers: &mut HeaderMap) {
     }
 }
 
+/// Moves the member of a pool from the `headers` of a passed response to its `account`.
+#[inline]
+pub fn take_pool_member(site: &Distribution, headers: &mut HeaderMap, account: &mut Account) {
+    if !site.origin_groups.is_empty() {
+        account.pool_member = model::fields::stored::take_pool_member(headers);
+    }
+}
+
 /// The response to a viewer whose request is refused.
 pub fn refuse(world: &World, refusal: &Refusal, account: &mut Account) -> Response {
     let status = refusal.status();
@@ -105,7 +114,15 @@ pub fn refuse(world: &World, refusal: &Refusal, account: &mut Account) -> Respon
     let mut headers = HeaderMap::new();
     let (content_type, text) = match refusal {
         Refusal::NoAccess(reason) => ("text/xml", no_access(*reason).into()),
+        Refusal::Rule(answer)
+            if answer.body.is_empty() && status.is_server_error() && account.is_navigation =>
+        {
+            (html::CONTENT_TYPE, html::error(status, "please try again later").into())
+        }
         Refusal::Rule(answer) => ("text/plain", answer.body.clone()),
+        _ if account.is_navigation && !status.is_redirection() => {
+            (html::CONTENT_TYPE, html::error(status, &refusal.to_string()).into())
+        }
         refusal => ("text/plain; charset=utf-8", format!("{} {refusal}\n", status.as_u16()).into()),
     };
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(content_type));

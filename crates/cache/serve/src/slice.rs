@@ -287,8 +287,9 @@ fn find_or_fill(
         Ok(Collapsed::Join(reader)) => return Either::Right(reader),
         Ok(Collapsed::Lead(lead)) => lead,
     };
-    let mut request =
-        Box::new(request.for_copy(&manifest.head.headers).without_credentials_for(&manifest.head));
+    let mut request = Box::new(
+        request.clone().without_credentials_for(&manifest.head).for_copy(&manifest.head.headers),
+    );
     request.bypass = bypass;
     // A stale copy in a higher tier may be an earlier version.
     let CachedResponse { object: Object { head, tags, .. }, terms, .. } = manifest.copy();

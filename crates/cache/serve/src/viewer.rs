@@ -49,6 +49,18 @@ pub fn stale(
     is_allowed.then(|| Representation::found(found, world, request, account, Verdict::Stale))
 }
 
+/// The copy of an error page, however old it is, unless a purge may cover it.
+pub fn last_copy(
+    world: &World,
+    request: &CacheRequest,
+    account: &mut Account,
+) -> Option<Representation> {
+    let found = lookup::find(world, request).unsliced()?;
+    let found = obtain::pending::unless_covered(world, request, found)?;
+    let is_sound = found.facts_for_serving(found.judged_at)?.validity == caching::Validity::Sound;
+    is_sound.then(|| Representation::found(found, world, request, account, Verdict::Stale))
+}
+
 /// Reads the response to its end, as a viewer would, so that every tier stores it.
 pub async fn prefetch(world: &Arc<World>, request: &mut CacheRequest) {
     catch_up(world, request).await;

@@ -105,6 +105,11 @@ impl World {
         Chosen::before(origin, &self.ledger.state(), &self.members.mesh().view, protocol)
     }
 
+    /// Whether no member is known to speak an older protocol.
+    pub fn all_speak(&self, protocol: u16) -> bool {
+        self.members.oldest_member_protocol().is_none_or(|oldest| oldest >= protocol)
+    }
+
     /// The limit on requests of `site` to `origin`, if it has one and may send any.
     pub(crate) fn limit(&self, site: &DistributionName, origin: &Origin) -> Option<Arc<Limit>> {
         origin.requests_max?;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ports::Account;
 use ports::account::Source;
 use serve::viewer::{self, Probe, Representation, Unserved};
-use serve::{Refusal, Response};
+use serve::{CacheRequest, Refusal, Response};
 
 use crate::decision::{Lookup, PassReason};
 use crate::{Edge, advice, prefetch, rehearsal};
@@ -82,6 +82,16 @@ pub(crate) fn stale(
     let stale = caching::is_failure(status).then(find)??;
     account.source = Source::Here;
     Some(respond(edge, lookup, stale, account))
+}
+
+/// An error page as it was last fetched.
+pub(crate) fn last_copy(
+    edge: &Edge,
+    request: &CacheRequest,
+    account: &mut Account,
+) -> Option<Response> {
+    let copy = viewer::last_copy(&edge.world, request, account)?;
+    Some(viewer::respond(&edge.world, request, copy, true, account)).filter(|it| it.status == 200)
 }
 
 /// An error page is no part of a video, even if its path has a number.

@@ -52,6 +52,7 @@ pub(crate) fn open_account(world: &World, request: &Request) -> Box<Account> {
     account.viewer = Some(request.viewer);
     account.protocol = Some(request.version);
     account.scheme = Some(request.scheme);
+    account.is_navigation = policy::accept::is_navigation(&request.headers);
     account
 }
 

@@ -78,6 +78,7 @@ impl Rest {
         account: &mut Account,
     ) -> Result<Response, Refusal> {
         let Rest { request, work } = self;
+        edge.pages.note(&request, account.began);
         let (reason, mut lookup) = match work {
             Work::Purge(dialect) => {
                 return Box::pin(purge::execute(&edge.world, *request, *dialect, account)).await;

@@ -39,6 +39,7 @@ mod esi;
 mod response;
 mod exchange;
 mod warm;
+mod pages;
 mod explain;
 
 use std::sync::Arc;
@@ -51,6 +52,7 @@ pub use describe::tls_terms;
 pub use exchange::{ResponseFuture, handle};
 pub use explain::{explain, trace};
 pub use health::HEALTH_HOST;
+pub use pages::prefetch_pages;
 pub use pass::{Changes, TagPurges, WebSockets};
 pub use rehearsal::{Rehearsals, end_rehearsal, rehearsal_findings, start_rehearsal};
 pub use rollout::RolloutCounts;
@@ -58,6 +60,7 @@ pub use rules::key_errors;
 pub use warm::{Warmed, warm};
 
 use access::Signatures;
+use pages::Pages;
 use rules::KeySets;
 
 /// The ports that only an edge needs.
@@ -91,6 +94,7 @@ pub struct Edge {
     pub rehearsals: Rehearsals,
     signatures: Signatures,
     key_sets: KeySets,
+    pages: Pages,
 }
 
 impl Edge {
@@ -106,6 +110,7 @@ impl Edge {
             rehearsals: Rehearsals::default(),
             signatures: Signatures::default(),
             key_sets: KeySets::default(),
+            pages: Pages::default(),
         })
     }
 }

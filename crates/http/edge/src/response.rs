@@ -13,6 +13,7 @@ use model::CacheBehavior;
 use policy::ErrorPage;
 use ports::Account;
 use serve::{Refusal, Response, respond};
+use wire::exchange::Failure;
 
 use crate::Edge;
 use crate::decision::Handler;
@@ -66,6 +67,8 @@ impl Exchange {
                 answered = Err(Refusal::NoWebSocket);
             }
             request.wants_page.take_if(|_| *handler == Handler::Edge || !is_missing(&answered));
+            request.is_origin_slow =
+                matches!(answered, Err(Refusal::Failed(Failure::TimedOut | Failure::Overloaded)));
             let of_rule = rules.as_mut().and_then(|rules| rules.take_page());
             let of_site = || page(request, &answered).map(|page| (page.path.clone(), page.status));
             request.page = of_rule.or_else(of_site).map(Box::new);

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use http::{HeaderValue, Method, StatusCode, Version};
+use http::{Method, StatusCode, Version};
 use model::{CacheKey, Path, RequestHeaders, Viewer};
 use policy::{Asked, ErrorPage, Scheme};
 use ports::resolved::Resolved;
@@ -11,6 +11,7 @@ use serve::Refusal;
 
 use crate::Edge;
 use crate::functions::FunctionInput;
+use crate::pool::PoolCookie;
 use crate::request::{SentUrl, ViewerRequest};
 
 /// A request after its rules.
@@ -29,8 +30,10 @@ pub(crate) struct Snapshot {
     pub(crate) wants_page: Option<bool>,
     /// The page that is sent instead of the response, and its status.
     pub(crate) page: Option<Box<(Path, StatusCode)>>,
-    /// The `Set-Cookie` for the viewer's member of a pool.
-    pub(crate) pool_cookie: Option<Box<HeaderValue>>,
+    /// Whether the origin was silent or overloaded.
+    pub(crate) is_origin_slow: bool,
+    /// Set if the viewer's pool has a cookie.
+    pub(crate) pool_cookie: Option<Box<PoolCookie>>,
     /// Set if fragments or a guarded error page may need it.
     pub(crate) original: Option<Box<Original>>,
     /// Set if the behavior has a function for responses.
@@ -76,6 +79,7 @@ impl Snapshot {
                 && request.site().http_version.is_some_and(|it| it.has_http3()),
             wants_page: has_fallback.then(|| policy::accept::wants_page(&request.headers)),
             page: None,
+            is_origin_slow: false,
             pool_cookie: None,
             original: request.viewer.filter(|_| behavior.esi || may_guard_page(request)).map(copy),
             function: FunctionInput::of(edge, request, account),

@@ -47,7 +47,8 @@ pub fn warm<'a>(
 ) -> BoxFuture<'a, Warmed> {
     Box::pin(async move {
         let send = |method, directive| {
-            let request = request(method, (scheme, host, target), directive);
+            let mut request = request(method, (scheme, host, target), directive);
+            request.headers.metadata.is_background = true;
             handle_as(edge, open_account(&edge.world, &request), request, Kind::Own)
         };
         let mut response = send(Method::GET, None).await;

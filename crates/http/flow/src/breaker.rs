@@ -98,7 +98,7 @@ pub struct Pass {
 /// A change that operators want to know about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// It has opened, for this reason.
+    /// It has opened for this reason, or stays open for a new one.
     Opened(Fault),
     /// It has closed: the origin works again.
     Closed,
@@ -222,9 +222,9 @@ impl Breaker {
                 Some(Change::Opened(fault))
             }
             // The head of its response has counted as a success.
-            State::HalfOpen { .. } if pass.is_probe || fault == Fault::Broken => {
+            State::HalfOpen { trip, .. } if pass.is_probe || fault == Fault::Broken => {
                 self.open(now, fault, dice);
-                None
+                (fault != trip).then_some(Change::Opened(fault))
             }
             State::Closed | State::Warned(_) => None,
             State::Open { .. } | State::HalfOpen { .. } => None,

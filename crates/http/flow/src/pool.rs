@@ -24,6 +24,8 @@ pub struct Member {
     pub is_drained: bool,
     /// What its breaker and its health checks say.
     pub admission: Admission,
+    /// Whether it fails for everybody. Until then it keeps its viewers.
+    pub is_down: bool,
     /// Its requests in progress.
     pub under_way: u32,
     /// How long ago it began to pass its health checks again, if it has failed any.
@@ -61,12 +63,12 @@ pub fn is_only_for_own_viewers(members: &[Member], at: usize) -> bool {
     let is_preferred = |other: &Member| {
         !other.is_drained && other.admission == Admission::Go && other.rank() < members[at].rank()
     };
-    members[at].is_drained || members.iter().any(is_preferred)
+    members[at].is_drained || members[at].is_backup && members.iter().any(is_preferred)
 }
 
 impl Member {
     fn takes_own_viewers(&self) -> bool {
-        !matches!(self.admission, Admission::Avoid(_))
+        !self.is_down || !matches!(self.admission, Admission::Avoid(_))
     }
 
     fn rank(&self) -> u8 {
@@ -115,6 +117,7 @@ mod tests {
             is_backup: false,
             is_drained: false,
             admission: Admission::Go,
+            is_down: false,
             under_way: 0,
             recovered: None,
         })
@@ -172,6 +175,8 @@ mod tests {
         let own = Affinity::Member(members[0].mark, 7);
         assert_eq!(choose(&members, own, 0), Some(0));
         members[0].admission = DOWN;
+        assert_eq!(choose(&members, own, 0), Some(0));
+        members[0].is_down = true;
         let other = choose(&members, own, 0).unwrap();
         members[other].under_way = 100;
         assert!(other != 0 && (0..100).all(|seed| choose(&members, own, seed) == Some(other)));

@@ -25,6 +25,12 @@ pub(crate) fn normalize(policy: &CachePolicy, headers: &mut RequestHeaders) {
     }
 }
 
+/// Whether `text/html` comes first, as in all browsers' requests for pages. Every request is asked.
+#[inline]
+pub fn is_navigation(headers: &RequestHeaders) -> bool {
+    headers.get(ACCEPT).is_some_and(|value| value.as_bytes().starts_with(b"text/html"))
+}
+
 /// Whether a request names `text/html`, as browsers do for pages, and not for scripts or images.
 pub fn wants_page(headers: &HeaderMap) -> bool {
     weight_of(headers, &ACCEPT, "text/html") == Some(true)

@@ -24,6 +24,12 @@ pub fn error_min_ttl(distribution: &Distribution, status: StatusCode) -> Option<
     Some(Duration::from_secs(custom.error_caching_min_ttl_seconds.into()))
 }
 
+/// The content that is stored with `distribution` for the page at `path`.
+pub fn stored_page<'a>(distribution: &'a Distribution, path: &Path) -> Option<&'a str> {
+    let mut pages = distribution.pages.iter();
+    pages.find(|it| crate::asked(distribution, it.path.clone()) == *path).map(|it| it.html.as_str())
+}
+
 /// The page that `distribution` shows for `status`, if any.
 pub fn error_page(distribution: &Distribution, status: StatusCode) -> Option<ErrorPage<'_>> {
     let custom = distribution.error_response(status.as_u16())?;

@@ -53,7 +53,7 @@ pub use cors::Asked;
 pub use country::{CountryConflict, CountryRow, CountryTable};
 pub use derived::derive;
 pub use encryption::Unencryptable;
-pub use error_page::{ErrorPage, error_min_ttl, error_page};
+pub use error_page::{ErrorPage, error_min_ttl, error_page, stored_page};
 pub use forward::{
     Behalf, beyond_the_key, drop_credentials, forwarded_handshake, forwarded_headers,
     forwarded_target, forwarded_within, withhold_cookies,

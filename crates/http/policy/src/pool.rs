@@ -4,7 +4,7 @@
 
 use http::HeaderValue;
 use model::origin::Balance;
-use model::{CacheBehavior, CacheKey, Distribution, Origin, RequestHeaders, Secret};
+use model::{CacheBehavior, CacheKey, Distribution, Host, Origin, RequestHeaders, Secret};
 
 use crate::cookies;
 use crate::verdict::Scheme;
@@ -39,11 +39,24 @@ pub fn take(
     mark
 }
 
-/// The `Set-Cookie` with this `value`. It lasts until the browser is closed.
+/// The `Set-Cookie` with this `value`. It lasts until the browser is closed. Login and payment
+/// providers send viewers back with a cross-site `POST`, and `SameSite=None` needs `Secure`.
 pub fn set_cookie(name: &str, value: u64, scheme: Scheme) -> HeaderValue {
-    let secure = if scheme == Scheme::Https { "; Secure" } else { "" };
-    let line = format!("{name}={value:016x}; Path=/; HttpOnly; SameSite=Lax{secure}");
+    let secure = if scheme == Scheme::Https { "; SameSite=None; Secure" } else { "" };
+    let line = format!("{name}={value:016x}; Path=/; HttpOnly{secure}");
     HeaderValue::try_from(line).expect("letters and digits")
+}
+
+/// Whether a browser may have a cookie although it has sent none: it submits another site's form
+/// over plain HTTP. A new cookie would replace that one.
+pub fn may_be_withheld(scheme: Scheme, host: &Host, headers: &RequestHeaders) -> bool {
+    let is_own = |origin: &HeaderValue| {
+        let authority = origin.to_str().ok().and_then(|it| it.strip_prefix("http://"));
+        authority.is_some_and(|it| Host::parse(it).is_ok_and(|it| it == *host))
+    };
+    scheme == Scheme::Http
+        && crate::accept::is_navigation(headers)
+        && headers.get(http::header::ORIGIN).is_some_and(|origin| !is_own(origin))
 }
 
 fn read(value: &[u8]) -> Option<u64> {

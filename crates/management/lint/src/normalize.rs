@@ -2,7 +2,7 @@
 
 use model::distribution::Misfit;
 use model::origin::OriginProtocolPolicy;
-use model::origin::{EARLIER_RESPONSE_TIMEOUT_SECONDS, RESPONSE_TIMEOUT_SECONDS};
+use model::origin::{EARLIER_RESPONSE_TIMEOUTS_SECONDS, RESPONSE_TIMEOUT_SECONDS};
 use model::policy::response_headers::Cors;
 use model::{Authority, CacheBehavior, Distribution, FieldValue, Host, Origin};
 
@@ -33,9 +33,10 @@ pub(crate) fn behavior(at: &str, behavior: &mut CacheBehavior, stored: &mut Warn
 
 /// A shorter timeout for the whole response shortens the default one for its first byte.
 fn response_timeout(origin: &mut Origin) {
-    if let Some(whole @ EARLIER_RESPONSE_TIMEOUT_SECONDS..RESPONSE_TIMEOUT_SECONDS) =
-        origin.response_completion_timeout_seconds
-        && origin.response_timeout_seconds == RESPONSE_TIMEOUT_SECONDS
+    let [shortest, previous] = EARLIER_RESPONSE_TIMEOUTS_SECONDS;
+    if let Some(whole) = origin.response_completion_timeout_seconds
+        && (shortest..origin.response_timeout_seconds).contains(&whole)
+        && [previous, RESPONSE_TIMEOUT_SECONDS].contains(&origin.response_timeout_seconds)
     {
         origin.response_timeout_seconds = whole;
     }

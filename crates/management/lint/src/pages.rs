@@ -13,6 +13,13 @@ pub(crate) fn check(site: &Distribution, warnings: &mut Warnings) {
         let guard = signature(site, page).or_else(|| authentication(site, page, is_for_strangers));
         warn(format!("custom_error_responses[{at}].response_page_path"), page, guard, warnings);
     }
+    for (at, page) in site.pages.iter().enumerate() {
+        let fallbacks = site.behaviors().filter_map(|(_, it)| it.fallback_page.as_ref());
+        if site.page_paths().chain(fallbacks).all(|path| *path != page.path) {
+            let message = "has no effect: name it as a response_page_path, or as a rule's page";
+            warnings.add(format!("pages[{at}].path"), message);
+        }
+    }
     for (at, behavior) in site.behaviors() {
         let Some(page) = &behavior.fallback_page else { continue };
         let is_open = behavior.trusted_key_groups.is_empty();

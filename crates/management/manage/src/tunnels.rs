@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use follow::nodes::Responses;
 use model::{Level, Right, Token, TokenSecret};
-use wire::tunnel::{Connected, GetConnectors, TunnelToken};
+use wire::tunnel::{Connected, ConnectorState, TunnelToken};
 
 use crate::error::Error;
 use crate::session::Session;
@@ -46,26 +46,30 @@ impl Session {
         if own.is_empty() {
             return Tunnels::default();
         }
-        let responses = self.nodes.ask_all(&GetConnectors).await;
+        let responses = self.nodes.for_each(|node| self.nodes.connectors(node)).await;
         let tunnels = own.into_iter().map(|token| status(token, &responses)).collect();
         Tunnels { tunnels, silent: silent(&responses) }
     }
 }
 
-fn status(token: &Token, responses: &Responses<Vec<Connected>>) -> TunnelStatus {
+fn status(token: &Token, responses: &Responses<Vec<(Connected, ConnectorState)>>) -> TunnelStatus {
     let mut connectors = BTreeMap::new();
     for (node, response) in responses {
-        for link in response.iter().flatten().filter(|link| link.tunnel == token.name) {
+        for (link, state) in response.iter().flatten().filter(|(link, _)| link.tunnel == token.name)
+        {
             let rtt_ms = (link.rtt.as_secs_f64() * 10_000.0).round() / 10.0;
             let connector = connectors.entry(link.id).or_insert_with(|| ConnectorStatus {
                 id: format!("{:08x}", link.id),
+                state: (*state).into(),
                 address: link.address.ip().to_string(),
                 nodes: Vec::new(),
                 rtt_ms,
                 connections: 0,
                 since: link.since,
             });
+            connector.state = connector.state.max((*state).into());
             connector.nodes.push(node.to_string());
+            connector.nodes.dedup();
             connector.rtt_ms = connector.rtt_ms.min(rtt_ms);
             connector.connections += u64::from(link.connections);
             connector.since = connector.since.min(link.since);

@@ -1,9 +1,11 @@
 //! Keys that name files: the mesh gets their content, since no node has the files themselves.
-//! `ca_file` of an origin becomes its `roots`, `client_ca_file` a distribution's `client_roots`, and
-//! `pem_file` of a public key its `pem`.
+//! `ca_file` of an origin becomes its `roots`, `client_ca_file` a distribution's `client_roots`,
+//! `file` of a page its `html`, and `pem_file` of a public key its `pem`.
 
 use std::borrow::Cow;
+use std::path::Path;
 
+use model::limits::origins::STORED_PAGES_BYTES_MAX;
 use text::pem;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
@@ -22,15 +24,19 @@ pub struct Unusable {
 /// Puts the content of these files into `root`, the table of a site's file.
 pub(super) fn read(root: &mut DeTable<'_>, sources: Sources<'_>) -> Result<(), Unusable> {
     for (at, distribution) in tables(root, "distribution") {
-        insert(distribution, ("client_ca_file", "client_roots"), sources, check_roots)
+        insert(distribution, ("client_ca_file", "client_roots"), sources, read_roots)
             .map_err(|bad| bad.within(&format!("distribution[{at}]")))?;
+        for (page_at, page) in tables(distribution, "pages") {
+            insert(page, ("file", "html"), sources, read_page)
+                .map_err(|bad| bad.within(&format!("distribution[{at}].pages[{page_at}]")))?;
+        }
         for (origin_at, origin) in tables(distribution, "origins") {
-            insert(origin, ("ca_file", "roots"), sources, check_roots)
+            insert(origin, ("ca_file", "roots"), sources, read_roots)
                 .map_err(|bad| bad.within(&format!("distribution[{at}].origins[{origin_at}]")))?;
         }
     }
     for (at, key) in tables(root, "public_key") {
-        insert(key, ("pem_file", "pem"), sources, |_| None)
+        insert(key, ("pem_file", "pem"), sources, |path| read_pem(path, |_| None))
             .map_err(|bad| bad.within(&format!("public_key[{at}]")))?;
     }
     Ok(())
@@ -40,6 +46,22 @@ impl Unusable {
     pub(super) fn within(self, table: &str) -> Unusable {
         Unusable { key: format!("{table}.{}", self.key), ..self }
     }
+}
+
+fn read_page(path: &Path) -> Result<String, String> {
+    text::read(path, STORED_PAGES_BYTES_MAX).map_err(|error| error.to_string())
+}
+
+fn read_roots(path: &Path) -> Result<String, String> {
+    read_pem(path, check_roots)
+}
+
+fn read_pem(path: &Path, flaw: fn(&str) -> Option<&'static str>) -> Result<String, String> {
+    let content = text::read(path, pem::BYTES_MAX).map_err(|error| error.to_string())?;
+    if let Some(flaw) = flaw(&content) {
+        return Err(flaw.into());
+    }
+    pem::normalize(&content).map_err(|error| format!("{}: {error}", path.display()))
 }
 
 fn check_roots(content: &str) -> Option<&'static str> {
@@ -52,13 +74,12 @@ fn check_roots(content: &str) -> Option<&'static str> {
     }
 }
 
-/// Replaces the key `from` of `table`, which names a file, by the key `to` with its content, unless
-/// `flaw` finds one there.
+/// Replaces the key `from` of `table`, which names a file, by the key `to` with its content.
 fn insert(
     table: &mut DeTable<'_>,
     (from, to): (&str, &'static str),
     sources: Sources<'_>,
-    flaw: impl Fn(&str) -> Option<&'static str>,
+    read: fn(&Path) -> Result<String, String>,
 ) -> Result<(), Unusable> {
     let Some((name, file)) = table.remove_entry(from) else { return Ok(()) };
     let unusable = |problem: String| Unusable { key: from.to_owned(), problem };
@@ -68,12 +89,7 @@ fn insert(
     let path = file.get_ref().as_str();
     let path = path.ok_or_else(|| unusable("expected the name of a file".into()))?;
     let path = sources.path(path).map_err(unusable)?;
-    let content = text::read(&path, pem::BYTES_MAX).map_err(|error| unusable(error.to_string()))?;
-    if let Some(flaw) = flaw(&content) {
-        return Err(unusable(flaw.into()));
-    }
-    let content = pem::normalize(&content)
-        .map_err(|error| unusable(format!("{}: {error}", path.display())))?;
+    let content = read(&path).map_err(unusable)?;
     let key = Spanned::new(name.span(), Cow::Borrowed(to));
     table.insert(key, Spanned::new(file.span(), DeValue::String(Cow::Owned(content))));
     Ok(())

@@ -22,7 +22,7 @@ use control::{
     Times, functions,
 };
 use model::limits::SNAPSHOT_BYTES_MAX;
-use model::origin::{EARLIER_RESPONSE_TIMEOUT_SECONDS, RESPONSE_TIMEOUT_SECONDS};
+use model::origin::{EARLIER_RESPONSE_TIMEOUTS_SECONDS, RESPONSE_TIMEOUT_SECONDS};
 use model::{
     Certificate, CertificateAuthority, CertificateName, CertificateOrigin, Definition,
     DefinitionName, Distribution, Effect, Host, Instance, Invalidation, LogPosition, Member,
@@ -186,7 +186,7 @@ fn distribution(written: Value) -> Distribution {
 fn restore_defaults(site: &mut Distribution) {
     for origin in &mut site.origins {
         if origin.response_timeout_seconds == RESPONSE_TIMEOUT_SECONDS {
-            origin.response_timeout_seconds = EARLIER_RESPONSE_TIMEOUT_SECONDS;
+            origin.response_timeout_seconds = EARLIER_RESPONSE_TIMEOUTS_SECONDS[0];
         }
     }
 }

@@ -148,9 +148,16 @@ fn key_of_protocol_5(command: &Command) -> Option<&'static str> {
 
 fn setting_of_protocol_6(document: &Document) -> Option<&'static str> {
     let site = document.as_distribution()?;
+    let mut checks = site.origins.iter().flat_map(|origin| &origin.health_check);
     let mut keys = site.rules.iter().flat_map(|rule| &rule.jwt).flat_map(|jwt| &jwt.jwks);
     if site.origins.iter().any(|origin| origin.shield == Some(ShieldChoice::All)) {
         Some("shield = \"*\"")
+    } else if site.origins.iter().any(|origin| !origin.adaptive_concurrency) {
+        Some("the key adaptive_concurrency")
+    } else if checks.any(|check| check.timeout_seconds.is_some()) {
+        Some("the key health_check.timeout_seconds")
+    } else if !site.pages.is_empty() {
+        Some("the key pages")
     } else {
         keys.any(|key| key.0.contains_key("issuer")).then_some("a key in jwks with an issuer")
     }

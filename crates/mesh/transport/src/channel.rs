@@ -28,6 +28,8 @@ const HEADER_BYTES: usize = 4;
 const END: [u8; HEADER_BYTES] = [0; HEADER_BYTES];
 /// A length that no frame has.
 const GIVEN_UP: [u8; HEADER_BYTES] = [255; HEADER_BYTES];
+/// Another one, which is skipped. Only connectors with heartbeats get it.
+const PADDING: [u8; HEADER_BYTES] = [254; HEADER_BYTES];
 /// Bytes that may wait to be written with the next frame.
 const QUEUED_BYTES_MAX: usize = 2 * 1024;
 /// A stream that has more bytes yields to shorter ones, whose time is mostly latency.
@@ -176,6 +178,12 @@ impl Sender {
     /// Opens a stream of `kind`.
     pub(crate) fn begin(&mut self, kind: Kind) {
         self.first = Some(kind.byte());
+    }
+
+    /// Lets the peer know of the stream before its first frame.
+    pub(crate) async fn announce(&mut self) -> Result<(), LinkError> {
+        self.queue(&PADDING, &[]);
+        self.flush().await
     }
 
     /// Admits the peer's stream.

@@ -8,7 +8,7 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use model::limits::tunnels::TUNNEL_UPLOAD_WINDOW_BYTES;
+use model::limits::tunnels::{TUNNEL_IDLE, TUNNEL_UPLOAD_WINDOW_BYTES};
 use model::limits::{
     CASTS_MAX, GREETING_WINDOW_BYTES, KEEP_ALIVE, LINK_UNREAD_BYTES_MAX, LINK_WINDOW_BYTES,
     PULSE_BYTES_MAX, SILENCE, STREAM_WINDOW_BYTES, STREAMS_MAX,
@@ -67,6 +67,8 @@ pub(crate) fn accepting(
     // Strangers can connect, so this is enough for the first stream only: see `welcome`.
     let mut transport = transport(1, 0);
     transport.receive_window(GREETING_WINDOW_BYTES.into());
+    // The shorter timeout of both sides counts, so this one only for connectors (RFC 9000 §10.1).
+    transport.max_idle_timeout(TUNNEL_IDLE.try_into().ok());
     config.transport_config(Arc::new(transport));
     Ok(config)
 }
@@ -89,6 +91,7 @@ pub(crate) fn joining(authority: Option<Short>) -> ClientConfig {
 pub(crate) fn connecting(authority: Short) -> ClientConfig {
     let mut transport = transport(STREAMS_MAX, 1);
     transport.stream_receive_window(TUNNEL_UPLOAD_WINDOW_BYTES.into());
+    transport.max_idle_timeout(TUNNEL_IDLE.try_into().ok());
     pinned(Some(authority), vec![TUNNEL_ALPN.to_vec()], transport)
 }
 

@@ -4,22 +4,26 @@
 //! on the only stream that it may open. The node answers there, and opens one further stream for
 //! each connection to the origin. Such a stream names no destination.
 
+mod line;
+
+use std::convert::Infallible;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
-use futures_util::{FutureExt, StreamExt};
 use model::NodeName;
-use model::limits::tunnels::{TUNNEL_MESSAGE_BYTES_MAX, TUNNEL_UNREAD_BYTES_MAX};
+use model::limits::tunnels::{TUNNEL_IDLE, TUNNEL_MESSAGE_BYTES_MAX, TUNNEL_UNREAD_BYTES_MAX};
 use model::limits::{FAREWELL, HANDSHAKE};
 use quinn::{Connection, ConnectionError, Endpoint, EndpointConfig, TokioRuntime, VarInt};
 use rustls::pki_types::CertificateDer;
 use tokio::select;
-use tokio::time::timeout;
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
 use wire::enrol::Short;
-use wire::tunnel::{ConnectorHello, Welcome};
+use wire::tunnel::{ConnectorHello, Heartbeat, Welcome};
 
 use crate::channel::{Channel, Receiver, Sender, Verdict};
 use crate::credit::{Inbox, Outbox};
@@ -28,11 +32,14 @@ use crate::identity::{COMMON_NAME, Identity, canonical};
 use crate::pipe::{self, Duplex, Pipe};
 use crate::window::Budget;
 use crate::{code, socket, tls};
+use line::Line;
 
 /// A connector's memory for the windows of downloads.
 const CONNECTOR_WINDOW_BYTES: u64 = 64 * 1024 * 1024;
 /// Streams of a tunnel have no protocol of the mesh.
 const NO_PROTOCOL: u16 = 0;
+/// Short enough that one lost packet is no silence.
+const HEARTBEAT: Duration = Duration::from_millis(300);
 
 /// Why the connection of a connector has ended, or has not begun.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -74,6 +81,8 @@ impl From<ConnectionError> for TunnelError {
 pub struct Downlink {
     connection: Connection,
     outbox: Arc<Outbox>,
+    line: Line,
+    heartbeat: watch::Sender<Option<Heartbeat>>,
 }
 
 /// A connector that has connected, and is not accepted yet.
@@ -97,7 +106,12 @@ impl Applicant {
         let (hello, updates) = timeout(HANDSHAKE, read).await.ok()??;
         connection.set_max_concurrent_bi_streams(VarInt::from_u32(0));
         Some(Applicant {
-            link: Downlink { connection, outbox: Outbox::new(windows) },
+            link: Downlink {
+                connection,
+                outbox: Outbox::new(windows),
+                line: Line::default(),
+                heartbeat: watch::Sender::default(),
+            },
             hello,
             updates,
         })
@@ -110,16 +124,38 @@ impl Downlink {
         self.connection.set_receive_window(TUNNEL_UNREAD_BYTES_MAX.into());
         select! {
             biased;
-            _ = self.connection.closed() => {}
+            () = self.read_heartbeats() => {}
+            never = self.line.watch(&self.connection) => match never {},
             _ = self.outbox.send(&self.connection) => self.close("flow control has ended"),
         }
     }
 
-    /// A new connection to the connector's origin.
-    pub async fn open(&self) -> Result<Pipe, LinkError> {
+    async fn read_heartbeats(&self) {
+        while let Ok(datagram) = self.connection.read_datagram().await {
+            self.heartbeat.send_replace(Heartbeat::decode(&datagram).ok());
+        }
+    }
+
+    /// What the connector has said last.
+    pub fn heartbeat(&self) -> Option<Heartbeat> {
+        *self.heartbeat.borrow()
+    }
+
+    /// Whether its packets have stopped arriving.
+    pub fn is_silent(&self) -> bool {
+        self.line.is_silent()
+    }
+
+    /// A new connection to the connector's origin. It can be written to at once, unless it
+    /// `is_confirmed` first, which takes a round trip and a connector with heartbeats.
+    pub async fn open(&self, is_confirmed: bool) -> Result<Pipe, LinkError> {
         let (send, receive) = self.connection.open_bi().await.map_err(LinkError::Lost)?;
         let mut channel = Channel::opened(send, receive, NO_PROTOCOL, self.rtt(), None);
         channel.receiver.outbox = Some(self.outbox.clone());
+        if is_confirmed {
+            channel.sender.announce().await?;
+            channel.receiver.confirmed().await?;
+        }
         Ok(Pipe::new(channel))
     }
 
@@ -160,6 +196,20 @@ pub struct Uplink {
     pub node: NodeName,
     endpoint: Endpoint,
     connection: Connection,
+    line: Line,
+    phase: watch::Sender<Phase>,
+    /// Each connection to the origin has a receiver: those from before the drain, and the others.
+    earlier: watch::Sender<()>,
+    later: watch::Sender<()>,
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Phase {
+    #[default]
+    Serving,
+    /// It still gets new connections if the tunnel has no other connector.
+    Draining,
+    Refusing,
 }
 
 /// Connects to the origin of a connector.
@@ -187,7 +237,15 @@ impl Uplink {
         let chain: Box<Vec<CertificateDer<'static>>> = chain.unwrap_or_default();
         let leaf = chain.first().map_or(&[][..], |leaf| leaf);
         let node = Identity::from_certificate(leaf).map_err(|error| other(&error))?.name;
-        Ok(Uplink { node, endpoint, connection })
+        Ok(Uplink {
+            node,
+            endpoint,
+            connection,
+            line: Line::default(),
+            phase: watch::Sender::default(),
+            earlier: watch::Sender::default(),
+            later: watch::Sender::default(),
+        })
     }
 
     /// Shows the token, and serves the node until the connection ends. `welcomed` gets what the node
@@ -201,6 +259,8 @@ impl Uplink {
         let inbox = Inbox::new(Budget::new(CONNECTOR_WINDOW_BYTES));
         select! {
             biased;
+            never = self.send_heartbeats() => match never {},
+            never = self.line.watch(&self.connection) => match never {},
             _ = self.follow(hello, welcomed) => {}
             _ = inbox.receive(&self.connection) => {}
             () = self.accept(&inbox, connect) => {}
@@ -214,10 +274,73 @@ impl Uplink {
         self.connection.min_rtt()
     }
 
+    /// Whether the node's packets have stopped arriving.
+    pub fn is_silent(&self) -> bool {
+        self.line.is_silent()
+    }
+
+    /// Has the node prefer other connectors, and waits until the present connections have ended.
+    pub async fn drain(&self) {
+        self.phase.send_modify(|phase| *phase = Phase::Draining.max(*phase));
+        self.send_heartbeat();
+        // The node may open further ones until it has heard of it.
+        sleep(HEARTBEAT + self.connection.rtt()).await;
+        self.earlier.closed().await;
+    }
+
+    /// Refuses new connections, and waits for those that have begun during the drain.
+    pub async fn finish(&self) {
+        self.phase.send_replace(Phase::Refusing);
+        self.later.closed().await;
+    }
+
+    /// Closes a connection that another one to the same node has replaced, once it is unused.
+    pub async fn retire(&self) {
+        // Requests may arrive that the node has sent during the silence.
+        sleep(TUNNEL_IDLE).await;
+        self.earlier.closed().await;
+        self.close().await;
+    }
+
     /// Closes the connection, and waits a moment until the node has been told.
     pub async fn close(&self) {
         self.connection.close(code::GOODBYE, b"stopping");
         drop(timeout(FAREWELL, self.endpoint.wait_idle()).await);
+    }
+
+    async fn send_heartbeats(&self) -> Infallible {
+        loop {
+            // They would pile up, and arrive outdated.
+            if !self.is_silent() {
+                self.send_heartbeat();
+            }
+            sleep(HEARTBEAT).await;
+        }
+    }
+
+    fn send_heartbeat(&self) {
+        let heartbeat = match *self.phase.borrow() {
+            Phase::Serving => Heartbeat::Serving,
+            Phase::Draining | Phase::Refusing => Heartbeat::Draining,
+        };
+        // Fails only if the connection has ended.
+        drop(self.connection.send_datagram(heartbeat.encode()));
+    }
+
+    /// Connects `channel` to the origin.
+    async fn relay(&self, mut channel: Channel, connect: &Connect) {
+        let phase = *self.phase.borrow();
+        let _counted = match phase {
+            Phase::Serving => self.earlier.subscribe(),
+            Phase::Draining => self.later.subscribe(),
+            Phase::Refusing => {
+                return drop(channel.sender.refuse("the connector is stopping").await);
+            }
+        };
+        let connection = connect().await;
+        if connection.is_err() || channel.sender.flush().await.is_ok() {
+            pipe::splice(channel, connection).await;
+        }
     }
 
     async fn follow(
@@ -244,7 +367,7 @@ impl Uplink {
                     let mut channel = Channel::accepted(send, receive, NO_PROTOCOL);
                     channel.sender.inbox = Some(inbox.clone());
                     channel.sender.admit();
-                    open.push(connect().then(|connection| pipe::splice(channel, connection)));
+                    open.push(self.relay(channel, &connect));
                 }
                 Some(()) = open.next() => {}
             }

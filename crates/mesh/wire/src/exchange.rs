@@ -450,6 +450,7 @@ mod tests {
             is_prefetch: true,
             is_unknown_viewer: true,
             pool_member: Some(255),
+            is_background: false,
             rule_headers: Some(Arc::new(value("credentials a=Yg"))),
         };
         let frame = asked.encode();

@@ -85,6 +85,24 @@ pub struct Fallback {
     pub through: NodeName,
 }
 
+/// The origins for which the node has an adaptive limit that cache misses wait for.
+#[derive(Serialize, Deserialize)]
+pub struct GetOverloads;
+query!("origin.overloads", GetOverloads => Vec<Overload>, LIMITS.with_timeout(Duration::from_millis(900)));
+
+/// An origin that is overloaded, as one node sees it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Overload {
+    /// The distribution that names it.
+    pub distribution: String,
+    /// Its id there.
+    pub origin: String,
+    /// The cache misses that the node sends at once.
+    pub limit: u32,
+    /// Those that wait for their turn.
+    pub waiting: u32,
+}
+
 /// Has an edge fill its cache, and those above it, with the content of this URL.
 #[derive(Serialize, Deserialize)]
 pub struct Warm(pub String);

@@ -60,13 +60,23 @@ impl FromStr for TunnelToken {
     }
 }
 
-/// The only message of a connector.
+/// The first message of a connector.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConnectorHello {
     /// The secret of its token.
     pub secret: TokenSecret,
     /// A random number that tells it from the other connectors of the tunnel.
     pub id: u64,
+}
+
+/// What a connector repeats in datagrams. Those of 0.4 send none, and nodes of 0.4 read none.
+/// One that sends them also confirms each connection to its origin.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Heartbeat {
+    /// It takes new connections.
+    Serving,
+    /// It ends once it has none.
+    Draining,
 }
 
 /// What a node tells a connector that it has accepted, and again when the nodes change.
@@ -88,6 +98,7 @@ pub struct Dial {
 }
 
 message!(ConnectorHello, TUNNEL_MESSAGE_BYTES_MAX);
+message!(Heartbeat, TUNNEL_MESSAGE_BYTES_MAX);
 message!(Welcome, TUNNEL_MESSAGE_BYTES_MAX);
 message!(Dial, TUNNEL_MESSAGE_BYTES_MAX);
 
@@ -104,6 +115,30 @@ query!(
     GetConnectors => Vec<Connected>,
     Limits { request_bytes: 16, response_bytes: 256 * 1024, timeout: Duration::from_secs(2) }
 );
+
+/// The same with their states.
+#[derive(Serialize, Deserialize)]
+pub struct GetConnectorStates;
+query!("tunnel.states", GetConnectorStates => Vec<(Connected, ConnectorState)>, GetConnectors::LIMITS);
+
+/// What a node knows of a connector, in the order in which it prefers them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum ConnectorState {
+    /// It works.
+    Up,
+    /// It is stopping.
+    Draining,
+    /// It cannot connect to its origin.
+    OriginDown,
+    /// No packets arrive from it.
+    Silent,
+}
+
+/// Has a node send no further requests on its open connections through this tunnel. It does not
+/// know which of them lead through the connector that is silent or draining.
+#[derive(Serialize, Deserialize)]
+pub struct RetireConnections(pub DefinitionName);
+query!("tunnel.retire", RetireConnections => (), Announce::LIMITS);
 
 /// Says that a node holds a new connector, which gossip takes a second or two to tell.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -36,6 +36,14 @@ pub const ORIGIN_REQUESTS_MAX: u32 = 1_000_000;
 pub const ORIGIN_QUEUE_MAX: usize = 1_000;
 /// Timeout in that queue. It is shorter than [`PEER_MARGIN`].
 pub const ORIGIN_QUEUE: Duration = Duration::from_secs(4);
+/// The same for cache misses while others have just timed out there: the wait would be in vain.
+pub const ORIGIN_QUEUE_OVERLOADED: Duration = Duration::from_secs(1);
+/// The `pages` that are stored with one site.
+pub const STORED_PAGES_MAX: usize = 16;
+/// Bytes of all of them together: every node has them in memory.
+pub const STORED_PAGES_BYTES_MAX: usize = 128 * 1024;
+/// Hosts of one site, each with a scheme and port, for which an edge prefetches its error pages.
+pub const PAGE_HOSTS_MAX: usize = 16;
 /// Default idle timeout of an event stream.
 pub const STREAM_IDLE: Duration = Duration::from_secs(60 * 60);
 /// The longest timeout of a stream or a long poll, in seconds.

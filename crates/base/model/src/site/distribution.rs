@@ -10,7 +10,7 @@ pub use cookies::USUAL as USUAL_IGNORED_COOKIES;
 use crate::behavior::CacheBehavior;
 use crate::cache_share::CacheShare;
 use crate::country::GeoRestriction;
-use crate::error_page::CustomErrorResponse;
+use crate::error_page::{CustomErrorResponse, StoredPage};
 use crate::limits::{HEADER_BYTES_MAX, HEADER_FIELDS_MAX};
 use crate::logging::Logging;
 pub use crate::misfit::Misfit;
@@ -71,6 +71,10 @@ pub struct Distribution {
     /// What viewers see instead of an error, and how long errors are cached.
     #[serde(default)]
     pub custom_error_responses: Vec<CustomErrorResponse>,
+    /// Error pages that are stored with the site, and not fetched from an origin: 128 KiB in all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "schema", schema(max_items = 16))]
+    pub pages: Vec<StoredPage>,
     /// The file that a request for exactly `/` gets, such as `index.html`.
     #[serde(default)]
     pub default_root_object: Option<RootObject>,
@@ -231,6 +235,7 @@ impl Distribution {
             default_cache_behavior: CacheBehavior::default(),
             cache_behaviors: Vec::new(),
             custom_error_responses: Vec::new(),
+            pages: Vec::new(),
             default_root_object: None,
             index_file: None,
             origin_responses: Vec::new(),
@@ -347,6 +352,12 @@ impl Distribution {
     pub fn origin_ids(&self) -> impl Iterator<Item = &str> {
         let groups = self.origin_groups.iter().map(|group| group.id.as_str());
         self.origins.iter().map(|origin| origin.id.as_str()).chain(groups)
+    }
+
+    /// The paths of its error pages, and of the pages that its rules respond with.
+    pub fn page_paths(&self) -> impl Iterator<Item = &crate::Path> {
+        let of_rules = self.rules.iter().filter_map(|rule| rule.respond.as_ref()?.page.as_ref());
+        self.custom_error_responses.iter().flat_map(|it| &it.response_page_path).chain(of_rules)
     }
 
     /// The custom response for the error `status`, if one is configured.

@@ -25,6 +25,17 @@ pub struct CustomErrorResponse {
     pub error_caching_min_ttl_seconds: u32,
 }
 
+/// A page that is stored with its site, so that it needs no origin.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct StoredPage {
+    /// The path that a `response_page_path`, a rule's `page` or a `fallback_page` names.
+    pub path: Path,
+    /// Its content. In a site file, `file` names a file with it.
+    pub html: String,
+}
+
 /// The statuses that may be replaced.
 pub const ERROR_CODES: [u16; 11] = [400, 403, 404, 405, 414, 416, 500, 501, 502, 503, 504];
 

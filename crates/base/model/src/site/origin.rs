@@ -36,10 +36,10 @@ pub(crate) use reading::list_or_url;
 /// The id of an origin without one. Behaviors use it unless they name another.
 pub const ORIGIN_ID: &str = "origin";
 
-/// The default of `response_timeout_seconds`, as in nginx.
-pub const RESPONSE_TIMEOUT_SECONDS: u32 = 60;
-/// What it is in CloudFront, and in the sites that releases before 0.4 wrote.
-pub const EARLIER_RESPONSE_TIMEOUT_SECONDS: u32 = 30;
+/// The default of `response_timeout_seconds`, as with Cloudflare. Long polls often last 60 s.
+pub const RESPONSE_TIMEOUT_SECONDS: u32 = 100;
+/// What it is in the sites that earlier releases wrote: those before 0.4, and 0.4.
+pub const EARLIER_RESPONSE_TIMEOUTS_SECONDS: [u32; 2] = [30, 60];
 
 /// One origin server of a distribution, with CloudFront's names and most of its defaults.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -146,10 +146,14 @@ pub struct Origin {
     /// least a second. That costs at most 20 % more requests.
     #[serde(default, skip_serializing_if = "is_not")]
     pub hedge: bool,
-    /// Concurrent requests from the whole mesh. By default, only `connections_max` limits them.
+    /// Concurrent requests from the whole mesh. By default, there is no fixed limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 1_000_000))]
     pub requests_max: Option<u32>,
+    /// Whether cache misses are limited while the origin's latency shows that it is overloaded.
+    #[serde(default = "is_adaptive", skip_serializing_if = "Clone::clone")]
+    #[cfg_attr(feature = "schema", schema(default = is_adaptive))]
+    pub adaptive_concurrency: bool,
     /// In a pool: its share of requests, relative to the other members. The default is 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 1_000))]
@@ -242,6 +246,7 @@ impl Origin {
             connections_max: connections_max(),
             hedge: false,
             requests_max: None,
+            adaptive_concurrency: is_adaptive(),
             weight: None,
             backup: false,
             drain: false,
@@ -336,6 +341,10 @@ fn https_port() -> u16 {
 fn is_https_port(port: &u16) -> bool {
     *port == https_port()
 }
+fn is_adaptive() -> bool {
+    true
+}
+
 fn is_not(choice: &bool) -> bool {
     !choice
 }

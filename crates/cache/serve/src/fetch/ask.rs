@@ -18,6 +18,7 @@ use ports::{Body, BodyError, BodyStream, PeerAnswer, PeerError};
 use wire::exchange::{AcceptStale, Answer, AnswerHead, Failure, Mode, Privacy, Question};
 
 use crate::cache_request::{CacheBypass, CacheRequest, Occasion};
+use crate::fill::Fill;
 use crate::legacy;
 use crate::origin::{self, Answered, Known};
 use crate::race::{best, within};
@@ -27,6 +28,9 @@ use crate::world::World;
 /// How long the owner of a run waits for the object's owner. It is long, since giving up on a
 /// busy node costs a second origin fetch.
 const CACHE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Older nodes would pass the mark of a background request on to the origin.
+const BACKGROUND_PROTOCOL: u16 = 6;
 
 /// What a source answered; `None` means that the next one must be asked.
 pub(crate) type Reply = Option<Result<Box<Answered>, Failure>>;
@@ -38,6 +42,7 @@ pub(super) async fn one(
     known: Known<'_>,
     route: &mut Route,
     upstream: Upstream,
+    fill: Option<&Arc<Fill>>,
 ) -> Reply {
     let question = |tier| next_question(route, world, request, known, tier);
     match upstream {
@@ -56,7 +61,7 @@ pub(super) async fn one(
             reply
         }
         Upstream::OwnShield => Box::pin(ask_itself(world, request, question(Tier::Shield))).await,
-        Upstream::Origin => Some(origin::ask(world, request, known).await),
+        Upstream::Origin => Some(origin::ask(world, request, known, fill).await),
     }
 }
 
@@ -174,10 +179,12 @@ pub(crate) async fn peer(
 pub(crate) fn question(
     world: &World,
     request: &CacheRequest,
-    headers: RequestHeaders,
+    mut headers: RequestHeaders,
     tier: Tier,
     mode: Mode,
 ) -> Question {
+    headers.metadata.is_background =
+        request.is_background() && world.all_speak(BACKGROUND_PROTOCOL);
     let applied = request.applied.max(world.ledger.state().applied());
     let CacheRequest { since, party, slice, .. } = *request;
     Question {

@@ -25,6 +25,7 @@ use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::fill::reader::Reader;
 use crate::fill::server_error::ServerError;
 use crate::fill::{Brings, Opening, Sharing};
+use crate::manifest;
 use crate::origin::Answered;
 use crate::route::Route;
 use crate::world::World;
@@ -52,6 +53,12 @@ pub(crate) fn start(
     let stale = found.copy.clone().filter(|_| expected.as_ref().is_none_or(|it| it.is_refresh()));
     // What is stored whole is small, and is fetched whole again.
     request.slice.take_if(|_| matches!(stale.as_deref(), Some(Entry::Object(_))));
+    if let Some(Entry::Manifest(copy)) = stale.as_deref()
+        && let Some(member) = stored::pool_member(&copy.object.head.headers.unpack())
+        && !request.is_spare_member(member.mark)
+    {
+        request.headers.metadata.pool_member.get_or_insert(member.mark);
+    }
     let route = route(world, &request, lead.key, lead.is_shared).hedged_as(request.hedge_id);
     let target = Target::Object { stale, expected };
     super::start(world, request, lead, target, Sources::Route(route), resources)
@@ -257,6 +264,11 @@ impl<'a> Fetch<'a> {
             Some(headers) => Cow::Owned(head.with(headers)),
             None => Cow::Borrowed(head),
         };
+        if !resolved.distribution.origin_groups.is_empty()
+            && !manifest::may_have_slices(&head.headers)
+        {
+            stored::take_pool_member(&mut head.to_mut().headers);
+        }
         if resolved.viewer_path().is_some() {
             let paths = Vec::from_iter(resolved.earlier_paths());
             stored::set_rewritten_from(&mut head.to_mut().headers, &paths);

@@ -77,7 +77,7 @@ async fn first_answer(
 ) -> Option<Box<Answered>> {
     loop {
         let upstream = route.next_upstream(world.tiers)?;
-        if let Some(reply) = ask::one(world, request, known, route, upstream).await {
+        if let Some(reply) = ask::one(world, request, known, route, upstream, None).await {
             return reply.ok();
         }
     }

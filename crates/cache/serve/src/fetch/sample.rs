@@ -10,7 +10,7 @@ use futures_util::{FutureExt, StreamExt, stream};
 use http::header::{AUTHORIZATION, CACHE_CONTROL, COOKIE, ORIGIN};
 use http::{HeaderName, Method, StatusCode};
 use model::CacheKey;
-use model::fields::stored::CONTEXT;
+use model::fields::stored::{self, CONTEXT};
 use model::limits::{COOKIE_COMPARISON_MEMORY, OBJECT_BYTES_MAX};
 use model::object::Head;
 use model::policy::ShareDespiteCookie;
@@ -117,7 +117,9 @@ pub(super) fn with_headers(
         }
         Digest::of_entry(&*store.find(&key)?)
     };
-    let sample = Sample { viewer: key, names, anonymous_key, digest: digest.boxed().shared() };
+    let pool_member = stored::pool_member(&head.headers).map(|it| it.mark);
+    let sample =
+        Sample { viewer: key, names, anonymous_key, pool_member, digest: digest.boxed().shared() };
     note(world, (request.key, Subject::Headers), Comparison::Due(Arc::new(sample)), terms.lifetime);
 }
 
@@ -137,8 +139,13 @@ pub(super) fn with_cookie(
     let version = length.and_then(|length| Digest::of_version(&head.headers, length));
     let (sender, digest) = oneshot::channel();
     let digest = digest.map(Result::ok).boxed().shared();
-    let sample =
-        Sample { viewer: viewer(request), names: vec![CONTEXT], anonymous_key: key, digest };
+    let sample = Sample {
+        viewer: viewer(request),
+        names: vec![CONTEXT],
+        anonymous_key: key,
+        pool_member: stored::pool_member(&head.headers).map(|it| it.mark),
+        digest,
+    };
     let due = Comparison::Due(Arc::new(sample));
     if is_part && version.is_none()
         || !note(world, (key, Subject::Cookie), due, COOKIE_COMPARISON_MEMORY)

@@ -61,12 +61,13 @@ fn join_or_start(
             Comparison::Same | Comparison::Different => return None,
         };
         let fields = lookup::selectors(world, &request.key);
-        let request = match (subject, sample.as_deref()) {
+        let mut request = match (subject, sample.as_deref()) {
             (Subject::Headers, own) => without_headers(request, found, &fields, own?)?,
             (Subject::Cookie, own) => {
                 without_cookie(request, &fields, own.filter(|_| running.is_none()))?
             }
         };
+        request.headers.metadata.pool_member = sample.as_ref().and_then(|it| it.pool_member);
         result = running;
         result.is_none().then(|| {
             let job = Job { world: world.clone(), request, key, sample: sample.clone() };

@@ -12,21 +12,28 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use control::State;
+use flow::Fault;
 use futures_util::future::{BoxFuture, pending, select};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
-use http::Method;
+use http::header::{ACCEPT, LOCATION, USER_AGENT};
+use http::{HeaderValue, Method};
+use model::behavior::ViewerProtocolPolicy;
 use model::limits::origins::CHECKS_MAX;
-use model::{Attributes, CacheKey, Distribution, Moment, Origin, Party, Path, RequestHeaders};
+use model::{
+    Attributes, CacheKey, Distribution, Host, Moment, Origin, Party, Path, RequestHeaders,
+};
 use placement::Shields;
 use policy::Scheme;
 use ports::resolved::Resolved;
+use ports::{CheckOutcome, OriginAnswer, OriginError};
 
 use crate::origin::exchange::{self, Purpose};
 use crate::origin::outgoing::Outgoing;
 use crate::origin::shields::living;
 use crate::quota::Quota;
 use crate::world::World;
+use crate::world::standing::fault_of;
 
 /// How often this node looks which checks are due.
 const TICK: Duration = Duration::from_secs(1);
@@ -112,35 +119,111 @@ fn is_checker(world: &World, origin: &Origin) -> bool {
     living(world, &mesh, shields, &key).take(CHECKERS).any(|seat| seat == me)
 }
 
-async fn check(world: &World, distribution: &Arc<Distribution>, at: usize) {
-    let origin = &distribution.origins[at];
+async fn check(world: &World, site: &Arc<Distribution>, at: usize) {
+    let origin = &site.origins[at];
     let Some(check) = &origin.health_check else { return };
-    let asked = (Method::GET, check.path.clone());
-    ask(world, distribution, origin, asked, Purpose::Check).await;
+    let Some(resolved) = resolve(site, origin, check.path.clone()) else { return };
+    let timeout = check.effective_timeout_seconds();
+    let origin = &Origin {
+        connection_timeout_seconds: origin.connection_timeout_seconds.min(timeout),
+        response_timeout_seconds: timeout,
+        response_completion_timeout_seconds: Some(timeout),
+        ..origin.clone()
+    };
+    let standing =
+        |viewer_has_tls| world.standings.of(&site.name, origin, origin.uses_tls(viewer_has_tls));
+    let send = || send(world, &resolved, origin, Method::GET, Purpose::Check);
+    let mut answered = send().await;
+    // A viewer would follow it.
+    if matches!(judge(&answered), Some(Ok(CheckOutcome::Redirected(_))))
+        && !standing(false).needs_https.swap(true, Ordering::Relaxed)
+    {
+        drop(answered);
+        answered = send().await;
+    }
+    let Some(result) = judge(&answered) else { return };
+    let note =
+        |has_tls| standing(has_tls).note_check(world.host.now(), result.clone(), check.interval());
+    if origin.uses_tls(true) != origin.uses_tls(false) {
+        note(true);
+    }
+    if let Some(outcome) = note(false) {
+        world.journal.check_changed(&site.name, &origin.id, &outcome);
+    }
+    if let Ok(answer) = answered {
+        read_to_end(answer).await;
+    }
 }
 
-/// Sends a request of the mesh itself, and reads the response to its end, so that the connection
-/// can be used again. Returns how long it took to begin; `None` if there was none.
-pub(super) async fn ask(
+/// The outcome of a check that has passed, or why it has failed; `None` if it was not sent.
+fn judge(
+    answered: &Result<OriginAnswer, OriginError>,
+) -> Option<Result<CheckOutcome, (Fault, String)>> {
+    let OriginAnswer { status, headers, .. } = match answered {
+        Ok(answer) => answer,
+        Err(error) => return Some(Err((fault_of(error)?, error.to_string()))),
+    };
+    if exchange::fails(*status, Purpose::Check) {
+        return Some(Err((Fault::Status, status.to_string())));
+    }
+    // The query of a redirect to a login differs each time.
+    let location = headers.get(LOCATION).and_then(|it| it.to_str().ok()?.split('?').next());
+    let location = location.filter(|it| status.is_redirection() && it.starts_with("https://"));
+    Some(Ok(location.map_or(CheckOutcome::Up, |it| CheckOutcome::Redirected(it.to_owned()))))
+}
+
+/// How long the response to a `HEAD` takes; `None` if there is none.
+pub(super) async fn time(
     world: &World,
-    distribution: &Arc<Distribution>,
+    site: &Arc<Distribution>,
     origin: &Origin,
-    (method, path): (Method, Path),
-    purpose: Purpose,
+    path: Path,
 ) -> Option<Duration> {
     let began = world.host.now();
-    let named = distribution.aliases.iter().find(|alias| !alias.as_str().contains('*')).cloned();
-    let host = named.or_else(|| origin.own_host())?;
-    let attributes = Attributes { distribution: distribution.name.clone(), host, path };
-    let resolved = Resolved::of(distribution.clone(), Arc::new(attributes));
+    let resolved = resolve(site, origin, path)?;
+    let answer = send(world, &resolved, origin, Method::HEAD, Purpose::Time).await.ok()?;
+    let took = world.host.now().since(began);
+    read_to_end(answer).await;
+    Some(took)
+}
+
+/// `path` at a host that viewers of `site` use.
+fn resolve(site: &Arc<Distribution>, origin: &Origin, path: Path) -> Option<Resolved> {
+    let named = site.aliases.iter().find(|alias| !alias.as_str().contains('*')).cloned();
+    let below =
+        |alias: &Host| Host::parse(&format!("www.{}", alias.as_str().strip_prefix("*.")?)).ok();
+    let host =
+        named.or_else(|| site.aliases.iter().find_map(below)).or_else(|| origin.own_host())?;
+    let attributes = Attributes { distribution: site.name.clone(), host, path };
+    Some(Resolved::of(site.clone(), Arc::new(attributes)))
+}
+
+/// Sends a request of the mesh itself, which looks like a viewer's.
+async fn send(
+    world: &World,
+    resolved: &Resolved,
+    origin: &Origin,
+    method: Method,
+    purpose: Purpose,
+) -> Result<OriginAnswer, OriginError> {
+    let standing = world.standings.of(&resolved.distribution.name, origin, origin.uses_tls(false));
+    let is_https = resolved.behavior().viewer_protocol_policy != ViewerProtocolPolicy::AllowAll
+        || standing.needs_https.load(Ordering::Relaxed);
+    let mut headers = RequestHeaders::from_iter([
+        (USER_AGENT, HeaderValue::from_static("Shoal-HealthCheck")),
+        (ACCEPT, HeaderValue::from_static("*/*")),
+    ]);
+    let scheme = if is_https { Scheme::Https } else { Scheme::Http };
+    policy::tell_arrival(None, (scheme, None), &mut headers);
     // A check is no long poll.
     let origin = &Origin { long_poll_timeout_seconds: None, ..origin.clone() };
-    let outgoing = own_request(method, RequestHeaders::default());
-    let answer = exchange::with(world, &resolved, origin, outgoing, purpose).await.ok()?;
-    let took = world.host.now().since(began);
+    exchange::with(world, resolved, origin, own_request(method, headers), purpose).await
+}
+
+/// So that its connection can be used again.
+async fn read_to_end(answer: OriginAnswer) {
     let mut body = answer.body.into_stream();
     while let Some(Ok(_)) = body.next().await {}
-    Some(took)
 }
 
 /// Whether the origin answers a `GET` for `resolved` without a 5xx, for an anonymous viewer with

@@ -4,16 +4,18 @@ use std::sync::Arc;
 
 use flow::{Change, Fault};
 use http::StatusCode;
-use model::Origin;
+use model::{CacheKey, Origin};
 use ports::resolved::Resolved;
 use ports::{Body, Host, Journal, OriginAnswer, OriginError, OriginReport};
 
 use crate::origin::outgoing::Outgoing;
 use crate::origin::response::Changes;
-use crate::origin::signing;
+use crate::origin::turn::Turn;
+use crate::origin::{signing, unsent};
 use crate::world::World;
 use crate::world::permit::OriginPermit;
-use crate::world::standing::limit::RequestPermit;
+use crate::world::standing::limit::FixedLimit;
+use crate::world::standing::queue::Permit;
 use crate::world::standing::{UnderWay, fault_of};
 
 /// What a request to an origin is for.
@@ -32,7 +34,7 @@ pub(crate) async fn with(
     world: &World,
     resolved: &Resolved,
     origin: &Origin,
-    outgoing: Outgoing,
+    mut outgoing: Outgoing,
     purpose: Purpose,
 ) -> Result<OriginAnswer, OriginError> {
     let site = &resolved.distribution.name;
@@ -43,8 +45,15 @@ pub(crate) async fn with(
     };
     let permit = OriginPermit::check(&*world.ledger, site, origin);
     let permit = permit.inspect_err(|error| report(Err(error)))?;
+    let party = outgoing.party;
+    let demand = outgoing.demand.take();
     let place = match world.limit(site, origin) {
-        Some(limit) => Some(Box::pin(limit.take(&world.host, outgoing.party)).await?),
+        Some(limit) => Some(Box::pin(limit.take(&world.host, party, demand.clone())).await?),
+        None => None,
+    };
+    let standing = world.standings.of(site, origin, outgoing.uses_tls(origin));
+    let turn = match demand.filter(|_| origin.adaptive_concurrency) {
+        Some(demand) => Some(Turn::take(world, resolved, &standing, party, demand).await?),
         None => None,
     };
     let occasion = outgoing.occasion;
@@ -56,7 +65,6 @@ pub(crate) async fn with(
     let confined = requested.map_or(Ok(()), |requested| {
         signing::confine(world, resolved, origin, &requested, &mut request)
     });
-    let standing = world.standings.of(site, origin, request.tls);
     let sent = standing.send(world.host.now(), occasion).ok_or(OriginError::Overloaded)?;
     let under_way = standing.begin();
     let answered = match confined {
@@ -69,11 +77,17 @@ pub(crate) async fn with(
         Ok(_) => Some(Ok(())),
         Err(error) => fault_of(error).map(Err),
     };
+    let now = world.host.now();
+    let latency = now.since(sent.began());
     if let Some(result) = result {
-        if let Some(check) = origin.health_check.as_ref().filter(|_| purpose == Purpose::Check) {
-            standing.note_check(world.host.now(), result.err(), check.interval());
+        if result.is_err() {
+            let path = CacheKey::of(&[resolved.asked.path.without_query().as_bytes()]);
+            standing.note_failure(|all| match answered.as_ref().is_err_and(unsent::was_not_sent) {
+                true => all.note_unreachable(),
+                false => all.note(now, party, path.ring_point()),
+            });
         }
-        let change = sent.ended(world.host.now(), result, world.host.dice() as u64);
+        let change = sent.ended(now, result, world.host.dice() as u64);
         tell(&*world.journal, &standing.server, change);
     }
     answered.map(|mut answer| {
@@ -81,6 +95,9 @@ pub(crate) async fn with(
             slot.get_or_init(|| (answer.status, answer.headers.clone()));
         }
         changes.apply(world, answer.status, &mut answer.headers);
+        if let Some(turn) = turn {
+            turn.end(world, resolved, &answer, latency);
+        }
         if let Body::Stream { .. } = answer.body {
             let host = world.host.clone();
             let watch = Watch { host, journal: world.journal.clone(), under_way, _place: place };
@@ -91,7 +108,7 @@ pub(crate) async fn with(
 }
 
 /// Whether a response with this status counts as a failure of the origin.
-fn fails(status: StatusCode, purpose: Purpose) -> bool {
+pub(super) fn fails(status: StatusCode, purpose: Purpose) -> bool {
     match purpose {
         Purpose::Viewers | Purpose::Time => status.is_server_error(),
         Purpose::Check => status.is_server_error() || status.is_client_error(),
@@ -109,7 +126,7 @@ struct Watch {
     host: Arc<dyn Host>,
     journal: Arc<dyn Journal>,
     under_way: UnderWay,
-    _place: Option<RequestPermit>,
+    _place: Option<Permit<FixedLimit>>,
 }
 
 impl Watch {

@@ -3,11 +3,9 @@
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use http::Method;
 use model::{DistributionName, Path};
 
-use crate::origin::check::ask;
-use crate::origin::exchange::Purpose;
+use crate::origin::check;
 use crate::world::World;
 
 /// Requests that one measurement consists of: the fastest counts, which has a connection already.
@@ -26,8 +24,7 @@ pub fn time<'a>(
         let path = origin.health_check.as_ref().map_or(root, |check| check.path.clone());
         let mut fastest = None;
         for _ in 0..REQUESTS {
-            let asked = (Method::HEAD, path.clone());
-            let took = ask(world, &distribution, origin, asked, Purpose::Time).await?;
+            let took = check::time(world, &distribution, origin, path.clone()).await?;
             fastest = Some(fastest.map_or(took, |fastest: Duration| fastest.min(took)));
         }
         fastest

@@ -17,6 +17,7 @@ use ports::{Body, BodyStream, Interim, OriginHeaders, OriginRequest, ViewerConne
 
 use crate::cache_request::Occasion;
 use crate::world::World;
+use crate::world::standing::queue::FillDemand;
 
 const VIA_BYTES_MAX: usize = "1.1 ".len() + NAME_BYTES_MAX + ".shoal".len();
 
@@ -42,6 +43,8 @@ pub struct Outgoing {
     pub occasion: Occasion,
     /// Gets the head of the response before it is changed.
     pub original_head: Option<OriginalHead>,
+    /// Set if it begins an object for the cache.
+    pub(crate) demand: Option<FillDemand>,
 }
 
 impl Outgoing {
@@ -58,6 +61,7 @@ impl Outgoing {
             behalf: Behalf::OneViewer,
             occasion: Occasion::Wish,
             original_head: None,
+            demand: None,
         }
     }
 
@@ -82,6 +86,7 @@ impl Outgoing {
             behalf: self.behalf,
             occasion: self.occasion,
             original_head: self.original_head.clone(),
+            demand: self.demand.clone(),
         }
     }
 

@@ -2,8 +2,9 @@
 
 use std::sync::{Arc, Mutex};
 
-use futures_util::{StreamExt, stream};
-use ports::{Body, BodyError, BodyStream, OriginError};
+use futures_util::{StreamExt, TryStreamExt, stream};
+use model::limits::origins::REPLAY_BYTES_MAX;
+use ports::{Body, BodyError, BodyStream, Chunk, OriginError};
 
 use crate::origin::outgoing::Outgoing;
 use crate::world::standing::lock;
@@ -24,9 +25,29 @@ pub(super) fn was_not_sent(error: &OriginError) -> bool {
         error,
         OriginError::Unreachable(_)
             | OriginError::Unconnected(_)
+            | OriginError::Misnamed(_)
             | OriginError::Avoided(_)
             | OriginError::NotEntitled
     )
+}
+
+/// Reads a small `body` ahead. A relayed connection takes it before it is known to be refused.
+pub(super) async fn buffer(body: &mut Body) -> Result<(), OriginError> {
+    let Body::Stream { stream, bytes: Some(bytes) } = body else { return Ok(()) };
+    if *bytes > REPLAY_BYTES_MAX as u64 {
+        return Ok(());
+    }
+    let read = stream.try_collect::<Vec<_>>().await;
+    let read = read.map_err(|error| OriginError::Unsent(error.to_string()))?;
+    let data = read.iter().map(|chunk| match chunk {
+        Chunk::Data(data) => Some(data.clone()),
+        Chunk::Trailers(_) => None,
+    });
+    match data.collect() {
+        Some(chunks) => *body = Body::Whole { chunks, bytes: *bytes },
+        None => *stream = stream::iter(read).map(Ok).boxed(),
+    }
+    Ok(())
 }
 
 /// Prepares `outgoing` for being taken back.

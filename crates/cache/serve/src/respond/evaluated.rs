@@ -22,7 +22,7 @@ use crate::delivery::Delivery;
 use crate::message::Response;
 use crate::representation::Representation;
 use crate::world::World;
-use crate::{derived, dictionary, lend};
+use crate::{derived, dictionary, lend, manifest};
 
 /// A response while the steps work on it.
 pub(super) struct Evaluated<'a> {
@@ -84,6 +84,12 @@ impl<'a> Evaluated<'a> {
     }
 
     pub(super) fn internal(&mut self) {
+        if !self.request.resolved.distribution.origin_groups.is_empty() && !self.account.collapsed {
+            let may_be_stored =
+                self.representation.is_shared() && manifest::may_have_slices(&self.headers);
+            self.account.pool_member =
+                stored::pool_member(&self.headers).filter(|_| !may_be_stored);
+        }
         stored::remove_internal(&mut self.headers);
         if self.is_template {
             stored::set_template(&mut self.headers);

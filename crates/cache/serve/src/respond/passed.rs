@@ -30,6 +30,7 @@ pub fn to_viewer(
     let encoding: Option<Encoding> = (encode::is_enabled(world, request) && !is_template)
         .then(|| caching::encoding(&request.headers, request.coding, &head, length));
     let coding = respond::negotiated(encoding, &mut head.headers);
+    respond::take_pool_member(&request.resolved.distribution, &mut head.headers, account);
     respond::hide_tags(&request.resolved.distribution, &mut head.headers);
     let trail = cache_status::after(world, &trail, account);
     cache_status::add_to(world, &mut head.headers, account, head.status, &trail);

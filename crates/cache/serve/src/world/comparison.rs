@@ -38,6 +38,8 @@ pub(crate) struct Sample {
     pub(crate) names: Vec<HeaderName>,
     /// The key of the copy without them.
     pub(crate) anonymous_key: CacheKey,
+    /// The member of a pool that has sent it. Others may have another `ETag`.
+    pub(crate) pool_member: Option<u64>,
     /// `None` if its body breaks off.
     pub(crate) digest: Shared<BoxFuture<'static, Option<Digest>>>,
 }

@@ -5,19 +5,24 @@
 //! timeouts decide what fails. The decisions are those of `flow`.
 //! What other nodes say about an origin is a hint: it makes the breaker ready to open.
 
+pub(crate) mod adaptive;
 pub(crate) mod limit;
+pub(crate) mod queue;
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use flow::{Admission, Breaker, Budget, Change, Checks, Fault, Latencies, Light, Pass};
+use flow::pool::Member;
+use flow::{Admission, Breaker, Budget, Change, Checks, Failures, Fault, Latencies, Light, Pass};
 use model::limits::origins::{ORIGINS_FAILING_MAX, STANDINGS_MAX};
 use model::{CacheKey, DistributionName, Moment, Origin};
-use ports::OriginError;
+use ports::{CheckOutcome, OriginError};
 
 use crate::cache_request::Occasion;
+use crate::world::standing::adaptive::AdaptiveLimits;
 use crate::world::standing::limit::Limits;
 
 /// A distribution, and the server that its request goes to: name, port, and whether it uses TLS.
@@ -42,6 +47,9 @@ pub type Mark = u32;
 pub(crate) struct Standing {
     /// Its name and port.
     pub(crate) server: String,
+    pub(crate) adaptive: AdaptiveLimits,
+    /// Whether it has redirected a health check to HTTPS.
+    pub(crate) needs_https: AtomicBool,
     record: Mutex<Record>,
 }
 
@@ -51,7 +59,9 @@ struct Record {
     latencies: Latencies,
     budget: Budget,
     under_way: u32,
+    failures: Failures,
     checks: Checks,
+    check_outcome: CheckOutcome,
 }
 
 /// What this node thinks of one origin.
@@ -67,6 +77,8 @@ pub struct Sight {
     pub waiting: u32,
     /// How many may be in progress on this node, if there is a limit.
     pub share: Option<u32>,
+    /// The limit on its fills, while that makes any wait.
+    pub adaptive_limit: Option<u32>,
     /// Requests that were refused since the limit was reached.
     pub refused: u64,
 }
@@ -98,7 +110,8 @@ impl Standings {
             record.breaker.warn(Moment::START, fault);
         }
         record.checks.hear(Moment::START, hint(!mark_of(&address)));
-        let standing = Arc::new(Standing { server, record: Mutex::new(record) });
+        let standing =
+            Arc::new(Standing { server, record: Mutex::new(record), ..Standing::default() });
         let (site, name, port, tls) = address;
         all.insert((site, name.into_owned().into(), port, tls), standing.clone());
         standing
@@ -107,10 +120,11 @@ impl Standings {
     /// What this node thinks of `origin`: the worse, if it is asked both with and without TLS.
     pub fn sight(&self, site: &DistributionName, origin: &Origin, now: Moment) -> Sight {
         let mut sight = Sight::default();
-        for tls in [origin.uses_tls(false), origin.uses_tls(true)] {
+        for tls in BTreeSet::from([origin.uses_tls(false), origin.uses_tls(true)]) {
             let Some(standing) = find(&lock(&self.asked), &address_of(site, origin, tls)) else {
                 continue;
             };
+            standing.adaptive.look(now, &mut sight);
             let record = &mut *lock(&standing.record);
             let half = record.latencies.within(now, 0.5);
             let latency = half.zip(record.latencies.within(now, 0.95)).map(<[Duration; 2]>::from);
@@ -203,17 +217,49 @@ impl Standing {
         lock(&self.record).breaker.admission(now)
     }
 
-    /// As a member of a pool: its admission, its requests in progress, and how long ago it began to
-    /// pass its health checks again.
-    pub(crate) fn in_pool(&self, now: Moment) -> (Admission, u32, Option<Duration>) {
-        let Record { breaker, checks, under_way, .. } = &*lock(&self.record);
+    /// Its `origin` as the member of a pool with this `mark`.
+    pub(crate) fn as_member(&self, origin: &Origin, mark: u64, now: Moment) -> Member {
+        let waiting = self.adaptive.waiting();
+        let Record { breaker, checks, failures, under_way, .. } = &*lock(&self.record);
         let admission = checks.fault(now).map_or_else(|| breaker.admission(now), Admission::Avoid);
-        (admission, *under_way, checks.recovered(now))
+        Member {
+            mark,
+            weight: origin.weight.unwrap_or(1),
+            is_backup: origin.backup,
+            is_drained: origin.drain,
+            admission,
+            is_down: checks.fault(now).is_some()
+                || admission != Admission::Go && failures.are_general(),
+            under_way: under_way + waiting,
+            recovered: checks.recovered(now),
+        }
     }
 
-    /// Notes the result of a health check that is sent once in each `interval`.
-    pub(crate) fn note_check(&self, now: Moment, fault: Option<Fault>, interval: Duration) {
-        lock(&self.record).checks.note(now, fault, interval);
+    /// Whether its health checks time out.
+    pub(crate) fn ignores_checks(&self, now: Moment) -> bool {
+        matches!(lock(&self.record).checks.fault(now), Some(Fault::Silent | Fault::Unconnected))
+    }
+
+    /// Notes whom a failure concerns.
+    pub(crate) fn note_failure(&self, note: impl FnOnce(&mut Failures)) {
+        note(&mut lock(&self.record).failures);
+    }
+
+    /// Notes the result of a health check that is sent once in each `interval`. Returns its outcome
+    /// if that is new.
+    pub(crate) fn note_check(
+        &self,
+        now: Moment,
+        result: Result<CheckOutcome, (Fault, String)>,
+        interval: Duration,
+    ) -> Option<CheckOutcome> {
+        let Record { checks, check_outcome, .. } = &mut *lock(&self.record);
+        checks.note(now, result.as_ref().err().map(|(fault, _)| *fault), interval);
+        let outcome = result.unwrap_or_else(|(_, cause)| match checks.own_fault(now) {
+            Some(_) => CheckOutcome::Down(cause),
+            None => CheckOutcome::Failed(cause),
+        });
+        (std::mem::replace(check_outcome, outcome.clone()) != outcome).then_some(outcome)
     }
 
     /// How long to wait for a response before the request is sent a second time.
@@ -270,6 +316,10 @@ pub(crate) struct Sent {
 }
 
 impl Sent {
+    pub(crate) fn began(&self) -> Moment {
+        self.pass.began
+    }
+
     /// Notes the result: the error, if there is one, or whether the status is one of failure.
     pub(crate) fn ended(
         mut self,
@@ -278,9 +328,10 @@ impl Sent {
         dice: u64,
     ) -> Option<Change> {
         let standing = self.standing.take()?;
-        let Record { breaker, latencies, .. } = &mut *lock(&standing.record);
+        let Record { breaker, latencies, failures, .. } = &mut *lock(&standing.record);
         match result {
             Ok(()) => {
+                *failures = Failures::default();
                 latencies.note(now, now.since(self.pass.began));
                 breaker.succeeded(now, self.pass, dice)
             }

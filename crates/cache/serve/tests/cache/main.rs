@@ -40,6 +40,7 @@ mod own_headers;
 mod groups;
 mod versioned;
 mod deltas;
+mod overload;
 mod shields;
 mod sessions;
 mod previous_owners;

@@ -203,7 +203,8 @@ fn two_shields_check_an_origin_and_gossip_tells_the_others() {
     let lab = Lab::of(&names);
     lab.configure(|shop| {
         let path = Path::parse("/up").unwrap();
-        shop.origins[0].health_check = Some(HealthCheck { path, interval_seconds: 5 });
+        shop.origins[0].health_check =
+            Some(HealthCheck { path, interval_seconds: 5, timeout_seconds: None });
     });
     lab.origin.on("/up", Reply::status(404, "", "none"));
     for name in names.map(|line| line.split(' ').next().unwrap()) {
@@ -238,7 +239,8 @@ fn failed_health_check_of_one_site_does_not_concern_another_with_the_same_server
     blog.name = "blog".parse().unwrap();
     blog.aliases = vec![model::Host::parse("blog.example").unwrap()];
     let path = Path::parse("/up").unwrap();
-    blog.origins[0].health_check = Some(HealthCheck { path, interval_seconds: 1 });
+    blog.origins[0].health_check =
+        Some(HealthCheck { path, interval_seconds: 1, timeout_seconds: None });
     lab.log(control::Command::PutDistribution(blog.clone()));
     lab.catch_up("s1");
     lab.origin.on("/up", Reply::status(404, "", "none"));

@@ -84,6 +84,7 @@ pub(super) async fn open(
         let shares = edge.websockets.take(party).ok_or(Refusal::WebSockets)?;
         traffic.shares.get_or_init(|| shares);
     }
+    respond::take_pool_member(distribution, &mut headers, account);
     respond::hide_tags(distribution, &mut headers);
     cache_status::add(world, &mut headers, account, status);
     let body = Body::Stream { bytes: body.bytes(), stream: traffic.of_origin(body.into_stream()) };

@@ -68,6 +68,7 @@ pub(super) async fn send(
         false => Refusal::Failed(origin::failure_of(error)),
     })?;
     let mut headers = answer.headers;
+    respond::take_pool_member(site, &mut headers, account);
     let stored = match posted {
         Some(posted) => Box::pin(posted.answered(world, (answer.status, &headers), purge)).await,
         None => None,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 use http::HeaderValue;
-use http::header::{LOCATION, SET_COOKIE, VARY};
+use http::header::{LOCATION, VARY};
 use model::fields::Common;
 use model::rule::REDIRECT_STATUSES;
 use policy::campaign::with_ignored_parameters;
@@ -81,7 +81,8 @@ pub(super) fn headers(cx: &mut Exchange, response: &mut Response) {
         response.headers.unpacked().append(VARY, HeaderValue::from_static("Accept"));
     }
     if let Some(cookie) = &request.pool_cookie {
-        response.headers.unpacked().append(SET_COOKIE, HeaderValue::clone(cookie));
+        let site = &request.resolved.distribution;
+        cookie.set(world, site, request.scheme, cx.account.pool_member, response);
     }
     if request.offers_http3 {
         response.headers.replace(ALT_SVC, policy::http3_offer(world.https_port));

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use http::header::{AGE, CACHE_CONTROL, ETAG, EXPIRES, LAST_MODIFIED, RETRY_AFTER};
 use http::{HeaderValue, Method, StatusCode};
 use model::{Attributes, RequestHeaders, Tier};
 use policy::ErrorPage;
@@ -15,7 +16,7 @@ use crate::execute::execute;
 use crate::request::{Kind, ViewerRequest};
 use crate::snapshot::Snapshot;
 use crate::steps::{Context, Progress};
-use crate::{Edge, esi};
+use crate::{Edge, cache, esi};
 
 /// The page as a response, with what the caches say about the `error` itself.
 pub(super) async fn load(
@@ -25,7 +26,8 @@ pub(super) async fn load(
     error: &mut Response,
     account: &mut Account,
 ) -> Option<Response> {
-    let shown = request(edge, parent, &page, account).await;
+    let is_outage = error.status.is_server_error();
+    let shown = request(edge, parent, &page, is_outage, account).await;
     account.explain(|| match shown {
         Some(_) => format!("{} is sent with {}", page.path, page.status.as_u16()),
         None => format!("{} cannot be loaded, or is not for this viewer", page.path),
@@ -33,11 +35,18 @@ pub(super) async fn load(
     let mut shown = shown?;
     shown.status = page.status;
     let headers = shown.headers.unpacked();
-    for name in [CACHE_STATUS, X_CACHE] {
+    for name in [CACHE_STATUS, X_CACHE, RETRY_AFTER] {
         headers.remove(&name);
         for value in error.headers.unpacked().get_all(&name) {
             headers.append(&name, value.clone());
         }
+    }
+    // With the page's own lifetime, browsers would show it after the outage.
+    if is_outage {
+        for name in [AGE, ETAG, EXPIRES, LAST_MODIFIED] {
+            headers.remove(name);
+        }
+        headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
     }
     if parent.resolved.distribution.cloudfront_headers {
         headers.insert(X_CACHE, HeaderValue::from_static("Error from shoal"));
@@ -49,6 +58,7 @@ async fn request(
     edge: &Arc<Edge>,
     parent: &Snapshot,
     page: &ErrorPage<'_>,
+    is_outage: bool,
     account: &Account,
 ) -> Option<Response> {
     let site = &parent.resolved.distribution;
@@ -65,12 +75,23 @@ async fn request(
     let mut context = Context::new(edge, &mut request, &mut own, &mut progress);
     context.parent = Some(parent);
     let decision = context.decide().await;
-    let is_fixed = matches!(decision, Decision::Answer(_));
     let resolved = request.resolved.clone();
-    let response = execute(edge, request, decision, &mut own).await.ok()?;
-    if !is_fixed && response.status != StatusCode::OK {
-        return None;
-    }
+    let response = match &decision {
+        Decision::Lookup(lookup) if is_outage => {
+            let for_cache = Box::new(lookup.request.clone());
+            // An origin that is silent or overloaded would delay the page as long again.
+            match parent
+                .is_origin_slow
+                .then(|| cache::last_copy(edge, &for_cache, &mut own))
+                .flatten()
+            {
+                Some(copy) => copy,
+                None => (fetch(edge, request, decision, &mut own).await)
+                    .or_else(|| cache::last_copy(edge, &for_cache, &mut own))?,
+            }
+        }
+        _ => fetch(edge, request, decision, &mut own).await?,
+    };
     if !resolved.behavior().esi || !esi::is_template(&response) {
         return Some(response);
     }
@@ -85,4 +106,15 @@ async fn request(
         handshake: None,
     };
     context.assemble(edge, response, account).await.ok()
+}
+
+async fn fetch(
+    edge: &Arc<Edge>,
+    request: Box<ViewerRequest>,
+    decision: Decision,
+    account: &mut Account,
+) -> Option<Response> {
+    let is_fixed = matches!(decision, Decision::Answer(_));
+    let response = execute(edge, request, decision, account).await.ok()?;
+    (is_fixed || response.status == StatusCode::OK).then_some(response)
 }

@@ -119,6 +119,14 @@ pub(super) fn signature(cx: &mut Context<'_>) -> Flow {
 }
 
 pub(super) fn fixed_response(cx: &mut Context<'_>) -> Flow {
+    if cx.request.kind == Kind::ErrorPage
+        && let Some(html) = policy::stored_page(cx.request.site(), &cx.request.resolved.asked.path)
+    {
+        return Flow::Break(Decision::Answer(Box::new(respond::html::stored(
+            html,
+            &cx.request.method,
+        ))));
+    }
     let Some(fixed) = &cx.request.behavior().fixed_response else { return NEXT };
     let response = respond::fixed::answer(&cx.edge.world, fixed, cx.account);
     Flow::Break(Decision::Answer(Box::new(response)))

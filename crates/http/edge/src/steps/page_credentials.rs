@@ -25,9 +25,12 @@ pub(super) fn check<'a>(cx: &'a mut Context<'_>) -> BoxFuture<'a, Flow> {
         {
             return Flow::Break(Decision::Refuse(Refusal::NoAccess(NoAccess::AccessDenied)));
         }
-        // From here on the guards are checked, and a purge of the viewer's URL covers the page.
-        let page = cx.request.resolved.clone();
-        cx.request.resolved = page.rewritten_from(&parent.resolved.unsigned());
+        // From here on the guards are checked, and a purge of the viewer's URL covers the page,
+        // unless that is about an outage.
+        if parent.page.as_deref().is_none_or(|(_, status)| !status.is_server_error()) {
+            let page = cx.request.resolved.clone();
+            cx.request.resolved = page.rewritten_from(&parent.resolved.unsigned());
+        }
         Flow::Continue(())
     };
     check.boxed()

@@ -202,3 +202,80 @@ fn a_policys_window_serves_stale_while_it_is_refreshed() {
     assert_eq!(lab.get("e1", "/a").body(), "old");
     assert_eq!(lab.get("e1", "/a").body(), "new");
 }
+
+fn pass_time(lab: &Lab, seconds: u64) {
+    for _ in 0..seconds {
+        lab.run();
+        lab.wait(1);
+    }
+    lab.run();
+}
+
+#[test]
+fn page_is_prefetched_also_after_a_purge_and_never_served_purged() {
+    let lab = with_pages();
+    lab.spawn(edge::prefetch_pages(lab.edge("e1").clone()));
+    for content in ["first", "second"] {
+        lab.origin.on("/down.html", Reply::new("cache-control:max-age=600", content));
+        pass_time(&lab, 10);
+        lab.origin.on("/down.html", Reply::failure(dead()));
+        lab.purge("/dead");
+        assert_eq!(lab.get("e1", "/dead").answer(), (503, content.into()));
+        lab.purge("/down.html");
+        assert_eq!(lab.get("e1", "/dead").status(), 502);
+    }
+}
+
+#[test]
+fn page_that_cannot_be_cached_is_prefetched_ever_less() {
+    let lab = with_pages();
+    lab.origin.on("/down.html", Reply::new("cache-control:no-store", "down"));
+    lab.spawn(edge::prefetch_pages(lab.edge("e1").clone()));
+    pass_time(&lab, 100);
+    assert_eq!(
+        lab.origin.seen().iter().filter(|it| it.target == "/down.html").count(),
+        2 * 5,
+        "two schemes"
+    );
+}
+
+#[test]
+fn stored_page_needs_no_origin_and_outlasts_purges() {
+    let site = serde_json::json!({
+        "custom_error_responses": [page(502, "/down.html", 503)],
+        "rules": [{ "when": { "path": ["/cart"] }, "respond": { "status": 503, "page": "/down.html" } }],
+        "pages": [{ "path": "/down.html", "html": "<p>Soon" }],
+    });
+    let lab = Lab::with_keys(site, serde_json::json!({}));
+    lab.origin.otherwise(|_| Reply::failure(dead()));
+    lab.purge("/*");
+    for target in ["/", "/cart"] {
+        let viewer = lab.get("e1", target);
+        assert_eq!(viewer.answer(), (503, "<p>Soon".into()));
+        assert_eq!(viewer.header("content-type"), "text/html; charset=utf-8");
+    }
+}
+
+#[test]
+fn only_browsers_get_own_errors_as_html() {
+    let lab = Lab::three_tiers();
+    lab.origin.otherwise(|_| Reply::failure(dead()));
+    let body = |accept| lab.ask("e1", Ask::get("/").with(accept)).body();
+    assert!(body("accept:text/html,*/*;q=0.8").contains("<h1>502 Bad Gateway</h1>"));
+    assert!(body("accept:*/*").starts_with("502 the origin"));
+}
+
+#[test]
+fn expired_page_is_sent_during_an_outage_and_no_browser_keeps_it() {
+    for terms in ["no-cache", "max-age=3"] {
+        let lab = with_pages();
+        lab.origin
+            .on("/down.html", Reply::new(&format!("cache-control:{terms}|etag:\"1\""), "down"));
+        lab.get("e1", "/down.html");
+        lab.origin.on("/down.html", Reply::failure(dead()));
+        lab.wait(3_600);
+        let viewer = lab.get("e1", "/dead");
+        assert_eq!(viewer.answer(), (503, "down".into()));
+        assert_eq!([viewer.header("cache-control"), viewer.header("etag")], ["no-store", ""]);
+    }
+}

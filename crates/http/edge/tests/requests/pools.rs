@@ -191,3 +191,102 @@ fn response_of_a_backup_or_drained_member_is_for_its_viewer_alone() {
         assert!(lab.origin.seen()[earlier..].iter().all(|seen| seen.to == "b"), "shared slices");
     }
 }
+
+fn cookie_for(lab: &Lab, member: &str) -> String {
+    cookie_of(&(0..).map(|seed| post(lab, seed, "")).find(|it| it.body() == member).unwrap())
+}
+
+#[test]
+fn broken_page_moves_no_viewer_and_ends_no_session() {
+    let closed = Reply::failure(OriginError::Unusable("closed".into()));
+    for failure in [Reply::status(500, PRIVATE, ""), closed] {
+        let lab = lab("cookie", plain());
+        let cookie = cookie_for(&lab, "a");
+        lab.origin.by("/bug", move |seen| match seen.to.as_str() {
+            "a" => failure.clone(),
+            _ => Reply::new("cache-control:no-store|set-cookie:session=new", "other"),
+        });
+        for viewer in 0..10 {
+            let ask = Ask::get("/bug").with(&cookie).from([192, 0, 2, viewer]);
+            let viewer = lab.ask("e1", ask);
+            assert_eq!([viewer.body(), viewer.header("set-cookie")], ["other", ""]);
+        }
+        assert_eq!(post(&lab, 0, &cookie).body(), "a");
+    }
+}
+
+#[test]
+fn member_that_fails_all_pages_for_all_viewers_loses_them() {
+    let lab = lab("cookie", plain());
+    let cookie = cookie_for(&lab, "a");
+    fail(&lab, "a", Reply::status(503, PRIVATE, ""));
+    for number in 0..5 {
+        let ask = Ask::with_method(Method::POST, &format!("/{number}"));
+        lab.ask("e1", ask.with(&cookie).from([192, 0, 2, number]));
+    }
+    assert_eq!(post(&lab, 0, &cookie).status(), 200);
+}
+
+#[test]
+fn cookie_names_the_member_that_has_answered() {
+    for method in [Method::GET, Method::POST] {
+        let lab = lab("cookie", plain());
+        let cookie = cookie_for(&lab, "a");
+        fail(&lab, "a", Reply::failure(OriginError::Unreachable("refused".into())));
+        let viewer = lab.ask("e1", Ask::with_method(method, "/cart").with(&cookie));
+        assert_eq!(cookie_of(&viewer), cookie_for(&lab, &viewer.body()));
+        assert_eq!(viewer.header("shoal-member"), "");
+    }
+}
+
+#[test]
+fn cookie_survives_a_form_of_another_site() {
+    let lab = lab("cookie", plain());
+    let secure = lab.ask("e1", Ask::get("/").over_tls()).header("set-cookie");
+    assert!(secure.ends_with("SameSite=None; Secure"), "{secure}");
+    let returned = post(&lab, 0, "accept:text/html|origin:https://pay.example");
+    assert_eq!(returned.header("set-cookie"), "");
+}
+
+#[test]
+fn slices_come_from_the_member_of_the_first() {
+    for balance in ["least-requests", "cookie"] {
+        let lab = lab(balance, plain());
+        lab.origin.by("/film", |seen| {
+            Large::of_slices(9).version(seen.to.as_bytes()[0] - b'a').reply(seen)
+        });
+        for slice in 0..9 {
+            lab.set_dice(slice);
+            if slice == 3 {
+                let first = lab.origin.seen()[0].to.clone();
+                lab.configure(|site| {
+                    site.origins.iter_mut().for_each(|it| it.drain = it.id == first)
+                });
+            }
+            let range = format!("range:bytes={0}-{0}", slice << 20);
+            let viewer = lab.ask("e1", Ask::get("/film").with(&range));
+            assert_eq!((viewer.status(), viewer.header("shoal-member")), (206, String::new()));
+        }
+        let members = BTreeSet::from_iter(lab.origin.seen().into_iter().map(|seen| seen.to));
+        assert_eq!(members.len(), 1, "{balance}");
+    }
+}
+
+#[test]
+fn health_check_follows_a_redirect_to_https() {
+    let check = json!({ "health_check": { "path": "/up", "interval_seconds": 1 } });
+    let lab = lab("least-requests", [check, json!({}), json!({})]);
+    lab.origin.by("/up", |seen| match seen.headers["x-forwarded-proto"] == "https" {
+        true => Reply::status(503, PRIVATE, ""),
+        false => Reply::status(301, "location:https://shop.example/up", ""),
+    });
+    lab.spawn(serve::tend(lab.world("s1").clone()));
+    for _ in 0..4 {
+        lab.wait(1);
+        lab.run();
+    }
+    for seed in 0..20 {
+        lab.set_dice(seed);
+        assert_ne!(lab.get("e1", &format!("/{seed}")).body(), "a");
+    }
+}

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use model::origin::ORIGIN_ID;
 use model::{CacheKey, NodeName, Region, Tier, Url};
-use wire::origins::{self, Fallback, GetFallbacks, GetOrigins, Warm};
+use wire::origins::{self, Fallback, GetFallbacks, GetOrigins, GetOverloads, Warm};
 
 use crate::error::Error;
 use crate::session::Session;
@@ -11,6 +12,8 @@ use crate::view::{OriginStatus, Origins, Trouble, WarmRequest, Warmed};
 
 /// Nodes with a fallback that are named among the troubles, once for each origin.
 const FALLBACKS_MAX: usize = 5;
+/// The same for overloaded origins.
+const OVERLOADS_MAX: usize = 10;
 
 impl Session {
     /// The origins of all distributions.
@@ -33,6 +36,25 @@ impl Session {
                 ..OriginStatus::default()
             })
         })
+    }
+
+    /// The origins at which adaptive concurrency holds cache misses back.
+    pub(super) async fn overloads(&self) -> Vec<Trouble> {
+        let all = self.nodes.ask_all(&GetOverloads).await.into_values().flatten().flatten();
+        let mut sums = BTreeMap::<_, (u64, u64)>::new();
+        for one in all.filter(|it| self.token.covers(&it.distribution)) {
+            let (limit, waiting) = sums.entry((one.distribution, one.origin)).or_default();
+            *limit += u64::from(one.limit);
+            *waiting += u64::from(one.waiting);
+        }
+        let lines = sums.into_iter().take(OVERLOADS_MAX).map(|((site, id), (limit, waiting))| {
+            let id = if id == ORIGIN_ID { String::new() } else { format!("{id} ") };
+            format!(
+                "the origin {id}of {site} is overloaded: adaptive concurrency limits cache misses \
+                 to {limit} at once, and {waiting} wait"
+            )
+        });
+        lines.map(|what| Trouble { what, since: None }).collect()
     }
 
     /// The nodes that cannot connect to an origin, although others can.

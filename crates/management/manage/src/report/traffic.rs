@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures_util::future::join4;
+use futures_util::future::join5;
 use model::traffic::{Rank, RuleCounts};
 use model::{CertificateOrigin, DistributionName, NodeName, Tier, Url};
 use wire::explain::{TraceSteps, TracedSteps};
@@ -43,11 +43,12 @@ impl Session {
         distribution: Option<DistributionName>,
     ) -> Result<Traffic, Error> {
         let (figures, health) = (GetFigures { minutes, by }, GetHealth { minutes });
-        let (mut figures, mut health, rules, fallbacks) = join4(
+        let (mut figures, mut health, rules, fallbacks, overloads) = join5(
             self.nodes.ask_all(&figures),
             self.nodes.ask_all(&health),
             self.rules(minutes),
             self.fallbacks(),
+            self.overloads(),
         )
         .await;
         if self.is_scoped() {
@@ -80,7 +81,9 @@ impl Session {
         traffic.rules = rules;
         traffic.troubles.extend(fallbacks);
         let key_errors = self.key_errors().await;
-        traffic.troubles.splice(0..0, self.log_faults().into_iter().chain(key_errors));
+        traffic
+            .troubles
+            .splice(0..0, self.log_faults().into_iter().chain(key_errors).chain(overloads));
         if self.is_scoped() {
             return Ok(traffic);
         }

@@ -85,6 +85,9 @@ pub struct TunnelStatus {
 pub struct ConnectorStatus {
     /// The id that it printed when it started.
     pub id: String,
+    /// Whether it works.
+    #[serde(default)]
+    pub state: ConnectorState,
     /// The IP address that its packets come from.
     pub address: String,
     /// The nodes that it is connected to.
@@ -95,4 +98,33 @@ pub struct ConnectorStatus {
     pub connections: u64,
     /// When the oldest of its connections to nodes began, in seconds since 1970.
     pub since: u64,
+}
+
+/// `up`; `draining` while it stops; `origin-down` if it cannot connect to its origin; `silent` if no
+/// node gets its packets.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema,
+)]
+#[serde(rename_all = "kebab-case")]
+pub enum ConnectorState {
+    /// No node gets its packets.
+    Silent,
+    /// It works.
+    #[default]
+    Up,
+    /// It cannot connect to its origin.
+    OriginDown,
+    /// It is stopping.
+    Draining,
+}
+
+impl From<wire::tunnel::ConnectorState> for ConnectorState {
+    fn from(state: wire::tunnel::ConnectorState) -> ConnectorState {
+        match state {
+            wire::tunnel::ConnectorState::Up => ConnectorState::Up,
+            wire::tunnel::ConnectorState::Draining => ConnectorState::Draining,
+            wire::tunnel::ConnectorState::OriginDown => ConnectorState::OriginDown,
+            wire::tunnel::ConnectorState::Silent => ConnectorState::Silent,
+        }
+    }
 }

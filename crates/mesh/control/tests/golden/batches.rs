@@ -175,6 +175,15 @@ fn rules_of_protocol_5_are_read_and_written_as_they_were() {
 }
 
 #[test]
+fn keys_for_outages_are_read_and_written_as_they_were() {
+    let mut site = plain();
+    site["pages"] = json!([{ "path": "/down.html", "html": "<p>Soon" }]);
+    site["origins"][0]["adaptive_concurrency"] = json!(false);
+    site["origins"][0]["health_check"] = json!({ "path": "/up", "timeout_seconds": 3 });
+    check("outages-1", &envelope(960, vec![Change::put(document(Kind::Distribution, site))]));
+}
+
+#[test]
 fn records_and_invalidations_of_cloudfronts_api_are_read_and_written_as_they_were() {
     let mut site = plain();
     for key in ["aliases_share_cache", "cloudfront_headers", "cloudfront_statuses"] {

@@ -14,7 +14,7 @@ use tokio::select;
 use tokio::time::{Instant, timeout};
 use wire::hello::Kind;
 
-use crate::channel::{GIVEN_UP, Verdict};
+use crate::channel::{GIVEN_UP, PADDING, Verdict};
 use crate::code;
 use crate::credit::{Grant, Outbox};
 use crate::error::LinkError;
@@ -48,6 +48,14 @@ impl Receiver {
         let patience = scaled(ADMISSION_MIN).max(self.rtt * ADMISSION_ROUND_TRIPS);
         let verdict = timeout(patience, self.verdict()).await;
         verdict.unwrap_or(Err(LinkError::Silent(patience))).map(drop)
+    }
+
+    /// Waits until the peer admits the stream, however long that takes.
+    pub(crate) async fn confirmed(&mut self) -> Result<(), LinkError> {
+        match self.verdict().await? {
+            Verdict::Admitted => Ok(()),
+            Verdict::Refused => self.next().await.map(drop),
+        }
     }
 
     async fn verdict(&mut self) -> Result<Verdict, LinkError> {
@@ -121,7 +129,10 @@ impl Receiver {
         let length = match self.length {
             Some(length) => length,
             None => {
-                let header = self.take_array().await?;
+                let mut header = self.take_array().await?;
+                if header == PADDING {
+                    header = self.take_array().await?;
+                }
                 if header == GIVEN_UP {
                     return Err(LinkError::GivenUp);
                 }

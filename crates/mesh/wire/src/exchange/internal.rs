@@ -16,6 +16,8 @@ const RAW_QUERY: &str = "x-forwarded-raw-query";
 const RULE_HEADERS: &str = "x-forwarded-shoal-rules";
 const UNKNOWN_VIEWER: &str = "x-forwarded-shoal-unknown";
 const POOL_MEMBER: &str = "x-forwarded-shoal-member";
+/// Since protocol 6.
+const BACKGROUND: &str = "x-forwarded-shoal-background";
 const DELTA_HASHES: &str = "x-forwarded-shoal-delta-hashes";
 const DELTA_PATH: &str = "x-forwarded-shoal-delta-path";
 const PREFETCH: &str = "shoal-prefetch";
@@ -47,7 +49,7 @@ pub fn ordinary_bytes(answer: &HeaderMap) -> Option<u64> {
 fn is_internal(name: &HeaderName) -> bool {
     match name.as_str() {
         RAW_QUERY | RULE_HEADERS | UNKNOWN_VIEWER | POOL_MEMBER | DELTA_HASHES | DELTA_PATH
-        | PREFETCH | VERSION | BEHAVIOR | ORIGIN | PORT => true,
+        | BACKGROUND | PREFETCH | VERSION | BEHAVIOR | ORIGIN | PORT => true,
         _ => name == CONTEXT,
     }
 }
@@ -59,6 +61,7 @@ pub(super) fn encode(question: &Question) -> Vec<(&'static str, Vec<u8>)> {
         port: _,
         has_raw_query,
         is_prefetch,
+        is_background,
         is_unknown_viewer,
         pool_member,
         rule_headers,
@@ -73,6 +76,7 @@ pub(super) fn encode(question: &Question) -> Vec<(&'static str, Vec<u8>)> {
         (DELTA_HASHES, delta.as_ref().map(|it| hex::encode(it.hashes.as_flattened()).into())),
         (DELTA_PATH, delta.as_ref().map(|it| it.old_path.as_str().into())),
         (PREFETCH, is_prefetch.then(|| "1".into())),
+        (BACKGROUND, is_background.then(|| "1".into())),
         (VERSION, (*version != RolloutId::default()).then(|| version.0.to_string().into())),
         (BEHAVIOR, selection.as_ref().map(|it| bytes(&it.path_pattern))),
         (ORIGIN, selection.as_ref().and_then(|it| it.origin.as_ref().map(bytes))),
@@ -100,6 +104,7 @@ pub(super) fn decode(question: &mut Question) {
         port: question.headers.metadata.port,
         has_raw_query: text(RAW_QUERY) == Some(question.tier.as_str()),
         is_prefetch: map.contains_key(PREFETCH),
+        is_background: map.contains_key(BACKGROUND),
         is_unknown_viewer: map.contains_key(UNKNOWN_VIEWER),
         pool_member: text(POOL_MEMBER).and_then(|it| u64::from_str_radix(it, 16).ok()),
         rule_headers: map.get(RULE_HEADERS).cloned().map(Arc::new),

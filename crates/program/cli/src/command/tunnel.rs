@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::ensure;
 use clap::Subcommand;
 use http::Method;
-use manage::view::{CreatedTunnel, TunnelRequest, TunnelStatus, Tunnels};
+use manage::view::{ConnectorState, CreatedTunnel, TunnelRequest, TunnelStatus, Tunnels};
 use model::{DefinitionName, DistributionName};
 use terminal::output::{self, BAD, paint};
 use terminal::table::{Fit, Right, Table};
@@ -96,8 +96,11 @@ pub(crate) async fn summary(globals: &Globals) -> String {
         };
         let open =
             count(connectors.iter().map(|it| it.connections).sum(), "connection", "connections");
+        let others = connectors.iter().filter(|it| it.state != ConnectorState::Up);
+        let others =
+            Vec::from_iter(others.map(|it| format!("; {}: {}", it.id, state(it.state)))).concat();
         let connectors = count(connectors.len() as u64, "connector", "connectors");
-        format!("tunnel {name}: {connectors}, RTT {rtt:.0} ms, {open} to its origin\n")
+        format!("tunnel {name}: {connectors}, RTT {rtt:.0} ms, {open} to its origin{others}\n")
     };
     tunnels.iter().map(line).collect()
 }
@@ -135,6 +138,15 @@ async fn create(
     Ok(())
 }
 
+fn state(state: ConnectorState) -> String {
+    match state {
+        ConnectorState::Up => "up".to_owned(),
+        ConnectorState::Draining => "draining".to_owned(),
+        ConnectorState::OriginDown => paint(BAD, "origin down"),
+        ConnectorState::Silent => paint(BAD, "silent"),
+    }
+}
+
 fn list(Tunnels { tunnels, silent }: &Tunnels) -> String {
     if tunnels.is_empty() {
         return "no tunnels: create one with shoal tunnel create NAME --site SITE\n".to_owned();
@@ -143,6 +155,7 @@ fn list(Tunnels { tunnels, silent }: &Tunnels) -> String {
         ("TUNNEL", Fit),
         ("SITES", Fit),
         ("CONNECTOR", Fit),
+        ("STATE", Fit),
         ("ADDRESS", Fit),
         ("RTT", Right(7)),
         ("OPEN", Right(5)),
@@ -163,6 +176,7 @@ fn list(Tunnels { tunnels, silent }: &Tunnels) -> String {
                 name.clone(),
                 sites.clone(),
                 connector.id.clone(),
+                state(connector.state),
                 connector.address.clone(),
                 format!("{:.0} ms", connector.rtt_ms),
                 connector.connections.to_string(),

@@ -87,6 +87,9 @@ pub(crate) fn start(
         endless(orders::keep(follow.clone(), services.vault.clone(), hook).boxed());
     }
     endless(supervise_rollouts(follow.clone(), services.nodes.clone()).boxed());
+    if me.tiers.contains(Tier::Edge) {
+        endless(edge::prefetch_pages(services.edge.clone()));
+    }
     endless(serve::tend(world.clone()).boxed());
     endless(offload::run(serve::upkeep(world.clone())).boxed());
     endless(news::log_outliers(world.outliers.clone()).boxed());

@@ -3,9 +3,10 @@
 //! A token is judged by the state that this node has, also without a lease: sites are served
 //! without a quorum.
 
+mod connector;
+
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::ErrorKind;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::future::ready;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -13,28 +14,36 @@ use control::State;
 use flow::nearest::NOTICEABLE;
 use follow::Replica;
 use follow::nodes::Nodes;
-use futures_util::FutureExt;
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
 use model::limits::tunnels::{CONNECTORS_MAX, TUNNEL_NODES_MAX, TUNNELS_HELD_MAX};
 use model::resource::{Document, Kind};
 use model::{DefinitionName, DistributionName, Member, Moment, NodeName, Tier, TokenSecret};
 use serve::lock;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use transport::Sender;
 use transport::pipe::Pipe;
 use transport::tunnel::{Applicant, Downlink};
-use wire::tunnel::{self, Announce, Connected, Welcome};
+use transport::{LinkError, Sender};
+use wire::tunnel::{self, Announce, Connected, ConnectorState, RetireConnections, Welcome};
 
 use crate::system::host::Machine;
+use connector::Connector;
 
 /// How often the expiry of a token is checked, if the state does not change.
 const REVIEW: Duration = Duration::from_secs(1);
 /// How long an announcement counts. By then gossip tells the same.
 const ANNOUNCED: Duration = Duration::from_secs(5);
-/// How often a connector that cannot reach its origin is probed: at first, and at least.
-const PROBE_INTERVAL: Duration = Duration::from_secs(3);
-const PROBE_INTERVAL_MAX: Duration = Duration::from_secs(30);
-/// Longer than a connector tries to connect. Without a refusal by then, it has connected.
-const PROBE_TIMEOUT: Duration = Duration::from_secs(12);
+/// How often the state of a connector is looked at.
+const TICK: Duration = Duration::from_millis(50);
+/// How often the connections through a draining connector are retired.
+const RETIRE_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a connector may be silent while another one works. Then it is disconnected, so that its
+/// requests are retried. Two on one line are back within that time of each other.
+const SILENT_MAX: Duration = Duration::from_secs(1);
+/// How often other nodes are asked for such a one.
+const SEARCH_INTERVAL: Duration = Duration::from_millis(500);
+/// How long a connection is awaited beyond two RTTs before the next connector is tried too.
+const STAGGER: Duration = Duration::from_millis(250);
+const REPLACED: &str = "it was silent, and another connector has taken over";
 
 pub(crate) struct Connectors {
     me: NodeName,
@@ -43,17 +52,6 @@ pub(crate) struct Connectors {
     held: Mutex<Vec<Arc<Connector>>>,
     /// Until when each counts.
     announced: Mutex<BTreeMap<Announce, Moment>>,
-}
-
-struct Connector {
-    tunnel: DefinitionName,
-    id: u64,
-    link: Downlink,
-    since: u64,
-    /// Each open connection has a clone.
-    connections: Arc<()>,
-    /// Whether it has refused its last connection, or has joined others and not connected yet.
-    is_failing: Arc<AtomicBool>,
 }
 
 /// Lists a connector until it is dropped.
@@ -69,10 +67,7 @@ impl Connectors {
         let Some(tunnel) = self.judge(&link, hello.secret) else {
             return tracing::debug!(address = %link.address(), "a connector was refused");
         };
-        let since = Machine.since_1970().as_secs();
-        let is_failing = Arc::new(AtomicBool::new(self.rtt(tunnel.as_str()).is_some()));
-        let connector =
-            Connector { tunnel, id: hello.id, link, since, is_failing, connections: Arc::new(()) };
+        let connector = Connector::new(tunnel, hello.id, link);
         let Some(Listed(_, connector)) = &self.list(connector) else { return };
         let Connector { tunnel, link, .. } = &**connector;
         tracing::info!(%tunnel, address = %link.address(), "a connector has connected");
@@ -82,48 +77,116 @@ impl Connectors {
         tokio::select! {
             biased;
             () = link.run() => {}
-            () = connector.probe_while_failing() => {}
+            () = connector.probe() => {}
+            () = self.watch(connector) => {}
             () = announced.then(|_| self.review(link, hello.secret, updates)) => {}
         }
         tracing::info!(%tunnel, address = %link.address(), "a connector has disconnected");
     }
 
-    /// A connection through a connector of `tunnel`: of the nearest that work, the one that has the
-    /// fewest. `None` if there is none.
-    pub(crate) async fn open(&self, tunnel: &str) -> Option<Pipe> {
+    /// A connection through a connector of `tunnel`, or why they cannot connect. `None` if there is
+    /// no connector.
+    pub(crate) async fn open(&self, tunnel: &str) -> Option<Result<Pipe, String>> {
+        let mut tried = Vec::new();
+        let mut attempts = FuturesUnordered::new();
+        let mut refusal = None;
         loop {
-            let near = self.rtt(tunnel).unwrap_or_default() * 2 + NOTICEABLE;
-            let connector = {
-                let held = lock(&self.held);
-                let own =
-                    held.iter().filter(|it| it.tunnel.as_str() == tunnel && it.link.is_open());
-                own.min_by_key(|it| {
-                    (it.is_failing(), it.link.lowest_rtt() > near, it.connections())
-                })?
-                .clone()
-            };
-            let counted = connector.connections.clone();
-            if let Ok(pipe) = connector.link.open().await {
-                let is_failing = connector.is_failing.clone();
-                let note =
-                    move |has_connected: bool| is_failing.store(!has_connected, Ordering::Relaxed);
-                return Some(pipe.holding(counted).inspect_connected(note));
+            let all = self.ranked(tunnel);
+            let mut stagger = STAGGER;
+            match all.iter().find(|it| !tried.iter().any(|other| Arc::ptr_eq(it, other))).cloned() {
+                Some(next) => {
+                    // A pool may have another member, and a silent connector may be replaced.
+                    let has_alternative = all.len() > 1 || next.state() != ConnectorState::Up;
+                    stagger += next.link.rtt() * 2;
+                    tried.push(next.clone());
+                    attempts.push(async move { next.open(has_alternative).await });
+                }
+                None if attempts.is_empty() => return refusal.map(Err),
+                None => {}
+            }
+            match tokio::time::timeout(stagger, attempts.next()).await {
+                Ok(Some(Ok(pipe))) => return Some(Ok(pipe)),
+                Ok(Some(Err(LinkError::Refused(reason)))) => refusal = Some(reason),
+                Ok(Some(Err(_)) | None) | Err(_) => {}
             }
         }
     }
 
+    /// The connectors of `tunnel`: first, of the nearest that work, the one with the fewest connections.
+    fn ranked(&self, tunnel: &str) -> Vec<Arc<Connector>> {
+        let near = self.rtt(tunnel).unwrap_or_default() * 2 + NOTICEABLE;
+        let mut all = self.of(tunnel);
+        // A connector that has dialled again closes its older connection once that is unused.
+        let latest: BTreeMap<_, _> = all.iter().map(|it| (it.id, it.clone())).collect();
+        all.retain(|it| Arc::ptr_eq(it, &latest[&it.id]));
+        all.sort_by_cached_key(|it| (it.state(), it.link.lowest_rtt() > near, it.connections()));
+        all
+    }
+
+    fn of(&self, tunnel: &str) -> Vec<Arc<Connector>> {
+        let held = lock(&self.held);
+        held.iter()
+            .filter(|it| it.tunnel.as_str() == tunnel && it.link.is_open())
+            .cloned()
+            .collect()
+    }
+
     /// The RTT to the nearest connector of `tunnel` that works.
     pub(crate) fn rtt(&self, tunnel: &str) -> Option<Duration> {
-        let held = lock(&self.held);
-        let working = held.iter().filter(|it| it.tunnel.as_str() == tunnel && !it.is_failing());
+        let working = self.of(tunnel).into_iter().filter(|it| it.state() == ConnectorState::Up);
         working.map(|it| it.link.lowest_rtt()).min()
     }
 
-    /// The ids of the connectors of `tunnel`; none if one of them works.
-    pub(crate) fn all_failing(&self, tunnel: &str) -> Vec<u64> {
-        let held = lock(&self.held);
-        let own = held.iter().filter(|it| it.tunnel.as_str() == tunnel);
-        own.map(|it| it.is_failing().then_some(it.id)).collect::<Option<_>>().unwrap_or_default()
+    /// The ids and states of the connectors of `tunnel`; none if one of them works.
+    pub(crate) fn all_failing(&self, tunnel: &str) -> Vec<(u64, ConnectorState)> {
+        let all = Vec::from_iter(self.of(tunnel).iter().map(|it| (it.id, it.state())));
+        if all.iter().any(|(_, state)| *state == ConnectorState::Up) { Vec::new() } else { all }
+    }
+
+    /// Logs the state of `connector`, and takes requests away from it while it is silent or
+    /// draining. Returns when another one replaces it.
+    async fn watch(&self, connector: &Connector) {
+        let Connector { tunnel, link, .. } = connector;
+        let mut known = ConnectorState::Up;
+        let mut retired_at = Moment::START;
+        let mut needed_at = Machine.now();
+        while Machine.now().since(needed_at) < SILENT_MAX {
+            tokio::time::sleep(TICK).await;
+            let state = connector.state();
+            let is_new = std::mem::replace(&mut known, state) != state;
+            if is_new {
+                tracing::warn!(%tunnel, address = %link.address(), "a connector {}", describe(state));
+            }
+            let is_due = Machine.now().since(retired_at) >= RETIRE_INTERVAL;
+            if state == ConnectorState::Silent && is_new
+                || state == ConnectorState::Draining && is_due
+            {
+                retired_at = Machine.now();
+                let nodes = self.nodes.clone();
+                let query = RetireConnections(tunnel.clone());
+                // It ends with the timeout of the query.
+                tokio::spawn(async move { nodes.ask_all(&query).await });
+            }
+            if state != ConnectorState::Silent || !self.has_other(connector).await {
+                needed_at = Machine.now();
+            }
+        }
+        link.close(REPLACED);
+    }
+
+    /// Whether another connector of the same tunnel works, at any node.
+    async fn has_other(&self, connector: &Connector) -> bool {
+        let replaces = |(it, state): &(Connected, ConnectorState)| {
+            it.tunnel == connector.tunnel && it.id != connector.id && *state == ConnectorState::Up
+        };
+        if self.states().iter().any(replaces) {
+            return true;
+        }
+        tokio::time::sleep(SEARCH_INTERVAL).await;
+        let nodes = nodes_for(&self.replica.state(), &connector.tunnel).into_iter();
+        let asked = FuturesUnordered::from_iter(nodes.map(|(node, _)| self.nodes.connectors(node)));
+        asked.any(|held| ready(held.is_ok_and(|all| all.iter().any(replaces)))).await
+            && connector.link.is_silent()
     }
 
     pub(crate) fn note(&self, announce: Announce) {
@@ -151,15 +214,11 @@ impl Connectors {
     }
 
     pub(crate) fn describe(&self) -> Vec<Connected> {
-        let describe = |connector: &Arc<Connector>| Connected {
-            tunnel: connector.tunnel.clone(),
-            id: connector.id,
-            address: connector.link.address(),
-            rtt: connector.link.rtt(),
-            connections: connector.connections() as u32,
-            since: connector.since,
-        };
-        lock(&self.held).iter().map(describe).collect()
+        lock(&self.held).iter().map(|it| it.describe()).collect()
+    }
+
+    pub(crate) fn states(&self) -> Vec<(Connected, ConnectorState)> {
+        lock(&self.held).iter().map(|it| (it.describe(), it.state())).collect()
     }
 
     /// The tunnel that `secret` is for. Without one, the connection is closed.
@@ -179,7 +238,14 @@ impl Connectors {
 
     fn list(&self, new: Connector) -> Option<Listed<'_>> {
         let mut held = lock(&self.held);
-        let own = held.iter().filter(|it| it.tunnel == new.tunnel).count();
+        let is_own = |it: &&Arc<Connector>| it.tunnel == new.tunnel && it.link.is_open();
+        // A connector that crashes again and again leaves many silent connections.
+        if held.iter().filter(is_own).count() >= CONNECTORS_MAX
+            && let Some(old) = held.iter().filter(is_own).find(|it| it.link.is_silent())
+        {
+            old.link.close(REPLACED);
+        }
+        let own = held.iter().filter(is_own).count();
         let tunnels = held.iter().map(|it| &it.tunnel).collect::<BTreeSet<_>>().len();
         if own >= CONNECTORS_MAX {
             new.link.close(&format!("the node has {CONNECTORS_MAX} connectors of this tunnel"));
@@ -250,34 +316,12 @@ fn nodes_for(state: &State, tunnel: &DefinitionName) -> Vec<(NodeName, std::net:
     nodes.into_iter().take(TUNNEL_NODES_MAX).map(|it| (it.name.clone(), it.address)).collect()
 }
 
-impl Connector {
-    fn is_failing(&self) -> bool {
-        self.is_failing.load(Ordering::Relaxed)
-    }
-
-    /// Finds out with empty connections when it works, so that no request has to. Never returns.
-    async fn probe_while_failing(&self) {
-        let mut pause = PROBE_INTERVAL;
-        loop {
-            if self.is_failing()
-                && let Ok(mut pipe) = self.link.open().await
-            {
-                drop(pipe.shutdown().await);
-                let read = tokio::time::timeout(PROBE_TIMEOUT, pipe.read_u8()).await;
-                let is_refused =
-                    matches!(read, Ok(Err(it)) if it.kind() == ErrorKind::ConnectionRefused);
-                self.is_failing.store(is_refused, Ordering::Relaxed);
-            }
-            tokio::time::sleep(pause).await;
-            pause = match self.is_failing() {
-                true => PROBE_INTERVAL_MAX.min(pause * 2),
-                false => PROBE_INTERVAL,
-            };
-        }
-    }
-
-    fn connections(&self) -> usize {
-        Arc::strong_count(&self.connections) - 1
+fn describe(state: ConnectorState) -> &'static str {
+    match state {
+        ConnectorState::Up => "works again",
+        ConnectorState::Draining => "is draining",
+        ConnectorState::OriginDown => "cannot connect to its origin",
+        ConnectorState::Silent => "is silent",
     }
 }
 

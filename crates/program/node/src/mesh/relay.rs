@@ -70,7 +70,7 @@ impl origins::Relay for Relay {
             let dial = Dial { domain_name: domain_name.to_owned(), port };
             let (nodes, mut failure) = match tunnel_name(domain_name) {
                 Some(name) => match self.through_connector(name, &dial).await {
-                    Some(pipe) => return Ok(Some(pipe)),
+                    Some(opened) => return opened.map(Some),
                     None => (self.holders(name), NO_CONNECTOR.to_owned()),
                 },
                 None if self.member().is_among(via) => return Ok(None),
@@ -131,8 +131,8 @@ impl Relay {
     ) -> Result<Box<dyn Duplex>, String> {
         let me = &self.me.name;
         if let Some(name) = tunnel_name(&dial.domain_name) {
-            let pipe = self.connectors.open(name).await;
-            return Ok(Box::new(pipe.ok_or_else(|| format!("{me} has lost its connector"))?));
+            let pipe = self.through_connector(name, dial).await;
+            return Ok(Box::new(pipe.ok_or_else(|| format!("{me} has lost its connector"))??));
         }
         // A peer reaches nothing through this node that no site names.
         let found = configured(&self.replica.state(), &self.member(), dial);
@@ -151,13 +151,13 @@ impl Relay {
 
     /// A connection through a connector of this node. While all of these fail, it leads through a
     /// node that holds another one, if there is any.
-    async fn through_connector(&self, tunnel: &str, dial: &Dial) -> Option<Pipe> {
+    async fn through_connector(&self, tunnel: &str, dial: &Dial) -> Option<Result<Pipe, String>> {
         let failing = self.connectors.all_failing(tunnel);
         if !failing.is_empty()
             && let Some(node) = self.find_other_connector(tunnel, &failing).await
             && let Ok(pipe) = self.through(&node, dial).await
         {
-            return Some(pipe);
+            return Some(Ok(pipe));
         }
         self.connectors.open(tunnel).await
     }

@@ -10,9 +10,10 @@ use ports::Scheme;
 use serve::Sight;
 use telemetry::OriginReading;
 use wire::origins::{
-    GetFallbacks, GetOriginRtt, GetOrigins, ProbeOrigin, Seen, TimeOrigin, Trouble, Warm, Warmed,
+    GetFallbacks, GetOriginRtt, GetOrigins, GetOverloads, Overload, ProbeOrigin, Seen, TimeOrigin,
+    Trouble, Warm, Warmed,
 };
-use wire::tunnel::{Announce, GetConnectors};
+use wire::tunnel::{Announce, GetConnectorStates, GetConnectors, RetireConnections};
 use wire::versioned::GetVersioned;
 
 use super::Sources;
@@ -25,6 +26,10 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
     handlers.add(node, |node, GetOrigins| async move {
         let readings = node.journal.origins.readings(&node.world, Machine.now());
         Ok(readings.into_iter().map(seen).collect())
+    });
+    handlers.add(node, |node, GetOverloads| async move {
+        let readings = node.journal.origins.readings(&node.world, Machine.now());
+        Ok(readings.into_iter().filter_map(overload).collect())
     });
     handlers.add(node, |node, TimeOrigin { distribution, origin }| async move {
         Ok(serve::time(&node.world, &distribution, &origin).await)
@@ -39,6 +44,12 @@ pub(super) fn register(handlers: &mut Handlers, node: &Arc<Sources>) {
         Ok(node.origins.fallbacks().into_iter().take(FALLBACKS_MAX).collect())
     });
     handlers.add(node, |node, GetConnectors| async move { Ok(node.relay.connectors.describe()) });
+    handlers
+        .add(node, |node, GetConnectorStates| async move { Ok(node.relay.connectors.states()) });
+    handlers.add(node, |node, RetireConnections(tunnel)| async move {
+        node.origins.retire_connections(&format!("tunnel://{tunnel}"));
+        Ok(())
+    });
     handlers.add(node, |node, announce: Announce| async move {
         node.relay.connectors.note(announce);
         Ok(())
@@ -65,9 +76,13 @@ async fn warm(edge: &Arc<Edge>, url: String) -> Warmed {
     Warmed { status: status.as_u16(), bytes, was_cached, problem, try_again: is_early }
 }
 
+fn overload(OriginReading { distribution, origin, sight, .. }: OriginReading) -> Option<Overload> {
+    Some(Overload { distribution, origin, limit: sight.adaptive_limit?, waiting: sight.waiting })
+}
+
 fn seen(reading: OriginReading) -> Seen {
     let OriginReading { distribution, origin, asked, answers, sight, is_failing: _ } = reading;
-    let Sight { light, latency, under_way, waiting, share, refused } = sight;
+    let Sight { light, latency, under_way, waiting, share, refused, adaptive_limit: _ } = sight;
     let trouble = match light {
         Light::Closed => None,
         Light::Open(fault) => Some((false, fault)),

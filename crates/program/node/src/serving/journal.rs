@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use flow::Change;
 use functions::Counts;
 use model::{CacheKey, Moment, NodeName, Tier};
-use ports::{Account, OriginReport};
+use ports::{Account, CheckOutcome, OriginReport};
 use wire::exchange::Sample;
 use wire::gossip::Served;
 use wire::traffic::Calls;
@@ -117,12 +117,29 @@ impl ports::Journal for Journal {
         self.origins.count(report);
     }
 
+    /// Recoveries are warnings too, since `shoal serve` logs nothing less.
     fn origin_changed(&self, server: &str, change: Change) {
         match change {
             Change::Opened(fault) => {
-                tracing::info!("asking {server} only now and then until it works again: {fault}")
+                tracing::warn!("asking {server} only now and then until it works again: {fault}")
             }
-            Change::Closed => tracing::info!("asking {server} as before"),
+            Change::Closed => tracing::warn!("asking {server} as before"),
+        }
+    }
+
+    fn check_changed(&self, site: &model::DistributionName, origin: &str, outcome: &CheckOutcome) {
+        match outcome {
+            CheckOutcome::Up => tracing::warn!(%site, %origin, "an origin passes its health check"),
+            CheckOutcome::Redirected(to) => tracing::warn!(
+                %site, %origin,
+                "a health check passes only as a redirect to {to}: exempt its path at the origin"
+            ),
+            CheckOutcome::Failed(cause) => {
+                tracing::warn!(%site, %origin, "a health check has failed: {cause}");
+            }
+            CheckOutcome::Down(cause) => {
+                tracing::warn!(%site, %origin, "an origin is down by its health check: {cause}");
+            }
         }
     }
 

@@ -13,9 +13,11 @@ pub struct RequestMetadata {
     pub has_raw_query: bool,
     /// Whether it is a prefetch, whose errors no tier may remember.
     pub is_prefetch: bool,
+    /// Whether no viewer waits for it, so that it is the last at an overloaded origin.
+    pub is_background: bool,
     /// Whether its viewer is refused beyond the origin's budget.
     pub is_unknown_viewer: bool,
-    /// The viewer's member of a pool, as `policy::pool::mark` names it.
+    /// The member of a pool that its viewer or its object is from, as `policy::pool::mark` names it.
     pub pool_member: Option<u64>,
     /// The headers that rules have set, as `policy::rules::headers` packs them for the cache key.
     pub rule_headers: Option<Arc<HeaderValue>>,

@@ -12,10 +12,20 @@ pub const CONTEXT: HeaderName = HeaderName::from_static("shoal-context");
 static IMPLICIT_VARY: HeaderName = HeaderName::from_static("shoal-vary");
 static REWRITTEN_FROM: HeaderName = HeaderName::from_static("shoal-rewritten-from");
 static TEMPLATE: HeaderName = HeaderName::from_static("shoal-esi");
+static POOL_MEMBER: HeaderName = HeaderName::from_static("shoal-member");
+
+/// The member of a pool that has sent a response. Since protocol 6.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PoolMember {
+    /// As `policy::pool::mark` names it.
+    pub mark: u64,
+    /// Whether the member that the request named is up, and has only failed this request.
+    pub is_substitute: bool,
+}
 
 /// Whether `name` is one of these fields.
 pub fn is_internal(name: &HeaderName) -> bool {
-    name == IMPLICIT_VARY || name == REWRITTEN_FROM || name == TEMPLATE
+    name == IMPLICIT_VARY || name == REWRITTEN_FROM || name == TEMPLATE || name == POOL_MEMBER
 }
 
 /// Removes all of them: from what an origin or a function sends, and from what a viewer gets.
@@ -52,6 +62,23 @@ pub fn set_rewritten_from(response: &mut HeaderMap, paths: &[&Path]) {
     }
     let paths = Vec::from_iter(paths.iter().map(|path| path.as_str())).join(" ");
     response.insert(&REWRITTEN_FROM, HeaderValue::try_from(paths).expect("paths are printable"));
+}
+
+/// The member of a pool that the response is from.
+pub fn pool_member(response: &HeaderMap) -> Option<PoolMember> {
+    let (mark, role) = response.get(&POOL_MEMBER)?.to_str().ok()?.split_once(' ')?;
+    Some(PoolMember { mark: u64::from_str_radix(mark, 16).ok()?, is_substitute: role == "1" })
+}
+
+/// Notes that.
+pub fn set_pool_member(response: &mut HeaderMap, PoolMember { mark, is_substitute }: PoolMember) {
+    let value = format!("{mark:x} {}", u8::from(is_substitute));
+    response.insert(&POOL_MEMBER, HeaderValue::try_from(value).expect("digits are printable"));
+}
+
+/// Removes that, and returns it.
+pub fn take_pool_member(response: &mut HeaderMap) -> Option<PoolMember> {
+    pool_member(response).inspect(|_| drop(response.remove(&POOL_MEMBER)))
 }
 
 /// Whether the response is an ESI template.

@@ -64,6 +64,7 @@ classify! {
     default_cache_behavior: Selects,              Staged, Shown,              Allowed;
     cache_behaviors:        Selects,              Staged, Shown,              Allowed;
     custom_error_responses: SaltedIf(error_ttls), Staged, Blind(Responses),   Allowed;
+    pages:                  Shared,               Staged, Blind(Responses),   Allowed;
     default_root_object:    Keyed,                Staged, Shown,              Allowed;
     index_file:             Keyed,                Staged, Shown,              Allowed;
     origin_responses:       Salted,               Staged, Blind(Origins),     Allowed;
@@ -135,6 +136,7 @@ classify! {
     connections_max:                     Shared,  Staged, Blind(Origins), Allowed;
     hedge:                               Shared,  Staged, Blind(Origins), Allowed;
     requests_max:                        Shared,  Staged, Blind(Origins), Allowed;
+    adaptive_concurrency:                Shared,  Staged, Blind(Origins), Allowed;
     weight:                              Shared,  Staged, Blind(Origins), Allowed;
     backup:                              Shared,  Staged, Blind(Origins), Allowed;
     drain:                               Shared,  Staged, Blind(Origins), Allowed;

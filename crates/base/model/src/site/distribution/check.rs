@@ -4,9 +4,10 @@
 use super::{Distribution, Misfit};
 use crate::behavior::{CacheBehavior, Methods};
 use crate::country::GeoRestriction;
-use crate::error_page::{CustomErrorResponse, ERROR_CODES};
+use crate::error_page::{CustomErrorResponse, ERROR_CODES, StoredPage};
 use crate::field::FieldName;
 use crate::limits::access::TRUSTED_GROUPS_MAX;
+use crate::limits::origins::{STORED_PAGES_BYTES_MAX, STORED_PAGES_MAX};
 use crate::limits::versioned::{KEEP_SECONDS_MAX, VERSIONED_PATTERNS_MAX};
 use crate::limits::{
     ALIASES_MAX, BEHAVIORS_MAX, FIXED_BODY_BYTES_MAX, HEADER_BYTES_MAX, HEADER_FIELDS_MAX,
@@ -89,6 +90,7 @@ pub(super) fn distribution(given: &Distribution) -> Result<(), Misfit> {
         let earlier = &given.custom_error_responses[..at];
         error_response(&format!("custom_error_responses[{at}]"), one, earlier)?;
     }
+    pages(&given.pages)?;
     let (bytes, fields) = (HEADER_BYTES_MAX as u32, HEADER_FIELDS_MAX as u32);
     within("limits.header_bytes_max", given.limits.header_bytes_max, 1_024, bytes)?;
     within("limits.header_fields_max", given.limits.header_fields_max, 8, fields)?;
@@ -312,6 +314,22 @@ fn error_response(
         (Some(_), None) => misfit(format!("{at}.response_code"), "missing beside the page"),
         (None, Some(_)) => misfit(format!("{at}.response_page_path"), "missing beside the code"),
     }
+}
+
+fn pages(pages: &[StoredPage]) -> Result<(), Misfit> {
+    count("pages", pages.len(), STORED_PAGES_MAX)?;
+    let bytes: usize = pages.iter().map(|page| page.html.len()).sum();
+    if bytes > STORED_PAGES_BYTES_MAX {
+        return misfit("pages", format!("{bytes} bytes together, expected at most 128 KiB"));
+    }
+    for (at, StoredPage { path, html }) in pages.iter().enumerate() {
+        if pages[..at].iter().any(|earlier| earlier.path == *path) {
+            return misfit(format!("pages[{at}].path"), format!("{path} is used twice"));
+        } else if html.trim().is_empty() {
+            return misfit(format!("pages[{at}]"), "the page is empty");
+        }
+    }
+    Ok(())
 }
 
 fn names(key: &str, names: &Names) -> Result<(), Misfit> {

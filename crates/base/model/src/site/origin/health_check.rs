@@ -17,11 +17,20 @@ pub struct HealthCheck {
     #[serde(default = "interval")]
     #[cfg_attr(feature = "schema", schema(default = interval, minimum = 1, maximum = 300))]
     pub interval_seconds: u32,
+    /// Timeout for the response. By default, it is the interval, but from 2 to 10 seconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "schema", schema(minimum = 1, maximum = 120))]
+    pub timeout_seconds: Option<u32>,
 }
 
 impl HealthCheck {
     pub(super) fn of(path: Path) -> HealthCheck {
-        HealthCheck { path, interval_seconds: interval() }
+        HealthCheck { path, interval_seconds: interval(), timeout_seconds: None }
+    }
+
+    /// The timeout that applies.
+    pub fn effective_timeout_seconds(&self) -> u32 {
+        self.timeout_seconds.unwrap_or(self.interval_seconds.clamp(2, 10))
     }
 
     /// The time between two requests.

@@ -51,11 +51,11 @@ mod tests {
     #[test]
     fn only_a_request_for_events_waits_for_the_stream_timeout() {
         for (stream, long_poll, accept, seconds) in [
-            (None, None, "*/*", 60),
+            (None, None, "*/*", 100),
             (None, None, "application/json, Text/Event-Stream;q=1", 3_600),
-            (Some(86_400), None, "text/html", 60),
+            (Some(86_400), None, "text/html", 100),
             (Some(86_400), None, "text/event-stream", 86_400),
-            (Some(1), None, "text/event-stream", 60),
+            (Some(1), None, "text/event-stream", 100),
             (None, Some(7_200), "*/*", 7_200),
             (None, Some(7_200), "text/event-stream", 7_200),
         ] {

@@ -3,23 +3,32 @@
 //! A request that only reads goes to the next member after any failure. All others do so only if
 //! no byte of them was sent.
 
+use std::pin::pin;
+use std::time::Duration;
+
 use flow::pool::{self, Affinity, Member};
 use flow::{Admission, Choice, Fault, choose};
 use futures_util::FutureExt;
-use futures_util::future::Either;
+use futures_util::future::{Either, select};
 use http::HeaderValue;
 use http::header::{CONTENT_LOCATION, VARY};
+use model::fields::stored::{self, PoolMember};
 use model::limits::origins::POOL_ATTEMPTS_MAX;
+use model::origin::Balance;
 use model::{CacheKey, Origin, OriginGroup, Party};
 use policy::Behalf;
+use policy::pool::COOKIE_PROTOCOL;
 use ports::OriginError;
 use ports::resolved::Resolved;
 
 use super::{Answered, Line, fails_over, may_be_quiet};
 use crate::origin::outgoing::Outgoing;
 use crate::origin::{exchange, unsent};
-use crate::race::{best, within};
+use crate::race::best;
 use crate::world::World;
+
+/// How often a request that waits looks at the health checks of its member.
+const REVIEW: Duration = Duration::from_millis(500);
 
 /// The members that a request has not tried yet.
 struct Members<'a> {
@@ -45,11 +54,16 @@ pub(super) async fn send(line: &Line<'_>, group: &OriginGroup, mut outgoing: Out
     let affinity = affinity(outgoing.headers.base().metadata.pool_member, outgoing.party);
     let mut members = Members::of(world, line.resolved, affinity, |it| outgoing.uses_tls(it));
     let behalf = outgoing.behalf;
+    let own = outgoing.headers.base().metadata.pool_member;
+    let names_member =
+        (own.is_some() || outgoing.demand.is_some()) && world.all_speak(COOKIE_PROTOCOL);
+    let mut is_own_up = false;
     let mut answered = Err(OriginError::Avoided(Fault::Unreachable));
     for _ in 0..POOL_ATTEMPTS_MAX {
         let Some(at) = members.next(world) else { break };
         let is_private = pool::is_only_for_own_viewers(&members.states, at);
-        let (origin, admission) = members.take(at);
+        let is_own = own == Some(members.states[at].mark) && !members.states[at].is_down;
+        let (mut origin, admission) = members.take(at);
         if let Choice::Nobody(fault) = choose(admission, None) {
             return answered.or(Err(OriginError::Avoided(fault)));
         }
@@ -57,10 +71,20 @@ pub(super) async fn send(line: &Line<'_>, group: &OriginGroup, mut outgoing: Out
         drop(answered);
         let next = match outgoing.again() {
             Some(again) => {
-                answered = read(line, group, (origin, admission), &mut members, outgoing).await;
-                has_failed(group, &answered).then_some(again)
+                // Only its own member has the viewer's session, or the object's `ETag`.
+                let admission = if is_own { Admission::Go } else { admission };
+                (origin, answered) =
+                    read(line, group, (origin, admission), &members, outgoing).await;
+                // The adaptive limits of the others are reached too, or it would have gone there.
+                let is_shed = matches!(answered, Err(OriginError::Overloaded))
+                    && again.demand.is_some()
+                    && origin.requests_max.is_none();
+                (has_failed(group, &answered) && !is_shed).then_some(again)
             }
             None => {
+                if origin.is_relayed() {
+                    unsent::buffer(&mut outgoing.body).await?;
+                }
                 let spare = unsent::keep(&mut outgoing);
                 answered = line.once(origin, outgoing).await;
                 answered.as_ref().err().and_then(|error| spare.after(error))
@@ -72,42 +96,59 @@ pub(super) async fn send(line: &Line<'_>, group: &OriginGroup, mut outgoing: Out
         {
             answer.headers.append(VARY, HeaderValue::from_static("*"));
         }
+        if let (true, Ok(answer)) = (names_member, &mut answered) {
+            let member = PoolMember { mark: policy::pool::mark(origin), is_substitute: is_own_up };
+            stored::set_pool_member(&mut answer.headers, member);
+        }
         let Some(next) = next else { break };
+        is_own_up |= is_own
+            && !matches!(answered, Err(OriginError::Unreachable(_) | OriginError::Unconnected(_)));
         outgoing = next;
     }
     answered
 }
 
-/// Sends a request that may be repeated. If it finds out whether `origin` works again, and that
-/// takes long, another member is asked too.
-async fn read(
+/// Sends a request that may be repeated. Another member is asked too if `origin` is late while it is
+/// probed, or stops answering its health checks. Returns the member that has answered.
+async fn read<'a>(
     line: &Line<'_>,
     group: &OriginGroup,
-    (origin, admission): (&Origin, Admission),
-    members: &mut Members<'_>,
+    (origin, admission): (&'a Origin, Admission),
+    members: &Members<'a>,
     outgoing: Outgoing,
-) -> Answered {
+) -> (&'a Origin, Answered) {
     let world = line.world;
     let is_probe = admission == Admission::Probe && !may_be_quiet(origin, outgoing.headers.base());
-    let other = is_probe.then(|| members.next(world)).flatten();
-    let choice = choose(admission, other.map(|at| members.states[at].admission));
-    let again = other.and_then(|_| outgoing.again());
-    let (Choice::FirstThenBoth(timeout), Some(other), Some(again)) = (choice, other, again) else {
-        return line.hedged(origin, outgoing).await;
+    let other = (is_probe || origin.health_check.is_some()).then(|| members.next(world)).flatten();
+    let Some((other, again)) = other.and_then(|at| Some((at, outgoing.again()?))) else {
+        return (origin, line.hedged(origin, outgoing).await);
     };
     let standing = line.standing(origin, &outgoing);
     let began = world.host.now();
-    let late = match within(&*world.host, timeout, line.once(origin, outgoing).boxed()).await {
-        Either::Left(answered) => return answered,
-        Either::Right(late) => late,
+    let is_late = async {
+        match choose(admission, Some(members.states[other].admission)) {
+            Choice::FirstThenBoth(timeout) if is_probe => world.host.sleep(timeout).await,
+            _ => loop {
+                world.host.sleep(REVIEW).await;
+                if standing.ignores_checks(world.host.now()) {
+                    break;
+                }
+            },
+        }
+    };
+    let late = match select(line.hedged(origin, outgoing).boxed(), pin!(is_late)).await {
+        Either::Left((answered, _)) => return (origin, answered),
+        Either::Right(((), late)) => late,
     };
     let second = line.once(members.origins[other], again).boxed();
-    let winner = best(late, second, |answered| !has_failed(group, answered)).await;
-    if let Either::Right(_) = winner {
-        let change = standing.outrun(world.host.now(), began, world.host.dice() as u64);
-        exchange::tell(&*world.journal, &standing.server, change);
+    match best(late, second, |answered| !has_failed(group, answered)).await {
+        Either::Left(answered) => (origin, answered),
+        Either::Right(answered) => {
+            let change = standing.outrun(world.host.now(), began, world.host.dice() as u64);
+            exchange::tell(&*world.journal, &standing.server, change);
+            (members.origins[other], answered)
+        }
     }
-    winner.into_inner()
 }
 
 /// Whatever its statuses are, a pool asks another member if there was no connection.
@@ -132,23 +173,19 @@ impl<'a> Members<'a> {
         let site = &resolved.distribution;
         let origins: Vec<_> = site.origins_of(resolved.behavior()).collect();
         let now = world.host.now();
+        let balance = site.pool_of(resolved.behavior()).and_then(|pool| pool.balance);
+        let needs_marks = affinity != Affinity::None || balance == Some(Balance::Cookie);
         let state = |(at, origin): (usize, &&Origin)| {
-            let standing = world.standings.of(&site.name, origin, uses_tls(origin));
-            let (admission, under_way, recovered) = standing.in_pool(now);
-            Member {
-                mark: match site.pool_of(resolved.behavior()).and_then(|pool| pool.balance) {
-                    Some(model::origin::Balance::Cookie) => policy::pool::mark(origin),
-                    _ => (at as u64) << 32,
-                },
-                weight: origin.weight.unwrap_or(1),
-                is_backup: origin.backup,
-                is_drained: origin.drain,
-                admission,
-                under_way,
-                recovered,
-            }
+            let mark = if needs_marks { policy::pool::mark(origin) } else { (at as u64) << 32 };
+            world.standings.of(&site.name, origin, uses_tls(origin)).as_member(origin, mark, now)
         };
-        let states = origins.iter().enumerate().map(state).collect();
+        let mut states = Vec::from_iter(origins.iter().enumerate().map(state));
+        // If all fail, as in an overload, no viewer gains from another member.
+        if states.iter().all(|it| it.is_down || it.is_drained) {
+            states
+                .iter_mut()
+                .for_each(|it| it.is_down &= it.admission == Admission::Avoid(Fault::Unconnected));
+        }
         Members { origins, states, affinity }
     }
 

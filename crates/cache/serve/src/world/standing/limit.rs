@@ -4,18 +4,13 @@
 //! `flow::share` divides the limit among the nodes, and `flow::Queue` decides who is next. A
 //! request waits here before it is sent, and keeps its place until the last byte of its response.
 
-mod ticket;
-
 use std::collections::{BTreeMap, BTreeSet};
-use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 
 use control::State;
-use flow::Queue;
 use flow::share::{self, Allotment, Claim, Needs};
-use futures_util::future::{Either, select};
-use model::limits::origins::{ORIGIN_QUEUE, ORIGIN_QUEUE_MAX, STANDINGS_MAX};
+use model::limits::origins::{ORIGIN_QUEUE, STANDINGS_MAX};
 use model::origin::ShieldChoice;
 use model::{DistributionName, LogPosition, Member, Moment, NodeName, Origin, Party, Tier};
 use placement::{Seat, View};
@@ -25,7 +20,7 @@ use crate::shields::Chosen;
 use crate::world::permit::OriginPermit;
 use crate::world::standing::{Sight, lock};
 
-use ticket::Ticket;
+use super::queue::{Capacity, FillDemand, OriginQueue, Permit};
 
 /// Limits of one server, beyond which those without a request are forgotten.
 const SETTINGS_MAX: usize = 64;
@@ -79,16 +74,15 @@ impl SharedLimit {
 }
 
 /// The limit of one origin.
-pub(crate) struct Limit(Mutex<Record>);
+pub(crate) type Limit = OriginQueue<FixedLimit>;
 
-struct Record {
+#[derive(Default)]
+pub(crate) struct FixedLimit {
     /// What the shares were computed from.
     basis: Option<Basis>,
     shares: Shares,
     allotment: Allotment,
     in_progress: u32,
-    queue: Queue<Arc<Ticket>>,
-    refused: u64,
 }
 
 /// What decides about shares: the roster, the limit, and the shields before the origin.
@@ -107,19 +101,6 @@ impl Shares {
     /// Whether the node in `seat` may ask the origin at all.
     pub(crate) fn entitle(&self, seat: Seat) -> bool {
         self.0.get(seat.index()).is_none_or(|share| *share > 0)
-    }
-}
-
-/// A place among the requests in progress. It is free again once this is dropped.
-pub(crate) struct RequestPermit {
-    limit: Arc<Limit>,
-    host: Arc<dyn Host>,
-}
-
-impl Drop for RequestPermit {
-    fn drop(&mut self) {
-        self.limit.lock().in_progress -= 1;
-        self.limit.admit(&self.host);
     }
 }
 
@@ -147,7 +128,8 @@ impl Limits {
         let limit = SharedLimit::join(known.entry(permit.origin().server()).or_default(), permit);
         drop(known);
         let basis = Basis { roster: mesh.view.version(), requests_max, shields };
-        let mut record = limit.lock();
+        let mut locked = limit.lock();
+        let record = &mut locked.capacity;
         let seat = mesh.view.seat_of(node);
         // A node that has not read the roster yet cannot tell that it has no share.
         let is_known = seat.is_some() || record.basis.is_some();
@@ -164,23 +146,22 @@ impl Limits {
             record.shares = Shares(shares.into());
             record.basis = Some(basis);
         }
-        drop(record);
+        drop(locked);
         Some(limit)
     }
 
     /// Whether requests to `origin` wait for their turn.
     pub(crate) fn is_reached(&self, origin: &Origin) -> bool {
-        self.find(origin).is_some_and(|limit| !limit.lock().queue.is_empty())
+        self.find(origin).is_some_and(|limit| limit.lock().waiting() > 0)
     }
 
     /// Adds what is known here to `sight`.
     pub(super) fn look(&self, origin: &Origin, now: Moment, sight: &mut Sight) {
         let Some(limit) = self.find(origin) else { return };
         let mut record = limit.lock();
-        record.queue.retain(is_awaited);
-        sight.share = Some(record.allotment.usable(now));
-        sight.waiting = u32::try_from(record.queue.len()).unwrap_or(u32::MAX);
-        sight.refused = record.refused;
+        sight.share = Some(record.capacity.allotment.usable(now));
+        sight.waiting += record.waiting();
+        sight.refused += record.refused;
     }
 
     fn find(&self, origin: &Origin) -> Option<Arc<Limit>> {
@@ -212,16 +193,15 @@ impl Basis {
     }
 }
 
-impl Default for Limit {
-    fn default() -> Limit {
-        Limit(Mutex::new(Record {
-            basis: None,
-            shares: Shares::default(),
-            allotment: Allotment::default(),
-            in_progress: 0,
-            queue: Queue::at_most(ORIGIN_QUEUE_MAX),
-            refused: 0,
-        }))
+impl Capacity for FixedLimit {
+    type Token = ();
+
+    fn take(&mut self, now: Moment) -> Option<()> {
+        (self.in_progress < self.allotment.usable(now)).then(|| self.in_progress += 1)
+    }
+
+    fn release(&mut self, _: Moment, (): ()) {
+        self.in_progress -= 1;
     }
 }
 
@@ -231,63 +211,20 @@ impl Limit {
         self: Arc<Self>,
         host: &Arc<dyn Host>,
         party: Party,
-    ) -> Result<RequestPermit, OriginError> {
-        let ticket = self.enter(host.now(), party)?;
-        self.admit(host);
-        match select(pin!(ticket.result()), host.sleep(ORIGIN_QUEUE)).await {
-            Either::Left((Some(place), _)) => Ok(place),
-            Either::Left((None, _)) | Either::Right(_) => {
-                self.lock().refused += 1;
-                Err(OriginError::Overloaded)
-            }
+        demand: Option<FillDemand>,
+    ) -> Result<Permit<FixedLimit>, OriginError> {
+        if let Some(permit) = self.try_take(host) {
+            return Ok(permit);
         }
+        if self.lock().capacity.allotment.usable(host.now()) == 0 {
+            self.lock().refused += u64::from(party != Party::NOBODY);
+            return Err(OriginError::NotEntitled);
+        }
+        self.wait(host, party, demand, host.sleep(ORIGIN_QUEUE)).await
     }
 
     /// The shares of all nodes in it.
     pub(crate) fn shares(&self) -> Shares {
-        self.lock().shares.clone()
+        self.lock().capacity.shares.clone()
     }
-
-    fn lock(&self) -> MutexGuard<'_, Record> {
-        lock(&self.0)
-    }
-
-    /// Joins the queue.
-    fn enter(&self, now: Moment, party: Party) -> Result<Arc<Ticket>, OriginError> {
-        let mut record = self.lock();
-        if record.allotment.usable(now) == 0 {
-            record.refused += u64::from(party != Party::NOBODY);
-            return Err(OriginError::NotEntitled);
-        }
-        if record.queue.len() >= ORIGIN_QUEUE_MAX {
-            record.queue.retain(is_awaited);
-        }
-        let ticket = Arc::new(Ticket::default());
-        let crowded_out = record.queue.push(party, ticket.clone());
-        drop(record);
-        crowded_out.into_iter().for_each(|ticket| ticket.decide(None));
-        Ok(ticket)
-    }
-
-    /// Calls those whose turn it is.
-    pub(crate) fn admit(self: &Arc<Self>, host: &Arc<dyn Host>) {
-        let now = host.now();
-        loop {
-            let mut record = self.lock();
-            if record.in_progress >= record.allotment.usable(now) {
-                return;
-            }
-            let Some(next) = record.queue.pop() else { return };
-            if is_awaited(&next) {
-                record.in_progress += 1;
-                drop(record);
-                next.decide(Some(RequestPermit { limit: self.clone(), host: host.clone() }));
-            }
-        }
-    }
-}
-
-/// Whether somebody still waits for the ticket: otherwise only the queue has it.
-fn is_awaited(ticket: &Arc<Ticket>) -> bool {
-    Arc::strong_count(ticket) > 1
 }

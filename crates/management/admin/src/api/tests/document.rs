@@ -83,6 +83,7 @@ const SECURITY: &str = "/default_cache_behavior/response_headers_policy/security
 fn elaborate() -> Value {
     let mut written = distribution("shop", "shop.example");
     written["custom_error_responses"] = json!([{ "error_code": 404 }]);
+    written["pages"] = json!([{ "path": "/down.html", "html": "down" }]);
     let mut origin = written["origins"][0].clone();
     for (key, value) in [
         ("id", json!("backup")),
@@ -93,12 +94,13 @@ fn elaborate() -> Value {
         ("origin_path", json!("/production")),
         ("custom_headers", json!([{ "name": "x-shop", "value": "1" }])),
         ("access", json!({ "kind": "s3", "region": "eu", "credentials": "env", "plus": "space" })),
-        ("health_check", json!({ "path": "/up" })),
+        ("health_check", json!({ "path": "/up", "timeout_seconds": 3 })),
         ("shield", json!("auto")),
         ("response_completion_timeout_seconds", json!(60)),
         ("stream_idle_timeout_seconds", json!(600)),
         ("long_poll_timeout_seconds", json!(300)),
         ("hedge", json!(true)),
+        ("adaptive_concurrency", json!(false)),
         ("requests_max", json!(100)),
         ("sni", json!("www.example")),
         ("connection_attempts", json!(1)),
@@ -207,6 +209,7 @@ fn the_documents_distribution_is_the_models() {
         ("CachePolicy", "/default_cache_behavior/cache_policy"),
         ("OriginRequestPolicy", "/default_cache_behavior/origin_request_policy"),
         ("CustomErrorResponse", "/custom_error_responses/0"),
+        ("StoredPage", "/pages/0"),
         ("RequestLimits", "/limits"),
         ("CacheShare", "/cache_share"),
         ("ResponseHeadersPolicy", RESPONSE_HEADERS),

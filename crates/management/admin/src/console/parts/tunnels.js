@@ -6,6 +6,12 @@ import { numeric, Table, text } from "../lib/table.js";
 import { badge, card } from "../lib/widgets.js";
 
 const POLL_SECONDS = 5;
+const STATES = {
+  up: ["good", "connected"],
+  draining: ["good", "draining"],
+  "origin-down": ["bad", "origin down"],
+  silent: ["bad", "silent"],
+};
 
 export function tunnelsCard(page) {
   const table = new Table({
@@ -15,7 +21,7 @@ export function tunnelsCard(page) {
       text("Sites", (one) => format.names(one.distributions ?? ["all"], 3)),
       {
         title: "State",
-        cell: (one) => (one.id ? badge("good", "connected") : badge("bad", "no connector")),
+        cell: (one) => badge(...(STATES[one.state] ?? ["bad", "no connector"])),
       },
       text("Address", (one) => one.address ?? ""),
       text("Nodes", (one) => format.names(one.nodes ?? [], 3)),

@@ -13,7 +13,7 @@ use anyhow::{Context, ensure};
 use bytes::Bytes;
 use http::{Method, StatusCode};
 use http_client::problem;
-use model::origin::EARLIER_RESPONSE_TIMEOUT_SECONDS;
+use model::origin::EARLIER_RESPONSE_TIMEOUTS_SECONDS;
 use model::{Distribution, Host, HttpVersion, NodeName, Origin};
 use terminal::output::{self, BOLD, DIM, paint};
 use terminal::table::{Fit, Table};
@@ -283,8 +283,8 @@ fn is_untouched(known: &Distribution, wanted: &Distribution) -> bool {
     let mut ours = wanted.clone();
     ours.purging.allow_from.clone_from(&known.purging.allow_from);
     if let (Some(ours), Some(known)) = (ours.origins.first_mut(), known.origins.first()) {
-        if known.response_timeout_seconds == EARLIER_RESPONSE_TIMEOUT_SECONDS {
-            ours.response_timeout_seconds = EARLIER_RESPONSE_TIMEOUT_SECONDS;
+        if EARLIER_RESPONSE_TIMEOUTS_SECONDS.contains(&known.response_timeout_seconds) {
+            ours.response_timeout_seconds = known.response_timeout_seconds;
         }
         // What `--origin` says.
         *ours = Origin {

@@ -2,7 +2,8 @@
 //!
 //! While it has too few, it dials all other nodes that it knows at once, and keeps those that answer
 //! first. With enough, it dials each new node once, and keeps it too if it is much nearer than all
-//! of them. It stores nothing.
+//! of them. A silent node is dialled again beside its connection, since it may have restarted. The
+//! connector stores nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -10,19 +11,19 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::{bail, ensure};
 use flow::nearest::is_much_faster;
 use futures_util::future::{BoxFuture, join_all};
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use model::limits::tunnels::UPLINKS;
-use model::{NodeName, TokenSecret};
+use model::{DefinitionName, NodeName, TokenSecret};
 use serde_json::json;
 use serve::lock;
 use terminal::{output, signals};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 use transport::tunnel::{Connect, TunnelError, Uplink};
 use wire::tunnel::{ConnectorHello, TunnelToken, Welcome};
 
@@ -35,6 +36,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(30);
 const PAUSE_OFFLINE_MAX: Duration = Duration::from_secs(2);
 /// For how long nodes may refuse the token before that is final: one may be behind the log.
 const REFUSED_MAX: Duration = Duration::from_secs(3);
+/// How long requests that have begun during a drain get after it.
+const FINISH_TIMEOUT: Duration = Duration::from_secs(5);
 const TOKEN_FILE_BYTES_MAX: usize = 4 * 1024;
 
 #[derive(clap::Args)]
@@ -48,6 +51,9 @@ pub(super) struct Arguments {
     /// The UDP address of a node, beside those in the token; may be repeated.
     #[arg(long = "node", value_name = "HOST:PORT")]
     nodes: Vec<String>,
+    /// Seconds for which requests in progress may go on after SIGTERM or Ctrl-C.
+    #[arg(long, value_name = "SECONDS", default_value_t = 30)]
+    drain_seconds: u32,
 }
 
 type Dialled = (SocketAddr, Result<Uplink, TunnelError>);
@@ -65,9 +71,12 @@ struct Connector {
     /// The RTT of the last handshake with each node.
     rtts: BTreeMap<NodeName, Duration>,
     uplinks: BTreeMap<NodeName, Arc<Uplink>>,
-    /// The nodes of `uplinks` that have accepted the token.
-    welcomed: BTreeSet<NodeName>,
-    sessions: JoinSet<(NodeName, TunnelError)>,
+    /// The nodes of `uplinks` that have accepted the token, with the tunnel's name.
+    welcomed: BTreeMap<NodeName, DefinitionName>,
+    /// Silent ones that were replaced. They may still have requests.
+    replaced: Vec<Arc<Uplink>>,
+    sessions: JoinSet<(Arc<Uplink>, TunnelError)>,
+    drains: JoinSet<()>,
     refused_since: Option<Instant>,
 }
 
@@ -79,13 +88,13 @@ struct Log {
 
 /// Runs until it is told to stop, or its token is revoked.
 pub(super) async fn run(
-    Arguments { token, to, nodes }: Arguments,
+    Arguments { token, to, nodes, drain_seconds }: Arguments,
     is_json: bool,
 ) -> anyhow::Result<()> {
     let token = read_token(&token)?;
     for name in &nodes {
-        let found = tokio::net::lookup_host(name).await.map(drop);
-        found.with_context(|| format!("--node {name}: expected HOST:PORT"))?;
+        let has_port = model::Authority::parse(name).is_ok_and(|it| it.port.is_some());
+        ensure!(has_port, "--node {name}: expected HOST:PORT");
     }
     let log = Arc::new(Log { is_json, last: Mutex::default() });
     let hello = ConnectorHello { secret: token.secret, id: rand::random::<u32>().into() };
@@ -107,8 +116,10 @@ pub(super) async fn run(
         names: BTreeMap::new(),
         rtts: BTreeMap::new(),
         uplinks: BTreeMap::new(),
-        welcomed: BTreeSet::new(),
+        welcomed: BTreeMap::new(),
+        replaced: Vec::new(),
         sessions: JoinSet::new(),
+        drains: JoinSet::new(),
         refused_since: None,
     };
     let stop = signals::stop()?;
@@ -117,7 +128,15 @@ pub(super) async fn run(
         () = stop => {}
         ended = connector.run() => ended?,
     }
-    join_all(connector.uplinks.values().map(|uplink| uplink.close())).await;
+    let stop = signals::stop()?;
+    let message =
+        format!("draining for at most {drain_seconds} s; a second signal stops it at once");
+    connector.log.say("draining", "connector", message);
+    tokio::select! {
+        () = stop => {}
+        () = connector.drain(Duration::from_secs(drain_seconds.into())) => {}
+    }
+    join_all(connector.all_uplinks().map(|uplink| uplink.close())).await;
     Ok(())
 }
 
@@ -157,6 +176,10 @@ impl Connector {
         let mut pause = PAUSE_MIN;
         let mut due = Instant::now();
         loop {
+            while self.drains.try_join_next().is_some() {}
+            if self.note_silence() {
+                due = due.min(Instant::now() + PAUSE_MIN);
+            }
             tokio::select! {
                 biased;
                 Some((node, welcome)) = welcomes.recv() => {
@@ -166,8 +189,8 @@ impl Connector {
                     }
                 }
                 Some(ended) = self.sessions.join_next() => {
-                    let (node, error) = ended?;
-                    if self.note_end(&node, &error)? {
+                    let (uplink, error) = ended?;
+                    if self.note_end(&uplink, &error)? {
                         pause = PAUSE_MIN;
                         due = Instant::now() + pause;
                     }
@@ -181,8 +204,35 @@ impl Connector {
                     due = Instant::now() + pause;
                     pause *= 2;
                 }
+                () = sleep(PAUSE_MIN) => {}
             }
         }
+    }
+
+    /// Waits for the requests in progress.
+    async fn drain(&self, limit: Duration) {
+        let began = Instant::now();
+        drop(timeout(limit, join_all(self.all_uplinks().map(|it| it.drain()))).await);
+        let rest = limit.saturating_sub(began.elapsed()).max(FINISH_TIMEOUT.min(limit));
+        drop(timeout(rest, join_all(self.all_uplinks().map(|it| it.finish()))).await);
+    }
+
+    /// Says which nodes answer. Returns whether any is silent.
+    fn note_silence(&self) -> bool {
+        for (node, tunnel) in &self.welcomed {
+            let (event, text) = match self.uplinks.get(node).is_none_or(|it| it.is_silent()) {
+                true => {
+                    ("disconnected", format!("not connected to {node}: {}", TunnelError::Silent))
+                }
+                false => ("connected", format!("tunnel {tunnel} is connected to {node}")),
+            };
+            self.log.say(event, node.as_str(), text);
+        }
+        self.uplinks.values().any(|it| it.is_silent())
+    }
+
+    fn all_uplinks(&self) -> impl Iterator<Item = &Arc<Uplink>> {
+        self.uplinks.values().chain(&self.replaced)
     }
 
     /// The addresses to dial. Those of the token count only while no node tells of better ones.
@@ -193,7 +243,10 @@ impl Connector {
             all.extend(&self.token.addresses);
         }
         for name in &self.named {
-            all.extend(tokio::net::lookup_host(name).await.into_iter().flatten());
+            match tokio::net::lookup_host(name).await {
+                Ok(addresses) => all.extend(addresses),
+                Err(error) => self.log.say("unreachable", name, format!("--node {name}: {error}")),
+            }
         }
         all.retain(|address| self.names.get(address).is_none_or(|name| self.wants(name)));
         all
@@ -203,7 +256,13 @@ impl Connector {
     fn wants(&self, node: &NodeName) -> bool {
         let rtt = self.rtts.get(node).copied().unwrap_or_default();
         let is_nearer = self.uplinks.values().all(|it| is_much_faster(rtt, it.lowest_rtt()));
-        !self.uplinks.contains_key(node) && (self.uplinks.len() < UPLINKS || is_nearer)
+        // One more, since a silent node may be dead.
+        let needs_spare =
+            self.uplinks.len() == UPLINKS && self.uplinks.values().any(|it| it.is_silent());
+        match self.uplinks.get(node) {
+            Some(uplink) => uplink.is_silent(),
+            None => self.uplinks.len() < UPLINKS || is_nearer || needs_spare,
+        }
     }
 
     fn note_dialled(
@@ -225,7 +284,11 @@ impl Connector {
         if !self.wants(&node) {
             return;
         }
-        self.uplinks.insert(node.clone(), uplink.clone());
+        if let Some(old) = self.uplinks.insert(node.clone(), uplink.clone()) {
+            self.replaced.push(old.clone());
+            self.welcomed.remove(&node);
+            self.drains.spawn(async move { old.retire().await });
+        }
         let hello = self.hello.clone();
         let connect = self.connect.clone();
         let welcomes = welcomes.clone();
@@ -233,22 +296,25 @@ impl Connector {
             // If too many wait, another node has told the same.
             let welcomed = |welcome| drop(welcomes.try_send((node.clone(), welcome)));
             let error = uplink.serve(&hello, connect, &welcomed).await;
-            (node, error)
+            (uplink, error)
         });
     }
 
     /// Returns whether the nodes have changed.
     fn note_welcome(&mut self, node: NodeName, Welcome { tunnel, nodes }: Welcome) -> bool {
         self.refused_since = None;
-        self.log.say("connected", node.as_str(), format!("tunnel {tunnel} is connected to {node}"));
-        self.welcomed.insert(node);
+        self.welcomed.insert(node, tunnel);
         std::mem::replace(&mut self.nodes, nodes) != self.nodes
     }
 
     /// Returns whether the connection had worked.
-    fn note_end(&mut self, node: &NodeName, error: &TunnelError) -> anyhow::Result<bool> {
+    fn note_end(&mut self, uplink: &Arc<Uplink>, error: &TunnelError) -> anyhow::Result<bool> {
+        if self.replaced.extract_if(.., |it| Arc::ptr_eq(it, uplink)).next().is_some() {
+            return Ok(false);
+        }
+        let node = &uplink.node;
         self.uplinks.remove(node);
-        let had_worked = self.welcomed.remove(node);
+        let had_worked = self.welcomed.remove(node).is_some();
         self.log.say("disconnected", node.as_str(), format!("not connected to {node}: {error}"));
         if *error == TunnelError::Revoked
             && self.welcomed.is_empty()

@@ -4,15 +4,15 @@ use std::future::ready;
 use std::time::Duration;
 
 use control::shields::SHIELDS_PROTOCOL;
-use futures_util::StreamExt;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
 use model::{Member, NodeName, Origin, Tier};
 use origins::Outbound;
 use ports::Members;
 use wire::origins::{Endpoint, ProbeOrigin, uses_tls_at};
-use wire::query::{Query, QueryError};
-use wire::tunnel::GetConnectors;
+use wire::query::QueryError;
+use wire::tunnel::{Connected, ConnectorState};
 
 use super::{ATTEMPTS_MAX, Relay};
 
@@ -52,34 +52,27 @@ impl Relay {
     /// Another node that connects to `endpoint`. The first to say so is on the shortest path.
     pub(super) async fn find_connecting(&self, endpoint: &Endpoint) -> Option<NodeName> {
         let (origin, _) = self.origin_at(endpoint)?;
-        self.first(self.candidates(&origin), &ProbeOrigin(endpoint.clone()), |it| it).await
+        let query = &ProbeOrigin(endpoint.clone());
+        let connects = |node| async move { self.nodes.ask(&node, query).await.unwrap_or(false) };
+        first(self.candidates(&origin), connects).await
     }
 
-    /// A node that holds a connector of `tunnel` other than those that are `failing`.
+    /// A node that holds a working connector of `tunnel`. Of those that are `failing` here, only a
+    /// silent one may work there.
     pub(super) async fn find_other_connector(
         &self,
         tunnel: &str,
-        failing: &[u64],
+        failing: &[(u64, ConnectorState)],
     ) -> Option<NodeName> {
         let holders = self.holders(tunnel).into_iter().map(|it| it.name).collect();
-        self.first(holders, &GetConnectors, |held| {
-            held.iter().any(|it| it.tunnel.as_str() == tunnel && !failing.contains(&it.id))
-        })
-        .await
-    }
-
-    /// The first of `nodes` whose response `is_good`.
-    async fn first<Q: Query>(
-        &self,
-        nodes: Vec<NodeName>,
-        query: &Q,
-        is_good: impl Fn(Q::Response) -> bool + Copy,
-    ) -> Option<NodeName> {
-        let ask = |node| async move {
-            self.nodes.ask(&node, query).await.is_ok_and(is_good).then_some(node)
+        let fails = |id| failing.iter().any(|it| it.0 == id && it.1 != ConnectorState::Silent);
+        let works = |(it, state): &(Connected, ConnectorState)| {
+            it.tunnel.as_str() == tunnel && *state == ConnectorState::Up && !fails(it.id)
         };
-        let responses: FuturesUnordered<_> = nodes.into_iter().map(ask).collect();
-        responses.filter_map(ready).next().await
+        let holds = |node| async move {
+            self.nodes.connectors(node).await.is_ok_and(|all| all.iter().any(works))
+        };
+        first(holders, holds).await
     }
 
     /// A few live nodes that may connect to `origin`. A firewall most likely admits the shields that
@@ -114,6 +107,16 @@ impl Relay {
         let origin = origins.find(|origin| endpoint.is_of(origin))?;
         Some((origin.clone(), uses_tls_at(origin, &endpoint.domain_name, endpoint.port)?))
     }
+}
+
+/// The first of `nodes` that turns out to be good.
+async fn first<F: Future<Output = bool>>(
+    nodes: Vec<NodeName>,
+    is_good: impl Fn(NodeName) -> F,
+) -> Option<NodeName> {
+    let ask = |node: NodeName| is_good(node.clone()).map(|it| it.then_some(node));
+    let responses: FuturesUnordered<_> = nodes.into_iter().map(ask).collect();
+    responses.filter_map(ready).next().await
 }
 
 fn may_connect(member: &Member, origin: &Origin) -> bool {

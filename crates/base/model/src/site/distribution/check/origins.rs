@@ -154,6 +154,8 @@ fn timeouts(at: &str, origin: &Origin) -> Result<(), Misfit> {
     if let Some(check) = &origin.health_check {
         let key = format!("{at}.health_check.interval_seconds");
         within(&key, check.interval_seconds, 1, 300)?;
+        let key = format!("{at}.health_check.timeout_seconds");
+        within(&key, check.effective_timeout_seconds(), 1, 120)?;
     }
     for (key, seconds) in [
         ("stream_idle_timeout_seconds", origin.stream_idle_timeout_seconds),
