@@ -1,4 +1,4 @@
-//! The targets of `benches/offload`. `count` builds an optimized program first.
+//! The targets of `benches/offload` and `benches/outages`. `count` builds an optimized program first.
 
 use anyhow::ensure;
 use tokio::process::Command;
@@ -6,17 +6,29 @@ use tokio::process::Command;
 use crate::clients::with_all;
 use crate::cluster::stage;
 
-const BENCHES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../benches/offload");
+const BENCHES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../benches");
 
 #[test]
 fn offload_meets_its_targets() {
-    with_all(&["faketime", "/usr/sbin/nginx"], async || bench("count", &[]).await);
+    with_all(&["faketime", "/usr/sbin/nginx"], async || bench("offload/count", &[]).await);
 }
 
 #[test]
 fn changes_of_the_mesh_spare_the_origin() {
     let program = ["--program", env!("CARGO_BIN_EXE_shoal")];
-    with_all(&["/usr/sbin/nginx"], async || bench("changes", &program).await);
+    with_all(&["/usr/sbin/nginx"], async || bench("offload/changes", &program).await);
+}
+
+#[test]
+fn outages_fail_no_more_requests_than_behind_haproxy() {
+    let program = ["--program", env!("CARGO_BIN_EXE_shoal")];
+    with_all(&["/usr/sbin/haproxy", "gunicorn"], async || bench("outages/events", &program).await);
+}
+
+#[test]
+fn outages_do_not_follow_from_a_refill() {
+    let program = ["--program", env!("CARGO_BIN_EXE_shoal")];
+    with_all(&["python3"], async || bench("outages/refill", &program).await);
 }
 
 async fn bench(name: &str, arguments: &[&str]) -> anyhow::Result<()> {
