@@ -29,7 +29,7 @@ const END: [u8; HEADER_BYTES] = [0; HEADER_BYTES];
 /// A length that no frame has.
 const GIVEN_UP: [u8; HEADER_BYTES] = [255; HEADER_BYTES];
 /// Another one, which is skipped. Only connectors with heartbeats get it.
-const PADDING: [u8; HEADER_BYTES] = [254; HEADER_BYTES];
+const PADDING: [u8; HEADER_BYTES] = [253; HEADER_BYTES];
 /// Bytes that may wait to be written with the next frame.
 const QUEUED_BYTES_MAX: usize = 2 * 1024;
 /// A stream that has more bytes yields to shorter ones, whose time is mostly latency.
