@@ -2,8 +2,8 @@
 //!
 //! A saturated origin queues requests: it answers them in their order, and its latency keeps rising
 //! with their number. Only then is there a limit. It keeps the latency just below a *ceiling*,
-//! by Little's law. If fewer requests take just as long, the origin is merely
-//! slow, and the ceiling is doubled.
+//! by Little's law. If fewer requests take just as long, the origin is merely slow, and the ceiling
+//! is doubled.
 //!
 //! Nodes do not coordinate. Their ceilings are powers of two, so that they arrive at the same one.
 
@@ -16,8 +16,9 @@ use model::Moment;
 pub const PROMPT: Duration = Duration::from_millis(100);
 /// The latest of the other responses, which are judged together.
 const WINDOW: usize = 5;
-/// No limit is lower, and none begins at a lower concurrency than the second.
+/// So that a wrong guess does not stop a small site.
 const LIMIT_MIN: f64 = 8.0;
+/// Below it, the order of responses is mostly chance.
 const CONCURRENCY_MIN: f64 = 10.0;
 /// The lowest ceiling in seconds, and as a multiple of the latency before the overload.
 const CEILING_MIN: f64 = 1.0;
@@ -138,7 +139,7 @@ impl AdaptiveLimit {
         self.forget_long_polls(now, median.latency);
         self.lowest.take_if(|(it, at)| median.latency <= *it || now.since(*at) > LIFETIME);
         let (lowest, _) = *self.lowest.get_or_insert((median.latency, now));
-        let is_rising = self.trend.get_or_insert(Trend::from(median)).note(median);
+        let is_rising = self.trend.get_or_insert(Trend::new(median)).note(median);
         if self.overload.is_none() && is_rising && self.is_from_queue(median) {
             self.overload = Some(Overload::new(now, lowest));
         }
@@ -177,11 +178,11 @@ impl AdaptiveLimit {
 }
 
 impl Trend {
-    fn from(sample: Sample) -> Trend {
+    fn new(sample: Sample) -> Trend {
         Trend { rises: 0, last_step: sample }
     }
 
-    /// Returns whether `sample` is a further step of enough.
+    /// Returns whether `sample` is a further rise, and there have been enough.
     fn note(&mut self, sample: Sample) -> bool {
         let latency = sample.latency / self.last_step.latency;
         let concurrency = sample.concurrency / self.last_step.concurrency;
@@ -190,8 +191,9 @@ impl Trend {
             self.last_step = sample;
             return self.rises >= RISES_MIN;
         }
+        // The latency has fallen, has jumped by itself, or has not followed the concurrency.
         if !(1.0 / SAME..RISE * RISE).contains(&latency) || concurrency > latency * 2.0 {
-            *self = Trend::from(sample);
+            *self = Trend::new(sample);
         }
         false
     }
@@ -222,12 +224,14 @@ impl Overload {
             // It was sent under the earlier limit.
             Some((_, first_id)) if sample.id < first_id => {}
             _ if sample.latency <= self.ceiling => {
+                // The latency has followed the limit, and may follow it further.
                 if self.cut.take().is_some() {
                     self.confidence = CONFIDENCE_MAX.min(self.confidence + 2);
                     self.ceiling = ceiling_for(self.baseline).max(self.ceiling / 2.0);
                 }
                 self.limit = self.limit.max(sample.concurrency * factor.clamp(SAME, 2.0));
             }
+            // Fewer requests have taken just as long.
             Some((before, _))
                 if self.confidence == 0
                     && (1.0 / SAME..SAME).contains(&(sample.latency / before.latency)) =>

@@ -112,7 +112,7 @@ impl Connectors {
         }
     }
 
-    /// The connectors of `tunnel`: first, of the nearest that work, the one with the fewest connections.
+    /// The connectors of `tunnel` by their state, their distance, and then their connections.
     fn ranked(&self, tunnel: &str) -> Vec<Arc<Connector>> {
         let near = self.rtt(tunnel).unwrap_or_default() * 2 + NOTICEABLE;
         let mut all = self.of(tunnel);
