@@ -259,7 +259,9 @@ fn slices_come_from_the_member_of_the_first() {
             lab.set_dice(slice);
             if slice == 3 {
                 let first = lab.origin.seen()[0].to.clone();
+                let state = lab.world("e1").ledger.state().clone();
                 lab.configure(|site| {
+                    site.clone_from(state.distributions().next().unwrap());
                     site.origins.iter_mut().for_each(|it| it.drain = it.id == first)
                 });
             }

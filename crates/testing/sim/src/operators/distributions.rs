@@ -4,7 +4,7 @@ use model::{CacheBehavior, Distribution, DistributionName, Host, Logging, Origin
 
 use crate::origin::staged;
 use crate::scenario::Scenario;
-use crate::scenario::outages::{BACKUP, COVERED, requests_max};
+use crate::scenario::outages::{BACKUP, COVERED, TIMEOUT_SECONDS, requests_max};
 
 pub(super) fn distributions(scenario: &Scenario) -> impl Iterator<Item = Distribution> {
     let limit = scenario.has_limit().then(|| requests_max(scenario.members.len()));
@@ -13,6 +13,7 @@ pub(super) fn distributions(scenario: &Scenario) -> impl Iterator<Item = Distrib
         let is_covered = limit.is_some() && name.as_str() == COVERED;
         let mut site = distribution(name, aliases);
         site.origins[0].requests_max = limit;
+        site.origins[0].response_timeout_seconds = TIMEOUT_SECONDS;
         let mut site = if is_covered { covered(site) } else { site };
         // The variant header counts as a credential. One fetch is promised to such requests only if
         // the origin answers within this timeout.

@@ -19,6 +19,8 @@ pub(crate) struct Stumbles {
 pub(crate) const COVERED: &str = "shop";
 /// The id of the origin that always works.
 pub(crate) const BACKUP: &str = "backup";
+/// The origins' response timeout. [`LAST`] has room for it after the longest outage.
+pub(crate) const TIMEOUT_SECONDS: u32 = 60;
 /// No outage begins later than this before the viewers stop, so that all responses can end.
 const LAST: Duration = Duration::from_secs(120);
 
