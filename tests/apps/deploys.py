@@ -6,6 +6,7 @@ import json
 import os
 import re
 import subprocess
+from collections import Counter
 from functools import partial
 from pathlib import Path
 
@@ -140,7 +141,10 @@ def visit(url, other, admin, program):
     sent = sum(size for path, size in second.sizes().items() if path in renamed)
     print(f"{len(renamed)} renamed files: {sent} bytes instead of {ordinary}; {counts()}")
     assert sent * 100 <= ordinary * PERCENT_MAX
-    assert counts()["deltas_computed"] == expected
+    # The page has several `lib.*.js`. If one is cached in time, Chromium offers it for the next.
+    names = Counter(HASH.sub(r".\1", path) for path in tab.sizes())
+    namesakes = sum(count * (count - 1) for count in names.values())
+    assert counts()["deltas_computed"] <= expected + namesakes < 1.2 * expected, namesakes
     explained = shoal("explain", url + renamed[0])
     assert explained["versioned_files"]["saved_bytes"] == counts()["saved_bytes"] > 0
     assert "dictionary hash" in {entry["kind"] for entry in explained["entries"]}
