@@ -190,7 +190,8 @@ mod tests {
             steps in proptest::collection::vec((0..6_u8, 0..8_u8), 0..400),
             max in 0..20_usize,
         ) {
-            let (mut queue, mut inside) = (Queue::new(max, |_| Priority::Pass), 0);
+            let mut queue = Queue::new(max, |_| Priority::Pass);
+            let mut inside = 0;
             for (number, (address, step)) in steps.into_iter().enumerate() {
                 match step {
                     0 => {

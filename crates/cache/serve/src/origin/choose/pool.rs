@@ -96,7 +96,7 @@ pub(super) async fn send(line: &Line<'_>, group: &OriginGroup, mut outgoing: Out
         {
             answer.headers.append(VARY, HeaderValue::from_static("*"));
         }
-        if let (true, Ok(answer)) = (names_member, &mut answered) {
+        if names_member && let Ok(answer) = &mut answered {
             let member = PoolMember { mark: policy::pool::mark(origin), is_substitute: is_own_up };
             stored::set_pool_member(&mut answer.headers, member);
         }
