@@ -88,11 +88,21 @@ impl ports::Encoders for Codecs {
 
     fn delta(&self, dictionary: &[u8], content: &[u8]) -> io::Result<Vec<u8>> {
         let mut encoder = ZstdEncoder::with_ref_prefix(Vec::new(), DELTA_LEVEL, dictionary)?;
-        encoder.window_log(DELTA_WINDOW)?;
+        encoder.window_log(delta_window(dictionary.len(), content.len()))?;
         encoder.long_distance_matching(true)?;
         encoder.set_pledged_src_size(Some(content.len() as u64))?;
         encoder.write_all(content)?;
         encoder.finish()
+    }
+}
+
+/// As a power of two. Decoders also support 1.25 times the size of the dictionary (RFC 9842 §5), and
+/// a frame that fits into its window states only its own size.
+fn delta_window(dictionary: usize, content: usize) -> u32 {
+    let allowed = (dictionary + dictionary / 4).max(1 << DELTA_WINDOW);
+    match content <= allowed {
+        true => (dictionary + content).next_power_of_two().ilog2().max(DELTA_WINDOW),
+        false => allowed.ilog2(),
     }
 }
 
@@ -173,5 +183,24 @@ mod tests {
             early.extend_from_slice(&encoder.finish().unwrap());
             assert_eq!(decode(coding, &early), b"the beginning of a page, and its end");
         }
+    }
+
+    #[test]
+    fn delta_of_a_large_file_is_small_and_its_window_is_allowed() {
+        let numbers = std::iter::successors(Some(1_u64), |it| {
+            Some(it.wrapping_mul(0x5851_f42d_4c95_7f2d) + 1)
+        });
+        let old = Vec::from_iter(numbers.map(|it| (it >> 56) as u8).take(10 << 20));
+        let new = [b"a;", &old[..]].concat();
+        let delta = Codecs.delta(&old, &new).unwrap();
+        assert!(delta.len() < 5_000, "{}", delta.len());
+        assert_ne!(delta[4] & 0x20, 0, "a single segment, whose window is its size");
+        let mut decoded = Vec::new();
+        zstd::stream::read::Decoder::with_ref_prefix(&delta[..], &old)
+            .unwrap()
+            .read_to_end(&mut decoded)
+            .unwrap();
+        assert!(decoded == new);
+        assert_eq!(delta_window(10 << 20, 13 << 20), DELTA_WINDOW);
     }
 }
