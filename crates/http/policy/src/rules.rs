@@ -23,7 +23,7 @@ use crate::readings::Readings;
 use crate::verdict::Scheme;
 use conditions::{Paths, Rewritten};
 
-pub use conditions::{holds_for_response, treats_alike};
+pub use conditions::{holds_for_response, may_guard, treats_alike};
 
 /// A viewer's request, as rules see it.
 #[derive(Clone, Copy)]

@@ -1,15 +1,20 @@
 //! Which responses are versioned files, and which answers say that the origin has lost one.
 
+mod name;
+
 use std::time::Duration;
 
-use http::header::CONTENT_TYPE;
+use http::header::{CACHE_CONTROL, CONTENT_TYPE, ORIGIN};
 use http::{HeaderMap, StatusCode};
-use model::{Origin, Path, VersionedFiles};
+use model::{Host, Origin, Path, RequestHeaders, VersionedFiles};
 
-/// A name that only may have a hash also needs so long a lifetime: `jquery.Validate.js` has none.
+use crate::Scheme;
+use crate::encoding::weight_of;
+use name::Confidence;
+
+/// Next.js has the hash of some files in their directory. In development, they have no lifetime.
+const OF_NEXTJS: &str = "/_next/static/";
 const LONG_LIFETIME: Duration = Duration::from_secs(24 * 60 * 60);
-/// Characters of the hashes of Vite and Rollup, and of the shortest in hex.
-const HASH_CHARS: usize = 8;
 const CODE: [&str; 5] = ["js", "mjs", "cjs", "css", "wasm"];
 const FONTS: [&str; 5] = ["woff2", "woff", "ttf", "otf", "eot"];
 
@@ -20,38 +25,17 @@ pub struct Hashed<'a> {
     pub prefix: &'a str,
     /// What comes after it.
     pub suffix: &'a str,
-    /// Whether it can hardly be a word.
-    is_certain: bool,
+    confidence: Confidence,
 }
 
 impl<'a> Hashed<'a> {
-    /// The parts of a script, a style sheet, a font or WebAssembly with a hash in its name.
+    /// The parts of a script, a style sheet, a font or WebAssembly whose name has the form of one
+    /// with a hash.
     pub fn of(path: &'a Path) -> Option<Hashed<'a>> {
         let path = path.without_query();
-        let (stem, _) =
-            path.rsplit_once('.').filter(|_| is_code(path) || has_extension(path, &FONTS))?;
-        let name = stem.rfind('/').map_or(0, |slash| slash + 1);
-        let split = |start: usize, end: usize, is_certain| Hashed {
-            prefix: &path[..start],
-            suffix: &path[end..],
-            is_certain,
-        };
-        let mut end = stem.len();
-        for word in stem[name..].rsplit(['.', '-', '_', '~']) {
-            let has = |kind: fn(&u8) -> bool| word.as_bytes().iter().any(kind);
-            if word.len() >= HASH_CHARS && word.bytes().all(|it| it.is_ascii_hexdigit()) {
-                let is_certain = has(u8::is_ascii_digit) && has(u8::is_ascii_alphabetic);
-                return Some(split(end - word.len(), end, is_certain));
-            }
-            end = end.saturating_sub(word.len() + 1);
-        }
-        let start = stem.len().checked_sub(HASH_CHARS).filter(|start| *start > name)?;
-        let (before, hash) = stem.split_at_checked(start)?;
-        let is_base64 = hash.bytes().all(|it| it.is_ascii_alphanumeric() || b"-_".contains(&it));
-        let is_no_word = hash.bytes().any(|it| it.is_ascii_uppercase() || it.is_ascii_digit());
-        let is_of_vite = before.ends_with('-') && stem[..name].ends_with("/assets/");
-        (is_base64 && is_no_word && before.ends_with(['.', '-']))
-            .then(|| split(start, stem.len(), is_of_vite))
+        let (stem, _) = path.rsplit_once('.').filter(|_| is_asset(path))?;
+        let (hash, confidence) = name::find_hash(stem)?;
+        Some(Hashed { prefix: &path[..hash.start], suffix: &path[hash.end..], confidence })
     }
 
     /// Whether both are releases of one file.
@@ -72,22 +56,27 @@ pub fn is_versioned(
     response: &HeaderMap,
     lifetime: Duration,
 ) -> bool {
-    let is_named = match files {
-        VersionedFiles::Hashed(false) => false,
-        VersionedFiles::Hashed(true) => match Hashed::of(path) {
-            Some(hashed) => hashed.is_certain || lifetime >= LONG_LIFETIME,
-            None => path.as_str().contains("/_next/static/") && lifetime >= LONG_LIFETIME,
-        },
-        VersionedFiles::Paths(patterns) => {
-            patterns.iter().any(|it| crate::readings::covers(it, path.without_query().as_bytes()))
-        }
-    };
-    is_named && !is_page(response)
+    let is_immutable = || weight_of(response, &CACHE_CONTROL, "immutable").is_some();
+    is_named(files, path, is_immutable, lifetime) && !is_page(response)
 }
 
 /// Whether any response for `path` can be one.
 pub fn may_be_versioned(files: &VersionedFiles, path: &Path) -> bool {
-    is_versioned(files, path, &HeaderMap::new(), LONG_LIFETIME)
+    is_named(files, path, || true, LONG_LIFETIME)
+}
+
+/// Whether the `response` is a page that an origin sends in place of a versioned file that it lacks.
+pub fn is_fallback_page(files: &VersionedFiles, path: &Path, response: &HeaderMap) -> bool {
+    is_page(response) && is_asset(path.without_query()) && may_be_versioned(files, path)
+}
+
+/// Whether the `Origin` of a request is that of its own URL. Browsers send it for module scripts and
+/// fonts, and then need no CORS headers.
+pub fn has_own_origin(headers: &RequestHeaders, scheme: Scheme, host: &Host) -> bool {
+    headers.get(ORIGIN).is_some_and(|origin| match HeaderMap::get(headers, "sec-fetch-site") {
+        Some(site) => site == "same-origin",
+        None => *origin == format!("{}://{}", scheme.as_str(), headers.authority(host)),
+    })
 }
 
 /// Whether an answer says that `origin` has no such file: a 404, its fallback page, or the 403 with
@@ -99,6 +88,29 @@ pub fn is_missing(status: StatusCode, response: &HeaderMap, origin: Option<&Orig
         StatusCode::OK | StatusCode::PARTIAL_CONTENT => is_page(response),
         _ => false,
     }
+}
+
+fn is_named(
+    files: &VersionedFiles,
+    path: &Path,
+    is_immutable: impl FnOnce() -> bool,
+    lifetime: Duration,
+) -> bool {
+    match files {
+        VersionedFiles::Hashed(false) => false,
+        VersionedFiles::Hashed(true) => match Hashed::of(path).map(|it| it.confidence) {
+            Some(Confidence::Certain) => true,
+            Some(Confidence::Possible) if is_immutable() => true,
+            _ => path.without_query().contains(OF_NEXTJS) && lifetime >= LONG_LIFETIME,
+        },
+        VersionedFiles::Paths(patterns) => {
+            patterns.iter().any(|it| crate::readings::covers(it, path.without_query().as_bytes()))
+        }
+    }
+}
+
+fn is_asset(path: &str) -> bool {
+    is_code(path) || has_extension(path, &FONTS)
 }
 
 fn is_page(response: &HeaderMap) -> bool {
@@ -114,10 +126,17 @@ fn has_extension(path: &str, known: &[&str]) -> bool {
 mod tests {
     use super::*;
 
-    fn is(path: &str, seconds: u64) -> bool {
-        let path = Path::parse(path).unwrap();
-        let lifetime = Duration::from_secs(seconds);
-        is_versioned(&VersionedFiles::Hashed(true), &path, &HeaderMap::new(), lifetime)
+    /// With a lifetime of a day, and also with `immutable`.
+    fn verdicts(path: &str) -> [bool; 2] {
+        ["max-age=86400", "max-age=86400, Immutable"].map(|said| {
+            let response = HeaderMap::from_iter([(CACHE_CONTROL, said.parse().unwrap())]);
+            is_versioned(
+                &VersionedFiles::Hashed(true),
+                &Path::parse(path).unwrap(),
+                &response,
+                LONG_LIFETIME,
+            )
+        })
     }
 
     #[test]
@@ -125,6 +144,8 @@ mod tests {
         for (path, expected) in [
             ("/static/js/Audio.E7mXXQ9p.js", "/static/js/Audio.*.js"),
             ("/assets/index-C1J-R_N2.css?v=1", "/assets/index-*.css"),
+            ("/assets/a.md.B7x2kQ9a.lean.js", "/assets/a.md.*.lean.js"),
+            ("/assets/queries-LIOgKzLg2.js", "/assets/queries-*.js"),
             ("/lab/1082.c5aae43282a27dc3.js", "/lab/1082.*.js"),
             ("/js/main.0a1b2c3d.chunk.js", "/js/main.*.chunk.js"),
             ("/chunks/4bd1b696-182b6b13bdad92e3.js", "/chunks/4bd1b696-*.js"),
@@ -137,17 +158,31 @@ mod tests {
     }
 
     #[test]
-    fn doubtful_name_needs_a_long_lifetime() {
-        for path in
-            ["/jquery.Validate.js", "/app.20260101.js", "/_next/static/id/_buildManifest.js"]
+    fn immutable_decides_only_for_a_name_that_may_be_a_hash() {
+        let certain = [
+            "/assets/index-C1JORDN2.css",
+            "/app.0a1b2c3d.js",
+            "/chunk-5BK2QXZT.js",
+            "/chunks/B2Gpw_fT.js",
+            "/_next/static/id/_buildManifest.js",
+        ];
+        let possible =
+            ["/app.20260101.js", "/_nuxt/DhOdXL36.js", "/_nuxt/a372e58.js", "/a.IE9fixes.css"];
+        let words = [
+            "/assets/page-Settings.js",
+            "/Control.Geocoder.js",
+            "/Shop.Services.wasm",
+            "/assets/lang-ui-zh_CN.js",
+            "/my-app-main.js",
+            "/ed25519.js",
+            "/0a1b2c3d/app.js",
+            "/a.0a1b2c3d.png",
+            "/a?/_next/static/",
+        ];
+        for (paths, expected) in
+            [(&certain[..], [true; 2]), (&possible, [false, true]), (&words, [false; 2])]
         {
-            assert!(!is(path, 3_600) && is(path, 86_400), "{path}");
-        }
-        assert!(is("/assets/index-C1JORDN2.css", 60) && is("/app.0a1b2c3d.js", 60));
-        for path in
-            ["/jquery.validate.js", "/my-app-main.js", "/0a1b2c3d/app.js", "/a.0a1b2c3d.png"]
-        {
-            assert!(!is(path, 86_400), "{path}");
+            paths.iter().for_each(|path| assert_eq!(verdicts(path), expected, "{path}"));
         }
     }
 }

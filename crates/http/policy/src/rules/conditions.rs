@@ -120,6 +120,25 @@ pub fn treats_alike(site: &model::Distribution, one: &model::Path, other: &model
     })
 }
 
+/// Whether a rule of `site` may give `path` only to some viewers: those who authenticate, or whom a
+/// block excepts.
+pub fn may_guard(site: &model::Distribution, path: &model::Path) -> bool {
+    let covers = |when: &Conditions| {
+        let readings = Readings::of(site, path);
+        (when.path.is_empty() || when.path.iter().any(|it| it.finds(&readings)))
+            && (when.path_regex.is_empty() || when.path_regex.iter().any(|it| it.finds(&readings)))
+    };
+    let has_allow_list = site.rules.iter().any(|rule| rule.allow);
+    site.rules.iter().any(|rule| {
+        let authenticates = rule.basic_auth.is_some()
+            || rule.jwt.is_some()
+            || rule.forward_auth.is_some()
+            || rule.client_certificate.is_some();
+        let is_guard = authenticates || rule.block && (has_allow_list || rule.when.not.is_some());
+        is_guard && covers(&rule.when)
+    })
+}
+
 /// A pattern for paths.
 trait Pattern {
     /// Whether it matches a canonical path.
