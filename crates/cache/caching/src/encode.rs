@@ -43,6 +43,15 @@ impl Coding {
         }
     }
 
+    /// The only coding of a `response`, if it is one of these.
+    pub fn of(response: &HeaderMap) -> Option<Coding> {
+        Coding::named(field::only(response, &CONTENT_ENCODING)?.as_bytes())
+    }
+
+    pub(crate) fn named(name: &[u8]) -> Option<Coding> {
+        Coding::ALL.into_iter().find(|it| name.eq_ignore_ascii_case(it.as_str().as_bytes()))
+    }
+
     /// A policy that enables no coding leaves the choice among all of them.
     fn is_enabled(self, policy: &CachePolicy) -> bool {
         match self {
@@ -205,7 +214,7 @@ pub fn negotiate(request: &HeaderMap, policy: &CachePolicy) -> Option<Coding> {
 }
 
 /// A coding and its weight in thousandths (RFC 9110 §12.4.2); none if the weight is malformed.
-fn weighted(member: &[u8]) -> Option<(&[u8], u16)> {
+pub(crate) fn weighted(member: &[u8]) -> Option<(&[u8], u16)> {
     if !member.contains(&b';') {
         return Some((member, 1_000));
     }

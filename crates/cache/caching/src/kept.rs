@@ -3,7 +3,9 @@
 
 use std::time::{Duration, SystemTime};
 
-use http::header::{DATE, EXPIRES};
+use http::header::{
+    ACCEPT_ENCODING, ACCESS_CONTROL_ALLOW_ORIGIN, CACHE_CONTROL, DATE, EXPIRES, ORIGIN,
+};
 use http::{HeaderMap, HeaderName, HeaderValue};
 use model::tag::KEPT;
 
@@ -14,6 +16,9 @@ static SUNSET: HeaderName = HeaderName::from_static("sunset");
 
 /// How long a kept file is fresh at most: by then, the origin may have it again, or answer 410.
 const LIFETIME_MAX: Duration = Duration::from_secs(10 * 60);
+
+/// How long browsers may cache a versioned file to which the origin gives no lifetime.
+const BROWSER_TTL_SECONDS: u32 = 24 * 60 * 60;
 
 /// The fields that renew the `stored` ones at `now`, for a file that is kept for `keep` after it was
 /// first missing; `None` once that has passed.
@@ -43,6 +48,30 @@ pub fn limit(terms: Terms, response: &HeaderMap) -> Terms {
         stale_if_error: None,
         must_revalidate: true,
         ..terms
+    }
+}
+
+/// Whether a `response` is the file for all clients, apart from its coding and its CORS headers.
+pub fn is_one_file(response: &HeaderMap) -> bool {
+    let is_neutral = |name: &HeaderName| {
+        name == ACCEPT_ENCODING
+            || name == ORIGIN
+            || name.as_str().starts_with("access-control-request-")
+    };
+    crate::vary(response).into_fields().iter().all(is_neutral)
+}
+
+/// Whether the pages of all origins may read a `response`.
+pub fn allows_any_origin(response: &HeaderMap) -> bool {
+    response.get(ACCESS_CONTROL_ALLOW_ORIGIN).is_some_and(|it| it == "*")
+}
+
+/// Gives a versioned file a lifetime from `now`, unless it has one: Chromium keeps a dictionary only
+/// while it is fresh.
+pub fn ensure_browser_ttl(response: &mut HeaderMap, now: SystemTime) {
+    if !response.contains_key(CACHE_CONTROL) && !response.contains_key(EXPIRES) {
+        crate::set_browser_ttl(response, BROWSER_TTL_SECONDS);
+        response.insert(DATE, written(now));
     }
 }
 

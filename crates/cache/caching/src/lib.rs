@@ -12,6 +12,7 @@ mod unstorable;
 pub mod freshness;
 pub mod plan;
 pub mod variant;
+pub mod slot;
 pub mod tags;
 pub mod groups;
 pub mod invalidate;

@@ -113,6 +113,10 @@ pub fn freshen(stored: &Head, answer: &Head) -> Head {
             headers.append(name, value.clone());
         }
     }
+    // A 304 has nothing to compress, so its `Vary` may lack the name.
+    if crate::varies_by_coding(&stored.headers) {
+        crate::add_vary(&mut headers);
+    }
     Head {
         status: stored.status,
         headers,

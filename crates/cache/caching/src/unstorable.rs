@@ -30,11 +30,13 @@ pub enum Unstorable {
     Tags,
     /// Never fresh and without a validator: it could never be served.
     NeverFresh,
+    /// It says that a versioned file is missing, and would take the place of that.
+    MissingFile,
 }
 
 impl Unstorable {
     /// All of them.
-    pub const ALL: [Unstorable; 13] = [
+    pub const ALL: [Unstorable; 14] = [
         Unstorable::Method,
         Unstorable::Disabled,
         Unstorable::Partial,
@@ -48,6 +50,7 @@ impl Unstorable {
         Unstorable::Cookie,
         Unstorable::Tags,
         Unstorable::NeverFresh,
+        Unstorable::MissingFile,
     ];
 
     /// The reason for `detail` in `Cache-Status`, logs and metrics.
@@ -66,6 +69,7 @@ impl Unstorable {
             Unstorable::Cookie => "cookie",
             Unstorable::Tags => "tags",
             Unstorable::NeverFresh => "never-fresh",
+            Unstorable::MissingFile => "missing-file",
         }
     }
 }

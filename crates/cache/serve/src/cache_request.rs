@@ -1,5 +1,7 @@
 //! A request to the cache of one tier, by a viewer at its edge, or by a peer from the tier below.
 
+mod variants;
+
 use std::borrow::Cow;
 use std::sync::Arc;
 
@@ -7,7 +9,7 @@ use caching::{Coding, Obstacles, RequestDirectives, Rules, Storability, Terms, U
 use control::{Standing, State, Tentative};
 use http::header::{
     AUTHORIZATION, COOKIE, IF_MATCH, IF_MODIFIED_SINCE, IF_NONE_MATCH, IF_RANGE,
-    IF_UNMODIFIED_SINCE, ORIGIN, RANGE,
+    IF_UNMODIFIED_SINCE, RANGE,
 };
 use http::{HeaderMap, HeaderName, Method, StatusCode};
 use model::fields::{NameSet, stored};
@@ -285,6 +287,13 @@ impl CacheRequest {
         if self.is_failed_prefetch(status) {
             return Storability::never(Unstorable::Status);
         }
+        let files = &self.resolved.distribution.versioned_files;
+        if files.is_on()
+            && status == StatusCode::OK
+            && policy::versioned::is_fallback_page(files, &self.resolved.kept.path, response)
+        {
+            return Storability::never(Unstorable::MissingFile);
+        }
         let mut found = Storability::of(status, response, &self.rules(status, response));
         if found.anonymous.is_ok()
             && policy::prefetch::is_prefetch(self.behavior(), &self.headers)
@@ -326,6 +335,12 @@ impl CacheRequest {
         }
     }
 
+    /// Whether its path may be that of a versioned file.
+    pub(crate) fn may_be_versioned(&self) -> bool {
+        let files = &self.resolved.distribution.versioned_files;
+        files.is_on() && policy::versioned::may_be_versioned(files, &self.resolved.kept.path)
+    }
+
     /// Whether it is a prefetch, and `status` an error.
     pub(crate) fn is_failed_prefetch(&self, status: StatusCode) -> bool {
         policy::prefetch::has_failed(self.behavior(), &self.headers, status)
@@ -339,41 +354,6 @@ impl CacheRequest {
             path: &self.resolved.asked.path,
             headers: &self.headers,
         }
-    }
-
-    /// The key of the variant that the request selects, given the head of a response.
-    pub(crate) fn variant(&self, head: &Head) -> CacheKey {
-        self.variant_by(&caching::selectors(&head.headers).into_fields(), &self.headers)
-    }
-
-    /// The key of the variant that a request with `headers` selects by `fields`.
-    pub fn variant_by(&self, fields: &[HeaderName], headers: &RequestHeaders) -> CacheKey {
-        if !fields.contains(&stored::CONTEXT) {
-            return caching::variant_key(&self.key, fields, headers);
-        }
-        let headers = SharedRequest { headers, ..self.shared() }.with_context();
-        caching::variant_key(&self.key, fields, &headers)
-    }
-
-    /// Whether a response with `status` that `fields` select may answer the request. Content also
-    /// answers requests with further headers, except `Origin`. An error or a temporary redirect
-    /// does not: it may be the answer to a missing API key.
-    pub(crate) fn accepts(&self, status: StatusCode, fields: &[HeaderName]) -> bool {
-        let is_content = status.is_success() || matches!(status.as_u16(), 300 | 301 | 308);
-        if !is_content {
-            return self.shared().selecting().iter().all(|name| fields.contains(name));
-        }
-        !self.headers.contains_key(ORIGIN)
-            || fields.contains(&ORIGIN)
-            || !self.shared().may_select(&ORIGIN)
-    }
-
-    /// Whether the response with `head`, which is shared under `key`, may answer the request.
-    pub(crate) fn selects(&self, head: &Head, key: CacheKey) -> bool {
-        let fields = caching::selectors(&head.headers).into_fields();
-        self.variant_by(&fields, &self.headers) == key
-            && self.accepts(head.status, &fields)
-            && !self.distrusts(head.status, || Cow::Borrowed(&head.headers))
     }
 
     /// Whether a response is an error or a redirect to which the origin gave no lifetime, and the

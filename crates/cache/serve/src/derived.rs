@@ -29,12 +29,12 @@ pub(crate) const COMPRESSED: Recipe =
     Recipe { runs_at: RunsAt::Edge, schedule: Schedule::ViewersWait, is_persistent: false };
 /// A file that is requested is hashed again now and then, in case that its entry was evicted.
 pub(crate) const DICTIONARY_HASH: Recipe =
-    Recipe { runs_at: RunsAt::Edge, schedule: Schedule::every(600), is_persistent: false };
+    Recipe { runs_at: RunsAt::Edge, schedule: Schedule::every(600), is_persistent: true };
 pub(crate) const DELTA: Recipe =
     Recipe { runs_at: RunsAt::Shield, schedule: Schedule::every(60), is_persistent: true };
 /// An edge's copy of that.
 pub(crate) const DELTA_COPY: Recipe =
-    Recipe { runs_at: RunsAt::Edge, schedule: Schedule::every(3), is_persistent: false };
+    Recipe { runs_at: RunsAt::Edge, schedule: Schedule::every(3), is_persistent: true };
 
 /// After how long an object is made again that was purged or evicted.
 const PAUSE_AFTER_SUCCESS: Duration = Duration::from_secs(3);
@@ -73,6 +73,12 @@ pub(crate) fn find(world: &World, request: &CacheRequest, key: &CacheKey) -> Opt
     let entry = world.store.find(key)?;
     let Entry::Derived(derived) = &*entry else { return None };
     Judge::new(world, request).lets_use(derived).then_some(entry)
+}
+
+/// Has a persistent object read from a disk, unless memory has it. Returns whether that goes on in
+/// the background, since it is large or the disk is slow.
+pub(crate) fn restore(world: &World, key: &CacheKey) -> bool {
+    world.store.peek(key).is_none() && world.load(key).is_some()
 }
 
 impl Recipe {
@@ -122,7 +128,10 @@ impl Recipe {
             own.fills.marks.derived.set(key, (), own.host.now(), pause);
             computed.map(|it| Computed { body: it.body.holding(permit, |_| {}), ..it })
         });
-        let target = Target::Derived { is_persistent: self.is_persistent };
+        let target = Target::Derived {
+            is_persistent: self.is_persistent,
+            has_owner: matches!(self.runs_at, RunsAt::Shield),
+        };
         let sources = Sources::Compute(result.boxed());
         let request = Box::new(request.clone());
         Some(fetch::start(world, request, lead, target, sources, Resources::default()))

@@ -21,7 +21,7 @@ use ports::{Body, DerivedKind, Entry};
 
 use crate::cache::gate;
 use crate::cache_request::CacheRequest;
-use crate::derived::{DICTIONARY_HASH, input};
+use crate::derived::{self, DICTIONARY_HASH, input};
 use crate::fetch::Computed;
 use crate::offered::Dictionary;
 use crate::representation::Representation;
@@ -46,7 +46,9 @@ pub fn take(
     headers: &mut RequestHeaders,
 ) -> Option<Arc<Dictionary>> {
     let available = Available::take(headers)?;
-    let entry = world.store.find(&index_key(&resolved.asked, &available.hash))?;
+    let key = index_key(&resolved.asked, &available.hash);
+    derived::restore(world, &key);
+    let entry = world.store.find(&key)?;
     let copy = entry.copy()?;
     let mut noted = copy.object.head.headers.unpack();
     let path = Path::parse(noted.get(CONTENT_LOCATION)?.to_str().ok()?).ok()?;
@@ -95,6 +97,16 @@ pub(crate) fn plan(
     });
     let delta = old.and_then(|old| delta::find(world, request, representation, old));
     Plan { offer: Some(offer), delta }
+}
+
+/// Whether `representation` is a versioned file that neither the site nor the origin guards.
+pub(crate) fn is_public_file(request: &CacheRequest, representation: &Representation) -> bool {
+    let resolved = &request.resolved;
+    representation.tags().is_versioned()
+        && representation.is_shared()
+        && is_plain(resolved)
+        && !policy::rules::may_guard(&resolved.distribution, &resolved.asked.path)
+        && !caching::has_added_tag(&representation.head().headers, model::tag::CREDENTIALED)
 }
 
 /// The site's CORS policy may add the header, and replace the origin's.

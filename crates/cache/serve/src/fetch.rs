@@ -14,6 +14,7 @@ mod previous;
 mod revalidate;
 mod freshen;
 mod kept;
+mod transcode;
 mod large;
 mod slice;
 mod crowd;
@@ -68,7 +69,7 @@ pub(crate) enum Target {
     /// The slice with this number.
     Slice(Manifest, u64),
     /// What is computed from objects.
-    Derived { is_persistent: bool },
+    Derived { is_persistent: bool, has_owner: bool },
 }
 
 /// Where a fill gets it.
@@ -111,7 +112,7 @@ pub(crate) fn start(
     sources: Sources,
     mut resources: Resources,
 ) -> Reader {
-    let Lead { writer, reader, key, is_shared } = lead;
+    let Lead { writer, reader, key, is_shared, aliases } = lead;
     let own = world.clone();
     let task = async move {
         let mut fetch = Fetch {
@@ -122,11 +123,12 @@ pub(crate) fn start(
             writer,
             key,
             is_shared,
-            variant: None,
+            aliases,
             transitions: Transitions::new(resources.log.take()),
             resources,
             revalidation: None,
             has_asked_again: false,
+            is_confirmed: false,
             has_searched: false,
             is_handed_over: false,
         };
@@ -146,14 +148,16 @@ struct Fetch<'a> {
     key: FillKey,
     /// Whether other requests find the fill under `key`.
     is_shared: bool,
-    /// Where they find it too, if the response turns out to be a variant.
-    variant: Option<FillKey>,
+    /// Where they find it too, if the resource has variants.
+    aliases: Vec<FillKey>,
     transitions: Transitions,
     resources: Resources,
     /// Set while the sources are asked whether the stale copy is still good.
     revalidation: Option<Revalidation<'a>>,
     /// Whether they have sent a 304 that confirms nothing.
     has_asked_again: bool,
+    /// Whether the response is the stale copy under a new head.
+    is_confirmed: bool,
     /// Whether the previous owners have had their turn.
     has_searched: bool,
     /// Whether the answer is from a peer's cache, where it has had a request before.
@@ -276,6 +280,7 @@ impl Fetch<'_> {
         if let Sharing::Variant(key) = opening.sharing {
             let role = self.role(entry);
             keep::fetched(self.world, self.request, key, entry, role, readers, is_stale);
+            self.drop_replaced(key, entry);
             self.replicate(key, entry, &opening);
         }
         self.writer.complete_with(opening, Loan::of(&self.world.host, entry));
@@ -298,7 +303,7 @@ impl Fetch<'_> {
             (Target::Slice(manifest, number), ..) => {
                 Role::of_slice(world, request, manifest, *number)
             }
-            (Target::Derived { is_persistent: true }, ..) => Role::Intermediate,
+            (Target::Derived { is_persistent: true, .. }, ..) => Role::Intermediate,
             (Target::Object { .. } | Target::Derived { .. }, ..) => Role::of_object(world, request),
         }
     }
@@ -316,7 +321,7 @@ impl Fetch<'_> {
 
 impl Drop for Fetch<'_> {
     fn drop(&mut self) {
-        for key in self.is_shared.then_some(self.key).into_iter().chain(self.variant) {
+        for key in self.is_shared.then_some(self.key).into_iter().chain(self.aliases.drain(..)) {
             self.world.fills.leave(key, self.writer.fill());
         }
     }

@@ -39,8 +39,8 @@ use attempt::{Attempt, Coalescing, Recovery, RetryReason};
 use collapse::NoFill;
 
 /// How many entries one look-up may have to read from disk: the list of a resource's `Vary` fields,
-/// and the variant that it selects.
-const LOADS_MAX: usize = 2;
+/// and each variant that it selects.
+const LOADS_MAX: usize = 2 + caching::slot::Slot::ALL.len();
 
 /// Why there is no representation.
 pub enum Unserved {
@@ -274,7 +274,7 @@ impl Context<'_> {
         }
         let share = share::of(world, request).await?;
         let hedge_id = request.hedge_id.filter(|_| !attempt.has_led);
-        Ok(match collapse::join(world, request, found, &attempt.coalescing, hedge_id) {
+        Ok(match collapse::join(world, request, found, attempt, hedge_id) {
             Ok(Collapsed::Join(reader)) => Step::Join { reader, may_read: true },
             Ok(Collapsed::Lead(lead)) => Step::Lead(lead, share),
             Err(NoFill::TooEarly(reader)) => Step::Join { reader, may_read: false },

@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use caching::{Missing, Storability, Validators};
 use control::lease::wait_for;
-use http::header::{CACHE_CONTROL, RANGE};
+use http::header::{CACHE_CONTROL, ORIGIN, RANGE};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use model::limits::CHUNK_BYTES_MAX;
 use model::object::Head;
@@ -95,7 +95,7 @@ pub(crate) async fn ask(
     let (as_of, newer_site) = position_and_newer_site(world, request);
     let requested_at = world.host.now();
     let failure = |error| failure_for(request, error);
-    let (answer, selecting) = behalf::ask(world, request, outgoing).await.map_err(failure)?;
+    let (answer, mut selecting) = behalf::ask(world, request, outgoing).await.map_err(failure)?;
     let mut answered = answered(world, request, answer, (as_of, requested_at));
     let head = &mut answered.head;
     if let Some(site) = newer_site {
@@ -117,6 +117,9 @@ pub(crate) async fn ask(
         && is_versioned(request, head, &storability)
     {
         caching::add_tag(&mut head.headers, model::tag::VERSIONED);
+        if caching::kept::allows_any_origin(&head.headers) {
+            selecting.retain(|name| name != ORIGIN);
+        }
         if request.has_credentials() {
             caching::add_tag(&mut head.headers, model::tag::CREDENTIALED);
         }

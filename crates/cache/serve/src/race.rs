@@ -1,6 +1,8 @@
 //! Races between two requests: the second one is sent when the first one takes long, and the first
 //! good answer counts. The other request is dropped.
 
+use std::future::poll_fn;
+use std::task::Poll;
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, Either, select};
@@ -36,4 +38,17 @@ pub(crate) async fn best<T>(
         Either::Left((answer, _)) => Either::Left(answer),
         Either::Right((answer, _)) => Either::Right(answer),
     }
+}
+
+/// Lets other tasks run during work that never waits, such as compression.
+pub(crate) async fn yield_now() {
+    let mut yielded = false;
+    poll_fn(|context| {
+        if std::mem::replace(&mut yielded, true) {
+            return Poll::Ready(());
+        }
+        context.waker().wake_by_ref();
+        Poll::Pending
+    })
+    .await;
 }

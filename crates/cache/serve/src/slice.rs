@@ -70,13 +70,7 @@ fn ranges(manifest: &Manifest, request: &CacheRequest) -> Vec<ByteRange> {
         return Vec::new();
     }
     let whole = Part::whole(length).range;
-    let ranges = match caching::resolve(
-        &request.asked,
-        &request.headers,
-        head.status,
-        &head.headers,
-        length,
-    ) {
+    let ranges = match request.ranged(head.status, &head.headers, length) {
         Ranged::Whole => vec![whole],
         Ranged::Part(range) => vec![range],
         Ranged::Parts(ranges) => ranges,
@@ -288,7 +282,11 @@ fn find_or_fill(
         Ok(Collapsed::Lead(lead)) => lead,
     };
     let mut request = Box::new(
-        request.clone().without_credentials_for(&manifest.head).for_copy(&manifest.head.headers),
+        request
+            .clone()
+            .without_credentials_for(&manifest.head)
+            .for_copy(&manifest.head.headers)
+            .in_coding_of(manifest.key, &manifest.head),
     );
     request.bypass = bypass;
     // A stale copy in a higher tier may be an earlier version.

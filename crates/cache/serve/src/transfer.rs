@@ -23,6 +23,7 @@ use ports::body::Cut;
 use ports::{Body, BodyStream, CachedResponse, Chunk, Entry};
 use wire::transfer::{CopyKind, Filter, Request, Response};
 
+use crate::cache::file::is_keepable;
 use crate::cache::gate::moving;
 use crate::lend;
 use crate::race::within;
@@ -92,7 +93,7 @@ pub(crate) async fn probe(world: &World, peer: &NodeName, timeout: Duration) -> 
 }
 
 /// This node's entry under `key`, from memory or from a disk.
-async fn stored(world: &World, key: &CacheKey, filter: Filter) -> Option<Arc<Entry>> {
+pub(crate) async fn stored(world: &World, key: &CacheKey, filter: Filter) -> Option<Arc<Entry>> {
     if world.store.find(key).is_none() {
         world.load(key)?.await;
     }
@@ -131,13 +132,6 @@ fn passes(world: &World, entry: &Entry, filter: Filter) -> bool {
         (Standing::Good, Filter::Fresh) => terms.is_fresh_at(object.head.age_at(world.host.now())),
         (Standing::Good, Filter::Keepable) => is_keepable(entry),
     }
-}
-
-/// Whether `entry` would be served after the origin has lost it.
-pub(crate) fn is_keepable(entry: &Entry) -> bool {
-    let Entry::Object(CachedResponse { object, .. }) = entry else { return false };
-    object.tags.is_versioned()
-        && !caching::has_added_tag(&object.head.headers.unpack(), model::tag::CREDENTIALED)
 }
 
 /// Whether `entry` can be kept, and not even a soft purge covers it.

@@ -2,7 +2,7 @@
 
 use std::mem;
 
-use http::header::{COOKIE, LOCATION};
+use http::header::{COOKIE, LOCATION, ORIGIN};
 use http::{HeaderName, HeaderValue};
 use model::CacheKey;
 use policy::bypass;
@@ -69,8 +69,8 @@ pub(crate) struct Lookup {
     pub(crate) needs_map: bool,
     /// Set if the URL is in the sample for advice.
     pub(crate) clue: Option<Clue>,
-    /// The lines of `Cookie`, `Cache-Control` and `Pragma` as they were sent, if the cache ignores
-    /// anything in them.
+    /// The lines of `Cookie`, `Cache-Control`, `Pragma` and `Origin` as they were sent, if the cache
+    /// ignores anything in them.
     sent: Vec<(HeaderName, HeaderValue)>,
 }
 
@@ -151,6 +151,7 @@ impl Lookup {
     ) -> Box<Lookup> {
         let (mut sent, viewer) = repeated::ignore_cookies(request);
         headers::ignore_cache_control(request, &mut sent);
+        headers::ignore_own_origin(request, &mut sent);
         let headers = mem::take(&mut request.headers);
         let request = request.cache_request(headers, account.began);
         let clue = viewer.and_then(|viewer| advice::begin(world, &request, viewer, account));
@@ -165,7 +166,7 @@ impl Lookup {
             let (name, first) = &lines[0];
             replaced.push((name.clone(), headers.insert(name, first.clone())));
             lines[1..].iter().for_each(|(_, line)| headers.append(name, line.clone()));
-            if name == COOKIE {
+            if name == COOKIE || name == ORIGIN {
                 policy::forwarded_within(&resolved.distribution, resolved.behavior(), headers);
             }
         }

@@ -5,13 +5,13 @@
 //! country. A behavior selects which fields are part of the key and which the origin receives.
 
 use caching::RequestDirectives;
-use http::header::{CACHE_CONTROL, PRAGMA};
+use http::header::{CACHE_CONTROL, ORIGIN, PRAGMA};
 use http::{HeaderName, HeaderValue};
 use model::policy::ViewerCacheControl;
 use model::url::has_raw_query;
 use model::{CacheBehavior, RequestHeaders, Viewer};
-use policy::Scheme;
 use policy::proxies::spelled;
+use policy::{Scheme, versioned};
 
 use crate::Edge;
 use crate::request::ViewerRequest;
@@ -55,6 +55,22 @@ fn describe(
 pub(crate) fn ignore_cookies(request: &mut ViewerRequest) -> Vec<(HeaderName, HeaderValue)> {
     let ViewerRequest { resolved, headers, .. } = request;
     policy::ignore_cookies(&resolved.distribution, resolved.behavior(), headers)
+}
+
+/// Moves the site's own `Origin` from the request for a versioned file to `sent`, so that one copy
+/// serves every way of loading it.
+pub(crate) fn ignore_own_origin(
+    request: &mut ViewerRequest,
+    sent: &mut Vec<(HeaderName, HeaderValue)>,
+) {
+    let ViewerRequest { resolved, headers, scheme, .. } = request;
+    let files = &resolved.distribution.versioned_files;
+    if files.is_on()
+        && versioned::has_own_origin(headers, *scheme, &resolved.asked.host)
+        && versioned::may_be_versioned(files, &resolved.kept.path)
+    {
+        sent.extend(headers.remove(ORIGIN).map(|line| (ORIGIN, line)));
+    }
 }
 
 /// Removes the viewer's cache directives if the policy ignores them, so that no tier and no cache

@@ -18,9 +18,6 @@ use crate::Edge;
 use crate::exchange::{handle_as, open_account};
 use crate::request::Kind;
 
-/// What browsers accept: the variants that most viewers get.
-const CODINGS: HeaderValue = HeaderValue::from_static("gzip, deflate, br, zstd");
-
 /// The result for one URL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Warmed {
@@ -83,7 +80,7 @@ pub(crate) fn request(
     directive: Option<&'static str>,
 ) -> Request {
     let mut headers = HeaderMap::new();
-    headers.insert(ACCEPT_ENCODING, CODINGS);
+    headers.insert(ACCEPT_ENCODING, caching::slot::OF_BROWSERS);
     if let Some(directive) = directive {
         headers.insert(CACHE_CONTROL, HeaderValue::from_static(directive));
     }

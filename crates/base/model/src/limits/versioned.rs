@@ -12,3 +12,5 @@ pub const DICTIONARY_BYTES_MAX: usize = 16 * 1024 * 1024;
 pub const DELTA_JOBS_MAX: u64 = 1_024;
 /// Bytes of the cached bodies that those hold.
 pub const DELTA_INPUT_BYTES_MAX: u64 = 128 * 1024 * 1024;
+/// Other members of a pool that are asked for a versioned file that one lacks.
+pub const POOL_SEARCH_MAX: usize = 7;

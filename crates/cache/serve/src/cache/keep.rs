@@ -9,11 +9,11 @@ use std::sync::atomic::Ordering;
 
 use http::{HeaderName, StatusCode};
 use model::CacheKey;
-use ports::{Demand, Entry, Ownership, Selectors};
+use ports::{CachedResponse, Demand, Entry, Ownership, Selectors};
 
 use crate::cache::gate::Judge;
-use crate::cache::lookup;
 use crate::cache::ownership::Role;
+use crate::cache::{file, lookup};
 use crate::cache_request::{CacheRequest, Purpose};
 use crate::world::World;
 use crate::world::refetches::Fetched;
@@ -31,7 +31,7 @@ pub(crate) fn fetched(
     readers: usize,
     is_stale: bool,
 ) {
-    if !may_keep(world, request, key, entry, is_stale) {
+    if !may_keep(world, request, entry, is_stale) {
         return world.store.lend(entry.clone());
     }
     if role == Role::BeforeOrigin && world.fills.refetches.watches(&key) {
@@ -65,7 +65,7 @@ pub(crate) fn own(world: &World, key: CacheKey, entry: Arc<Entry>) {
 
 /// Stores `entry`, which was made here and has no readers.
 pub(crate) fn or_drop(world: &World, request: &CacheRequest, key: CacheKey, entry: Entry) {
-    if may_keep(world, request, key, &entry, false) {
+    if may_keep(world, request, &entry, false) {
         made_here(world, request, key, Arc::new(entry));
     }
 }
@@ -73,9 +73,21 @@ pub(crate) fn or_drop(world: &World, request: &CacheRequest, key: CacheKey, entr
 /// Stores under the key of `request` which fields select the variants of a resource.
 pub(crate) fn signpost(world: &World, request: &CacheRequest, fields: Vec<HeaderName>) {
     if lookup::selectors(world, &request.key) != fields {
+        if let Some(replaced) = world.store.find(&request.key).filter(|it| file::is_keepable(it)) {
+            spare(world, request, &replaced);
+        }
         let distribution = Some(request.resolved.distribution.name.clone());
         let selectors = Selectors { fields: fields.into(), distribution };
         made_here(world, request, request.key, Arc::new(Entry::Varies(selectors)));
+    }
+}
+
+/// Stores a versioned file once more, where it is found whatever selects its variants.
+pub(crate) fn spare(world: &World, request: &CacheRequest, entry: &Entry) {
+    let Some(CachedResponse { object, terms, born_at, .. }) = entry.copy() else { return };
+    let spare = entry.under(&object.head.unpacked(), object.tags.clone(), *terms, *born_at);
+    if may_keep(world, request, &spare, false) {
+        moved(world, file::spare_key(request), Arc::new(spare), true);
     }
 }
 
@@ -103,17 +115,11 @@ fn sample(world: &World, request: &CacheRequest, key: CacheKey, entry: &Entry) {
     });
 }
 
-fn may_keep(
-    world: &World,
-    request: &CacheRequest,
-    key: CacheKey,
-    entry: &Entry,
-    is_stale: bool,
-) -> bool {
+fn may_keep(world: &World, request: &CacheRequest, entry: &Entry, is_stale: bool) -> bool {
     let Some(copy) = entry.copy() else { return false };
     let object = &copy.object;
-    let is_worse = is_worse(world, request, key, object.head.status)
-        || matches!(entry, Entry::Object(_)) && lookup::awaits_lease(world, request, key, object);
+    let is_worse = is_worse(world, request, object.head.status)
+        || matches!(entry, Entry::Object(_)) && lookup::awaits_lease(world, request, object);
     let judge = Judge::new(world, request);
     !is_worse
         && judge.lets_keep(object.head.as_of, &object.tags, copy.born_at, is_stale)
@@ -121,11 +127,6 @@ fn may_keep(
 }
 
 /// Whether a response with `status` would replace a copy that may be served instead of it.
-pub(crate) fn is_worse(
-    world: &World,
-    request: &CacheRequest,
-    key: CacheKey,
-    status: StatusCode,
-) -> bool {
-    caching::is_failure(status) && lookup::outlives_failures(world, request, key)
+pub(crate) fn is_worse(world: &World, request: &CacheRequest, status: StatusCode) -> bool {
+    caching::is_failure(status) && lookup::find(world, request).survives_failure(world, request)
 }

@@ -5,9 +5,10 @@
 //! derived key (RFC 9111 §4.1).
 
 use std::borrow::Cow;
+use std::cmp::Reverse;
 use std::sync::Arc;
 
-use caching::{Stored, Validators, Validity, Why};
+use caching::{Plan, RequestDirectives, Stored, Validators, Validity, Why};
 use futures_util::future::BoxFuture;
 use http::header::RANGE;
 use http::{HeaderName, StatusCode};
@@ -64,6 +65,11 @@ impl Found {
     /// Whether the resource has had a response that could be stored.
     pub(crate) fn is_known(&self) -> bool {
         !self.is_missing || self.signpost.is_some()
+    }
+
+    /// The request headers that select among the copies of the resource.
+    pub(crate) fn selectors(&self) -> &[HeaderName] {
+        fields_of(self.signpost.as_deref())
     }
 
     /// The same if it has a copy of an object that is not stored in slices.
@@ -225,12 +231,48 @@ fn select(
 ) -> Found {
     let mut entry = stored(&request.key);
     let signpost = entry.take_if(|entry| matches!(**entry, Entry::Varies(_)));
-    let fields = fields_of(signpost.as_deref());
-    let mut key = request.key;
-    if signpost.is_some() {
-        key = request.variant_by(fields, &request.headers);
-        entry = stored(&key);
+    let Some(signpost) = signpost else { return judge(world, request, &[], request.key, entry) };
+    let found = best_variant(world, request, fields_of(Some(&signpost)), &stored);
+    Found { signpost: Some(signpost), ..found }
+}
+
+/// The first fresh copy of those that `fields` select; else one on a disk, else the youngest.
+fn best_variant(
+    world: &World,
+    request: &CacheRequest,
+    fields: &[HeaderName],
+    stored: &dyn Fn(&CacheKey) -> Option<Arc<Entry>>,
+) -> Found {
+    let mut candidates = Vec::new();
+    for key in request.variants(fields) {
+        let found = judge(world, request, fields, key, stored(&key));
+        let facts = found.facts_for_serving(found.judged_at);
+        if facts.is_some()
+            && matches!(caching::plan(&RequestDirectives::default(), facts), Plan::Serve)
+        {
+            return found;
+        }
+        candidates.push(found);
     }
+    let was_purged = candidates.iter().any(|it| it.was_purged);
+    let now = world.host.now();
+    let rank = |it: &Found| {
+        (it.is_on_disk(world), it.copy().map(|copy| Reverse(copy.object.head.age_at(now))))
+    };
+    // Without any, that is the last key.
+    let best = candidates.into_iter().max_by_key(rank).expect("the exact headers have a key");
+    Found { was_purged, ..best }
+}
+
+/// Asks the gate about the `entry` under `key`, which `fields` select.
+#[inline(always)]
+fn judge(
+    world: &World,
+    request: &CacheRequest,
+    fields: &[HeaderName],
+    key: CacheKey,
+    entry: Option<Arc<Entry>>,
+) -> Found {
     let is_missing = entry.is_none();
     let copy = entry.filter(|entry| {
         entry.copy().is_some_and(|copy| is_for(copy, request, fields))
@@ -244,7 +286,7 @@ fn select(
         is_missing,
         is_lenient: false,
         key,
-        signpost,
+        signpost: None,
     };
     if found.copy.is_some() {
         found.judge_again(world, request);
@@ -253,19 +295,11 @@ fn select(
     found
 }
 
-/// Whether the copy under `key` may be served if the origin fails. An error response then does not
-/// replace it.
-pub(crate) fn outlives_failures(world: &World, request: &CacheRequest, key: CacheKey) -> bool {
-    let mut found = find(world, request);
-    found.key == key && found.survives_failure(world, request)
-}
-
-/// Whether the copy under `key` is a versioned file that `response` says is missing, and that this
+/// Whether the copy for `request` is a versioned file that `response` says is missing, and that this
 /// node would go on serving if it had a lease.
 pub(crate) fn awaits_lease(
     world: &World,
     request: &CacheRequest,
-    key: CacheKey,
     response: &model::Object,
 ) -> bool {
     let site = &request.resolved.distribution;
@@ -274,8 +308,7 @@ pub(crate) fn awaits_lease(
     }
     let found = find(world, request);
     let Head { status, headers, .. } = &response.head;
-    found.key == key
-        && found.copy().is_some_and(|copy| copy.object.tags.is_versioned())
+    found.copy().is_some_and(|copy| copy.object.tags.is_versioned())
         && policy::versioned::is_missing(
             *status,
             &headers.unpack(),
@@ -305,6 +338,12 @@ fn is_for(copy: &CachedResponse, request: &CacheRequest, fields: &[HeaderName]) 
     *copy.object.attributes == *request.resolved.kept
         && !policy.is_disabled()
         && (!copy.sets_cookie() || policy.set_cookie == SetCookie::Share)
-        && request.accepts(head.status, fields)
+        && (request.accepts(head.status, fields) || is_for_any_origin(&copy.object))
         && !request.distrusts(head.status, || Cow::Owned(head.headers.unpack()))
+}
+
+/// Whether it is a versioned file that all origins may read, whichever has asked for it.
+#[cold]
+fn is_for_any_origin(object: &model::Object) -> bool {
+    object.tags.is_versioned() && caching::kept::allows_any_origin(&object.head.headers.unpack())
 }

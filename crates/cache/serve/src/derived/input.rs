@@ -66,13 +66,9 @@ pub(crate) async fn read(world: &Arc<World>, request: &CacheRequest) -> Option<I
     if head.status != StatusCode::OK || !found.is_shared() || found.is_sliced() {
         return None;
     }
-    let coding = match head.headers.get(CONTENT_ENCODING) {
-        Some(name) => Some(
-            [Coding::Gzip, Coding::Brotli, Coding::Zstd]
-                .into_iter()
-                .find(|it| name == it.as_str())?,
-        ),
-        None => None,
+    let coding = match head.headers.contains_key(CONTENT_ENCODING) {
+        true => Some(Coding::of(&head.headers)?),
+        false => None,
     };
     let lineage = Some(found.lineage(request)).filter(|it| it.terms.is_some())?;
     let mut stream = assemble::body(world, request, found, Cut::Whole).0.into_stream();

@@ -4,13 +4,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use caching::Coding;
+use caching::{Coding, Validators};
 use futures_util::{FutureExt, StreamExt};
 use http::StatusCode;
-use http::header::CONTENT_LENGTH;
+use http::header::{CONTENT_LENGTH, DATE};
 use model::limits::versioned::DICTIONARY_BYTES_MAX;
 use model::object::Head;
-use model::{CacheKey, LogPosition, Tier};
+use model::{CacheKey, LogPosition, Moment, Tier};
 use policy::dictionary::{self, Hash};
 use ports::body::Cut;
 use ports::{Body, DerivedKind, Encoders, Entry};
@@ -37,6 +37,9 @@ pub(super) fn find(
 ) -> Option<Arc<Entry>> {
     let head = representation.head();
     let key = edge_key(request, head, representation.body_bytes().unwrap_or_default(), old);
+    if derived::restore(world, &key) {
+        return None;
+    }
     if let Some(entry) = derived::find(world, request, &key) {
         return (entry.content_bytes() > 0).then_some(entry);
     }
@@ -179,8 +182,12 @@ fn encode(
 }
 
 fn edge_key(request: &CacheRequest, head: &Head, bytes: u64, old: &Dictionary) -> CacheKey {
-    let version = caching::encoded_key(&request.variant(head), head, bytes, Coding::Zstd);
-    CacheKey::of(&[b"dcz", version.as_bytes(), &old.available.hash])
+    // `Date` stands in for the time of the fetch, which is another after a restart.
+    let is_strong = !Validators::strong(&head.headers).is_none();
+    let date = head.headers.get(DATE).filter(|_| !is_strong).map_or(&[][..], |it| it.as_bytes());
+    let head = Head { requested_at: Moment::START, ..head.clone() };
+    let version = caching::encoded_key(&request.variant(&head), &head, bytes, Coding::Zstd);
+    CacheKey::of(&[b"dcz", version.as_bytes(), date, &old.available.hash])
 }
 
 fn owner_key(request: &CacheRequest, wanted: &DeltaRequest) -> CacheKey {

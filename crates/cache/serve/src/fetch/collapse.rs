@@ -36,6 +36,16 @@ pub(crate) struct Lead {
     pub(super) reader: Reader,
     pub(super) key: FillKey,
     pub(super) is_shared: bool,
+    pub(super) aliases: Vec<FillKey>,
+}
+
+impl Lead {
+    /// Lets requests find the fill under `key` too.
+    pub(crate) fn also_at(&mut self, world: &World, key: CacheKey) {
+        let alias = self.key.with_key(key);
+        world.fills.also_at(alias, self.writer.fill());
+        self.aliases.push(alias);
+    }
 }
 
 impl Wanted<'_> {
@@ -73,6 +83,6 @@ impl Wanted<'_> {
         let (fill, writer) =
             Fill::start(provenance.unwrap_or(own), now, bypass, request.headers.clone());
         let reader = fill.join().expect("a fill that has just started has room for its reader");
-        Lead { writer, reader, key, is_shared: false }
+        Lead { writer, reader, key, is_shared: false, aliases: Vec::new() }
     }
 }

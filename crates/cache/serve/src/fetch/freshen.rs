@@ -38,10 +38,12 @@ impl Fetch<'_> {
             Confirmed::Purged => return Step::fail(Absent::Overtaken),
             Confirmed::Good(copy, proof) => {
                 let as_of = copy.object.head.as_of.min(answer.head.as_of);
-                self.freshened((as_of, copy.born_at, proof), &answer)
+                self.stale()
+                    .and_then(|it| self.freshened(it, (as_of, copy.born_at, proof), &answer))
             }
             Confirmed::GoodAgain(as_of) => {
-                self.freshened((as_of, entry::born_at(&answer.head), None), &answer)
+                let provenance = (as_of, entry::born_at(&answer.head), None);
+                self.stale().and_then(|it| self.freshened(it, provenance, &answer))
             }
             Confirmed::Another if self.has_asked_again => return Step::fail(Failure::Unreachable),
             Confirmed::Another => None,
@@ -54,15 +56,15 @@ impl Fetch<'_> {
         Step::Ask
     }
 
-    /// Updates the stale copy after a 304 (RFC 9111 §4.3.4). The 304 proves the content, unless
+    /// Updates `entry` after a 304 (RFC 9111 §4.3.4). The 304 proves the content, unless
     /// there is only an older `proof`. Returns `None` if the slices of a large object could not be
     /// found under the new head.
     pub(super) fn freshened(
         &self,
+        entry: &Arc<Entry>,
         (as_of, born_at, proof): (LogPosition, Moment, Option<Proof>),
         answer: &Answered,
     ) -> Option<Box<Freshened>> {
-        let entry = self.stale()?;
         let object = &entry.copy()?.object;
         let stored = object.head.unpacked();
         let mut head = Head { as_of, ..caching::freshen(&stored, &answer.head) };
@@ -101,6 +103,7 @@ impl Fetch<'_> {
                 COOKIE_COMPARISON_MEMORY,
             );
         }
+        self.is_confirmed = self.stale().is_some_and(|it| Arc::ptr_eq(it, &entry));
         let mut opening = self.opening(answer, tags, terms);
         opening.revalidated = revalidated;
         if let (Ok(terms), Sharing::Variant(key)) = (terms, opening.sharing) {

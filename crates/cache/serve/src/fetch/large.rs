@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use caching::{Part, Ranged, Terms, Validators};
 use http::{Method, StatusCode};
+use model::limits::versioned::DICTIONARY_BYTES_MAX;
 use model::limits::{HIT_FOR_MISS, SLICED_BYTES_MIN};
 use model::object::Head;
 use ports::account::Source;
@@ -44,6 +45,12 @@ impl Fetch<'_> {
             return None;
         }
         let length = answer.body_bytes?;
+        // Only a whole file can be kept, or be sent as a delta.
+        if length <= DICTIONARY_BYTES_MAX as u64
+            && caching::has_added_tag(&head.headers, model::tag::VERSIONED)
+        {
+            return None;
+        }
         let ranged =
             caching::resolve(&Method::GET, &request.headers, head.status, &head.headers, length);
         let is_whole_due = request.has_range() && ranged == Ranged::Whole;

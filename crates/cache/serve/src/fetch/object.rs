@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::mem;
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -19,8 +20,8 @@ use wire::exchange::{AcceptStale, Privacy};
 use super::collapse::Lead;
 use super::stream::EntryParts;
 use super::{Fetch, Resources, Sources, Step, Target, crowd, sample, uncacheable};
-use crate::cache::keep;
-use crate::cache::lookup::Found;
+use crate::cache::lookup::{self, Found};
+use crate::cache::{file, keep};
 use crate::cache_request::{CacheBypass, CacheRequest};
 use crate::fill::reader::Reader;
 use crate::fill::server_error::ServerError;
@@ -87,13 +88,11 @@ impl<'a> Fetch<'a> {
         if answer.head.status == StatusCode::NOT_MODIFIED {
             return self.classify_not_modified(answer);
         }
-        if let Some(kept) = self.kept_instead(&mut answer) {
-            return Step::Freshen(answer, kept);
-        }
-        if let Some(search) = self.search_for_lost(&answer)
-            && let Some(step) = Box::pin(self.find_lost(search, answer.head.status)).await
-        {
-            return step;
+        if self.is_lost(&answer) {
+            answer = match Box::pin(self.keep_instead(answer)).await {
+                ControlFlow::Break(step) => return step,
+                ControlFlow::Continue(answer) => answer,
+            };
         }
         if let Some(slices) = self.slices_of(&mut answer) {
             return Step::Split(answer, slices);
@@ -216,7 +215,9 @@ impl<'a> Fetch<'a> {
     fn share_variant(&mut self, answer: &Answered, terms: Terms) -> CacheKey {
         let Fetch { world, request, .. } = *self;
         let fields = caching::selectors(&answer.head.headers).into_fields();
-        let key = request.variant_by(&fields, &request.headers);
+        // A copy that was only confirmed stays where it is, and so do its slices.
+        let stays = self.is_confirmed && request.variants(&fields).any(|it| it == self.key.key);
+        let key = if stays { self.key.key } else { request.variant_with(&fields, &answer.head) };
         if !fields.is_empty() {
             if answer.source == Source::Origin {
                 sample::with_headers(world, request, key, &answer.head, terms, self.writer.fill());
@@ -228,9 +229,30 @@ impl<'a> Fetch<'a> {
             None => self.is_shared && key != request.key && key != self.key.key,
         };
         if is_open_now {
-            world.fills.also_at(*self.variant.insert(self.key.with_key(key)), self.writer.fill());
+            let alias = self.key.with_key(key);
+            world.fills.also_at(alias, self.writer.fill());
+            self.aliases.push(alias);
         }
         key
+    }
+
+    /// Drops the copies that look-ups could prefer to the newer `entry` under `key`.
+    pub(super) fn drop_replaced(&self, key: CacheKey, entry: &Arc<Entry>) {
+        let Fetch { world, request, .. } = *self;
+        let is_stored = || world.store.find(&key).is_some_and(|it| Arc::ptr_eq(&it, entry));
+        if self.stale().is_none() || key == self.key.key || key == request.key || !is_stored() {
+            return;
+        }
+        let fields = lookup::selectors(world, &request.key);
+        let is_fresh =
+            |it: &CachedResponse| it.terms.is_fresh_at(it.object.head.age_at(world.host.now()));
+        let reloaded =
+            self.stale().and_then(|it| it.copy()).is_some_and(is_fresh).then_some(self.key.key);
+        for earlier in request.variants(&fields).take_while(|it| *it != key).chain(reloaded) {
+            if let Some(old) = world.store.find(&earlier).filter(|it| !file::is_keepable(it)) {
+                world.store.drop_if(&earlier, &old);
+            }
+        }
     }
 
     /// Whether a response for which there is memory is going to be stored. Of one whose length is
@@ -240,7 +262,7 @@ impl<'a> Fetch<'a> {
         let Sharing::Variant(key) = opening.sharing else { return false };
         let is_too_large =
             opening.body_bytes.is_none() && world.fills.marks.too_large.has(key, world.host.now());
-        !is_too_large && !keep::is_worse(world, request, key, opening.head.status)
+        !is_too_large && !keep::is_worse(world, request, opening.head.status)
     }
 
     /// The response as it is stored.

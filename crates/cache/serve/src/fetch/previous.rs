@@ -5,8 +5,8 @@
 
 use std::sync::Arc;
 
-use model::Tier;
 use model::limits::RESUMED_SLICES_MIN;
+use model::{CacheKey, Tier};
 use ports::{CachedResponse, Entry};
 use wire::transfer::Filter;
 
@@ -31,14 +31,23 @@ impl Fetch<'_> {
             (Sources::Route(route), _) if route.rank() >= self.request.tier.max(Tier::Regional) => {
                 Fallback::Parent
             }
-            (Sources::Compute(_), Target::Derived { is_persistent: true }) => Fallback::Compute,
+            (Sources::Compute(_), Target::Derived { has_owner: true, .. }) => Fallback::Compute,
             _ => return None,
         };
         self.has_searched = true;
         if self.stale().and_then(|it| it.copy()).is_some_and(|it| !self.may_be_fresher(it)) {
             return None;
         }
-        Search::plan(self.world, self.request, self.key.key, fallback)
+        Search::plan(self.world, self.request, &self.wanted_keys(), fallback)
+    }
+
+    fn wanted_keys(&self) -> Vec<CacheKey> {
+        match self.target {
+            Target::Object { .. } if self.key.key != self.request.key => {
+                self.request.variants(&lookup::selectors(self.world, &self.request.key)).collect()
+            }
+            _ => vec![self.key.key],
+        }
     }
 
     pub(super) fn may_search(&self) -> bool {
@@ -56,10 +65,10 @@ impl Fetch<'_> {
     /// The next step, if a node has the entry.
     pub(super) async fn search(&mut self, search: Search) -> Option<Step> {
         let Fetch { world, request, .. } = *self;
-        let key = self.key.key;
         self.transitions.explain(|| "previous owners".to_owned());
         let filter = if self.stale().is_some() { Filter::Fresh } else { Filter::Any };
-        let entry = search.find(world, key, filter).await?;
+        let keys = self.wanted_keys();
+        let (key, entry) = search.find(world, &keys, filter).await?;
         let replaced = &world.fills.marks.replaced;
         if Manifest::of(key, &entry).is_some_and(|it| replaced.has(it.version(), world.host.now()))
         {
@@ -67,12 +76,14 @@ impl Fetch<'_> {
         }
         let copy = match (self.target, &*entry) {
             (Target::Object { .. }, Entry::Varies(_)) if self.stale().is_some() => return None,
-            (Target::Object { .. }, _) if self.may_be_versioned() && may_mean_missing(&entry) => {
+            (Target::Object { .. }, _)
+                if request.may_be_versioned() && may_mean_missing(&entry) =>
+            {
                 return None;
             }
             (Target::Object { .. }, _) => {
-                self.move_last_slice(&search, &entry).await;
-                return self.store_moved(entry);
+                self.move_last_slice(&search, key, &entry).await;
+                return self.store_moved(key, entry);
             }
             (Target::Slice(manifest, _), Entry::Slice(copy))
                 if slices::is_usable(&Judge::new(world, request), manifest, copy) =>
@@ -94,20 +105,20 @@ impl Fetch<'_> {
     }
 
     /// Stores `entry`, and ends the fill if the request now finds something new.
-    pub(super) fn store_moved(&self, entry: Arc<Entry>) -> Option<Step> {
+    pub(super) fn store_moved(&self, key: CacheKey, entry: Arc<Entry>) -> Option<Step> {
         let before = lookup::find(self.world, self.request);
-        keep::moved(self.world, self.key.key, entry, true);
+        keep::moved(self.world, key, entry, true);
         (!lookup::find(self.world, self.request).is_same(&before))
             .then(|| Step::fail(Absent::Moved))
     }
 
     /// Without one of two slices, a manifest would count as a download that has barely begun.
-    async fn move_last_slice(&mut self, search: &Search, entry: &Arc<Entry>) {
-        let Some(manifest) = Manifest::of(self.key.key, entry) else { return };
+    async fn move_last_slice(&mut self, search: &Search, key: CacheKey, entry: &Arc<Entry>) {
+        let Some(manifest) = Manifest::of(key, entry) else { return };
         for number in [manifest.last_slice(), RESUMED_SLICES_MIN] {
             let key = manifest.slice_key(number);
             if slices::is_barely_begun(self.world, self.request, manifest.key, entry)
-                && let Some(slice) = search.find(self.world, key, Filter::Any).await
+                && let Some((_, slice)) = search.find(self.world, &[key], Filter::Any).await
             {
                 keep::moved(self.world, key, slice, true);
             }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use caching::{Terms, Unstorable};
 use futures_channel::oneshot;
 use futures_util::{FutureExt, StreamExt, stream};
-use http::header::{AUTHORIZATION, CACHE_CONTROL, COOKIE, ORIGIN};
+use http::header::{ACCEPT_ENCODING, AUTHORIZATION, CACHE_CONTROL, COOKIE, ORIGIN};
 use http::{HeaderName, Method, StatusCode};
 use model::CacheKey;
 use model::fields::stored::{self, CONTEXT};
@@ -118,8 +118,14 @@ pub(super) fn with_headers(
         Digest::of_entry(&*store.find(&key)?)
     };
     let pool_member = stored::pool_member(&head.headers).map(|it| it.mark);
-    let sample =
-        Sample { viewer: key, names, anonymous_key, pool_member, digest: digest.boxed().shared() };
+    let sample = Sample {
+        viewer: request.variant_by(&fields, &request.headers),
+        accept_encoding: request.headers.get(ACCEPT_ENCODING).cloned(),
+        names,
+        anonymous_key,
+        pool_member,
+        digest: digest.boxed().shared(),
+    };
     note(world, (request.key, Subject::Headers), Comparison::Due(Arc::new(sample)), terms.lifetime);
 }
 
@@ -142,6 +148,7 @@ pub(super) fn with_cookie(
     let sample = Sample {
         viewer: viewer(request),
         names: vec![CONTEXT],
+        accept_encoding: request.headers.get(ACCEPT_ENCODING).cloned(),
         anonymous_key: key,
         pool_member: stored::pool_member(&head.headers).map(|it| it.mark),
         digest,

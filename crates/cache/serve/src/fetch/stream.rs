@@ -143,7 +143,12 @@ impl Fetch<'_> {
         route.note_broken(source);
         let head = transfer.weakened.as_deref().unwrap_or(head);
         let request = match sharing {
-            Sharing::Variant(_) => &self.request.clone().without_credentials_for(head),
+            Sharing::Variant(_) if is_from_origin => {
+                &self.request.clone().without_credentials_for(head)
+            }
+            Sharing::Variant(key) => {
+                &self.request.clone().without_credentials_for(head).in_coding_of(*key, head)
+            }
             Sharing::Nobody(_) | Sharing::Private(_) => self.request,
         };
         let occasion = if is_from_origin { Occasion::Completion } else { Occasion::Wish };
@@ -232,7 +237,8 @@ impl Fetch<'_> {
                 Entry::Slice(CachedResponse::new(object, terms))
             }
             EntryParts::Derived(kind, lineage) => {
-                let is_persistent = matches!(self.target, Target::Derived { is_persistent: true });
+                let is_persistent =
+                    matches!(self.target, Target::Derived { is_persistent: true, .. });
                 lineage.into_entry(kind, is_persistent, blocks)?
             }
         }))

@@ -78,7 +78,9 @@ pub(super) fn note(
         || (terms == Err(Unstorable::VaryAny) || status.is_client_error())
             && request.names_spare_member();
     match terms {
-        Ok(_) | Err(Unstorable::Partial) => world.fills.marks.uncacheable.clear(mark),
+        Ok(_) | Err(Unstorable::Partial | Unstorable::MissingFile) => {
+            world.fills.marks.uncacheable.clear(mark)
+        }
         Err(Unstorable::Disabled) => {}
         Err(_) if says_nothing => {}
         Err(reason) => {

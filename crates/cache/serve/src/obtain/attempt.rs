@@ -25,7 +25,7 @@ pub(super) struct Attempt {
     pub(super) has_led: bool,
     pub(super) has_compared: bool,
     /// Whether it has waited for a response that was not for it.
-    has_waited_in_vain: bool,
+    pub(super) has_waited_in_vain: bool,
 }
 
 /// Whether a request may wait for a fill that another one began.

@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use model::Tier;
+use caching::slot::Accepted;
 use model::limits::HIT_FOR_MISS;
-use ports::{Entry, Selectors};
+use model::{CacheKey, RequestHeaders, Tier};
 use wire::exchange::Failure;
 
-use super::attempt::{Coalescing, RetryReason};
+use super::attempt::{Attempt, Coalescing, RetryReason};
 use crate::cache::gate::Judge;
 use crate::cache::lookup::{self, Found};
 use crate::cache_request::{CacheRequest, Purpose};
@@ -37,9 +37,10 @@ pub(super) fn join(
     world: &World,
     request: &CacheRequest,
     found: &Found,
-    coalescing: &Coalescing,
+    attempt: &Attempt,
     hedge_id: Option<u64>,
 ) -> Result<Collapsed, NoFill> {
+    let coalescing = &attempt.coalescing;
     let wanted = wanted(world, request, found);
     let fail = |failure| Err(NoFill::Retry(RetryReason::Failed(failure)));
     let is_new =
@@ -50,7 +51,9 @@ pub(super) fn join(
         return is_first().map(|()| Collapsed::Lead(wanted.lead_alone(world)));
     }
     let judge = Judge::new(world, request);
-    if let Some(reader) = begun_before_variants(world, &judge, &wanted, found) {
+    if found.signpost.is_some()
+        && let Some(reader) = under_other_key(world, &judge, &wanted, found, attempt)
+    {
         return Ok(Collapsed::Join(reader));
     }
     let may_lead = |running: Option<&Arc<Fill>>| {
@@ -64,7 +67,12 @@ pub(super) fn join(
             is_first()
         }
     };
-    wanted.join_or_lead(world, &judge, |head, key| request.selects(head, key), may_lead)
+    let mut collapsed =
+        wanted.join_or_lead(world, &judge, |head, key| request.selects(head, key), may_lead)?;
+    if let (Collapsed::Lead(lead), Some(key)) = (&mut collapsed, any_coding(request, found)) {
+        lead.also_at(world, key);
+    }
+    Ok(collapsed)
 }
 
 /// Updates a stale copy in the background, unless that is in progress already (RFC 5861 §3).
@@ -76,22 +84,42 @@ pub(super) fn refresh(world: &Arc<World>, request: &CacheRequest, found: &Found)
     let plain = request.selecting_only(&selectors).without_credentials_for(&head);
     let request =
         CacheRequest { purpose: Purpose::Refresh, interim: None, hedge_id: None, ..plain };
-    if let Ok(Collapsed::Lead(lead)) = join(world, &request, found, &Coalescing::Allowed, None) {
+    if let Ok(Collapsed::Lead(lead)) = join(world, &request, found, &Attempt::default(), None) {
         let resources = Resources { share, ..Resources::default() };
         object::start(world, Box::new(request), lead, found, None, resources);
     }
 }
 
-/// A fill of the same variant that began before the resource was known to have variants.
-fn begun_before_variants(
+/// A fill that began before the resource was known to have variants, or for another
+/// `Accept-Encoding`. A request waits only once for a coding that it may not accept.
+fn under_other_key(
     world: &World,
     judge: &Judge<'_>,
     Wanted { request, key, .. }: &Wanted<'_>,
     found: &Found,
+    attempt: &Attempt,
 ) -> Option<Reader> {
-    let Entry::Varies(Selectors { fields, .. }) = found.signpost.as_deref()? else { return None };
-    let running = world.fills.shard(&request.key);
-    let fill = running.get(&key.with_key(request.key))?;
-    let suits = request.variant_by(fields, &fill.asked) == found.key && judge.lets_join(fill);
-    suits.then(|| fill.join_if(|_, key| key == found.key))?
+    let fields = found.selectors();
+    let variant = |headers: &RequestHeaders| match request.has_slots(fields) {
+        true => request.base_key(fields, headers),
+        false => request.variant_by(fields, headers),
+    };
+    let slots = request.variants(fields).filter(|it| *it != found.key);
+    [request.key].into_iter().chain(any_coding(request, found)).chain(slots).find_map(|other| {
+        let fill = world.fills.shard(&other).get(&key.with_key(other))?.clone();
+        let own = Accepted::of(&request.headers);
+        let is_sure =
+            !request.has_slots(fields) || !fill.is_awaited() || Accepted::of(&fill.asked) == own;
+        let suits = variant(&fill.asked) == variant(&request.headers)
+            && (is_sure || !attempt.has_waited_in_vain)
+            && judge.lets_join(&fill);
+        suits.then(|| fill.join_if(|head, key| request.selects(head, key)))?
+    })
+}
+
+/// Where all requests that accept gzip find each other's fills, and all that do not.
+fn any_coding(request: &CacheRequest, found: &Found) -> Option<CacheKey> {
+    let fields = Some(found.selectors()).filter(|it| request.has_slots(it))?;
+    let has_gzip = Accepted::of(&request.headers).has(caching::Coding::Gzip);
+    Some(CacheKey::of(&[request.base_key(fields, &request.headers).as_bytes(), &[has_gzip.into()]]))
 }

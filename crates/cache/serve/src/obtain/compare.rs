@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt};
-use http::header::{COOKIE, ORIGIN};
+use http::header::{ACCEPT_ENCODING, COOKIE, ORIGIN};
 use http::{HeaderName, Method};
 use model::CacheKey;
 use model::fields::stored::{self, CONTEXT};
@@ -68,6 +68,9 @@ fn join_or_start(
             }
         };
         request.headers.metadata.pool_member = sample.as_ref().and_then(|it| it.pool_member);
+        if let Some(sample) = sample.as_ref().filter(|_| request.has_slots(&fields)) {
+            request.headers.set(ACCEPT_ENCODING, sample.accept_encoding.clone());
+        }
         result = running;
         result.is_none().then(|| {
             let job = Job { world: world.clone(), request, key, sample: sample.clone() };
@@ -213,7 +216,7 @@ impl Job {
         discard(body.into_stream(), OBJECT_BYTES_MAX).await;
         let expected = sample.digest.clone().await?;
         let is_same = |entry: &Arc<Entry>| Digest::of_entry(entry) == Some(expected);
-        let entry = world.store.find(&sample.anonymous_key).filter(is_same)?;
+        let entry = lookup::find(world, request).copy.filter(is_same)?;
         let CachedResponse { object, terms, born_at, .. } = entry.copy()?;
         let mut head = object.head.unpacked();
         let mut implicit = caching::implicit_vary(&head.headers);

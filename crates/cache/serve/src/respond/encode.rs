@@ -3,11 +3,10 @@
 //! The compressed body is a derived object, so each coding is computed once.
 
 use std::sync::Arc;
-use std::task::Poll;
 
 use bytes::Bytes;
 use caching::{Coding, Encoding};
-use futures_util::future::{poll_fn, ready};
+use futures_util::future::ready;
 use futures_util::{FutureExt, StreamExt, stream};
 use model::CacheKey;
 use model::limits::CHUNK_BYTES_MAX;
@@ -19,6 +18,7 @@ use crate::cache_request::CacheRequest;
 use crate::derived::COMPRESSED;
 use crate::fetch::Computed;
 use crate::fill::Provenance;
+use crate::race::yield_now;
 use crate::representation::Representation;
 use crate::slice::assemble;
 use crate::world::World;
@@ -126,17 +126,4 @@ impl Encode {
 
 fn broken(error: std::io::Error) -> BodyError {
     BodyError::Broken(format!("it cannot be encoded: {error}"))
-}
-
-/// Lets other tasks run, since compression itself never waits.
-async fn yield_now() {
-    let mut yielded = false;
-    poll_fn(|context| {
-        if std::mem::replace(&mut yielded, true) {
-            return Poll::Ready(());
-        }
-        context.waker().wake_by_ref();
-        Poll::Pending
-    })
-    .await;
 }

@@ -33,6 +33,8 @@ pub(super) struct Evaluated<'a> {
     now: Moment,
     /// If so, conditions, ranges and codings are about its page, and are left to ESI.
     is_template: bool,
+    /// Whether it is a versioned file that anybody may have.
+    is_public_file: bool,
     encoding: Option<Encoding>,
     dictionaries: Option<dictionary::Plan>,
     narrowed: Narrowed,
@@ -69,6 +71,7 @@ impl<'a> Evaluated<'a> {
             account,
             now: world.host.now(),
             is_template,
+            is_public_file: is_versioned && dictionary::is_public_file(request, &representation),
             encoding,
             dictionaries: is_versioned.then(|| dictionary::plan(world, request, &representation)),
             narrowed: partial::narrow(request, &representation),
@@ -110,6 +113,8 @@ impl<'a> Evaluated<'a> {
         let seconds = self.request.resolved.origin_rules().browser_ttl(self.status, &self.headers);
         if let Some(seconds) = seconds.filter(|_| self.representation.is_shared()) {
             caching::set_browser_ttl(&mut self.headers, seconds);
+        } else if self.is_public_file {
+            caching::kept::ensure_browser_ttl(&mut self.headers, self.world.host.wall());
         }
     }
 
@@ -236,9 +241,8 @@ impl<'a> Evaluated<'a> {
         if let Narrowed::To(ranged, part) = mem::replace(&mut self.narrowed, Narrowed::AsItIs) {
             return Some((ranged, part));
         }
-        let CacheRequest { asked, headers, .. } = self.request;
         let bytes = self.representation.body_bytes()?;
-        let ranged = match caching::resolve(asked, headers, self.status, &self.headers, bytes) {
+        let ranged = match self.request.ranged(self.status, &self.headers, bytes) {
             // The origin has ignored the range, and a 416 would lose its response.
             Ranged::Unsatisfiable if self.is_private() => Ranged::Whole,
             ranged => ranged,

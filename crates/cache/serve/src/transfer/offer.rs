@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, join_all};
 use http::header::{ETAG, LAST_MODIFIED};
 use model::{CacheKey, Moment, NodeName, Object};
-use ports::{Entry, Page};
+use ports::{DerivedKind, Entry, Page};
 use wire::transfer::{Cursor, Filter, HandOver, HandedOver, Offer, Pass, Request, Response};
 
 use super::targets::{COPIES, holders, origin_of, successors};
@@ -137,7 +137,7 @@ async fn place(
     reason: Reason,
     pass: Pass,
 ) -> Vec<(Response, u64)> {
-    let is_local = matches!(&*entry, Entry::Derived(derived) if !derived.is_persistent);
+    let is_local = matches!(&*entry, Entry::Derived(derived) if !matches!(derived.kind, DerivedKind::Delta { .. }));
     let is_needed = needs_two_copies(world, &entry);
     let is_wanted = match reason {
         Reason::Retirement if pass == Pass::All => !is_local,

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use model::origin::ShieldChoice;
@@ -43,11 +44,11 @@ pub(crate) struct Search {
 }
 
 impl Search {
-    /// The search for the entry of `request` under `key`, if one is worth it.
+    /// The search for the entry of `request` under one of `keys`, if one is worth it.
     pub(crate) fn plan(
         world: &World,
         request: &CacheRequest,
-        key: CacheKey,
+        keys: &[CacheKey],
         fallback: Fallback,
     ) -> Option<Search> {
         let mesh = world.members.mesh();
@@ -59,11 +60,13 @@ impl Search {
         let searches = &world.fills.searches;
         searches.observe(&mesh, world.host.now());
         let is_lost = fallback == Fallback::Nothing;
-        let mut peers = if is_lost { holders(world, &key, Some(origin)) } else { Vec::new() };
-        peers.truncate(COPIES);
+        let of_key = |key| holders(world, key, Some(origin)).into_iter().take(COPIES);
+        let mut peers = Vec::from_iter(keys.iter().filter(|_| is_lost).flat_map(of_key));
+        peers.sort();
+        peers.dedup();
         peers.retain(|it| *it != world.name);
         if searches.begin(&id, world.host.now()) {
-            let mut keys = vec![key, request.key];
+            let mut keys = [keys, &[request.key]].concat();
             keys.dedup();
             keys.extend(request.slice.map(|number| placement::run_key(&request.key, number)));
             let pays = pays(world, &mesh, request, origin, fallback);
@@ -80,17 +83,19 @@ impl Search {
         (!peers.is_empty()).then_some(Search { peers, origin: id, timeouts })
     }
 
-    /// The first entry under `key` that passes `filter`. It is not stored yet.
+    /// The first entry under one of `keys` that passes `filter`. It is not stored yet.
     pub(crate) async fn find(
         &self,
         world: &World,
-        key: CacheKey,
+        keys: &[CacheKey],
         filter: Filter,
-    ) -> Option<Arc<Entry>> {
-        let ask = |peer| self.has(world, peer, Request::Has(key, filter)).boxed();
-        let mut answers = FuturesUnordered::from_iter(self.peers.iter().map(ask));
+    ) -> Option<(CacheKey, Arc<Entry>)> {
+        let mut answers = FuturesUnordered::new();
+        for peer in &self.peers {
+            answers.push(self.first_key(world, peer, keys, filter).boxed());
+        }
         while let Some(answer) = answers.next().await {
-            if let Some(peer) = answer
+            if let Some((peer, key)) = answer
                 && let Some(entry) = get(world, peer, key, filter, self.timeouts).await
             {
                 let now = world.host.now();
@@ -101,23 +106,27 @@ impl Search {
                     age.unwrap_or_default(),
                     now,
                 );
-                return Some(entry);
+                return Some((key, entry));
             }
         }
         None
     }
 
-    async fn has<'a>(
+    /// The first of `keys` that `peer` has.
+    async fn first_key<'a>(
         &self,
         world: &World,
         peer: &'a NodeName,
-        request: Request,
-    ) -> Option<&'a NodeName> {
+        keys: &[CacheKey],
+        filter: Filter,
+    ) -> Option<(&'a NodeName, CacheKey)> {
         let timeout = self.timeouts.of(world, peer, 0);
-        let answer =
-            before(world, timeout, world.peers.transfer(peer, request).map(Some).boxed()).await;
-        world.fills.searches.note_answer(peer, answer.is_some(), world.host.now());
-        (answer??.0 == Response::Present).then_some(peer)
+        let all =
+            join_all(keys.iter().map(|key| world.peers.transfer(peer, Request::Has(*key, filter))));
+        let answers = before(world, timeout, all.map(Some).boxed()).await;
+        world.fills.searches.note_answer(peer, answers.is_some(), world.host.now());
+        let at = answers?.iter().position(|it| matches!(it, Some((Response::Present, _))))?;
+        Some((peer, keys[at]))
     }
 }
 
@@ -188,7 +197,7 @@ fn add_candidates(
         .sort_by_cached_key(|it| CacheKey::of(&[it.name.as_str().as_bytes(), keys[0].as_bytes()]));
     let others = last.map(|seat| view.member(seat)).into_iter().chain(others).filter(is_source);
     for Member { name, .. } in owners.filter(is_source).take(max - OTHERS_MIN).chain(others) {
-        if peers.len() == max {
+        if peers.len() >= max {
             break;
         } else if !peers.contains(name) {
             peers.push(name.clone());

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, Shared};
-use http::{HeaderMap, HeaderName, StatusCode, header};
+use http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use model::CacheKey;
 use ports::Entry;
 
@@ -40,6 +40,8 @@ pub(crate) struct Sample {
     pub(crate) anonymous_key: CacheKey,
     /// The member of a pool that has sent it. Others may have another `ETag`.
     pub(crate) pool_member: Option<u64>,
+    /// What its request has accepted. Another coding would look like other content.
+    pub(crate) accept_encoding: Option<HeaderValue>,
     /// `None` if its body breaks off.
     pub(crate) digest: Shared<BoxFuture<'static, Option<Digest>>>,
 }

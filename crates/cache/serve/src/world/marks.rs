@@ -19,6 +19,8 @@ pub(crate) struct Marks {
     pub(crate) unsliceable: MarkTable<CacheKey>,
     /// The versions of large objects that the origin has replaced. Other nodes may still have them.
     pub(crate) replaced: MarkTable<CacheKey>,
+    /// The versioned files that were purged after a 410.
+    pub(crate) gone: MarkTable<CacheKey>,
     /// The keys whose last body of unknown length was too large to be stored.
     pub(crate) too_large: MarkTable<CacheKey>,
     /// The keys whose responses may not depend on a cookie or on headers.

@@ -22,7 +22,7 @@ fn lab(mut keys: Value, headers: &str) -> Lab {
     let body = |end| if is_encoded { script(end).to_uppercase() } else { script(end) };
     lab.origin.on(OLD, Reply::new(headers, &body("old")));
     lab.origin.on(NEW, Reply::new(headers, &body("new")));
-    lab.ask("e1", Ask::get(OLD).with("accept-encoding:gzip, dcz"));
+    lab.ask("e1", Ask::get(OLD).with("accept-encoding:gzip"));
     lab.origin.on(OLD, Reply::status(404, "", "none"));
     lab
 }

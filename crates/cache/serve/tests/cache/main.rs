@@ -23,6 +23,8 @@ mod peers;
 mod resume;
 mod uncacheable;
 mod vary;
+mod codings;
+mod kept_variants;
 mod large;
 mod slices;
 mod runs;

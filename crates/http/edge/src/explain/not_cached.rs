@@ -132,6 +132,10 @@ fn unstorable(reason: Unstorable) -> NotCached {
             "the response has too many tags, or an invalid one",
             Some("correct its Surrogate-Key or Cache-Tag"),
         ),
+        Unstorable::MissingFile => (
+            "the origin has sent a page or a 404 in place of a versioned file",
+            Some("check that the release at the origin has this file"),
+        ),
         Unstorable::NeverFresh => (
             "the response has no TTL, and neither ETag nor Last-Modified",
             Some("send Cache-Control: s-maxage, or set cache_policy.default_ttl_seconds"),

@@ -18,7 +18,7 @@ fn lab(balance: &str, keys: [Value; 3]) -> Lab {
         keys
     });
     let groups = json!([{ "id": "pool", "balance": balance }]);
-    let site = json!({ "origins": Vec::from_iter(origins), "origin_groups": groups });
+    let site = json!({ "origins": Vec::from_iter(origins), "origin_groups": groups, "versioned_files": true });
     let lab = Lab::with_keys(site, json!({ "target_origin_id": "pool" }));
     lab.origin.otherwise(|seen| Reply::new(PRIVATE, &seen.to));
     lab
@@ -290,5 +290,28 @@ fn health_check_follows_a_redirect_to_https() {
     for seed in 0..20 {
         lab.set_dice(seed);
         assert_ne!(lab.get("e1", &format!("/{seed}")).body(), "a");
+    }
+}
+
+#[test]
+fn versioned_file_comes_from_an_active_member_that_has_it() {
+    let not_found = Reply::status(404, "", "none");
+    for (name, keys_of_c, others, expected, requests_max) in [
+        ("0a1b2c3d.js", json!({}), not_found.clone(), "script", 3),
+        ("0a1b2c3d.js", json!({}), Reply::new("content-type:text/html", "page"), "script", 3),
+        ("0a1b2c3d.js", json!({}), Reply::status(410, "", "gone"), "gone", 1),
+        ("0a1b2c3d.js", json!({ "drain": true }), not_found.clone(), "none", 2),
+        ("0a1b2c3d.js", json!({ "backup": true }), not_found.clone(), "none", 2),
+        ("js", json!({}), not_found, "none", 1),
+    ] {
+        let lab = lab("cookie", [json!({}), json!({}), keys_of_c]);
+        let of_a = (0..40).map(|seed| post(&lab, seed, "")).find(|it| it.body() == "a").unwrap();
+        let before = lab.origin.count();
+        let script = Reply::new("cache-control:max-age=60", "script");
+        lab.origin
+            .otherwise(move |seen| if seen.to == "c" { script.clone() } else { others.clone() });
+        let viewer = lab.ask("e1", Ask::get(&format!("/app.{name}")).with(&cookie_of(&of_a)));
+        assert_eq!([viewer.body(), viewer.header("set-cookie")], [expected, ""]);
+        assert!(lab.origin.count() - before <= requests_max, "{name} {expected}");
     }
 }

@@ -14,21 +14,25 @@ use http::HeaderValue;
 use http::header::{CONTENT_LOCATION, VARY};
 use model::fields::stored::{self, PoolMember};
 use model::limits::origins::POOL_ATTEMPTS_MAX;
+use model::limits::versioned::POOL_SEARCH_MAX;
 use model::origin::Balance;
 use model::{CacheKey, Origin, OriginGroup, Party};
-use policy::Behalf;
 use policy::pool::COOKIE_PROTOCOL;
-use ports::OriginError;
+use policy::{Behalf, versioned};
 use ports::resolved::Resolved;
+use ports::{OriginAnswer, OriginError};
 
 use super::{Answered, Line, fails_over, may_be_quiet};
 use crate::origin::outgoing::Outgoing;
 use crate::origin::{exchange, unsent};
-use crate::race::best;
+use crate::race::{best, within};
 use crate::world::World;
 
 /// How often a request that waits looks at the health checks of its member.
 const REVIEW: Duration = Duration::from_millis(500);
+
+/// How long a member may take to say whether it has a file that another one lacks.
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The members that a request has not tried yet.
 struct Members<'a> {
@@ -75,6 +79,16 @@ pub(super) async fn send(line: &Line<'_>, group: &OriginGroup, mut outgoing: Out
                 let admission = if is_own { Admission::Go } else { admission };
                 (origin, answered) =
                     read(line, group, (origin, admission), &members, outgoing).await;
+                if !is_private
+                    && answered.as_ref().is_ok_and(|it| lacks_file(line, origin, it))
+                    && let Some(copy) = again.again()
+                    && let Some((other, answer)) =
+                        Box::pin(find_file(line, &mut members, copy, &mut answered)).await
+                {
+                    origin = other;
+                    answered = Ok(answer);
+                    is_own_up |= is_own;
+                }
                 // The adaptive limits of the others are reached too, or it would have gone there.
                 let is_shed = matches!(answered, Err(OriginError::Overloaded))
                     && again.demand.is_some()
@@ -149,6 +163,51 @@ async fn read<'a>(
             (members.origins[other], answered)
         }
     }
+}
+
+/// Whether `answer` says that `origin` lacks a versioned file.
+fn lacks_file(line: &Line<'_>, origin: &Origin, answer: &OriginAnswer) -> bool {
+    let Resolved { distribution, kept, .. } = line.resolved;
+    let files = &distribution.versioned_files;
+    files.is_on()
+        && versioned::is_missing(answer.status, &answer.headers, Some(origin))
+        && match answer.status.is_success() {
+            true => versioned::is_fallback_page(files, &kept.path, &answer.headers),
+            false => versioned::may_be_versioned(files, &kept.path),
+        }
+}
+
+/// Asks the other active members for the file that the `first` answer lacks: in a rolling deploy,
+/// they may have another release. Returns the file, or a 410.
+async fn find_file<'a>(
+    line: &Line<'_>,
+    members: &mut Members<'a>,
+    outgoing: Outgoing,
+    first: &mut Answered,
+) -> Option<(&'a Origin, OriginAnswer)> {
+    // That frees its connection.
+    if let Ok(answer) = first
+        && unsent::buffer(&mut answer.body).await.is_err()
+    {
+        *first = Err(OriginError::Unusable("the body broke off".into()));
+    }
+    for _ in 0..POOL_SEARCH_MAX {
+        let is_active = |it: &Member| {
+            !it.is_backup
+                && !it.is_drained
+                && matches!(it.admission, Admission::Go | Admission::Probe)
+        };
+        let (origin, _) =
+            members.take(members.next(line.world).filter(|at| is_active(&members.states[*at]))?);
+        let request = line.once(origin, outgoing.again()?).boxed();
+        if let Either::Left(Ok(answer)) = within(&*line.world.host, SEARCH_TIMEOUT, request).await
+            && matches!(answer.status.as_u16(), 200 | 206 | 304 | 410)
+            && !lacks_file(line, origin, &answer)
+        {
+            return Some((origin, answer));
+        }
+    }
+    None
 }
 
 /// Whatever its statuses are, a pool asks another member if there was no connection.
