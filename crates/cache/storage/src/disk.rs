@@ -11,6 +11,7 @@
 
 mod admission;
 mod content;
+mod blocks;
 mod device;
 mod format;
 pub mod fuzzing;

@@ -1,15 +1,16 @@
 //! Where a cache lies: a file whose space is reserved when it is opened.
 
 use std::fs::{File, OpenOptions};
-use std::io::{self, IoSliceMut};
+use std::io::{self, IoSlice, IoSliceMut};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 
 use bytes::Bytes;
 use model::limits::BLOCK_BYTES;
 use rustix::fs::{FlockOperation, flock};
-use rustix::io::{Errno, ReadWriteFlags, preadv2, retry_on_intr};
+use rustix::io::{Errno, ReadWriteFlags, preadv2, pwritev, retry_on_intr};
 
+use crate::disk::blocks::Block;
 use crate::disk::reservation;
 
 /// The name of the file in the directory that the operator gives.
@@ -23,6 +24,10 @@ pub trait Device: Send + Sync + 'static {
     fn fill(&self, at: u64, buffers: &mut [IoSliceMut<'_>], wait: Wait) -> io::Result<()>;
     /// Writes all of `content` to `at`.
     fn write(&self, at: u64, content: &[u8]) -> io::Result<()>;
+    /// The same for content in `pieces`.
+    fn write_pieces(&self, at: u64, pieces: &[Bytes]) -> io::Result<()> {
+        self.write(at, &pieces.concat())
+    }
     /// Waits until all that was written has reached the device.
     fn sync(&self) -> io::Result<()> {
         Ok(())
@@ -37,11 +42,12 @@ pub trait Device: Send + Sync + 'static {
 
     /// The same into blocks, as bodies have in memory: a viewer who stalls keeps only some of them.
     fn read_blocks(&self, at: u64, bytes: usize, wait: Wait) -> io::Result<Vec<Bytes>> {
-        let block = |from| vec![0; BLOCK_BYTES.min(bytes - from)];
+        let block = |from| Block::take(BLOCK_BYTES.min(bytes - from));
         let mut blocks: Vec<_> = (0..bytes).step_by(BLOCK_BYTES).map(block).collect();
-        let mut buffers: Vec<_> = blocks.iter_mut().map(|block| IoSliceMut::new(block)).collect();
+        let mut buffers: Vec<_> =
+            blocks.iter_mut().map(|block| IoSliceMut::new(&mut block.0)).collect();
         self.fill(at, &mut buffers, wait)?;
-        Ok(blocks.into_iter().map(Bytes::from).collect())
+        Ok(blocks.into_iter().map(Block::freeze).collect())
     }
 }
 
@@ -102,6 +108,21 @@ impl Device for CacheFile {
 
     fn write(&self, at: u64, content: &[u8]) -> io::Result<()> {
         self.file.write_all_at(content, at)
+    }
+
+    fn write_pieces(&self, mut at: u64, pieces: &[Bytes]) -> io::Result<()> {
+        let mut slices =
+            Vec::from_iter(pieces.iter().filter(|it| !it.is_empty()).map(|it| IoSlice::new(it)));
+        let mut rest = &mut slices[..];
+        while !rest.is_empty() {
+            let bytes = retry_on_intr(|| pwritev(&self.file, rest, at))?;
+            if bytes == 0 {
+                return Err(io::ErrorKind::WriteZero.into());
+            }
+            IoSlice::advance_slices(&mut rest, bytes);
+            at += bytes as u64;
+        }
+        Ok(())
     }
 
     fn sync(&self) -> io::Result<()> {

@@ -12,6 +12,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
+use bytes::Bytes;
 use model::CacheKey;
 use ports::Ownership;
 
@@ -35,8 +36,9 @@ pub(crate) struct Log<D> {
     rows: Vec<Row>,
     /// Bytes of the segment that are written.
     written: u64,
-    /// The bytes that follow them.
-    buffer: Vec<u8>,
+    /// The bytes that follow them, shared with the cache in memory.
+    buffer: Vec<Bytes>,
+    buffered_bytes: usize,
     /// The places of the records in `buffer`, which readers must not know yet.
     unwritten: Vec<(u64, Place, Reason)>,
     /// Whether the rest of the segment may still have bytes of evicted records.
@@ -77,6 +79,7 @@ impl<D: Device> Log<D> {
             rows: Vec::new(),
             written: 0,
             buffer: Vec::new(),
+            buffered_bytes: 0,
             unwritten: Vec::new(),
             has_old_bytes: last.is_some_and(|last| last.number > 1),
             skipped: 0,
@@ -200,7 +203,7 @@ impl<D: Device> Log<D> {
     }
 
     fn end(&self) -> u64 {
-        self.written + self.buffer.len() as u64
+        self.written + self.buffered_bytes as u64
     }
 
     fn has_room(&self, bytes: u64) -> bool {
@@ -214,15 +217,20 @@ impl<D: Device> Log<D> {
         let row = Row { print: print(&record.key), url: record.url, at, blocks, ownership };
         let place = self.volume.place_of(self.segment.place, &row);
         for piece in record.write(self.volume.layout.id, self.segment.number) {
-            if self.buffer.len() + piece.len() > BUFFER_BYTES {
+            if self.buffered_bytes + piece.len() > BUFFER_BYTES {
                 self.flush()?;
             }
-            self.buffer.extend_from_slice(&piece);
+            self.collect(piece);
         }
         self.appended_bytes += place.bytes();
         self.rows.push(row);
         self.unwritten.push((row.print, place, reason));
         Ok(())
+    }
+
+    fn collect(&mut self, piece: Bytes) {
+        self.buffered_bytes += piece.len();
+        self.buffer.push(piece);
     }
 
     /// Writes what was collected. Only then is it found.
@@ -231,9 +239,10 @@ impl<D: Device> Log<D> {
             return Ok(());
         }
         let start = self.volume.layout.start_of(self.segment.place);
-        self.volume.device.write(start + self.written, &self.buffer)?;
+        self.volume.device.write_pieces(start + self.written, &self.buffer)?;
         self.written = self.end();
         self.buffer.clear();
+        self.buffered_bytes = 0;
         let places = &self.volume.places;
         for (print, place, reason) in self.unwritten.drain(..) {
             match reason {
@@ -335,7 +344,9 @@ impl<D: Device> Log<D> {
     fn begin(&mut self, segment: Segment, skipped: u64) {
         (self.segment, self.written, self.skipped) = (segment, 0, skipped);
         self.rows.clear();
-        self.buffer.extend_from_slice(&self.volume.layout.segment_head(segment.number, skipped));
+        self.collect(Bytes::copy_from_slice(
+            &self.volume.layout.segment_head(segment.number, skipped),
+        ));
     }
 }
 

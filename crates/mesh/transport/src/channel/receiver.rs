@@ -3,13 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::{Buf, Bytes, BytesMut};
+use bytes::{Buf, BufMut, Bytes, BytesMut};
 use futures_util::FutureExt;
 use model::limits::{
     ADMISSION_MIN, ADMISSION_ROUND_TRIPS, CHUNK_BYTES_MAX, FRAME_BYTES_MAX, REASON_BYTES_MAX,
 };
 use model::test_switches::scaled;
-use quinn::RecvStream;
+use quinn::{ReadError, RecvStream};
+use tokio::io::AsyncReadExt;
 use tokio::select;
 use tokio::time::{Instant, timeout};
 use wire::hello::Kind;
@@ -174,8 +175,21 @@ impl Receiver {
             let bytes = self.arrived.len().min(count - self.partial.len());
             self.partial.extend_from_slice(&self.arrived[..bytes]);
             self.consume(bytes);
+            self.copy_arrived(count)?;
         }
         Ok(std::mem::take(&mut self.partial).freeze())
+    }
+
+    /// Fills `partial` up to `count` with all packets that are there, under one lock of the
+    /// connection.
+    fn copy_arrived(&mut self, count: usize) -> Result<(), LinkError> {
+        let missing = count.min(self.partial.capacity()) - self.partial.len();
+        match self.stream.read_buf(&mut (&mut self.partial).limit(missing)).now_or_never() {
+            Some(Err(error)) => {
+                Err(error.downcast::<ReadError>().map_or(LinkError::Broken, LinkError::from))
+            }
+            Some(Ok(_)) | None => Ok(()),
+        }
     }
 
     /// The same for a few bytes, which mostly need no buffer.

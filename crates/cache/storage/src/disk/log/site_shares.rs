@@ -63,7 +63,7 @@ impl<D: Device> Log<D> {
     /// were read lately get one more round.
     pub(super) fn make_room_for(&mut self, site: &Arc<Site>, bytes: u64) -> io::Result<()> {
         // What waits in the buffer is not counted yet, and may all be its own.
-        if site.bytes() + bytes + self.buffer.len() as u64 <= site.max() {
+        if site.bytes() + bytes + self.buffered_bytes as u64 <= site.max() {
             return Ok(());
         }
         self.flush()?;
