@@ -67,3 +67,25 @@ fn a_browser_loads_a_page_by_http3_alone() {
         site.stage.end().await
     });
 }
+
+#[test]
+fn session_resumes_over_http3_on_another_node_for_its_own_name() {
+    let python = python();
+    with(&python, async || {
+        let site = Site::with_nodes(&["all-eu-1", "all-eu-2"]).await?;
+        for (name, host) in [("shop", SHOP), ("bank", BANK)] {
+            site.publish(name, host, json!({ "http_version": "http2and3" })).await?;
+        }
+        let ports = site.stage.running().map(|node| Ok(node.https()?.port().to_string()));
+        let ports = ports.collect::<Result<Vec<_>>>()?;
+        eventually("both nodes have the same key", async || {
+            let arguments =
+                ["-c", include_str!("http3_resume.py"), &ports[0], &ports[1], SHOP, BANK];
+            let output = run(&python, &arguments, site.directory.path()).await?;
+            ensure!(output.stdout == b"True\nFalse\n", "{output:?}");
+            Ok(())
+        })
+        .await?;
+        site.stage.end().await
+    });
+}

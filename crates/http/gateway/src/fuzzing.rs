@@ -129,10 +129,10 @@ pub fn http3_request(
     frames.end(&input).map_err(Stop::Connection)
 }
 
-/// The ranks that an HTTP/3 control stream gives to responses.
-pub fn http3_control(pieces: &[Bytes]) -> Result<Vec<i32>, impl Debug + Eq + use<>> {
+/// The priorities that an HTTP/3 control stream gives to responses.
+pub fn http3_control(pieces: &[Bytes]) -> Result<Vec<(u64, u8, bool)>, impl Debug + Eq + use<>> {
     let (mut frames, mut input) = (Frames::default(), Input::default());
-    let (mut is_set, mut ranks) = (false, Vec::new());
+    let (mut is_set, mut priorities) = (false, Vec::new());
     for piece in pieces {
         input.refill(piece.clone());
         while let Found::Whole(kind, content) =
@@ -140,12 +140,14 @@ pub fn http3_control(pieces: &[Bytes]) -> Result<Vec<i32>, impl Debug + Eq + use
         {
             match kind {
                 Kind::Settings => control::settings(content)?,
-                _ => ranks.push(control::update(content).map(|(at, to)| to.rank(at))?),
+                _ => priorities.push(
+                    control::update(content).map(|(at, to)| (at, to.urgency, to.is_incremental))?,
+                ),
             }
             is_set = true;
         }
     }
-    frames.end(&input).map(|()| ranks)
+    frames.end(&input).map(|()| priorities)
 }
 
 /// Whether they are valid on the stream of a QPACK encoder, and on that of a decoder.

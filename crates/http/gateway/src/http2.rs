@@ -30,9 +30,10 @@ use bytes::{Bytes, BytesMut};
 use futures_util::FutureExt;
 use h2::server::{Builder, Handshake};
 use model::limits::streams::{
-    VIEWER_CONNECTION_WINDOW, VIEWER_RESETS_MAX, VIEWER_STREAMS_MAX, VIEWER_WINDOW,
+    OUTFLOW_BYTES_MAX, VIEWER_CONNECTION_WINDOW, VIEWER_RESETS_MAX, VIEWER_STREAMS_MAX,
+    VIEWER_WINDOW,
 };
-use model::limits::{CHUNK_BYTES_MAX, HEADER_BYTES_MAX, HEADER_FIELDS_MAX, URL_BYTES_MAX};
+use model::limits::{HEADER_BYTES_MAX, HEADER_FIELDS_MAX, URL_BYTES_MAX};
 use tokio::time::{self, Instant};
 
 use crate::caller::Caller;
@@ -89,7 +90,8 @@ fn handshake<S: Socket>(socket: Watched<S>) -> Handshake<Watched<S>, Bytes> {
         .max_pending_accept_reset_streams(VIEWER_RESETS_MAX)
         .max_local_error_reset_streams(Some(VIEWER_RESETS_MAX))
         .max_header_list_size(u32::try_from(list_bytes).unwrap_or(u32::MAX))
-        .max_send_buffer_size(CHUNK_BYTES_MAX)
+        // `outflow` is the limit.
+        .max_send_buffer_size(2 * OUTFLOW_BYTES_MAX as usize)
         .handshake(socket)
 }
 

@@ -1,8 +1,8 @@
 //! HTTP/3 (RFC 9114): the protocol is our own, over QUIC by quinn.
 //!
 //! Parsing and writing are pure functions without sockets: a stream's frames ([`frame`]), their
-//! compressed fields ([`qpack`]), what a request says ([`head`]), and how urgent it is
-//! ([`priority`]). Around them is a thin shell: one task per connection ([`connection`]), in which
+//! compressed fields ([`qpack`]), and what a request says ([`head`]).
+//! Around them is a thin shell: one task per connection ([`connection`]), in which
 //! requests begin; those that have to wait continue in tasks of their own ([`exchange`]).
 //!
 //! A stream's bytes stay in QUIC's receive windows until they are needed, and what is too long is
@@ -21,7 +21,6 @@ pub(crate) mod inbound;
 pub(crate) mod input;
 mod link;
 mod outbound;
-mod priority;
 pub(crate) mod qpack;
 mod upload;
 pub mod viewer;

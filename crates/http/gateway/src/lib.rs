@@ -23,6 +23,8 @@ mod connection;
 mod refusal;
 mod clock;
 mod uptake;
+mod priority;
+mod scheduler;
 mod interims;
 mod names;
 mod target;

@@ -147,14 +147,16 @@ impl Listener {
     }
 
     /// Accepts HTTP/3 too, at the UDP port with the same number: on `socket`, if that is bound
-    /// already. The listener must be secured.
+    /// already. The listener must be secured. The `secret` for resets must be this node's
+    /// own, and the same after a restart.
     pub fn with_http3(
         mut self,
         socket: Option<UdpSocket>,
         congestion: impl ControllerFactory + Send + Sync + 'static,
+        secret: &[u8],
     ) -> Result<Listener, GatewayError> {
         let transport = Arc::new(transport(Arc::new(congestion)));
-        let mut quic = QuicListener::open(self.address, socket, &transport);
+        let mut quic = QuicListener::open(self.address, socket, &transport, secret);
         for _ in 0..PORTS_TRIED {
             if quic.is_ok() || !self.has_chosen_port {
                 break;
@@ -162,7 +164,7 @@ impl Listener {
             // The system chose a port that is free for TCP, and this one is not free for UDP.
             let other = Listener::bind(SocketAddr::new(self.address.ip(), 0))?;
             (self.socket, self.address) = (other.socket, other.address);
-            quic = QuicListener::open(self.address, None, &transport);
+            quic = QuicListener::open(self.address, None, &transport, secret);
         }
         Ok(Listener { quic: Some(quic?), ..self })
     }
@@ -216,7 +218,7 @@ impl Listener {
                 continue;
             };
             let (seat, tasks) = (place.seat(), terms.tasks.of_a_connection());
-            let guest = Guest { stream: Tcp(stream), viewer, place };
+            let guest = Guest { stream: Tcp::new(stream), viewer, place };
             seat.hold(match self.security.clone() {
                 None => tasks.execute(connection::serve(terms, guest)),
                 Some(security) => tasks.execute(connection::serve_secured(terms, security, guest)),

@@ -44,6 +44,10 @@ impl Output {
         self.bytes == 0 && !self.needs_flush
     }
 
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
     /// Adds `piece`.
     pub(crate) fn push(&mut self, piece: Bytes) {
         self.bytes += piece.len();

@@ -5,18 +5,22 @@
 
 use std::io::{self, IoSlice};
 use std::pin::Pin;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::task::{Context, Poll, ready};
 
 use http_core::poll_write_slices;
 use ports::Mirrored;
 use rustix::fs::sendfile;
 use rustix::io::retry_on_intr;
-use rustix::net::{SendFlags, send};
+use rustix::net::{SendFlags, send, sendmsg};
 use rustls::ServerConnection;
 use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
+
+/// The largest buffer that the kernel makes of writes.
+const KERNEL_BUFFER_BYTES: u32 = 64 * 1024;
 
 /// A stream of bytes in both directions.
 pub(crate) trait Socket: AsyncRead + AsyncWrite + Unpin + Send + 'static {
@@ -39,16 +43,27 @@ pub(crate) trait Socket: AsyncRead + AsyncWrite + Unpin + Send + 'static {
 }
 
 /// A viewer's TCP connection.
-pub(crate) struct Tcp(pub(crate) TcpStream);
+pub(crate) struct Tcp {
+    stream: TcpStream,
+    /// Whether each write is to end a buffer of the kernel, which otherwise fills its last one with
+    /// up to 64 KiB whatever the limit on unsent bytes is.
+    is_exact: AtomicBool,
+}
 
 impl Tcp {
+    pub(crate) fn new(stream: TcpStream) -> Tcp {
+        Tcp { stream, is_exact: AtomicBool::new(false) }
+    }
+
     /// Writes from a file.
     pub(crate) fn poll_write_file(
         &self,
         cx: &mut Context<'_>,
         part: &Mirrored,
     ) -> Poll<io::Result<usize>> {
-        self.poll_write_by(cx, || sendfile(&self.0, &part.file, Some(&mut { part.at }), part.bytes))
+        self.poll_write_by(cx, || {
+            sendfile(&self.stream, &part.file, Some(&mut { part.at }), part.bytes)
+        })
     }
 
     /// Writes `bytes`, which leave together with those of the next write.
@@ -57,7 +72,7 @@ impl Tcp {
         cx: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        self.poll_write_by(cx, || send(&self.0, bytes, SendFlags::MORE | SendFlags::NOSIGNAL))
+        self.poll_write_by(cx, || send(&self.stream, bytes, SendFlags::MORE | SendFlags::NOSIGNAL))
     }
 
     fn poll_write_by(
@@ -66,8 +81,8 @@ impl Tcp {
         write: impl Fn() -> rustix::io::Result<usize>,
     ) -> Poll<io::Result<usize>> {
         loop {
-            ready!(self.0.poll_write_ready(cx))?;
-            match self.0.try_io(Interest::WRITABLE, || Ok(retry_on_intr(&write)?)) {
+            ready!(self.stream.poll_write_ready(cx))?;
+            match self.stream.try_io(Interest::WRITABLE, || Ok(retry_on_intr(&write)?)) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
                 written => return Poll::Ready(written),
             }
@@ -78,12 +93,13 @@ impl Tcp {
 impl Socket for Tcp {
     fn reset(&self) {
         // Fails only if the connection is already gone.
-        let _ = self.0.set_zero_linger();
+        let _ = self.stream.set_zero_linger();
     }
 
     fn keep_unsent(&self, bytes: u32) {
         // Fails only if the connection is already gone.
-        let _ = SockRef::from(&self.0).set_tcp_notsent_lowat(bytes);
+        let _ = SockRef::from(&self.stream).set_tcp_notsent_lowat(bytes);
+        self.is_exact.store(bytes < KERNEL_BUFFER_BYTES, Relaxed);
     }
 
     fn plain(&self) -> Option<&Tcp> {
@@ -97,7 +113,7 @@ impl AsyncRead for Tcp {
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_read(cx, buffer)
+        Pin::new(&mut self.stream).poll_read(cx, buffer)
     }
 }
 
@@ -107,7 +123,7 @@ impl AsyncWrite for Tcp {
         cx: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.0).poll_write(cx, bytes)
+        Pin::new(&mut self.stream).poll_write(cx, bytes)
     }
 
     fn poll_write_vectored(
@@ -115,7 +131,13 @@ impl AsyncWrite for Tcp {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        poll_write_slices(Pin::new(&mut self.0), cx, slices)
+        if self.is_exact.load(Relaxed) {
+            let flags = SendFlags::EOR | SendFlags::NOSIGNAL;
+            return self.poll_write_by(cx, || {
+                sendmsg(&self.stream, slices, &mut Default::default(), flags)
+            });
+        }
+        poll_write_slices(Pin::new(&mut self.stream), cx, slices)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -127,7 +149,7 @@ impl AsyncWrite for Tcp {
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_shutdown(cx)
+        Pin::new(&mut self.stream).poll_shutdown(cx)
     }
 }
 

@@ -163,6 +163,11 @@ impl Credentials {
         Arc::new(shown.expect("the key was checked before"))
     }
 
+    /// A secret for one `purpose` that only this node has, for as long as it has this key.
+    pub fn derive_secret(&self, purpose: &str) -> [u8; 32] {
+        *model::CacheKey::of(&[purpose.as_bytes(), self.key.secret_der()]).as_bytes()
+    }
+
     /// Its key, for another certificate.
     pub fn key(&self) -> NewKey {
         NewKey(KeyPair::from_pem(&self.pem.key).expect("the key was read before"))

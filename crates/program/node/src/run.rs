@@ -14,7 +14,7 @@ use tokio::task::{JoinSet, spawn_blocking};
 use tokio_util::sync::CancellationToken;
 
 use crate::admin_backend;
-use crate::cluster::foundation::Foundation;
+use crate::cluster::foundation::{Foundation, load_credentials};
 use crate::cluster::{join, leaving};
 use crate::config::Config;
 use crate::data::audit_file::AuditFile;
@@ -43,7 +43,8 @@ pub fn run(config: Config) -> LocalBoxFuture<'static, anyhow::Result<()>> {
         }
         let files = Files::read(&config)?;
         let access = admin::Access::at(config.admin.listen, files.admin_token.clone())?;
-        let (ports, sockets) = Ports::open(&config, access).await?;
+        let reset_key = load_credentials(&config)?.derive_secret("stateless resets");
+        let (ports, sockets) = Ports::open(&config, access, &reset_key).await?;
         let sockets = Arc::new(Mutex::new(sockets));
         let ended = match start(Arc::new(config), files, ports, sockets.clone()).await {
             Ok(running) => running.until_stopped(signals).await,

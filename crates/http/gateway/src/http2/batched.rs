@@ -14,16 +14,17 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, ready};
 
 use http_core::lock;
+use model::limits::streams::OUTFLOW_BYTES_MAX;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use crate::socket::Socket;
 
 /// Bytes of content in a full TLS record (RFC 8446 §5.1).
 const RECORD_BYTES: usize = 16 * 1024;
-/// Bytes for one write.
-const BATCH_BYTES: usize = 4 * RECORD_BYTES;
+/// Bytes for one write: all that the streams may pass on, with the headers of its frames.
+const BATCH_BYTES: usize = OUTFLOW_BYTES_MAX as usize + 2 * RECORD_BYTES;
 /// Bytes that rustls may keep: a batch, with the headers and tags of its records.
-const ENCRYPTED_BYTES_MAX: usize = BATCH_BYTES + 256;
+const ENCRYPTED_BYTES_MAX: usize = BATCH_BYTES + 512;
 
 thread_local! {
     /// A connection borrows the buffer while it has output, so an idle one has none.
@@ -57,6 +58,11 @@ pub(crate) fn split<S: Socket>(mut stream: S) -> (Batched<S>, Flusher<S>) {
 }
 
 impl<S: Socket> Flusher<S> {
+    /// Lets the kernel keep so many `bytes` unsent.
+    pub(crate) fn keep_unsent(&self, bytes: u64) {
+        lock(&self.0).stream.keep_unsent(bytes as u32);
+    }
+
     /// Sends what h2 has written. It must be polled whenever h2 is pending.
     pub(crate) fn poll_flush(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         lock(&self.0).poll_flush(cx)
@@ -151,7 +157,7 @@ impl<S: Socket> AsyncWrite for Batched<S> {
         }
         if shared.batch.capacity() == 0 {
             shared.batch = SPARE.take();
-            shared.batch.reserve_exact(BATCH_BYTES);
+            shared.batch.reserve_exact(2 * RECORD_BYTES);
         }
         shared.is_flushed = false;
         let encrypted = shared.encrypt(slices)?;
@@ -195,7 +201,7 @@ mod tests {
     async fn connected() -> (Batched<Tcp>, Flusher<Tcp>, TcpStream) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let viewer = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
-        let (batched, flusher) = split(Tcp(listener.accept().await.unwrap().0));
+        let (batched, flusher) = split(Tcp::new(listener.accept().await.unwrap().0));
         (batched, flusher, viewer)
     }
 

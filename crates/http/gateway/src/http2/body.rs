@@ -16,6 +16,7 @@ use ports::{Body, BodyError, Chunk};
 use serve::Delivery;
 
 use crate::http2::outflow::Outflow;
+use crate::scheduler::Scheduled;
 use crate::uptake::Patience;
 
 /// How a body ended.
@@ -39,6 +40,7 @@ pub(crate) struct Outbody {
     /// Bytes that wait to be sent; never empty.
     held: Option<Bytes>,
     delivery: Delivery,
+    scheduled: Scheduled,
     patience: Patience,
     was_polled: bool,
 }
@@ -47,11 +49,19 @@ impl Outbody {
     pub(crate) fn new(
         body: Body,
         delivery: Delivery,
+        scheduled: Scheduled,
         stall: Duration,
         outflow: &Outflow,
     ) -> Outbody {
         let patience = Patience::new(&outflow.uptake, stall);
-        Outbody { body: Measured::new(body), held: None, delivery, patience, was_polled: false }
+        Outbody {
+            body: Measured::new(body),
+            held: None,
+            delivery,
+            scheduled,
+            patience,
+            was_polled: false,
+        }
     }
 
     /// Whether the body was sent completely.
@@ -108,7 +118,11 @@ impl Outbody {
                 }
                 continue;
             }
-            let handed = match ready!(self.body.poll_piece(cx)) {
+            let Poll::Ready(piece) = self.body.poll_piece(cx) else {
+                self.scheduled.idle();
+                return Poll::Pending;
+            };
+            let handed = match piece {
                 Some(Ok(Chunk::Data(data))) => {
                     self.held = (!data.is_empty()).then_some(data);
                     continue;
@@ -129,17 +143,20 @@ impl Outbody {
         outflow: &Outflow,
         cx: &mut Context<'_>,
     ) -> Poll<Result<(), End>> {
-        // Only when there are bytes to send; otherwise this stream would reserve the connection's
-        // window without need.
-        stream.reserve_capacity(data.len());
+        let wanted = data.len().min(outflow.room());
         let mut capacity = 0;
-        if outflow.poll_room(cx).is_ready() {
+        if self.scheduled.poll_turn(data.len(), wanted > 0, cx).is_ready() {
+            // Not earlier: it would take the connection's window from more urgent streams.
+            stream.reserve_capacity(wanted);
             capacity = stream.capacity();
             while capacity == 0 {
                 match stream.poll_capacity(cx) {
                     Poll::Ready(Some(Ok(bytes))) => capacity = bytes,
                     Poll::Ready(Some(Err(_)) | None) => return Poll::Ready(Err(End::Left)),
-                    Poll::Pending => break,
+                    Poll::Pending => {
+                        self.scheduled.pause();
+                        break;
+                    }
                 }
             }
         }
@@ -147,10 +164,11 @@ impl Outbody {
             self.held = Some(data);
             return self.poll_delay(cx).map(Err);
         }
-        let room = data.split_to(capacity.min(data.len()));
+        let room = data.split_to(capacity.min(wanted));
         let bytes = room.len() as u64;
         self.delivery.sent(bytes);
         outflow.hand_over(bytes);
+        self.scheduled.note_sent(bytes);
         self.patience.note_moved(bytes);
         let is_last = data.is_empty() && self.body.is_over();
         self.held = (!data.is_empty()).then_some(data);

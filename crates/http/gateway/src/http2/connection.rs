@@ -26,6 +26,7 @@ use crate::http2::batched::Flusher;
 use crate::http2::deferral::Deferral;
 use crate::http2::exchange::Exchange;
 use crate::http2::exchanges::{Exchanges, Progress, Running};
+use crate::http2::outflow::BatchSize;
 use crate::http2::pulse::{self, Pulse, Verdict};
 use crate::http2::watched::Watched;
 use crate::places::Place;
@@ -44,6 +45,9 @@ pub(crate) struct Connection<'a, S> {
     place: &'a Place,
     streams: h2::server::Connection<Watched<S>, Bytes>,
     flusher: Flusher<S>,
+    batch: BatchSize,
+    /// Since when the socket takes nothing.
+    blocked_since: Option<Instant>,
     deferral: Deferral,
     /// The waker of h2 and the socket. It is muted while the task runs, which then looks at it.
     alarm: Alarm,
@@ -83,11 +87,14 @@ impl<'a, S: Socket> Connection<'a, S> {
         pulse: Arc<Pulse>,
     ) -> Connection<'a, S> {
         let look = Instant::now();
+        flusher.keep_unsent(BatchSize::FIRST.bytes);
         Connection {
             terms,
             caller,
             place,
             flusher,
+            batch: BatchSize::FIRST,
+            blocked_since: None,
             deferral: Deferral::default(),
             alarm: Alarm::default(),
             exchanges: Exchanges::default(),
@@ -133,11 +140,10 @@ impl<'a, S: Socket> Connection<'a, S> {
 
     fn poll_event(&mut self, cx: &mut Context<'_>) -> Poll<Event> {
         if let Poll::Ready(end) = self.poll_streams(cx) {
-            return Poll::Ready(Event::Over(end.map_err(io::Error::other)));
+            return Poll::Ready(Event::Over(end));
         }
-        // With h2's waker: the socket keeps only one, and h2 may be waiting for it too.
         if self.deferral.is_over(cx)
-            && let Poll::Ready(Err(error)) = self.flusher.poll_flush(&mut self.alarm.context())
+            && let Err(error) = self.flush()
         {
             return Poll::Ready(Event::Over(Err(error)));
         }
@@ -148,7 +154,7 @@ impl<'a, S: Socket> Connection<'a, S> {
     }
 
     /// Lets the exchanges and h2 take turns until both wait, or the connection has ended.
-    fn poll_streams(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), h2::Error>> {
+    fn poll_streams(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         for _ in 0..TURNS_MAX {
             self.alarm.mute();
             let progress = self.exchanges.run(&self.caller, &self.pulse);
@@ -160,7 +166,10 @@ impl<'a, S: Socket> Connection<'a, S> {
             if (self.alarm.has_rung() || progress != Progress::Idle)
                 && let Poll::Ready(end) = self.poll_requests()
             {
-                return Poll::Ready(end);
+                return Poll::Ready(end.map_err(io::Error::other));
+            }
+            if self.pulse.outflow.room() == 0 {
+                self.flush()?;
             }
             self.alarm.set(cx);
             if self.alarm.has_rung() {
@@ -171,6 +180,30 @@ impl<'a, S: Socket> Connection<'a, S> {
         }
         cx.waker().wake_by_ref();
         Poll::Pending
+    }
+
+    /// Passes the batch to the kernel, and begins the next one once that has all of it.
+    fn flush(&mut self) -> io::Result<()> {
+        // With h2's waker: the socket keeps only one, and h2 may be waiting for it too.
+        if self.flusher.poll_flush(&mut self.alarm.context())?.is_pending() {
+            self.blocked_since.get_or_insert_with(Instant::now);
+            self.pulse.note_blocked(true);
+            return Ok(());
+        }
+        let blocked = self.blocked_since.take().map(|since| since.elapsed());
+        if blocked.is_some() {
+            self.pulse.note_blocked(false);
+        }
+        // A single batch says nothing about the link: an idle socket takes it at once.
+        if self.pulse.outflow.room() == 0 && self.pulse.outflow.scheduler.has_ready() {
+            let next = self.batch.after(blocked.unwrap_or_default());
+            if next.bytes != self.batch.bytes {
+                self.flusher.keep_unsent(next.bytes);
+            }
+            self.batch = next;
+        }
+        self.pulse.outflow.begin_batch(self.batch);
+        Ok(())
     }
 
     /// Lets h2 read and write, and begins to answer the new requests.

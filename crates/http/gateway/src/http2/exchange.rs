@@ -10,7 +10,7 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use h2::server::SendResponse;
 use h2::{Reason, RecvStream, SendStream};
-use http::{Method, Request};
+use http::{HeaderValue, Method, Request};
 use model::limits::streams::RESET_DELAY;
 use model::test_switches::scaled;
 use ports::Interim;
@@ -28,6 +28,7 @@ use crate::terms::Terms;
 /// An exchange in progress.
 pub(crate) struct Exchange {
     method: Method,
+    priority: Option<HeaderValue>,
     respond: SendResponse<Bytes>,
     stage: Stage,
 }
@@ -50,9 +51,15 @@ impl Exchange {
         interim: Interim,
     ) -> Exchange {
         let method = request.method().clone();
+        let priority = pulse.outflow.scheduler.field_of(request.headers());
         let request = inbound::request(request, caller, interim, pulse);
         let visit = request.and_then(|request| terms.answer(caller, request));
-        Exchange { method, respond, stage: visit.map_or_else(Stage::Refused, Stage::Visiting) }
+        Exchange {
+            method,
+            priority,
+            respond,
+            stage: visit.map_or_else(Stage::Refused, Stage::Visiting),
+        }
     }
 
     /// Answers the request.
@@ -102,7 +109,9 @@ impl Exchange {
         pulse: &Pulse,
     ) -> Option<Stage> {
         let (head, body, delivery) = inbound::response(&self.method, answer);
-        let body = Outbody::new(body, delivery, pulse.stall, &pulse.outflow);
+        let stream = self.respond.stream_id().as_u32().into();
+        let scheduled = pulse.outflow.scheduler.add(stream, self.priority.take(), head.headers());
+        let body = Outbody::new(body, delivery, scheduled, pulse.stall, &pulse.outflow);
         match self.respond.send_response(head, body.is_over()) {
             Ok(_) if body.is_over() => body.finish(),
             Ok(stream) => return Some(Stage::Sending(body, stream)),

@@ -1,4 +1,5 @@
 //! Follows the frames that a viewer sends, and replaces a `:path` that h2 would refuse by an alias.
+//! It also reads changes of priority, which h2 drops.
 //!
 //! Only the first fields of a HEADERS frame are read, and all other bytes pass unchanged. What is
 //! malformed passes too: h2 judges it.
@@ -9,16 +10,20 @@ use std::ops::Range;
 use bytes::{BufMut, BytesMut};
 use http::uri::PathAndQuery;
 use model::limits::URL_BYTES_MAX;
+use model::limits::streams::CONTROL_FRAME_BYTES_MAX;
 
 use crate::http2::PREFACE;
 use crate::http2::aliases::Aliases;
 use crate::huffman;
+use crate::priority::{Priority, Update};
 
 /// Bytes of a frame before its payload (RFC 9113 §4.1).
 const HEADER: usize = 9;
 /// Bytes of the largest payload: we leave SETTINGS_MAX_FRAME_SIZE at its default.
 const PAYLOAD_MAX: usize = 16 * 1024;
 const HEADERS: u8 = 0x1;
+const PRIORITY_FRAME: u8 = 0x2;
+const PRIORITY_UPDATE: u8 = 0x10;
 const PADDED: u8 = 0x8;
 const PRIORITY: u8 = 0x20;
 /// The entries for `:path` in the static table (RFC 7541 Appendix A).
@@ -36,13 +41,16 @@ pub(crate) struct Frames {
     pub(crate) ready: BytesMut,
     /// The last path that was decoded.
     path: BytesMut,
+    /// The changes of priority since these were last taken, with their streams.
+    pub(crate) updates: Vec<(u32, Update)>,
 }
 
 impl Frames {
     /// Begins with the `first` bytes of a connection.
     pub(crate) fn new(first: BytesMut, aliases: &Aliases) -> Frames {
         let (ready, path) = (BytesMut::new(), BytesMut::new());
-        let mut frames = Frames { skip: PREFACE.len(), held: first, ready, path };
+        let mut frames =
+            Frames { skip: PREFACE.len(), held: first, ready, path, updates: Vec::new() };
         frames.release(aliases);
         frames
     }
@@ -86,6 +94,11 @@ impl Frames {
             if has_fields && rest.get(..end).is_none_or(|frame| self.refused(frame).is_some()) {
                 return at;
             }
+            if matches!(rest[3], PRIORITY_FRAME | PRIORITY_UPDATE) && end <= CONTROL_FRAME_BYTES_MAX
+            {
+                let Some(frame) = rest.get(..end) else { return at };
+                self.updates.extend(update(frame));
+            }
             self.skip = end;
         }
     }
@@ -127,6 +140,21 @@ impl Frames {
 fn frame_bytes(input: &[u8]) -> Option<usize> {
     let [high, middle, low, ..] = *input.first_chunk::<HEADER>()?;
     Some(HEADER + u32::from_be_bytes([0, high, middle, low]) as usize)
+}
+
+/// What a PRIORITY_UPDATE says (RFC 9218 §7.1), or a PRIORITY with the exclusive flag of Chromium.
+fn update(frame: &[u8]) -> Option<(u32, Update)> {
+    let stream =
+        |at: usize| Some(u32::from_be_bytes(*frame.get(at..)?.first_chunk()?) & (u32::MAX >> 1));
+    match (frame[3], &frame[HEADER..]) {
+        (PRIORITY_UPDATE, [_, _, _, _, field @ ..]) if stream(HEADER - 4)? == 0 => {
+            Some((stream(HEADER)?, Update::Whole(Priority::parse(field))))
+        }
+        (PRIORITY_FRAME, [0x80..=0xff, _, _, _, weight]) => {
+            Some((stream(HEADER - 4)?, Update::Weight(*weight)))
+        }
+        _ => None,
+    }
 }
 
 /// Where the string of a literal `:path` starts in a HEADERS frame, and where its content is (RFC
@@ -232,6 +260,25 @@ mod tests {
             let aliases = Aliases::default();
             assert_eq!(filtered(&sent, bytes, &aliases), request(b"\x03?00"), "{bytes}");
             assert_eq!(aliases.resolve("?00").unwrap().as_deref(), Some(&b"/?\""[..]));
+        }
+    }
+
+    #[test]
+    fn changes_of_priority_are_read_once_however_the_bytes_arrive() {
+        let sent = [
+            PREFACE,
+            b"\0\0\x07\x10\0\0\0\0\0\0\0\0\x07u=1",
+            &frame(PRIORITY_FRAME, 0, &[0x80, 0, 0, 0, 219]),
+        ]
+        .concat();
+        for bytes in 1..=sent.len() {
+            let aliases = Aliases::default();
+            let mut frames = Frames::new(BytesMut::new(), &aliases);
+            sent.chunks(bytes).for_each(|piece| _ = frames.filter(piece, &aliases));
+            assert_eq!(
+                frames.updates,
+                [(7, Update::Whole(Priority::parse(b"u=1"))), (1, Update::Weight(219))]
+            );
         }
     }
 

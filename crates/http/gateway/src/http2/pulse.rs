@@ -111,19 +111,19 @@ impl Pulse {
             }
             Poll::Ready(Ok(bytes)) => {
                 self.reading().moved(bytes as u64, self.stall);
-                self.outflow.take(bytes as u64);
+                self.outflow.uptake.take(bytes as u64);
             }
             Poll::Ready(Err(_)) => {}
         }
         outcome
     }
 
-    /// Records the result of a flush: the socket has taken everything.
-    pub(crate) fn note_flush(&self, outcome: Poll<io::Result<()>>) -> Poll<io::Result<()>> {
-        if outcome.is_ready() {
-            self.outflow.run_dry();
+    /// Records whether the connection waits for its socket.
+    pub(crate) fn note_blocked(&self, is_blocked: bool) {
+        match is_blocked {
+            true => _ = self.reading().due(self.stall),
+            false => self.reading().pause(),
         }
-        outcome
     }
 
     fn reading(&self) -> MutexGuard<'_, Pace> {

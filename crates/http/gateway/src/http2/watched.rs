@@ -31,7 +31,15 @@ impl<S: Socket> Watched<S> {
     pub(crate) fn new(stream: Batched<S>, first: BytesMut, pulse: Arc<Pulse>) -> Watched<S> {
         let readable = Alarm::default();
         readable.ring();
-        Watched { stream, frames: Frames::new(first, &pulse.aliases), pulse, readable }
+        let mut frames = Frames::new(first, &pulse.aliases);
+        pass_updates(&mut frames, &pulse);
+        Watched { stream, frames, pulse, readable }
+    }
+}
+
+fn pass_updates(frames: &mut Frames, pulse: &Pulse) {
+    for (stream, update) in std::mem::take(&mut frames.updates) {
+        pulse.outflow.scheduler.update(stream.into(), update);
     }
 }
 
@@ -57,6 +65,7 @@ impl<S: Socket> AsyncRead for Watched<S> {
             pulse.note_read();
             let passed = frames.filter(&buffer.filled()[before..], &pulse.aliases);
             buffer.set_filled(before + passed);
+            pass_updates(frames, pulse);
             if passed > 0 {
                 return Poll::Ready(Ok(()));
             }
@@ -91,8 +100,7 @@ impl<S: Socket> AsyncWrite for Watched<S> {
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let outcome = Pin::new(&mut self.stream).poll_flush(cx);
-        self.pulse.note_flush(outcome)
+        Pin::new(&mut self.stream).poll_flush(cx)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use http::HeaderMap;
+use http::{HeaderMap, HeaderValue};
 use http_core::body::Measured;
 use model::limits::streams::UNWATCHED_BYTES_MAX;
 use model::limits::{CHUNK_BYTES_MAX, PACE_BYTES_PER_SECOND_MIN};
@@ -21,6 +21,7 @@ use crate::http3::link::Link;
 use crate::http3::outbound::Outbound;
 use crate::http3::{frame, qpack};
 use crate::output::Output;
+use crate::scheduler::Scheduled;
 use crate::uptake::Patience;
 
 /// Bytes of the head of a `DATA` frame.
@@ -52,6 +53,7 @@ pub(crate) struct Outbody {
     /// Why the body ends there without being complete.
     fault: Option<BodyError>,
     delivery: Delivery,
+    scheduled: Scheduled,
     patience: Patience,
     /// Bytes that were passed to QUIC.
     moved: u64,
@@ -68,7 +70,13 @@ enum Framing {
 
 impl Outbody {
     /// Prepares `answer`, which is settled, to be sent after what `output` has.
-    pub(crate) fn new(link: &Arc<Link>, mut output: Output, answer: serve::Response) -> Outbody {
+    pub(crate) fn new(
+        link: &Arc<Link>,
+        stream: u64,
+        priority: Option<HeaderValue>,
+        mut output: Output,
+        answer: serve::Response,
+    ) -> Outbody {
         let serve::Response { status, headers, body, delivery } = answer;
         let headers = headers.into_map();
         let framing = if body.bytes().is_some() { Framing::One } else { Framing::Each };
@@ -88,6 +96,7 @@ impl Outbody {
             fault: None,
             delivery,
             patience: Patience::new(&link.uptake, link.terms.limits.stall),
+            scheduled: link.scheduler.add(stream, priority, &headers),
             moved: 0,
         }
     }
@@ -95,6 +104,7 @@ impl Outbody {
     /// Sends all of it.
     pub(crate) async fn send(mut self, stream: &mut Outbound) -> End {
         let end = poll_fn(|cx| self.poll_send(stream, cx)).await;
+        self.scheduled.leave();
         match &end {
             End::Sent => self.delivery.finish(),
             End::Broken(error) => self.delivery.failed(error),
@@ -117,15 +127,17 @@ impl Outbody {
                 });
             }
             if self.output.is_empty() {
+                self.scheduled.idle();
                 return stream.poll_left(cx).map(|()| End::Left);
             }
-            if let Some(rank) = self.link.urgencies.changed(stream.index()) {
-                stream.set_rank(rank);
+            if self.scheduled.poll_turn(self.output.bytes(), true, cx).is_pending() {
+                return self.poll_delay(stream, cx);
             }
-            match stream.poll_write(&mut self.output, cx) {
+            stream.set_urgency(self.scheduled.urgency());
+            match self.scheduled.poll_write(cx, |cx| stream.poll_write(&mut self.output, cx)) {
                 Poll::Ready(Ok(bytes)) => self.note_moved(bytes),
                 Poll::Ready(Err(_)) => return Poll::Ready(End::Left),
-                Poll::Pending => return self.poll_delay(cx),
+                Poll::Pending => return self.poll_delay(stream, cx),
             }
         }
     }
@@ -160,14 +172,20 @@ impl Outbody {
     }
 
     fn note_moved(&mut self, bytes: u64) {
+        if !self.output.is_empty() {
+            self.link.fit_send_window();
+        }
+        self.scheduled.note_sent(bytes);
         self.moved += bytes;
         self.link.uptake.take(bytes);
         self.patience.note_moved(bytes);
     }
 
     /// Waits for the viewer, until it is too slow or a purge covers the body.
-    fn poll_delay(&mut self, cx: &mut Context<'_>) -> Poll<End> {
-        self.link.fit_send_window();
+    fn poll_delay(&mut self, stream: &mut Outbound, cx: &mut Context<'_>) -> Poll<End> {
+        if stream.poll_left(cx).is_ready() {
+            return Poll::Ready(End::Left);
+        }
         if self.patience.poll_end(cx).is_ready() {
             return Poll::Ready(End::Stalled);
         }

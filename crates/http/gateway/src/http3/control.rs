@@ -14,8 +14,8 @@ use crate::http3::code::Code;
 use crate::http3::frame::{Content, Found, Frames, Kind};
 use crate::http3::input::{self, Input};
 use crate::http3::link::Link;
-use crate::http3::priority::Priority;
 use crate::http3::qpack::instructions::{Instructions, Speaker};
+use crate::priority::{Priority, Update};
 
 /// Bytes that are read at once; there are never many.
 const READ_BYTES: usize = 4 * 1024;
@@ -122,7 +122,7 @@ async fn control(link: &Link, mut source: Source) -> Result<(), Code> {
             }
             Found::Whole(Kind::PriorityUpdate, content) => {
                 let (index, priority) = update(content)?;
-                link.urgencies.change(index, priority);
+                link.scheduler.update(index, Update::Whole(priority));
             }
             Found::Whole(..) | Found::Part(_) => {}
             Found::More if source.more().await? == Refilled::Gone => return Ok(()),

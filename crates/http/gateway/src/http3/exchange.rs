@@ -9,7 +9,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use http::header::HeaderName;
+use http::header::HeaderValue;
 use http::{HeaderMap, Method, StatusCode, Version};
 use model::limits::streams::RESET_DELAY;
 use model::test_switches::scaled;
@@ -26,7 +26,6 @@ use crate::http3::head::{self, Head};
 use crate::http3::inbound::{Inbound, Part, Stop};
 use crate::http3::link::Link;
 use crate::http3::outbound::Outbound;
-use crate::http3::priority::Priority;
 use crate::http3::upload::{self, News};
 use crate::http3::{frame, qpack};
 use crate::interims::Interims;
@@ -35,7 +34,6 @@ use crate::places::Busy;
 use crate::places::waiting::ResponseFuture;
 use crate::refusal::Refusal;
 
-const PRIORITY: HeaderName = HeaderName::from_static("priority");
 /// How long a request without `Content-Length` may take to show whether it has a body: enough for a
 /// lost packet. After that it has one, since the viewer may be waiting for the response first.
 const BODY_START_TIMEOUT: Duration = Duration::from_secs(1);
@@ -51,6 +49,7 @@ pub(crate) async fn run(
         hints: Output::default(),
         interims: Interims::default(),
         news: None,
+        priority: None,
         link,
     };
     if let Err(stop) = exchange.run(Inbound::new(body)).await {
@@ -64,6 +63,7 @@ struct Exchange {
     hints: Output,
     stream: Outbound,
     interims: Interims,
+    priority: Option<HeaderValue>,
     /// What the reader of the request's body says, if there is a body.
     news: Option<Arc<News>>,
 }
@@ -86,7 +86,13 @@ impl Exchange {
             }
         };
         let hints = std::mem::take(&mut self.hints);
-        let body = Outbody::new(&self.link, hints, heads::settle(&method, answer));
+        let body = Outbody::new(
+            &self.link,
+            self.stream.index(),
+            self.priority.take(),
+            hints,
+            heads::settle(&method, answer),
+        );
         let end = body.send(&mut self.stream).await;
         match &end {
             End::Sent | End::Left => {}
@@ -111,10 +117,7 @@ impl Exchange {
         begun: Begun,
         inbound: Inbound,
     ) -> Result<(Method, serve::Response), Stop> {
-        if let Some(field) = head.headers.get(PRIORITY) {
-            let priority = Priority::parse(field.as_bytes());
-            self.stream.set_rank(priority.rank(self.stream.index()));
-        }
+        self.priority = self.link.scheduler.field_of(&head.headers);
         let method = head.method.clone();
         let expects_continue = std::mem::take(&mut head.expects_continue);
         let mut websocket = None;

@@ -12,7 +12,7 @@ use tokio_util::task::TaskTracker;
 
 use crate::caller::Caller;
 use crate::http3::code::Code;
-use crate::http3::priority::Urgencies;
+use crate::scheduler::Scheduler;
 use crate::terms::Terms;
 use crate::uptake::Uptake;
 
@@ -23,8 +23,7 @@ pub(crate) struct Link {
     pub(crate) quic: quinn::Connection,
     /// The requests under way.
     pub(crate) exchanges: TaskTracker,
-    /// Priorities that the viewer changed.
-    pub(crate) urgencies: Urgencies,
+    pub(crate) scheduler: Arc<Scheduler>,
     pub(crate) uptake: Arc<Uptake>,
     send_window: AtomicU64,
     wasted: Mutex<Wasted>,
@@ -37,7 +36,7 @@ impl Link {
             caller,
             quic,
             exchanges: TaskTracker::new(),
-            urgencies: Urgencies::default(),
+            scheduler: Arc::default(),
             uptake: Arc::default(),
             send_window: AtomicU64::new(VIEWER_SEND_WINDOW_MIN),
             wasted: Mutex::new(Wasted::new(Instant::now())),

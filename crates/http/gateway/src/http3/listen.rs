@@ -10,6 +10,7 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::sync::Arc;
 use std::time::Duration;
 
+use aws_lc_rs::hmac;
 use model::Host;
 use model::limits::streams::{
     VIEWER_CONTROL_STREAMS_MAX, VIEWER_HANDSHAKES_FREE, VIEWER_HANDSHAKES_MAX, VIEWER_PING,
@@ -22,6 +23,7 @@ use quinn::crypto::rustls::{HandshakeData, QuicServerConfig};
 use quinn::{
     Endpoint, EndpointConfig, IdleTimeout, Incoming, ServerConfig, TokioRuntime, TransportConfig,
 };
+use quinn_proto::RandomConnectionIdGenerator;
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time;
@@ -36,6 +38,10 @@ use crate::terms::Terms;
 
 /// How long a node that stops waits until its viewers have been told.
 const FAREWELL: Duration = Duration::from_secs(1);
+
+/// Between two resets. A busy edge has lost thousands of connections, and a reset is smaller than the
+/// packet that causes it.
+const RESET_INTERVAL: Duration = Duration::from_micros(20);
 
 /// A bound UDP address, not yet accepting.
 #[derive(Debug)]
@@ -52,12 +58,18 @@ impl QuicListener {
         address: SocketAddr,
         socket: Option<UdpSocket>,
         transport: &Arc<TransportConfig>,
+        secret: &[u8],
     ) -> Result<QuicListener, GatewayError> {
         let open = || {
             let socket = socket.map_or_else(|| bound_socket(address), Ok)?;
             set_options(&SockRef::from(&socket))?;
-            let (config, runtime) = (EndpointConfig::default(), Arc::new(TokioRuntime));
-            let endpoint = Endpoint::new(config, None, socket.try_clone()?, runtime)?;
+
+            let endpoint = Endpoint::new(
+                endpoint_config(secret),
+                None,
+                socket.try_clone()?,
+                Arc::new(TokioRuntime),
+            )?;
             Ok(QuicListener { endpoint, socket, transport: Arc::clone(transport) })
         };
         open().map_err(|source| GatewayError::bind(address, source))
@@ -165,6 +177,16 @@ fn name(quic: &quinn::Connection) -> Option<Host> {
     Host::parse(known.server_name.as_deref()?).ok()
 }
 
+/// With the same `secret`, the next process can reset the connections of this one (RFC 9000 §10.3).
+/// So their ids must not repeat, and quinn's own have only three random bytes.
+fn endpoint_config(secret: &[u8]) -> EndpointConfig {
+    let mut config = EndpointConfig::new(Arc::new(hmac::Key::new(hmac::HMAC_SHA256, secret)));
+    config
+        .cid_generator(|| Box::new(RandomConnectionIdGenerator::new(12)))
+        .min_reset_interval(RESET_INTERVAL);
+    config
+}
+
 fn config(tls: rustls::ServerConfig, transport: Arc<TransportConfig>) -> ServerConfig {
     let tls = QuicServerConfig::try_from(tls).expect("TLS 1.3 with AES-128-GCM is offered");
     let mut config = ServerConfig::with_crypto(Arc::new(tls));
@@ -182,6 +204,8 @@ pub(crate) fn transport(congestion: Arc<dyn ControllerFactory + Send + Sync>) ->
         .stream_receive_window(VIEWER_QUIC_WINDOW.into())
         .receive_window(VIEWER_QUIC_CONNECTION_WINDOW.into())
         .send_window(VIEWER_SEND_WINDOW_MIN)
+        // The scheduler has the streams take turns.
+        .send_fairness(false)
         .congestion_controller_factory(congestion)
         .max_idle_timeout(Some(silence))
         .keep_alive_interval(Some(VIEWER_PING))

@@ -13,6 +13,7 @@ use crate::output::Output;
 /// Our half of a request stream.
 pub(crate) struct Outbound {
     stream: SendStream,
+    urgency: Option<u8>,
     is_over: bool,
     /// Waits until the viewer has everything or wants no more; begun when there is time.
     leaving: Option<BoxFuture<'static, ()>>,
@@ -20,7 +21,7 @@ pub(crate) struct Outbound {
 
 impl Outbound {
     pub(crate) fn new(stream: SendStream) -> Outbound {
-        Outbound { stream, is_over: false, leaving: None }
+        Outbound { stream, urgency: None, is_over: false, leaving: None }
     }
 
     /// Its place among all request streams of the connection.
@@ -28,10 +29,12 @@ impl Outbound {
         self.stream.id().index()
     }
 
-    /// Ranks it among the streams of the connection.
-    pub(crate) fn set_rank(&self, rank: i32) {
-        // Fails only if the stream has already ended.
-        let _ = self.stream.set_priority(rank);
+    /// Has QUIC send the bytes that it holds by urgency too.
+    pub(crate) fn set_urgency(&mut self, urgency: u8) {
+        if self.urgency.replace(urgency) != Some(urgency) {
+            // Fails only if the stream has already ended.
+            let _ = self.stream.set_priority(-i32::from(urgency));
+        }
     }
 
     /// Sends what the viewer has room for, without copying it. Returns the number of bytes.

@@ -20,6 +20,7 @@ enum Kind {
     GoAway = 7,
     WindowUpdate = 8,
     Continuation = 9,
+    PriorityUpdate = 0x10,
 }
 
 fn frame(kind: Kind, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
@@ -372,4 +373,30 @@ async fn unescaped_query_is_accepted_also_from_the_dynamic_table() {
         assert!(raw.send(&frame(Kind::Headers, END_STREAM | END_HEADERS, stream, &fields)).await);
         assert_eq!(raw.next_of(Kind::Data).await.unwrap().payload, expect.as_bytes());
     }
+}
+
+/// The first response fills its stream's window, and is never read.
+#[tokio::test]
+async fn responses_end_in_the_order_of_their_priorities() {
+    let door = open(Limits::default(), |_| async { text("x".repeat(500_000)) });
+    let mut raw = Raw::open(&door).await;
+    let window = |stream| frame(Kind::WindowUpdate, 0, stream, &10_000_000_u32.to_be_bytes());
+    let mut sent = window(0);
+    for (stream, priority) in [(1, "u=0"), (3, "u=5"), (5, "u=2"), (7, "u=6"), (9, "u=2")] {
+        let fields = [GET, &field("priority", priority)].concat();
+        sent.extend(frame(Kind::Headers, END_STREAM | END_HEADERS, stream, &fields));
+        sent.extend(if stream == 1 { Vec::new() } else { window(stream) });
+    }
+    sent.extend(frame(Kind::PriorityUpdate, 0, 0, b"\0\0\0\x07u=1"));
+    assert!(raw.send(&sent).await);
+    let mut order = Vec::new();
+    loop {
+        let data = raw.next_of(Kind::Data).await.unwrap();
+        order.push(data.stream);
+        if data.stream == 3 && data.flags == END_STREAM {
+            break;
+        }
+    }
+    order.dedup();
+    assert_eq!(order, [1, 7, 5, 9, 3]);
 }

@@ -70,7 +70,7 @@ impl Security {
 
     /// The settings for QUIC, whose handshakes are quinn's.
     pub(crate) fn for_quic(&self, visit: &Arc<dyn Visit>) -> rustls::ServerConfig {
-        quic::config(&self.certificates, visit)
+        quic::config(&self.certificates, &self.settings.keys, visit)
     }
 
     /// Makes `stream` a TLS connection, and returns the name that it was made for. `input` has the

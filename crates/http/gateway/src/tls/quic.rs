@@ -15,12 +15,17 @@ use rustls::sign::CertifiedKey;
 use crate::terms::Visit;
 use crate::tls::certificates::Certificates;
 use crate::tls::settings;
+use crate::tls::tickets::{SessionKeys, Tickets};
 
 /// HTTP/3 as viewers name it (RFC 9114 §3.1).
 const HTTP_3: &[u8] = b"h3";
 
 /// The settings for all names that want HTTP/3.
-pub(crate) fn config(certificates: &Arc<Certificates>, visit: &Arc<dyn Visit>) -> ServerConfig {
+pub(crate) fn config(
+    certificates: &Arc<Certificates>,
+    keys: &Arc<SessionKeys>,
+    visit: &Arc<dyn Visit>,
+) -> ServerConfig {
     let names = Names { certificates: Arc::clone(certificates), visit: Arc::clone(visit) };
     let (versions, cipher_suites) = settings::allowed(SecurityPolicy::Tls13From2025);
     let provider = CryptoProvider { cipher_suites, ..http_core::tls::provider() };
@@ -31,7 +36,10 @@ pub(crate) fn config(certificates: &Arc<Certificates>, visit: &Arc<dyn Visit>) -
         .with_cert_resolver(Arc::new(names));
     config.alpn_protocols = vec![HTTP_3.to_vec()];
     config.session_storage = Arc::new(NoServerSessionStorage {});
-    config.send_tls13_tickets = 0;
+    // The certificate is chosen before a ticket is read, so a site that has given up HTTP/3 for
+    // client certificates resumes nothing.
+    config.send_tls13_tickets = 1;
+    config.ticketer = Arc::new(Tickets { keys: Arc::clone(keys), terms: "quic".to_owned() });
     config
 }
 

@@ -43,7 +43,7 @@ static SINCE_13: &[&SupportedProtocolVersion] = &[&TLS13];
 pub(crate) struct Settings {
     common: Vec<(Kind, Arc<ServerConfig>)>,
     certificates: Arc<Certificates>,
-    keys: Arc<SessionKeys>,
+    pub(super) keys: Arc<SessionKeys>,
 }
 
 /// What the settings depend on.

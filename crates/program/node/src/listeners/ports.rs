@@ -26,6 +26,7 @@ impl Ports {
     pub(crate) async fn open(
         config: &Config,
         access: admin::Access,
+        reset_key: &[u8],
     ) -> anyhow::Result<(Ports, Sockets)> {
         let mut sockets = Sockets::inherit()?;
         let closed = sockets.close_unwanted(config)?;
@@ -37,7 +38,7 @@ impl Ports {
         }
         let admin = sockets.tcp(Role::Admin, config)?;
         let ports = Ports {
-            viewers: viewers::Doors::open(config, &sockets)?,
+            viewers: viewers::Doors::open(config, &sockets, reset_key)?,
             admin: admin::Door::open(config.admin.listen, admin, access).await?,
             name_server: NameServer::open(config, &sockets).await?,
         };

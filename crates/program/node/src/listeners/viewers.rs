@@ -33,7 +33,11 @@ pub(crate) struct Doors {
 
 impl Doors {
     /// Binds the configured ports, unless they are among `sockets`.
-    pub(crate) fn open(config: &Config, sockets: &Sockets) -> anyhow::Result<Doors> {
+    pub(crate) fn open(
+        config: &Config,
+        sockets: &Sockets,
+        reset_key: &[u8],
+    ) -> anyhow::Result<Doors> {
         let open = |role, address| {
             anyhow::Ok(match sockets.tcp(role, config)? {
                 Some(socket) => Listener::adopt(address, socket)?,
@@ -52,7 +56,7 @@ impl Doors {
         let certificates = Arc::<Certificates>::default();
         let https =
             open(Role::Https, address)?.secured_by(certificates.clone(), &doors.session_keys);
-        let https = https.with_http3(sockets.udp(Role::Http3, config)?, BbrFactory)?;
+        let https = https.with_http3(sockets.udp(Role::Http3, config)?, BbrFactory, reset_key)?;
         let https = https.with_tcp_congestion(&config.tcp_congestion);
         doors.addresses.1 = Some(https.local_addr());
         doors.listeners.push(https);

@@ -243,3 +243,52 @@ async fn balancer_that_must_send_proxy_headers_is_refused() {
         assert_eq!(timeout(LONG, quic).await.unwrap().is_err(), is_refused, "{proxies}");
     }
 }
+
+#[tokio::test]
+async fn unread_or_silent_urgent_responses_hold_up_no_other() {
+    let front = open_front(Limits::default(), |request: Request| async move {
+        let start = stream::iter([Ok(Chunk::Data(vec![0; 500_000].into()))]);
+        match request.target.as_str() {
+            "/silent" => {
+                ok(Body::Stream { stream: start.chain(stream::pending()).boxed(), bytes: None })
+            }
+            _ => text("x".repeat(3_000_000)),
+        }
+    });
+    let caller = Caller::connect(&front).await;
+    let mut urgent = Vec::new();
+    for path in ["/unread", "/silent"] {
+        let (mut stream, response) = caller.begin(&head("GET", path, &[("priority", "u=0")])).await;
+        stream.finish().unwrap();
+        urgent.push(response);
+    }
+    let other = caller.ask(&head("GET", "/", &[("priority", "u=7")])).await.unwrap();
+    assert_eq!(other.content.len(), 3_000_000);
+}
+
+/// A relay stands in for the restart: it sends the packets to a listener that never saw the connection.
+#[tokio::test]
+async fn listener_with_the_same_secret_resets_a_lost_connection() {
+    let mut first = served();
+    let second = served();
+    let relay = udp().await;
+    let servers = [first.address, second.address];
+    first.address = relay.local_addr().unwrap();
+    let current = Arc::new(AtomicUsize::new(0));
+    let chosen = current.clone();
+    tokio::spawn(async move {
+        let mut viewer = None;
+        let mut packet = [0; 2048];
+        while let Ok((bytes, from)) = relay.recv_from(&mut packet).await {
+            let viewer = *viewer.get_or_insert(from);
+            let to = if from == viewer { servers[chosen.load(SeqCst)] } else { viewer };
+            relay.send_to(&packet[..bytes], to).await.unwrap();
+        }
+    });
+    let caller = Caller::connect(&first).await;
+    assert_eq!(caller.ask(&get("/")).await.unwrap().text(), "served");
+    let (mut stream, _response) = caller.quic.open_bi().await.unwrap();
+    current.store(1, SeqCst);
+    stream.write_all(&get("/")).await.unwrap();
+    assert_eq!(timeout(LONG, caller.quic.closed()).await.unwrap(), ConnectionError::Reset);
+}

@@ -51,11 +51,12 @@ async fn fetch(viewer: Viewer, socket_bytes: usize) -> Vec<usize> {
 }
 
 #[tokio::test]
-async fn a_large_body_leaves_in_writes_of_four_full_records() {
+async fn a_large_body_leaves_in_writes_of_eight_full_records() {
     let writes = fetch(MODERN, 4 * BODY_BYTES).await;
     // RFC 8446 §5.2: a header, the content, its type and a tag.
-    let full = writes.iter().filter(|bytes| **bytes == 4 * (5 + 16_384 + 1 + 16)).count();
-    assert!(full >= 28 && writes.len() <= 44, "{writes:?}");
+    let full = writes.iter().filter(|bytes| **bytes >= 8 * (5 + 16_384 + 1 + 16)).count();
+    // The first twelve are smaller, since the link might be slow.
+    assert!(full >= 11 && writes.len() <= 36, "{writes:?}");
 }
 
 #[tokio::test]

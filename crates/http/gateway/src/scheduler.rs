@@ -1,0 +1,442 @@
+//! Decides which response of an HTTP/2 or HTTP/3 connection sends next (RFC 9218 §10).
+//!
+//! The most urgent one goes first. Of one urgency, incremental responses take turns, and all others
+//! together have one such turn, in the order of their streams. Only a response that has bytes and
+//! may send them is *ready*, so one that waits for its origin or its viewer holds up no other.
+//!
+//! Most responses find the connection free. They are never listed, and their priority is not read.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::sync::{Arc, Mutex, MutexGuard, Weak};
+use std::task::{Context, Poll, Wake, Waker};
+
+use http::header::CONTENT_TYPE;
+use http::{HeaderMap, HeaderName, HeaderValue};
+use http_core::lock;
+use model::limits::streams::VIEWER_STREAMS_MAX;
+
+use crate::priority::{Priority, URGENCIES, Update};
+
+static PRIORITY: HeaderName = HeaderName::from_static("priority");
+/// Bytes of one turn.
+const QUANTUM: u64 = 32 * 1024;
+/// The same for images, and for what is not incremental. Most then arrive whole, one after another,
+/// instead of all at the end.
+const LARGE_QUANTUM: u64 = 256 * 1024;
+/// After so many bytes, all but a page's code is a download: browsers give one the urgency of a page.
+const DOWNLOAD_BYTES: u64 = 4 * 1024 * 1024;
+/// That of Firefox's images, with which it then shares the connection.
+const DOWNLOAD_URGENCY: u8 = 5;
+/// So few bytes go first if a response begins or resumes with them: a 304, an event, or the pong of
+/// a WebSocket (RFC 9218 §11).
+const MESSAGE_BYTES: usize = 1_200;
+
+/// The scheduler of one connection.
+#[derive(Default)]
+pub(crate) struct Scheduler {
+    has_ready: AtomicBool,
+    /// Whether any request had a priority. Then one without has the default of RFC 9218.
+    has_signals: AtomicBool,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// The responses that have had to wait, by stream.
+    listed: BTreeMap<u64, Listed>,
+    /// Those of other streams, the oldest first.
+    updates: VecDeque<(u64, Update)>,
+    /// For each urgency, that of the responses that are not incremental.
+    sequential: [Round; URGENCIES],
+    last_round: u64,
+}
+
+struct Listed {
+    priority: Priority,
+    round: Round,
+    is_ready: bool,
+    has_message: bool,
+    task: Waker,
+}
+
+/// The place of a turn in the round robin, and the bytes that it has had.
+#[derive(Clone, Copy, Default)]
+struct Round {
+    number: u64,
+    bytes: u64,
+}
+
+/// One response, as its scheduler knows it.
+pub(crate) struct Scheduled {
+    scheduler: Arc<Scheduler>,
+    stream: u64,
+    field: Option<HeaderValue>,
+    content_type: Option<HeaderValue>,
+    sent_bytes: u64,
+    is_listed: bool,
+    /// Whether it has sent nothing since it last had no bytes.
+    was_idle: bool,
+    has_message: bool,
+    unblock: Option<Arc<Unblock>>,
+}
+
+/// Makes a response ready.
+struct Unblock {
+    scheduler: Weak<Scheduler>,
+    stream: u64,
+    was_woken: AtomicBool,
+}
+
+impl Scheduler {
+    /// The `Priority` of a `request`.
+    pub(crate) fn field_of(&self, request: &HeaderMap) -> Option<HeaderValue> {
+        let field = request.get(&PRIORITY)?;
+        if !self.has_signals.load(SeqCst) {
+            self.has_signals.store(true, SeqCst);
+        }
+        Some(field.clone())
+    }
+
+    /// Schedules the `response` on `stream`, whose request had that `field`.
+    pub(crate) fn add(
+        self: &Arc<Self>,
+        stream: u64,
+        field: Option<HeaderValue>,
+        response: &HeaderMap,
+    ) -> Scheduled {
+        let content_type = response.get(CONTENT_TYPE).cloned();
+        Scheduled {
+            scheduler: self.clone(),
+            stream,
+            field,
+            content_type,
+            sent_bytes: 0,
+            is_listed: false,
+            was_idle: true,
+            has_message: false,
+            unblock: None,
+        }
+    }
+
+    /// Changes the priority of a `stream`, which need not have a response yet, or even a request.
+    pub(crate) fn update(&self, stream: u64, update: Update) {
+        if matches!(update, Update::Weight(_)) && !self.has_signals.load(SeqCst) {
+            return;
+        }
+        let mut state = lock(&self.state);
+        if let Some(listed) = state.listed.get_mut(&stream) {
+            listed.priority = update.apply(listed.priority);
+            return self.wake_first_of(state);
+        }
+        state.updates.retain(|(known, _)| *known != stream);
+        state.updates.push_back((stream, update));
+        if state.updates.len() > VIEWER_STREAMS_MAX as usize {
+            state.updates.pop_front();
+        }
+    }
+
+    /// Whether any response waits for its turn.
+    pub(crate) fn has_ready(&self) -> bool {
+        self.has_ready.load(SeqCst)
+    }
+
+    /// Wakes the response that sends next, since the connection has room again.
+    pub(crate) fn wake_first(&self) {
+        if self.has_ready.load(SeqCst) {
+            self.wake_first_of(lock(&self.state));
+        }
+    }
+
+    fn wake_first_of(&self, state: MutexGuard<'_, State>) {
+        let task = state.first().map(|stream| state.listed[&stream].task.clone());
+        self.has_ready.store(task.is_some(), SeqCst);
+        drop(state);
+        task.into_iter().for_each(Waker::wake);
+    }
+
+    fn set_ready(&self, stream: u64, is_ready: bool) {
+        let mut state = lock(&self.state);
+        if let Some(listed) = state.listed.get_mut(&stream).filter(|it| it.is_ready != is_ready) {
+            listed.is_ready = is_ready;
+            self.wake_first_of(state);
+        }
+    }
+}
+
+impl State {
+    fn first(&self) -> Option<u64> {
+        let rank = |Listed { priority, round, .. }: &Listed| match priority.is_incremental {
+            true => (priority.urgency, round.number),
+            false => (priority.urgency, self.sequential[usize::from(priority.urgency)].number),
+        };
+        let ready = self.listed.iter().filter(|(_, it)| it.is_ready);
+        ready.min_by_key(|(_, it)| (!it.has_message, rank(it))).map(|(stream, _)| *stream)
+    }
+}
+
+impl Scheduled {
+    /// Says that the response has `bytes`, and waits until it is the first one and the connection
+    /// `has_room`. It stays ready until [`Scheduled::pause`].
+    #[inline]
+    pub(crate) fn poll_turn(&mut self, bytes: usize, has_room: bool, cx: &Context<'_>) -> Poll<()> {
+        self.has_message = self.was_idle && bytes <= MESSAGE_BYTES;
+        let is_free = has_room && !self.is_listed && !self.scheduler.has_ready.load(SeqCst);
+        if is_free || self.enqueue(cx) && has_room { Poll::Ready(()) } else { Poll::Pending }
+    }
+
+    /// Lets the others send while it has no bytes.
+    pub(crate) fn idle(&mut self) {
+        self.was_idle = true;
+        self.pause();
+    }
+
+    /// The same while it may not send them.
+    #[inline]
+    pub(crate) fn pause(&self) {
+        if self.is_listed {
+            self.scheduler.set_ready(self.stream, false);
+        }
+    }
+
+    /// Polls a `write` of the transport, and pauses while that is blocked. The transport then makes
+    /// the response ready before its task runs, so of several that it wakes the first one sends.
+    pub(crate) fn poll_write<T>(
+        &mut self,
+        cx: &Context<'_>,
+        mut write: impl FnMut(&mut Context<'_>) -> Poll<T>,
+    ) -> Poll<T> {
+        if self.unblock.is_none() {
+            if let Poll::Ready(written) = write(&mut Context::from_waker(Waker::noop())) {
+                return Poll::Ready(written);
+            }
+            self.enqueue(cx);
+        }
+        let new = || Unblock {
+            scheduler: Arc::downgrade(&self.scheduler),
+            stream: self.stream,
+            was_woken: AtomicBool::new(false),
+        };
+        let unblock = self.unblock.get_or_insert_with(|| Arc::new(new())).clone();
+        unblock.was_woken.store(false, SeqCst);
+        let written = write(&mut Context::from_waker(&unblock.clone().into()));
+        if written.is_pending() {
+            self.pause();
+            if unblock.was_woken.load(SeqCst) {
+                unblock.wake();
+            }
+        }
+        written
+    }
+
+    /// Counts `bytes` towards its turn.
+    #[inline]
+    pub(crate) fn note_sent(&mut self, bytes: u64) {
+        self.sent_bytes += bytes;
+        self.was_idle = false;
+        if self.is_listed {
+            self.charge(bytes);
+        }
+    }
+
+    /// Says that it sends no more.
+    #[inline]
+    pub(crate) fn leave(&mut self) {
+        if std::mem::take(&mut self.is_listed) {
+            let mut state = lock(&self.scheduler.state);
+            state.listed.remove(&self.stream);
+            self.scheduler.wake_first_of(state);
+        }
+    }
+
+    /// The urgency of the bytes that it has now.
+    pub(crate) fn urgency(&self) -> u8 {
+        if self.has_message { 0 } else { self.priority_in(&lock(&self.scheduler.state)).urgency }
+    }
+
+    fn priority_in(&self, state: &State) -> Priority {
+        if let Some(listed) = state.listed.get(&self.stream) {
+            return listed.priority;
+        }
+        let first = match &self.field {
+            Some(field) => Priority::parse(field.as_bytes()),
+            None if self.scheduler.has_signals.load(SeqCst) => Priority::default(),
+            None => Priority::of_type(self.content_type()),
+        };
+        let update = state.updates.iter().find(|(stream, _)| *stream == self.stream);
+        update.map_or(first, |(_, update)| update.apply(first))
+    }
+
+    /// Returns whether it is the first.
+    fn enqueue(&mut self, cx: &Context<'_>) -> bool {
+        self.is_listed = true;
+        let mut state = lock(&self.scheduler.state);
+        let priority = self.priority_in(&state);
+        let round = Round { number: state.last_round, bytes: 0 };
+        let new = || Listed {
+            priority,
+            round,
+            is_ready: true,
+            has_message: false,
+            task: cx.waker().clone(),
+        };
+        let listed = state.listed.entry(self.stream).or_insert_with(new);
+        listed.is_ready = true;
+        let was_message =
+            std::mem::replace(&mut listed.has_message, self.has_message) && !self.has_message;
+        listed.task.clone_from(cx.waker());
+        self.scheduler.has_ready.store(true, SeqCst);
+        let is_first = state.first() == Some(self.stream);
+        if was_message && !is_first {
+            self.scheduler.wake_first_of(state);
+        }
+        is_first
+    }
+
+    fn charge(&self, bytes: u64) {
+        let mut state = lock(&self.scheduler.state);
+        let State { listed, sequential, last_round, .. } = &mut *state;
+        let Some(Listed { priority, round, has_message, .. }) = listed.get_mut(&self.stream) else {
+            return;
+        };
+        *has_message = false;
+        if (self.sent_bytes - bytes..self.sent_bytes).contains(&DOWNLOAD_BYTES)
+            && Priority::of_type(self.content_type()).is_incremental
+        {
+            *priority =
+                Priority { urgency: priority.urgency.max(DOWNLOAD_URGENCY), is_incremental: true };
+        }
+        let (round, quantum) = match priority.is_incremental {
+            false => (&mut sequential[usize::from(priority.urgency)], LARGE_QUANTUM),
+            true if self.content_type().starts_with(b"image/") => (round, LARGE_QUANTUM),
+            true => (round, QUANTUM),
+        };
+        round.bytes += bytes;
+        if round.bytes >= quantum {
+            *last_round += 1;
+            *round = Round { number: *last_round, bytes: 0 };
+        }
+        if state.first() != Some(self.stream) {
+            self.scheduler.wake_first_of(state);
+        }
+    }
+
+    fn content_type(&self) -> &[u8] {
+        self.content_type.as_ref().map_or(&[], HeaderValue::as_bytes)
+    }
+}
+
+impl Drop for Scheduled {
+    fn drop(&mut self) {
+        self.leave();
+    }
+}
+
+impl Wake for Unblock {
+    fn wake(self: Arc<Self>) {
+        self.was_woken.store(true, SeqCst);
+        if let Some(scheduler) = self.scheduler.upgrade() {
+            scheduler.set_ready(self.stream, true);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[derive(Default)]
+    struct Woken(AtomicBool);
+
+    impl Wake for Woken {
+        fn wake(self: Arc<Self>) {
+            self.0.store(true, SeqCst);
+        }
+    }
+
+    /// The streams in the order in which they send `pieces` of 128 KiB each. Only those that were
+    /// woken are polled. Each has a priority or a type.
+    fn order(responses: &[&'static str], pieces: u64, change: impl Fn(&Scheduler)) -> String {
+        const PIECE: u64 = 128 * 1024;
+        let scheduler = Arc::<Scheduler>::default();
+        let mut running = Vec::new();
+        for (stream, said) in (0..).zip(responses) {
+            let name = if said.contains('/') { CONTENT_TYPE } else { PRIORITY.clone() };
+            let headers = HeaderMap::from_iter([(name, HeaderValue::from_static(said))]);
+            let mut response = scheduler.add(stream, scheduler.field_of(&headers), &headers);
+            let woken = Arc::<Woken>::default();
+            assert!(
+                response
+                    .poll_turn(PIECE as usize, false, &Context::from_waker(&woken.clone().into()))
+                    .is_pending()
+            );
+            running.push((response, woken));
+        }
+        change(&scheduler);
+        scheduler.wake_first();
+        let mut order = String::new();
+        while let Some(at) = running.iter().position(|(_, woken)| woken.0.swap(false, SeqCst)) {
+            let (response, woken) = &mut running[at];
+            while response.sent_bytes < pieces * PIECE
+                && response
+                    .poll_turn(PIECE as usize, true, &Context::from_waker(&woken.clone().into()))
+                    .is_ready()
+            {
+                order += &response.stream.to_string();
+                response.note_sent(PIECE);
+            }
+            running.retain(|(it, _)| it.sent_bytes < pieces * PIECE);
+        }
+        order
+    }
+
+    #[test]
+    fn urgent_responses_go_first_and_incremental_ones_take_turns() {
+        for (responses, expected) in [
+            (["u=5", "u=1", "u=3"], "111222000"),
+            (["u=3", "u=3", "u=3"], "000111222"),
+            (["i", "i", "i"], "012012012"),
+            (["u=3", "u=3", "i"], "002012112"),
+            (["image/png", "text/javascript", "text/css"], "222111000"),
+            (["image/png", "image/png", "image/png"], "001122012"),
+            (["u=2", "text/css", "u=4"], "000111222"),
+        ] {
+            assert_eq!(order(&responses, 3, |_| {}), expected, "{responses:?}");
+        }
+    }
+
+    #[test]
+    fn update_changes_the_order_and_a_paused_response_holds_up_nobody() {
+        let responses = ["u=1", "u=2", "u=3"];
+        assert_eq!(order(&responses, 1, |it| it.update(2, Update::Weight(255))), "201");
+        assert_eq!(order(&responses, 1, |it| it.set_ready(0, false)), "12");
+    }
+
+    #[test]
+    fn download_does_not_starve_a_page() {
+        assert_eq!(order(&["u=0, i", "u=5, i"], 100, |_| {}).find('1'), Some(33));
+    }
+
+    #[test]
+    fn early_updates_are_remembered_within_a_limit() {
+        let scheduler = Arc::<Scheduler>::default();
+        (0..1_000)
+            .for_each(|stream| scheduler.update(stream, Update::Whole(Priority::parse(b"u=1"))));
+        let urgency = |stream| scheduler.add(stream, None, &HeaderMap::new()).urgency();
+        assert_eq!([urgency(0), urgency(999)], [3, 1]);
+    }
+
+    #[test]
+    fn one_short_message_overtakes_after_each_pause() {
+        let scheduler = Arc::<Scheduler>::default();
+        let cx = Context::from_waker(Waker::noop());
+        let [mut page, mut events] = [0, 1].map(|it| scheduler.add(it, None, &HeaderMap::new()));
+        assert!(page.poll_turn(50_000, false, &cx).is_pending());
+        for _ in 0..2 {
+            assert!(events.poll_turn(20, true, &cx).is_ready());
+            events.note_sent(20);
+            assert!(events.poll_turn(20, true, &cx).is_pending());
+            events.idle();
+        }
+    }
+}
