@@ -12,6 +12,7 @@ mod cloudfront;
 mod console;
 mod deploys;
 mod differential;
+mod file_names;
 mod presets;
 mod route;
 mod rules;

@@ -1,4 +1,4 @@
-"""Streamlit's front end goes from one patch release to the next, behind nginx."""
+"""Streamlit's front end goes from one patch release to the next (`deploy_origins.py`)."""
 
 import base64
 import hashlib
@@ -6,6 +6,7 @@ import json
 import os
 import re
 import subprocess
+import sys
 from collections import Counter
 from functools import partial
 from pathlib import Path
@@ -13,15 +14,10 @@ from pathlib import Path
 import kit
 import requests
 from console_kit import FLAGS
+from deploy_origins import HASH, NEW, OLD, TOOLS, brotli
 from selenium import webdriver
 from selenium.webdriver.chrome.service import Service
 
-TOOLS = Path(__file__).resolve().parents[2] / "target"
-OLD, NEW = (
-    next(TOOLS.glob(f"streamlit-{version}/lib/*/site-packages/streamlit/static"))
-    for version in ["1.66.0", "1.66.1"]
-)
-HASH = re.compile(r"\.[\w-]{8}\.(js|css)$")
 # Bytes of Brotli that deltas may take, in percent.
 PERCENT_MAX = 5
 # What Chromium accepts if it has a dictionary.
@@ -39,37 +35,49 @@ FETCH = """
         done(all);
     })();
 """
+IMPORT = """
+    const [path, done] = arguments;
+    const script = Object.assign(document.createElement("script"), { type: "module" });
+    addEventListener("result", (event) => done(event.detail), { once: true });
+    script.text = `import("${path}").then(() => "imported", String)
+        .then((detail) => dispatchEvent(new CustomEvent("result", { detail })))`;
+    document.head.append(script);
+"""
 SIZES = """
     const entries = performance.getEntriesByType("resource");
     return entries.map((it) => [new URL(it.name).pathname, it.encodedBodySize]);
 """
 
 
-def serve(port):
-    Path("current").symlink_to(OLD)
-    kit.nginx(
-        port,
-        f"""
-        root {Path.cwd()}/current;
-        gzip on;
-        gzip_vary on;
-        gzip_proxied any;
-        gzip_types text/css;
-        location /static/ {{ add_header Cache-Control "public, max-age=31536000, immutable"; }}
-        """,
-    )
+def chromium():
+    options = webdriver.ChromeOptions()
+    for flag in [*FLAGS, "--disk-cache-size=500000000"]:
+        options.add_argument(flag)
+    return webdriver.Chrome(service=Service("/usr/bin/chromedriver"), options=options)
+
+
+def firefox():
+    options = webdriver.FirefoxOptions()
+    options.binary_location = kit.program("firefox-esr")
+    options.add_argument("-headless")
+    options.set_preference("network.dns.disabled", True)
+    options.set_preference("network.proxy.type", 0)
+    service = webdriver.FirefoxService(str(TOOLS / "firefox-tools/bin/geckodriver"))
+    return webdriver.Firefox(service=service, options=options)
 
 
 class Viewer:
-    """A Chromium with a cache of its own."""
+    """A browser with a cache of its own."""
 
-    def __init__(self, url):
-        options = webdriver.ChromeOptions()
-        for flag in [*FLAGS, "--disk-cache-size=500000000"]:
-            options.add_argument(flag)
-        self.driver = webdriver.Chrome(service=Service("/usr/bin/chromedriver"), options=options)
+    def __init__(self, url, browser=chromium):
+        self.driver = browser()
         self.driver.set_script_timeout(4 * kit.TIMEOUT)
         self.url = url
+
+    def imports(self, name):
+        (path,) = (it for it in files(OLD) - files(NEW) if f"/{name}." in it)
+        assert path not in self.sizes()
+        assert (result := self.driver.execute_async_script(IMPORT, path)) == "imported", result
 
     def runs(self, release):
         self.driver.get(self.url)
@@ -102,23 +110,24 @@ def visit(url, other, admin, program):
     lost = sorted(files(OLD) - files(NEW))
     renamed = sorted(files(NEW) - files(OLD))
     assert len(renamed) > 50
+    Path("files.txt").write_text("\n".join(lost))
+    shoal("warm", url, "-f", "files.txt")
     tab = Viewer(url)
-    first = Viewer(url)
-    second = Viewer(url)
-    tab.runs(OLD)
-    for viewer in [first, second]:
+    other_tab = Viewer(url, firefox)
+    returning = Viewer(url)
+    for viewer in [tab, other_tab, returning]:
         viewer.runs(OLD)
-        viewer.fetches(OLD, lost)
 
-    Path("next").symlink_to(NEW)
+    Path("next").symlink_to("new")
     os.replace("next", "current")
     assert shoal("purge", "--pages")["level"] == "fenced"
+    tab.imports("Checkbox")
+    other_tab.imports("Slider")
+    other_tab.driver.quit()
     unloaded = [path for path in lost if path not in tab.sizes()]
-    tab.fetches(OLD, unloaded[:10])
+    returning.fetches(OLD, lost)
     assert kit.expect(at_other_edge(unloaded[0])).content == content(OLD, unloaded[0])
 
-    first.runs(NEW)
-    first.fetches(NEW, renamed)
     predecessors = {HASH.sub("", path): path for path in lost}
     pairs = [
         (predecessors[name], new) for new in renamed if (name := HASH.sub("", new)) in predecessors
@@ -136,15 +145,22 @@ def visit(url, other, admin, program):
         kit.until(f"more than {done} deltas are computed", partial(has_progressed, done))
     limit = ordinary * PERCENT_MAX / 100
     kit.until("the edge has the deltas", lambda: bytes_with_dictionaries(url, pairs) <= limit)
-    second.runs(NEW)
-    second.fetches(NEW, renamed)
-    sent = sum(size for path, size in second.sizes().items() if path in renamed)
-    print(f"{len(renamed)} renamed files: {sent} bytes instead of {ordinary}; {counts()}")
-    assert sent * 100 <= ordinary * PERCENT_MAX
     # The page has several `lib.*.js`. If one is cached in time, Chromium offers it for the next.
     names = Counter(HASH.sub(r".\1", path) for path in tab.sizes())
     namesakes = sum(count * (count - 1) for count in names.values())
     assert counts()["deltas_computed"] <= expected + namesakes < 1.2 * expected, namesakes
+
+    Path("restart").touch()
+    kit.until("the edge has restarted", lambda: not Path("restart").exists())
+    computed = counts()["deltas_computed"]
+    kit.until("it still has the deltas", lambda: bytes_with_dictionaries(url, pairs) <= limit)
+    assert counts()["deltas_computed"] == computed
+    tab.imports("Radio")
+    returning.runs(NEW)
+    returning.fetches(NEW, renamed)
+    sent = sum(size for path, size in returning.sizes().items() if path in renamed)
+    print(f"{len(renamed)} renamed files: {sent} bytes instead of {ordinary}; {counts()}")
+    assert sent * 100 <= ordinary * PERCENT_MAX
     explained = shoal("explain", url + renamed[0])
     assert explained["versioned_files"]["saved_bytes"] == counts()["saved_bytes"] > 0
     assert "dictionary hash" in {entry["kind"] for entry in explained["entries"]}
@@ -168,10 +184,7 @@ def bytes_with_dictionaries(url, pairs):
 def ordinary_bytes(url, path):
     """Checks what a client without dictionaries gets. Returns its size with Brotli."""
     assert kit.expect(requests.get(url + path)).content == content(NEW, path)
-    with requests.get(url + path, headers={"Accept-Encoding": "br"}, stream=True) as response:
-        size = len(response.raw.read(decode_content=False))
-        assert response.headers.get("Content-Encoding") == "br" or size < 1_000, path
-        return size
+    return len(brotli(content(NEW, path)))
 
 
 def files(release):
@@ -193,4 +206,4 @@ def sha256(release, path):
 
 
 if __name__ == "__main__":
-    kit.main(serve, visit)
+    visit(*sys.argv[2:])

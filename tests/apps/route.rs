@@ -136,6 +136,18 @@ pub(super) async fn with_site(
     let specs = [&three_tiers()[..], &[Spec::new("other-edge", "eu", "edge")]].concat();
     let mesh = LocalMesh::start(directory, Path::new(SHOAL), &long_timeouts(specs), &[]).await?;
     met(&mesh).await?;
+    apply_site(&mesh, origin, keys, directory).await?;
+    let [address, other] = [0, 1].map(|at| mesh.edges()[at].http);
+    Ok((Proxy { address, nodes: Nodes::Mesh { mesh, _connector: None } }, other))
+}
+
+/// Gives `mesh` such a site.
+pub(super) async fn apply_site(
+    mesh: &LocalMesh,
+    origin: SocketAddr,
+    keys: &str,
+    directory: &Path,
+) -> Result<()> {
     let site = format!(
         "[[distribution]]\nname = 'site'\norigin = 'http://{origin}'\n\
          purging.allow_from = ['127.0.0.1']\n{keys}"
@@ -146,6 +158,5 @@ pub(super) async fn with_site(
     apply.args(["apply", "--admin", &format!("http://{}", mesh.nodes[0].admin), "-f"]).arg(file);
     let applied = apply.env_clear().output().await?;
     ensure!(applied.status.success(), "{}", String::from_utf8_lossy(&applied.stderr));
-    let [address, other] = [0, 1].map(|at| mesh.edges()[at].http);
-    Ok((Proxy { address, nodes: Nodes::Mesh { mesh, _connector: None } }, other))
+    Ok(())
 }
