@@ -20,6 +20,7 @@ STOP_SECONDS = 20
 OPEN_FILES = 16_384
 # Debian's packages, where they are not named after the program.
 PACKAGES = {
+    "chromedriver": "chromium-driver",
     "gtlsclient": "ngtcp2-client",
     "h2load": "nghttp2-client",
     "varnishd": "varnish",

@@ -21,6 +21,7 @@ NGINX = "nginx"
 NGINX_COPYING = "nginx without sendfile"
 VARNISH = "Varnish"
 CADDY = "Caddy"
+H2O = "h2o"
 
 
 @dataclass(frozen=True)
@@ -41,13 +42,14 @@ class Node:
 @dataclass(frozen=True)
 class Setup:
     site: Site = Site()
-    # Of Shoal. The first one forms the mesh, and viewers ask the last one.
+    # The first one forms the mesh or asks the origin, and viewers ask the last one.
     nodes: tuple[Node, ...] = (Node(),)
     # Added to the command of each node.
     flags: tuple[str, ...] = ()
     workers: int = 2
     # A command that runs the server, such as valgrind.
     wrapper: tuple[str, ...] = ()
+    https_address: str = "127.0.0.1"
 
 
 @dataclass(frozen=True)
@@ -91,7 +93,7 @@ def start(cache: Cache, setup: Setup, origin: Origin) -> Iterator[Server]:
         if cache.build:
             starting = shoal(cache.name, str(cache.build), setup, origin, home)
         else:
-            starting = peer(cache.name, setup, origin, home)
+            starting = chain(cache.name, setup, origin, home)
         with starting as server:
             for path, source, status in setup.site.probes:
                 found = http1.request(server.ports.http, path, source=source).status
@@ -101,7 +103,20 @@ def start(cache: Cache, setup: Setup, origin: Origin) -> Iterator[Server]:
 
 
 @contextmanager
-def peer(name: str, setup: Setup, origin: Origin, home: Path) -> Iterator[Server]:
+def chain(name: str, setup: Setup, origin: Origin, home: Path) -> Iterator[Server]:
+    """One server for each node, with TLS between them."""
+    tiers: list[Server] = []
+    with ExitStack() as stack:
+        for at in range(len(setup.nodes)):
+            (directory := home / str(at)).mkdir()
+            parent = Origin(tiers[-1].ports.https, origin.home) if tiers else origin
+            scheme = "https" if tiers else "http"
+            tiers.append(stack.enter_context(peer(name, setup, parent, scheme, directory)))
+        yield Server(name, [it.pids[0] for it in tiers], [it.ports for it in tiers])
+
+
+@contextmanager
+def peer(name: str, setup: Setup, origin: Origin, scheme: str, home: Path) -> Iterator[Server]:
     ports = free_ports()
 
     def config(file: str, **values: object) -> str:
@@ -113,6 +128,8 @@ def peer(name: str, setup: Setup, origin: Origin, home: Path) -> Iterator[Server
         command = [program("varnishd"), "-F", "-j", "none", "-s", "malloc,512m"]
         command += ["-f", config("varnish.vcl"), "-n", str(home / "varnish")]
         command += ["-a", f"127.0.0.1:{ports.http}", "-T", "none"]
+    elif name == H2O:
+        command = [program("h2o"), "-c", config("h2o.conf", files=origin.home / "files")]
     elif name == CADDY:
         command = ["env", f"HOME={home}", f"GOMAXPROCS={setup.workers}", program("caddy"), "run"]
         command += ["--config", config("Caddyfile", files=origin.home / "files")]
@@ -120,7 +137,7 @@ def peer(name: str, setup: Setup, origin: Origin, home: Path) -> Iterator[Server
         sendfile = "off" if name == NGINX_COPYING else "on"
         # With one worker, the process that is started is the one that serves.
         master = "off" if setup.workers == 1 else "on"
-        file = config("nginx.conf", sendfile=sendfile, master=master)
+        file = config("nginx.conf", sendfile=sendfile, master=master, scheme=scheme)
         command = [program("nginx"), "-e", "stderr", "-c", file]
     with running([*setup.wrapper, *command], home) as process:
         process.wait_until(lambda: accepts(ports.https if name == CADDY else ports.http))
@@ -166,8 +183,9 @@ def configure_server(
     return configure(
         file,
         home,
-        site=addition.read_text() if addition.exists() else "",
+        site=addition.read_text().replace("${home}", str(home)) if addition.exists() else "",
         workers=setup.workers,
+        address=setup.https_address,
         origin=origin.port,
         pem=origin.home / "site.pem",
         **vars(ports),

@@ -41,6 +41,8 @@ class Origin:
         """Of its response to a browser. It reads the file, since a request would be counted."""
         if path == "/cart":
             return len(CART)
+        if path.startswith("/orders/"):
+            return 16 * KIB
         files = {"/account": "page.html", "/app.js": "app.js.gz"}
         name = files.get(path) or f"{path.split('/')[2]}.webp"
         return (self.home / "files" / name).stat().st_size
@@ -71,7 +73,7 @@ def start() -> Iterator[Origin]:
 def write_files(files: Path) -> None:
     files.mkdir()
     rng = random.Random(0)
-    for kib in [*sorted(set(MIX_KIB)), 1024, 10 * 1024]:
+    for kib in [*sorted(set(MIX_KIB)), 1024, 10 * 1024, 512, 2 * 1024]:
         (files / f"{kib}.webp").write_bytes(rng.randbytes(kib * KIB))
     words = [rng.randbytes(3).hex() for _ in range(400)]
     text = " ".join(rng.choices(words, k=4 * KIB)).encode()

@@ -1,0 +1,66 @@
+"""Chromium with an empty profile, driven by WebDriver."""
+
+import base64
+import hashlib
+import json
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+from urllib.request import ProxyHandler, Request, build_opener
+
+from processes import accepts, free_port, program, run, running
+from rows import HOST
+
+FLAGS = [
+    "--headless=new",
+    "--no-sandbox",
+    "--disable-gpu",
+    "--disable-dev-shm-usage",
+    "--no-proxy-server",
+    "--disable-background-networking",
+    "--disable-component-update",
+    "--window-size=1280,900",
+]
+# A new browser keeps the CPUs busy for a while.
+START_SECONDS = 1
+
+
+@dataclass(frozen=True)
+class Driver:
+    port: int
+    # The hash of the servers' public key.
+    pin: str
+
+    def visit(self, address: str, has_quic: bool, path: str, script: str) -> Any:
+        """Loads `path` from the server at `address`, and returns the result of `script`."""
+        flags = [*FLAGS, f"--ignore-certificate-errors-spki-list={self.pin}"]
+        flags.append(f"--host-resolver-rules=MAP {HOST} {address}, MAP * ~NOTFOUND")
+        flags.append("--origin-to-force-quic-on=*" if has_quic else "--disable-quic")
+        wanted = {"goog:chromeOptions": {"args": flags}, "timeouts": {"script": 120_000}}
+        session = "/" + self.call("", {"capabilities": {"alwaysMatch": wanted}})["sessionId"]
+        try:
+            time.sleep(START_SECONDS)
+            self.call(f"{session}/url", {"url": f"https://{HOST}{path}"})
+            return self.call(f"{session}/execute/sync", {"script": script, "args": []})
+        finally:
+            self.call(session, {}, "DELETE")
+
+    def call(self, path: str, body: object, method: str = "POST") -> Any:
+        url = f"http://127.0.0.1:{self.port}/session{path}"
+        request = Request(url, json.dumps(body).encode(), method=method)
+        with build_opener(ProxyHandler({})).open(request) as response:
+            return json.load(response)["value"]
+
+
+@contextmanager
+def start(home: Path) -> Iterator[Driver]:
+    key = run([program("openssl"), "pkey", "-pubout", "-in", str(home / "key.pem")])
+    digest = hashlib.sha256(base64.b64decode("".join(key.splitlines()[1:-1]))).digest()
+    driver = Driver(free_port(), base64.b64encode(digest).decode())
+    (home / "driver").mkdir()
+    with running([program("chromedriver"), f"--port={driver.port}"], home / "driver") as process:
+        process.wait_until(lambda: accepts(driver.port))
+        yield driver
